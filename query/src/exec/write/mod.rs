@@ -16,6 +16,7 @@ mod merge_work;
 mod partial;
 mod routed;
 mod row;
+mod row_ids;
 mod spread;
 mod triggers;
 mod update;

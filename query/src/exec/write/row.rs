@@ -53,11 +53,17 @@ fn predicates(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> Result<(), 
     target.predicates.iter().try_for_each(|(_, e)| eval_row(e, row, env).map(drop))
 }
 
-fn completed(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> Result<(), SqlError> {
-    // The checks below read generated columns too.
+/// Computes the generated columns.
+fn generate(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> Result<(), SqlError> {
     for (position, expr) in &target.generated {
         row[*position] = eval_row(expr, &*row, env)?;
     }
+    Ok(())
+}
+
+fn completed(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> Result<(), SqlError> {
+    // The checks below read generated columns too.
+    generate(target, row, env)?;
 
     for (column, value) in target.table.columns.iter().zip(row.iter()) {
         if column.is_not_null && !column.is_dropped && matches!(value, Datum::Null) {
@@ -111,9 +117,7 @@ pub(super) async fn check_routed(
     let mut row = row.to_vec();
     cx.evaluate(|env| {
         // The condition of the view may read generated columns, which the row does not have yet.
-        for (position, expr) in &target.generated {
-            row[*position] = eval_row(expr, row.as_slice(), env)?;
-        }
+        generate(target, &mut row, env)?;
         check_views(target, &row, env)
     })
     .await
@@ -149,10 +153,7 @@ pub(super) async fn check_policies_of(
 
     // Policies may read generated columns, which are computed only later.
     let mut row = row.to_vec();
-    for (position, expr) in &target.generated {
-        let value = |env: &Env<'_>| eval_row(expr, row.as_slice(), env);
-        row[*position] = cx.evaluate(value).await?;
-    }
+    cx.evaluate(|env| generate(target, &mut row, env)).await?;
 
     for check in checks {
         let holds = |env: &Env<'_>| -> Result<bool, SqlError> {

@@ -4,6 +4,7 @@ use super::changes::Changes;
 use super::conflict::Arbiter;
 use super::insert_rows::Rows;
 use super::row::{check_policies, complete, complete_proposed};
+use super::row_ids::RowIds;
 use super::spread::tell;
 use super::triggers::{self, Doing, Written};
 use super::{foreign, is_instead};
@@ -11,7 +12,6 @@ use crate::exec::errors::ExecResult;
 use crate::exec::host::TriggerEvent;
 use crate::exec::state::Cx;
 use crate::plan::physical::{ConflictNode, TargetTriggers, WriteTarget};
-use catalog::Table;
 use std::sync::Arc;
 use types::Datum;
 
@@ -47,27 +47,19 @@ impl<'a> Way<'a> {
         rows: Rows<'_>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
-        let writes_at_once = self.writes_at_once(rows.count().is_none());
-        let rows = self.completed(rows, writes_at_once, cx).await?;
-        let (mut inserted, mut updated) = (Vec::new(), Vec::new());
-        let written = match self.conflict {
-            // `completed` has written them already.
-            None if writes_at_once => rows,
-            None => self.insert_all(rows, cx)?,
-            Some(conflict) => {
-                let mut arbiter = Arbiter::new(self, conflict)?;
-                let written = arbiter.run(rows, cx).await?;
-                (inserted, updated) = arbiter.written();
-                written
-            }
+        let mut arbiter = self.conflict.map(|conflict| Arbiter::new(self, conflict)).transpose()?;
+        let written = match self.goes_row_by_row(&rows) {
+            true => self.write_each(rows, arbiter.as_mut(), cx).await?,
+            false => self.write_together(rows, arbiter.as_mut(), cx).await?,
         };
 
         // Constraints between rows are checked once all of them are written. The arbiter has noted its rows.
-        if self.conflict.is_none() {
+        if arbiter.is_none() {
             let rows = written.iter().map(|(_, row)| (None, row.as_slice()));
             foreign::note_written(self.target, rows, cx)?;
         }
 
+        let (inserted, updated) = arbiter.map(Arbiter::written).unwrap_or_default();
         if self.target.triggers.is_some() || self.target.seen_by.is_some() {
             self.note_rows(&written, inserted, &updated, cx).await?;
         }
@@ -95,47 +87,86 @@ impl<'a> Way<'a> {
         self.note_triggers(&inserted, updated, cx).await
     }
 
-    /// The rows as they are kept, checked, with their places. Triggers may leave some out.
-    async fn completed(
+    /// Triggers that run before a row see those that were written before it, and so do functions that
+    /// make the rows.
+    fn goes_row_by_row(&self, rows: &Rows<'_>) -> bool {
+        let triggers = self.target.triggers.as_ref();
+        rows.count().is_none() || triggers.is_some_and(TargetTriggers::change_rows)
+    }
+
+    /// Completes all rows, then writes them.
+    async fn write_together(
         &self,
         mut rows: Rows<'_>,
-        writes_at_once: bool,
+        arbiter: Option<&mut Arbiter<'_>>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
-        let (target, count) = (self.target, rows.count());
-        let mut ids = RowIds::of(&target.table, count.unwrap_or_default(), cx).await?;
-        let mut out = Vec::with_capacity(count.unwrap_or_default());
-        let mut places = 0..;
+        let count = rows.count().unwrap_or_default();
+        let mut ids = RowIds::of(&self.target.table, count, cx).await?;
+        let (mut out, mut places) = (Vec::with_capacity(count), 0..);
+        while let (Some(mut row), Some(place)) = (rows.next(cx).await?, places.next()) {
+            cx.state.env().go_on(place)?;
+            ids.number(&mut row);
+            out.extend(self.completed(row, cx).await?.map(|row| (place, row)));
+        }
+
+        match arbiter {
+            Some(arbiter) => arbiter.run(out, cx).await,
+            None => self.insert_all(out, cx),
+        }
+    }
+
+    /// Writes each row before it asks for the next one.
+    async fn write_each(
+        &self,
+        mut rows: Rows<'_>,
+        mut arbiter: Option<&mut Arbiter<'_>>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
+        let (table, count) = (&self.target.table, rows.count());
+        let mut ids = RowIds::of(table, count.unwrap_or_default(), cx).await?;
+        let (mut out, mut places) = (Vec::new(), 0..);
         while let (Some(mut row), Some(place)) = (rows.next(cx).await?, places.next()) {
             cx.state.env().go_on(place)?;
 
             // The number of rows is not known before, so each one asks for its own id.
             if count.is_none() {
-                ids = RowIds::of(&target.table, 1, cx).await?;
+                ids = RowIds::of(table, 1, cx).await?;
             }
             ids.number(&mut row);
-            if target.triggers.is_some() {
-                let decided =
-                    triggers::before_row(target, Doing::INSERT, None, Some(row), cx).await?;
 
-                // A trigger that returns NULL leaves the row out.
-                let Some(decided) = decided else { continue };
-                row = decided;
-            }
+            let Some(row) = self.completed(row, cx).await? else { continue };
+            let one = vec![(place, row)];
+            out.extend(match &mut arbiter {
+                Some(arbiter) => arbiter.run(one, cx).await?,
+                // The trigger has done the work.
+                None if is_instead(self.target) => one,
+                None => self.insert_all(one, cx)?,
+            });
+        }
+        Ok(out)
+    }
 
-            // Policies are about the row that the triggers have made.
-            check_policies(target, &target.policy_checks, &row, cx).await?;
-            match self.conflict {
-                None => complete(target, &mut row, cx).await?,
-                Some(_) => complete_proposed(target, &mut row, cx).await?,
-            }
-            if writes_at_once {
-                self.insert_one(&row, cx)?;
-            }
-            out.push((place, row));
+    /// A row as it is kept, checked. `None` if a trigger leaves it out.
+    async fn completed(
+        &self,
+        mut row: Vec<Datum>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Vec<Datum>>> {
+        let target = self.target;
+        if target.triggers.is_some() {
+            let decided = triggers::before_row(target, Doing::INSERT, None, Some(row), cx).await?;
+            let Some(decided) = decided else { return Ok(None) };
+            row = decided;
         }
 
-        Ok(out)
+        // Policies are about the row that the triggers have made.
+        check_policies(target, &target.policy_checks, &row, cx).await?;
+        match self.conflict {
+            None => complete(target, &mut row, cx).await?,
+            Some(_) => complete_proposed(target, &mut row, cx).await?,
+        }
+        Ok(Some(row))
     }
 
     fn insert_all(
@@ -151,23 +182,6 @@ impl<'a> Way<'a> {
         }
         changes.apply(cx)?;
         Ok(rows)
-    }
-
-    /// Triggers that run before a row see those that were inserted before it, and so do functions that
-    /// make the rows.
-    fn writes_at_once(&self, makes_rows: bool) -> bool {
-        let triggers = self.target.triggers.as_ref();
-        let is_seen = makes_rows || triggers.is_some_and(TargetTriggers::change_rows);
-        self.conflict.is_none() && is_seen
-    }
-
-    fn insert_one(&self, row: &[Datum], cx: &mut Cx<'_>) -> ExecResult<()> {
-        if is_instead(self.target) {
-            return Ok(());
-        }
-        let mut changes = Changes::default();
-        changes.insert(self.target, row, &cx.state.env())?;
-        changes.apply(cx)
     }
 
     /// Notes the triggers that run afterwards, for rows that were inserted and those that were updated
@@ -187,35 +201,5 @@ impl<'a> Way<'a> {
             return triggers::note_after(self.target, &changes, cx).await;
         }
         triggers::note_after(self.target, &[(Doing::INSERT, inserted)], cx).await
-    }
-}
-
-/// Numbers for the hidden key of a table without a primary key.
-pub(super) struct RowIds {
-    position: Option<usize>,
-    next: i64,
-}
-
-impl RowIds {
-    /// Fresh ones for so many rows.
-    pub(super) async fn of(table: &Table, count: usize, cx: &mut Cx<'_>) -> ExecResult<RowIds> {
-        let position = table.row_id().and_then(|column| table.position(column.id));
-        let next = match position {
-            // Only a table without a primary key numbers its rows.
-            Some(_) if count > 0 => {
-                let host = cx.state.host.clone();
-                host.row_ids(table, count as u64).await?
-            }
-            _ => 0,
-        };
-        Ok(RowIds { position, next })
-    }
-
-    /// Gives a row its number, if it needs one.
-    pub(super) fn number(&mut self, row: &mut [Datum]) {
-        if let Some(position) = self.position {
-            row[position] = Datum::Int8(self.next);
-            self.next += 1;
-        }
     }
 }

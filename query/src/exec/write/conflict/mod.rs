@@ -57,7 +57,8 @@ impl<'a> Arbiter<'a> {
         })
     }
 
-    /// Writes the rows; answers those that were inserted or updated, each with its place.
+    /// Writes the rows; answers those that were inserted or updated, each with its place. A statement may write its
+    /// rows with several calls.
     pub(super) async fn run(
         &mut self,
         rows: Vec<(usize, Vec<Datum>)>,
@@ -77,7 +78,7 @@ impl<'a> Arbiter<'a> {
         // `replaced` has for each written row the place of its change among `self.changed`.
         let mut out = Vec::with_capacity(rows.len());
         let mut replaced = Vec::with_capacity(rows.len());
-        let mut changes = Changes::default();
+        let (mut changes, first_change) = (Changes::default(), self.changed.len());
         for ((place, row), keys) in rows.into_iter().zip(keys) {
             let decision = self.decide(&keys, cx).await?;
             match decision {
@@ -102,6 +103,7 @@ impl<'a> Arbiter<'a> {
 
         changes.lock_freed(cx).await?;
         changes.apply(cx)?;
+        foreign::note_changed(self.plan.target, &self.changed[first_change..], cx);
         self.note(&out, &replaced, cx)?;
         Ok(out)
     }
@@ -114,8 +116,6 @@ impl<'a> Arbiter<'a> {
         replaced: &[Option<usize>],
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        foreign::note_changed(self.plan.target, &self.changed, cx);
-
         // What an updated row has kept is not checked again.
         let old = |at: Option<usize>| Some(self.changed.get(at?)?.0.as_slice());
         let rows = written.iter().zip(replaced).map(|((_, row), at)| (old(*at), row.as_slice()));
