@@ -25,6 +25,11 @@ impl Vector {
             _ => 0,
         };
 
+        // `skip` would look at all rows once more.
+        if taken == count {
+            return Ok(());
+        }
+
         // What has no place in the vector, such as a numeric of another scale, changes its form.
         for row in rows.skip(taken) {
             self.push_raw(column.read(row)?)?;

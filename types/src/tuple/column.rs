@@ -16,12 +16,27 @@ impl Shape {
     /// Whether a row has this shape.
     #[inline]
     pub fn is_of(&self, row: &[u8]) -> bool {
-        row.starts_with(&self.0.head)
+        begins_with(row, &self.0.head)
     }
 
     /// The column that was given as number `column`. `None`: the rows were written before it existed.
     pub fn column(&self, column: usize) -> Option<Column<'_>> {
         self.0.places[column].map(|place| Column { fit: &self.0, place })
+    }
+}
+
+/// `starts_with` for a head of a few bytes. Scans ask this of each row, and a call of `memcmp` costs more than to
+/// compare a few words here.
+#[inline]
+fn begins_with(row: &[u8], head: &[u8]) -> bool {
+    let Some(start) = row.get(..head.len()) else { return false };
+    match (start.last_chunk::<4>(), head.last_chunk::<4>()) {
+        // The last word may overlap the one before it.
+        (Some(last), Some(wanted)) => {
+            let mut words = start.as_chunks::<4>().0.iter().zip(head.as_chunks::<4>().0);
+            last == wanted && words.all(|(word, wanted)| word == wanted)
+        }
+        _ => start == head,
     }
 }
 
@@ -135,5 +150,20 @@ mod tests {
         assert_eq!(decimals.decimals(rows(), 3, &mut wide), Ok(0));
         assert_eq!(decimals.decimals(rows(), 2, &mut wide), Ok(5));
         assert_eq!(wide, [0, 100, 200, 300, 400]);
+    }
+
+    #[test]
+    fn a_head_is_compared_to_its_last_byte() {
+        use super::begins_with;
+
+        let row: Vec<u8> = (0..20).collect();
+        for length in 0..=row.len() {
+            assert!(begins_with(&row, &row[..length]));
+            for at in 0..length {
+                let mut other = row[..length].to_vec();
+                other[at] ^= 1;
+                assert!(!begins_with(&row, &other) && !begins_with(&row[..at], &row[..length]));
+            }
+        }
     }
 }
