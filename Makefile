@@ -43,8 +43,9 @@ fmt:
 clippy:
 	cargo clippy $(QUICKER) --release --locked --workspace --all-targets -- -D warnings
 
+# With `--package` the dependencies would get other features than in `tests`, and all crates would be compiled twice.
 edges:
-	cargo test $(QUICKER) --release --locked --package sharddb-server --test edges
+	cargo test $(QUICKER) --release --locked --workspace --test edges
 
 # Licences, sources and banned crates (deny.toml), where cargo-deny is installed.
 deny:
