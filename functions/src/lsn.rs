@@ -28,7 +28,7 @@ fn bytes_of(value: &Numeric) -> SqlResult<i128> {
 }
 
 fn out_of_range() -> SqlError {
-    SqlError::new(sqlstate::NUMERIC_VALUE_OUT_OF_RANGE, "pg_lsn out of range")
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "pg_lsn out of range")
 }
 
 fn moved(from: &Datum, by: &Datum, verb: &str, sign: i128) -> SqlResult<Datum> {
@@ -64,8 +64,7 @@ fn from_number(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         return Err(SqlError::not_supported("cannot convert NaN to pg_lsn"));
     }
     let bits = bytes_of(number).ok().and_then(|bytes| u64::try_from(bytes).ok());
-    let bits = bits
-        .ok_or_else(|| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "pg_lsn out of range"))?;
+    let bits = bits.ok_or_else(out_of_range)?;
     Ok(Datum::Int8(lsn::from_bits(bits)))
 }
 

@@ -62,8 +62,10 @@ fn abbreviate_network(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let inet = inet_of(&args[0])?;
     let shown = inet.show(true);
     let IpAddr::V4(address) = inet.address else {
-        // The zeros behind the network are left out, but not those of the whole address.
-        let short = shown.split_once("::/").filter(|(network, _)| !network.is_empty());
+        // The zeros behind the network are left out, but not those in it. At least two groups are shown.
+        let groups = usize::from(inet.bits.div_ceil(16)).max(2);
+        let is_whole = |(network, _): &(&str, &str)| network.split(':').count() >= groups;
+        let short = shown.split_once("::/").filter(is_whole);
         let short = short.map(|(network, bits)| format!("{network}/{bits}"));
         return text_result(short.unwrap_or(shown));
     };

@@ -9,7 +9,7 @@ use types::oid::{ANY, INT8};
 use types::{Datum, SqlResult, tuple};
 
 #[derive(Default)]
-struct Count(i64);
+pub(super) struct Count(i64);
 
 impl AggState for Count {
     fn update(&mut self, _: &[Datum], _: &EvalContext<'_>) -> SqlResult<()> {

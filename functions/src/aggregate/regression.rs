@@ -1,5 +1,6 @@
 //! `corr`, `covar_*` and `regr_*`: aggregates of pairs (y, x).
 
+use super::count::Count;
 use super::variance::{merged, put_floats, take_floats};
 use super::{splittable, start};
 use crate::arithmetic::float_problem;
@@ -150,28 +151,6 @@ outcomes! {
     };
 }
 
-/// `regr_count` counts pairs.
-#[derive(Default)]
-struct PairCount(State<AverageX>);
-
-impl AggState for PairCount {
-    fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
-        self.0.update(args, context)
-    }
-
-    fn merge(&mut self, encoded: &[u8]) -> SqlResult<()> {
-        self.0.merge(encoded)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) {
-        self.0.encode(out);
-    }
-
-    fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
-        Ok(Datum::Int8(self.0.0.n as i64))
-    }
-}
-
 const FF: &[types::Oid] = &[FLOAT8, FLOAT8];
 
 pub(super) const AGGREGATES: &[Aggregate] = &[
@@ -186,5 +165,5 @@ pub(super) const AGGREGATES: &[Aggregate] = &[
     splittable("regr_slope", FF, FLOAT8, start::<State<Slope>>),
     splittable("regr_intercept", FF, FLOAT8, start::<State<Intercept>>),
     splittable("regr_r2", FF, FLOAT8, start::<State<Fit>>),
-    splittable("regr_count", FF, INT8, start::<PairCount>),
+    splittable("regr_count", FF, INT8, start::<Count>),
 ];

@@ -123,6 +123,9 @@ fn total<T: Copy + Default + Into<i128>>(column: &Typed<T>, rows: Range<usize>) 
 state!(SmallSum(Integers), |state| {
     i64::try_from(state.sum).map(Datum::Int8).map_err(|_| SqlError::out_of_range("bigint"))
 });
+state!(MoneySum(Integers), |state| {
+    i64::try_from(state.sum).map(Datum::Int8).map_err(|_| SqlError::out_of_range("money"))
+});
 state!(BigSum(Integers), |state| Ok(Datum::Numeric(Arc::new(state.numeric()))));
 state!(IntegerAverage(Integers), |state| average(&state.numeric(), state.count));
 
@@ -251,7 +254,7 @@ pub(super) const AGGREGATES: &[Aggregate] = &[
     splittable("sum", &[INT2], INT8, start::<SmallSum>),
     splittable("sum", &[INT4], INT8, start::<SmallSum>),
     splittable("sum", &[INT8], NUMERIC, start::<BigSum>),
-    splittable("sum", &[MONEY], MONEY, start::<SmallSum>),
+    splittable("sum", &[MONEY], MONEY, start::<MoneySum>),
     splittable("sum", &[FLOAT4], FLOAT4, start::<RealSum>),
     splittable("sum", &[FLOAT8], FLOAT8, start::<FloatSum>),
     splittable("sum", &[NUMERIC], NUMERIC, start::<NumericSum>),

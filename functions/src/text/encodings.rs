@@ -77,10 +77,14 @@ fn decode_by_table(
     if has_problem {
         let valid = text.split('\u{fffd}').next().unwrap_or_default();
         let at = encoding.encode(valid).0.len().min(bytes.len().saturating_sub(1));
-        let message = format!("invalid byte sequence for encoding \"{name}\": 0x{:02x}", bytes[at]);
-        return Err(SqlError::new(sqlstate::CHARACTER_NOT_IN_REPERTOIRE, message));
+        return Err(invalid_byte(name, bytes[at]));
     }
     Ok(text.into_owned())
+}
+
+fn invalid_byte(encoding: &str, byte: u8) -> SqlError {
+    let message = format!("invalid byte sequence for encoding \"{encoding}\": 0x{byte:02x}");
+    SqlError::new(sqlstate::CHARACTER_NOT_IN_REPERTOIRE, message)
 }
 
 /// A text as bytes in an encoding.
@@ -120,8 +124,17 @@ pub(super) fn encode(text: &str, encoding: usize) -> SqlResult<Vec<u8>> {
     }
 }
 
+/// The text in a `bytea`. No text has a zero byte in it, whatever its encoding.
+fn decode_argument(argument: &Datum, encoding: usize) -> SqlResult<String> {
+    let bytes = bytes_of(argument)?;
+    if bytes.contains(&0) {
+        return Err(invalid_byte(ENCODINGS[encoding].0, 0));
+    }
+    decode(bytes, encoding)
+}
+
 fn convert_from(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    text_result(decode(bytes_of(&args[0])?, named(text_of(&args[1])?, "source")?)?)
+    text_result(decode_argument(&args[0], named(text_of(&args[1])?, "source")?)?)
 }
 
 fn convert_to(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -132,7 +145,7 @@ fn convert_to(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn convert(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let from = named(text_of(&args[1])?, "source")?;
     let to = named(text_of(&args[2])?, "destination")?;
-    Ok(Bytes::from(encode(&decode(bytes_of(&args[0])?, from)?, to)?).put())
+    Ok(Bytes::from(encode(&decode_argument(&args[0], from)?, to)?).put())
 }
 
 /// The length of a text in characters of an encoding.
@@ -142,7 +155,7 @@ fn length(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         let message = format!("invalid encoding name \"{name}\"");
         SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
     })?;
-    Ok(Datum::Int4(decode(bytes_of(&args[0])?, encoding)?.chars().count() as i32))
+    Ok(Datum::Int4(decode_argument(&args[0], encoding)?.chars().count() as i32))
 }
 
 fn numbered(datum: &Datum) -> SqlResult<Option<&'static (&'static str, i32, Code)>> {

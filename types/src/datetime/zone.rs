@@ -74,6 +74,8 @@ pub fn zone_of_text(name: &str) -> Option<TimeZone> {
     abbreviated_zone(name)
         .or_else(|| named_zone(name).map(TimeZone::Named))
         .or_else(|| posix_zone(name))
+        // Here a plain number is hours west, as if it had a sign.
+        .or_else(|| posix_zone(&format!("+{name}")))
 }
 
 /// The zone of an offset such as `+02` or `-10:30`, whose `+` means east.
