@@ -3,23 +3,24 @@
 //! A loaded catalog makes its types known to the process. The type of a relation's rows follows
 //! when something uses it: a column, a cast.
 
-use crate::descriptor::{Descriptor, Header, Oid, TypeBody};
+use crate::descriptor::{Descriptor, Header, Oid, Type, TypeBody};
 use crate::snapshot::{CatalogSnapshot, PG_CATALOG, PUBLIC};
 use grammar::keywords::quoted;
 use std::sync::Arc;
-use types::{Composite, Definition, DefinitionKind, Field, RowType, Shape};
+use types::{Composite, Definition, DefinitionKind, Field, RowType};
 
 impl CatalogSnapshot {
-    /// Makes known what an object of this catalog says of types.
-    pub fn define(&self, object: &Descriptor) {
-        match object {
+    /// Makes known what an object of this catalog says of types. A session may load the catalog, but its drafts
+    /// have no part in that.
+    pub(crate) fn define(&self, object: &Descriptor) {
+        types::without_drafts(|| match object {
             Descriptor::Type(ty) => {
                 // The row type of a relation is made known when something uses it, as a field does
                 // here.
                 if let TypeBody::Composite(body) = &ty.body {
                     body.attributes.iter().for_each(|field| self.define_rows(field.ty.oid));
                 }
-                types::define(ty.definition(self.sql_name(&ty.header)));
+                types::define(self.definition(ty));
             }
             Descriptor::Table(table) => {
                 // A column may hold rows of another table, as `x` does in `CREATE TABLE u (x t)`.
@@ -35,23 +36,40 @@ impl CatalogSnapshot {
                 view.columns.iter().for_each(|column| self.define_rows(column.ty.oid));
             }
             _ => {}
-        }
+        });
     }
 
     /// Makes the type of a relation's rows known; any other type is already.
     pub fn define_rows(&self, type_oid: Oid) {
-        let (header, row, array, fields) = match self.object_with(type_oid) {
-            Some(Descriptor::Table(table)) => {
+        let Some(definition) = self.object_with(type_oid).and_then(|of| self.rows_of(of)) else {
+            return;
+        };
+        let DefinitionKind::Composite(Composite { row_type, .. }) = definition.kind.clone() else {
+            return;
+        };
+        types::define(definition);
+        self.define_parts(&row_type);
+    }
+
+    /// A type as values are read and printed by it.
+    pub fn definition(&self, ty: &Type) -> Definition {
+        ty.definition(self.sql_name(&ty.header))
+    }
+
+    /// The same for the type of a relation's rows.
+    pub fn rows_of(&self, relation: &Descriptor) -> Option<Definition> {
+        let (header, row, array, fields) = match relation {
+            Descriptor::Table(table) => {
                 let columns = table.visible_columns();
                 let fields = columns.map(|column| (column.id, column.name.as_str(), column.ty));
                 (&table.header, table.row_type, table.array_type, fields.collect::<Vec<_>>())
             }
-            Some(Descriptor::View(view)) => {
+            Descriptor::View(view) => {
                 let columns = (1..).zip(&view.columns);
                 let fields = columns.map(|(number, c)| (number, c.name.as_str(), c.ty));
                 (&view.header, view.row_type, view.array_type, fields.collect())
             }
-            _ => return,
+            _ => return None,
         };
 
         // Stored values hold their fields under these numbers, so they stay readable when a column
@@ -60,64 +78,23 @@ impl CatalogSnapshot {
         let field = |(_, name, ty): &(u32, &str, _)| Field { name: (*name).into(), ty: *ty };
         let row_type = Arc::new(RowType { fields: fields.iter().map(field).collect() });
 
-        types::define(Definition {
+        Some(Definition {
             oid: row,
             array_oid: array,
             version: header.version,
             name: header.name.clone(),
             array_name: format!("_{}", header.name),
             sql_name: self.sql_name(header),
-            kind: DefinitionKind::Composite(Composite { row_type: row_type.clone(), numbers }),
-        });
-        self.define_parts(&row_type);
+            kind: DefinitionKind::Composite(Composite { row_type, numbers }),
+        })
     }
 
-    /// The same for the types of the fields of a relation's rows, which may be such types too.
+    /// Makes the types of the fields of a relation's rows known, which may be such types too.
     fn define_parts(&self, row_type: &RowType) {
         for field in &row_type.fields {
             if types::type_by_oid(field.ty.oid).is_none() {
                 self.define_rows(field.ty.oid);
             }
-        }
-    }
-
-    /// The fields of a composite type by the names that this catalog has for them. The process knows them as
-    /// they were committed, while a transaction that renames one uses the new name at once.
-    pub fn fields_of(&self, type_oid: Oid) -> Option<Arc<RowType>> {
-        let Shape::Composite(known) = &types::type_by_oid(type_oid)?.shape else { return None };
-        let names = self.field_names(type_oid);
-        let fields = &known.row_type.fields;
-        let committed = known.numbers.iter().copied().zip(fields.iter().map(|field| &*field.name));
-        if committed.eq(names.iter().copied()) {
-            return Some(known.row_type.clone());
-        }
-
-        // Fields that the transaction has added or dropped count from its commit on.
-        let renamed = known.numbers.iter().zip(fields).map(|(number, field)| {
-            let own = names.iter().find(|(own, _)| own == number);
-            Field { name: own.map_or_else(|| field.name.clone(), |own| own.1.into()), ty: field.ty }
-        });
-        Some(Arc::new(RowType { fields: renamed.collect() }))
-    }
-
-    /// The numbers and names of a composite type's fields.
-    fn field_names(&self, type_oid: Oid) -> Vec<(u32, &str)> {
-        match self.object_with(type_oid) {
-            Some(Descriptor::Type(ty)) => match &ty.body {
-                TypeBody::Composite(body) => body
-                    .attributes
-                    .iter()
-                    .map(|field| (field.number, field.name.as_str()))
-                    .collect(),
-                _ => Vec::new(),
-            },
-            Some(Descriptor::Table(table)) => {
-                table.visible_columns().map(|column| (column.id, column.name.as_str())).collect()
-            }
-            Some(Descriptor::View(view)) => {
-                (1..).zip(&view.columns).map(|(number, c)| (number, c.name.as_str())).collect()
-            }
-            _ => Vec::new(),
         }
     }
 

@@ -47,7 +47,7 @@ pub use plain_strings::standard_strings;
 pub use query::Sample;
 pub use reference::{
     References, column_reference, function_reference, plain_name, referenced_column,
-    referenced_columns, referenced_object, renumbered, type_reference, with_names,
+    referenced_columns, referenced_object, renumbered, type_reference, with_names, with_operators,
 };
 pub use relations::relations_read;
 pub use statement::{copy_condition, is_header_match, is_move};

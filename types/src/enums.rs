@@ -63,6 +63,11 @@ fn unsafe_use(type_oid: Oid, label: &str, settings: &Settings) -> SqlError {
         .with_hint("New enum values must be committed before they can be used.")
 }
 
+/// True for enums and for types with values of an enum in them, for example arrays.
+pub fn has_labels(type_oid: Oid) -> bool {
+    crate::has_part(type_oid, &|part| labels_of(part).is_some())
+}
+
 /// The label of a value; `None` where the type is no enum.
 pub fn label_of(type_oid: Oid, key: &[u8]) -> Option<&'static str> {
     let labels = labels_of(type_oid)?;

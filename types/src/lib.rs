@@ -58,7 +58,7 @@ pub use base::codec::Direction;
 pub use datetime::Interval;
 pub use datum::Datum;
 pub use domain::{DomainChecker, about_domain, check_domain, null_of, set_domain_checker};
-pub use enums::{first_keys, is_usable, key_between, label_of, type_in_sight};
+pub use enums::{first_keys, has_labels, is_usable, key_between, label_of, type_in_sight};
 pub use error::{ErrorFields, Origin, Severity, SqlError, SqlResult, SqlState};
 pub use float::brief_float;
 pub use inet::Inet;
@@ -70,11 +70,11 @@ pub use range::{Bound, Range};
 pub use record::{Field, Record, RowType};
 pub use reg::is_reg;
 pub use registry::{
-    BUILT_IN_MAX, BaseType, Composite, Definition, DefinitionKind, Domain, EnumLabel, Shape,
-    TypeInfo, TypeKind, all_types, array_of, base_oid, base_type, code_of, define, domain_of,
-    element_of, extension_code, fields_of, format_type, is_defined, is_extension_code, labels_of,
-    multirange_of, own_base_type, plain_type, put_definitions, range_of, sql_name, subtype_of,
-    take_definitions, type_by_name, type_by_oid,
+    BUILT_IN_MAX, BaseType, Composite, Definition, DefinitionKind, Domain, Drafts, EnumLabel,
+    Shape, TypeInfo, TypeKind, all_types, array_of, base_oid, base_type, code_of, define,
+    domain_of, element_of, extension_code, fields_of, format_type, has_part, is_defined,
+    is_extension_code, labels_of, multirange_of, own_base_type, plain_type, put_definitions,
+    range_of, sql_name, subtype_of, take_definitions, type_by_name, type_by_oid, without_drafts,
 };
 pub use settings::{
     ByteaOutput, DateOrder, DateStyle, IntervalStyle, Names, ObjectNames, Settings, TimeZone,

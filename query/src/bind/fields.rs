@@ -1,18 +1,14 @@
 //! Whether what the catalog keeps as text reads a field of a composite type.
 
+use super::BindContext;
 use super::catalog_view::CatalogView;
-use super::notes::{Meaning, Notes};
+use super::kept_places::Places;
+use super::notes::Meaning;
 use super::printed::bind_view_query;
-use super::query::{Clause, Level};
-use super::scope::Scope;
-use super::uses::bind_view;
-use super::{BindContext, Binder};
 use crate::plan::expr::{Expr, ExprKind};
-use catalog::{Table, View};
-use sqlparser::ast::Statement;
+use catalog::View;
 use std::ops::Range;
-use std::sync::Arc;
-use types::{Oid, SqlError, SqlType};
+use types::{Oid, SqlError};
 
 /// A field of a composite type.
 #[derive(Clone, Copy, Debug)]
@@ -30,65 +26,8 @@ impl FieldOf<'_> {
         Ok(is_read)
     }
 
-    /// The places in the text of an expression where it names the field.
-    pub fn places_in_expression(
-        self,
-        table: &Table,
-        context: &BindContext<'_>,
-    ) -> Result<Vec<Range<usize>>, SqlError> {
-        let mut binder = Binder::new(context);
-        let (item, _) = binder.table_item(table, &table.name, &[], None)?;
-        let scope = Scope { items: vec![item], ..Scope::default() };
-        self.places_over(&mut binder, &scope)
-    }
-
-    /// The same for WHEN of a trigger.
-    pub fn places_in_rows(
-        self,
-        table: &Arc<Table>,
-        context: &BindContext<'_>,
-    ) -> Result<Vec<Range<usize>>, SqlError> {
-        let mut binder = Binder::new(context);
-        let scope = binder.rows_in_sight(table)?;
-        self.places_over(&mut binder, &scope)
-    }
-
-    /// The same for a condition of a domain.
-    pub fn places_in_condition(
-        self,
-        base: SqlType,
-        context: &BindContext<'_>,
-    ) -> Result<Vec<Range<usize>>, SqlError> {
-        let mut binder = Binder::new(context);
-        let scope = binder.domain_value(base);
-        self.places_over(&mut binder, &scope)
-    }
-
-    /// The same for the query of a view, which is the text of the context.
-    pub fn places_in_view(
-        self,
-        view: &View,
-        context: &BindContext<'_>,
-    ) -> Result<Vec<Range<usize>>, SqlError> {
-        let Statement::Query(query) = grammar::parse_statement(context.sql)? else {
-            return Err(SqlError::internal("the query of a view is another statement"));
-        };
-        Ok(self.named_in(bind_view(&query, &view.sources, context)?.places))
-    }
-
-    fn places_over(
-        self,
-        binder: &mut Binder<'_>,
-        scope: &Scope<'_>,
-    ) -> Result<Vec<Range<usize>>, SqlError> {
-        binder.levels.push(Level { clause: Clause::Select, ..Level::default() });
-        binder.notes = Some(Notes::default());
-        binder.expr(&grammar::parse_expression(binder.context.sql)?, scope)?;
-        Ok(self.named_in(binder.notes.take().unwrap_or_default().places()))
-    }
-
     /// Those of the places at which a text names the field.
-    pub fn named_in(self, places: Vec<(Range<usize>, Meaning)>) -> Vec<Range<usize>> {
+    pub fn named_in(self, places: Places) -> Vec<Range<usize>> {
         let is_named = |meaning: &Meaning| match meaning {
             Meaning::Field(ty, name) => (*ty, name.as_str()) == (self.ty, self.name),
             _ => false,

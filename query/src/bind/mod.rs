@@ -21,6 +21,7 @@ mod fields;
 mod guard;
 mod inherit;
 mod kept_condition;
+pub mod kept_places;
 mod marks;
 mod names;
 pub mod notes;

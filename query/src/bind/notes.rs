@@ -24,7 +24,7 @@ pub enum Meaning {
     Type(Oid, String),
     /// The name of a field, and the composite type that it is a field of.
     Field(Oid, String),
-    /// A literal whose look depends on settings, as it reads under any.
+    /// A literal whose look depends on settings or on the labels of an enum, as it reads now under any settings.
     Literal(String),
     /// A relation in FROM, with its alias unless that names columns.
     Source(SourceUse),
@@ -51,6 +51,8 @@ pub struct Notes {
     operators: RefCell<Vec<Oid>>,
     /// Primary keys by which further columns follow from those of GROUP BY.
     keys: RefCell<Vec<Oid>>,
+    /// The types of the relations whose whole rows it reads.
+    whole_rows: RefCell<Vec<Oid>>,
     /// What statements write to is noted, too.
     has_targets: bool,
     /// Relations that the statement itself names, with the columns that stand for theirs.
@@ -89,6 +91,11 @@ impl Notes {
         keys.sort_unstable();
         keys.dedup();
         keys
+    }
+
+    /// The types of the relations whose whole rows the statement reads.
+    pub(super) fn whole_rows(&self) -> Vec<Oid> {
+        self.whole_rows.borrow().clone()
     }
 
     /// The relations that the statement names, each once.
@@ -135,6 +142,13 @@ impl Binder<'_> {
         }
     }
 
+    /// Notes that a row of this type is read as one value. Rows of subqueries do not count.
+    pub(super) fn note_whole_row(&self, row_type: Oid) {
+        if let Some(notes) = self.notes.as_ref().filter(|_| row_type != oid::RECORD) {
+            notes.whole_rows.borrow_mut().push(row_type);
+        }
+    }
+
     /// Notes a primary key that makes GROUP BY enough.
     pub(super) fn note_key(&self, constraint: Oid) {
         if let Some(notes) = &self.notes {
@@ -145,7 +159,7 @@ impl Binder<'_> {
     /// Notes the value of a literal: a date is not to be read under other settings later.
     pub(super) fn note_value(&self, text: &str, value: &Datum, ty: SqlType) {
         if self.notes.is_some()
-            && is_ambiguous(ty.oid)
+            && (is_ambiguous(ty.oid) || types::has_labels(ty.oid))
             && let Some(span) = self.literals.get(&(text.as_ptr() as usize))
         {
             self.note(*span, *span, || {

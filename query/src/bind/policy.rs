@@ -161,6 +161,7 @@ impl Binder<'_> {
             columns: shown.collect(),
             qualified_only: false,
             table: Some(table.oid),
+            view: None,
         };
 
         // What its subqueries read is read with the rights of the role that reads the table.

@@ -9,7 +9,6 @@ use super::scope::{Item, Scope, ScopeColumn};
 use crate::plan::expr::{Expr, ExprKind};
 use crate::print::tree::Form;
 use catalog::{Oid, Table};
-use functions::quote_identifier;
 use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
 use types::{Field, RowType, SqlError, SqlType, oid};
@@ -139,14 +138,14 @@ impl Binder<'_> {
             return Expr::column(only.id, only.ty);
         }
         let table = item.table.and_then(|oid| self.context.catalog.table_by_oid(oid));
-        let row = self.row_value(table.as_deref(), item.table, &columns);
+        let row = self.row_value(table.as_deref(), item.table.or(item.view), &columns);
+        self.note_whole_row(row.ty.oid);
 
         let row = self.if_present(item, row);
         match first {
             Some(first) => {
-                let ty = table
-                    .as_ref()
-                    .map_or_else(|| "record".to_owned(), |t| quote_identifier(&t.name));
+                let own = table.as_ref().map(|table| table.row_type).filter(|oid| *oid != 0);
+                let ty = own.map_or(row.ty, SqlType::new);
                 self.formed(row, || Form::Row(first, ty))
             }
             None => row,

@@ -32,12 +32,14 @@ pub struct Item {
     pub qualified_only: bool,
     /// The table that the reference names; `None` for views, subqueries and functions.
     pub table: Option<Oid>,
+    /// The view that the reference names.
+    pub view: Option<Oid>,
 }
 
 impl Item {
     /// A reference to rows that are no table's own: those of a subquery, a function, a view.
     pub(super) fn new(name: String, columns: Vec<ScopeColumn>) -> Item {
-        Item { name, schema: None, columns, qualified_only: false, table: None }
+        Item { name, schema: None, columns, qualified_only: false, table: None, view: None }
     }
 }
 

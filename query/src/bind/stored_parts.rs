@@ -1,6 +1,6 @@
 //! What does not stay as it is in the text of an expression that the catalog keeps.
 
-use super::notes::{Meaning, Notes};
+use super::notes::Meaning;
 use super::scope::Scope;
 use super::{BindContext, Binder};
 use catalog::Oid;
@@ -22,6 +22,8 @@ pub enum StoredPart {
     Type(Oid, String),
     /// A literal, as it reads under any settings.
     Literal(String),
+    /// An operator of a user. It has no place: the text keeps its symbol.
+    Operator(Oid),
 }
 
 /// What does not stay as it is in the text of an expression that was checked before, in order.
@@ -47,15 +49,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
         target: Option<SqlType>,
     ) -> Result<Vec<(Range<usize>, StoredPart)>, SqlError> {
-        self.notes = Some(Notes::default());
-        let bound = self.expr(&grammar::parse_expression(self.context.sql)?, scope)?;
-
-        // A literal is noted when it gets its type, which may be that of the target.
-        if let Some(target) = target {
-            self.assign(bound, target, "")?;
-        }
-
-        let notes = self.notes.take().unwrap_or_default();
+        let notes = self.noted(scope, target)?;
         let named = |(place, meaning)| match meaning {
             Meaning::Column(id) => {
                 let column = self.meta(id);
@@ -70,6 +64,7 @@ impl Binder<'_> {
             // Only queries have a FROM clause and a select list. Fields are kept by their names.
             Meaning::Source(_) | Meaning::Star(_) | Meaning::Field(..) => None,
         };
-        Ok(notes.places().into_iter().filter_map(named).collect())
+        let operators = notes.operators().into_iter().map(|oid| (0..0, StoredPart::Operator(oid)));
+        Ok(notes.places().into_iter().filter_map(named).chain(operators).collect())
     }
 }

@@ -3,11 +3,11 @@
 use super::notes::{Meaning, Notes};
 use super::scope::Scope;
 use super::{BindContext, Binder, OutputColumn, Parameters};
-use crate::plan::expr::{ColId, ExprKind};
+use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::Rel;
 use catalog::{Oid, ViewSource};
 use sqlparser::ast;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use types::SqlError;
 
@@ -81,15 +81,8 @@ pub fn uses_of_statement<'a>(
 impl Binder<'_> {
     /// What was noted while a plan was made.
     pub(super) fn uses(&mut self, rel: &Rel) -> Uses {
-        // A column is used where an expression reads it.
-        let mut used: BTreeSet<ColId> = BTreeSet::new();
-        rel.visit_exprs(&mut |expr| {
-            if let ExprKind::Column(id, _) = expr.kind {
-                used.insert(id);
-            }
-        });
-
         let notes = self.notes.take().unwrap_or_default();
+        let used = used_columns(rel, notes.whole_rows());
         let (places, operators, keys) = (notes.places(), notes.operators(), notes.keys());
         let sources = notes.sources().into_iter().map(|(mut source, ids)| {
             // A relation that is named twice has its columns twice, one list behind the other.
@@ -101,4 +94,30 @@ impl Binder<'_> {
         });
         Uses { places, sources: sources.collect(), operators, keys }
     }
+}
+
+/// The columns that expressions read. `whole_rows`: the types of relations whose rows are read as one value, as in
+/// `to_json(t)`. Such a value has the columns that the relation has by then, so it needs none of them.
+fn used_columns(rel: &Rel, mut whole_rows: Vec<Oid>) -> BTreeSet<ColId> {
+    // A query that takes fields out of such a value needs them.
+    rel.visit_exprs(&mut |expr| {
+        if let ExprKind::Field(row, _) = &expr.kind {
+            whole_rows.retain(|ty| *ty != row.ty.oid);
+        }
+    });
+
+    let mut reads: BTreeMap<ColId, i64> = BTreeMap::new();
+    let mut count = |expr: &Expr, by| {
+        if let ExprKind::Column(id, _) = expr.kind {
+            *reads.entry(id).or_default() += by;
+        }
+    };
+    rel.visit_exprs(&mut |expr| match &expr.kind {
+        // The walk comes to each of these columns too, and counts it.
+        ExprKind::Row(_, columns) if whole_rows.contains(&expr.ty.oid) => {
+            columns.iter().for_each(|column| count(column, -1));
+        }
+        _ => count(expr, 1),
+    });
+    reads.into_iter().filter(|(_, count)| *count > 0).map(|(id, _)| id).collect()
 }

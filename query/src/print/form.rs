@@ -5,7 +5,7 @@ use super::constant::Label;
 use super::tree::{Form, Special};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use functions::quote_identifier as quoted;
-use types::{Datum, oid};
+use types::{Datum, SqlType, oid};
 
 impl Printer<'_> {
     pub(super) fn form(&mut self, form: &Form, is_output: bool) {
@@ -48,7 +48,7 @@ impl Printer<'_> {
                 self.out.push_str(&name);
             }
             // The whole row of a table, as in `SELECT t FROM t`.
-            Form::Row(member, ty) => self.whole_row(*member, ty, is_output),
+            Form::Row(member, ty) => self.whole_row(*member, *ty, is_output),
         }
     }
 
@@ -67,13 +67,13 @@ impl Printer<'_> {
     }
 
     /// `t.*`; as an output it needs its type, or it would stand for all columns one by one.
-    fn whole_row(&mut self, member: ColId, ty: &str, is_output: bool) {
+    fn whole_row(&mut self, member: ColId, ty: SqlType, is_output: bool) {
         if let Some((Some(table), _)) = self.columns.get(&member) {
             let table = quoted(table);
             self.out.push_str(&format!("{table}.*"));
         }
         if is_output {
-            self.out.push_str(&format!("::{ty}"));
+            self.type_label(ty);
         }
     }
 

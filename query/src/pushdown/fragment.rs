@@ -10,10 +10,10 @@ use functions::Aggregate;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::tuple::{put_value, put_varint, take_value, take_varint};
-use types::{Datum, Oid, SqlType};
+use types::{Datum, Drafts, Oid, SqlType};
 
 /// Version of the encoding.
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 
 /// Work to be done over rows.
 #[derive(Clone, Debug)]
@@ -131,16 +131,20 @@ impl Fragment {
         out
     }
 
-    /// Decodes.
-    pub fn decode(bytes: &[u8]) -> Result<Fragment, CodecError> {
+    /// Decodes. It has to run with the drafts of types that come with it.
+    pub fn decode(bytes: &[u8]) -> Result<(Fragment, Drafts), CodecError> {
         let rest = &mut &bytes[..];
 
         // A node with another version of the program may encode fragments in another way.
         if take_byte(rest)? != VERSION {
             return Err(CodecError("fragment version"));
         }
-        types::take_definitions(rest)?;
+        let drafts = types::take_definitions(rest)?;
+        Ok((drafts.apply(|| Fragment::take(rest))?, drafts))
+    }
 
+    /// Reads what follows the definitions of types.
+    fn take(rest: &mut &[u8]) -> Result<Fragment, CodecError> {
         let count = take_count(rest)?;
         // A damaged length must not reserve much memory.
         let mut columns = Vec::with_capacity(count.min(1024));

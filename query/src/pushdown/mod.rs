@@ -12,6 +12,7 @@
 //! Functions and operators travel by name and argument types: both sides look them up in the same
 //! registry, and a node that does not know one refuses the fragment.
 
+mod drafted;
 mod expr_codec;
 mod expr_decode;
 mod fragment;

@@ -1,6 +1,7 @@
 //! Runs fragments over rows: on the shard, or at the coordinator over rows merged with a
 //! transaction's own writes.
 
+use super::drafted::with_drafts;
 use super::fragment::Fragment;
 use super::partners::Partners;
 use super::sample::Sample;
@@ -31,8 +32,9 @@ impl Pushdown for FragmentHost {
         if let Some(sample) = Sample::begin(fragment) {
             return sample;
         }
-        let fragment = Fragment::decode(fragment).map_err(damaged)?;
-        Ok(Box::new(Run::new(fragment)))
+        let (fragment, drafts) = Fragment::decode(fragment).map_err(damaged)?;
+        let run = Box::new(drafts.apply(|| Run::new(fragment)));
+        Ok(with_drafts(run, drafts))
     }
 }
 

@@ -67,10 +67,10 @@ impl Ddl<'_> {
         if table.indexes.iter().all(|index| index.predicate.is_none()) {
             return Ok(None);
         }
-        let (view, settings) = (self.view(), self.shared.settings());
+        let (view, settings) = (Arc::new(self.view().without_rules()), self.shared.settings());
 
         // The plan of a write has the predicates of the indexes. DELETE needs no values for it.
-        let sql = format!("DELETE FROM {}", view.display_name(table.oid));
+        let sql = format!("DELETE FROM ONLY {}", view.display_name(table.oid));
         let statement = grammar::parse_statement(&sql)?;
         let planned = plan_statement(&view, &statement, &sql, &[], &settings)?;
         let context = Context { host: view.for_functions(), settings };

@@ -6,7 +6,7 @@ use super::Ddl;
 use crate::session::quote::literal;
 use crate::session::stored::expression_text;
 use catalog::{Oid, Table};
-use grammar::{column_reference, function_reference, type_reference};
+use grammar::{column_reference, function_reference, type_reference, with_operators};
 use query::bind::notes::spliced;
 use query::bind::{self, BindContext, StoredPart};
 use sqlparser::ast::Expr;
@@ -63,19 +63,24 @@ impl Ddl<'_> {
         let context =
             BindContext { sql: &text, catalog: &*view, settings: &settings, param_types: &[] };
 
-        let kept = |(place, part): (Range<usize>, StoredPart)| match part {
-            StoredPart::Column { row: None, number } => (place, column_reference(number)),
-            StoredPart::Column { row: Some(row), number } => {
-                (place, format!("{row}.{}", column_reference(number)))
-            }
-            StoredPart::Relation(oid) => relation_constant(&text, &place, oid),
-            StoredPart::Function(oid, name) => (place, function_reference(oid, &name)),
-            StoredPart::Type(oid, name) => (place, type_reference(oid, &name)),
-            StoredPart::Literal(value) => (place, literal(&value)),
-        };
-
-        let parts = parts_of(&context)?;
-        Ok(spliced(&text, &parts.into_iter().map(kept).collect::<Vec<_>>()))
+        let (mut edits, mut operators) = (Vec::new(), Vec::new());
+        for (place, part) in parts_of(&context)? {
+            edits.push(match part {
+                StoredPart::Column { row: None, number } => (place, column_reference(number)),
+                StoredPart::Column { row: Some(row), number } => {
+                    (place, format!("{row}.{}", column_reference(number)))
+                }
+                StoredPart::Relation(oid) => relation_constant(&text, &place, oid),
+                StoredPart::Function(oid, name) => (place, function_reference(oid, &name)),
+                StoredPart::Type(oid, name) => (place, type_reference(oid, &name)),
+                StoredPart::Literal(value) => (place, literal(&value)),
+                StoredPart::Operator(oid) => {
+                    operators.push(oid);
+                    continue;
+                }
+            });
+        }
+        Ok(with_operators(spliced(&text, &edits), &operators))
     }
 }
 

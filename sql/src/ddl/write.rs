@@ -1,6 +1,6 @@
 //! Descriptors are written, replaced and removed.
 
-use super::{Ddl, data_type};
+use super::Ddl;
 use crate::session::errors;
 use catalog::{Descriptor, Oid, Table, store};
 use std::sync::Arc;
@@ -36,26 +36,17 @@ impl Ddl<'_> {
         if let Descriptor::Table(table) = &descriptor {
             self.note_storage(table.storage_id);
         }
-        let made_type = matches!(descriptor, Descriptor::Type(_)).then(|| descriptor.oid());
+        let made_type = match &descriptor {
+            Descriptor::Type(ty) => Some(self.view().catalog.definition(ty)),
+            _ => None,
+        };
         let created = store::create(&mut self.tx.txn, &mut self.tx.changes, descriptor).await;
         self.tx.changed();
         created.map_err(|error| errors::from_catalog(error, &self.view.catalog))?;
 
-        // The next statement may use the type.
-        made_type.into_iter().for_each(|oid| self.define_own(oid));
+        // No other session finds the name of the type. Later changes of it are drafts, as those of any type.
+        made_type.into_iter().for_each(types::define);
         Ok(())
-    }
-
-    /// Makes known what an object says of types that the transaction itself has made. No other
-    /// session can use those; changes of other types count from the commit on.
-    fn define_own(&mut self, oid: Oid) {
-        if !self.is_own(oid) {
-            return;
-        }
-        let view = self.view();
-        if let Some(Descriptor::Type(ty)) = view.catalog.object(oid) {
-            view.catalog.define(&Descriptor::Type(data_type::without_new_labels(ty)));
-        }
     }
 
     /// Gives an OID to each part that has none yet: defaults, row types.
@@ -95,11 +86,7 @@ impl Ddl<'_> {
         self.note_needs(&mut new);
         let replaced = store::replace(&mut self.tx.txn, &mut self.tx.changes, old, new).await;
         self.tx.changed();
-        let new = replaced.map_err(|error| errors::from_catalog(error, &self.view.catalog))?;
-        if let Descriptor::Type(ty) = &new {
-            self.define_own(ty.oid);
-        }
-        Ok(new)
+        replaced.map_err(|error| errors::from_catalog(error, &self.view.catalog))
     }
 
     /// Replaces a locked table.

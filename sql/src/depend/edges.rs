@@ -150,8 +150,7 @@ impl Edges<'_> {
             }
             TypeBody::Composite(body) => {
                 for field in &body.attributes {
-                    let part = i16::try_from(field.number).unwrap_or(0);
-                    self.column_type(Address { part, ..own }, field.ty);
+                    self.column_type(Address { part: field.attnum(), ..own }, field.ty);
                 }
             }
             TypeBody::Range(body) => self.column_type(own, SqlType::new(body.subtype)),
@@ -193,13 +192,14 @@ impl Edges<'_> {
         }
     }
 
-    /// What an expression names besides columns: relations as values (the sequence of `nextval`), functions
-    /// and types of users.
+    /// What an expression names besides columns: relations as values (the sequence of `nextval`), functions,
+    /// types and operators of users.
     pub(super) fn named_in(&mut self, dependent: Address, found: &References) {
         let relations = found.relations.iter().map(|oid| Address::new(RELATION, *oid));
         let functions = found.functions.iter().map(|oid| Address::new(FUNCTION, *oid));
         let types = found.types.iter().map(|oid| Address::new(TYPE, *oid));
-        for on in relations.chain(functions).chain(types) {
+        let operators = found.operators.iter().map(|oid| Address::new(OPERATOR, *oid));
+        for on in relations.chain(functions).chain(types).chain(operators) {
             self.add(dependent, Normal, on);
         }
     }

@@ -2,7 +2,7 @@
 
 use super::Kind::{Auto, Internal, Normal};
 use super::edges::Edges;
-use super::{Address, CONSTRAINT, DEFAULT, FUNCTION, OPERATOR, RELATION, RULE, SCHEMA, TRIGGER};
+use super::{Address, CONSTRAINT, DEFAULT, FUNCTION, RELATION, RULE, SCHEMA, TRIGGER};
 use crate::ddl::names_column;
 use catalog::{Oid, Rule, Table, Trigger, View, ViewSource};
 use grammar::References;
@@ -70,10 +70,10 @@ impl Edges<'_> {
             }
         }
         self.sources(rule, &view.sources);
-        self.named_in(rule, &References::of(&view.query));
-        for operator in &view.operators {
-            self.add(rule, Normal, Address::new(OPERATOR, *operator));
-        }
+
+        // Earlier programs listed the operators beside the query alone.
+        let operators = view.operators.clone();
+        self.named_in(rule, &References { operators, ..References::of(&view.query) });
         for key in &view.keys {
             self.add(rule, Normal, Address::new(CONSTRAINT, *key));
         }

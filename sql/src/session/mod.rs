@@ -48,6 +48,8 @@
 //!
 //! * The futures of long and of rare ways are boxed: a future is moved whole with every message, so
 //!   the one of the common way is kept small.
+//! * Each call, and each poll of its future, runs inside `session.drafts().apply(…)`: the session sees types
+//!   as its transaction has changed them.
 //! * Every method takes `&mut self` and every future is `Send`; a dropped future leaves a session
 //!   that may only be dropped.
 //! * `sync_follows`: the connection has already read the Sync that comes next (the common
@@ -117,6 +119,7 @@ pub(crate) mod notify;
 mod object_names;
 mod open;
 mod own_order;
+mod own_types;
 mod paused;
 pub(crate) mod pins;
 mod planned;
@@ -131,6 +134,7 @@ pub(crate) mod query;
 pub(crate) mod quote;
 pub(crate) mod referential;
 mod reg;
+mod reg_operator;
 mod reg_routine;
 pub(crate) mod reg_text;
 mod savepoints;

@@ -70,7 +70,7 @@ impl Session {
 
         for ty in params.iter().filter(|ty| **ty != 0 && types::type_by_oid(**ty).is_none()) {
             // The type of a relation's rows is not known before something uses it.
-            self.view().catalog.define_rows(*ty);
+            self.view().define_rows(*ty);
             if types::type_by_oid(*ty).is_none() {
                 return Err(SqlError::internal(format!("cache lookup failed for type {ty}")));
             }

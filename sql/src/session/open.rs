@@ -58,6 +58,7 @@ fn shared_of(
         has_commit_actions: AtomicBool::new(false),
         code_depth: AtomicU32::new(0),
         temp_bytes: Arc::default(),
+        drafts: types::Drafts::default(),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Objects by name: what `regclass` and its kin read and print.
 
 use super::view::SessionView;
-use super::{quote, reg_routine};
+use super::{quote, reg_operator, reg_routine};
 use crate::views::routine;
 use catalog::{Descriptor, Oid, TypeBody};
 use sqlparser::ast::Expr;
@@ -25,8 +25,8 @@ pub(super) fn find(view: &SessionView, reg_type: Oid, text: &str) -> Option<Oid>
         oid::REGTYPE => type_named(view, text),
         oid::REGPROC => reg_routine::function(view, text),
         oid::REGPROCEDURE => reg_routine::function_with_arguments(view, text),
-        oid::REGOPER => reg_routine::operator(text),
-        oid::REGOPERATOR => reg_routine::operator_with_operands(view, text),
+        oid::REGOPER => reg_operator::by_symbol(view, text),
+        oid::REGOPERATOR => reg_operator::by_signature(view, text),
         oid::REGCOLLATION => {
             // All collations are built in, so they are in this schema.
             let name = match quote::split_qualified(text)?.as_slice() {
@@ -62,8 +62,8 @@ pub(super) fn name(view: &SessionView, reg_type: Oid, object: Oid) -> Option<Str
         oid::REGROLE => view.catalog.role(object).map(|r| quote::identifier(&r.name)),
         oid::REGPROC => reg_routine::function_name(view, object),
         oid::REGPROCEDURE => Some(routine::find(view, object)?.signature(view)),
-        oid::REGOPER => reg_routine::operator_name(object),
-        oid::REGOPERATOR => reg_routine::operator_signature(object),
+        oid::REGOPER => reg_operator::name(view, object),
+        oid::REGOPERATOR => reg_operator::name_with_operands(view, object),
         oid::REGCOLLATION => {
             let found = COLLATIONS.iter().find(|(_, oid)| *oid == object);
             found.map(|(name, _)| quote::identifier(name))

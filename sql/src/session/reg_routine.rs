@@ -1,12 +1,10 @@
-//! Functions and operators by name: what `regproc`, `regprocedure`, `regoper` and `regoperator` read
-//! and print.
+//! Functions by name: what `regproc` and `regprocedure` read and print.
 
 use super::quote;
 use super::reg::type_named;
 use super::view::SessionView;
 use catalog::Oid;
 use functions::postgres::{Proc, proc_by_oid, procs};
-use functions::{Operator, all_operators};
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
@@ -37,12 +35,6 @@ pub(super) fn has_several_functions(text: &str) -> bool {
     builtins_named(text).len() > 1
 }
 
-/// Whether a symbol alone means more than one operator.
-pub(super) fn has_several_operators(text: &str) -> bool {
-    let symbol = plain_symbol(text);
-    all_operators().filter(|op| op.symbol == symbol && op.oid != 0).count() > 1
-}
-
 /// Functions of users with a name, and with these arguments if any are given.
 fn written(view: &SessionView, text: &str, args: Option<&[Oid]>) -> Vec<Oid> {
     let (schemas, name) = match quote::split_qualified(text).as_deref() {
@@ -60,20 +52,6 @@ fn written(view: &SessionView, text: &str, args: Option<&[Oid]>) -> Vec<Oid> {
         out.extend(found.map(|function| function.oid));
     }
     out
-}
-
-/// An operator by its symbol alone.
-pub(super) fn operator(text: &str) -> Option<Oid> {
-    let symbol = plain_symbol(text);
-    only(all_operators().filter(|op| op.symbol == symbol && op.oid != 0).map(|op| op.oid))
-}
-
-/// An operator by its symbol and operands: `+(integer, integer)`; NONE stands for no operand.
-pub(super) fn operator_with_operands(view: &SessionView, text: &str) -> Option<Oid> {
-    let (symbol, operands) = signature(view, text)?;
-    let symbol = plain_symbol(symbol);
-    let is_wanted = |op: &&Operator| op.symbol == symbol && [op.left, op.right] == operands[..];
-    only(all_operators().filter(is_wanted).map(|op| op.oid))
 }
 
 /// The name of a function, with its schema where the name alone means several.
@@ -94,27 +72,8 @@ pub(super) fn function_name(view: &SessionView, oid: Oid) -> Option<String> {
     }
 }
 
-/// The symbol of an operator, with its schema where the symbol alone means several.
-pub(super) fn operator_name(oid: Oid) -> Option<String> {
-    let found = operator_by_oid(oid)?;
-    let is_unique = all_operators().filter(|op| op.symbol == found.symbol).count() == 1;
-    let schema = if is_unique { "" } else { "pg_catalog." };
-    Some(format!("{schema}{}", found.symbol))
-}
-
-/// `+(integer,integer)`.
-pub(super) fn operator_signature(oid: Oid) -> Option<String> {
-    let found = operator_by_oid(oid)?;
-    let operand = |ty: Oid| if ty == 0 { "NONE".to_owned() } else { types::sql_name(ty) };
-    Some(format!("{}({},{})", found.symbol, operand(found.left), operand(found.right)))
-}
-
-fn operator_by_oid(oid: Oid) -> Option<&'static Operator> {
-    all_operators().find(|op| op.oid == oid && oid != 0)
-}
-
 /// A name or symbol, and the types in the parentheses behind it.
-fn signature<'t>(view: &SessionView, text: &'t str) -> Option<(&'t str, Vec<Oid>)> {
+pub(super) fn signature<'t>(view: &SessionView, text: &'t str) -> Option<(&'t str, Vec<Oid>)> {
     let (name, types) = text.trim().strip_suffix(')')?.split_once('(')?;
     let named = |text: &str| match text.trim() {
         text if text.eq_ignore_ascii_case("none") => Some(0),
@@ -125,10 +84,6 @@ fn signature<'t>(view: &SessionView, text: &'t str) -> Option<(&'t str, Vec<Oid>
         types => types.split(',').map(named).collect::<Option<Vec<Oid>>>()?,
     };
     Some((name.trim(), types))
-}
-
-fn plain_symbol(text: &str) -> &str {
-    text.trim().trim_start_matches("pg_catalog.")
 }
 
 /// The built-in functions that a text may mean.
@@ -142,7 +97,8 @@ fn builtins_named(text: &str) -> &'static [&'static Proc] {
     found.map_or(&[], Vec::as_slice)
 }
 
-fn only(mut found: impl Iterator<Item = Oid>) -> Option<Oid> {
+/// The one OID; `None` if there are several.
+pub(super) fn only(mut found: impl Iterator<Item = Oid>) -> Option<Oid> {
     let first = found.next()?;
     found.next().is_none().then_some(first)
 }

@@ -1,6 +1,6 @@
 //! What is wrong with a text that `regclass` and its kin cannot read.
 
-use super::{quote, reg_routine};
+use super::{quote, reg_operator, reg_routine};
 use types::{Oid, SqlError, oid, sqlstate};
 
 /// Why no name can look like this; `None` when there might be an object.
@@ -51,7 +51,7 @@ pub(super) fn problem(reg_type: Oid, text: &str) -> Option<SqlError> {
         oid::REGPROC if reg_routine::has_several_functions(text) => {
             format!("more than one function named \"{text}\"")
         }
-        oid::REGOPER if reg_routine::has_several_operators(text) => {
+        oid::REGOPER if reg_operator::has_several(text) => {
             format!("more than one operator named {text}")
         }
         _ => return None,

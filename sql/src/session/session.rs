@@ -15,7 +15,7 @@ use catalog::notifications::Notification;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-use types::{Settings, SqlError};
+use types::{Drafts, Settings, SqlError};
 
 /// One client's session.
 pub struct Session {
@@ -53,6 +53,11 @@ impl Session {
     /// What a cancel request interrupts this session with.
     pub fn cancel_token(&self) -> Arc<CancelToken> {
         self.shared.cancel.clone()
+    }
+
+    /// Types as the session's transaction has changed them. The caller applies them to all work of the session.
+    pub fn drafts(&self) -> Drafts {
+        self.shared.drafts.clone()
     }
 
     /// What tells the connection that [`Session::take_notifications`] has something.

@@ -19,7 +19,7 @@ use query::exec::spill::Room;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
-use types::{Settings, SqlError};
+use types::{Drafts, Settings, SqlError};
 
 /// Functions called one by the other from which on none pauses.
 pub(super) const PAUSING_DEPTH_MAX: u32 = 8;
@@ -78,6 +78,8 @@ pub(crate) struct Shared {
     pub code_depth: AtomicU32,
     /// Bytes of its temporary files.
     pub temp_bytes: Arc<AtomicU64>,
+    /// Types as its transaction has changed them.
+    pub drafts: Drafts,
 }
 
 /// What SET TRANSACTION has said, as functions and SHOW tell it.

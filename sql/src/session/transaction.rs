@@ -3,6 +3,7 @@
 use super::guc::GucMark;
 use super::language::{Cache, CodeStack, Transition};
 use super::notify::Pending;
+use super::own_types::OwnTypes;
 use super::referential::ConstraintModes;
 use super::shared::{Modes, Shared};
 use super::transaction_id::IdOfTransaction;
@@ -29,6 +30,8 @@ pub(crate) struct Transaction {
     pub changes: CatalogChanges,
     /// Another number, never used before in this process, with every change of `changes`.
     pub changes_version: u64,
+    /// The types among `changes`, as the session sees them.
+    pub own_types: OwnTypes,
     pub savepoints: Vec<Savepoint>,
     /// Tables that it has used.
     pub pins: Pins,
@@ -125,6 +128,7 @@ impl Transaction {
             is_read_only,
             changes: CatalogChanges::default(),
             changes_version: 0,
+            own_types: OwnTypes::new(shared.clone()),
             savepoints: Vec::new(),
             pins: Pins::new(shared.transaction.clone()),
             written: BTreeSet::new(),
@@ -151,6 +155,7 @@ impl Transaction {
     /// `changes` are different now.
     pub(crate) fn changed(&mut self) {
         self.changes_version = NEXT_CHANGES.fetch_add(1, Ordering::Relaxed);
+        self.own_types.follow(&self.changes);
     }
 
     /// Reads go through this from now on, until [`Transaction::read_itself`].

@@ -15,7 +15,7 @@ impl SessionView {
     fn type_in(&self, schema: Oid, name: &str) -> Option<Oid> {
         let found = self.type_called(schema, name)?;
         // The type of a relation's rows is made known when something uses it.
-        self.catalog.define_rows(found);
+        self.define_rows(found);
         Some(found)
     }
 

@@ -106,10 +106,9 @@ fn composite(ty: &Type) -> Option<Arc<Table>> {
 
     // No rows are stored.
     table.storage_id = 0;
-    let columns = (1..).zip(&body.attributes);
     let column =
-        |(place, field): (i16, &Attribute)| Column::new(field.number, place, &field.name, field.ty);
-    table.columns = columns.map(column).collect();
+        |field: &Attribute| Column::new(field.number, field.attnum(), &field.name, field.ty);
+    table.columns = body.attributes.iter().map(column).collect();
     Some(Arc::new(table))
 }
 

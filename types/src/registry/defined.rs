@@ -1,10 +1,10 @@
 //! Types made at run time.
 
-use super::{Composite, Domain, EnumLabel, Shape, TypeInfo, TypeKind};
+use super::{Composite, Domain, EnumLabel, Shape, TypeInfo, TypeKind, drafts};
 use crate::RowType;
 use crate::oid::Oid;
 use std::collections::HashMap;
-use std::sync::{Arc, LazyLock, PoisonError, RwLock};
+use std::sync::{Arc, LazyLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 /// A type made at run time, as its catalog describes it.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,6 +21,13 @@ pub struct Definition {
     /// The name as SQL writes it: quoted, with its schema where that is needed.
     pub sql_name: String,
     pub kind: DefinitionKind,
+}
+
+impl Definition {
+    /// True for the OID of the type, and for that of its array type.
+    pub(super) fn is_for(&self, oid: Oid) -> bool {
+        oid == self.oid || oid != 0 && oid == self.array_oid
+    }
 }
 
 /// What the type is made of.
@@ -60,18 +67,19 @@ pub struct BaseType {
     pub default: Option<String>,
 }
 
-/// A definition with the rows of `pg_type` made from it.
-struct Known {
-    definition: Definition,
-    info: &'static TypeInfo,
+/// One version of a type, with the rows of `pg_type` made from it.
+pub(super) struct Known {
+    pub(super) definition: Definition,
+    info: TypeInfo,
+    array: TypeInfo,
 }
 
 #[derive(Default)]
 struct Types {
-    /// By the type's OID.
-    known: HashMap<Oid, Known>,
-    /// Array types, which have no definition of their own.
-    arrays: HashMap<Oid, &'static TypeInfo>,
+    /// The committed version, by the OID of the type and by that of its array type.
+    known: HashMap<Oid, &'static Known>,
+    /// All versions of a type that the process has seen, drafts among them.
+    versions: HashMap<Oid, Vec<&'static Known>>,
     /// Composite types by the place of their row type.
     composites: HashMap<usize, (Oid, &'static Composite)>,
 }
@@ -79,23 +87,28 @@ struct Types {
 /// What is leaked here is what types the process has seen: a few hundred bytes for each version.
 static TYPES: LazyLock<RwLock<Types>> = LazyLock::new(RwLock::default);
 
-/// Finds a type made at run time.
-pub(super) fn find(oid: Oid) -> Option<&'static TypeInfo> {
-    let types = TYPES.read().unwrap_or_else(PoisonError::into_inner);
-    types.known.get(&oid).map(|known| known.info).or_else(|| types.arrays.get(&oid).copied())
+fn types() -> RwLockReadGuard<'static, Types> {
+    TYPES.read().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The definition of a type made at run time, and of the type that an array type is over.
-pub(super) fn definition(oid: Oid) -> Option<Definition> {
-    let types = TYPES.read().unwrap_or_else(PoisonError::into_inner);
-    let oid = types.arrays.get(&oid).map_or(oid, |array| array.element_oid);
-    types.known.get(&oid).map(|known| known.definition.clone())
+fn types_mut() -> RwLockWriteGuard<'static, Types> {
+    TYPES.write().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Finds a type made at run time.
+pub(super) fn find(oid: Oid) -> Option<&'static TypeInfo> {
+    let known = drafts::find(oid).or_else(|| committed(oid))?;
+    Some(if known.info.oid == oid { &known.info } else { &known.array })
+}
+
+/// The committed version of a type, or of the type that an array type is over.
+pub(super) fn committed(oid: Oid) -> Option<&'static Known> {
+    types().known.get(&oid).copied()
 }
 
 /// The composite type that a record's row type belongs to; none for records of queries.
 pub(crate) fn composite_of(row_type: &Arc<RowType>) -> Option<(Oid, &'static Composite)> {
-    let types = TYPES.read().unwrap_or_else(PoisonError::into_inner);
-    types.composites.get(&(Arc::as_ptr(row_type) as usize)).copied()
+    types().composites.get(&(Arc::as_ptr(row_type) as usize)).copied()
 }
 
 /// Takes a definition from a catalog: what was known of the type before is forgotten.
@@ -109,30 +122,43 @@ pub(super) fn define_if_newer(definition: Definition) {
 }
 
 fn put(definition: Definition, replaces: impl Fn(&Definition, &Definition) -> bool) {
-    let is_known = |types: &Types| {
-        types.known.get(&definition.oid).is_some_and(|known| {
-            known.definition == definition || !replaces(&known.definition, &definition)
-        })
+    let stays = |types: &Types, new: &Definition| {
+        let known = types.known.get(&new.oid).map(|known| &known.definition);
+        known.is_some_and(|known| known == new || !replaces(known, new))
     };
-    if is_known(&TYPES.read().unwrap_or_else(PoisonError::into_inner)) {
+    if stays(&types(), &definition) {
         return;
     }
 
-    // A domain is described by the type below it, which is looked up: not while the lock is held.
-    let (info, array) = (leak(info(&definition)), leak(array_info(&definition)));
-    let mut types = TYPES.write().unwrap_or_else(PoisonError::into_inner);
+    let new = version(definition);
+    let mut types = types_mut();
+
     // Another thread may have defined the type in the meantime.
-    if is_known(&types) {
-        return;
+    if !stays(&types, &new.definition) {
+        let oids = [new.info.oid, new.array.oid].into_iter().filter(|oid| *oid != 0);
+        types.known.extend(oids.map(|oid| (oid, new)));
     }
-    if definition.array_oid != 0 {
-        types.arrays.insert(definition.array_oid, array);
+}
+
+/// The version with this definition. It is made once, however often a draft is sent to this node.
+pub(super) fn version(definition: Definition) -> &'static Known {
+    let is_same = |known: &&Known| known.definition == definition;
+    let seen = |types: &Types| types.versions.get(&definition.oid)?.iter().copied().rfind(is_same);
+    if let Some(known) = seen(&types()) {
+        return known;
     }
-    if let Shape::Composite(composite) = info.shape {
+
+    // A domain is described by the type below it, which is looked up: not while the lock is held.
+    let (info, array) = (info(&definition), array_info(&definition));
+    let known = leak(Known { definition, info, array });
+
+    let mut types = types_mut();
+    types.versions.entry(known.info.oid).or_default().push(known);
+    if let Shape::Composite(composite) = known.info.shape {
         let place = Arc::as_ptr(&composite.row_type) as usize;
-        types.composites.insert(place, (info.oid, composite));
+        types.composites.insert(place, (known.info.oid, composite));
     }
-    types.known.insert(definition.oid, Known { definition, info });
+    known
 }
 
 fn leak<T>(value: T) -> &'static T {

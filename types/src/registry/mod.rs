@@ -3,9 +3,11 @@
 //! A built-in type is a row of [`table`]. A type made at run time is *defined* when a catalog that
 //! holds it is loaded, or when a piece of work that uses it arrives from another node
 //! ([`define`]). Definitions stay for the life of the process, so that a type is found by its OID
-//! wherever a value is read, printed or compared, without a catalog at hand.
+//! wherever a value is read, printed or compared, without a catalog at hand. Changes that are not
+//! committed yet are [`Drafts`].
 
 mod defined;
+mod drafts;
 mod extension;
 mod info;
 mod table;
@@ -13,6 +15,7 @@ mod wire;
 
 pub(crate) use defined::composite_of;
 pub use defined::{BaseType, Definition, DefinitionKind, define};
+pub use drafts::{Drafts, without_drafts};
 pub use extension::{extension_code, is_extension_code};
 pub use info::{Composite, Domain, EnumLabel, Shape, TypeInfo, TypeKind};
 pub use wire::{put_definitions, take_definitions};
@@ -182,6 +185,22 @@ pub fn range_of(type_oid: Oid) -> Option<Oid> {
         Shape::Multirange { range } => Some(range),
         _ => None,
     }
+}
+
+/// True if the test holds for a type, or for one whose values its own values contain: the elements of an array, the
+/// fields of a composite type, the base of a domain, the bounds of a range.
+pub fn has_part(type_oid: Oid, test: &dyn Fn(Oid) -> bool) -> bool {
+    // Built-in types are not made of types of users, so the search ends at them.
+    if type_oid <= BUILT_IN_MAX {
+        return test(type_oid);
+    }
+    let inner = element_of(type_oid)
+        .or_else(|| domain_of(type_oid).map(|domain| domain.base.oid))
+        .or_else(|| subtype_of(type_oid))
+        .or_else(|| range_of(type_oid));
+    let fields = fields_of(type_oid).into_iter().flat_map(|row| &row.fields);
+    let mut parts = inner.into_iter().chain(fields.map(|field| field.ty.oid));
+    test(type_oid) || parts.any(|part| has_part(part, test))
 }
 
 /// The shape of a type made at run time: built-in ones of these kinds there are none.

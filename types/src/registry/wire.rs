@@ -2,6 +2,7 @@
 //! that are not built in, because the node may have no catalog.
 
 use super::defined::{self, BaseType, Definition, DefinitionKind, define_if_newer};
+use super::drafts::{self, Drafts};
 use super::{Composite, Domain, EnumLabel, is_defined};
 use crate::oid::Oid;
 use crate::tuple::{put_row_type, put_sized, put_varint, take_row_type, take_sized, take_varint};
@@ -25,24 +26,33 @@ pub fn put_definitions(types: impl IntoIterator<Item = Oid>, out: &mut Vec<u8>) 
     let mut seen = BTreeSet::new();
     let mut found = Vec::new();
     while let Some(oid) = open.pop() {
-        let Some(definition) = defined::definition(oid) else { continue };
+        let draft = drafts::find(oid);
+        let Some(known) = draft.or_else(|| defined::committed(oid)) else { continue };
+        let definition = &known.definition;
         if seen.insert(definition.oid) {
             open.extend(parts(&definition.kind).into_iter().filter(|oid| is_defined(*oid)));
-            found.push(definition);
+            found.push((definition, draft.is_some()));
         }
     }
 
     put_varint(out, found.len() as u64);
     // What a type is made of comes first.
-    found.iter().rev().for_each(|definition| put_definition(out, definition));
+    for (definition, is_draft) in found.into_iter().rev() {
+        put_varint(out, u64::from(is_draft));
+        put_definition(out, definition);
+    }
 }
 
-/// Reads what [`put_definitions`] wrote and makes the types known.
-pub fn take_definitions(rest: &mut &[u8]) -> Result<(), CodecError> {
+/// Reads what [`put_definitions`] wrote. Committed types become known to the process. The others are returned:
+/// only the work that they came with may see them.
+pub fn take_definitions(rest: &mut &[u8]) -> Result<Drafts, CodecError> {
+    let mut drafts = Vec::new();
     for _ in 0..take_varint(rest)? {
-        define_if_newer(take_definition(rest)?);
+        let is_draft = take_varint(rest)? != 0;
+        let definition = take_definition(rest)?;
+        if is_draft { drafts.push(definition) } else { define_if_newer(definition) }
     }
-    Ok(())
+    Ok(Drafts::of(drafts))
 }
 
 /// The types that a type is made of.

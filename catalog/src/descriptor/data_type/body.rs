@@ -105,6 +105,13 @@ pub struct Attribute {
 }
 record!(Attribute { 1: number, 2: name, 3: ty, 4: comment });
 
+impl Attribute {
+    /// Its number in `pg_attribute`, which stays when fields before it are dropped.
+    pub fn attnum(&self) -> i16 {
+        i16::try_from(self.number).unwrap_or(0)
+    }
+}
+
 /// CREATE TYPE … AS RANGE.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RangeBody {

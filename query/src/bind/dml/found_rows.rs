@@ -44,6 +44,7 @@ impl Binder<'_> {
             columns: visible,
             qualified_only: false,
             table: Some(table.oid),
+            view: None,
         };
         Ok((item, ids))
     }

@@ -121,7 +121,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> Result<Expr, SqlError> {
         let (name, wanted, ty) = (fold(column), fold(field), before.ty);
-        let Some(row_type) = types::fields_of(ty.oid) else {
+        let Some(row_type) = self.context.catalog.fields_of(ty.oid) else {
             let message = format!(
                 "cannot assign to field \"{wanted}\" of column \"{name}\" because its type {ty} is \
                  not a composite type"
@@ -129,9 +129,7 @@ impl Binder<'_> {
             return Err(self.error_at(column.span, sqlstate::DATATYPE_MISMATCH, message));
         };
 
-        // The transaction may have renamed the field.
-        let named = self.row_type(ty);
-        let Some(at) = named.and_then(|named| named.position(&wanted)) else {
+        let Some(at) = row_type.position(&wanted) else {
             let message = format!(
                 "cannot assign to field \"{wanted}\" of column \"{name}\" because there is no such \
                  column in data type {ty}"

@@ -145,5 +145,5 @@ pub(in crate::bind) fn rule_table(relation: &Relation) -> Option<Arc<Table>> {
 /// A row under the name that rules have for it.
 pub(super) fn seen_as(name: &str, item: &Item) -> Item {
     let columns = item.columns.iter().filter(|column| !column.system).cloned().collect();
-    Item { name: name.to_owned(), schema: None, columns, qualified_only: true, table: None }
+    Item { qualified_only: true, ..Item::new(name.to_owned(), columns) }
 }

@@ -50,6 +50,7 @@ impl Binder<'_> {
             columns: visible.map(column).collect(),
             qualified_only: false,
             table: Some(table.oid),
+            view: None,
         };
         let scope = Scope { items: vec![item], ..Scope::default() };
 

@@ -153,7 +153,7 @@ impl Binder<'_> {
 
         let name = view.name.clone();
         let schema = self.context.catalog.schema_name(view.schema);
-        let item = Item { name, schema, columns, qualified_only: false, table: None };
+        let item = Item { schema, ..Item::new(name, columns) };
         Ok(Shown { predicate, computed, item })
     }
 
@@ -239,6 +239,7 @@ impl Binder<'_> {
             columns,
             qualified_only: false,
             table: below.table,
+            view: None,
         })
     }
 }

@@ -43,7 +43,7 @@ impl<'a> Binder<'a> {
             self.facts.added.extend(added.iter().map(|column| (first.id, column.clone())));
         }
 
-        let item = Item::new(alias.to_owned(), columns.to_vec());
+        let item = Item { view: Some(view.oid), ..Item::new(alias.to_owned(), columns.to_vec()) };
         Ok((rel, item))
     }
 

@@ -7,7 +7,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{AggregateCall, FunctionSource, SetOpKind, SortKey, WindowCall};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
-use types::RowType;
+use types::{RowType, SqlType};
 
 pub(crate) use action::{Action, Conflict, ConflictTarget, Inserted};
 pub(crate) use from::{
@@ -66,7 +66,7 @@ pub(crate) enum Form {
     /// The column that another join makes of two of different types: it shows this one.
     Same(ColId),
     /// All columns of a table reference as one value, by one of them.
-    Row(ColId, String),
+    Row(ColId, SqlType),
 }
 
 /// Calls with a syntax of their own.

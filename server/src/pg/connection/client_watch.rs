@@ -6,8 +6,9 @@ use sql::session::{Arrived, CancelToken, Session};
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::Poll;
+use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
+use types::Drafts;
 use wire::FrontendEvent;
 
 /// Interval of the checks whether the client of a running statement is still connected.
@@ -18,6 +19,7 @@ pub(super) struct Watch {
     pub(super) presence: Presence,
     pub(super) token: Arc<CancelToken>,
     pub(super) arrived: Arrived,
+    drafts: Drafts,
 }
 
 impl Watch {
@@ -26,6 +28,7 @@ impl Watch {
             presence: client.presence(),
             token: session.cancel_token(),
             arrived: session.arrived(),
+            drafts: session.drafts(),
         }
     }
 
@@ -37,16 +40,20 @@ impl Watch {
         mut turns: Turns,
         now: Instant,
     ) -> T {
+        // Each turn may run on another thread, which has to know the session's types.
+        let mut turn =
+            |cx: &mut Context<'_>, now| self.drafts.apply(|| turns.poll(work.as_mut(), cx, now));
+
         // Most messages are done after the first turn. They need neither a timer nor a look at the
         // socket.
-        let first = poll_fn(|cx| Poll::Ready(turns.poll(work.as_mut(), cx, now))).await;
+        let first = poll_fn(|cx| Poll::Ready(turn(cx, now))).await;
         if let Poll::Ready(done) = first {
             return done;
         }
         loop {
             tokio::select! {
                 biased;
-                done = poll_fn(|cx| turns.poll(work.as_mut(), cx, Instant::now())) => return done,
+                done = poll_fn(|cx| turn(cx, Instant::now())) => return done,
                 () = tokio::time::sleep(PRESENCE_LOOK) => {
                     if self.presence.is_over() {
                         self.token.cancel();

@@ -17,8 +17,8 @@ impl Ddl<'_> {
         // The new name is one that the role might have given to a new relation.
         self.view().need_of(relation.schema(), right::CREATE)?;
 
-        // The relation itself has this name already, which is an error as well.
-        if relation.name() == name {
+        // The store finds the names of other objects alone, not those of the relation itself and its indexes.
+        if self.view().catalog.relation(relation.schema(), &name).is_some() {
             return Err(name_taken(NameKind::Relation, &name));
         }
         match relation {

@@ -59,7 +59,7 @@ fn check_takes_identity(table: &Table, column: &Column) -> Result<(), SqlError> 
         "must be declared NOT NULL before identity can be added"
     } else if column.identity.is_some() {
         "is already an identity column"
-    } else if column.default.is_some() {
+    } else if column.default.is_some() || column.generated.is_some() {
         "already has a default value"
     } else {
         return Ok(());

@@ -19,7 +19,7 @@ use grammar::node;
 use sqlparser::ast::{
     AlterColumnOperation, AlterTableOperation, DataType, Expr, ObjectName, SequenceOptions,
 };
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlType, sqlstate};
 
 /// A new type for a column.
 pub(super) struct NewType<'a> {
@@ -62,6 +62,7 @@ impl Ddl<'_> {
 
             // Indexes on expressions with the column are made again with its new type.
             indexes.extend(self.remove_expression_indexes(oid, column.id).await?);
+            check_using(column, using)?;
             wanted.push((column.id, ty, collation, using));
             usings.extend(using.map(|using| (name, using)));
         }
@@ -98,4 +99,14 @@ impl Ddl<'_> {
         }
         Ok((ty, collation))
     }
+}
+
+/// A generated column gets its new values from its own expression.
+fn check_using(column: &Column, using: Option<&Expr>) -> Result<(), SqlError> {
+    if using.is_none() || column.generated.is_none() {
+        return Ok(());
+    }
+    let message = "cannot specify USING when altering type of generated column";
+    Err(SqlError::new(sqlstate::INVALID_COLUMN_DEFINITION, message)
+        .with_detail(format!("Column \"{}\" is a generated column.", column.name)))
 }

@@ -42,14 +42,5 @@ pub(in crate::ddl) fn check_not_inside(
 
 /// True when values of a type have values of the other one in them, or are such.
 pub(in crate::ddl) fn is_made_of(ty: Oid, part: Oid) -> bool {
-    // Built-in types are not made of other types' rows, so the search ends at them.
-    if ty <= types::BUILT_IN_MAX || ty == part {
-        return ty == part;
-    }
-    let inner = types::element_of(ty)
-        .or_else(|| types::domain_of(ty).map(|domain| domain.base.oid))
-        .or_else(|| types::subtype_of(ty))
-        .or_else(|| types::range_of(ty));
-    let fields = types::fields_of(ty).into_iter().flat_map(|row| &row.fields);
-    inner.into_iter().chain(fields.map(|field| field.ty.oid)).any(|ty| is_made_of(ty, part))
+    types::has_part(ty, &|inner| inner == part)
 }

@@ -46,6 +46,7 @@ impl Ddl<'_> {
         check_key_types(&name, &own, &parent, &referenced)?;
         let (is_deferrable, initially_deferred) = modes(key.characteristics.as_ref());
         let on_delete_columns = set_columns(key, &own, table)?;
+        check_generated(key, &own)?;
 
         let oid = self.new_oid().await?;
         let new = ForeignKey {
@@ -181,4 +182,19 @@ pub(super) fn missing_key_column_fk(name: &str) -> SqlError {
         sqlstate::UNDEFINED_COLUMN,
         format!("column \"{name}\" referenced in foreign key constraint does not exist"),
     )
+}
+
+/// No action may write to a generated column.
+fn check_generated(key: &ForeignKeyConstraint, own: &[Column]) -> Result<(), SqlError> {
+    use ForeignKeyAction::{Cascade, SetDefault, SetNull};
+
+    let event = match (action(key.on_update.as_ref()), action(key.on_delete.as_ref())) {
+        _ if own.iter().all(|column| column.generated.is_none()) => return Ok(()),
+        (Cascade | SetNull | SetDefault, _) => "ON UPDATE",
+        (_, SetNull | SetDefault) => "ON DELETE",
+        _ => return Ok(()),
+    };
+    let message =
+        format!("invalid {event} action for foreign key constraint containing generated column");
+    Err(SqlError::new(sqlstate::SYNTAX_ERROR, message))
 }

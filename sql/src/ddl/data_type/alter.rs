@@ -20,6 +20,7 @@ impl Ddl<'_> {
             AlterTypeOperation::AddValue(add) => self.add_value(&alter.name, add).await,
             AlterTypeOperation::RenameValue(rename) => {
                 let ty = self.enum_type(&alter.name)?;
+                self.free_label(&ty, &rename.to.value).await?;
 
                 // Rows hold the key of a label, not its name, so they stay as they are.
                 self.change_type(&ty, |ty| match &mut ty.body {
@@ -43,6 +44,8 @@ impl Ddl<'_> {
         // All nodes have to know the label before a value can have it.
         self.announce_label(&ty, add).await?;
         let label = add.value.value.clone();
+        self.free_label(&ty, &label).await?;
+
         let mut is_new = false;
         self.change_type(&ty, |ty| match &mut ty.body {
             TypeBody::Enum(body) => {

@@ -55,10 +55,12 @@ impl Ddl<'_> {
             let shown = format!("column {name} of composite type {}", ty.name);
             self.leave_field(row, &name, &shown, cascade).await?;
         }
+        let broken = self.broken_users(ty);
         self.change_attribute(ty, change).await?;
 
         // The columns of `CREATE TABLE t OF ty` follow the fields of the type.
-        self.change_typed_tables(ty, change).await
+        self.change_typed_tables(ty, change).await?;
+        self.check_users_hold(ty, &broken)
     }
 
     async fn change_attribute(&mut self, ty: &Type, change: &TypeChange) -> Result<(), SqlError> {

@@ -3,9 +3,9 @@
 
 use super::super::Ddl;
 use super::texts::{texts_of, users_of};
-use crate::depend::{Address, Graph, Kind, RELATION};
+use crate::depend::{Address, Graph, Kind, RELATION, TYPE};
 use crate::session::quote;
-use catalog::{Descriptor, Oid, Table};
+use catalog::{Descriptor, Oid, Table, Type};
 use query::bind::FieldOf;
 use query::bind::notes::spliced;
 use types::SqlError;
@@ -48,6 +48,33 @@ impl Ddl<'_> {
             }
         }
         self.drop_readers(&readers, shown, cascade).await
+    }
+
+    /// The objects that need a type and have a text that cannot be bound.
+    pub(super) fn broken_users(&mut self, ty: &Type) -> Vec<Descriptor> {
+        let view = self.view();
+        let mut users = users_of(&view, Address::new(TYPE, ty.oid));
+        users.retain_mut(|user| texts_of(user).iter().any(|text| !text.can_be_bound(&view)));
+        users
+    }
+
+    /// Fails if a change of the fields has made a text meaningless, for example `ROW(1, 2)::pair` by a third field.
+    /// `before`: what [`Ddl::broken_users`] has answered before the change.
+    pub(super) fn check_users_hold(
+        &mut self,
+        ty: &Type,
+        before: &[Descriptor],
+    ) -> Result<(), SqlError> {
+        let is_new = |user: &Descriptor| before.iter().all(|known| known.oid() != user.oid());
+        let Some(user) = self.broken_users(ty).into_iter().find(is_new) else { return Ok(()) };
+
+        let (ty, user) = (&ty.name, user.name());
+        let message = format!(
+            "cannot alter type \"{ty}\" because the definition of \"{user}\" needs its fields as they are"
+        );
+        Err(SqlError::not_supported(message).with_hint(
+            "Drop that default, constraint, view or function, and create it again afterwards.",
+        ))
     }
 
     /// Texts name the fields that they read. They are bound while the field still has its old name.

@@ -1,9 +1,8 @@
 //! The labels of enums.
 
 use crate::session::names::NAME_BYTES_MAX;
-use catalog::{EnumBody, Label, Type, TypeBody};
+use catalog::{EnumBody, Label};
 use sqlparser::ast::{AlterTypeAddValue, AlterTypeAddValuePosition, Ident};
-use std::sync::Arc;
 use types::{SqlError, first_keys, key_between, sqlstate};
 
 /// The labels of a new type.
@@ -44,19 +43,23 @@ pub(super) fn add(body: &mut EnumBody, add: &AlterTypeAddValue) -> Result<bool, 
         return if add.if_not_exists { Ok(false) } else { Err(exists(name)) };
     }
 
-    check_not_former(body, name, None)?;
-
-    // An announced label is known to all nodes already. From now on values can have it.
-    if let Some(pending) = body.labels.iter_mut().find(|label| label.name == *name) {
-        pending.is_pending = false;
-        return Ok(true);
-    }
-
     let at = match &add.position {
         None => body.labels.len(),
         Some(AlterTypeAddValuePosition::Before(label)) => existing(body, &label.value)?,
         Some(AlterTypeAddValuePosition::After(label)) => existing(body, &label.value)? + 1,
     };
+
+    // An announced label is known to all nodes already. From now on values can have it.
+    if let Some(known) = body.labels.iter().position(|label| label.name == *name) {
+        if body.labels[known.min(at)..known.max(at)].iter().all(|label| label.is_pending) {
+            body.labels[known].is_pending = false;
+            return Ok(true);
+        }
+
+        // A statement that was rolled back has left it at another place.
+        body.labels.remove(known);
+        return self::add(body, add);
+    }
 
     // The key lies between those of its neighbours, so the keys of stored values stay as they are.
     let key = |at: usize| body.labels.get(at).map(|label| label.key.as_slice());
@@ -75,44 +78,22 @@ pub(super) fn add(body: &mut EnumBody, add: &AlterTypeAddValue) -> Result<bool, 
     Ok(true)
 }
 
-/// An enum that the transaction has made, as values may be by now: ALTER TYPE may have added labels since,
-/// which count from the commit on.
-pub(in crate::ddl) fn without_new_labels(ty: &Arc<Type>) -> Arc<Type> {
-    let Some(known) = types::labels_of(ty.oid) else { return ty.clone() };
-    let mut ty = ty.clone();
-    if let TypeBody::Enum(body) = &mut Arc::make_mut(&mut ty).body {
-        for label in &mut body.labels {
-            label.is_pending = !known.iter().any(|k| !k.is_pending && k.key == label.key);
-        }
-    }
-    ty
-}
-
 /// Gives a label another name.
 pub(super) fn rename(body: &mut EnumBody, from: &str, to: &str) -> Result<(), SqlError> {
     check_label(to)?;
+
+    // A statement that was rolled back may have left a label of this name behind.
+    body.labels.retain(|label| !(label.is_pending && label.name == to));
     let at = existing(body, from)?;
     if position(body, to).is_some() {
         return Err(exists(to));
     }
-    check_not_former(body, to, Some(at))?;
 
     // Defaults, checks and views are kept as texts, which go on to mean this label.
     let label = &mut body.labels[at];
     let former = std::mem::replace(&mut label.name, to.to_owned());
-    label.former.retain(|name| name != to);
     label.former.push(former);
     Ok(())
-}
-
-/// A name that another label had cannot be given anew: texts of the catalog may still mean that one by it.
-fn check_not_former(body: &EnumBody, name: &str, own: Option<usize>) -> Result<(), SqlError> {
-    let mut others = body.labels.iter().enumerate().filter(|(at, _)| Some(*at) != own);
-    let was_so = |label: &Label| label.former.iter().any(|former| former == name);
-    let Some((_, label)) = others.find(|(_, label)| was_so(label)) else { return Ok(()) };
-    let message = format!("enum label \"{}\" was called \"{name}\" before", label.name);
-    Err(SqlError::not_supported(message)
-        .with_detail("Defaults, checks and views may still name it so."))
 }
 
 /// `enum label "x" already exists`.

@@ -9,6 +9,7 @@ mod domain;
 mod domain_check;
 mod fields;
 mod find;
+mod former_labels;
 mod labels;
 mod layout;
 mod range;
@@ -16,4 +17,3 @@ mod texts;
 mod users;
 
 pub(super) use find::Found;
-pub(super) use labels::without_new_labels;

@@ -64,7 +64,7 @@ impl Ddl<'_> {
         if function.is_sql_body {
             check_not_polymorphic(&function)?;
             function.oid = existing.unwrap_or_default();
-            let uses = uses_of_body(&view, &*view, &function)?;
+            let uses = uses_of_body(&view, &*view, &function, &self.shared.settings())?;
             function.header.dependencies = needs_of_body(&function, &uses);
             keep_names(&mut function, uses)?;
         }

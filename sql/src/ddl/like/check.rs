@@ -21,7 +21,9 @@ impl Ddl<'_> {
         if let Some(at) = table.checks.iter().position(|own| own.name == check.name) {
             self.merge_copy(table, at, &expr)?;
         } else {
-            let copy = Check { oid, expr, is_inherited: false, ..check.clone() };
+            // The new table has no rows that could break it.
+            let copy =
+                Check { oid, expr, is_inherited: false, is_not_valid: false, ..check.clone() };
             table.checks.push(copy);
         }
 

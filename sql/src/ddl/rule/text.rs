@@ -108,7 +108,7 @@ impl Ddl<'_> {
         let places = bound.uses.places.iter();
         let edits: Vec<_> = places.filter_map(|(place, what)| kept_as(text, place, what)).collect();
         let condition = Condition {
-            query: spliced(text, &edits),
+            query: grammar::with_operators(spliced(text, &edits), &bound.uses.operators),
             search_path: self.view().path_names.clone(),
             sources: std::mem::take(&mut bound.uses.sources),
             unknown: UnknownFields::default(),

@@ -44,7 +44,7 @@ impl Ddl<'_> {
         let bound = bind::bind_view(&query, &[], &context).map_err(|_| cannot_be_kept())?;
         let edits: Vec<_> =
             bound.places.iter().filter_map(|(place, what)| kept_as(&text, place, what)).collect();
-        Ok((spliced(&text, &edits), bound))
+        Ok((grammar::with_operators(spliced(&text, &edits), &bound.operators), bound))
     }
 }
 

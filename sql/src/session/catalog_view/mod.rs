@@ -48,7 +48,7 @@ impl CatalogView for SessionView {
     }
 
     fn fields_of(&self, ty: Oid) -> Option<Arc<RowType>> {
-        let found = self.catalog.fields_of(ty)?;
+        let found = types::fields_of(ty)?.clone();
         self.note_object(ty);
         Some(found)
     }

@@ -8,7 +8,7 @@ impl SessionView {
     pub(super) fn type_in_sight(&self, schema: Option<&str>, name: &str) -> Option<Oid> {
         if let Some(oid) = grammar::referenced_object(name) {
             self.note_object(oid);
-            self.catalog.define_rows(oid);
+            self.define_rows(oid);
             return Some(oid);
         }
         // The type of a relation's rows has the relation's name.
@@ -25,7 +25,7 @@ impl SessionView {
             Descriptor::View(view) => view.row_type,
             _ => return None,
         };
-        self.catalog.define_rows(row_type);
+        self.define_rows(row_type);
         Some(row_type)
     }
 

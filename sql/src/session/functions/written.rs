@@ -92,7 +92,7 @@ fn columns_of(view: &SessionView, function: &Function) -> Vec<(String, SqlType)>
     let outputs = function.outputs().map(|p| (p.name.clone(), p.ty));
 
     // `fields_of` knows the row of a table only after the catalog has defined it.
-    view.catalog.define_rows(function.returns);
+    view.define_rows(function.returns);
     match types::fields_of(function.returns) {
         _ if function.returns == oid::RECORD => outputs.collect(),
         // The rows of a table have its columns.

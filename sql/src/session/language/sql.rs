@@ -13,7 +13,7 @@ use catalog::{Dependency, Function};
 use grammar::{function_body, text_of_body};
 use query::bind::notes::Meaning;
 use query::bind::{BindContext, CatalogView, HostFunction, Uses, uses_of_statement};
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, Settings, SqlError, SqlType};
 
 /// Runs a function's statements.
 pub(super) async fn run(mut call: Call<'_>) -> Result<Vec<Vec<Datum>>, SqlError> {
@@ -57,6 +57,8 @@ pub(crate) fn needs_of_body(function: &Function, uses: &[Uses]) -> Vec<Dependenc
                 _ => {}
             }
         }
+        out.extend(uses.operators.iter().map(|oid| Dependency::on(depend::OPERATOR, *oid)));
+
         for source in &uses.sources {
             let whole = Dependency::on(depend::RELATION, source.oid);
             let used = source.columns.iter().filter(|column| column.is_used);
@@ -81,12 +83,13 @@ pub(crate) fn uses_of_body(
     view: &SessionView,
     catalog: &dyn CatalogView,
     function: &Function,
+    settings: &Settings,
 ) -> Result<Vec<Uses>, SqlError> {
     let names = function.inputs().map(|parameter| parameter.name.clone()).collect();
     let declared = HostFunction { names, ..host_function(view, function) };
-    let (args, settings) = (function.argument_types(), view.shared.settings());
+    let args = function.argument_types();
     let (text, shift) = text_of_body(&function.body);
-    let context = BindContext { sql: &text, catalog, settings: &settings, param_types: &args };
+    let context = BindContext { sql: &text, catalog, settings, param_types: &args };
     let in_body = |at: usize| at.checked_add_signed(shift).unwrap_or_default();
 
     let mut out = Vec::new();

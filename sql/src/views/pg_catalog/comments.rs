@@ -123,10 +123,15 @@ pub(in crate::views) fn all_of(object: &Descriptor) -> Vec<Comment> {
             }
             // Its fields are columns of the relation that stands for it.
             TypeBody::Composite(body) => {
-                out.extend((1..).zip(&body.attributes).filter_map(|(column, field)| {
+                out.extend(body.attributes.iter().filter_map(|field| {
                     let text = field.comment.clone()?;
                     let class = <Table as Object>::CLASS;
-                    Some(Comment { object: body.relation, class, column, text })
+                    Some(Comment {
+                        object: body.relation,
+                        class,
+                        column: field.attnum().into(),
+                        text,
+                    })
                 }));
             }
             _ => {}

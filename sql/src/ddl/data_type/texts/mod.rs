@@ -1,13 +1,13 @@
-//! The texts of the catalog that can name a field of a composite type.
+//! The texts of the catalog that can name a field of a composite type or a label of an enum.
 
 mod parts;
 mod places;
 mod table;
 
-use crate::depend::{Address, CONSTRAINT, FUNCTION, Graph, RELATION};
+use crate::depend::{Address, CONSTRAINT, DEFAULT, FUNCTION, Graph, RELATION, TYPE};
 use crate::session::view::SessionView;
-use catalog::{Descriptor, DomainCheck, Function, Oid, RuleEvent, Table, TypeBody, View};
-use parts::of_triggers;
+use catalog::{Descriptor, Function, Oid, RuleEvent, Table, Type, TypeBody, View};
+use parts::{of_rules, of_triggers};
 use query::bind;
 use std::sync::Arc;
 use table::of_table;
@@ -21,10 +21,19 @@ pub(super) struct Text<'a> {
     over: Over,
 }
 
+impl<'a> Text<'a> {
+    /// The default of a column, a domain or a parameter, if there is one.
+    fn of_default(text: &'a mut Option<String>, ty: SqlType, owner: Address) -> Option<Text<'a>> {
+        Some(Text { owners: vec![owner], text: text.as_mut()?, over: Over::Nothing(ty) })
+    }
+}
+
 /// What the names in a text stand for.
 enum Over {
-    /// Columns of a table.
-    Table(Arc<Table>),
+    /// Columns of a table. The value of a generated column gets a type.
+    Table(Arc<Table>, Option<SqlType>),
+    /// A default of this type, which reads no columns.
+    Nothing(SqlType),
     /// Columns of its rows `old` and `new`.
     Rows(Arc<Table>),
     /// VALUE, of this type.
@@ -56,38 +65,54 @@ pub(super) fn users_of(view: &SessionView, of: Address) -> Vec<Descriptor> {
 }
 
 /// The texts of an object.
-pub(super) fn texts_of<'a>(object: &'a mut Descriptor) -> Vec<Text<'a>> {
+pub(super) fn texts_of(object: &mut Descriptor) -> Vec<Text<'_>> {
     match object {
         Descriptor::Table(table) => of_table(table),
-        Descriptor::View(view) => {
-            // The query is bound against the view as it was, while its text is changed.
-            let (known, view) = (view.clone(), Arc::make_mut(view));
-            let rows = bind::rows_of(&known);
-            let own = vec![Address::new(RELATION, view.oid)];
-            let query = Over::Query(Box::new((*known).clone()));
-            let mut out = vec![Text { owners: own, text: &mut view.query, over: query }];
-
-            // Triggers of a view are kept with it, and so are their WHEN conditions.
-            of_triggers(&mut view.triggers, &rows, &mut out);
-            out
-        }
-        Descriptor::Type(ty) => match &mut Arc::make_mut(ty).body {
-            TypeBody::Domain(body) => {
-                let base = body.base;
-                let text = |check: &'a mut DomainCheck| Text {
-                    owners: vec![Address::new(CONSTRAINT, check.oid)],
-                    text: &mut check.condition,
-                    over: Over::Value(base),
-                };
-                body.checks.iter_mut().map(text).collect()
-            }
-            _ => Vec::new(),
-        },
-        Descriptor::Function(function) if function.is_sql_body => {
-            let (known, function) = (function.clone(), Arc::make_mut(function));
-            let owners = vec![Address::new(FUNCTION, function.oid)];
-            vec![Text { owners, text: &mut function.body, over: Over::Body(known) }]
-        }
+        Descriptor::View(view) => of_view(view),
+        Descriptor::Type(ty) => of_domain(Arc::make_mut(ty)),
+        Descriptor::Function(function) => of_function(function),
         _ => Vec::new(),
     }
+}
+
+fn of_view(view: &mut Arc<View>) -> Vec<Text<'_>> {
+    // The query is bound against the view as it was, while its text is changed.
+    let (known, view) = (view.clone(), Arc::make_mut(view));
+    let own = vec![Address::new(RELATION, view.oid)];
+    let query = Over::Query(Box::new((*known).clone()));
+    let mut out = vec![Text { owners: own, text: &mut view.query, over: query }];
+
+    for column in &mut view.columns {
+        let owner = Address::new(DEFAULT, column.default_oid);
+        out.extend(Text::of_default(&mut column.default, column.ty, owner));
+    }
+    of_triggers(&mut view.triggers, &bind::rows_of(&known), &mut out);
+    of_rules(known.oid, &mut view.rules, &mut out);
+    out
+}
+
+fn of_domain(ty: &mut Type) -> Vec<Text<'_>> {
+    let own = Address::new(TYPE, ty.oid);
+    let TypeBody::Domain(body) = &mut ty.body else { return Vec::new() };
+
+    let mut out = Vec::from_iter(Text::of_default(&mut body.default, body.base, own));
+    for check in &mut body.checks {
+        let owners = vec![Address::new(CONSTRAINT, check.oid)];
+        out.push(Text { owners, text: &mut check.condition, over: Over::Value(body.base) });
+    }
+    out
+}
+
+fn of_function(function: &mut Arc<Function>) -> Vec<Text<'_>> {
+    let (known, function) = (function.clone(), Arc::make_mut(function));
+    let own = Address::new(FUNCTION, function.oid);
+    let parameters = function.parameters.iter_mut();
+    let mut out: Vec<_> =
+        parameters.filter_map(|p| Text::of_default(&mut p.default, p.ty, own)).collect();
+
+    // A body in a string is read anew with each call, as in PostgreSQL.
+    if function.is_sql_body {
+        out.push(Text { owners: vec![own], text: &mut function.body, over: Over::Body(known) });
+    }
+    out
 }

@@ -1,8 +1,11 @@
-//! Where a text names a field.
+//! Where a text names a field, and where it has constants.
 
 use super::{Over, Text};
 use crate::session::language::uses_of_body;
+use crate::session::quote;
 use crate::session::view::SessionView;
+use query::bind::kept_places::{self, Places};
+use query::bind::notes::{Meaning, spliced};
 use query::bind::{self, BindContext, CatalogView, FieldOf, RuleOf};
 use std::ops::Range;
 use types::{Settings, SqlError};
@@ -28,16 +31,30 @@ impl Text<'_> {
     ) -> Vec<Range<usize>> {
         // Most texts have no such word in them.
         match self.text.contains(field.name) {
-            true => self.bound_places(view, field).unwrap_or_default(),
+            true => field.named_in(self.bound_places(view).unwrap_or_default()),
             false => Vec::new(),
         }
     }
 
-    fn bound_places(
+    /// False if the text means nothing under this catalog.
+    pub(in crate::ddl::data_type) fn can_be_bound(&self, view: &SessionView) -> bool {
+        self.bound_places(view).is_ok()
+    }
+
+    /// The text with the names that the labels of enums have now.
+    pub(in crate::ddl::data_type) fn with_new_labels(
         &self,
         view: &SessionView,
-        field: FieldOf<'_>,
-    ) -> Result<Vec<Range<usize>>, SqlError> {
+    ) -> Result<String, SqlError> {
+        let edit = |(place, meaning)| match meaning {
+            Meaning::Literal(value) => Some((place, quote::literal(&value))),
+            _ => None,
+        };
+        let edits: Vec<_> = self.bound_places(view)?.into_iter().filter_map(edit).collect();
+        Ok(spliced(self.text, &edits))
+    }
+
+    fn bound_places(&self, view: &SessionView) -> Result<Places, SqlError> {
         // Names in queries mean what they meant when these were made.
         let path = match &self.over {
             Over::Query(query) => &query.search_path,
@@ -53,22 +70,24 @@ impl Text<'_> {
             param_types: &[],
         };
         match &self.over {
-            Over::Table(table) => field.places_in_expression(table, &context),
-            Over::Rows(table) => field.places_in_rows(table, &context),
-            Over::Value(base) => field.places_in_condition(*base, &context),
-            Over::Query(query) => field.places_in_view(query, &context),
+            Over::Table(table, target) => {
+                kept_places::in_expression(Some(table), *target, &context)
+            }
+            Over::Nothing(target) => kept_places::in_expression(None, Some(*target), &context),
+            Over::Rows(table) => kept_places::in_rows(table, &context),
+            Over::Value(base) => kept_places::in_condition(*base, &context),
+            Over::Query(query) => kept_places::in_view(query, &context),
             Over::Rule { relation, event, is_condition, .. } => {
                 let Some(relation) = catalog.relation_by_oid(*relation) else {
                     return Ok(Vec::new());
                 };
                 let of = RuleOf { relation: &relation, event: *event, is_condition: *is_condition };
                 let statement = grammar::parse_statement(self.text.as_str())?;
-                Ok(field.named_in(bind::bind_rule(&statement, &of, &context)?.uses.places))
+                Ok(bind::bind_rule(&statement, &of, &context)?.uses.places)
             }
             Over::Body(function) => {
-                let uses = uses_of_body(view, &*catalog, function)?;
-                let places = uses.into_iter().flat_map(|uses| field.named_in(uses.places));
-                Ok(places.collect())
+                let uses = uses_of_body(view, &*catalog, function, &settings)?;
+                Ok(uses.into_iter().flat_map(|uses| uses.places).collect())
             }
         }
     }

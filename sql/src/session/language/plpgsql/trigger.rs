@@ -57,8 +57,8 @@ pub(crate) async fn run_trigger(
     }
 }
 
-/// The type of the table's rows. In a transaction that has changed the table it may still have the old
-/// columns; the rows are plain records then.
+/// The type of the table's rows. Another transaction may have changed its columns since the statement was
+/// planned; the rows are plain records then.
 fn type_of_rows(view: &SessionView, firing: &Firing<'_>) -> Option<SqlType> {
     let own = view.row_type(firing.relation)?;
     let is_current = types::fields_of(own) == firing.row_type.as_ref();

@@ -4,15 +4,22 @@
 //!
 //! A function or type has its name of that time behind the OID: columns of queries are called by
 //! it.
+//!
+//! An operator keeps its symbol, which decides its precedence. The operators of users that a text needs are listed
+//! behind it, `[o:16395]`, and the parser does not see that list.
 
 use crate::Locator;
 use crate::dialect::Postgres;
 use sqlparser::ast::Ident;
 use sqlparser::keywords::Keyword;
-use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Tokenizer, Word};
+use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Tokenizer, Whitespace, Word};
+use std::str::FromStr;
 
 /// Begins the identifiers that references become: no identifier of a user has this character.
 const MARK: char = '\0';
+
+/// Tokens of a reference that has a number alone: `[`, `c`, `:`, `3`, `]`.
+const NUMBERED: usize = 5;
 
 /// The reference to a column by its number in the table.
 pub fn column_reference(attnum: i16) -> String {
@@ -27,6 +34,13 @@ pub fn function_reference(oid: u32, name: &str) -> String {
 /// The reference to a type that was made at run time.
 pub fn type_reference(oid: u32, name: &str) -> String {
     format!("[t:{oid}:{}]", quoted(name))
+}
+
+/// A text to be stored, with the list of the operators of users that it needs.
+pub fn with_operators(mut text: String, operators: &[u32]) -> String {
+    // The text may end with a comment, so each one begins a line.
+    text.extend(operators.iter().map(|oid| format!("\n[o:{oid}]")));
+    text
 }
 
 /// The number of the column that an identifier refers to, if it is a reference.
@@ -55,6 +69,8 @@ pub struct References {
     pub functions: Vec<u32>,
     /// Types made at run time.
     pub types: Vec<u32>,
+    /// Operators of users.
+    pub operators: Vec<u32>,
 }
 
 impl References {
@@ -70,7 +86,10 @@ impl References {
 
         // Places are for errors, and a stored text has none.
         let without_place = |token| TokenWithSpan { token, span: Span::empty() };
-        let tokens = fold(tokens.into_iter().map(without_place).collect());
+        let tokens: Vec<_> = tokens.into_iter().map(without_place).collect();
+        out.operators.extend(tokens.windows(NUMBERED + 1).filter_map(listed_operator));
+
+        let tokens = fold(tokens);
         for (at, token) in tokens.iter().enumerate() {
             match &token.token {
                 Token::Word(word) => out.add(&word.value),
@@ -127,14 +146,13 @@ pub fn renumbered(stored: &str, number: impl Fn(i16) -> Option<i16>) -> Option<S
     let mut out = String::with_capacity(stored.len());
     let mut copied = 0;
 
-    // A reference has five tokens: `[`, `c`, `:`, `3`, `]`.
-    for place in 0..tokens.len().saturating_sub(4) {
-        let Some(old) = column_number(&tokens[place..]) else { continue };
-        out.push_str(&stored[copied..locator.byte(tokens[place].span.start)]);
+    for reference in tokens.windows(NUMBERED) {
+        let Some(old) = numbered("c", reference) else { continue };
+        out.push_str(&stored[copied..locator.byte(reference[0].span.start)]);
 
         // Without a number for the column the whole expression has no meaning in the other table.
         out.push_str(&column_reference(number(old)?));
-        copied = locator.byte(tokens[place + 4].span.start) + 1;
+        copied = locator.byte(reference[NUMBERED - 1].span.start) + 1;
     }
     out.push_str(&stored[copied..]);
     Some(out)
@@ -161,8 +179,15 @@ pub fn with_names(stored: &str, named: impl Fn(u32, &str) -> String) -> String {
     out
 }
 
-/// The column that the next five tokens refer to: `[c:3]`.
-fn column_number(tokens: &[TokenWithSpan]) -> Option<i16> {
+/// The operator that the next tokens list: `[o:16395]`.
+fn listed_operator(tokens: &[TokenWithSpan]) -> Option<u32> {
+    // Within a line it is a slice, as in `a[o:3]`.
+    numbered("o", &tokens[1..])
+        .filter(|_| tokens[0].token == Token::Whitespace(Whitespace::Newline))
+}
+
+/// The number in a reference of this kind that the tokens begin with, for example 3 in `[c:3]`.
+fn numbered<T: FromStr>(wanted: &str, tokens: &[TokenWithSpan]) -> Option<T> {
     let [open, kind, colon, number, close, ..] = tokens else { return None };
     match (&open.token, &kind.token, &colon.token, &number.token, &close.token) {
         (
@@ -171,7 +196,7 @@ fn column_number(tokens: &[TokenWithSpan]) -> Option<i16> {
             Token::Colon,
             Token::Number(number, _),
             Token::RBracket,
-        ) if kind.value == "c" && kind.quote_style.is_none() => number.parse().ok(),
+        ) if kind.value == wanted && kind.quote_style.is_none() => number.parse().ok(),
         _ => None,
     }
 }
@@ -191,11 +216,15 @@ fn quoted(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-/// Makes one identifier of the tokens of each reference.
+/// Makes one identifier of the tokens of each reference, and leaves the list of operators out.
 pub(crate) fn fold(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     let mut out = Vec::with_capacity(tokens.len());
     let mut rest = tokens.as_slice();
     while let [first, tail @ ..] = rest {
+        if listed_operator(rest).is_some() {
+            rest = &tail[NUMBERED..];
+            continue;
+        }
         match reference(rest) {
             Some((value, length)) => {
                 // In quotes the identifier keeps its letters as they are.
@@ -237,57 +266,4 @@ fn reference(tokens: &[TokenWithSpan]) -> Option<(String, usize)> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn references_are_found_outside_of_literals() {
-        assert_eq!(referenced_columns("[c:3] > 0 AND [c:11] <> '[c:4]' AND [c:3] < 9"), [3, 11]);
-        assert_eq!(referenced_columns("[c:1][[c:2]:3] = 1"), [1, 2]);
-        assert_eq!(referenced_columns("now()"), []);
-    }
-
-    #[test]
-    fn references_get_other_numbers() {
-        let other = |stored: &str| renumbered(stored, |number| (number < 5).then_some(number + 10));
-        let text = r"([c:1] > 'it''s [c:2]') AND [c:4] = E'\n'::text";
-        let expected = r"([c:11] > 'it''s [c:2]') AND [c:14] = E'\n'::text";
-        assert_eq!(other(text).as_deref(), Some(expected));
-        assert_eq!(other("[c:7] > 0"), None);
-    }
-
-    #[test]
-    fn texts_get_their_names_back() {
-        let text =
-            format!("SELECT {}(1), 'x'::{}", function_reference(7, "f"), type_reference(8, "t"));
-        let shown = with_names(&text, |oid, name| format!("{name}{oid}"));
-        assert_eq!(shown, "SELECT f7(1), 'x'::t8");
-        assert_eq!(with_names("SELECT a[1]", |_, _| String::new()), "SELECT a[1]");
-    }
-
-    #[test]
-    fn relations_are_found() {
-        assert_eq!(References::of("nextval('16391'::regclass) + 1").relations, [16391]);
-        assert_eq!(References::of("'''16391''::regclass'").relations, []);
-    }
-
-    #[test]
-    fn functions_and_types_are_found_with_their_names() {
-        let text = format!("{}('a'::{})", function_reference(7, "My f"), type_reference(8, "mood"));
-        let found = References::of(&text);
-        assert_eq!((found.functions, found.types), (vec![7], vec![8]));
-
-        let parsed = crate::parse_expression(&text).expect("it is stored");
-        let sqlparser::ast::Expr::Function(call) = parsed else { panic!("{parsed}") };
-        let name = call.name.0[0].as_ident().expect("a name").value.clone();
-        assert_eq!((referenced_object(&name), plain_name(&name)), (Some(7), "My f"));
-        assert_eq!((referenced_object("f"), plain_name("f")), (None, "f"));
-    }
-
-    #[test]
-    fn a_reference_is_an_identifier() {
-        let parsed = crate::parse_expression(&column_reference(7)).expect("it is stored");
-        let sqlparser::ast::Expr::Identifier(ident) = parsed else { panic!("{parsed}") };
-        assert_eq!(referenced_column(&ident), Some(7));
-    }
-}
+mod tests;

@@ -1,0 +1,75 @@
+//! What stands at the places of a text that the catalog keeps. DDL changes such texts by it, for example after a
+//! field was renamed. The text is always that of the context.
+
+use super::notes::{Meaning, Notes};
+use super::query::{Clause, Level};
+use super::scope::Scope;
+use super::uses::bind_view;
+use super::{BindContext, Binder};
+use catalog::{Table, View};
+use sqlparser::ast::Statement;
+use std::ops::Range;
+use std::sync::Arc;
+use types::{SqlError, SqlType};
+
+/// Places of a text in their order, with what stands there.
+pub type Places = Vec<(Range<usize>, Meaning)>;
+
+/// Those of an expression over the columns of a table. `target`: the type that a value of undecided type takes.
+pub fn in_expression(
+    table: Option<&Table>,
+    target: Option<SqlType>,
+    context: &BindContext<'_>,
+) -> Result<Places, SqlError> {
+    let mut binder = Binder::new(context);
+    let mut scope = Scope::default();
+    if let Some(table) = table {
+        scope.items.push(binder.table_item(table, &table.name, &[], None)?.0);
+    }
+    binder.places(&scope, target)
+}
+
+/// Those of WHEN of a trigger.
+pub fn in_rows(table: &Arc<Table>, context: &BindContext<'_>) -> Result<Places, SqlError> {
+    let mut binder = Binder::new(context);
+    let scope = binder.rows_in_sight(table)?;
+    binder.places(&scope, None)
+}
+
+/// Those of a condition of a domain.
+pub fn in_condition(base: SqlType, context: &BindContext<'_>) -> Result<Places, SqlError> {
+    let mut binder = Binder::new(context);
+    let scope = binder.domain_value(base);
+    binder.places(&scope, None)
+}
+
+/// Those of the query of a view.
+pub fn in_view(view: &View, context: &BindContext<'_>) -> Result<Places, SqlError> {
+    let Statement::Query(query) = grammar::parse_statement(context.sql)? else {
+        return Err(SqlError::internal("the query of a view is another statement"));
+    };
+    Ok(bind_view(&query, &view.sources, context)?.places)
+}
+
+impl Binder<'_> {
+    fn places(&mut self, scope: &Scope<'_>, target: Option<SqlType>) -> Result<Places, SqlError> {
+        self.levels.push(Level { clause: Clause::Select, ..Level::default() });
+        Ok(self.noted(scope, target)?.places())
+    }
+
+    /// Binds the context's text, an expression over these rows, and notes what its names stand for.
+    pub(super) fn noted(
+        &mut self,
+        scope: &Scope<'_>,
+        target: Option<SqlType>,
+    ) -> Result<Notes, SqlError> {
+        self.notes = Some(Notes::default());
+        let bound = self.expr(&grammar::parse_expression(self.context.sql)?, scope)?;
+
+        // A literal is noted when it gets its type, which may be that of the target.
+        if let Some(target) = target {
+            self.assign(bound, target, "")?;
+        }
+        Ok(self.notes.take().unwrap_or_default())
+    }
+}
