@@ -95,6 +95,13 @@ fn is_of_same_truth(known: &Expr, wanted: &Expr) -> bool {
 /// `x = 5` is not true where `x` is NULL.
 fn is_not_null(known: &Expr, wanted: &Expr) -> bool {
     let ExprKind::IsNull(arg, true) = &wanted.kind else { return false };
+
+    // Of a row, IS NOT NULL asks that no field is NULL. Rows with such fields can still be equal.
+    let ty = types::base_oid(arg.ty.oid);
+    if ty == types::oid::RECORD || types::fields_of(ty).is_some() {
+        return false;
+    }
+
     match &arg.kind {
         ExprKind::Column(id, _) => rejects_nulls(known, &[*id].into()),
         _ => match &known.kind {
