@@ -2,7 +2,7 @@
 //! of the cluster.
 
 use crate::codec::Blob;
-use crate::{ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, Timestamp, TxnId};
+use crate::{ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, Timestamp, TxnId};
 use bincode::{Decode, Encode};
 
 /// The setting that says for how many milliseconds superseded versions are kept, in decimal digits.
@@ -38,8 +38,8 @@ pub enum MetaRequest {
     /// A transaction has waited for a lock for some time: is it part of a deadlock? Answers
     /// [`MetaResponse::Deadlock`].
     Wait(WaitEdge),
-    /// The transaction waits no longer.
-    WaitDone { waiter: TxnId },
+    /// A wait that was reported has ended. Answers [`MetaResponse::Done`].
+    WaitDone(WaitEnd),
     /// Which node leads the meta group. Any meta node answers [`MetaResponse::Leader`].
     Leader,
     /// Reports both halves of a range that has split, so that no key is without its range in
@@ -173,6 +173,15 @@ pub struct WaitEdge {
     pub holders: Vec<TxnId>,
     /// The key whose lock it waits for.
     pub key: Key,
-    /// The range of the key.
-    pub range: RangeId,
+}
+
+/// A transaction no longer waits for a key. It may still wait for keys of other ranges.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct WaitEnd {
+    /// The transaction that has waited.
+    pub waiter: TxnId,
+    /// The key that it has waited for.
+    pub key: Key,
+    /// True if it has got the lock, false if it has left the queue without it.
+    pub has_lock: bool,
 }

@@ -12,23 +12,26 @@
 //!
 //! A transaction in a queue names only the one just before it. So a queue of n transactions has n
 //! edges, and not n²/2.
+//!
+//! A statement locks rows of several ranges at the same time, so a transaction can wait for several
+//! keys. The graph keeps each of these waits: any of them can be part of a cycle.
 
-use base::meta_api::WaitEdge;
-use base::{Key, MonoTime, RangeId, TxnId};
+use base::meta_api::{WaitEdge, WaitEnd};
+use base::{Key, MonoTime, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Most waits in the graph. Further ones are ignored until others end.
+/// Most waiting transactions in the graph. Further ones are ignored until others end.
 const WAITS_MAX: usize = 100_000;
 
-/// Up to so many waits, the end of one removes the edges that it has made stale. In a larger graph they
-/// expire.
+/// Up to so many waiting transactions, the end of a wait removes the edges that it has made stale. In a
+/// larger graph the next report replaces them.
 const SEARCHED_MAX: usize = 1000;
 
 /// The graph of waiting transactions.
 #[derive(Debug)]
 pub struct Detector {
-    waits: BTreeMap<TxnId, Wait>,
+    waits: BTreeMap<TxnId, Vec<Wait>>,
     expiry: Duration,
     /// The time of the next removal of expired waits. Until then searches ignore them.
     next_sweep: MonoTime,
@@ -36,7 +39,6 @@ pub struct Detector {
 
 #[derive(Debug)]
 struct Wait {
-    range: RangeId,
     key: Key,
     holders: Vec<TxnId>,
     expires: MonoTime,
@@ -52,43 +54,39 @@ impl Detector {
     /// aborted: returns the cycle, beginning with it. Otherwise returns an empty list.
     pub fn wait(&mut self, edge: WaitEdge, now: MonoTime) -> Vec<TxnId> {
         self.sweep(now);
-        let waiter = edge.waiter;
+        let WaitEdge { waiter, holders, key } = edge;
 
-        let known = self.waits.get(&waiter).filter(|wait| wait.expires > now);
-        let is_same = known.is_some_and(|wait| wait.range == edge.range && wait.key == edge.key);
-        if !is_same {
-            // The graph is full. The wait is reported again later, and may find room then.
-            if self.waits.len() >= WAITS_MAX {
-                return Vec::new();
-            }
-            self.done(waiter);
+        // The graph is full. The wait is reported again later, and may find room then.
+        if self.waits.len() >= WAITS_MAX && !self.waits.contains_key(&waiter) {
+            return Vec::new();
         }
 
-        let expires = now + self.expiry;
-        let WaitEdge { holders, key, range, .. } = edge;
-        self.waits.insert(waiter, Wait { range, key, holders, expires });
+        let waits = self.waits.entry(waiter).or_default();
+        waits.retain(|wait| wait.key != key);
+        waits.push(Wait { key, holders, expires: now + self.expiry });
 
         // Every member of the cycle reports its wait. Without this one there is no cycle any more, so
-        // exactly one transaction is aborted. If it never hears of it, its next report closes the cycle
-        // again.
+        // exactly one transaction is aborted. Its coordinator gives up its other waits too. If it never
+        // hears of it, its next report closes the cycle again.
         let Some(cycle) = self.cycle(waiter, now) else { return Vec::new() };
         self.waits.remove(&waiter);
         cycle
     }
 
     /// Removes a wait that has ended.
-    ///
-    /// The transaction may have left the queue without the lock, and come back to its end. So a wait
-    /// behind it in the queue no longer counts, until it is reported again.
-    pub fn done(&mut self, waiter: TxnId) {
-        let Some(ended) = self.waits.remove(&waiter) else { return };
-        if self.waits.len() > SEARCHED_MAX {
-            return;
+    pub fn done(&mut self, end: &WaitEnd) {
+        if let Some(waits) = self.waits.get_mut(&end.waiter) {
+            waits.retain(|wait| wait.key != end.key);
+            if waits.is_empty() {
+                self.waits.remove(&end.waiter);
+            }
         }
-        for wait in self.waits.values_mut() {
-            if wait.holders.contains(&waiter) && wait.range == ended.range && wait.key == ended.key
-            {
-                wait.holders.retain(|holder| *holder != waiter);
+
+        // With the lock, the transaction still blocks the one behind it in the queue. Without the lock
+        // it may come back to the end of the queue, and the old edge would make a false cycle.
+        if !end.has_lock && self.waits.len() <= SEARCHED_MAX {
+            for wait in self.waits.values_mut().flatten().filter(|wait| wait.key == end.key) {
+                wait.holders.retain(|holder| *holder != end.waiter);
             }
         }
     }
@@ -106,37 +104,39 @@ impl Detector {
     /// Removes expired waits. Not with every report, as there may be many reports and many waits.
     fn sweep(&mut self, now: MonoTime) {
         if now >= self.next_sweep {
-            self.waits.retain(|_, wait| wait.expires > now);
+            self.waits.values_mut().for_each(|waits| waits.retain(|wait| wait.expires > now));
+            self.waits.retain(|_, waits| !waits.is_empty());
             self.next_sweep = now + self.expiry / 2;
         }
+    }
+
+    /// The transactions that block this one, in any of its waits.
+    fn holders(&self, txn: TxnId, now: MonoTime) -> impl Iterator<Item = TxnId> {
+        let waits = self.waits.get(&txn).into_iter().flatten();
+        let holders = waits.filter(move |wait| wait.expires > now).flat_map(|wait| &wait.holders);
+
+        // Two requests of one transaction may wait in the same queue. That is not a deadlock.
+        holders.copied().filter(move |holder| *holder != txn)
     }
 
     /// Searches a path along the edges from the transaction back to itself, depth first. It visits
     /// every transaction once, and uses no recursion, as the path can be long.
     fn cycle(&self, start: TxnId, now: MonoTime) -> Option<Vec<TxnId>> {
-        // The present path, each transaction with the position of its next holder to try.
-        let mut path = vec![(start, 0)];
+        // The present path, each transaction with the holders that are still to try.
+        let mut path = vec![(start, self.holders(start, now))];
         let mut entered = BTreeSet::from([start]);
-        while let Some((txn, next)) = path.last_mut() {
-            let wait = self.waits.get(txn).filter(|wait| wait.expires > now);
-            let holders = wait.map_or(&[][..], |wait| &wait.holders);
-
+        while let Some((_, holders)) = path.last_mut() {
             // All holders of this transaction have been tried: go back one step.
-            let Some(holder) = holders.get(*next).copied() else {
+            let Some(holder) = holders.next() else {
                 path.pop();
                 continue;
             };
-            *next += 1;
 
-            // Two requests of one transaction may wait in the same queue. That is not a deadlock.
-            if holder == *txn {
-                continue;
-            }
             if holder == start {
                 return Some(path.into_iter().map(|(txn, _)| txn).collect());
             }
             if entered.insert(holder) {
-                path.push((holder, 0));
+                path.push((holder, self.holders(holder, now)));
             }
         }
         None

@@ -1,6 +1,6 @@
 //! What the store needs from the process around it.
 
-use base::meta_api::WaitEdge;
+use base::meta_api::{WaitEdge, WaitEnd};
 use base::{BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, RangeId, Span};
 use base::{Timestamp, Transport, TxnId};
 use std::sync::Arc;
@@ -39,7 +39,7 @@ pub trait WaitReporter: Send + Sync {
     /// Reports a wait. Answers the cycle that it closes, waiter first; empty if there is none.
     fn wait(&self, edge: WaitEdge) -> BoxFuture<'static, KvResult<Vec<TxnId>>>;
     /// The wait is over.
-    fn done(&self, waiter: TxnId) -> BoxFuture<'static, ()>;
+    fn done(&self, end: WaitEnd) -> BoxFuture<'static, ()>;
 }
 
 /// The transactions that this node runs.

@@ -7,7 +7,8 @@ use crate::router::Route;
 use crate::sender::{Attempt, Failed, Sending, Sent};
 use base::api::RangeOp;
 use base::{Key, KvError, KvResult, RangeId};
-use futures::stream::{StreamExt, iter};
+use futures::future::{join, ready};
+use futures::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -66,6 +67,9 @@ impl<T> Scattered<T> {
         }
     }
 }
+
+/// A part, and what its range has answered.
+type Answered<T> = (Vec<T>, Result<Sent, Failed>);
 
 impl Core {
     /// Groups sorted items by range.
@@ -144,7 +148,7 @@ impl Core {
         mut groups: Vec<(Arc<Route>, Vec<T>)>,
         sending: Sending,
         make: &(impl Fn(&[T], Attempt) -> RangeOp + Sync),
-    ) -> Vec<(Vec<T>, Result<Sent, Failed>)> {
+    ) -> Vec<Answered<T>> {
         if groups.len() == 1
             && let Some((route, part)) = groups.pop()
         {
@@ -177,7 +181,7 @@ impl Core {
                 (part, result)
             }
         });
-        iter(sends).buffered(at_once.clamp(1, self.env.config.parallelism)).collect().await
+        gather(sends.collect(), at_once.clamp(1, self.env.config.parallelism)).await
     }
 
     /// Divides groups that are too large for one command.
@@ -205,6 +209,33 @@ impl Core {
         }
         chunks
     }
+}
+
+/// Runs so many sends at a time, and returns the answers in the order of the sends.
+///
+/// A deadlock ends the other sends. They may wait for locks for any time, and until the statement has
+/// failed, the transaction keeps the locks that the rest of the cycle waits for.
+async fn gather<T, F: Future<Output = Answered<T>>>(
+    sends: Vec<F>,
+    at_once: usize,
+) -> Vec<Answered<T>> {
+    let mut unsent = sends.into_iter().enumerate();
+    let mut running = FuturesUnordered::new();
+    let mut answers = BTreeMap::new();
+    loop {
+        for (place, send) in unsent.by_ref().take(at_once - running.len()) {
+            running.push(join(ready(place), send));
+        }
+        let Some((place, answered)) = running.next().await else { break };
+
+        // The sends that are dropped may have taken effect.
+        let (_, result) = answers.entry(place).or_insert(answered);
+        if let Err(Failed::Error { error: KvError::Deadlock { .. }, maybe_done }) = result {
+            *maybe_done = true;
+            break;
+        }
+    }
+    answers.into_values().collect()
 }
 
 fn bytes<T: Routed>(items: &[T]) -> usize {

@@ -134,8 +134,8 @@ impl MetaService {
                 Ok(MetaResponse::SafePoint(self.safe_point(self.clock.now())))
             }
             MetaRequest::Wait(edge) => self.wait(term, edge),
-            MetaRequest::WaitDone { waiter } => {
-                self.leading.lock().detector.done(waiter);
+            MetaRequest::WaitDone(end) => {
+                self.leading.lock().detector.done(&end);
                 Ok(MetaResponse::Done)
             }
             // `execute` answers these two itself.

@@ -1,8 +1,10 @@
 //! Golden scripts under `testdata/meta`: requests and their answers.
 
 use crate::support::{Cluster, blob, bound, node, poll, report};
-use base::meta_api::{IdKind, MetaRequest, MetaResponse, NodeHeartbeat, RangeStatus, WaitEdge};
-use base::{BoxFuture, ClusterId, Key, NodeId, RangeId, Timestamp, TxnId};
+use base::meta_api::{
+    IdKind, MetaRequest, MetaResponse, NodeHeartbeat, RangeStatus, WaitEdge, WaitEnd,
+};
+use base::{BoxFuture, ClusterId, Key, NodeId, Timestamp, TxnId};
 use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
@@ -89,9 +91,12 @@ fn request(words: &[&str]) -> MetaRequest {
             waiter: txn(waiter),
             holders: holders.iter().map(|holder| txn(holder)).collect(),
             key: Key::copy_from(key.as_bytes()),
-            range: RangeId(1),
         }),
-        ["done", waiter] => MetaRequest::WaitDone { waiter: txn(waiter) },
+        [end @ ("granted" | "left"), waiter, key] => MetaRequest::WaitDone(WaitEnd {
+            waiter: txn(waiter),
+            key: Key::copy_from(key.as_bytes()),
+            has_lock: *end == "granted",
+        }),
         words => panic!("unknown command {words:?}"),
     }
 }

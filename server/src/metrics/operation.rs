@@ -49,7 +49,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::SetSetting { .. } => "set_setting",
         MetaRequest::SafePoint => "safe_point",
         MetaRequest::Wait(_) => "wait",
-        MetaRequest::WaitDone { .. } => "wait_done",
+        MetaRequest::WaitDone(_) => "wait_done",
         MetaRequest::Leader => "leader",
     }
 }

@@ -1,7 +1,9 @@
 //! Lock waits between nodes: those who wait are elsewhere than the row, and some leave early.
 
 use crate::common::{Cluster, value};
+use futures::future::{pending, select};
 use rustix::process::Signal;
+use std::pin::pin;
 use std::time::Duration;
 use tokio_postgres::{Client, NoTls};
 
@@ -11,6 +13,12 @@ async fn run(client: &Client, sql: &str) {
 
 async fn failure(client: &Client, sql: &str) -> String {
     let error = client.batch_execute(sql).await.expect_err(sql);
+    error.code().map_or_else(|| format!("{error:?}"), |code| code.code().to_owned())
+}
+
+/// The code of the statement's error. If the statement succeeds, this never returns.
+async fn failure_if_any(client: &Client, sql: &str) -> String {
+    let Err(error) = client.batch_execute(sql).await else { return pending().await };
     error.code().map_or_else(|| format!("{error:?}"), |code| code.code().to_owned())
 }
 
@@ -102,6 +110,29 @@ async fn a_deadlock_through_queues_of_two_ranges_is_found() {
     let deadlocks = [a, b, c].into_iter().flatten().collect::<Vec<_>>();
     assert_eq!(deadlocks, [Some("40P01".to_owned())], "one of them gives way");
     assert_eq!(value(&first, "SELECT v FROM t WHERE id = 1").await, "10");
+}
+
+/// A statement waits in two ranges: in one for a member of the cycle, in the other for a transaction
+/// that stays open. The cycle must end without the end of that one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_deadlock_ends_a_statement_that_also_waits_in_another_range() {
+    let cluster = Cluster::start(1).await;
+    let [open, a, b] = [cluster.client(0).await, cluster.client(0).await, cluster.client(0).await];
+    run(&a, "CREATE TABLE t (id int PRIMARY KEY, v int)").await;
+    run(&a, "INSERT INTO t VALUES (1, 0), (2, 0), (101, 0)").await;
+    run(&a, "SELECT sharddb.split_table('t', 100)").await;
+    for (client, id) in [(&open, 101), (&a, 1), (&b, 2)] {
+        run(client, &format!("{SOONER}; BEGIN; UPDATE t SET v = 1 WHERE id = {id}")).await;
+    }
+
+    // `b` closes the cycle. On a busy machine `a` may report its wait last, and then it fails instead.
+    let first = pin!(failure_if_any(&a, "UPDATE t SET v = 2 WHERE id = 2"));
+    let second = pin!(async {
+        tokio::time::sleep(Duration::from_millis(500)).await;
+        failure_if_any(&b, "UPDATE t SET v = 2 WHERE id IN (1, 101)").await
+    });
+    let (code, _) = select(first, second).await.factor_first();
+    assert_eq!(code, "40P01");
 }
 
 /// Others change the rows that two statements wait for. So both run again, keep the locks that they have got by then,

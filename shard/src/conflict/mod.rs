@@ -165,7 +165,9 @@ impl Conflicts {
 
         // A long wait may be part of a deadlock.
         let watch = self.watch.get_or_insert_with(|| WaitWatch::new(call));
-        watch.report_if_due(call, &key, || vec![txn]).await?;
+        if watch.is_due(call.now(), &key, &[txn]) {
+            watch.report(call, &key, &[txn]).await?;
+        }
 
         // The pause grows with every wait, as the transaction may be a long one.
         let config = call.config();

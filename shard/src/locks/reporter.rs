@@ -2,7 +2,7 @@
 //! group.
 
 use crate::env::WaitReporter;
-use base::meta_api::{MetaRequest, MetaResponse, WaitEdge};
+use base::meta_api::{MetaRequest, MetaResponse, WaitEdge, WaitEnd};
 use base::{BoxFuture, KvError, KvResult, NodeId, Transport, TxnId};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -66,8 +66,8 @@ impl WaitReporter for MetaWaits {
         })
     }
 
-    fn done(&self, waiter: TxnId) -> BoxFuture<'static, ()> {
-        let answer = self.send(MetaRequest::WaitDone { waiter });
+    fn done(&self, end: WaitEnd) -> BoxFuture<'static, ()> {
+        let answer = self.send(MetaRequest::WaitDone(end));
         Box::pin(async move {
             // If this fails, the detector removes the wait when it is not reported again.
             let _ = answer.await;

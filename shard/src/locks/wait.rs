@@ -9,7 +9,6 @@ use base::api::lock::{LockStrength, LockWait};
 use base::{Key, KvError, KvResult, MonoTime, TxnId};
 use futures::channel::oneshot;
 use futures::future::{Either, select};
-use smallvec::SmallVec;
 use std::sync::Arc;
 
 /// The locks that a request has taken for its transaction. If the request fails, this is dropped
@@ -114,7 +113,6 @@ impl Place<'_> {
     /// transactions are alive, and reports the wait to the deadlock detector.
     async fn wait(&mut self, call: &Call) -> KvResult<()> {
         let mut watch = WaitWatch::new(call);
-        let mut seen = None;
         while let Some(granted) = &mut self.granted {
             let now = call.now();
             if now >= call.deadline {
@@ -131,33 +129,19 @@ impl Place<'_> {
 
             if let Some(result) = result {
                 self.granted = None;
+                watch.end(matches!(result, Ok(Ok(()))));
                 return result.unwrap_or_else(|oneshot::Canceled| Err(self.replica.not_leader()));
             }
 
-            let now = call.now();
-            let (blockers, is_next) = self.ahead(now);
-            let place = Some((blockers.clone(), is_next));
-            if seen != place {
-                seen = place;
-                watch.report_soon(now);
-            }
-            if !watch.due_in(now).is_zero() {
-                continue;
-            }
-
             // The wait goes on. Either the blocking transactions are alive, or there is a deadlock.
-            self.break_dead(call, &blockers);
-            watch.report_if_due(call, self.key, || blockers.to_vec()).await?;
+            let now = call.now();
+            let blockers = self.replica.locks().blockers(self.key, self.asker, now);
+            if watch.is_due(now, self.key, &blockers) {
+                self.break_dead(call, &blockers);
+                watch.report(call, self.key, &blockers).await?;
+            }
         }
         Ok(())
-    }
-
-    /// The transactions for which the request waits, and whether one of them holds the lock alone.
-    fn ahead(&self, now: MonoTime) -> (SmallVec<[TxnId; 1]>, bool) {
-        let mut locks = self.replica.locks();
-        let blockers = locks.blockers(self.key, self.asker, now);
-        let is_next = blockers.iter().any(|txn| locks.holds_alone(self.key, *txn));
-        (blockers, is_next)
     }
 
     /// Releases the locks of transactions that have been silent for a long time, and checks the

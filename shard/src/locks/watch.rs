@@ -1,9 +1,11 @@
-//! Reports a long wait of a transaction to the deadlock detector, and repeats the report until the
-//! wait ends.
+//! Reports a long wait of a transaction to the deadlock detector.
+//!
+//! The detector must know every edge of a cycle soon after the cycle has closed. So a wait is reported
+//! again at once when its holders change, and regularly while they stay the same.
 
 use crate::call::Call;
 use crate::replica::Env;
-use base::meta_api::WaitEdge;
+use base::meta_api::{WaitEdge, WaitEnd};
 use base::{Key, KvError, KvResult, MonoTime, TxnId};
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,74 +13,71 @@ use std::time::Duration;
 /// The reports of one wait.
 pub(crate) struct WaitWatch {
     env: Arc<Env>,
-    waiter: Option<TxnId>,
     next_report: MonoTime,
-    is_reported: bool,
+    /// What the detector knows of this wait.
+    reported: Option<WaitEdge>,
 }
 
 impl WaitWatch {
-    /// Called when a wait begins. A request without a transaction holds no locks, so it cannot be
-    /// part of a deadlock and is not reported.
+    /// Called when a wait begins.
     pub(crate) fn new(call: &Call) -> WaitWatch {
         let next_report = call.now() + call.config().report_wait_after;
-        let env = Arc::clone(&call.replica.env);
-        WaitWatch { env, waiter: call.txn, next_report, is_reported: false }
+        WaitWatch { env: Arc::clone(&call.replica.env), next_report, reported: None }
     }
 
-    /// The time until the next report is due.
+    /// The time until the next regular report.
     pub(crate) fn due_in(&self, now: MonoTime) -> Duration {
         self.next_report.since(now)
     }
 
-    /// Called when the transaction before this one has got the lock, or has left the queue. The detector
-    /// drops what it knows of the queue then, so the wait is reported again soon.
-    pub(crate) fn report_soon(&mut self, now: MonoTime) {
-        self.next_report = self.next_report.min(now + self.env.config.report_wait_after);
+    /// True if it is time for a regular report, or if the last report no longer holds.
+    pub(crate) fn is_due(&self, now: MonoTime, key: &Key, holders: &[TxnId]) -> bool {
+        let is_stale = |edge: &WaitEdge| edge.key != *key || edge.holders != holders;
+        now >= self.next_report || self.reported.as_ref().is_some_and(is_stale)
     }
 
-    /// Reports the wait if that is due. Fails if it is part of a deadlock and this transaction must
-    /// be aborted.
-    pub(crate) async fn report_if_due(
+    /// Reports the wait. Fails if it is part of a deadlock and this transaction must be aborted.
+    pub(crate) async fn report(
         &mut self,
         call: &Call,
         key: &Key,
-        holders: impl FnOnce() -> Vec<TxnId>,
+        holders: &[TxnId],
     ) -> KvResult<()> {
-        let now = call.now();
-        let Some(waiter) = self.waiter else { return Ok(()) };
-        if now < self.next_report {
-            return Ok(());
-        }
-
         // The detector forgets a wait that is not reported again.
-        self.next_report = now + self.env.config.report_wait_again;
-        let holders = holders();
+        let again = self.env.config.report_wait_again;
+        self.next_report = call.now() + again;
 
-        // The wait has just ended.
-        if holders.is_empty() {
-            return Ok(());
+        // A request without a transaction holds no locks, so it cannot be part of a deadlock. And a wait
+        // without holders has just ended.
+        let Some(waiter) = call.txn.filter(|_| !holders.is_empty()) else { return Ok(()) };
+
+        // A write may meet one intent after the other.
+        if self.reported.as_ref().is_some_and(|edge| edge.key != *key) {
+            self.end(false);
         }
-        self.is_reported = true;
+        let edge = WaitEdge { waiter, holders: holders.to_vec(), key: key.clone() };
+        self.reported = Some(edge.clone());
 
-        let edge = WaitEdge { waiter, holders, key: key.clone(), range: call.replica.range };
-        let report = self.env.waits.wait(edge);
         // Without an answer the wait simply goes on, and the next report follows.
-        match call.within(self.env.config.report_wait_again, report).await {
+        match call.within(again, self.env.waits.wait(edge)).await {
             Some(Ok(cycle)) if !cycle.is_empty() => {
                 Err(KvError::Deadlock { detail: describe(&cycle) })
             }
             _ => Ok(()),
         }
     }
+
+    /// Tells the detector that the wait is over, if it knows of it.
+    pub(crate) fn end(&mut self, has_lock: bool) {
+        if let Some(WaitEdge { waiter, key, .. }) = self.reported.take() {
+            self.env.clock.spawn(self.env.waits.done(WaitEnd { waiter, key, has_lock }));
+        }
+    }
 }
 
 impl Drop for WaitWatch {
     fn drop(&mut self) {
-        if let Some(waiter) = self.waiter
-            && self.is_reported
-        {
-            self.env.clock.spawn(self.env.waits.done(waiter));
-        }
+        self.end(false);
     }
 }
 

@@ -104,8 +104,8 @@ impl Transport for Peers {
         let mut detector = self.detector.lock();
         let response = match request {
             MetaRequest::Wait(edge) => MetaResponse::Deadlock { cycle: detector.wait(edge) },
-            MetaRequest::WaitDone { waiter } => {
-                detector.done(waiter);
+            MetaRequest::WaitDone(end) => {
+                detector.done(end.waiter);
                 MetaResponse::Done
             }
             other => panic!("unexpected request {other:?}"),
