@@ -6,7 +6,7 @@ use crate::search_keys;
 use base::Key;
 use bytes::{Bytes, BytesMut};
 use std::sync::Arc;
-use types::{Datum, SqlError, tuple};
+use types::{Datum, SqlResult, tuple};
 
 /// Bytes of the pieces of memory that keys and values share.
 const BLOCK_BYTES: usize = 64 << 10;
@@ -38,7 +38,7 @@ impl RowWriter {
     }
 
     /// The key and value of a row, which holds a datum for each of [`Table::columns`].
-    pub fn row(&mut self, row: &[Datum]) -> Result<(Key, Bytes), SqlError> {
+    pub fn row(&mut self, row: &[Datum]) -> SqlResult<(Key, Bytes)> {
         let table = &*self.table;
         set_row_key(table, row, &mut self.key)?;
         let columns = table.columns.iter().zip(row).filter(|(column, _)| !column.is_dropped);
@@ -53,7 +53,7 @@ impl RowWriter {
         index: &Index,
         row: &[Datum],
         mut take: impl FnMut(IndexEntry),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if index.has_search_keys {
             let block = &mut self.block;
             return search_keys::put(&self.table, index, row, |key| {
@@ -64,7 +64,7 @@ impl RowWriter {
         Ok(())
     }
 
-    fn entry(&mut self, index: &Index, row: &[Datum]) -> Result<IndexEntry, SqlError> {
+    fn entry(&mut self, index: &Index, row: &[Datum]) -> SqlResult<IndexEntry> {
         let table = &*self.table;
         let is_unique = set_entry_key(table, index, row, &mut self.key)?;
 

@@ -14,14 +14,14 @@ use base::codec::{KeyReader, put_bytes};
 use base::{Key, Span, layout};
 use bytes::Bytes;
 use types::gin::{self, Class};
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// The operator class of a column of a GIN index, by its place there, and the column's type.
 pub fn class(
     table: &Table,
     index: &Index,
     place: usize,
-) -> Result<(&'static dyn Class, SqlType), SqlError> {
+) -> SqlResult<(&'static dyn Class, SqlType)> {
     let ty = table.columns[position(table, index.columns[place].column)?].ty;
     Ok((gin::class(index.class(place), ty), ty))
 }
@@ -32,7 +32,7 @@ pub(crate) fn put(
     index: &Index,
     row: &[Datum],
     mut take: impl FnMut(&[u8]),
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // Each entry ends with the key of its row, which leads a search there.
     let mut row_key = Vec::new();
     put_columns(table, &table.key, row, &mut row_key)?;

@@ -4,7 +4,7 @@
 use functions::{Body, EvalContext, Function, NoEnv};
 use std::path::Path;
 use types::oid::*;
-use types::{Datum, IntervalStyle, Record, Settings, SqlError, SqlType, TimeZone, text};
+use types::{Datum, IntervalStyle, Record, Settings, SqlError, SqlResult, SqlType, TimeZone, text};
 
 fn check(file: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/functions").join(file);
@@ -88,7 +88,7 @@ fn parse_settings(pairs: &str) -> Settings {
 }
 
 /// `type:value`, or `type` alone for NULL.
-fn parse_arg(arg: &str, settings: &Settings) -> Result<(SqlType, Datum), SqlError> {
+fn parse_arg(arg: &str, settings: &Settings) -> SqlResult<(SqlType, Datum)> {
     let (name, value) = match arg.split_once(':') {
         Some((name, value)) => (name, Some(value)),
         None => (arg, None),
@@ -152,7 +152,7 @@ fn answer(kind: &str, name: &str, args: &str, settings: &Settings) -> String {
     }
 }
 
-fn try_answer(kind: &str, name: &str, args: &str, settings: &Settings) -> Result<String, SqlError> {
+fn try_answer(kind: &str, name: &str, args: &str, settings: &Settings) -> SqlResult<String> {
     let Datum::Array(list) = text::parse(SqlType::new(TEXT_ARRAY), args, settings)? else {
         panic!("arguments {args}");
     };
@@ -260,7 +260,7 @@ fn aggregate(
     values: &Datum,
     settings: &Settings,
     show: impl Fn(Oid, &Datum) -> String,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let element = SqlType::new(types::element_of(array.oid).expect("array"));
     let found = functions::aggregates(name)
         .iter()

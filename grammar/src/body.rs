@@ -2,7 +2,7 @@
 
 use crate::{Parsed, ParsedStatement, parse_statement, parse_stored};
 use sqlparser::ast::{ReturnStatement, ReturnStatementValue, SelectItem, SetExpr, Statement};
-use types::SqlError;
+use types::SqlResult;
 
 impl Parsed {
     /// Its node in `sqlparser`'s tree, if it has one.
@@ -15,12 +15,12 @@ impl Parsed {
 }
 
 /// The statements of a body: those of a text, or of `RETURN value` and `BEGIN ATOMIC … END`.
-pub fn function_body(text: &str) -> Result<Vec<Parsed>, SqlError> {
+pub fn function_body(text: &str) -> SqlResult<Vec<Parsed>> {
     Ok(body_parts(text)?.into_iter().map(|(parsed, _)| parsed).collect())
 }
 
 /// The same, and which statements are RETURN: they stand as queries.
-pub fn body_parts(text: &str) -> Result<Vec<(Parsed, bool)>, SqlError> {
+pub fn body_parts(text: &str) -> SqlResult<Vec<(Parsed, bool)>> {
     match behind(text, "return") {
         Some(value) => {
             let parsed = parse_stored(&format!("{RETURNED}{value}"))?;
@@ -47,7 +47,7 @@ pub fn text_of_body(body: &str) -> (String, isize) {
 const RETURNED: &str = "SELECT ";
 
 /// `RETURN value` within a block as `SELECT value`.
-fn returned(parsed: Parsed) -> Result<(Parsed, bool), SqlError> {
+fn returned(parsed: Parsed) -> SqlResult<(Parsed, bool)> {
     let Parsed::Statement(ParsedStatement {
         ast: Statement::Return(ReturnStatement { value: Some(ReturnStatementValue::Expr(value)) }),
         text,
@@ -67,7 +67,7 @@ fn returned(parsed: Parsed) -> Result<(Parsed, bool), SqlError> {
 }
 
 /// The statements of a text or a block.
-fn statements(text: &str) -> Result<Vec<Parsed>, SqlError> {
+fn statements(text: &str) -> SqlResult<Vec<Parsed>> {
     if let Some(block) = behind(text, "begin").and_then(|rest| behind(rest, "atomic")) {
         // The block's own END is no statement.
         let end = block.trim_end().len().saturating_sub("end".len());

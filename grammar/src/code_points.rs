@@ -1,6 +1,6 @@
 //! Text that is made of characters and of their numbers.
 
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Text made of characters and of their numbers. Two numbers may make one character, as in UTF-16.
 #[derive(Default)]
@@ -10,13 +10,13 @@ pub(super) struct Numbers {
 }
 
 impl Numbers {
-    pub(super) fn text(&mut self, c: char) -> Result<(), SqlError> {
+    pub(super) fn text(&mut self, c: char) -> SqlResult<()> {
         self.is_whole()?;
         self.bytes.extend_from_slice(c.encode_utf8(&mut [0; 4]).as_bytes());
         Ok(())
     }
 
-    pub(super) fn number(&mut self, number: u32) -> Result<(), SqlError> {
+    pub(super) fn number(&mut self, number: u32) -> SqlResult<()> {
         let number = match (self.first.take(), number) {
             // Two numbers make one character, as in UTF-16: `\D83D\DE00`.
             (Some(first), 0xdc00..=0xdfff) => 0x10000 + ((first & 0x3ff) << 10) + (number & 0x3ff),
@@ -34,11 +34,11 @@ impl Numbers {
         }
     }
 
-    fn is_whole(&self) -> Result<(), SqlError> {
+    fn is_whole(&self) -> SqlResult<()> {
         self.first.map_or(Ok(()), |_| Err(unpaired()))
     }
 
-    pub(super) fn end(self) -> Result<String, SqlError> {
+    pub(super) fn end(self) -> SqlResult<String> {
         self.is_whole()?;
         // No text has a zero byte.
         if self.bytes.contains(&0) {

@@ -2,10 +2,10 @@
 
 use crate::escape_string::escaped_body;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Whitespace};
-use types::SqlError;
+use types::SqlResult;
 
 /// Makes one token of the pieces of each such constant.
-pub(crate) fn join(tokens: Vec<TokenWithSpan>) -> Result<Vec<TokenWithSpan>, SqlError> {
+pub(crate) fn join(tokens: Vec<TokenWithSpan>) -> SqlResult<Vec<TokenWithSpan>> {
     // Most statements have no such constant, and their tokens need no copy.
     if !(0..tokens.len()).any(|at| continuation(&tokens, at).is_some()) {
         return Ok(tokens);
@@ -60,7 +60,7 @@ fn may_go_on(token: &Token) -> bool {
     )
 }
 
-fn add(token: &mut Token, more: &str) -> Result<(), SqlError> {
+fn add(token: &mut Token, more: &str) -> SqlResult<()> {
     match token {
         Token::SingleQuotedString(text)
         | Token::NationalStringLiteral(text)

@@ -5,7 +5,7 @@ use crate::expr::precedence::is_operator;
 use crate::words::is_word;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, TokenWithSpan, Word};
-use types::SqlError;
+use types::SqlResult;
 
 /// The deepest tree of a statement. Each operator of a chain makes it deeper by one: `1 + 1 + 1 …`.
 pub(crate) const TREE_MAX: usize = 8000;
@@ -37,7 +37,7 @@ impl Level {
 }
 
 /// Refuses statements whose tree would be too deep for recursion.
-pub(super) fn check(tokens: &[TokenWithSpan]) -> Result<(), SqlError> {
+pub(super) fn check(tokens: &[TokenWithSpan]) -> SqlResult<()> {
     let mut outer: Vec<Level> = Vec::new();
     let mut level = Level::default();
 
@@ -75,7 +75,7 @@ pub(super) fn check(tokens: &[TokenWithSpan]) -> Result<(), SqlError> {
     Ok(())
 }
 
-fn enter(level: &mut Level, outer: &mut Vec<Level>, is_case: bool) -> Result<(), SqlError> {
+fn enter(level: &mut Level, outer: &mut Vec<Level>, is_case: bool) -> SqlResult<()> {
     // Each level costs the grammar at least one step down, and it has no more of them.
     if outer.len() == DEPTH_MAX {
         return Err(too_deep());

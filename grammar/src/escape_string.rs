@@ -2,11 +2,11 @@
 
 use crate::code_points::{Numbers, hex};
 use std::ops::Range;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Reads `E'…'` at a place where the tokenizer gave up: it knows no bytes above 127 and tells nothing of wrong
 /// numbers. `None` for a string without an end. Also answers which bytes of the text stand between the quotes.
-pub(crate) fn escaped(sql: &str, from: usize) -> Result<Option<(String, Range<usize>)>, SqlError> {
+pub(crate) fn escaped(sql: &str, from: usize) -> SqlResult<Option<(String, Range<usize>)>> {
     let rest = sql.get(from..).unwrap_or_default();
     match rest.starts_with("E'") || rest.starts_with("e'") {
         true => escaped_body(sql, from + 2),
@@ -15,10 +15,7 @@ pub(crate) fn escaped(sql: &str, from: usize) -> Result<Option<(String, Range<us
 }
 
 /// The same from the place behind the first quote on.
-pub(crate) fn escaped_body(
-    sql: &str,
-    begin: usize,
-) -> Result<Option<(String, Range<usize>)>, SqlError> {
+pub(crate) fn escaped_body(sql: &str, begin: usize) -> SqlResult<Option<(String, Range<usize>)>> {
     let body = &sql[begin..];
     let mut out = Numbers::default();
     let mut rest = body;
@@ -103,7 +100,7 @@ fn invalid_number() -> SqlError {
         .with_hint("Unicode escapes must be \\uXXXX or \\UXXXXXXXX.")
 }
 
-fn keep(first: &mut Option<SqlError>, result: Result<(), SqlError>) {
+fn keep(first: &mut Option<SqlError>, result: SqlResult<()>) {
     if first.is_none() {
         *first = result.err();
     }

@@ -6,13 +6,13 @@ use crate::locate::Locator;
 use crate::words::is_word;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Word};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// Makes one token of the pieces in which `U&'…'` and `U&"…"` arrive.
 pub(crate) fn join(
     tokens: Vec<TokenWithSpan>,
     locator: &Locator<'_>,
-) -> Result<Vec<TokenWithSpan>, SqlError> {
+) -> SqlResult<Vec<TokenWithSpan>> {
     // Most statements have no such string, and their tokens need no copy.
     let has_some = tokens.windows(3).any(begins_here);
     if !has_some {
@@ -55,7 +55,7 @@ pub(crate) fn join(
 }
 
 /// The token that stands for all pieces.
-fn joined(text: &Token, escape: char) -> Result<Token, SqlError> {
+fn joined(text: &Token, escape: char) -> SqlResult<Token> {
     Ok(match text {
         Token::Word(word) => Token::Word(Word {
             value: decoded(&word.value, escape)?,
@@ -86,7 +86,7 @@ fn begins_here(tokens: &[TokenWithSpan]) -> bool {
 }
 
 /// The character that UESCAPE names, and the place behind it.
-fn escape_behind(tokens: &[TokenWithSpan], at: usize) -> Result<Option<(char, usize)>, SqlError> {
+fn escape_behind(tokens: &[TokenWithSpan], at: usize) -> SqlResult<Option<(char, usize)>> {
     // UESCAPE may stand on the next line.
     let next = |from: usize| {
         let found = tokens[from.min(tokens.len())..].iter();
@@ -112,7 +112,7 @@ fn escape_behind(tokens: &[TokenWithSpan], at: usize) -> Result<Option<(char, us
     }
 }
 
-fn decoded(text: &str, escape: char) -> Result<String, SqlError> {
+fn decoded(text: &str, escape: char) -> SqlResult<String> {
     let mut numbers = Numbers::default();
     let mut rest = text;
     while let Some(c) = rest.chars().next() {

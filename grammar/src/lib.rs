@@ -61,7 +61,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use std::ops::Range;
 use tokenizer::tokenize;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// How deep parentheses, subqueries and operators may nest.
 const DEPTH_MAX: usize = 160;
@@ -85,15 +85,12 @@ pub enum Parsed {
 }
 
 /// Parses a query string of any number of statements.
-pub fn parse(sql: &str) -> Result<Vec<Parsed>, SqlError> {
+pub fn parse(sql: &str) -> SqlResult<Vec<Parsed>> {
     let locator = Locator::new(sql);
     parse_tokens(&locator, tokenize(sql, &locator)?)
 }
 
-fn parse_tokens(
-    locator: &Locator<'_>,
-    tokens: Vec<TokenWithSpan>,
-) -> Result<Vec<Parsed>, SqlError> {
+fn parse_tokens(locator: &Locator<'_>, tokens: Vec<TokenWithSpan>) -> SqlResult<Vec<Parsed>> {
     let mut out = Vec::new();
     for (statement, end) in tokens::statements(tokens) {
         depth::check(&statement)?;
@@ -103,14 +100,14 @@ fn parse_tokens(
 }
 
 /// Parses a text that the catalog keeps: it may name functions and types by their OIDs.
-pub(crate) fn parse_stored(sql: &str) -> Result<Vec<Parsed>, SqlError> {
+pub(crate) fn parse_stored(sql: &str) -> SqlResult<Vec<Parsed>> {
     let locator = Locator::new(sql);
     parse_tokens(&locator, reference::fold(tokenize(sql, &locator)?))
 }
 
 /// Parses a text that holds a single statement with a node in `sqlparser`'s tree, as the server's
 /// own texts do. Stored expressions may be part of it.
-pub fn parse_statement(sql: &str) -> Result<Statement, SqlError> {
+pub fn parse_statement(sql: &str) -> SqlResult<Statement> {
     match parse_stored(sql)?.pop() {
         Some(Parsed::Statement(statement)) => Ok(statement.ast),
         _ => Err(SqlError::internal(format!("not a single statement: {sql}"))),
@@ -118,7 +115,7 @@ pub fn parse_statement(sql: &str) -> Result<Statement, SqlError> {
 }
 
 /// Parses the name of a type alone: `numeric(10, 2)`.
-pub fn parse_data_type(sql: &str) -> Result<DataType, SqlError> {
+pub fn parse_data_type(sql: &str) -> SqlResult<DataType> {
     let locator = Locator::new(sql);
     let mut tokens = tokenize(sql, &locator)?;
     tokens.retain(|token| !tokens::is_blank(&token.token));
@@ -138,7 +135,7 @@ pub fn parse_data_type(sql: &str) -> Result<DataType, SqlError> {
 
 /// Parses a scalar expression alone, as the catalog keeps it: a column's default, a check
 /// constraint.
-pub fn parse_expression(sql: &str) -> Result<Expr, SqlError> {
+pub fn parse_expression(sql: &str) -> SqlResult<Expr> {
     let locator = Locator::new(sql);
 
     // The catalog names columns by number, as in `[c:3]`. The grammar needs one identifier for each.
@@ -164,7 +161,7 @@ fn parse_one(
     locator: &Locator<'_>,
     tokens: Vec<TokenWithSpan>,
     end: Option<TokenWithSpan>,
-) -> Result<Parsed, SqlError> {
+) -> SqlResult<Parsed> {
     // Blanks and comments around the statement do not belong to its text.
     let first = tokens.first().map_or(0, |token| locator.byte(token.span.start));
     let text = first..tokens.last().map_or(first, |token| locator.byte(token.span.end));

@@ -3,10 +3,10 @@
 
 use crate::locate::Locator;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Refuses letters right behind a number or the number of a parameter.
-pub(crate) fn check(locator: &Locator<'_>, tokens: &[TokenWithSpan]) -> Result<(), SqlError> {
+pub(crate) fn check(locator: &Locator<'_>, tokens: &[TokenWithSpan]) -> SqlResult<()> {
     for (at, token) in tokens.iter().enumerate() {
         let text = match &token.token {
             Token::Number(text, is_long) => {

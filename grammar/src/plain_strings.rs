@@ -2,11 +2,11 @@
 
 use crate::plpgsql::lexer::{Kind, Token, tokens_with_escapes};
 use std::borrow::Cow;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// The same text for the usual setting: with `E'…'` for strings that have escapes. All later readers of the
 /// text, as those of a view, then need not know the setting.
-pub fn standard_strings(sql: &str) -> Result<Cow<'_, str>, SqlError> {
+pub fn standard_strings(sql: &str) -> SqlResult<Cow<'_, str>> {
     if !sql.contains('\'') {
         return Ok(Cow::Borrowed(sql));
     }
@@ -44,7 +44,7 @@ pub fn standard_strings(sql: &str) -> Result<Cow<'_, str>, SqlError> {
 }
 
 /// `U&'…'` has a backslash of another meaning, so PostgreSQL refuses it.
-fn check(sql: &str, tokens: &[Token]) -> Result<(), SqlError> {
+fn check(sql: &str, tokens: &[Token]) -> SqlResult<()> {
     let [letter, ampersand, string] = tokens else { return Ok(()) };
 
     // With blanks around it `&` is an operator, and what follows is a plain string.

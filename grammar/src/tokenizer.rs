@@ -4,10 +4,10 @@ use crate::dialect::Postgres;
 use crate::locate::{self, Locator};
 use crate::{continued, escape_string, escapes, numbers, operators};
 use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Tokenizer};
-use types::SqlError;
+use types::SqlResult;
 
 /// Reads a text with blanks and comments.
-pub(crate) fn tokenize(sql: &str, locator: &Locator<'_>) -> Result<Vec<TokenWithSpan>, SqlError> {
+pub(crate) fn tokenize(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
     let mut tokens = escapes::join(continued::join(pieces(sql, locator)?)?, locator)?;
     tokens.iter_mut().for_each(|token| shorten(&mut token.token));
 
@@ -17,7 +17,7 @@ pub(crate) fn tokenize(sql: &str, locator: &Locator<'_>) -> Result<Vec<TokenWith
 }
 
 /// The tokens as they stand in the text. A string may have several of them.
-fn pieces(sql: &str, locator: &Locator<'_>) -> Result<Vec<TokenWithSpan>, SqlError> {
+fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
     let mut tokens = Vec::new();
 
     // What is still to be read begins here.

@@ -22,7 +22,7 @@ use crate::search_keys;
 use base::codec::{Direction, KeyReader};
 use base::{Key, Span, layout};
 use bytes::Bytes;
-use types::{Datum, SqlError, SqlType, sqlstate, tuple};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate, tuple};
 
 /// System table of descriptors, by OID.
 pub const DESCRIPTOR_TABLE: u32 = 1;
@@ -60,14 +60,14 @@ pub struct IndexEntry {
 }
 
 /// The key of a row. `row` holds a datum for each of [`Table::columns`].
-pub fn row_key(table: &Table, row: &[Datum]) -> Result<Key, SqlError> {
+pub fn row_key(table: &Table, row: &[Datum]) -> SqlResult<Key> {
     let mut out = Vec::new();
     set_row_key(table, row, &mut out)?;
     Ok(out.into())
 }
 
 /// Writes the key of a row into a buffer, whose old contents are lost.
-pub(crate) fn set_row_key(table: &Table, row: &[Datum], out: &mut Vec<u8>) -> Result<(), SqlError> {
+pub(crate) fn set_row_key(table: &Table, row: &[Datum], out: &mut Vec<u8>) -> SqlResult<()> {
     out.clear();
     out.extend(layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX));
     put_columns(table, &table.key, row, out)?;
@@ -76,7 +76,7 @@ pub(crate) fn set_row_key(table: &Table, row: &[Datum], out: &mut Vec<u8>) -> Re
 
 /// The value of a row. `row` holds a datum for each of [`Table::columns`]; those of dropped
 /// columns are not stored.
-pub fn row_value(table: &Table, row: &[Datum]) -> Result<Bytes, SqlError> {
+pub fn row_value(table: &Table, row: &[Datum]) -> SqlResult<Bytes> {
     let columns = table.columns.iter().zip(row).filter(|(column, _)| !column.is_dropped);
     let value = tuple::encode(columns.map(|(column, datum)| (column.id, datum)));
     check_value(&value)?;
@@ -90,7 +90,7 @@ pub fn index_entries(
     index: &Index,
     row: &[Datum],
     mut take: impl FnMut(IndexEntry),
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // A GIN index on an array column has an entry for each different element.
     if index.has_search_keys {
         return search_keys::put(table, index, row, |key| {
@@ -102,7 +102,7 @@ pub fn index_entries(
 }
 
 /// The one entry of a row in an index that is no GIN index.
-pub fn index_entry(table: &Table, index: &Index, row: &[Datum]) -> Result<IndexEntry, SqlError> {
+pub fn index_entry(table: &Table, index: &Index, row: &[Datum]) -> SqlResult<IndexEntry> {
     let mut out = Vec::new();
     let is_unique = set_entry_key(table, index, row, &mut out)?;
     Ok(IndexEntry { key: out.into(), value: entry_value(table, index, row)?, is_unique })
@@ -115,7 +115,7 @@ pub(crate) fn set_entry_key(
     index: &Index,
     row: &[Datum],
     out: &mut Vec<u8>,
-) -> Result<bool, SqlError> {
+) -> SqlResult<bool> {
     out.clear();
     out.extend(layout::index_prefix(table.storage_id, index.id));
     put_columns(table, &index.columns, row, out)?;
@@ -162,7 +162,7 @@ pub fn put_key_prefix(
     columns: &[IndexColumn],
     values: &[Datum],
     out: &mut Vec<u8>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     for (column, value) in columns.iter().zip(values) {
         types::key::put(value, column_type(table, column.column)?, column.direction, out);
     }
@@ -170,11 +170,7 @@ pub fn put_key_prefix(
 }
 
 /// Reads key columns back, for error messages (`Key (a)=(1) already exists.`).
-pub fn read_key(
-    table: &Table,
-    columns: &[IndexColumn],
-    encoded: &[u8],
-) -> Result<Vec<Datum>, SqlError> {
+pub fn read_key(table: &Table, columns: &[IndexColumn], encoded: &[u8]) -> SqlResult<Vec<Datum>> {
     let mut reader = KeyReader::new(encoded);
     columns
         .iter()
@@ -210,7 +206,7 @@ pub(crate) fn put_columns(
     columns: &[IndexColumn],
     row: &[Datum],
     out: &mut Vec<u8>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     for column in columns {
         let position = position(table, column.column)?;
         let ty = table.columns[position].ty;
@@ -219,7 +215,7 @@ pub(crate) fn put_columns(
     Ok(())
 }
 
-fn entry_value(table: &Table, index: &Index, row: &[Datum]) -> Result<Bytes, SqlError> {
+fn entry_value(table: &Table, index: &Index, row: &[Datum]) -> SqlResult<Bytes> {
     let stored = entry_columns(table, index);
     let is_stored = |id: &ColumnId| stored.binary_search(id).is_ok();
     let columns = table.columns.iter().zip(row).filter(|(column, _)| is_stored(&column.id));
@@ -228,7 +224,7 @@ fn entry_value(table: &Table, index: &Index, row: &[Datum]) -> Result<Bytes, Sql
     Ok(value.into())
 }
 
-pub(crate) fn check_key(key: &[u8], index: &str) -> Result<(), SqlError> {
+pub(crate) fn check_key(key: &[u8], index: &str) -> SqlResult<()> {
     let (size, most) = (key.len(), layout::KEY_BYTES_MAX);
     if size <= most {
         return Ok(());
@@ -240,7 +236,7 @@ pub(crate) fn check_key(key: &[u8], index: &str) -> Result<(), SqlError> {
     Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message).with_hint(hint))
 }
 
-pub(crate) fn check_value(value: &[u8]) -> Result<(), SqlError> {
+pub(crate) fn check_value(value: &[u8]) -> SqlResult<()> {
     let (size, most) = (value.len(), layout::VALUE_BYTES_MAX);
     if size <= most {
         return Ok(());
@@ -255,11 +251,11 @@ fn has_null(table: &Table, index: &Index, row: &[Datum]) -> bool {
     })
 }
 
-pub(crate) fn position(table: &Table, id: ColumnId) -> Result<usize, SqlError> {
+pub(crate) fn position(table: &Table, id: ColumnId) -> SqlResult<usize> {
     table.position(id).ok_or_else(|| damaged(table, id))
 }
 
-fn column_type(table: &Table, id: ColumnId) -> Result<SqlType, SqlError> {
+fn column_type(table: &Table, id: ColumnId) -> SqlResult<SqlType> {
     table.column(id).map(|c| c.ty).ok_or_else(|| damaged(table, id))
 }
 

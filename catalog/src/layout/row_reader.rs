@@ -2,7 +2,7 @@
 
 use super::entry_columns;
 use crate::descriptor::{ColumnId, Index, Table};
-use types::{Datum, Settings, SqlError, tuple};
+use types::{Datum, Settings, SqlResult, tuple};
 
 /// Reads the values of rows. A column that a value does not hold has what [`Column::missing`] says.
 ///
@@ -15,7 +15,7 @@ pub struct RowReader {
 
 impl RowReader {
     /// For the rows of a table.
-    pub fn new(table: &Table) -> Result<RowReader, SqlError> {
+    pub fn new(table: &Table) -> SqlResult<RowReader> {
         let mut wanted = Vec::with_capacity(table.columns.len());
         let mut missing = Vec::with_capacity(table.columns.len());
         let settings = Settings::default();
@@ -33,7 +33,7 @@ impl RowReader {
     }
 
     /// For the entries of an index alone: the other columns are not read.
-    pub fn for_entries(table: &Table, index: &Index) -> Result<RowReader, SqlError> {
+    pub fn for_entries(table: &Table, index: &Index) -> SqlResult<RowReader> {
         let mut reader = RowReader::new(table)?;
         let needed = entry_columns(table, index);
         reader.wanted.retain(|(id, _)| needed.binary_search(id).is_ok());
@@ -41,7 +41,7 @@ impl RowReader {
     }
 
     /// A datum for each of [`Table::columns`].
-    pub fn read(&self, value: &[u8]) -> Result<Vec<Datum>, SqlError> {
+    pub fn read(&self, value: &[u8]) -> SqlResult<Vec<Datum>> {
         let mut row = self.missing.clone();
         tuple::read_into(value, &self.wanted, &mut row)?;
         Ok(row)

@@ -4,14 +4,14 @@ use super::conditions::{Condition, is_code};
 use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Action, Block, Handler, Handlers, Step, Variable};
-use types::{SqlError, SqlState, SqlType};
+use types::{SqlResult, SqlState, SqlType};
 
 /// How deep blocks, loops and branches may stand in each other.
 const DEPTH_MAX: usize = 400;
 
 impl Reader<'_> {
     /// A block; its label was taken.
-    pub(super) fn block(&mut self, label: Option<String>) -> Result<Block, SqlError> {
+    pub(super) fn block(&mut self, label: Option<String>) -> SqlResult<Block> {
         // What the block declares is known up to its end.
         let around = self.names.clone();
         self.names = around.with_label(label.as_deref(), false);
@@ -26,7 +26,7 @@ impl Reader<'_> {
     }
 
     /// EXCEPTION: each handler knows the error as `sqlstate` and `sqlerrm`.
-    fn handlers(&mut self) -> Result<Handlers, SqlError> {
+    fn handlers(&mut self) -> SqlResult<Handlers> {
         let line = self.line();
         self.need("exception")?;
 
@@ -51,7 +51,7 @@ impl Reader<'_> {
         Ok(Handlers { sqlstate, sqlerrm, list })
     }
 
-    fn condition(&mut self) -> Result<Condition, SqlError> {
+    fn condition(&mut self) -> SqlResult<Condition> {
         let name = self.word()?;
         match name.as_str() {
             "sqlstate" => Ok(Condition::Codes(vec![SqlState::custom(&self.sqlstate()?)])),
@@ -60,7 +60,7 @@ impl Reader<'_> {
     }
 
     /// The code behind SQLSTATE.
-    pub(super) fn sqlstate(&mut self) -> Result<String, SqlError> {
+    pub(super) fn sqlstate(&mut self) -> SqlResult<String> {
         let Kind::Text(code) = self.kind(0) else { return Err(self.unexpected()) };
         if !is_code(code) {
             return Err(self.near("invalid SQLSTATE code"));
@@ -71,7 +71,7 @@ impl Reader<'_> {
     }
 
     /// Statements up to one of these words.
-    pub(super) fn steps(&mut self, ends: &[&str]) -> Result<Vec<Step>, SqlError> {
+    pub(super) fn steps(&mut self, ends: &[&str]) -> SqlResult<Vec<Step>> {
         // Blocks in blocks are read by recursion, which must not use up the stack.
         self.depth += 1;
         if self.depth > DEPTH_MAX {
@@ -99,7 +99,7 @@ impl Reader<'_> {
             && ["=", ":=", "["].iter().any(|sign| self.is_ahead(1, sign))
     }
 
-    fn step(&mut self) -> Result<Action, SqlError> {
+    fn step(&mut self) -> SqlResult<Action> {
         // A variable may be called like a statement, so assignments come first.
         if matches!(self.kind(0), Kind::Word { .. })
             && let Some(assignment) = self.assignment()?

@@ -1,6 +1,6 @@
 //! Names of errors: what handlers wait for, and RAISE raises.
 
-use types::{SqlError, SqlState, sqlstate};
+use types::{SqlError, SqlResult, SqlState, sqlstate};
 
 /// A code and a name a line. Some names stand for several codes.
 const NAMES: &str = include_str!("conditions.txt");
@@ -34,7 +34,7 @@ impl Condition {
     }
 
     /// The condition of a name.
-    pub(super) fn named(name: &str) -> Result<Condition, SqlError> {
+    pub(super) fn named(name: &str) -> SqlResult<Condition> {
         if name == "others" {
             return Ok(Condition::Others);
         }
@@ -44,7 +44,7 @@ impl Condition {
 }
 
 /// The first code of a name, or the code that the text itself is.
-pub fn code_named(name: &str) -> Result<SqlState, SqlError> {
+pub fn code_named(name: &str) -> SqlResult<SqlState> {
     let is_code = is_code(name).then(|| SqlState::custom(name));
     is_code.or_else(|| codes_of(name).next()).ok_or_else(|| unknown(name))
 }

@@ -2,11 +2,11 @@
 
 use super::reader::Reader;
 use super::tree::{Action, Sql, SqlKind, Variable};
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Reader<'_> {
     /// IF, of which the word was taken.
-    pub(super) fn branches(&mut self) -> Result<Action, SqlError> {
+    pub(super) fn branches(&mut self) -> SqlResult<Action> {
         let mut arms = Vec::new();
         loop {
             let condition = self.expression(&["then"], "THEN")?;
@@ -24,7 +24,7 @@ impl Reader<'_> {
     }
 
     /// CASE, of which the word was taken.
-    pub(super) fn case(&mut self) -> Result<Action, SqlError> {
+    pub(super) fn case(&mut self) -> SqlResult<Action> {
         // The operand is kept in a variable that only this CASE knows.
         let around = self.names.clone();
         let operand = match self.is_next(&["when"]) {
@@ -60,7 +60,7 @@ impl Reader<'_> {
     }
 
     /// `WHEN 1, 2` as `operand IN (1, 2)`.
-    fn comparison(&mut self, operand: usize) -> Result<Sql, SqlError> {
+    fn comparison(&mut self, operand: usize) -> SqlResult<Sql> {
         let bytes = self.until(&["then"], "THEN", "expression")?;
         let name = &self.variables[operand].name;
 
@@ -76,7 +76,7 @@ impl Reader<'_> {
     }
 
     /// `EXIT [label] [WHEN condition]`, of which the word was taken; CONTINUE alike.
-    pub(super) fn leave(&mut self, is_continue: bool) -> Result<Action, SqlError> {
+    pub(super) fn leave(&mut self, is_continue: bool) -> SqlResult<Action> {
         let (word_at, label_at) = (self.start_before(), self.token(0).start);
         let label = if self.is_next(&["when", ";"]) { None } else { Some(self.word()?) };
         let when = match self.take("when") {

@@ -4,11 +4,11 @@ use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Action, Direction, Opened, Query, Sql, SqlKind};
 use sqlparser::ast::FetchDirection;
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Reader<'_> {
     /// OPEN, of which the word was taken.
-    pub(super) fn open(&mut self) -> Result<Action, SqlError> {
+    pub(super) fn open(&mut self) -> SqlResult<Action> {
         let cursor = self.cursor_variable()?;
         // A cursor that is declared with its query takes nothing but arguments.
         if self.variables[cursor].cursor.is_some() {
@@ -40,7 +40,7 @@ impl Reader<'_> {
     }
 
     /// A variable of type refcursor.
-    fn cursor_variable(&mut self) -> Result<usize, SqlError> {
+    fn cursor_variable(&mut self) -> SqlResult<usize> {
         let (start, path) = (self.token(0).start, self.path_ahead());
         let Some((number, used)) = self.names.find(&path) else {
             return Err(self.unknown_variable(&path));
@@ -61,7 +61,7 @@ impl Reader<'_> {
     }
 
     /// The arguments of a cursor that has a query, as a query with a column for each of them.
-    pub(super) fn cursor_arguments(&mut self, cursor: usize) -> Result<Option<Sql>, SqlError> {
+    pub(super) fn cursor_arguments(&mut self, cursor: usize) -> SqlResult<Option<Sql>> {
         let variable = &self.variables[cursor];
         let name = variable.name.clone();
         let parameters = variable.cursor.iter().flat_map(|cursor| &cursor.parameters);
@@ -104,7 +104,7 @@ impl Reader<'_> {
     }
 
     /// What follows a value: a comma, unless it is the last one.
-    fn argument_end(&mut self, cursor: &str, is_last: bool) -> Result<(), SqlError> {
+    fn argument_end(&mut self, cursor: &str, is_last: bool) -> SqlResult<()> {
         // Errors stand at the comma or the parenthesis, as PostgreSQL has them.
         let end = self.token(0).start;
         let more = self.take(",");
@@ -120,7 +120,7 @@ impl Reader<'_> {
     }
 
     /// Takes the parenthesis in front of arguments, which stands there if the cursor has some.
-    fn begins_arguments(&mut self, cursor: &str, is_wanted: bool) -> Result<bool, SqlError> {
+    fn begins_arguments(&mut self, cursor: &str, is_wanted: bool) -> SqlResult<bool> {
         let start = self.token(0).start;
         match (is_wanted, self.is_next(&["("])) {
             (false, false) => Ok(false),
@@ -144,7 +144,7 @@ impl Reader<'_> {
         wanted: &[String],
         count: usize,
         has_names: &mut bool,
-    ) -> Result<usize, SqlError> {
+    ) -> SqlResult<usize> {
         let at = self.token(0).start;
         Ok(match self.kind(0) {
             // `OPEN c (b := 2)` names the parameter; values without names go by their order.
@@ -161,7 +161,7 @@ impl Reader<'_> {
     }
 
     /// FETCH or MOVE, of which the word was taken.
-    pub(super) fn fetch(&mut self, is_move: bool) -> Result<Action, SqlError> {
+    pub(super) fn fetch(&mut self, is_move: bool) -> SqlResult<Action> {
         let start = self.start_before();
         let (direction, is_many) = self.direction()?;
         let cursor = self.cursor_variable()?;
@@ -183,7 +183,7 @@ impl Reader<'_> {
     }
 
     /// Where FETCH goes, up to the cursor's name, and whether it may pass several rows.
-    fn direction(&mut self) -> Result<(Direction, bool), SqlError> {
+    fn direction(&mut self) -> SqlResult<(Direction, bool)> {
         let fixed = |direction: FetchDirection| Direction::Plain(direction);
         if let Some((direction, is_many)) = self.named_direction()? {
             return Ok((fixed(direction), is_many));
@@ -219,7 +219,7 @@ impl Reader<'_> {
     }
 
     /// A direction that is a word without a count.
-    fn named_direction(&mut self) -> Result<Option<(FetchDirection, bool)>, SqlError> {
+    fn named_direction(&mut self) -> SqlResult<Option<(FetchDirection, bool)>> {
         let choices = [
             ("next", FetchDirection::Next),
             ("prior", FetchDirection::Prior),
@@ -248,7 +248,7 @@ impl Reader<'_> {
         Ok(None)
     }
 
-    fn from(&mut self) -> Result<(), SqlError> {
+    fn from(&mut self) -> SqlResult<()> {
         match self.take("from") || self.take("in") {
             true => Ok(()),
             false => Err(self.near("expected FROM or IN")),
@@ -256,7 +256,7 @@ impl Reader<'_> {
     }
 
     /// CLOSE, of which the word was taken.
-    pub(super) fn close(&mut self) -> Result<Action, SqlError> {
+    pub(super) fn close(&mut self) -> SqlResult<Action> {
         let cursor = self.cursor_variable()?;
         self.need(";")?;
         Ok(Action::Close { cursor })

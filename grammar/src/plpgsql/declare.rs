@@ -2,14 +2,14 @@
 
 use super::reader::Reader;
 use super::tree::{Cursor, Variable};
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What may stand behind a type.
 const TYPE_ENDS: &[&str] = &["collate", "not", "=", ":=", "default", ";"];
 
 impl Reader<'_> {
     /// The declarations of a block; the variables that they make.
-    pub(super) fn declarations(&mut self) -> Result<Vec<usize>, SqlError> {
+    pub(super) fn declarations(&mut self) -> SqlResult<Vec<usize>> {
         let mut declared = Vec::new();
 
         // PostgreSQL lets DECLARE stand there more than once.
@@ -25,7 +25,7 @@ impl Reader<'_> {
         Ok(declared)
     }
 
-    fn declaration(&mut self) -> Result<Option<usize>, SqlError> {
+    fn declaration(&mut self) -> SqlResult<Option<usize>> {
         let line = self.line();
         let name = self.word()?;
         if self.names.in_block(&name).is_some() {
@@ -82,7 +82,7 @@ impl Reader<'_> {
     }
 
     /// `name ALIAS FOR variable`
-    fn alias(&mut self, name: &str) -> Result<(), SqlError> {
+    fn alias(&mut self, name: &str) -> SqlResult<()> {
         let path = self.path_ahead();
 
         // Only a whole variable can get another name, not a field of a record.
@@ -98,7 +98,7 @@ impl Reader<'_> {
     }
 
     /// `name CURSOR (a int, b text) FOR query`
-    fn cursor(&mut self, name: String, line: u32, scroll: Option<bool>) -> Result<usize, SqlError> {
+    fn cursor(&mut self, name: String, line: u32, scroll: Option<bool>) -> SqlResult<usize> {
         // The query may name a parameter behind the cursor's name: `c.a`.
         let around = self.names.clone();
         self.names = around.with_label(Some(&name), false);
@@ -131,7 +131,7 @@ impl Reader<'_> {
     }
 
     /// A type as declarations write it.
-    fn declared_type(&mut self, ends: &[&str]) -> Result<SqlType, SqlError> {
+    fn declared_type(&mut self, ends: &[&str]) -> SqlResult<SqlType> {
         let (start, first, path) = (self.token(0).start, self.at, self.path_ahead());
 
         // `t.a%TYPE`, `t%ROWTYPE`
@@ -168,7 +168,7 @@ impl Reader<'_> {
         })
     }
 
-    fn skip_type(&mut self, ends: &[&str]) -> Result<(), SqlError> {
+    fn skip_type(&mut self, ends: &[&str]) -> SqlResult<()> {
         // Only the end of the type is looked for here, outside of parentheses: the catalog reads it.
         let mut depth = 0usize;
         while depth > 0 || !self.is_next(ends) {
@@ -202,7 +202,7 @@ impl Reader<'_> {
         Some(fields.fields[fields.position(path.get(used)?)?].ty)
     }
 
-    fn collation(&mut self, ty: SqlType) -> Result<(), SqlError> {
+    fn collation(&mut self, ty: SqlType) -> SqlResult<()> {
         let start = self.token(0).start;
         let name = self.path_ahead();
         self.at += (2 * name.len()).saturating_sub(1);
@@ -233,7 +233,7 @@ fn lacks_default(name: &str) -> SqlError {
 }
 
 /// A variable holds values; of the pseudo-types only `record` has some.
-fn check_type(name: &str, ty: SqlType) -> Result<(), SqlError> {
+fn check_type(name: &str, ty: SqlType) -> SqlResult<()> {
     let is_pseudo = types::type_by_oid(ty.oid).is_some_and(|info| info.category == 'P');
     match (is_pseudo && ty.oid != oid::RECORD) || ty.oid == oid::UNKNOWN {
         true => {

@@ -3,7 +3,7 @@
 //! SQL inside the code is cut out as text and read by the grammar of SQL, so tokens need no more
 //! detail than it takes to find its ends.
 
-use types::SqlError;
+use types::SqlResult;
 
 /// A token and the bytes that it stands at.
 #[derive(Clone, Debug)]
@@ -45,16 +45,16 @@ pub(super) struct Lexer<'a> {
 }
 
 /// Cuts code into tokens; the last one is the end.
-pub(super) fn tokens(text: &str) -> Result<Vec<Token>, SqlError> {
+pub(super) fn tokens(text: &str) -> SqlResult<Vec<Token>> {
     all(Lexer { text, at: 0, has_escapes: false })
 }
 
 /// The same for a text of a session with `standard_conforming_strings = off`.
-pub(crate) fn tokens_with_escapes(text: &str) -> Result<Vec<Token>, SqlError> {
+pub(crate) fn tokens_with_escapes(text: &str) -> SqlResult<Vec<Token>> {
     all(Lexer { text, at: 0, has_escapes: true })
 }
 
-fn all(mut lexer: Lexer<'_>) -> Result<Vec<Token>, SqlError> {
+fn all(mut lexer: Lexer<'_>) -> SqlResult<Vec<Token>> {
     let mut out = Vec::new();
     loop {
         lexer.skip_blanks()?;
@@ -74,7 +74,7 @@ impl Lexer<'_> {
     }
 
     /// Blanks and comments; the latter may stand in each other.
-    fn skip_blanks(&mut self) -> Result<(), SqlError> {
+    fn skip_blanks(&mut self) -> SqlResult<()> {
         loop {
             let rest = self.rest();
             let blank = rest.len() - rest.trim_start().len();
@@ -91,7 +91,7 @@ impl Lexer<'_> {
         }
     }
 
-    fn skip_comment(&mut self) -> Result<(), SqlError> {
+    fn skip_comment(&mut self) -> SqlResult<()> {
         // Comments may hold others, as in SQL.
         let (start, mut depth) = (self.at, 0);
 
@@ -115,7 +115,7 @@ impl Lexer<'_> {
         }
     }
 
-    pub(super) fn next(&mut self) -> Result<Kind, SqlError> {
+    pub(super) fn next(&mut self) -> SqlResult<Kind> {
         let rest = self.rest();
         let Some(first) = rest.chars().next() else { return Ok(Kind::End) };
         let second = rest[first.len_utf8()..].chars().next();

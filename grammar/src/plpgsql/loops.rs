@@ -5,7 +5,7 @@ use super::reader::Reader;
 use super::tree::{Action, Query, Rounds, Target, Variable};
 use crate::plpgsql::Place;
 use std::ops::Range;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What stands between FOR and IN.
 struct LoopVariable {
@@ -20,7 +20,7 @@ struct LoopVariable {
 
 impl Reader<'_> {
     /// A loop, if one is next; its label was taken.
-    pub(super) fn looping(&mut self, label: Option<&str>) -> Result<Option<Action>, SqlError> {
+    pub(super) fn looping(&mut self, label: Option<&str>) -> SqlResult<Option<Action>> {
         if !self.is_next(&["loop", "while", "for", "foreach"]) {
             return Ok(None);
         }
@@ -46,7 +46,7 @@ impl Reader<'_> {
         Ok(Some(Action::Loop { label: label.map(str::to_owned), rounds, body }))
     }
 
-    fn loop_variable(&mut self) -> Result<LoopVariable, SqlError> {
+    fn loop_variable(&mut self) -> SqlResult<LoopVariable> {
         let (start, line, path) = (self.token(0).start, self.line(), self.path_ahead());
         let is_known = self.names.find(&path).is_some();
         let is_list = self.is_ahead((2 * path.len()).saturating_sub(1), ",");
@@ -76,7 +76,7 @@ impl Reader<'_> {
     }
 
     /// What stands behind FOR.
-    fn rounds(&mut self) -> Result<Rounds, SqlError> {
+    fn rounds(&mut self) -> SqlResult<Rounds> {
         let variable = self.loop_variable()?;
         self.need("in")?;
 
@@ -120,7 +120,7 @@ impl Reader<'_> {
         variable: LoopVariable,
         first: Range<usize>,
         is_reverse: bool,
-    ) -> Result<Rounds, SqlError> {
+    ) -> SqlResult<Rounds> {
         let first = self.parsed_expression(first)?;
         self.need("..")?;
         let last = self.expression(&["loop", "by"], "LOOP")?;
@@ -143,11 +143,7 @@ impl Reader<'_> {
     }
 
     /// Where rows of a loop go.
-    fn row_target(
-        &self,
-        variable: LoopVariable,
-        code: types::SqlState,
-    ) -> Result<Target, SqlError> {
+    fn row_target(&self, variable: LoopVariable, code: types::SqlState) -> SqlResult<Target> {
         variable.known.ok_or_else(|| {
             let message = "loop variable of loop over rows must be a record variable or list of \
                            scalar variables";
@@ -164,7 +160,7 @@ impl Reader<'_> {
     }
 
     /// `FOR row IN cursor(…)`
-    fn cursor_rounds(&mut self, variable: LoopVariable, cursor: usize) -> Result<Rounds, SqlError> {
+    fn cursor_rounds(&mut self, variable: LoopVariable, cursor: usize) -> SqlResult<Rounds> {
         let start = self.token(0).start;
         self.at += 2 * self.path_ahead().len() - 1;
         if variable.is_list {
@@ -190,7 +186,7 @@ impl Reader<'_> {
     }
 
     /// What stands behind FOREACH.
-    fn elements(&mut self) -> Result<Rounds, SqlError> {
+    fn elements(&mut self) -> SqlResult<Rounds> {
         let variable = self.loop_variable()?;
         let mut slice = 0;
 

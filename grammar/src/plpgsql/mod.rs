@@ -30,7 +30,7 @@ pub use names::Names;
 pub use tree::*;
 
 use reader::Reader;
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 /// What the code of a function is read for.
 pub struct Header {
@@ -68,9 +68,9 @@ pub enum Returning {
 /// What has to be asked of the catalog while code is read.
 pub trait Types {
     /// The type of a declaration as it is written: `numeric(10, 2)`, `t.a%TYPE`, `t%ROWTYPE`.
-    fn named(&self, text: &str) -> Result<SqlType, SqlError>;
+    fn named(&self, text: &str) -> SqlResult<SqlType>;
     /// The type of `name%TYPE`, or the row of `name%ROWTYPE`. `None` if there is no such thing.
-    fn copied(&self, names: &[String], is_row: bool) -> Result<Option<SqlType>, SqlError>;
+    fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<SqlType>>;
 }
 
 /// An error in code. Its position, if it has one, is in the code.

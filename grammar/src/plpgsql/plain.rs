@@ -4,7 +4,7 @@ use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Action, Into, Item, Place, Query};
 use std::ops::Range;
-use types::SqlError;
+use types::SqlResult;
 
 /// Words behind which INTO belongs to SQL.
 const SQL_INTO: &[&str] = &["insert", "merge"];
@@ -27,7 +27,7 @@ const ITEMS: &[(&str, Item, Option<bool>)] = &[
 
 impl Reader<'_> {
     /// `place := value`, if that is next.
-    pub(super) fn assignment(&mut self) -> Result<Option<Action>, SqlError> {
+    pub(super) fn assignment(&mut self) -> SqlResult<Option<Action>> {
         let path = self.path_ahead();
 
         // There is a period between two names, and the sign follows the last one.
@@ -53,7 +53,7 @@ impl Reader<'_> {
     }
 
     /// A statement that is neither a block nor a loop.
-    pub(super) fn plain(&mut self) -> Result<Action, SqlError> {
+    pub(super) fn plain(&mut self) -> SqlResult<Action> {
         if self.take("if") {
             return self.branches();
         }
@@ -97,7 +97,7 @@ impl Reader<'_> {
         }
     }
 
-    fn assertion(&mut self) -> Result<Action, SqlError> {
+    fn assertion(&mut self) -> SqlResult<Action> {
         // `ASSERT a > 0, 'a is too small'`
         let condition = self.expression(&[",", ";"], ", or ;")?;
         let message = if self.take(",") { Some(self.expression(&[";"], ";")?) } else { None };
@@ -106,7 +106,7 @@ impl Reader<'_> {
     }
 
     /// `[AND [NO] CHAIN];`
-    fn chain(&mut self) -> Result<bool, SqlError> {
+    fn chain(&mut self) -> SqlResult<bool> {
         let chain = self.take("and chain");
         if !chain {
             self.take("and no chain");
@@ -115,7 +115,7 @@ impl Reader<'_> {
         Ok(chain)
     }
 
-    fn perform(&mut self) -> Result<Action, SqlError> {
+    fn perform(&mut self) -> SqlResult<Action> {
         let start = self.start_before();
         let bytes = self.until(&[";"], ";", "statement")?;
         self.need(";")?;
@@ -125,7 +125,7 @@ impl Reader<'_> {
     }
 
     /// A statement of SQL, with INTO anywhere in it.
-    fn run(&mut self) -> Result<Action, SqlError> {
+    fn run(&mut self) -> SqlResult<Action> {
         let (start, mut depth, mut begun) = (self.token(0).start, 0usize, 0usize);
         // The body of a routine in SQL has semicolons of its own.
         let replaces = if self.is_ahead(1, "or") { 2 } else { 0 };
@@ -184,7 +184,7 @@ impl Reader<'_> {
     }
 
     /// EXECUTE, of which the word was taken: INTO and USING may come in any order.
-    fn execute(&mut self) -> Result<Action, SqlError> {
+    fn execute(&mut self) -> SqlResult<Action> {
         let text = self.expression(&["into", "using", ";"], "INTO or USING or ;")?;
         let (mut into, mut using) = (None, Vec::new());
         while !self.take(";") {
@@ -200,7 +200,7 @@ impl Reader<'_> {
     }
 
     /// A query, or EXECUTE of one, up to its semicolon.
-    pub(super) fn query(&mut self) -> Result<Query, SqlError> {
+    pub(super) fn query(&mut self) -> SqlResult<Query> {
         if !self.take("execute") {
             return self.sql_statement().map(Query::Static);
         }
@@ -214,7 +214,7 @@ impl Reader<'_> {
     }
 
     /// GET DIAGNOSTICS, of which GET was taken.
-    fn diagnostics(&mut self) -> Result<Action, SqlError> {
+    fn diagnostics(&mut self) -> SqlResult<Action> {
         let start = self.start_before();
 
         // CURRENT is the default: it is about the last statement.
@@ -233,11 +233,7 @@ impl Reader<'_> {
     }
 
     /// `a = ROW_COUNT`
-    fn diagnostics_item(
-        &mut self,
-        start: usize,
-        is_stacked: bool,
-    ) -> Result<(Place, Item), SqlError> {
+    fn diagnostics_item(&mut self, start: usize, is_stacked: bool) -> SqlResult<(Place, Item)> {
         let (target_at, path) = (self.token(0).start, self.path_ahead());
         let place = self.place_ahead()?;
 

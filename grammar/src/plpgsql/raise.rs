@@ -4,7 +4,7 @@ use super::conditions::code_named;
 use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Action, Raise, RaiseOption, Sql};
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 const LEVELS: &[(&str, Severity)] = &[
     ("exception", Severity::Error),
@@ -29,7 +29,7 @@ const OPTIONS: &[(&str, RaiseOption)] = &[
 
 impl Reader<'_> {
     /// RAISE, of which the word was taken.
-    pub(super) fn raise(&mut self) -> Result<Action, SqlError> {
+    pub(super) fn raise(&mut self) -> SqlResult<Action> {
         // `RAISE 'text'` without a level is an error.
         let severity = self.take_one(LEVELS).unwrap_or(Severity::Error);
         let (condition, format) = (None, None);
@@ -69,7 +69,7 @@ impl Reader<'_> {
         Ok(Action::Raise(raise))
     }
 
-    fn raise_options(&mut self, options: &mut Vec<(RaiseOption, Sql)>) -> Result<(), SqlError> {
+    fn raise_options(&mut self, options: &mut Vec<(RaiseOption, Sql)>) -> SqlResult<()> {
         // `USING ERRCODE = 'unique_violation', HINT = 'text'`
         loop {
             let Some(option) = self.take_one(OPTIONS) else {
@@ -88,7 +88,7 @@ impl Reader<'_> {
 }
 
 /// The format has a place for each argument.
-fn check_arguments(raise: &Raise) -> Result<(), SqlError> {
+fn check_arguments(raise: &Raise) -> SqlResult<()> {
     let Some(format) = &raise.format else { return Ok(()) };
     let places = format.replace("%%", "").matches('%').count();
     let problem = match raise.arguments.len() {

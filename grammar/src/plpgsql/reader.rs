@@ -4,7 +4,7 @@ use super::lexer::{self, Kind, Token};
 use super::names::Names;
 use super::tree::{Code, Conflict, Variable, is_row};
 use super::{Header, Returning, Types};
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 /// Code that is being read.
 pub(super) struct Reader<'a> {
@@ -37,7 +37,7 @@ impl<'a> Reader<'a> {
         text: &'a str,
         header: &Header,
         types: &'a dyn Types,
-    ) -> Result<Reader<'a>, SqlError> {
+    ) -> SqlResult<Reader<'a>> {
         // The function's name is a label for its parameters: `f.a`.
         let mut names = Names::default().with_label(header.name.as_deref(), false);
         let mut variables = Vec::new();
@@ -67,7 +67,7 @@ impl<'a> Reader<'a> {
     }
 
     /// All of it.
-    pub(super) fn code(&mut self) -> Result<Code, SqlError> {
+    pub(super) fn code(&mut self) -> SqlResult<Code> {
         let (on_conflict, prints_strict_params) = self.compiler_options()?;
 
         let label = self.label()?;
@@ -94,7 +94,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Options for the compiler: `#variable_conflict use_column`.
-    fn compiler_options(&mut self) -> Result<(Option<Conflict>, Option<bool>), SqlError> {
+    fn compiler_options(&mut self) -> SqlResult<(Option<Conflict>, Option<bool>)> {
         let (mut on_conflict, mut prints_strict_params) = (None, None);
         while self.take("#") {
             let option = self.word()?;
@@ -154,7 +154,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Takes these words; something else is an error.
-    pub(super) fn need(&mut self, words: &str) -> Result<(), SqlError> {
+    pub(super) fn need(&mut self, words: &str) -> SqlResult<()> {
         words.split(' ').try_for_each(|word| match self.take(word) {
             true => Ok(()),
             false => Err(self.unexpected()),
@@ -167,7 +167,7 @@ impl<'a> Reader<'a> {
     }
 
     /// A word that may be a name.
-    pub(super) fn word(&mut self) -> Result<String, SqlError> {
+    pub(super) fn word(&mut self) -> SqlResult<String> {
         match self.kind(0) {
             Kind::Word { text, is_quoted } if *is_quoted || !RESERVED.contains(&text.as_str()) => {
                 let text = text.clone();
@@ -197,7 +197,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `<<label>>`
-    pub(super) fn label(&mut self) -> Result<Option<String>, SqlError> {
+    pub(super) fn label(&mut self) -> SqlResult<Option<String>> {
         if !self.take("<<") {
             return Ok(None);
         }
@@ -207,7 +207,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The label that may stand behind the END of a block.
-    pub(super) fn end_label(&mut self, label: Option<&str>) -> Result<(), SqlError> {
+    pub(super) fn end_label(&mut self, label: Option<&str>) -> SqlResult<()> {
         let start = self.token(0).start;
 
         // The label may be missing here.

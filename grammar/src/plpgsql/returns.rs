@@ -3,11 +3,11 @@
 use super::Returning;
 use super::reader::Reader;
 use super::tree::Action;
-use types::{SqlError, SqlState, sqlstate};
+use types::{SqlError, SqlResult, SqlState, sqlstate};
 
 impl Reader<'_> {
     /// RETURN, of which the word was taken.
-    pub(super) fn returning(&mut self) -> Result<Action, SqlError> {
+    pub(super) fn returning(&mut self) -> SqlResult<Action> {
         let start = self.start_before();
         let returns_set = matches!(self.result, Returning::Set | Returning::SetOfParameters);
         if let Some(action) = self.returned_rows(start, returns_set)? {
@@ -37,11 +37,7 @@ impl Reader<'_> {
     }
 
     /// RETURN NEXT and RETURN QUERY.
-    fn returned_rows(
-        &mut self,
-        start: usize,
-        returns_set: bool,
-    ) -> Result<Option<Action>, SqlError> {
+    fn returned_rows(&mut self, start: usize, returns_set: bool) -> SqlResult<Option<Action>> {
         for (word, name) in [("next", "RETURN NEXT"), ("query", "RETURN QUERY")] {
             if !self.is_next(&[word]) {
                 continue;
@@ -63,7 +59,7 @@ impl Reader<'_> {
         Ok(None)
     }
 
-    fn next_row(&mut self) -> Result<Action, SqlError> {
+    fn next_row(&mut self) -> SqlResult<Action> {
         if self.result == Returning::SetOfParameters {
             let what = "RETURN NEXT cannot have a parameter in function with OUT parameters";
             self.nothing_more(sqlstate::DATATYPE_MISMATCH, what.to_owned())?;
@@ -73,7 +69,7 @@ impl Reader<'_> {
     }
 
     /// Takes the semicolon; anything else is an error.
-    fn nothing_more(&mut self, code: SqlState, problem: String) -> Result<(), SqlError> {
+    fn nothing_more(&mut self, code: SqlState, problem: String) -> SqlResult<()> {
         match self.take(";") {
             true => Ok(()),
             false => Err(self.place(SqlError::new(code, problem), self.token(0).start)),

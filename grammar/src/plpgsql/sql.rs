@@ -5,7 +5,7 @@ use super::reader::Reader;
 use super::tree::{Into, Place, Sql, SqlKind, Target};
 use crate::{Parsed, parse};
 use std::ops::Range;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// In front of an expression, so that it is a query.
 const SELECT: &str = "SELECT ";
@@ -13,24 +13,20 @@ const SELECT: &str = "SELECT ";
 impl Reader<'_> {
     /// An expression up to one of these words or signs, which stays. `missing`: what an error says
     /// that there should be.
-    pub(super) fn expression(&mut self, ends: &[&str], missing: &str) -> Result<Sql, SqlError> {
+    pub(super) fn expression(&mut self, ends: &[&str], missing: &str) -> SqlResult<Sql> {
         let bytes = self.until(ends, missing, "expression")?;
         self.parsed_expression(bytes)
     }
 
     /// An expression up to a semicolon, which goes.
-    pub(super) fn last_expression(&mut self) -> Result<Sql, SqlError> {
+    pub(super) fn last_expression(&mut self) -> SqlResult<Sql> {
         let sql = self.expression(&[";"], ";")?;
         self.need(";")?;
         Ok(sql)
     }
 
     /// `a, b` up to one of these words or signs.
-    pub(super) fn expressions(
-        &mut self,
-        ends: &[&str],
-        missing: &str,
-    ) -> Result<Vec<Sql>, SqlError> {
+    pub(super) fn expressions(&mut self, ends: &[&str], missing: &str) -> SqlResult<Vec<Sql>> {
         let ends: Vec<&str> = [","].iter().chain(ends).copied().collect();
         let mut out = vec![self.expression(&ends, missing)?];
         while self.take(",") {
@@ -40,7 +36,7 @@ impl Reader<'_> {
     }
 
     /// A statement up to its semicolon, which goes.
-    pub(super) fn sql_statement(&mut self) -> Result<Sql, SqlError> {
+    pub(super) fn sql_statement(&mut self) -> SqlResult<Sql> {
         let bytes = self.until(&[";"], ";", "statement")?;
         self.need(";")?;
         self.parsed_statement(self.text[bytes.clone()].to_owned(), bytes.start)
@@ -52,7 +48,7 @@ impl Reader<'_> {
         ends: &[&str],
         missing: &str,
         what: &str,
-    ) -> Result<Range<usize>, SqlError> {
+    ) -> SqlResult<Range<usize>> {
         let (start, first, mut depth) = (self.token(0).start, self.at, 0usize);
         loop {
             if depth == 0 && self.is_next(ends) {
@@ -88,7 +84,7 @@ impl Reader<'_> {
         Ok(start..self.last_end())
     }
 
-    pub(super) fn parsed_expression(&mut self, bytes: Range<usize>) -> Result<Sql, SqlError> {
+    pub(super) fn parsed_expression(&mut self, bytes: Range<usize>) -> SqlResult<Sql> {
         let text = self.text[bytes.clone()].to_owned();
         let parsed = self.parse(&format!("{SELECT}{text}"), bytes.start, SELECT.len())?;
         Ok(self.sql(text, SqlKind::Expression, parsed))
@@ -96,7 +92,7 @@ impl Reader<'_> {
 
     /// The value of an assignment that begins at `start`, up to its semicolon, which goes. It may
     /// be missing: that is an error for its caller.
-    pub(super) fn assigned_value(&mut self, start: usize) -> Result<Sql, SqlError> {
+    pub(super) fn assigned_value(&mut self, start: usize) -> SqlResult<Sql> {
         let value = match self.is_next(&[";"]) {
             true => self.last_end()..self.last_end(),
             false => self.until(&[";"], ";", "statement")?,
@@ -111,13 +107,13 @@ impl Reader<'_> {
     }
 
     /// A statement whose text stands at this place, or did before INTO was taken out.
-    pub(super) fn parsed_statement(&mut self, text: String, start: usize) -> Result<Sql, SqlError> {
+    pub(super) fn parsed_statement(&mut self, text: String, start: usize) -> SqlResult<Sql> {
         let parsed = self.parse(&text, start, 0)?;
         Ok(self.sql(text, SqlKind::Statement, parsed))
     }
 
     /// `added`: characters in front of the text that the code does not have.
-    fn parse(&self, text: &str, start: usize, added: usize) -> Result<Parsed, SqlError> {
+    fn parse(&self, text: &str, start: usize, added: usize) -> SqlResult<Parsed> {
         let mut parsed = parse(text).map_err(|mut error| {
             // The error tells a place in this piece of SQL, but users count from the beginning of the code.
             let before = self.text[..start].chars().count() as u32;
@@ -138,13 +134,13 @@ impl Reader<'_> {
     }
 
     /// `INTO [STRICT] a, b`, of which INTO was taken.
-    pub(super) fn into(&mut self) -> Result<Into, SqlError> {
+    pub(super) fn into(&mut self) -> SqlResult<Into> {
         let is_strict = self.take("strict");
         Ok(Into { target: self.target()?, is_strict })
     }
 
     /// A record, or a list of other variables and fields.
-    pub(super) fn target(&mut self) -> Result<Target, SqlError> {
+    pub(super) fn target(&mut self) -> SqlResult<Target> {
         let place = self.place_ahead()?;
         // A record takes the whole row, so it stands alone.
         if let Place::Variable(number) = place
@@ -173,7 +169,7 @@ impl Reader<'_> {
     }
 
     /// A variable, or a field of one, that may change.
-    pub(super) fn place_ahead(&mut self) -> Result<Place, SqlError> {
+    pub(super) fn place_ahead(&mut self) -> SqlResult<Place> {
         let (start, path) = (self.token(0).start, self.path_ahead());
         let Some((number, used)) = self.names.find(&path) else {
             return Err(self.unknown_variable(&path));

@@ -2,11 +2,11 @@
 
 use super::lexer::{Kind, Lexer};
 use crate::escape_string::escaped_body;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Lexer<'_> {
     /// `E'…'`, with the escapes of SQL. `body`: where the text behind the first quote begins.
-    pub(super) fn escaped_string(&mut self, body: usize) -> Result<Kind, SqlError> {
+    pub(super) fn escaped_string(&mut self, body: usize) -> SqlResult<Kind> {
         let start = self.at;
         match escaped_body(self.text, body)? {
             Some((value, body)) => {
@@ -17,7 +17,7 @@ impl Lexer<'_> {
         }
     }
 
-    pub(super) fn string(&mut self) -> Result<Kind, SqlError> {
+    pub(super) fn string(&mut self) -> SqlResult<Kind> {
         let start = self.at;
         self.at += 1;
         let mut value = String::new();
@@ -39,7 +39,7 @@ impl Lexer<'_> {
         }
     }
 
-    pub(super) fn quoted_name(&mut self) -> Result<Kind, SqlError> {
+    pub(super) fn quoted_name(&mut self) -> SqlResult<Kind> {
         let start = self.at;
         self.at += 1;
         let mut text = String::new();
@@ -62,7 +62,7 @@ impl Lexer<'_> {
     }
 
     /// `$tag$ … $tag$`
-    pub(super) fn dollar_string(&mut self) -> Result<Kind, SqlError> {
+    pub(super) fn dollar_string(&mut self) -> SqlResult<Kind> {
         let (start, rest) = (self.at, self.rest());
         let tag = rest[1..].find('$').map(|end| rest[..end + 2].to_owned());
         let is_tag =

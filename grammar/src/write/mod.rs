@@ -13,7 +13,7 @@ use crate::{Locator, locate};
 use sqlparser::ast::{ObjectNamePart, SelectItem, Statement};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
-use types::SqlError;
+use types::SqlResult;
 
 /// Reads such a statement if one is next. WITH in front of it belongs to the caller.
 pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
@@ -32,7 +32,7 @@ pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 }
 
 /// The steps into a value, as an assignment writes them behind its target: `[1].x`.
-pub(crate) fn steps(text: &str) -> Result<Vec<ObjectNamePart>, SqlError> {
+pub(crate) fn steps(text: &str) -> SqlResult<Vec<ObjectNamePart>> {
     // The grammar reads steps behind a column only, so they get one, which is skipped at the end.
     let text = format!("target{text}");
     let locator = Locator::new(&text);

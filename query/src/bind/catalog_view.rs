@@ -6,7 +6,7 @@ use catalog::{Statistics, ViewSource};
 use functions::Volatility;
 use std::sync::Arc;
 use types::cast::CastContext;
-use types::{Field, Oid, RowType, SqlError, SqlType};
+use types::{Field, Oid, RowType, SqlError, SqlResult, SqlType};
 
 /// How values of a type are compared: what its default operator classes say.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,16 +61,12 @@ pub trait CatalogView: Send + Sync {
     /// The name of a schema.
     fn schema_name(&self, oid: Oid) -> Option<String>;
     /// Fails if the role that runs the statement may not use the schema.
-    fn check_schema(&self, _name: &str) -> Result<(), SqlError> {
+    fn check_schema(&self, _name: &str) -> SqlResult<()> {
         Ok(())
     }
     /// The policies of a table that count for a role; without one for the role that runs the statement. `None`:
     /// it may see and write all rows.
-    fn policies(
-        &self,
-        _table: &Table,
-        _role: Option<Oid>,
-    ) -> Result<Option<Vec<Policy>>, SqlError> {
+    fn policies(&self, _table: &Table, _role: Option<Oid>) -> SqlResult<Option<Vec<Policy>>> {
         Ok(None)
     }
     /// True when a schema of this name exists: the error for a missing table depends on it.

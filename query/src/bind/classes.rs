@@ -3,7 +3,7 @@
 
 use super::{Binder, TypeOrder};
 use sqlparser::tokenizer::Span;
-use types::{Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What an operator class of a type offers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,7 +17,7 @@ enum Class {
 
 impl Binder<'_> {
     /// For ORDER BY.
-    pub(super) fn check_order(&self, ty: SqlType, span: Span) -> Result<(), SqlError> {
+    pub(super) fn check_order(&self, ty: SqlType, span: Span) -> SqlResult<()> {
         if self.class_of(ty) == Class::Order {
             return Ok(());
         }
@@ -28,7 +28,7 @@ impl Binder<'_> {
     }
 
     /// For GROUP BY, DISTINCT and UNION.
-    pub(super) fn check_equality(&self, ty: SqlType, span: Span) -> Result<(), SqlError> {
+    pub(super) fn check_equality(&self, ty: SqlType, span: Span) -> SqlResult<()> {
         if self.class_of(ty) != Class::Nothing {
             return Ok(());
         }
@@ -37,7 +37,7 @@ impl Binder<'_> {
     }
 
     /// For DISTINCT in an aggregate, which sorts the values.
-    pub(super) fn check_distinct(&self, ty: SqlType, span: Span) -> Result<(), SqlError> {
+    pub(super) fn check_distinct(&self, ty: SqlType, span: Span) -> SqlResult<()> {
         match self.class_of(ty) {
             Class::Equality => {
                 let ty = SqlType::new(ty.oid);
@@ -51,7 +51,7 @@ impl Binder<'_> {
     }
 
     /// For the comparison of two rows, field by field.
-    pub(super) fn check_fields(&self, row: SqlType, symbol: &str) -> Result<(), SqlError> {
+    pub(super) fn check_fields(&self, row: SqlType, symbol: &str) -> SqlResult<()> {
         let Some(row_type) = self.row_type(row) else { return Ok(()) };
 
         // `=` needs only equality, all other comparisons need an order.
@@ -72,11 +72,7 @@ impl Binder<'_> {
 
     /// Rows are grouped by sorting or by hashing. Each grouping set needs a way that all of its columns know, and
     /// aggregates that sort their rows leave only one of the two.
-    pub(super) fn check_grouping(
-        &self,
-        sets: &[Vec<SqlType>],
-        sorts: bool,
-    ) -> Result<(), SqlError> {
+    pub(super) fn check_grouping(&self, sets: &[Vec<SqlType>], sorts: bool) -> SqlResult<()> {
         let can_group = |set: &Vec<SqlType>| {
             // `count(DISTINCT a)`, for example, sorts the rows, so that hashing alone does not do.
             let is_sortable = set.iter().all(|ty| self.class_of(*ty) == Class::Order);

@@ -8,7 +8,9 @@ use crate::plan::expr::{Expr, ExprKind};
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 use types::cast::CastContext;
-use types::{Datum, Oid, RowType, SqlError, SqlType, is_reg, oid, sqlstate, type_by_oid};
+use types::{
+    Datum, Oid, RowType, SqlError, SqlResult, SqlType, is_reg, oid, sqlstate, type_by_oid,
+};
 
 impl Binder<'_> {
     /// Converts, or `None` when there is no such conversion in the context.
@@ -17,7 +19,7 @@ impl Binder<'_> {
         expr: Expr,
         to: SqlType,
         context: CastContext,
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         let from = expr.ty;
         if from.oid == oid::UNKNOWN {
             return self.coerce_unknown(expr, to, context).map(Some);
@@ -65,7 +67,7 @@ impl Binder<'_> {
     }
 
     /// A value taken for one of another type that has the same form; general types take any.
-    pub(super) fn relabelled(&mut self, expr: Expr, to: SqlType) -> Result<Expr, SqlError> {
+    pub(super) fn relabelled(&mut self, expr: Expr, to: SqlType) -> SqlResult<Expr> {
         let is_general = type_by_oid(to.oid).is_some_and(|info| info.category == 'P');
         match is_general || expr.ty.oid == to.oid {
             true => Ok(expr),
@@ -80,7 +82,7 @@ impl Binder<'_> {
         to: SqlType,
         context: CastContext,
         function: Option<Oid>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // For example CREATE CAST … WITH INOUT: the value becomes text, which is read as the other type.
         let Some(function) = function else {
             let text = self.cast_to(expr, SqlType::TEXT, CastContext::Explicit)?;
@@ -109,7 +111,7 @@ impl Binder<'_> {
         to: SqlType,
         row_type: &Arc<RowType>,
         context: CastContext,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let ExprKind::Row(_, values) = row.kind else { return Ok(row) };
         let fields = &row_type.fields;
         let problem =
@@ -143,7 +145,7 @@ impl Binder<'_> {
         expr: Expr,
         to: SqlType,
         context: CastContext,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let explicit = context == CastContext::Explicit;
         if let ExprKind::Const(value) = &expr.kind {
             // A constant of a type that only text knows how to name.
@@ -156,7 +158,7 @@ impl Binder<'_> {
     }
 
     /// Converts without being asked to.
-    pub fn implicit(&mut self, expr: Expr, to: SqlType) -> Result<Expr, SqlError> {
+    pub fn implicit(&mut self, expr: Expr, to: SqlType) -> SqlResult<Expr> {
         let from = expr.ty;
         match self.try_coerce(expr, to, CastContext::Implicit)? {
             Some(expr) => Ok(expr),
@@ -165,7 +167,7 @@ impl Binder<'_> {
     }
 
     /// Converts because the user said so.
-    pub fn explicit(&mut self, expr: Expr, to: SqlType) -> Result<Expr, SqlError> {
+    pub fn explicit(&mut self, expr: Expr, to: SqlType) -> SqlResult<Expr> {
         let from = expr.ty;
         match self.try_coerce(expr, to, CastContext::Explicit)? {
             Some(expr) => Ok(expr),
@@ -174,7 +176,7 @@ impl Binder<'_> {
     }
 
     /// Converts to the type of the column that is assigned to.
-    pub fn assign(&mut self, expr: Expr, to: SqlType, column: &str) -> Result<Expr, SqlError> {
+    pub fn assign(&mut self, expr: Expr, to: SqlType, column: &str) -> SqlResult<Expr> {
         let from = expr.ty;
         match self.try_coerce(expr, to, CastContext::Assignment)? {
             Some(expr) => Ok(expr),
@@ -191,7 +193,7 @@ impl Binder<'_> {
     }
 
     /// A condition: must be boolean.
-    pub fn boolean(&mut self, expr: Expr, what: &str) -> Result<Expr, SqlError> {
+    pub fn boolean(&mut self, expr: Expr, what: &str) -> SqlResult<Expr> {
         let from = expr.ty;
         match self.try_coerce(expr, SqlType::BOOL, CastContext::Assignment)? {
             Some(expr) => Ok(expr),

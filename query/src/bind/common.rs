@@ -5,7 +5,7 @@ use super::castable::{can_coerce, category, is_preferred};
 use crate::plan::expr::Expr;
 use sqlparser::tokenizer::Span;
 use types::cast::CastContext::Implicit;
-use types::{Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A type as it takes part in the choice: a domain is what it is declared over.
 fn plain(ty: Oid) -> Oid {
@@ -44,7 +44,7 @@ pub(super) fn common_type(types: &[Oid]) -> Result<Oid, (Oid, Oid)> {
 
 impl Binder<'_> {
     /// The common type of expressions, with the error PostgreSQL gives for `what`.
-    pub fn common_of(&self, exprs: &[&Expr], what: &str) -> Result<SqlType, SqlError> {
+    pub fn common_of(&self, exprs: &[&Expr], what: &str) -> SqlResult<SqlType> {
         let types: Vec<Oid> = exprs.iter().map(|e| e.ty.oid).collect();
         let chosen = common_type(&types).map_err(|(a, b)| mismatch(what, a, b))?;
         if let Some(&bad) = types.iter().find(|&&t| !can_coerce(t, chosen, Implicit)) {
@@ -62,11 +62,7 @@ impl Binder<'_> {
     }
 
     /// Brings expressions to their common type.
-    pub fn unify(
-        &mut self,
-        exprs: Vec<Expr>,
-        what: &str,
-    ) -> Result<(Vec<Expr>, SqlType), SqlError> {
+    pub fn unify(&mut self, exprs: Vec<Expr>, what: &str) -> SqlResult<(Vec<Expr>, SqlType)> {
         self.unify_placed(exprs, &[], what)
     }
 
@@ -76,7 +72,7 @@ impl Binder<'_> {
         exprs: Vec<Expr>,
         places: &[Span],
         what: &str,
-    ) -> Result<(Vec<Expr>, SqlType), SqlError> {
+    ) -> SqlResult<(Vec<Expr>, SqlType)> {
         let all: Vec<&Expr> = exprs.iter().collect();
         let ty = self.common_of(&all, what).map_err(|error| {
             // The first that does not go together with those in front of it.

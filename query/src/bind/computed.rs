@@ -7,7 +7,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use crate::plan::same::same_expr;
 use catalog::descriptor::Table;
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// Notes the expressions of a table reference that have a column. `columns`: what the reference
@@ -17,7 +17,7 @@ impl Binder<'_> {
         table: &Table,
         item: &Item,
         columns: &[(ColId, usize)],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Notes and records are about the text of the query alone, which is not run.
         if self.notes.is_some() || self.is_recording() {
             return Ok(());
@@ -49,7 +49,7 @@ impl Binder<'_> {
         });
 
         // Without them the estimate is another one, and the query runs all the same.
-        bound.collect::<Result<_, SqlError>>().unwrap_or_default()
+        bound.collect::<SqlResult<_>>().unwrap_or_default()
     }
 
     /// Reads the columns in place of the expressions, wherever rows are chosen or sorted by them.

@@ -2,7 +2,7 @@
 
 use super::{Binder, Bound, Command};
 use sqlparser::ast::{self, Statement};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Options of EXPLAIN.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub struct ExplainOptions {
 }
 
 impl Binder<'_> {
-    pub(super) fn explain(&mut self, statement: &Statement) -> Result<Bound, SqlError> {
+    pub(super) fn explain(&mut self, statement: &Statement) -> SqlResult<Bound> {
         let Statement::Explain { analyze, verbose, statement, options, .. } = statement else {
             return Err(SqlError::internal("not EXPLAIN"));
         };
@@ -44,7 +44,7 @@ impl Binder<'_> {
         analyze: bool,
         verbose: bool,
         options: &[ast::UtilityOption],
-    ) -> Result<ExplainOptions, SqlError> {
+    ) -> SqlResult<ExplainOptions> {
         let mut out = ExplainOptions { analyze, verbose, costs: true, timing: true, json: false };
         let (mut times, mut counts_log) = (false, false);
         for option in options {
@@ -80,7 +80,7 @@ impl Binder<'_> {
         Ok(out)
     }
 
-    fn is_json(&self, option: &ast::UtilityOption) -> Result<bool, SqlError> {
+    fn is_json(&self, option: &ast::UtilityOption) -> SqlResult<bool> {
         match value(option).as_deref() {
             Some("json") => Ok(true),
             Some("text") => Ok(false),
@@ -105,7 +105,7 @@ fn value(option: &ast::UtilityOption) -> Option<String> {
 }
 
 /// An option without a value is switched on: `EXPLAIN (ANALYZE)`.
-fn switch(option: &ast::UtilityOption, name: &str) -> Result<bool, SqlError> {
+fn switch(option: &ast::UtilityOption, name: &str) -> SqlResult<bool> {
     match value(option).as_deref() {
         None | Some("true" | "on" | "1") => Ok(true),
         Some("false" | "off" | "0") => Ok(false),

@@ -8,7 +8,7 @@ use super::printed::bind_view_query;
 use crate::plan::expr::{Expr, ExprKind};
 use catalog::View;
 use std::ops::Range;
-use types::{Oid, SqlError};
+use types::{Oid, SqlResult};
 
 /// A field of a composite type.
 #[derive(Clone, Copy, Debug)]
@@ -19,7 +19,7 @@ pub struct FieldOf<'a> {
 
 impl FieldOf<'_> {
     /// Whether the query of a view reads the field.
-    pub fn is_in_view(self, view: &View, context: &BindContext<'_>) -> Result<bool, SqlError> {
+    pub fn is_in_view(self, view: &View, context: &BindContext<'_>) -> SqlResult<bool> {
         let bound = bind_view_query(view, context)?;
         let mut is_read = false;
         bound.rel.visit_exprs(&mut |part| is_read |= self.is_read_by(part, context.catalog));

@@ -16,7 +16,7 @@ use crate::plan::rel::{Get, Rel, SetOp, SetOpKind};
 use catalog::descriptor::Table;
 use sqlparser::ast::TableInheritance;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlError, SqlResult, SqlType};
 
 /// A table reference whose rows come from several tables.
 #[derive(Clone, Debug)]
@@ -64,7 +64,7 @@ impl Binder<'_> {
     }
 
     /// The rows of a table reference and of all tables below it.
-    pub(super) fn with_children(&mut self, get: Get, item: &Item) -> Result<Rel, SqlError> {
+    pub(super) fn with_children(&mut self, get: Get, item: &Item) -> SqlResult<Rel> {
         // Each row tells which table it lies in, and its key there.
         let table_oid = self.new_column("tableoid", SqlType::OID);
         let row_key = self.new_column("?key?", SqlType::BYTEA);
@@ -97,7 +97,7 @@ impl Binder<'_> {
         get: &Get,
         shown: &[(ColId, usize)],
         table: Arc<Table>,
-    ) -> Result<Branch, SqlError> {
+    ) -> SqlResult<Branch> {
         let columns = self.branch_columns(get, shown, &table)?;
         self.note_limits(&table, &columns)?;
 
@@ -124,7 +124,7 @@ impl Binder<'_> {
         get: &Get,
         shown: &[(ColId, usize)],
         table: &Table,
-    ) -> Result<Vec<(ColId, usize)>, SqlError> {
+    ) -> SqlResult<Vec<(ColId, usize)>> {
         let mut columns = Vec::with_capacity(shown.len());
         // Columns are found by name: a child may have them in another order, and others between
         // them.
@@ -147,7 +147,7 @@ impl Binder<'_> {
         &mut self,
         table: &Arc<Table>,
         columns: &[(ColId, usize)],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut lower = table.clone();
         while let Some(bound) = &lower.bound {
             let Some(parent) = self.parent_of(&lower) else { break };

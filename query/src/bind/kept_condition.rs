@@ -6,7 +6,7 @@ use super::{BindContext, Binder};
 use crate::plan::expr::Expr;
 use catalog::{Condition, Oid};
 use sqlparser::ast::{Select, SetExpr, Statement};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
     /// Binds a condition. `acts_for`: the role whose privileges count for what it reads. `rows`: what it can
@@ -15,8 +15,8 @@ impl Binder<'_> {
         &mut self,
         (condition, word): (&Condition, &str),
         acts_for: Option<Oid>,
-        rows: impl FnOnce(&mut Binder<'_>, &Select) -> Result<Vec<Item>, SqlError>,
-    ) -> Result<Expr, SqlError> {
+        rows: impl FnOnce(&mut Binder<'_>, &Select) -> SqlResult<Vec<Item>>,
+    ) -> SqlResult<Expr> {
         let malformed = || SqlError::internal("a condition of the catalog is none");
 
         // It is kept as `SELECT FROM t WHERE condition`.

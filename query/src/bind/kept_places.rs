@@ -10,7 +10,7 @@ use catalog::{Table, View};
 use sqlparser::ast::Statement;
 use std::ops::Range;
 use std::sync::Arc;
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 /// Places of a text in their order, with what stands there.
 pub type Places = Vec<(Range<usize>, Meaning)>;
@@ -20,7 +20,7 @@ pub fn in_expression(
     table: Option<&Table>,
     target: Option<SqlType>,
     context: &BindContext<'_>,
-) -> Result<Places, SqlError> {
+) -> SqlResult<Places> {
     let mut binder = Binder::new(context);
     let mut scope = Scope::default();
     if let Some(table) = table {
@@ -30,21 +30,21 @@ pub fn in_expression(
 }
 
 /// Those of WHEN of a trigger.
-pub fn in_rows(table: &Arc<Table>, context: &BindContext<'_>) -> Result<Places, SqlError> {
+pub fn in_rows(table: &Arc<Table>, context: &BindContext<'_>) -> SqlResult<Places> {
     let mut binder = Binder::new(context);
     let scope = binder.rows_in_sight(table)?;
     binder.places(&scope, None)
 }
 
 /// Those of a condition of a domain.
-pub fn in_condition(base: SqlType, context: &BindContext<'_>) -> Result<Places, SqlError> {
+pub fn in_condition(base: SqlType, context: &BindContext<'_>) -> SqlResult<Places> {
     let mut binder = Binder::new(context);
     let scope = binder.domain_value(base);
     binder.places(&scope, None)
 }
 
 /// Those of the query of a view.
-pub fn in_view(view: &View, context: &BindContext<'_>) -> Result<Places, SqlError> {
+pub fn in_view(view: &View, context: &BindContext<'_>) -> SqlResult<Places> {
     let Statement::Query(query) = grammar::parse_statement(context.sql)? else {
         return Err(SqlError::internal("the query of a view is another statement"));
     };
@@ -52,17 +52,13 @@ pub fn in_view(view: &View, context: &BindContext<'_>) -> Result<Places, SqlErro
 }
 
 impl Binder<'_> {
-    fn places(&mut self, scope: &Scope<'_>, target: Option<SqlType>) -> Result<Places, SqlError> {
+    fn places(&mut self, scope: &Scope<'_>, target: Option<SqlType>) -> SqlResult<Places> {
         self.levels.push(Level { clause: Clause::Select, ..Level::default() });
         Ok(self.noted(scope, target)?.places())
     }
 
     /// Binds the context's text, an expression over these rows, and notes what its names stand for.
-    pub(super) fn noted(
-        &mut self,
-        scope: &Scope<'_>,
-        target: Option<SqlType>,
-    ) -> Result<Notes, SqlError> {
+    pub(super) fn noted(&mut self, scope: &Scope<'_>, target: Option<SqlType>) -> SqlResult<Notes> {
         self.notes = Some(Notes::default());
         let bound = self.expr(&grammar::parse_expression(self.context.sql)?, scope)?;
 

@@ -9,7 +9,7 @@ use super::inherit::Inherited;
 use super::scope::Item;
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{Get, Rel, Update};
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlError, SqlResult, SqlType};
 
 /// The column that tells that a table reference has a row.
 #[derive(Clone, Copy, Debug)]
@@ -84,7 +84,7 @@ impl Binder<'_> {
 
     /// After everything is bound: a mark without a place belongs to rows that are not read, such as
     /// those that a statement writes.
-    pub(super) fn check_marks(&self) -> Result<(), SqlError> {
+    pub(super) fn check_marks(&self) -> SqlResult<()> {
         match self.marks.iter().all(|mark| mark.is_placed) {
             true => Ok(()),
             false => Err(SqlError::not_supported("system column \"ctid\" is not supported here")),

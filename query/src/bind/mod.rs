@@ -93,7 +93,7 @@ use grammar::Locator;
 use sqlparser::ast;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
-use types::{Datum, Oid, RowType, Settings, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, Oid, RowType, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What binding depends on besides the statement.
 pub struct BindContext<'a> {
@@ -251,7 +251,7 @@ impl<'a> Binder<'a> {
     }
 
     /// Counts an expression; fails once the statement should end.
-    fn go_on(&mut self) -> Result<(), SqlError> {
+    fn go_on(&mut self) -> SqlResult<()> {
         self.bound += 1;
         if self.bound > self.bound_max {
             let message = "the statement repeats parts of it too often";
@@ -264,12 +264,12 @@ impl<'a> Binder<'a> {
     }
 
     /// The type that a type name stands for.
-    pub fn data_type(&self, ty: &ast::DataType) -> Result<SqlType, SqlError> {
+    pub fn data_type(&self, ty: &ast::DataType) -> SqlResult<SqlType> {
         self.note_type(ty);
         self.data_type_of(ty)
     }
 
-    fn data_type_of(&self, ty: &ast::DataType) -> Result<SqlType, SqlError> {
+    fn data_type_of(&self, ty: &ast::DataType) -> SqlResult<SqlType> {
         data_type(ty, self.context.catalog)
     }
 

@@ -15,7 +15,7 @@ use super::scope::{Item, ScopeColumn};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::PolicyCheck;
 use catalog::{Condition, Policy, PolicyCommand, Table};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// True for texts that are written down or printed: they are bound for everybody.
@@ -24,7 +24,7 @@ impl Binder<'_> {
     }
 
     /// The policies of a table that count for the role as which it is looked at; `None`: all rows are free.
-    pub(super) fn policies(&mut self, table: &Table) -> Result<Option<Vec<Policy>>, SqlError> {
+    pub(super) fn policies(&mut self, table: &Table) -> SqlResult<Option<Vec<Policy>>> {
         if !table.row_security || self.is_kept() {
             return Ok(None);
         }
@@ -38,7 +38,7 @@ impl Binder<'_> {
         table: &Table,
         columns: &[(ColId, usize)],
         is_append: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(policies) = self.policies(table)? else { return Ok(()) };
         self.guard_rows(table, &policies, PolicyCommand::Select, (columns, is_append))
     }
@@ -49,7 +49,7 @@ impl Binder<'_> {
         table: &Table,
         columns: &[(ColId, usize)],
         is_append: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(policies) = self.policies(table)? else { return Ok(()) };
         self.guard_rows(table, &policies, PolicyCommand::Update, (columns, is_append))
     }
@@ -61,7 +61,7 @@ impl Binder<'_> {
         policies: &[Policy],
         command: PolicyCommand,
         (columns, is_append): (&[(ColId, usize)], bool),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some((column, _)) = columns.first() else { return Ok(()) };
         let mut checks = self.policy_checks(table, policies, command, true, columns)?;
 
@@ -83,7 +83,7 @@ impl Binder<'_> {
         command: PolicyCommand,
         using: bool,
         columns: &[(ColId, usize)],
-    ) -> Result<Vec<PolicyCheck>, SqlError> {
+    ) -> SqlResult<Vec<PolicyCheck>> {
         let counts =
             |policy: &&Policy| policy.command == command || policy.command == PolicyCommand::All;
         let (mut restrictive, permissive): (Vec<&Policy>, Vec<&Policy>) =
@@ -114,7 +114,7 @@ impl Binder<'_> {
         permissive: &[&Policy],
         using: bool,
         columns: &[(ColId, usize)],
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let mut any = Vec::new();
         for policy in permissive {
             match chosen(policy, using) {
@@ -138,7 +138,7 @@ impl Binder<'_> {
         table: &Table,
         condition: &Condition,
         columns: &[(ColId, usize)],
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // A policy that reads its own table would apply to itself without end.
         if self.guarded.contains(&table.oid) {
             let message =
@@ -173,7 +173,7 @@ impl Binder<'_> {
     }
 
     /// For statements that have no place for policies.
-    pub(super) fn refuse_policies(&mut self, what: &str, table: &Table) -> Result<(), SqlError> {
+    pub(super) fn refuse_policies(&mut self, what: &str, table: &Table) -> SqlResult<()> {
         match self.policies(table)? {
             None => Ok(()),
             // Going on without the policies would show rows that the role may not see.

@@ -3,7 +3,7 @@
 use super::castable::can_coerce;
 use super::resolve::is_same;
 use types::cast::CastContext::Implicit;
-use types::{Oid, SqlError, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, oid, sqlstate};
 
 /// What the polymorphic types of a signature stand for in a call.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -157,7 +157,7 @@ const TELLING: [Oid; 6] = [
 ];
 
 /// Literals without a type do not say what a polymorphic type stands for.
-pub(super) fn check_known(declared: &[Oid], actual: &[Oid]) -> Result<(), SqlError> {
+pub(super) fn check_known(declared: &[Oid], actual: &[Oid]) -> SqlResult<()> {
     check_ranges_known(declared, actual)?;
     let telling = || declared.iter().zip(actual).filter(|(to, _)| TELLING.contains(to));
     if telling().next().is_none() || telling().any(|(_, from)| *from != oid::UNKNOWN) {
@@ -168,7 +168,7 @@ pub(super) fn check_known(declared: &[Oid], actual: &[Oid]) -> Result<(), SqlErr
 }
 
 /// A range keeps its type, so that a literal does not tell it even where a common type is looked for.
-fn check_ranges_known(declared: &[Oid], actual: &[Oid]) -> Result<(), SqlError> {
+fn check_ranges_known(declared: &[Oid], actual: &[Oid]) -> SqlResult<()> {
     const RANGES: [Oid; 2] = [oid::ANYCOMPATIBLERANGE, oid::ANYCOMPATIBLEMULTIRANGE];
     let ranges = || declared.iter().zip(actual).filter(|(to, _)| RANGES.contains(to));
     let Some((first, _)) = ranges().next() else { return Ok(()) };

@@ -7,14 +7,14 @@ use super::{BindContext, Binder, Bound, Command, OutputColumn};
 use crate::print::{self, Style};
 use catalog::{Condition, Table, View, ViewSource};
 use sqlparser::ast::{self, Statement};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// A stored expression, which is the context's text. `table`: whose columns it may read.
 pub fn print_expression(
     table: Option<&Table>,
     context: &BindContext<'_>,
     style: &Style<'_>,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let ast = grammar::parse_expression(context.sql)?;
     let mut binder = Binder::new(context);
     binder.recorder = Some(Recorder::default());
@@ -37,7 +37,7 @@ pub fn print_expression(
 }
 
 /// The query of a view as a statement. The view need not be in the catalog.
-pub fn bind_view_query(view: &View, context: &BindContext<'_>) -> Result<Bound, SqlError> {
+pub fn bind_view_query(view: &View, context: &BindContext<'_>) -> SqlResult<Bound> {
     let mut binder = Binder::new(context);
     let (mut rel, item) = binder.view(view, &view.name, &[], None)?;
 
@@ -63,10 +63,7 @@ pub fn bind_view_query(view: &View, context: &BindContext<'_>) -> Result<Bound, 
 
 /// For each column of a view the relation and column whose values it shows; zeros for computed ones. The view's
 /// query is the context's text.
-pub fn view_origins(
-    view: &View,
-    context: &BindContext<'_>,
-) -> Result<Vec<(types::Oid, i16)>, SqlError> {
+pub fn view_origins(view: &View, context: &BindContext<'_>) -> SqlResult<Vec<(types::Oid, i16)>> {
     let Statement::Query(query) = grammar::parse_statement(context.sql)? else {
         return Err(SqlError::internal("a view without a query"));
     };
@@ -77,11 +74,7 @@ pub fn view_origins(
 }
 
 /// The query of a view, which is the context's text.
-pub fn print_view(
-    view: &View,
-    context: &BindContext<'_>,
-    style: &Style<'_>,
-) -> Result<String, SqlError> {
+pub fn print_view(view: &View, context: &BindContext<'_>, style: &Style<'_>) -> SqlResult<String> {
     let (query, written) = recorded_query(&view.sources, context)?;
     let names: Vec<String> = view.columns.iter().map(|column| column.name.clone()).collect();
     Ok(print::view(&query, &names, &written, style))
@@ -92,7 +85,7 @@ pub fn print_policy(
     condition: &Condition,
     context: &BindContext<'_>,
     style: &Style<'_>,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let (query, written) = recorded_query(&condition.sources, context)?;
     Ok(print::condition(&query, &written, style))
 }
@@ -102,7 +95,7 @@ pub fn print_policy(
 fn recorded_query(
     sources: &[ViewSource],
     context: &BindContext<'_>,
-) -> Result<(print::tree::Query, print::tree::Written), SqlError> {
+) -> SqlResult<(print::tree::Query, print::tree::Written)> {
     let Statement::Query(query) = grammar::parse_statement(context.sql)? else {
         return Err(SqlError::internal("a kept text is no query"));
     };
@@ -114,10 +107,7 @@ fn recorded_query(
 }
 
 impl Binder<'_> {
-    pub(super) fn written_query(
-        &mut self,
-        query: &ast::Query,
-    ) -> Result<print::tree::Query, SqlError> {
+    pub(super) fn written_query(&mut self, query: &ast::Query) -> SqlResult<print::tree::Query> {
         self.top_query(query, &Scope::default())?;
         let recorded = self.recorder.as_mut().and_then(Recorder::pop_query);
         recorded.ok_or_else(|| SqlError::internal("nothing was recorded of a query"))

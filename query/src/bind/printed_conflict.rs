@@ -8,7 +8,7 @@ use crate::print::tree::{Conflict, ConflictTarget};
 use catalog::Table;
 use grammar::node::arbiter_elements;
 use sqlparser::ast::{self, Expr, SelectItem};
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// `(name, alias)`: the table as the statement names it.
@@ -18,7 +18,7 @@ impl Binder<'_> {
         (name, alias): (&ast::ObjectName, Option<&ast::Ident>),
         table: &Table,
         rows: &RuleRows,
-    ) -> Result<Conflict, SqlError> {
+    ) -> SqlResult<Conflict> {
         let own = table_reference(name, alias)?;
         let target = self.written_target(on, &own, rows)?;
 
@@ -51,7 +51,7 @@ impl Binder<'_> {
         on: &ast::OnConflict,
         own: &ast::TableWithJoins,
         rows: &RuleRows,
-    ) -> Result<ConflictTarget, SqlError> {
+    ) -> SqlResult<ConflictTarget> {
         Ok(match &on.conflict_target {
             None => ConflictTarget::Nothing,
             Some(ast::ConflictTarget::OnConstraint(name)) => {

@@ -7,14 +7,14 @@ use super::scope::fold;
 use crate::print::tree::{Action, Conflict, Inserted};
 use catalog::Table;
 use sqlparser::ast::{self, Expr, SelectItem, SetExpr, TableObject};
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     pub(super) fn written_insert(
         &mut self,
         insert: &ast::Insert,
         rows: &RuleRows,
-    ) -> Result<Action, SqlError> {
+    ) -> SqlResult<Action> {
         let TableObject::TableName(name) = &insert.table else { return Err(unprintable()) };
         let (found, _) = self.target_relation(name)?;
         let table = rule_table(&found).ok_or_else(unprintable)?;
@@ -52,7 +52,7 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         table: &Table,
         rows: &RuleRows,
-    ) -> Result<Option<Conflict>, SqlError> {
+    ) -> SqlResult<Option<Conflict>> {
         Ok(match &insert.on {
             None => None,
             Some(ast::OnInsert::OnConflict(on)) => {
@@ -70,7 +70,7 @@ impl Binder<'_> {
         table: &Table,
         columns: &[String],
         rows: &RuleRows,
-    ) -> Result<(Inserted, usize), SqlError> {
+    ) -> SqlResult<(Inserted, usize)> {
         match query.body.as_ref() {
             SetExpr::Values(values) if values.rows.len() == 1 => {
                 self.written_row(&values.rows[0].content, table, columns, rows)
@@ -91,7 +91,7 @@ impl Binder<'_> {
         table: &Table,
         columns: &[String],
         rows: &RuleRows,
-    ) -> Result<(Inserted, usize), SqlError> {
+    ) -> SqlResult<(Inserted, usize)> {
         let names = match columns {
             [] => table.visible_columns().map(|c| c.name.clone()).collect(),
             named => named.to_vec(),

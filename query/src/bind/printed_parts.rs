@@ -5,7 +5,7 @@ use super::dml::RuleRows;
 use crate::print::tree::Query;
 use catalog::Table;
 use sqlparser::ast::{self, Expr, SelectItem, SetExpr, Statement, TableFactor, TableWithJoins};
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
     /// The name that a column of the target has now. The text has the one of the time when the rule was made.
@@ -14,7 +14,7 @@ impl Binder<'_> {
         target: &ast::ObjectName,
         table: &Table,
         name: String,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         let (schema, target, _) = self.relation_name(target)?;
         let known = self.source(schema.as_deref(), &target);
         let known = known.and_then(|known| known.columns.iter().find(|column| column.name == name));
@@ -27,7 +27,7 @@ impl Binder<'_> {
         returning: Option<&Vec<SelectItem>>,
         target: TableWithJoins,
         rows: &RuleRows,
-    ) -> Result<Option<Query>, SqlError> {
+    ) -> SqlResult<Option<Query>> {
         let Some(items) = returning else { return Ok(None) };
         self.parts_as_query(items.clone(), vec![target], None, rows).map(Some)
     }
@@ -39,7 +39,7 @@ impl Binder<'_> {
         mut from: Vec<TableWithJoins>,
         selection: Option<Expr>,
         rows: &RuleRows,
-    ) -> Result<Query, SqlError> {
+    ) -> SqlResult<Query> {
         // The parsed text provides all fields of a query.
         let Statement::Query(mut query) = grammar::parse_statement("SELECT 1")? else {
             return Err(unprintable());
@@ -65,7 +65,7 @@ impl Binder<'_> {
 pub(super) fn table_reference(
     name: &ast::ObjectName,
     alias: Option<&ast::Ident>,
-) -> Result<TableWithJoins, SqlError> {
+) -> SqlResult<TableWithJoins> {
     // The parsed text provides all fields of a table reference.
     let alias = alias.map(|alias| format!(" AS {alias}")).unwrap_or_default();
     let found = match grammar::parse_statement(&format!("SELECT 1 FROM {name}{alias}"))? {

@@ -13,7 +13,7 @@ use crate::print::{self, Style};
 use catalog::{Condition, RuleEvent, Table, ViewSource};
 use sqlparser::ast::{self, FromTable, SelectItem, SetExpr, Statement, TableFactor};
 use std::sync::Arc;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// A column with its name, and what stands in front of that.
 type QualifiedName = (ColId, (Option<String>, String));
@@ -26,7 +26,7 @@ pub fn print_rule_text(
     condition_of: Option<RuleEvent>,
     context: &BindContext<'_>,
     style: &Style<'_>,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let statement = grammar::parse_statement(context.sql)?;
     let mut binder = Binder::new(context);
     binder.sources = &text.sources;
@@ -57,7 +57,7 @@ pub fn print_body_statement<'a>(
     form: (bool, bool),
     context: &'a BindContext<'a>,
     style: &Style<'_>,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let mut binder = Binder::new(context);
     binder.sources = sources;
     binder.recorder = Some(Recorder::default());
@@ -72,11 +72,7 @@ pub fn print_body_statement<'a>(
 }
 
 impl Binder<'_> {
-    fn written_action(
-        &mut self,
-        statement: &Statement,
-        rows: &RuleRows,
-    ) -> Result<Action, SqlError> {
+    fn written_action(&mut self, statement: &Statement, rows: &RuleRows) -> SqlResult<Action> {
         match statement {
             // `WITH … INSERT`: the printer knows no WITH in front of these, and must not leave them out.
             Statement::Query(query)
@@ -107,7 +103,7 @@ impl Binder<'_> {
         &mut self,
         table: &Arc<Table>,
         condition_of: Option<RuleEvent>,
-    ) -> Result<(RuleRows, Vec<QualifiedName>), SqlError> {
+    ) -> SqlResult<(RuleRows, Vec<QualifiedName>)> {
         let numbers: Vec<u32> = table.visible_columns().map(|column| column.id).collect();
         let (mut items, mut ids, mut names) = (Vec::new(), Vec::new(), Vec::new());
 
@@ -127,11 +123,7 @@ impl Binder<'_> {
         Ok((rows, names))
     }
 
-    fn written_update(
-        &mut self,
-        update: &ast::Update,
-        rows: &RuleRows,
-    ) -> Result<Action, SqlError> {
+    fn written_update(&mut self, update: &ast::Update, rows: &RuleRows) -> SqlResult<Action> {
         let TableFactor::Table { name: target, .. } = &update.table.relation else {
             return Err(unprintable());
         };
@@ -162,7 +154,7 @@ impl Binder<'_> {
         update: &ast::Update,
         target: &ast::ObjectName,
         table: &Table,
-    ) -> Result<(Vec<(String, bool)>, Vec<SelectItem>), SqlError> {
+    ) -> SqlResult<(Vec<(String, bool)>, Vec<SelectItem>)> {
         let (mut assigned, mut values) = (Vec::new(), Vec::new());
         for assignment in &update.assignments {
             let ast::AssignmentTarget::ColumnName(name) = &assignment.target else {
@@ -177,11 +169,7 @@ impl Binder<'_> {
         Ok((assigned, values))
     }
 
-    fn written_delete(
-        &mut self,
-        delete: &ast::Delete,
-        rows: &RuleRows,
-    ) -> Result<Action, SqlError> {
+    fn written_delete(&mut self, delete: &ast::Delete, rows: &RuleRows) -> SqlResult<Action> {
         let (FromTable::WithFromKeyword(from) | FromTable::WithoutKeyword(from)) = &delete.from;
         let target = from.first().cloned().ok_or_else(unprintable)?;
         let mut from = from.clone();

@@ -7,15 +7,11 @@ use super::suggest::with_suggestion;
 use crate::plan::expr::Expr;
 use sqlparser::ast::Ident;
 use sqlparser::tokenizer::Span;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// `table.column` or `schema.table.column`.
-    pub fn qualified_column(
-        &mut self,
-        idents: &[Ident],
-        scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    pub fn qualified_column(&mut self, idents: &[Ident], scope: &Scope<'_>) -> SqlResult<Expr> {
         let (column, prefix) = match idents {
             [prefix @ .., column] if !prefix.is_empty() => (column, prefix),
             _ => return Err(SqlError::internal("qualified name without qualifier")),
@@ -54,7 +50,7 @@ impl Binder<'_> {
         column: &Ident,
         span: Span,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let name = fold(column);
 
         let row = self.whole_row(item);
@@ -72,7 +68,7 @@ impl Binder<'_> {
 
     /// The name of a database may stand in front of a schema if it is the session's own. `last`: the
     /// column or star behind the qualifier.
-    pub(super) fn check_database(&self, prefix: &[Ident], last: &str) -> Result<(), SqlError> {
+    pub(super) fn check_database(&self, prefix: &[Ident], last: &str) -> SqlResult<()> {
         let (code, message) = match prefix {
             [database, _, _] if !self.context.catalog.is_own_database(&fold(database)) => {
                 let message = "cross-database references are not implemented";
@@ -89,11 +85,7 @@ impl Binder<'_> {
     }
 
     /// The table reference that a qualifier names.
-    pub fn qualifier<'s>(
-        &self,
-        prefix: &[Ident],
-        scope: &'s Scope<'s>,
-    ) -> Result<&'s Item, SqlError> {
+    pub fn qualifier<'s>(&self, prefix: &[Ident], scope: &'s Scope<'s>) -> SqlResult<&'s Item> {
         let (table, schema) = match prefix {
             [table] => (fold(table), None),
             [.., schema, table] => (fold(table), Some(fold(schema))),

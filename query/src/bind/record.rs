@@ -11,7 +11,7 @@ use crate::print::tree::Form;
 use catalog::{Oid, Table};
 use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
-use types::{Field, RowType, SqlError, SqlType, oid};
+use types::{Field, RowType, SqlError, SqlResult, SqlType, oid};
 
 impl Binder<'_> {
     /// The type of records with these fields.
@@ -45,7 +45,7 @@ impl Binder<'_> {
         &mut self,
         items: &[ast::FunctionArgExpr],
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let mut values = Vec::with_capacity(items.len());
         for item in items {
             match item {
@@ -85,7 +85,7 @@ impl Binder<'_> {
         &self,
         name: &ast::ObjectName,
         scope: &'s Scope<'s>,
-    ) -> Result<&'s Item, SqlError> {
+    ) -> SqlResult<&'s Item> {
         let idents: Vec<ast::Ident> = name.0.iter().filter_map(|p| p.as_ident().cloned()).collect();
         self.check_database(&idents, "*")?;
         self.qualifier(&idents, scope)
@@ -96,7 +96,7 @@ impl Binder<'_> {
         &mut self,
         name: &ast::ObjectName,
         scope: &Scope<'_>,
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         // A table hides a variable of the same name.
         if self.wildcard_item(name, scope).is_ok() {
             return Ok(None);
@@ -109,11 +109,7 @@ impl Binder<'_> {
     }
 
     /// `t.*` as one value.
-    pub fn wildcard_row(
-        &mut self,
-        name: &ast::ObjectName,
-        scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    pub fn wildcard_row(&mut self, name: &ast::ObjectName, scope: &Scope<'_>) -> SqlResult<Expr> {
         if let Some(row) = self.row_variable(name, scope)? {
             return Ok(row);
         }

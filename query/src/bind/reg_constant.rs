@@ -3,14 +3,14 @@
 use super::Binder;
 use crate::plan::expr::Expr;
 use std::sync::Arc;
-use types::{Array, Datum, Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Array, Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Turns the text of a `regclass` (or its kin) into an oid: digits are taken as they are.
 pub fn resolve_reg_constant(
     catalog: &dyn super::CatalogView,
     reg_type: Oid,
     text: &str,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     // `'1259'::regclass` is the object with this number, whether it exists or not.
     if let Ok(number) = text.trim().parse::<u32>() {
         return Ok(Datum::Oid(number));
@@ -91,12 +91,7 @@ pub fn no_such_object(catalog: &dyn super::CatalogView, reg_type: Oid, text: &st
 
 impl Binder<'_> {
     /// `'{a,b}'::regclass[]`: each element names an object.
-    pub(super) fn reg_array(
-        &self,
-        text: &str,
-        element: Oid,
-        to: SqlType,
-    ) -> Result<Expr, SqlError> {
+    pub(super) fn reg_array(&self, text: &str, element: Oid, to: SqlType) -> SqlResult<Expr> {
         let names = SqlType::new(oid::TEXT_ARRAY);
         let Datum::Array(names) = types::text::parse(names, text, self.context.settings)? else {
             return Ok(Expr::null(to));

@@ -5,11 +5,11 @@ use super::expr::call_name::CallName;
 use super::notes::Meaning;
 use crate::plan::expr::{Expr, ExprKind};
 use sqlparser::ast;
-use types::{Field, RowType, SqlError, SqlType, oid, sqlstate};
+use types::{Field, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// `(record).name`.
-    pub(super) fn field(&mut self, record: Expr, name: &ast::Ident) -> Result<Expr, SqlError> {
+    pub(super) fn field(&mut self, record: Expr, name: &ast::Ident) -> SqlResult<Expr> {
         let wanted = super::scope::fold(name);
 
         // For example `(1).a`.
@@ -59,7 +59,7 @@ impl Binder<'_> {
         &mut self,
         row: &Expr,
         name: &ast::Ident,
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         let wanted = super::scope::fold(name);
 
         // Mostly there is no function of this name, and then the row need not be looked at.
@@ -73,7 +73,7 @@ impl Binder<'_> {
     }
 
     /// `(record).*`: all fields by their names.
-    pub(super) fn all_fields(&mut self, record: Expr) -> Result<Vec<(String, Expr)>, SqlError> {
+    pub(super) fn all_fields(&mut self, record: Expr) -> SqlResult<Vec<(String, Expr)>> {
         if !is_row(record.ty) {
             return Err(SqlError::new(
                 sqlstate::WRONG_OBJECT_TYPE,

@@ -6,7 +6,7 @@ use super::suggest::with_suggestion;
 use super::{Binder, Stored};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use sqlparser::ast::Ident;
-use types::{Oid, SqlError, SqlType, sqlstate};
+use types::{Oid, SqlResult, SqlType, sqlstate};
 
 /// What the FROM clause of one query level offers, and the levels around it.
 #[derive(Clone, Debug, Default)]
@@ -86,7 +86,7 @@ impl<'a> Scope<'a> {
 
 impl Binder<'_> {
     /// A plain name: a column of this level or of one around it.
-    pub fn column(&mut self, ident: &Ident, scope: &Scope<'_>) -> Result<Expr, SqlError> {
+    pub fn column(&mut self, ident: &Ident, scope: &Scope<'_>) -> SqlResult<Expr> {
         match self.find_column(ident, scope)? {
             Some(expr) => Ok(expr),
             None => {
@@ -114,11 +114,7 @@ impl Binder<'_> {
     }
 
     /// A plain name, `None` when there is no such column.
-    pub fn find_column(
-        &mut self,
-        ident: &Ident,
-        scope: &Scope<'_>,
-    ) -> Result<Option<Expr>, SqlError> {
+    pub fn find_column(&mut self, ident: &Ident, scope: &Scope<'_>) -> SqlResult<Option<Expr>> {
         // A stored text names a column by its number.
         if let Some(attnum) = grammar::referenced_column(ident) {
             self.is_stored = true;
@@ -149,7 +145,7 @@ impl Binder<'_> {
         ident: &Ident,
         name: &str,
         level: &'s Scope<'_>,
-    ) -> Result<Option<&'s ScopeColumn>, SqlError> {
+    ) -> SqlResult<Option<&'s ScopeColumn>> {
         let mut found: Option<&ScopeColumn> = None;
 
         for item in level.items.iter().filter(|i| !i.qualified_only) {
@@ -184,7 +180,7 @@ impl Binder<'_> {
         Expr::new(ExprKind::Column(column.id, position), column.ty)
     }
 
-    pub(super) fn no_column_in_default(&self, ident: &Ident) -> Result<(), SqlError> {
+    pub(super) fn no_column_in_default(&self, ident: &Ident) -> SqlResult<()> {
         match self.levels.last().map(|level| level.clause) {
             Some(Clause::Stored(Stored::Default)) => Err(self.error_at(
                 ident.span,
@@ -201,7 +197,7 @@ impl Binder<'_> {
     }
 
     /// Expressions that are kept with a table name its columns one by one.
-    fn no_row_in_stored(&self, ident: &Ident) -> Result<(), SqlError> {
+    fn no_row_in_stored(&self, ident: &Ident) -> SqlResult<()> {
         let (code, message) = match self.levels.last().map(|level| level.clause) {
             Some(Clause::Stored(Stored::Generated)) => (
                 sqlstate::INVALID_OBJECT_DEFINITION,

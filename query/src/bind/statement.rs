@@ -7,19 +7,16 @@ use super::scope::Scope;
 use super::{BindContext, Binder};
 use catalog::ViewSource;
 use sqlparser::ast::Statement;
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 /// Binds a query, a data-modifying statement, or EXPLAIN of one.
-pub fn bind_statement(statement: &Statement, context: &BindContext<'_>) -> Result<Bound, SqlError> {
+pub fn bind_statement(statement: &Statement, context: &BindContext<'_>) -> SqlResult<Bound> {
     let mut binder = Binder::new(context);
     binder.statement(statement)
 }
 
 /// Binds a query that is written down for later: no rows are read now, so no policy counts.
-pub fn bind_definition(
-    statement: &Statement,
-    context: &BindContext<'_>,
-) -> Result<Bound, SqlError> {
+pub fn bind_definition(statement: &Statement, context: &BindContext<'_>) -> SqlResult<Bound> {
     let mut binder = Binder::new(context);
     binder.is_definition = true;
     binder.statement(statement)
@@ -31,7 +28,7 @@ pub fn bind_in_function<'a>(
     parameters: Parameters,
     sources: &'a [ViewSource],
     context: &'a BindContext<'a>,
-) -> Result<Bound, SqlError> {
+) -> SqlResult<Bound> {
     let mut binder = Binder::new(context);
     binder.sources = sources;
     binder.parameters = Some(parameters);
@@ -39,7 +36,7 @@ pub fn bind_in_function<'a>(
 }
 
 impl<'a> Binder<'a> {
-    pub(super) fn statement(&mut self, statement: &Statement) -> Result<Bound, SqlError> {
+    pub(super) fn statement(&mut self, statement: &Statement) -> SqlResult<Bound> {
         // The query of a plain INSERT is one within it.
         self.depth = usize::from(!matches!(statement, Statement::Query(_)));
         if matches!(statement, Statement::Explain { .. }) {
@@ -71,7 +68,7 @@ impl<'a> Binder<'a> {
 
     /// The plan of a statement, and what it returns. What depends on the whole statement follows
     /// later.
-    fn plan_of(&mut self, statement: &Statement) -> Result<TopQuery, SqlError> {
+    fn plan_of(&mut self, statement: &Statement) -> SqlResult<TopQuery> {
         let scope = Scope::default();
         let (bound, command) = match statement {
             Statement::Query(query) => return self.top_query(query, &scope),
@@ -94,7 +91,7 @@ impl<'a> Binder<'a> {
     }
 
     /// Parameters of which nothing is known are an error; those that are only shown are text.
-    pub(super) fn settle_params(&self) -> Result<(), SqlError> {
+    pub(super) fn settle_params(&self) -> SqlResult<()> {
         // PostgreSQL refuses parameters whose type nothing in the statement tells.
         for (i, ty) in self.params.iter().enumerate() {
             if ty.oid == oid::UNKNOWN {

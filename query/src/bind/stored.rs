@@ -9,7 +9,7 @@ use catalog::descriptor::Table;
 use functions::Volatility;
 use functions::postgres::{is_immutable_cast, is_immutable_function, is_immutable_operator};
 use sqlparser::ast;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// What an expression is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub fn check_stored(
     stored: Stored,
     target: SqlType,
     context: &BindContext<'_>,
-) -> Result<SqlType, SqlError> {
+) -> SqlResult<SqlType> {
     let mut binder = Binder::new(context);
     // What it reads is protected by policies of its own only once it runs.
     binder.is_definition = stored == Stored::Policy;
@@ -91,7 +91,7 @@ impl Binder<'_> {
         stored: Stored,
         target: SqlType,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         Ok(match stored {
             Stored::Check => self.condition(expr, "CHECK", scope)?,
             Stored::Predicate => self.condition(expr, "WHERE", scope)?,
@@ -111,7 +111,7 @@ impl Binder<'_> {
 }
 
 /// Fails if an expression whose value is kept may give another result later.
-fn check_immutable(bound: &Expr, stored: Stored) -> Result<(), SqlError> {
+fn check_immutable(bound: &Expr, stored: Stored) -> SqlResult<()> {
     // A stored value or an index entry would be wrong as soon as the expression gave another
     // result.
     match stored {

@@ -6,7 +6,7 @@ use super::{BindContext, Binder};
 use catalog::Oid;
 use catalog::descriptor::Table;
 use std::ops::Range;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 /// What stands at a place of an expression that is to be kept.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,7 +32,7 @@ pub fn parts_of(
     table: Option<&Table>,
     target: Option<SqlType>,
     context: &BindContext<'_>,
-) -> Result<Vec<(Range<usize>, StoredPart)>, SqlError> {
+) -> SqlResult<Vec<(Range<usize>, StoredPart)>> {
     let mut binder = Binder::new(context);
     let mut scope = Scope::default();
     if let Some(table) = table {
@@ -48,7 +48,7 @@ impl Binder<'_> {
         &mut self,
         scope: &Scope<'_>,
         target: Option<SqlType>,
-    ) -> Result<Vec<(Range<usize>, StoredPart)>, SqlError> {
+    ) -> SqlResult<Vec<(Range<usize>, StoredPart)>> {
         let notes = self.noted(scope, target)?;
         let named = |(place, meaning)| match meaning {
             Meaning::Column(id) => {

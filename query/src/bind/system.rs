@@ -9,7 +9,7 @@ use crate::plan::expr::{Callee, ColId, Expr, ExprKind};
 use catalog::descriptor::{TableKind, TriggerTiming};
 use functions::ROW_VERSION;
 use sqlparser::ast::Ident;
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// A system column by its plain name: of the only table in sight that is stored.
@@ -17,7 +17,7 @@ impl Binder<'_> {
         &mut self,
         ident: &Ident,
         items: &[Item],
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         let name = fold(ident);
         if !is_system_name(&name) {
             return Ok(None);
@@ -37,11 +37,7 @@ impl Binder<'_> {
     }
 
     /// A system column of a table reference; `None` when it has none of this name.
-    pub(super) fn system_column_of(
-        &mut self,
-        item: &Item,
-        name: &str,
-    ) -> Result<Option<Expr>, SqlError> {
+    pub(super) fn system_column_of(&mut self, item: &Item, name: &str) -> SqlResult<Option<Expr>> {
         let (Some(table), Some(first)) = (item.table, item.columns.first().map(|c| c.id)) else {
             return Ok(None);
         };
@@ -98,7 +94,7 @@ impl Binder<'_> {
     }
 
     /// Expressions that are kept with a table read its own columns. Only checks may ask which table it is.
-    fn check_kept(&self, name: &str) -> Result<(), SqlError> {
+    fn check_kept(&self, name: &str) -> SqlResult<()> {
         let Some(Clause::Stored(stored)) = self.levels.last().map(|level| level.clause) else {
             return Ok(());
         };

@@ -11,7 +11,7 @@ use sqlparser::ast;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// A trigger for the rows of a partitioned table as a table below it has it: its columns have other numbers
 /// there.
@@ -38,7 +38,7 @@ pub fn check_trigger_condition(
     table: &Arc<Table>,
     trigger: &Trigger,
     context: &BindContext<'_>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let mut binder = Binder::new(context);
     let scope = binder.rows_in_sight(table)?;
     binder.levels.push(Level { clause: Clause::Trigger(trigger.timing), ..Level::default() });
@@ -94,7 +94,7 @@ fn generated_column<'t>(
 pub fn parts_of_condition(
     table: &Arc<Table>,
     context: &BindContext<'_>,
-) -> Result<Vec<(Range<usize>, StoredPart)>, SqlError> {
+) -> SqlResult<Vec<(Range<usize>, StoredPart)>> {
     let mut binder = Binder::new(context);
     let scope = binder.rows_in_sight(table)?;
     binder.levels.push(Level::default());
@@ -106,7 +106,7 @@ pub fn print_trigger_condition(
     table: &Arc<Table>,
     context: &BindContext<'_>,
     style: &Style<'_>,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let ast = grammar::parse_expression(context.sql)?;
     let mut binder = Binder::new(context);
     binder.recorder = Some(Recorder::default());
@@ -129,7 +129,7 @@ pub fn print_trigger_condition(
 
 impl Binder<'_> {
     /// `old` and `new`.
-    pub(super) fn rows_in_sight(&mut self, table: &Arc<Table>) -> Result<Scope<'static>, SqlError> {
+    pub(super) fn rows_in_sight(&mut self, table: &Arc<Table>) -> SqlResult<Scope<'static>> {
         let (old, _) = self.row_columns(table, "old")?;
         let (new, _) = self.row_columns(table, "new")?;
         Ok(Scope { items: vec![old, new], ..Scope::default() })

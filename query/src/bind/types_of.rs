@@ -5,10 +5,10 @@ use sqlparser::ast::{
     ArrayElemTypeDef, CharacterLength, DataType, ExactNumberInfo, IntervalFields, ObjectName,
     TimezoneInfo, TypeModifier,
 };
-use types::{SqlError, SqlType, array_of, oid, sqlstate, type_by_name};
+use types::{SqlError, SqlResult, SqlType, array_of, oid, sqlstate, type_by_name};
 
 /// The type that a type name stands for.
-pub fn data_type(ty: &DataType, catalog: &dyn CatalogView) -> Result<SqlType, SqlError> {
+pub fn data_type(ty: &DataType, catalog: &dyn CatalogView) -> SqlResult<SqlType> {
     Ok(match ty {
         // `char` alone is `char(1)`, while `varchar` alone has no limit.
         DataType::Character(len) | DataType::Char(len) => {
@@ -43,7 +43,7 @@ pub fn data_type(ty: &DataType, catalog: &dyn CatalogView) -> Result<SqlType, Sq
 }
 
 /// The type of numbers that a type name stands for; `None` for the names of other types.
-fn number(ty: &DataType) -> Result<Option<SqlType>, SqlError> {
+fn number(ty: &DataType) -> SqlResult<Option<SqlType>> {
     Ok(Some(match ty {
         DataType::Numeric(info) | DataType::Decimal(info) | DataType::Dec(info) => numeric(info)?,
         // `float(24)` is `real`, and `float(25)` is `double precision`.
@@ -68,7 +68,7 @@ fn number(ty: &DataType) -> Result<Option<SqlType>, SqlError> {
 }
 
 /// A type by its own name: a built-in one, or one that the catalog knows.
-fn named(schema: Option<&str>, name: &str, catalog: &dyn CatalogView) -> Result<SqlType, SqlError> {
+fn named(schema: Option<&str>, name: &str, catalog: &dyn CatalogView) -> SqlResult<SqlType> {
     let is_built_in = schema.is_none_or(|schema| schema == "pg_catalog");
     let built_in = type_by_name(name).filter(|_| is_built_in).map(|info| info.oid);
     if let Some(found) = built_in.or_else(|| catalog.type_named(schema, name)) {
@@ -95,7 +95,7 @@ fn missing(name: &str) -> SqlError {
     SqlError::new(sqlstate::UNDEFINED_OBJECT, format!("type \"{name}\" does not exist"))
 }
 
-fn length(len: Option<&CharacterLength>) -> Result<Option<i32>, SqlError> {
+fn length(len: Option<&CharacterLength>) -> SqlResult<Option<i32>> {
     match len {
         None | Some(CharacterLength::Max) => Ok(None),
         Some(CharacterLength::IntegerLength { length, .. }) => {
@@ -107,7 +107,7 @@ fn length(len: Option<&CharacterLength>) -> Result<Option<i32>, SqlError> {
 /// Longest declared length of varchar and char, as in PostgreSQL.
 const LENGTH_MAX: i32 = 10_485_760;
 
-fn checked_length(name: &str, len: i32) -> Result<i32, SqlError> {
+fn checked_length(name: &str, len: i32) -> SqlResult<i32> {
     let bad = |text: String| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, text);
     if len < 1 {
         return Err(bad(format!("length for type {name} must be at least 1")));
@@ -118,27 +118,27 @@ fn checked_length(name: &str, len: i32) -> Result<i32, SqlError> {
     Ok(len)
 }
 
-fn varchar(len: Option<i32>) -> Result<SqlType, SqlError> {
+fn varchar(len: Option<i32>) -> SqlResult<SqlType> {
     match len {
         None => Ok(SqlType::VARCHAR),
         Some(len) => Ok(SqlType::varchar(checked_length("varchar", len)?)),
     }
 }
 
-fn bpchar(len: Option<i32>) -> Result<SqlType, SqlError> {
+fn bpchar(len: Option<i32>) -> SqlResult<SqlType> {
     match len {
         None => Ok(SqlType::BPCHAR),
         Some(len) => Ok(SqlType::bpchar(checked_length("char", len)?)),
     }
 }
 
-fn bits(type_oid: u32, length: Option<u64>) -> Result<SqlType, SqlError> {
+fn bits(type_oid: u32, length: Option<u64>) -> SqlResult<SqlType> {
     let length = length.map(|length| i32::try_from(length).unwrap_or(i32::MAX));
     let modifiers: Vec<i32> = length.into_iter().collect();
     Ok(SqlType::with_typmod(type_oid, types::typmod::encode(type_oid, &modifiers)?))
 }
 
-fn numeric(info: &ExactNumberInfo) -> Result<SqlType, SqlError> {
+fn numeric(info: &ExactNumberInfo) -> SqlResult<SqlType> {
     let (precision, scale) = match info {
         ExactNumberInfo::None => return Ok(SqlType::NUMERIC),
         // `numeric(5)` has no digits behind the point.
@@ -156,7 +156,7 @@ fn numeric(info: &ExactNumberInfo) -> Result<SqlType, SqlError> {
     Ok(SqlType::numeric(precision as i32, scale as i32))
 }
 
-fn float(precision: u64) -> Result<SqlType, SqlError> {
+fn float(precision: u64) -> SqlResult<SqlType> {
     let bad = |text: &str| Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, text));
     match precision {
         0 => bad("precision for type float must be at least 1 bit"),
@@ -172,7 +172,7 @@ fn timed(
     zone: &TimezoneInfo,
     plain: u32,
     zoned: u32,
-) -> Result<SqlType, SqlError> {
+) -> SqlResult<SqlType> {
     let base = match zone {
         TimezoneInfo::None | TimezoneInfo::WithoutTimeZone => plain,
         TimezoneInfo::WithTimeZone | TimezoneInfo::Tz => zoned,
@@ -185,7 +185,7 @@ fn timed(
 }
 
 /// PostgreSQL's bit for a field in an interval's modifier.
-fn interval(fields: Option<&IntervalFields>, precision: Option<u64>) -> Result<SqlType, SqlError> {
+fn interval(fields: Option<&IntervalFields>, precision: Option<u64>) -> SqlResult<SqlType> {
     const YEAR: i32 = 1 << 2;
     const MONTH: i32 = 1 << 1;
     const DAY: i32 = 1 << 3;
@@ -221,7 +221,7 @@ fn interval(fields: Option<&IntervalFields>, precision: Option<u64>) -> Result<S
     Ok(SqlType::with_typmod(oid::INTERVAL, (range << 16) | precision))
 }
 
-fn array(def: &ArrayElemTypeDef, catalog: &dyn CatalogView) -> Result<SqlType, SqlError> {
+fn array(def: &ArrayElemTypeDef, catalog: &dyn CatalogView) -> SqlResult<SqlType> {
     let element = match def {
         ArrayElemTypeDef::SquareBracket(inner, _)
         | ArrayElemTypeDef::AngleBracket(inner)
@@ -246,7 +246,7 @@ fn custom(
     name: &ObjectName,
     modifiers: &[TypeModifier],
     catalog: &dyn CatalogView,
-) -> Result<SqlType, SqlError> {
+) -> SqlResult<SqlType> {
     let parts: Vec<String> =
         name.0.iter().filter_map(|p| p.as_ident()).map(super::scope::fold).collect();
     let (schema, base) = match parts.as_slice() {

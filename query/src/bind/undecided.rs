@@ -5,7 +5,7 @@ use super::castable::is_polymorphic;
 use super::reg_constant::resolve_reg_constant;
 use crate::plan::expr::{Expr, ExprKind};
 use types::cast::{self, CastContext};
-use types::{Datum, Settings, SqlError, SqlType, is_reg, oid, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, is_reg, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn coerce_unknown(
@@ -13,7 +13,7 @@ impl Binder<'_> {
         expr: Expr,
         to: SqlType,
         context: CastContext,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // Whether a value is one of the domain's is asked when it is needed.
         if types::domain_of(to.oid).is_some() && matches!(expr.kind, ExprKind::Const(_)) {
             let value = self.coerce_unknown(expr, types::base_type(to), context)?;
@@ -37,12 +37,7 @@ impl Binder<'_> {
     }
 
     /// A parameter whose type the statement decides.
-    fn coerce_param(
-        &mut self,
-        index: usize,
-        to: SqlType,
-        context: CastContext,
-    ) -> Result<Expr, SqlError> {
+    fn coerce_param(&mut self, index: usize, to: SqlType, context: CastContext) -> SqlResult<Expr> {
         // The first use of a parameter decides its type for all others.
         let decided = self.decide_param(index, to);
         let param = Expr::new(ExprKind::Param(index), decided);
@@ -65,7 +60,7 @@ impl Binder<'_> {
         }
     }
 
-    fn literal(&mut self, text: &str, to: SqlType, context: CastContext) -> Result<Expr, SqlError> {
+    fn literal(&mut self, text: &str, to: SqlType, context: CastContext) -> SqlResult<Expr> {
         if is_reg(to.oid) {
             let value = resolve_reg_constant(self.context.catalog, to.oid, text)?;
 
@@ -127,13 +122,13 @@ impl Binder<'_> {
     }
 
     /// An output column of undecided type is text.
-    pub fn decided(&mut self, expr: Expr) -> Result<Expr, SqlError> {
+    pub fn decided(&mut self, expr: Expr) -> SqlResult<Expr> {
         if expr.ty.oid == oid::UNKNOWN { self.implicit(expr, SqlType::TEXT) } else { Ok(expr) }
     }
 
     /// The same where any type will do: a parameter is left for others to decide, and is an error
     /// when nothing does.
-    pub fn decided_unless_param(&mut self, expr: Expr) -> Result<Expr, SqlError> {
+    pub fn decided_unless_param(&mut self, expr: Expr) -> SqlResult<Expr> {
         if matches!(expr.kind, ExprKind::Param(_)) { Ok(expr) } else { self.decided(expr) }
     }
 }

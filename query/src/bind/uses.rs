@@ -9,7 +9,7 @@ use catalog::{Oid, ViewSource};
 use sqlparser::ast;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use types::SqlError;
+use types::SqlResult;
 
 /// The query of a view, bound while the view is made.
 pub struct BoundView {
@@ -31,7 +31,7 @@ pub fn bind_view<'a>(
     query: &ast::Query,
     sources: &'a [ViewSource],
     context: &'a BindContext<'a>,
-) -> Result<BoundView, SqlError> {
+) -> SqlResult<BoundView> {
     let mut binder = Binder::new(context);
     binder.sources = sources;
     binder.notes = Some(Notes::default());
@@ -62,7 +62,7 @@ pub fn uses_of_statement<'a>(
     parameters: Parameters,
     sources: &'a [ViewSource],
     context: &'a BindContext<'a>,
-) -> Result<Uses, SqlError> {
+) -> SqlResult<Uses> {
     let mut binder = Binder::new(context);
     binder.parameters = Some(parameters);
     binder.sources = sources;

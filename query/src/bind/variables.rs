@@ -13,13 +13,13 @@ use crate::plan::rel::Rel;
 use grammar::node;
 use sqlparser::ast::{self, Ident, Statement};
 use std::sync::Arc;
-use types::{RowType, SqlError, SqlType, oid, sqlstate};
+use types::{RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// The variables that a statement may name.
 pub trait Variables: Send + Sync {
     /// What names begin with: `x`, `record.field`, `label.x`, `$1`. An error is about a variable that
     /// has no such field; it counts only where the names are no column either.
-    fn find(&self, names: &[String]) -> Result<Option<Variable>, SqlError>;
+    fn find(&self, names: &[String]) -> SqlResult<Option<Variable>>;
 
     /// What counts where a name is a variable and a column; `None`: it is ambiguous.
     fn prefers_variables(&self) -> Option<bool>;
@@ -41,7 +41,7 @@ pub fn bind_in_code(
     statement: &Statement,
     variables: &dyn Variables,
     context: &BindContext<'_>,
-) -> Result<Bound, SqlError> {
+) -> SqlResult<Bound> {
     let mut binder = Binder::new(context);
     binder.variables = Some(variables);
     binder.statement(statement)
@@ -55,7 +55,7 @@ pub fn bind_part(
     value: &Statement,
     variables: &dyn Variables,
     context: &BindContext<'_>,
-) -> Result<Bound, SqlError> {
+) -> SqlResult<Bound> {
     let mut binder = Binder::new(context);
     binder.variables = Some(variables);
     let Assigned { rel: below, value, mut accesses, mut functions } =
@@ -102,7 +102,7 @@ struct Assigned {
 impl Binder<'_> {
     /// The value of a query with one column, and the rows that it stands over. A plain value keeps its
     /// type open, as a literal has it.
-    fn assigned_value(&mut self, value: &Statement) -> Result<Assigned, SqlError> {
+    fn assigned_value(&mut self, value: &Statement) -> SqlResult<Assigned> {
         if let Statement::Query(query) = value
             && let Some(plain) = only_value(query)
             && let Some(value) = self.plain_value(plain)?
@@ -134,7 +134,7 @@ impl Binder<'_> {
         steps: &[ast::ObjectNamePart],
         value: Expr,
         name: Ident,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // The steps are those of a column's part in UPDATE: `SET a[1].x = …`.
         let mut parts = vec![ast::ObjectNamePart::Identifier(name)];
         parts.extend_from_slice(steps);
@@ -150,7 +150,7 @@ impl Binder<'_> {
     }
 
     /// A variable that names stand for, with the fields behind it.
-    pub(super) fn variable(&mut self, idents: &[Ident]) -> Result<Option<Expr>, SqlError> {
+    pub(super) fn variable(&mut self, idents: &[Ident]) -> SqlResult<Option<Expr>> {
         let Some(variables) = self.variables else { return Ok(None) };
         let names: Vec<String> = idents.iter().map(fold).collect();
         let Some(found) = variables.find(&names)? else { return Ok(None) };
@@ -177,7 +177,7 @@ impl Binder<'_> {
     }
 
     /// A column, or the variable of the same name if the code says that it counts.
-    pub(super) fn or_variable(&mut self, column: Expr, idents: &[Ident]) -> Result<Expr, SqlError> {
+    pub(super) fn or_variable(&mut self, column: Expr, idents: &[Ident]) -> SqlResult<Expr> {
         let prefers = self.variables.map(|variables| variables.prefers_variables());
         if matches!(prefers, None | Some(Some(false))) {
             return Ok(column);

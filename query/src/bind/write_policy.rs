@@ -8,7 +8,7 @@ use catalog::acl::right;
 use catalog::{Policy, PolicyCommand, Table};
 use sqlparser::ast::{self, SelectItem};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// INSERT: what is asked of new rows. `returns`: they are read again.
@@ -17,7 +17,7 @@ impl Binder<'_> {
         table: &Table,
         new: &[ColId],
         returns: bool,
-    ) -> Result<Vec<PolicyCheck>, SqlError> {
+    ) -> SqlResult<Vec<PolicyCheck>> {
         let Some(policies) = self.policies(table)? else { return Ok(Vec::new()) };
         let columns: Vec<(ColId, usize)> = new.iter().copied().zip(0..).collect();
         let command = PolicyCommand::Insert;
@@ -36,7 +36,7 @@ impl Binder<'_> {
         table: &Table,
         policies: &[Policy],
         columns: &[(ColId, usize)],
-    ) -> Result<Vec<PolicyCheck>, SqlError> {
+    ) -> SqlResult<Vec<PolicyCheck>> {
         let checks = self.policy_checks(table, policies, PolicyCommand::Select, true, columns)?;
         Ok(checks.into_iter().map(|check| PolicyCheck { using: false, ..check }).collect())
     }
@@ -49,7 +49,7 @@ impl Binder<'_> {
         old: &[(ColId, usize)],
         new: &[ColId],
         returning: Option<&[SelectItem]>,
-    ) -> Result<Vec<PolicyCheck>, SqlError> {
+    ) -> SqlResult<Vec<PolicyCheck>> {
         // Policies name the columns of the table that the statement sees, whichever table holds
         // the row.
         let table: Arc<Table> = written.seen().clone();
@@ -72,7 +72,7 @@ impl Binder<'_> {
         old: &[(ColId, usize)],
         columns: &[(ColId, usize)],
         reads: bool,
-    ) -> Result<Vec<PolicyCheck>, SqlError> {
+    ) -> SqlResult<Vec<PolicyCheck>> {
         let Some(policies) = self.policies(table)? else { return Ok(Vec::new()) };
         self.guard_rows(table, &policies, command, (old, false))?;
 
@@ -98,7 +98,7 @@ impl Binder<'_> {
         table: &Table,
         old: &[ColId],
         new: &[ColId],
-    ) -> Result<(Vec<PolicyCheck>, Vec<PolicyCheck>), SqlError> {
+    ) -> SqlResult<(Vec<PolicyCheck>, Vec<PolicyCheck>)> {
         let Some(policies) = self.policies(table)? else { return Ok(Default::default()) };
         let columns = |ids: &[ColId]| ids.iter().copied().zip(0..).collect::<Vec<_>>();
         let (old, new) = (columns(old), columns(new));
@@ -118,7 +118,7 @@ impl Binder<'_> {
         &mut self,
         table: &Table,
         new: &[ColId],
-    ) -> Result<MergePolicies, SqlError> {
+    ) -> SqlResult<MergePolicies> {
         let Some(policies) = self.policies(table)? else { return Ok(MergePolicies::default()) };
         let columns: Vec<(ColId, usize)> = new.iter().copied().zip(0..).collect();
         let mut checks = |command: PolicyCommand, using: bool| {

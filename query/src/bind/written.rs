@@ -8,7 +8,7 @@ use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::SetOpKind;
 use crate::plan::same::same_expr;
 use crate::print::tree::{Body, Cte, Form, FromItem, Query, Special, Written};
-use types::{SqlError, SqlType, oid};
+use types::{SqlResult, SqlType, oid};
 
 /// What was recorded so far.
 #[derive(Default)]
@@ -113,7 +113,7 @@ impl Binder<'_> {
         (kind, all): (SetOpKind, bool),
         types: &[SqlType],
         columns: Vec<ColId>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(recorder) = &mut self.recorder else { return Ok(()) };
         let (Some(mut right), Some(mut left)) = (recorder.queries.pop(), recorder.queries.pop())
         else {
@@ -126,7 +126,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn decide_outputs(&mut self, query: &mut Query, types: &[SqlType]) -> Result<(), SqlError> {
+    fn decide_outputs(&mut self, query: &mut Query, types: &[SqlType]) -> SqlResult<()> {
         let Body::Select(select) = &mut query.body else { return Ok(()) };
 
         // The plan has converted the literals of UNION, but what is printed has not changed yet.

@@ -18,7 +18,7 @@ use functions::vector::Vector;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlError, SqlResult};
 
 /// Bytes of the answers, and of the rows behind them, that are kept for one subquery; beyond it all are
 /// forgotten.
@@ -63,7 +63,7 @@ impl Answers {
     }
 
     /// The answer for these arguments, or the error that makes the evaluation begin again.
-    pub fn get(&self, at: usize, args: Vec<Datum>) -> Result<Datum, SqlError> {
+    pub fn get(&self, at: usize, args: Vec<Datum>) -> SqlResult<Datum> {
         let unknown = || SqlError::internal("a subquery or a session call cannot stand here");
         let known = self.known.get(at).ok_or_else(unknown)?;
 
@@ -152,7 +152,7 @@ impl Cx<'_> {
     /// Evaluates with everything that the expressions wait for.
     pub async fn evaluate<T: Send>(
         &mut self,
-        mut step: impl FnMut(&Env<'_>) -> Result<T, SqlError> + Send,
+        mut step: impl FnMut(&Env<'_>) -> SqlResult<T> + Send,
     ) -> ExecResult<T> {
         let mut only_here = Vec::new();
 

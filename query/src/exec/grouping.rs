@@ -4,7 +4,7 @@ use functions::vector::Vector;
 use functions::{AggState, AggStates, EvalContext};
 use std::ops::Range;
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Rows that a group must have in a batch, on average, before it pays to bring them together.
 const ROWS_MIN: usize = 4;
@@ -71,7 +71,7 @@ pub(crate) fn update(
     runs: Option<&Runs>,
     groups: &[usize],
     context: &EvalContext<'_>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let mut values = Vec::with_capacity(args.len());
     // The groups have few rows each, so bringing them together does not pay.
     let Some(runs) = runs else {
@@ -101,7 +101,7 @@ fn take(
     rows: Range<usize>,
     values: &mut Vec<Datum>,
     context: &EvalContext<'_>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // Some aggregates take a whole column, which is faster than value by value.
     if state.update_all(args, rows.clone())? {
         return Ok(());

@@ -12,7 +12,7 @@ use catalog::descriptor::{Index, Oid, Table, Timing, Trigger};
 use functions::FunctionEnv;
 use std::any::Any;
 use std::sync::Arc;
-use types::{Datum, Record, RowType, SqlError};
+use types::{Datum, Record, RowType, SqlError, SqlResult};
 
 /// What a query reads of a relation whose rows the session makes up.
 pub struct WantedRows<'a> {
@@ -103,10 +103,7 @@ pub trait Host: Send + Sync {
         txn: &'a mut dyn Kv,
     ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>>;
     /// The rows of a virtual table or of a sequence.
-    fn rows<'a>(
-        &'a self,
-        wanted: &'a WantedRows<'a>,
-    ) -> BoxFuture<'a, Result<Vec<Vec<Datum>>, SqlError>>;
+    fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
     /// The ranges that overlap a span with their leaders, as far as the router knows: EXPLAIN.
     fn ranges<'a>(&'a self, span: &'a Span) -> BoxFuture<'a, Vec<(RangeId, NodeId)>>;
     /// True when the statement should let others run first: `base::Clock::is_turn_over`.
@@ -118,7 +115,7 @@ pub trait Host: Send + Sync {
         Room::default()
     }
     /// The first of `count` fresh numbers for the hidden key of a table without a primary key.
-    fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, Result<i64, SqlError>>;
+    fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, SqlResult<i64>>;
     /// Whether a constraint is checked at the end of the transaction, not of the statement.
     fn is_deferred(&self, timing: Timing) -> bool {
         timing.initially_deferred
@@ -141,11 +138,11 @@ pub trait Host: Send + Sync {
         None
     }
     /// Plans the statement of a foreign key's action.
-    fn plan_action(&self, action: &Action<'_>) -> Result<Arc<Plan>, SqlError>;
+    fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>>;
     /// Plans the query for rows that conflict with another one under an EXCLUDE constraint: their keys, then
     /// the values in the constraint's columns. Its parameters are the values of the other row. It answers
     /// two rows if there are so many, as the row itself may be among them.
-    fn plan_exclusion(&self, table: &Table, index: &Index) -> Result<Arc<Plan>, SqlError>;
+    fn plan_exclusion(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>>;
     /// A unique violation found by the store (at the end of a statement or at commit) names a key:
     /// the table it belongs to, if the catalog still has it.
     fn table_of_key(&self, key: &Key) -> Option<Arc<Table>>;

@@ -6,7 +6,7 @@ use crate::plan::physical::SortSlot;
 use functions::FunctionEnv;
 use functions::vector::Vector;
 use std::sync::Arc;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 /// Rows gathered beyond the wanted ones before they are cut back.
 const SLACK_ROWS: usize = 1024;
@@ -125,7 +125,7 @@ impl Kept {
     }
 
     /// The rows in order, unless the session's statement ends before.
-    pub fn finish(self, session: &dyn FunctionEnv) -> Result<Sorted, SqlError> {
+    pub fn finish(self, session: &dyn FunctionEnv) -> SqlResult<Sorted> {
         // If all rows are sorted, equal ones come in the order that PostgreSQL gives them.
         // Otherwise the order of the input decides.
         let mut rows = match self.is_whole() {

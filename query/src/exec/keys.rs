@@ -7,7 +7,7 @@ use base::codec::Direction;
 use base::{Key, Span, layout};
 use bytes::Bytes;
 use std::ops::Bound;
-use types::{Datum, SqlError, SqlType, oid};
+use types::{Datum, SqlError, SqlResult, SqlType, oid};
 
 /// Where to look.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub(super) fn resolve<R: Row + ?Sized>(
     index: u16,
     row: &R,
     env: &Env<'_>,
-) -> Result<KeySet, SqlError> {
+) -> SqlResult<KeySet> {
     let mut prefixes = vec![layout::index_prefix(storage, index)];
 
     // `ctid = …` names a row by its whole key.
@@ -76,7 +76,7 @@ fn named_row<R: Row + ?Sized>(
     prefix: &[u8],
     row: &R,
     env: &Env<'_>,
-) -> Result<KeySet, SqlError> {
+) -> SqlResult<KeySet> {
     // A key of another table finds nothing here.
     let is_own = |key: &Bytes| key.starts_with(prefix);
     let found = match eval_row(wanted, row, env)? {
@@ -111,7 +111,7 @@ fn equal_values<R: Row + ?Sized>(
     column: &KeyColumn,
     row: &R,
     env: &Env<'_>,
-) -> Result<Vec<Datum>, SqlError> {
+) -> SqlResult<Vec<Datum>> {
     let mut out = Vec::with_capacity(column.values.len());
     for expr in &column.values {
         match eval_row(expr, row, env)? {
@@ -152,7 +152,7 @@ fn bounds<R: Row + ?Sized>(
     range: &KeyRange,
     row: &R,
     env: &Env<'_>,
-) -> Result<Option<(Bound<Datum>, Bound<Datum>)>, SqlError> {
+) -> SqlResult<Option<(Bound<Datum>, Bound<Datum>)>> {
     let Some(low) = tightest(&range.low, range.ty, true, row, env)? else { return Ok(None) };
     let Some(high) = tightest(&range.high, range.ty, false, row, env)? else { return Ok(None) };
     Ok(Some((low, high)))
@@ -164,7 +164,7 @@ fn tightest<R: Row + ?Sized>(
     is_low: bool,
     row: &R,
     env: &Env<'_>,
-) -> Result<Option<Bound<Datum>>, SqlError> {
+) -> SqlResult<Option<Bound<Datum>>> {
     let mut best: Bound<Datum> = Bound::Unbounded;
     for (expr, inclusive) in exprs {
         let value = eval_row(expr, row, env)?;

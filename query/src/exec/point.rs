@@ -11,7 +11,7 @@ use crate::plan::expr::Expr;
 use crate::plan::physical::{LimitExprs, Node, Op, Scan};
 use base::Key;
 use base::layout::PRIMARY_INDEX;
-use types::{Datum, SqlError};
+use types::{Datum, SqlError, SqlResult};
 
 /// A plan that reads one key and nothing else.
 pub struct PointRead<'p> {
@@ -42,7 +42,7 @@ impl<'p> PointRead<'p> {
     }
 
     /// The key to read; `None` when no key can match, or no row is wanted.
-    pub fn key(&self, env: &Env<'_>) -> Result<Option<Key>, SqlError> {
+    pub fn key(&self, env: &Env<'_>) -> SqlResult<Option<Key>> {
         if let Some(limit) = self.limit {
             let bounds = bounds(limit, env)?;
 

@@ -9,7 +9,7 @@ use super::state::{Cx, State};
 use crate::plan::Plan;
 use crate::plan::physical::{Node, Op, Scan};
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlError, SqlResult, SqlType};
 
 /// The expression, ready to be evaluated.
 pub struct RowExpr {
@@ -19,7 +19,7 @@ pub struct RowExpr {
 
 impl RowExpr {
     /// Takes the expression from the plan of `SELECT expression FROM table`.
-    pub fn new(plan: &Arc<Plan>, context: Context) -> Result<RowExpr, SqlError> {
+    pub fn new(plan: &Arc<Plan>, context: Context) -> SqlResult<RowExpr> {
         if scan(&plan.root).is_none() {
             return Err(SqlError::not_supported("such an expression over a table's own columns"));
         }

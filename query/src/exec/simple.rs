@@ -5,7 +5,7 @@ use super::eval::{Env, eval_row};
 use crate::plan::Plan;
 use crate::plan::physical::{Awaited, Node, Op};
 use functions::FunctionEnv;
-use types::{Datum, Settings, SqlError};
+use types::{Datum, Settings, SqlResult};
 
 /// Whether [`simple_row`] can answer for a plan.
 pub fn is_simple(plan: &Plan) -> bool {
@@ -32,12 +32,12 @@ pub fn simple_row(
     params: &[Datum],
     settings: &Settings,
     functions: &dyn FunctionEnv,
-) -> Result<Vec<Datum>, SqlError> {
+) -> SqlResult<Vec<Datum>> {
     let env = Env { params, functions, ..Env::bare(settings) };
     row(&plan.root, &env)
 }
 
-fn row(node: &Node, env: &Env<'_>) -> Result<Vec<Datum>, SqlError> {
+fn row(node: &Node, env: &Env<'_>) -> SqlResult<Vec<Datum>> {
     let Op::Project { input, exprs } = &node.op else { return Ok(Vec::new()) };
     let below = row(input, env)?;
     exprs.iter().map(|expr| eval_row(expr, &below[..], env)).collect()

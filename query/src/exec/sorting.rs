@@ -4,7 +4,7 @@ use super::quicksort;
 use functions::FunctionEnv;
 use std::cmp::Ordering;
 use std::collections::VecDeque;
-use types::SqlError;
+use types::SqlResult;
 
 /// Rows sorted or merged between two looks whether the statement should end.
 const STRETCH_ROWS: usize = 16 * 1024;
@@ -15,7 +15,7 @@ pub(super) fn sort_by_key<T: Ord>(
     mut rows: Vec<T>,
     cmp: &impl Fn(&T, &T) -> Ordering,
     session: &dyn FunctionEnv,
-) -> Result<Vec<T>, SqlError> {
+) -> SqlResult<Vec<T>> {
     if rows.len() > STRETCH_ROWS {
         return sort(rows, session);
     }
@@ -24,10 +24,7 @@ pub(super) fn sort_by_key<T: Ord>(
 }
 
 /// Sorts rows. Equal ones may change places.
-pub(super) fn sort<T: Ord>(
-    mut rows: Vec<T>,
-    session: &dyn FunctionEnv,
-) -> Result<Vec<T>, SqlError> {
+pub(super) fn sort<T: Ord>(mut rows: Vec<T>, session: &dyn FunctionEnv) -> SqlResult<Vec<T>> {
     if rows.len() <= STRETCH_ROWS {
         rows.sort_unstable();
         return Ok(rows);
@@ -51,11 +48,7 @@ pub(super) fn sort<T: Ord>(
     Ok(Vec::new())
 }
 
-fn merge<T: Ord>(
-    left: Vec<T>,
-    right: Vec<T>,
-    session: &dyn FunctionEnv,
-) -> Result<Vec<T>, SqlError> {
+fn merge<T: Ord>(left: Vec<T>, right: Vec<T>, session: &dyn FunctionEnv) -> SqlResult<Vec<T>> {
     let mut out = Vec::with_capacity(left.len() + right.len());
     let (mut left, mut right) = (left.into_iter().peekable(), right.into_iter().peekable());
     while let (Some(a), Some(b)) = (left.peek(), right.peek()) {
@@ -74,7 +67,7 @@ fn merge<T: Ord>(
 }
 
 /// Fails once the statement should end.
-fn go_on(session: &dyn FunctionEnv) -> Result<(), SqlError> {
+fn go_on(session: &dyn FunctionEnv) -> SqlResult<()> {
     session.interrupted().map_or(Ok(()), Err)
 }
 

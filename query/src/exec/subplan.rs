@@ -11,7 +11,7 @@ use crate::plan::expr::Expr;
 use crate::plan::physical::{Awaited, SubPlan, SubPlanKind, Test};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
-use types::{Array, Datum, SqlError, SqlType, sqlstate};
+use types::{Array, Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Bytes of a row's entry in the table of a quantified subquery.
 const ENTRY_BYTES: usize = 48;
@@ -151,7 +151,7 @@ impl Cx<'_> {
 }
 
 impl Rows {
-    fn new(batches: Vec<Batch>, test: &Test, args: usize, env: &Env<'_>) -> Result<Rows, SqlError> {
+    fn new(batches: Vec<Batch>, test: &Test, args: usize, env: &Env<'_>) -> SqlResult<Rows> {
         if test.equal.is_empty() {
             return Ok(Rows { batches, by_value: None, with_null: Vec::new() });
         }
@@ -192,10 +192,10 @@ impl Rows {
         wanted: bool,
         args: &[Datum],
         env: &Env<'_>,
-    ) -> Result<(Option<Place>, bool), SqlError> {
+    ) -> SqlResult<(Option<Place>, bool)> {
         let mut both = args.to_vec();
         let mut unknown = false;
-        let mut decides = |(number, row): Place| -> Result<bool, SqlError> {
+        let mut decides = |(number, row): Place| -> SqlResult<bool> {
             env.go_on(row as usize)?;
             both.truncate(args.len());
             let batch = &self.batches[number as usize];
@@ -224,8 +224,8 @@ impl Rows {
     fn first(
         &self,
         value: Option<Vec<u8>>,
-        mut decides: impl FnMut(Place) -> Result<bool, SqlError>,
-    ) -> Result<Option<Place>, SqlError> {
+        mut decides: impl FnMut(Place) -> SqlResult<bool>,
+    ) -> SqlResult<Option<Place>> {
         if let (Some(by_value), Some(value)) = (&self.by_value, value) {
             // Rows with a NULL equal no value, and yet they may leave the answer open.
             let equal = by_value.get(&value).into_iter().flatten();
@@ -254,7 +254,7 @@ fn key<'e>(
     exprs: impl Iterator<Item = &'e Expr>,
     row: &[Datum],
     env: &Env<'_>,
-) -> Result<Option<Vec<u8>>, SqlError> {
+) -> SqlResult<Option<Vec<u8>>> {
     let mut out = Vec::new();
     for expr in exprs {
         match eval_row(expr, row, env)? {

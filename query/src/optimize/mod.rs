@@ -37,7 +37,7 @@ use crate::bind::{CatalogView, ColumnMeta};
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::Rel;
 use crate::plan::walk::deep;
-use types::{Settings, SqlError};
+use types::{Settings, SqlResult};
 
 /// What rewrites need to know, and the columns of the statement, to which they add.
 pub struct Optimizer<'a> {
@@ -51,7 +51,7 @@ pub struct Optimizer<'a> {
 
 impl Optimizer<'_> {
     /// All rewrites, in their order.
-    pub fn optimize(&mut self, rel: Rel) -> Result<Rel, SqlError> {
+    pub fn optimize(&mut self, rel: Rel) -> SqlResult<Rel> {
         // WITH queries come first, so that all other rewrites reach what they read.
         let mut rel = cte::inline(rel, &self.columns);
         self.fold(&mut rel);
@@ -65,7 +65,7 @@ impl Optimizer<'_> {
     }
 
     /// Fails once the statement should end: large plans take a while.
-    fn go_on(&self) -> Result<(), SqlError> {
+    fn go_on(&self) -> SqlResult<()> {
         self.catalog.interrupted().map_or(Ok(()), Err)
     }
 

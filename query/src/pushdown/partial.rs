@@ -12,7 +12,7 @@ use bytes::BytesMut;
 use functions::vector::Vector;
 use functions::{AggStates, EvalContext};
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// Bytes that a state takes.
 const STATE_BYTES: usize = 48;
@@ -56,7 +56,7 @@ impl PartialState {
     }
 
     /// Takes rows.
-    pub(super) fn push(&mut self, batch: &Batch, env: &Env<'_>) -> Result<(), SqlError> {
+    pub(super) fn push(&mut self, batch: &Batch, env: &Env<'_>) -> SqlResult<()> {
         let mut group_columns = Vec::with_capacity(self.groups.len());
         for group in &self.groups {
             group_columns.push(eval_batch(group, batch, env)?);
@@ -92,11 +92,11 @@ impl PartialState {
     }
 
     /// The arguments of each call for all rows.
-    fn arguments(&self, batch: &Batch, env: &Env<'_>) -> Result<Vec<Vec<Arc<Vector>>>, SqlError> {
+    fn arguments(&self, batch: &Batch, env: &Env<'_>) -> SqlResult<Vec<Vec<Arc<Vector>>>> {
         let mut args = Vec::with_capacity(self.calls.len());
         for call in &self.calls {
             // With FILTER arguments are evaluated only for the rows that pass.
-            let columns: Result<Vec<_>, SqlError> = match call.filter {
+            let columns: SqlResult<Vec<_>> = match call.filter {
                 Some(_) => Ok(Vec::new()),
                 None => call.args.iter().map(|a| eval_batch(a, batch, env)).collect(),
             };
@@ -144,7 +144,7 @@ impl PartialState {
         (batch, row): (&Batch, usize),
         values: &mut Vec<Datum>,
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let plan = &self.calls[call];
         values.clear();
         match &plan.filter {

@@ -5,7 +5,7 @@ use super::key_filter::KeyFilter;
 use super::stored::{Reader, Shaped};
 use functions::vector::Vector;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// Rows after which it is known whether joins leave out enough of them to ask for their keys.
 const TRIED: usize = 4 << 10;
@@ -35,7 +35,7 @@ impl Partners {
         reader: &Reader,
         rows: &Shaped<'_>,
         at: &mut Vec<u32>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for wanted in self.0.iter_mut().filter(|wanted| wanted.is_useful()) {
             let ty = reader.types()[wanted.slot];
             let mut column = Vector::for_type(ty.oid, at.len());

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use functions::vector::Vector;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError};
+use types::{Datum, Settings, SqlError, SqlResult};
 
 /// Bytes of stored rows that are enough to run the filter over, however few they are.
 const PENDING_BYTES_MAX: usize = 256 << 10;
@@ -114,7 +114,7 @@ impl Run {
     }
 
     /// Filters the rows that came one by one and hands them on.
-    fn flush(&mut self) -> Result<(), SqlError> {
+    fn flush(&mut self) -> SqlResult<()> {
         if self.pending.rows == 0 {
             return Ok(());
         }
@@ -131,7 +131,7 @@ impl Run {
     }
 
     /// Takes neighbouring rows. Of those that do not pass, only the slots are read that the filter needs.
-    fn take(&mut self, rows: StoredRows<'_>) -> Result<(), SqlError> {
+    fn take(&mut self, rows: StoredRows<'_>) -> SqlResult<()> {
         let (count, bytes) = (rows.len(), rows.bytes());
         let mut kept: Vec<u32> = (0..count as u32).collect();
         let shaped = self.reader.shaped(rows)?;
@@ -154,7 +154,7 @@ impl Run {
     }
 
     /// Which of some rows the filter keeps, by their numbers among them; `None` when it keeps all.
-    fn passing(&self, rows: &Shaped<'_>, at: &[u32]) -> Result<Option<Vec<u32>>, SqlError> {
+    fn passing(&self, rows: &Shaped<'_>, at: &[u32]) -> SqlResult<Option<Vec<u32>>> {
         let Some(filter) = &self.filter else { return Ok(None) };
         let batch = self.reader.batch(&self.filtered, rows, at)?;
         let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
@@ -162,7 +162,7 @@ impl Run {
     }
 
     /// Hands on the rows that have passed the filter.
-    fn flush_passed(&mut self) -> Result<(), SqlError> {
+    fn flush_passed(&mut self) -> SqlResult<()> {
         if self.passed.rows == 0 {
             return Ok(());
         }
@@ -176,7 +176,7 @@ impl Run {
     }
 
     /// Gives rows that have passed the filter to the output.
-    fn hand_on(&mut self, batch: &Batch) -> Result<(), SqlError> {
+    fn hand_on(&mut self, batch: &Batch) -> SqlResult<()> {
         let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
         self.sink.push(batch, &env, &mut self.bytes)
     }

@@ -7,7 +7,7 @@ use super::wire::encode_batch;
 use crate::exec::Batch;
 use crate::exec::eval::Env;
 use functions::vector::Vector;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 /// The output so far.
 pub(super) enum Sink {
@@ -37,7 +37,7 @@ impl Sink {
         batch: &Batch,
         env: &Env<'_>,
         bytes: &mut usize,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match self {
             Sink::Rows { emit, out, rows } => {
                 for (column, &slot) in out.iter_mut().zip(emit.iter()) {
@@ -61,7 +61,7 @@ impl Sink {
     }
 
     /// The output, encoded.
-    pub(super) fn finish(self) -> Result<Vec<u8>, SqlError> {
+    pub(super) fn finish(self) -> SqlResult<Vec<u8>> {
         Ok(match self {
             Sink::Rows { out, rows, emit } => {
                 debug_assert_eq!(out.len(), emit.len());

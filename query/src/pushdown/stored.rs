@@ -7,7 +7,7 @@ use functions::vector::Vector;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::tuple::{Columns, Shape};
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// Finds the columns of a fragment in stored rows.
 pub(crate) struct Reader {
@@ -49,12 +49,7 @@ impl Reader {
 
     /// Appends one row to the columns of all slots.
     #[inline]
-    pub(crate) fn push(
-        &mut self,
-        key: &[u8],
-        row: &[u8],
-        out: &mut [Vector],
-    ) -> Result<(), SqlError> {
+    pub(crate) fn push(&mut self, key: &[u8], row: &[u8], out: &mut [Vector]) -> SqlResult<()> {
         // `count(*)` reads no columns.
         if !self.missing.is_empty() {
             self.columns.fit(row)?;
@@ -72,7 +67,7 @@ impl Reader {
     }
 
     /// Finds the shapes of some rows.
-    pub(super) fn shaped<'r>(&mut self, rows: StoredRows<'r>) -> Result<Shaped<'r>, SqlError> {
+    pub(super) fn shaped<'r>(&mut self, rows: StoredRows<'r>) -> SqlResult<Shaped<'r>> {
         let mut stretches = Vec::new();
         let mut end = 0;
         while !self.missing.is_empty() && end < rows.len() {
@@ -93,7 +88,7 @@ impl Reader {
         rows: &Shaped<'_>,
         mut at: &[u32],
         out: &mut Vector,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(missing) = self.missing.get(slot) else {
             let key = |row: &u32| Bytes::copy_from_slice(rows.rows.key(*row as usize));
             at.iter().for_each(|row| out.push(Datum::Bytea(key(row))));
@@ -119,7 +114,7 @@ impl Reader {
         slots: &BTreeSet<usize>,
         rows: &Shaped<'_>,
         at: &[u32],
-    ) -> Result<Batch, SqlError> {
+    ) -> SqlResult<Batch> {
         let null = Arc::new(Vector::Const(Datum::Null, at.len()));
         let mut columns = vec![null; self.types.len()];
         for slot in slots {

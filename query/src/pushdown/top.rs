@@ -6,7 +6,7 @@ use crate::exec::{Batch, Kept};
 use crate::plan::expr::Expr;
 use crate::plan::physical::SortSlot;
 use functions::NoEnv;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 /// The rows so far: emitted columns, then keys.
 pub(super) struct TopState {
@@ -40,7 +40,7 @@ impl TopState {
     }
 
     /// Takes rows.
-    pub(super) fn push(&mut self, batch: &Batch, env: &Env<'_>) -> Result<(), SqlError> {
+    pub(super) fn push(&mut self, batch: &Batch, env: &Env<'_>) -> SqlResult<()> {
         let mut columns = batch.project(&self.emit).columns;
         for key in &self.keys {
             columns.push(eval_batch(key, batch, env)?);
@@ -55,7 +55,7 @@ impl TopState {
     }
 
     /// The first rows, encoded.
-    pub(super) fn finish(self) -> Result<Vec<u8>, SqlError> {
+    pub(super) fn finish(self) -> SqlResult<Vec<u8>> {
         let sorted = self.kept.finish(&NoEnv)?;
         let batch = sorted.slice(0, sorted.len(), &self.emitted);
         Ok(encode_batch(&batch.columns, batch.rows))

@@ -4,7 +4,7 @@
 use sql::Engine;
 use sql::session::{ConnectParams, CopyFormat, CopyInput, Field, Format, RowSink};
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Runs statements as the user postgres. Their rows are discarded.
 pub(crate) async fn run(engine: &Arc<Engine>, sql: &str) -> Result<(), String> {
@@ -30,7 +30,7 @@ struct DiscardRows;
 impl RowSink for DiscardRows {
     fn begin_rows(&mut self, _: &Arc<[Field]>, _: &[Format], _: &Settings, _: bool) {}
 
-    fn row(&mut self, _: &[Datum]) -> Result<(), SqlError> {
+    fn row(&mut self, _: &[Datum]) -> SqlResult<()> {
         Ok(())
     }
 
@@ -44,7 +44,7 @@ impl RowSink for DiscardRows {
 
     fn parameter_status(&mut self, _: &str, _: &str) {}
 
-    async fn ready(&mut self) -> Result<(), SqlError> {
+    async fn ready(&mut self) -> SqlResult<()> {
         Ok(())
     }
 
@@ -56,11 +56,11 @@ impl RowSink for DiscardRows {
         true
     }
 
-    async fn begin_copy_in(&mut self, _: &CopyFormat) -> Result<(), SqlError> {
+    async fn begin_copy_in(&mut self, _: &CopyFormat) -> SqlResult<()> {
         Err(SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, "COPY is not possible here"))
     }
 
-    async fn copy_data(&mut self) -> Result<CopyInput, SqlError> {
+    async fn copy_data(&mut self) -> SqlResult<CopyInput> {
         Ok(CopyInput::Fail("COPY is not possible here".into()))
     }
 

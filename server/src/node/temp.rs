@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::runtime::Handle;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The folder. Work on files runs where it delays no other session, even if the disk is slow.
 pub(super) struct TempFolder {
@@ -46,7 +46,7 @@ impl TempFolder {
 }
 
 impl TempSpace for TempFolder {
-    fn create(&self) -> BoxFuture<'static, Result<Arc<dyn TempFile>, SqlError>> {
+    fn create(&self) -> BoxFuture<'static, SqlResult<Arc<dyn TempFile>>> {
         let path = self.path.join(self.next.fetch_add(1, Ordering::Relaxed).to_string());
         let (runtime, reserve_bytes) = (self.runtime.clone(), self.reserve_bytes);
         apart(&self.runtime, move || {
@@ -59,7 +59,7 @@ impl TempSpace for TempFolder {
 }
 
 impl TempFile for OpenFile {
-    fn write(&self, at: u64, bytes: Vec<u8>) -> BoxFuture<'static, Result<(), SqlError>> {
+    fn write(&self, at: u64, bytes: Vec<u8>) -> BoxFuture<'static, SqlResult<()>> {
         let (file, path, reserve_bytes) =
             (self.file.clone(), self.path.clone(), self.reserve_bytes);
         apart(&self.runtime, move || {
@@ -72,7 +72,7 @@ impl TempFile for OpenFile {
         })
     }
 
-    fn read(&self, at: u64, len: usize) -> BoxFuture<'static, Result<Vec<u8>, SqlError>> {
+    fn read(&self, at: u64, len: usize) -> BoxFuture<'static, SqlResult<Vec<u8>>> {
         let (file, path) = (self.file.clone(), self.path.clone());
         let read = move || {
             let mut bytes = vec![0; len];
@@ -109,8 +109,8 @@ impl Drop for OpenFile {
 /// Runs work on a file beside the threads that the sessions share.
 fn apart<T: Send + 'static>(
     runtime: &Handle,
-    work: impl FnOnce() -> Result<T, SqlError> + Send + 'static,
-) -> BoxFuture<'static, Result<T, SqlError>> {
+    work: impl FnOnce() -> SqlResult<T> + Send + 'static,
+) -> BoxFuture<'static, SqlResult<T>> {
     let work = runtime.spawn_blocking(work);
     Box::pin(async move {
         let ended = |_| SqlError::new(sqlstate::IO_ERROR, "work on a temporary file was ended");

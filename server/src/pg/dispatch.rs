@@ -3,7 +3,7 @@
 use super::client::Client;
 use super::errors;
 use sql::session::{BindParams, Format, Session, TxnStatus};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 use wire::frontend::{Bind, Params};
 use wire::{FrontendEvent, Target, TransactionStatus};
 
@@ -71,11 +71,7 @@ async fn fail(error: &SqlError, session: &mut Session, client: &mut Client) {
 
 /// Handles one message of the extended protocol. After an error the messages up to Sync are
 /// dropped.
-async fn step(
-    event: FrontendEvent,
-    session: &mut Session,
-    client: &mut Client,
-) -> Result<(), SqlError> {
+async fn step(event: FrontendEvent, session: &mut Session, client: &mut Client) -> SqlResult<()> {
     match event {
         FrontendEvent::Parse(parse) => {
             session.parse(&parse.name, &parse.sql, &parse.param_types).await?;
@@ -109,11 +105,7 @@ async fn step(
 }
 
 /// Sends the parameters and columns of a statement, or the columns of a portal.
-async fn describe(
-    target: Target,
-    session: &mut Session,
-    client: &mut Client,
-) -> Result<(), SqlError> {
+async fn describe(target: Target, session: &mut Session, client: &mut Client) -> SqlResult<()> {
     match target {
         Target::Statement(name) => {
             let description = session.describe_statement(&name).await?;
@@ -137,7 +129,7 @@ async fn describe(
 }
 
 /// Sends the error of a statement, if there is one, and tells the input side about it.
-fn settle(outcome: Result<(), SqlError>, client: &mut Client) {
+fn settle(outcome: SqlResult<()>, client: &mut Client) {
     if let Err(error) = outcome {
         client.failure = Some(error.code.0);
         client.out.error(&errors::fields(&error));

@@ -6,7 +6,7 @@ use query::exec::Batch;
 use sql::session::{Charset, CopyFormat, CopyInput, Field, Format, Returned, RowSink};
 use std::borrow::Cow;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 use wire::{Column, FrontendEvent, RowWriter};
 
 impl RowSink for Client {
@@ -29,11 +29,11 @@ impl RowSink for Client {
         });
     }
 
-    fn row(&mut self, row: &[Datum]) -> Result<(), SqlError> {
+    fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.data_row(row.len(), |at| Cell::Value(Cow::Borrowed(&row[at])))
     }
 
-    fn row_of(&mut self, batch: &Batch, row: usize) -> Result<(), SqlError> {
+    fn row_of(&mut self, batch: &Batch, row: usize) -> SqlResult<()> {
         self.data_row(batch.columns.len(), |at| {
             let column = &batch.columns[at];
             column.text(row).map_or_else(|| Cell::Value(Cow::Owned(column.get(row))), Cell::Text)
@@ -68,7 +68,7 @@ impl RowSink for Client {
         }
     }
 
-    async fn ready(&mut self) -> Result<(), SqlError> {
+    async fn ready(&mut self) -> SqlResult<()> {
         self.flush_if_large().await.map_err(|_| gone())
     }
 
@@ -80,13 +80,13 @@ impl RowSink for Client {
         self.take_back(mark)
     }
 
-    async fn begin_copy_in(&mut self, format: &CopyFormat) -> Result<(), SqlError> {
+    async fn begin_copy_in(&mut self, format: &CopyFormat) -> SqlResult<()> {
         self.out.copy_in_response(copy_format(format)?);
         self.input.enter_copy_in();
         self.flush().await.map_err(|_| gone())
     }
 
-    async fn copy_data(&mut self) -> Result<CopyInput, SqlError> {
+    async fn copy_data(&mut self) -> SqlResult<CopyInput> {
         loop {
             match self.next_event() {
                 Ok(Some(FrontendEvent::CopyData(data))) => return Ok(CopyInput::Data(data)),
@@ -132,11 +132,7 @@ enum Cell<'a> {
 
 impl Client {
     /// Sends a row, a cell for each field.
-    fn data_row<'a>(
-        &mut self,
-        width: usize,
-        cell: impl Fn(usize) -> Cell<'a>,
-    ) -> Result<(), SqlError> {
+    fn data_row<'a>(&mut self, width: usize, cell: impl Fn(usize) -> Cell<'a>) -> SqlResult<()> {
         let Some(shape) = &self.shape else {
             return Err(SqlError::internal("a row without a description"));
         };
@@ -183,11 +179,7 @@ impl Client {
     }
 
     /// Sends the result of a function.
-    pub(super) fn function_result(
-        &mut self,
-        returned: &Returned,
-        format: Format,
-    ) -> Result<(), SqlError> {
+    pub(super) fn function_result(&mut self, returned: &Returned, format: Format) -> SqlResult<()> {
         let Returned { value, ty, settings } = returned;
 
         // The buffers may still hold the last value of a row.
@@ -230,11 +222,7 @@ impl Client {
 }
 
 /// Writes a value as the client reads it.
-fn put_text(
-    writer: &mut RowWriter<'_>,
-    text: &str,
-    charset: Option<Charset>,
-) -> Result<(), SqlError> {
+fn put_text(writer: &mut RowWriter<'_>, text: &str, charset: Option<Charset>) -> SqlResult<()> {
     // ASCII is the same in all character sets.
     match charset.filter(|_| !text.is_ascii()) {
         None => writer.value(text.as_bytes()),
@@ -257,7 +245,7 @@ fn wire_format(format: Format) -> wire::Format {
     }
 }
 
-fn copy_format(format: &CopyFormat) -> Result<wire::CopyFormat, SqlError> {
+fn copy_format(format: &CopyFormat) -> SqlResult<wire::CopyFormat> {
     Ok(wire::CopyFormat {
         format: if format.is_binary { wire::Format::Binary } else { wire::Format::Text },
         columns: u16::try_from(format.columns).map_err(|_| too_long())?,

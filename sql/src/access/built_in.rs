@@ -7,7 +7,7 @@ use crate::session::view::SessionView;
 use catalog::acl::{AclKind, EVERYBODY, held, right};
 use catalog::{AclItem, Oid, POSTGRES_ROLE};
 use functions::postgres::proc_by_oid;
-use types::SqlError;
+use types::SqlResult;
 
 /// The role of those who watch a server.
 const MONITOR: Oid = 3373;
@@ -163,7 +163,7 @@ impl SessionView {
     }
 
     /// The session's role has to be allowed to use it.
-    pub(crate) fn need_built_in(&self, class: Oid, oid: Oid) -> Result<(), SqlError> {
+    pub(crate) fn need_built_in(&self, class: Oid, oid: Oid) -> SqlResult<()> {
         if self.is_superuser || self.may_use_built_in(self.current(), class, oid) {
             return Ok(());
         }

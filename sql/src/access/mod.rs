@@ -24,7 +24,7 @@ use catalog::acl::{self, right};
 use catalog::{
     Descriptor, Oid, PG_READ_ALL_DATA, PG_WRITE_ALL_DATA, Relation, Schema, TableKind, Through,
 };
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A role with all that counts for it in a database.
 #[derive(Clone, Debug)]
@@ -108,7 +108,7 @@ impl SessionView {
     }
 
     /// The session's role has to have one of these privileges for an object.
-    pub(crate) fn need(&self, object: &Descriptor, any_of: u32) -> Result<(), SqlError> {
+    pub(crate) fn need(&self, object: &Descriptor, any_of: u32) -> SqlResult<()> {
         match self.is_superuser || self.held(self.current(), object, any_of) != 0 {
             true => Ok(()),
             false => Err(denied(word(object), object.name())),
@@ -116,7 +116,7 @@ impl SessionView {
     }
 
     /// The same for an object by its OID. One that is gone is missed elsewhere.
-    pub(crate) fn need_of(&self, oid: Oid, any_of: u32) -> Result<(), SqlError> {
+    pub(crate) fn need_of(&self, oid: Oid, any_of: u32) -> SqlResult<()> {
         match self.catalog.object(oid) {
             _ if self.is_superuser => Ok(()),
             Some(object) => self.need(object, any_of),
@@ -128,12 +128,12 @@ impl SessionView {
 
     /// The session's role has to have USAGE on a type that something new is made of. For an array its
     /// elements count.
-    pub(crate) fn need_type(&self, ty: Oid) -> Result<(), SqlError> {
+    pub(crate) fn need_type(&self, ty: Oid) -> SqlResult<()> {
         self.need_of(types::element_of(ty).unwrap_or(ty), right::USAGE)
     }
 
     /// The session's role has to own an object, or what it is a part of.
-    pub(crate) fn need_owner(&self, oid: Oid) -> Result<(), SqlError> {
+    pub(crate) fn need_owner(&self, oid: Oid) -> SqlResult<()> {
         let Some(object) = self.catalog.object_with(oid).filter(|_| !self.is_superuser) else {
             // What does not exist has no owner to ask for.
             return Ok(());
@@ -152,7 +152,7 @@ impl SessionView {
     }
 
     /// The same where PostgreSQL has one word for relations of all kinds.
-    pub(crate) fn need_owner_as(&self, word: &str, oid: Oid) -> Result<(), SqlError> {
+    pub(crate) fn need_owner_as(&self, word: &str, oid: Oid) -> SqlResult<()> {
         self.need_owner(oid).map_err(|error| match self.catalog.object_with(oid) {
             Some(object) => refused(format!("must be owner of {word} {}", object.name())),
             None => error,
@@ -160,7 +160,7 @@ impl SessionView {
     }
 
     /// The same for what DROP removes: the owner of its schema may do that, too.
-    pub(crate) fn need_owner_to_drop(&self, oid: Oid) -> Result<(), SqlError> {
+    pub(crate) fn need_owner_to_drop(&self, oid: Oid) -> SqlResult<()> {
         let schema = self.catalog.object_with(oid).map_or(0, |object| object.header().schema);
         let owner = self.catalog.schema(schema).map(|schema| schema.owner);
         match owner.is_some_and(|owner| self.current().has(owner)) {
@@ -170,7 +170,7 @@ impl SessionView {
     }
 
     /// The role has to be a member of another one, which is to own something.
-    pub(crate) fn need_membership(&self, role: Oid) -> Result<(), SqlError> {
+    pub(crate) fn need_membership(&self, role: Oid) -> SqlResult<()> {
         let members = self.catalog.roles_of(self.role, self.shared.database, Through::Any);
         match self.is_superuser || members.contains(&role) {
             true => Ok(()),

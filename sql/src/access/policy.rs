@@ -5,15 +5,11 @@ use super::refused;
 use crate::session::view::SessionView;
 use catalog::acl::EVERYBODY;
 use catalog::{Oid, Policy, Table};
-use types::SqlError;
+use types::SqlResult;
 
 impl SessionView {
     /// The policies of a table that count for a role; `None`: it may see and write all rows.
-    pub(crate) fn policies_for(
-        &self,
-        table: &Table,
-        role: Oid,
-    ) -> Result<Option<Vec<Policy>>, SqlError> {
+    pub(crate) fn policies_for(&self, table: &Table, role: Oid) -> SqlResult<Option<Vec<Policy>>> {
         let acting = self.acting(role);
         if !self.is_filtered(table, &acting) {
             return Ok(None);

@@ -9,7 +9,7 @@ use catalog::acl::{held, right};
 use catalog::{Descriptor, Oid, TableKind};
 use query::bind::Access;
 use std::collections::BTreeSet;
-use types::SqlError;
+use types::SqlResult;
 
 /// What a plan needs privileges for.
 #[derive(Debug, Default)]
@@ -46,7 +46,7 @@ impl Needs {
 
 impl SessionView {
     /// Fails if the session's role may not do what a plan does.
-    pub(crate) fn check_needs(&self, needs: &Needs) -> Result<(), SqlError> {
+    pub(crate) fn check_needs(&self, needs: &Needs) -> SqlResult<()> {
         if needs.is_free_for(self) {
             return Ok(());
         }
@@ -57,7 +57,7 @@ impl SessionView {
         needs.functions.iter().try_for_each(|function| self.need_of(*function, right::EXECUTE))
     }
 
-    fn check_access(&self, access: &Access, acting: &Acting) -> Result<(), SqlError> {
+    fn check_access(&self, access: &Access, acting: &Acting) -> SqlResult<()> {
         let Some(object) = self.catalog.object(access.relation).filter(|_| !acting.is_superuser)
         else {
             return Ok(());

@@ -1,7 +1,7 @@
 //! The binary form of COPY: a signature, rows of counted fields, a trailer.
 
 use super::lines::check_length;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// What every binary COPY starts with.
 pub(super) const SIGNATURE: &[u8; 11] = b"PGCOPY\n\xff\r\n\0";
@@ -21,7 +21,7 @@ pub(super) struct BinaryRows {
 pub(super) type Field = Option<Vec<u8>>;
 
 impl BinaryRows {
-    pub(super) fn push(&mut self, data: &[u8]) -> Result<(), SqlError> {
+    pub(super) fn push(&mut self, data: &[u8]) -> SqlResult<()> {
         // Nothing is read behind the trailer.
         if self.is_ended {
             return Ok(());
@@ -34,11 +34,7 @@ impl BinaryRows {
     }
 
     /// The next whole row, `None` when more data is needed or the trailer was met.
-    pub(super) fn next(
-        &mut self,
-        columns: usize,
-        is_last: bool,
-    ) -> Result<Option<Vec<Field>>, SqlError> {
+    pub(super) fn next(&mut self, columns: usize, is_last: bool) -> SqlResult<Option<Vec<Field>>> {
         if self.is_ended {
             return Ok(None);
         }
@@ -56,7 +52,7 @@ impl BinaryRows {
         }
     }
 
-    fn read_header(&mut self) -> Result<bool, SqlError> {
+    fn read_header(&mut self) -> SqlResult<bool> {
         // The header may arrive in pieces.
         let known = self.buffer.len().min(SIGNATURE.len());
         if self.buffer[..known] != SIGNATURE[..known] {
@@ -91,7 +87,7 @@ impl BinaryRows {
     }
 
     /// `None`: incomplete. `Some(None)`: the trailer.
-    fn read_row(&mut self, columns: usize) -> Result<Option<Option<Vec<Field>>>, SqlError> {
+    fn read_row(&mut self, columns: usize) -> SqlResult<Option<Option<Vec<Field>>>> {
         let mut at = self.start;
         let Some(count) = self.buffer.get(at..at + 2) else { return Ok(None) };
         let count = i16::from_be_bytes([count[0], count[1]]);

@@ -13,7 +13,7 @@ use catalog::layout::IndexEntry;
 use catalog::{Oid, RowWriter, Table};
 use std::ops::Range;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlType, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Row ids that are drawn at first, and at a time. Each time costs a write.
 const IDS: u64 = 1000;
@@ -73,7 +73,7 @@ impl Direct {
         view: &Arc<SessionView>,
         positions: &[usize],
         values: Vec<Datum>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for (value, position) in values.into_iter().zip(positions) {
             self.row[*position] = value;
         }
@@ -110,11 +110,7 @@ impl Direct {
     }
 
     /// Draws ids for many rows; the first one of them.
-    async fn draw_ids(
-        &mut self,
-        shared: &Arc<Shared>,
-        view: &SessionView,
-    ) -> Result<i64, SqlError> {
+    async fn draw_ids(&mut self, shared: &Arc<Shared>, view: &SessionView) -> SqlResult<i64> {
         let engine = &shared.engine;
         let count = self.drawn.clamp(IDS, IDS_MAX);
         self.drawn += count;
@@ -126,7 +122,7 @@ impl Direct {
         Ok(first)
     }
 
-    fn write(&mut self, tx: &mut Transaction) -> Result<(), SqlError> {
+    fn write(&mut self, tx: &mut Transaction) -> SqlResult<()> {
         let (key, value) = self.writer.row(&self.row)?;
         self.bytes += value.len();
 
@@ -158,7 +154,7 @@ impl Direct {
         shared: &Arc<Shared>,
         tx: &mut Transaction,
         view: &SessionView,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(load) = &mut self.load else { return Ok(()) };
         load::announce(shared, tx, &self.table, load).await?;
         let sent = load.send(&mut tx.txn).await;
@@ -171,14 +167,14 @@ impl Direct {
         shared: &Arc<Shared>,
         tx: &mut Transaction,
         view: &SessionView,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(mut load) = self.load.take() else { return Ok(()) };
         load::announce(shared, tx, &self.table, &mut load).await?;
         let finished = load.finish(&mut tx.txn).await;
         finished.map_err(|error| errors::from_write(error, view))
     }
 
-    fn check_not_null(&self, view: &SessionView) -> Result<(), SqlError> {
+    fn check_not_null(&self, view: &SessionView) -> SqlResult<()> {
         let mut columns = self.table.columns.iter().zip(&self.row);
         let missing = columns.find(|(column, value)| {
             matches!(value, Datum::Null) && column.is_not_null && !column.is_dropped

@@ -9,7 +9,7 @@ use crate::session::view::SessionView;
 use crate::session::{internal, quote};
 use catalog::Table;
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 impl Target {
     /// One statement for all rows, so that triggers run as for any other INSERT; how many it has
@@ -19,7 +19,7 @@ impl Target {
         shared: &Arc<Shared>,
         tx: &mut Transaction,
         rows: Vec<Vec<Datum>>,
-    ) -> Result<u64, SqlError> {
+    ) -> SqlResult<u64> {
         let (view, sql) = self.gathered_insert(rows);
         let written = internal::query(shared, tx, &view, &sql).await?;
         Ok(written.len() as u64)
@@ -73,7 +73,7 @@ pub(super) fn insert_plan(
     view: &Arc<SessionView>,
     table: &Table,
     positions: &[usize],
-) -> Result<Arc<Planned>, SqlError> {
+) -> SqlResult<Arc<Planned>> {
     let columns: Vec<_> = positions.iter().map(|position| &table.columns[*position]).collect();
     let names: Vec<String> = columns.iter().map(|c| quote::identifier(&c.name)).collect();
     let params: Vec<String> = (1..=columns.len()).map(|n| format!("${n}")).collect();

@@ -1,13 +1,13 @@
 //! Cutting COPY data into rows: text and csv. Rows may be split between messages anywhere.
 
 use super::options::{CopyForm, CopyOptions};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Longest row that is gathered before it is refused.
 const ROW_BYTES_MAX: usize = 1 << 30;
 
 /// Fails for a row that would be longer.
-pub(super) fn check_length(bytes: usize) -> Result<(), SqlError> {
+pub(super) fn check_length(bytes: usize) -> SqlResult<()> {
     if bytes <= ROW_BYTES_MAX {
         return Ok(());
     }
@@ -43,7 +43,7 @@ impl Rows {
     }
 
     /// Adds data.
-    pub(super) fn push(&mut self, data: &[u8]) -> Result<(), SqlError> {
+    pub(super) fn push(&mut self, data: &[u8]) -> SqlResult<()> {
         if self.is_ended {
             return Ok(());
         }

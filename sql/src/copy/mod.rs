@@ -20,7 +20,7 @@ use ::functions::Charset;
 use options::CopyOptions;
 use sqlparser::ast::{CopyOption, CopySource, CopyTarget, SetExpr, Statement};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Runs COPY; the command tag.
 pub(crate) async fn run<S: RowSink>(
@@ -29,7 +29,7 @@ pub(crate) async fn run<S: RowSink>(
     statement: &Statement,
     sql: &str,
     sink: &mut S,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let Statement::Copy { source, to, target, options, payload, .. } = statement else {
         return Err(SqlError::internal("not COPY"));
     };
@@ -67,7 +67,7 @@ pub(crate) async fn run<S: RowSink>(
     Ok(format!("COPY {count}"))
 }
 
-fn check_places(source: &CopySource, target: &CopyTarget) -> Result<(), SqlError> {
+fn check_places(source: &CopySource, target: &CopyTarget) -> SqlResult<()> {
     // Neither of these two has rows for the client: SELECT INTO makes a table of them.
     if let CopySource::Query(query) = source {
         if creates_table(&query.body) {
@@ -89,11 +89,7 @@ fn check_places(source: &CopySource, target: &CopyTarget) -> Result<(), SqlError
     }
 }
 
-fn options_of(
-    written: &[CopyOption],
-    to: bool,
-    client: Option<Charset>,
-) -> Result<CopyOptions, SqlError> {
+fn options_of(written: &[CopyOption], to: bool, client: Option<Charset>) -> SqlResult<CopyOptions> {
     let options = CopyOptions::of(written, client)?;
     options.check_direction(to)?;
 

@@ -7,13 +7,13 @@ use crate::session::view::SessionView;
 use catalog::{Relation, Table, TableKind};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 pub(super) fn find_table(
     shared: &Shared,
     view: &SessionView,
     name: &ObjectName,
-) -> Result<Arc<Table>, SqlError> {
+) -> SqlResult<Arc<Table>> {
     let (schema, relation) = qualified(name, &shared.database_name)?;
     let wrong = |message: String| Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
 
@@ -35,7 +35,7 @@ pub(super) fn find_table(
 }
 
 /// Positions of the named columns, or of all visible ones.
-pub(super) fn positions(table: &Table, columns: &[Ident]) -> Result<Vec<usize>, SqlError> {
+pub(super) fn positions(table: &Table, columns: &[Ident]) -> SqlResult<Vec<usize>> {
     if columns.is_empty() {
         // The server computes generated columns itself.
         let visible = table.columns.iter().enumerate();

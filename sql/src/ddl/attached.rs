@@ -6,7 +6,7 @@ use crate::session::names::{fold, parts};
 use catalog::{Descriptor, Oid, Relation, Rule, Trigger};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A trigger or a rule.
 pub(super) trait Attached: Sized {
@@ -80,7 +80,7 @@ impl Ddl<'_> {
         &mut self,
         relation: Oid,
         change: impl FnOnce(&mut Vec<T>),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Who writes to the table has to know its triggers and rules. Partitions have those of the whole table.
         match self.view().catalog.table(relation).cloned() {
             Some(table) if table.is_partitioned() => self.keep_writers_out_below(&table).await?,
@@ -105,11 +105,11 @@ impl Ddl<'_> {
     /// the table.
     pub(super) fn unless_missing<T: Attached>(
         &mut self,
-        found: Result<Address, SqlError>,
+        found: SqlResult<Address>,
         name: &Ident,
         table: &ObjectName,
         if_exists: bool,
-    ) -> Result<Option<Address>, SqlError> {
+    ) -> SqlResult<Option<Address>> {
         let missing =
             [sqlstate::UNDEFINED_OBJECT, sqlstate::UNDEFINED_TABLE, sqlstate::UNDEFINED_SCHEMA];
         let error = match found {

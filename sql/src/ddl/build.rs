@@ -13,16 +13,12 @@ use catalog::{Index, RowWriter, Table};
 use query::exec::{Context, ExecError, PartialIndexes};
 use std::sync::Arc;
 use txn::{Isolation, Txn, TxnScan, TxnScanPage};
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Writes the entries of every row into a new index of a fenced table (or of one that this
     /// transaction has made).
-    pub(super) async fn build_index(
-        &mut self,
-        table: &Arc<Table>,
-        id: u16,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn build_index(&mut self, table: &Arc<Table>, id: u16) -> SqlResult<()> {
         let Some(index) = table.index(id).cloned() else {
             return Err(SqlError::internal("an index is missing from its table"));
         };
@@ -60,10 +56,7 @@ impl Ddl<'_> {
 
     /// What decides which rows belong to the partial indexes of a table, if it has any. The catalog
     /// must show the table as it is given.
-    pub(super) fn partial_indexes(
-        &mut self,
-        table: &Table,
-    ) -> Result<Option<PartialIndexes>, SqlError> {
+    pub(super) fn partial_indexes(&mut self, table: &Table) -> SqlResult<Option<PartialIndexes>> {
         if table.indexes.iter().all(|index| index.predicate.is_none()) {
             return Ok(None);
         }
@@ -83,7 +76,7 @@ impl Ddl<'_> {
         &mut self,
         sql: &str,
         violation: impl FnOnce(&[Datum]) -> SqlError,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
 
         // Rows that others have committed since the snapshot can break the constraint as well.
@@ -142,7 +135,7 @@ impl Ddl<'_> {
         partial: Option<&mut PartialIndexes>,
         index: &Index,
         row: &[Datum],
-    ) -> Result<bool, SqlError> {
+    ) -> SqlResult<bool> {
         match partial {
             Some(partial) if index.predicate.is_some() => {
                 let found = partial.have(index, row, &mut *self.tx).await;
@@ -194,7 +187,7 @@ impl Ddl<'_> {
         &mut self,
         fresh: &mut Option<Txn>,
         request: TxnScan,
-    ) -> Result<TxnScanPage, SqlError> {
+    ) -> SqlResult<TxnScanPage> {
         let page = match fresh {
             Some(fresh) => fresh.scan(request).await,
             None => {

@@ -2,13 +2,13 @@
 
 use functions::postgres::recorded;
 use sqlparser::ast::ObjectName;
-use types::{Oid, SqlError, SqlType, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
 
 /// The collation that types of text have by themselves.
 const DEFAULT: Oid = 100;
 
 /// The OID of a collation for values of a type; 0 for the type's own.
-pub(super) fn collation_of(name: &ObjectName, ty: SqlType) -> Result<Oid, SqlError> {
+pub(super) fn collation_of(name: &ObjectName, ty: SqlType) -> SqlResult<Oid> {
     let parts = crate::session::names::parts(name);
 
     // The built-in collations are in `pg_catalog`, which is always a part of the search path.

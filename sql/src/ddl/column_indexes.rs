@@ -7,7 +7,7 @@ use crate::session::{quote, stored};
 use crate::views::index_text::index_definition;
 use catalog::{ColumnId, Index, Oid, Table};
 use sqlparser::ast::Statement;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// Removes the indexes whose expressions read the column; the statements that make them again.
@@ -15,7 +15,7 @@ impl Ddl<'_> {
         &mut self,
         oid: Oid,
         column: ColumnId,
-    ) -> Result<Vec<String>, SqlError> {
+    ) -> SqlResult<Vec<String>> {
         let table = self.lock_table(oid).await?;
         // Those of partitions are made by the partitioned table's own.
         if table.is_partitioned() || table.is_partition() {
@@ -41,7 +41,7 @@ impl Ddl<'_> {
     }
 
     /// Makes them again.
-    pub(super) async fn restore_indexes(&mut self, statements: &[String]) -> Result<(), SqlError> {
+    pub(super) async fn restore_indexes(&mut self, statements: &[String]) -> SqlResult<()> {
         for sql in statements {
             let done = match &grammar::parse_statement(sql)? {
                 Statement::CreateIndex(create) => self.create_index(create).await,

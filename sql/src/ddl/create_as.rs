@@ -16,16 +16,13 @@ use catalog::{Column, Descriptor, Index, RowWriter, Table};
 use sqlparser::ast::{CreateTable, Expr, Ident, ObjectName, Query, SelectInto, SetExpr, Statement};
 use std::ops::Range;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Most row ids that are reserved beyond the rows at hand.
 const IDS_MAX: u64 = 100_000;
 
 impl Ddl<'_> {
-    pub(super) async fn create_table_as(
-        &mut self,
-        create: &CreateTable,
-    ) -> Result<String, SqlError> {
+    pub(super) async fn create_table_as(&mut self, create: &CreateTable) -> SqlResult<String> {
         let Some(query) = &create.query else {
             return Err(SqlError::internal("CREATE TABLE AS without a query"));
         };
@@ -58,11 +55,7 @@ impl Ddl<'_> {
     }
 
     /// The query of a prepared statement with the arguments of EXECUTE in it.
-    fn prepared_query(
-        &mut self,
-        name: &Ident,
-        arguments: &[&Expr],
-    ) -> Result<Box<Query>, SqlError> {
+    fn prepared_query(&mut self, name: &Ident, arguments: &[&Expr]) -> SqlResult<Box<Query>> {
         let view = Arc::new(statement_view(self.shared, Some(self.tx)));
         match executed(&view, name, arguments)? {
             Statement::Query(query) => Ok(query),
@@ -73,7 +66,7 @@ impl Ddl<'_> {
         }
     }
 
-    pub(super) async fn select_into(&mut self, query: &Query) -> Result<String, SqlError> {
+    pub(super) async fn select_into(&mut self, query: &Query) -> SqlResult<String> {
         let mut query = query.clone();
         let Some(into) = take_into(&mut query.body) else {
             return Err(SqlError::internal("SELECT INTO without INTO"));
@@ -91,7 +84,7 @@ impl Ddl<'_> {
         query: &Query,
         names: &[&Ident],
         with_data: bool,
-    ) -> Result<u64, SqlError> {
+    ) -> SqlResult<u64> {
         let statement = Statement::Query(Box::new(query.clone()));
         let settings = self.shared.settings();
         let view = Arc::new(statement_view(self.shared, Some(self.tx)));
@@ -123,7 +116,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Arc<Table>,
         planned: Arc<Planned>,
-    ) -> Result<u64, SqlError> {
+    ) -> SqlResult<u64> {
         // REFRESH fills the indexes of a materialized view together with its rows.
         let indexes: Vec<Index> = table.secondary_indexes().cloned().collect();
         let mut partial = self.partial_indexes(table)?;
@@ -168,7 +161,7 @@ impl Ddl<'_> {
     }
 
     /// Row ids that no other row of the table gets.
-    async fn reserve_ids(&self, table: &Table, count: u64) -> Result<Range<i64>, SqlError> {
+    async fn reserve_ids(&self, table: &Table, count: u64) -> SqlResult<Range<i64>> {
         let engine = &self.shared.engine;
         let first = engine.counters().row_ids(engine.client(), table.storage_id, count).await;
         let first = first.map_err(|e| errors::from_kv(e, &self.view.catalog))?;
@@ -176,7 +169,7 @@ impl Ddl<'_> {
     }
 
     /// The expressions with an index, by the positions of their columns.
-    fn computed_values(&mut self, table: &Table) -> Result<Vec<(usize, RowExpr)>, SqlError> {
+    fn computed_values(&mut self, table: &Table) -> SqlResult<Vec<(usize, RowExpr)>> {
         let mut out = Vec::new();
         for (position, column) in table.columns.iter().enumerate() {
             let Some(stored) = column.generated.as_ref().filter(|_| column.is_hidden) else {
@@ -190,7 +183,7 @@ impl Ddl<'_> {
 }
 
 /// The table that INTO names.
-fn into_name(into: &SelectInto) -> Result<ObjectName, SqlError> {
+fn into_name(into: &SelectInto) -> SqlResult<ObjectName> {
     match into.targets.as_slice() {
         [Expr::Identifier(ident)] => Ok(ObjectName::from(vec![ident.clone()])),
         [Expr::CompoundIdentifier(idents)] => Ok(ObjectName::from(idents.clone())),

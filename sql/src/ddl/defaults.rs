@@ -10,7 +10,7 @@ use grammar::type_reference;
 use query::bind::{self, CatalogView};
 use sqlparser::ast::{Expr, Function, FunctionArguments, ObjectName, UnaryOperator, Value};
 use std::sync::Arc;
-use types::{Settings, SqlError, SqlType, oid, sqlstate};
+use types::{Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Ddl<'_> {
     /// Checks defaults and generation expressions now that the table has all its columns, and
@@ -21,7 +21,7 @@ impl Ddl<'_> {
         position: usize,
         default: Option<&sqlparser::ast::Expr>,
         generated: Option<&sqlparser::ast::Expr>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (name, ty) = (table.columns[position].name.clone(), table.columns[position].ty);
 
         // A default cannot read columns, so it is checked without the table.
@@ -43,11 +43,7 @@ impl Ddl<'_> {
 
     /// The text under which a default is kept that was checked before; none for NULL,
     /// unless the type has a default.
-    pub(super) fn default_text(
-        &mut self,
-        expr: &Expr,
-        ty: SqlType,
-    ) -> Result<Option<String>, SqlError> {
+    pub(super) fn default_text(&mut self, expr: &Expr, ty: SqlType) -> SqlResult<Option<String>> {
         Ok(match constant(expr, ty, &self.view())? {
             // It stands in the way of the domain's default.
             Some(Constant::Null) => types::domain_of(ty.oid).map(|_| "NULL".to_owned()),
@@ -58,7 +54,7 @@ impl Ddl<'_> {
 }
 
 /// A generated column is computed from columns that are stored.
-fn check_generation(table: &Table, text: &str) -> Result<(), SqlError> {
+fn check_generation(table: &Table, text: &str) -> SqlResult<()> {
     for id in columns_in(text, table) {
         if let Some(column) = table.column(id).filter(|column| column.generated.is_some()) {
             return Err(SqlError::new(
@@ -83,11 +79,7 @@ enum Constant {
 
 /// The value of a default that is a literal, the cast of one, or a call without arguments. `column`: the type that a literal of
 /// undecided type takes.
-fn constant(
-    expr: &Expr,
-    column: SqlType,
-    view: &Arc<SessionView>,
-) -> Result<Option<Constant>, SqlError> {
+fn constant(expr: &Expr, column: SqlType, view: &Arc<SessionView>) -> SqlResult<Option<Constant>> {
     match expr {
         Expr::Nested(inner) => constant(inner, column, view),
         Expr::Function(call) => constant_call(call, view),
@@ -125,7 +117,7 @@ fn constant(
 }
 
 /// A literal of a type.
-fn literal(text: &str, ty: SqlType, view: &Arc<SessionView>) -> Result<Option<Constant>, SqlError> {
+fn literal(text: &str, ty: SqlType, view: &Arc<SessionView>) -> SqlResult<Option<Constant>> {
     // The names of objects are not kept as text.
     if types::is_reg(ty.oid) {
         return Ok(None);
@@ -138,7 +130,7 @@ fn literal(text: &str, ty: SqlType, view: &Arc<SessionView>) -> Result<Option<Co
 }
 
 /// A call without arguments.
-fn constant_call(call: &Function, view: &Arc<SessionView>) -> Result<Option<Constant>, SqlError> {
+fn constant_call(call: &Function, view: &Arc<SessionView>) -> SqlResult<Option<Constant>> {
     match &call.args {
         // For example `now()`, which is computed for each new row.
         FunctionArguments::List(list) if list.args.is_empty() => {

@@ -11,13 +11,10 @@ use grammar::utility::event_trigger::EventTriggerCommand;
 use grammar::utility::role::RoleName;
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn event_trigger(
-        &mut self,
-        command: &EventTriggerCommand,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn event_trigger(&mut self, command: &EventTriggerCommand) -> SqlResult<()> {
         match command {
             EventTriggerCommand::Create { name, event, filters, function } => {
                 self.create_event_trigger(name, event, filters, function).await
@@ -43,7 +40,7 @@ impl Ddl<'_> {
     }
 
     /// OWNER TO.
-    async fn give_event_trigger(&mut self, name: &Ident, to: &RoleName) -> Result<(), SqlError> {
+    async fn give_event_trigger(&mut self, name: &Ident, to: &RoleName) -> SqlResult<()> {
         let found = self.event_trigger_named(name)?;
         self.view().need_owner(found.oid)?;
         let to = self.role_named(to)?;
@@ -63,7 +60,7 @@ impl Ddl<'_> {
         names: &[Ident],
         if_exists: bool,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut named = Vec::new();
         for name in names {
             match self.event_trigger_named(name) {
@@ -84,7 +81,7 @@ impl Ddl<'_> {
         event: &Ident,
         filters: &[(Ident, Vec<String>)],
         function: &ObjectName,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (name, view) = (fold(name), self.view());
 
         // An event trigger runs for commands of all roles.
@@ -108,7 +105,7 @@ impl Ddl<'_> {
         self.create(trigger.into()).await
     }
 
-    fn check_event_trigger_name(&mut self, name: &str) -> Result<(), SqlError> {
+    fn check_event_trigger_name(&mut self, name: &str) -> SqlResult<()> {
         let database = self.shared.database;
         let view = self.view();
         let mut known = view.catalog.event_triggers(database);
@@ -121,7 +118,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn event_function(&mut self, name: &ObjectName) -> Result<Oid, SqlError> {
+    fn event_function(&mut self, name: &ObjectName) -> SqlResult<Oid> {
         let (function, returns) = self.function_of(name, &[])?;
         if returns != oid::EVENT_TRIGGER {
             let message = format!("function {name} must return type event_trigger");
@@ -130,7 +127,7 @@ impl Ddl<'_> {
         Ok(function)
     }
 
-    fn event_trigger_named(&mut self, name: &Ident) -> Result<Arc<EventTrigger>, SqlError> {
+    fn event_trigger_named(&mut self, name: &Ident) -> SqlResult<Arc<EventTrigger>> {
         let (name, database) = (fold(name), self.shared.database);
         let view = self.view();
         let mut all = view.catalog.event_triggers(database);
@@ -144,7 +141,7 @@ impl Ddl<'_> {
         &mut self,
         name: &Ident,
         change: impl FnOnce(&mut EventTrigger),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let found = self.event_trigger_named(name)?;
         self.view().need_owner(found.oid)?;
         let old = self.lock(found.oid).await?;
@@ -157,7 +154,7 @@ impl Ddl<'_> {
     }
 }
 
-fn event_named(name: &str) -> Result<DdlEvent, SqlError> {
+fn event_named(name: &str) -> SqlResult<DdlEvent> {
     match name {
         "ddl_command_start" => Ok(DdlEvent::CommandStart),
         "ddl_command_end" => Ok(DdlEvent::CommandEnd),
@@ -173,7 +170,7 @@ fn event_named(name: &str) -> Result<DdlEvent, SqlError> {
 }
 
 /// The commands that WHEN names.
-fn tags(filters: &[(Ident, Vec<String>)]) -> Result<Vec<String>, SqlError> {
+fn tags(filters: &[(Ident, Vec<String>)]) -> SqlResult<Vec<String>> {
     let wrong = |message: String| Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
     let mut out = Vec::new();
     for (at, (variable, values)) in filters.iter().enumerate() {

@@ -6,11 +6,11 @@ use catalog::{Table, TableKind};
 use query::bind::CatalogView;
 use sqlparser::ast::{ObjectName, ObjectType};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// An existing relation of any kind.
-    pub(crate) fn find(&mut self, name: &ObjectName) -> Result<catalog::Relation, SqlError> {
+    pub(crate) fn find(&mut self, name: &ObjectName) -> SqlResult<catalog::Relation> {
         let (schema, relation) = self.qualified(name)?;
         let view = self.view();
 
@@ -35,11 +35,7 @@ impl Ddl<'_> {
 
     /// False, with a notice, for a missing relation that the statement names with IF EXISTS. Other errors are left to
     /// what looks the relation up.
-    pub(crate) fn is_there(
-        &mut self,
-        name: &ObjectName,
-        if_exists: bool,
-    ) -> Result<bool, SqlError> {
+    pub(crate) fn is_there(&mut self, name: &ObjectName, if_exists: bool) -> SqlResult<bool> {
         match self.find(name) {
             Err(error) if if_exists && is_missing(&error) => {
                 // PostgreSQL's notice does not name the schema.
@@ -51,7 +47,7 @@ impl Ddl<'_> {
     }
 
     /// An existing table that can be changed.
-    pub(crate) fn find_table(&mut self, name: &ObjectName) -> Result<Arc<Table>, SqlError> {
+    pub(crate) fn find_table(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
         let table = self.find_stored(name)?;
         if table.materialized.is_some() {
             let message = format!("\"{}\" is not a table", table.name);
@@ -61,7 +57,7 @@ impl Ddl<'_> {
     }
 
     /// An existing table or materialized view.
-    pub(super) fn find_stored(&mut self, name: &ObjectName) -> Result<Arc<Table>, SqlError> {
+    pub(super) fn find_stored(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
         match self.find(name)? {
             catalog::Relation::Table(table) if table.kind == TableKind::Virtual => {
                 Err(SqlError::new(

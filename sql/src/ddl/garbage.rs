@@ -4,7 +4,7 @@ use super::Ddl;
 use crate::session::errors;
 use base::layout::table_span;
 use catalog::{Garbage, Table, garbage};
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// Leaves the keys of a table, or of one of its indexes, to be deleted after the commit.
@@ -15,11 +15,7 @@ impl Ddl<'_> {
 
     /// Keys of a fenced table are about to be written in transactions of their own: they are
     /// garbage unless this transaction commits.
-    pub(super) async fn answer_for(
-        &mut self,
-        table: &Table,
-        index: Option<u16>,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn answer_for(&mut self, table: &Table, index: Option<u16>) -> SqlResult<()> {
         // The sweeper leaves the keys of fenced tables alone.
         if self.is_own(table.oid) {
             self.fence_own(table.oid).await?;

@@ -19,7 +19,7 @@ use catalog::layout::IndexEntry;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::{Apart, Isolation, Txn, TxnClient};
-use types::SqlError;
+use types::SqlResult;
 
 /// Bytes of rows that are gathered before they are sent.
 const ROW_BYTES: usize = 2 << 20;
@@ -217,7 +217,7 @@ pub(crate) async fn announce(
     tx: &mut Transaction,
     table: &Table,
     load: &mut Load,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     Ddl::new(shared, tx, "").announce(load, table, None).await
 }
 
@@ -240,7 +240,7 @@ impl Ddl<'_> {
         load: &mut Load,
         table: &Table,
         index: Option<u16>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !load.is_full() {
             return Ok(());
         }
@@ -258,7 +258,7 @@ impl Ddl<'_> {
         mut load: Load,
         table: &Table,
         index: Option<u16>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.announce(&mut load, table, index).await?;
         let finished = load.finish(&mut self.tx.txn).await;
         finished.map_err(|error| self.duplicate(table, error))
@@ -269,7 +269,7 @@ impl Ddl<'_> {
         load: &mut Load,
         table: &Table,
         index: Option<u16>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if load.must_announce() {
             self.answer_for(table, index).await?;
         }

@@ -16,7 +16,7 @@ use sqlparser::ast::{Lock, LockTableMode};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// How long NOWAIT waits to hear from all nodes that none of them uses the table.
 const NOWAIT_PATIENCE: Duration = Duration::from_secs(1);
@@ -26,7 +26,7 @@ pub(crate) async fn lock_tables(
     shared: &Arc<Shared>,
     tx: &mut Transaction,
     lock: &Lock,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let mode = mode_of(lock.lock_mode.as_ref());
 
     // One of these rights is enough, as in PostgreSQL.
@@ -66,7 +66,7 @@ fn mode_of(mode: Option<&LockTableMode>) -> TableLock {
 }
 
 /// A table, or those that a view reads.
-fn tables_of(view: &SessionView, found: Relation) -> Result<Vec<Arc<Table>>, SqlError> {
+fn tables_of(view: &SessionView, found: Relation) -> SqlResult<Vec<Arc<Table>>> {
     let (name, kind) = match &found {
         Relation::Table(table) => return Ok(vec![table.clone()]),
         Relation::View(of) => {
@@ -84,12 +84,7 @@ fn tables_of(view: &SessionView, found: Relation) -> Result<Vec<Arc<Table>>, Sql
 
 impl Ddl<'_> {
     /// Partitions, and tables that inherit from this one.
-    async fn lock_below(
-        &mut self,
-        table: &Table,
-        lock: TableLock,
-        nowait: bool,
-    ) -> Result<(), SqlError> {
+    async fn lock_below(&mut self, table: &Table, lock: TableLock, nowait: bool) -> SqlResult<()> {
         let mut below = table.children.clone();
         let mut at = 0;
         while let Some(oid) = below.get(at).copied() {
@@ -111,7 +106,7 @@ impl Ddl<'_> {
         table: &Table,
         lock: TableLock,
         nowait: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // No other session can use a temporary table, or one that this transaction has made.
         if table.kind != TableKind::Ordinary || self.is_own(table.oid) {
             return Ok(());

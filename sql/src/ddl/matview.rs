@@ -9,14 +9,14 @@ use crate::session::planning::plan_view;
 use catalog::{Column, Index, IndexColumn, Materialized, Oid, Relation, Table, View, ViewColumn};
 use sqlparser::ast::{AlterViewOperation, CreateTableOptions, CreateView, ObjectName, SqlOption};
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// CREATE MATERIALIZED VIEW; the command tag.
     pub(super) async fn create_materialized_view(
         &mut self,
         create: &CreateView,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         const TAG: &str = "CREATE MATERIALIZED VIEW";
         let (schema, name) = self.schema_for(&create.name, false).await?;
         if self.exists_already(schema.oid, &name, create.if_not_exists)? {
@@ -60,7 +60,7 @@ impl Ddl<'_> {
         &mut self,
         found: &Relation,
         operation: &AlterViewOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match operation {
             AlterViewOperation::RenameTo { new_name } => {
                 self.rename_relation(found, simple(new_name)).await
@@ -92,7 +92,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         is_concurrent: bool,
         with_data: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let table = self.find_stored(name)?;
         let Some(materialized) = &table.materialized else {
             let message = format!("\"{}\" is not a materialized view", table.name);
@@ -127,7 +127,7 @@ impl Ddl<'_> {
         table: &Table,
         materialized: &Materialized,
         with_data: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !with_data {
             return Err(SqlError::new(
                 sqlstate::SYNTAX_ERROR,
@@ -158,7 +158,7 @@ impl Ddl<'_> {
     }
 
     /// Whether an index is for all rows. The condition of a partial one may name no column, and hold.
-    async fn has_all_rows(&mut self, table: &Table, index: &Index) -> Result<bool, SqlError> {
+    async fn has_all_rows(&mut self, table: &Table, index: &Index) -> SqlResult<bool> {
         let Some(predicate) = &index.predicate else { return Ok(true) };
         if !grammar::referenced_columns(predicate).is_empty() {
             return Ok(false);
@@ -174,7 +174,7 @@ impl Ddl<'_> {
     }
 
     /// Writes the rows of its query into an empty materialised view.
-    async fn fill(&mut self, table: &Arc<Table>) -> Result<u64, SqlError> {
+    async fn fill(&mut self, table: &Arc<Table>) -> SqlResult<u64> {
         let Some(definition) = defining_view(table) else { return Ok(0) };
 
         // The query may do what the owner of the view may, whichever role runs REFRESH.
@@ -184,7 +184,7 @@ impl Ddl<'_> {
         filled
     }
 
-    async fn fill_from(&mut self, table: &Arc<Table>, definition: &View) -> Result<u64, SqlError> {
+    async fn fill_from(&mut self, table: &Arc<Table>, definition: &View) -> SqlResult<u64> {
         let settings = self.shared.settings();
         let planned = plan_view(&self.view(), definition, &settings)?;
         self.copy_rows(table, Arc::new(planned)).await

@@ -98,7 +98,7 @@ use grammar::Utility;
 use query::bind::{BindContext, Stored};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
-use types::{Severity, SqlError, SqlType, sqlstate};
+use types::{Severity, SqlError, SqlResult, SqlType, sqlstate};
 
 /// One DDL statement at work.
 pub(crate) struct Ddl<'a> {
@@ -122,7 +122,7 @@ pub(crate) async fn run(
     tx: &mut Transaction,
     statement: &Statement,
     sql: &str,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     Ddl::new(shared, tx, sql).statement(statement).await
 }
 
@@ -132,7 +132,7 @@ pub(crate) async fn run_utility(
     tx: &mut Transaction,
     utility: &Utility,
     sql: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     Ddl::new(shared, tx, sql).utility(utility).await
 }
 
@@ -172,7 +172,7 @@ impl Ddl<'_> {
     }
 
     /// A fresh OID.
-    pub(crate) async fn new_oid(&self) -> Result<Oid, SqlError> {
+    pub(crate) async fn new_oid(&self) -> SqlResult<Oid> {
         self.shared.engine.new_oid(&self.view.catalog).await
     }
 
@@ -194,7 +194,7 @@ impl Ddl<'_> {
         table: Option<&Table>,
         stored: Stored,
         target: SqlType,
-    ) -> Result<SqlType, SqlError> {
+    ) -> SqlResult<SqlType> {
         let view = self.view();
 
         // Constants may name objects and labels of enums.

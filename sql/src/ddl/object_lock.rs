@@ -5,11 +5,11 @@ use crate::session::errors;
 use crate::session::query::catalog_changed;
 use catalog::{Descriptor, Oid, Table, TableKind, store};
 use std::sync::Arc;
-use types::{BUILT_IN_MAX, SqlError, sqlstate};
+use types::{BUILT_IN_MAX, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Waits for others that are changing the object, and reads it as it is then.
-    pub(crate) async fn lock(&mut self, oid: Oid) -> Result<Descriptor, SqlError> {
+    pub(crate) async fn lock(&mut self, oid: Oid) -> SqlResult<Descriptor> {
         self.check_not_built_in(oid)?;
 
         // A fence that is taken later must not wait for a session that waits for this lock.
@@ -28,7 +28,7 @@ impl Ddl<'_> {
     }
 
     /// Built-in objects have no descriptors that could be changed.
-    fn check_not_built_in(&self, oid: Oid) -> Result<(), SqlError> {
+    fn check_not_built_in(&self, oid: Oid) -> SqlResult<()> {
         let message = match self.view.catalog.object(oid) {
             Some(Descriptor::Table(table)) if table.kind == TableKind::Virtual => {
                 format!("permission denied: \"{}\" is a system catalog", table.name)
@@ -45,7 +45,7 @@ impl Ddl<'_> {
     }
 
     /// Locks a table.
-    pub(crate) async fn lock_table(&mut self, oid: Oid) -> Result<Arc<Table>, SqlError> {
+    pub(crate) async fn lock_table(&mut self, oid: Oid) -> SqlResult<Arc<Table>> {
         match self.lock(oid).await? {
             Descriptor::Table(table) => Ok(table),
             other => Err(SqlError::internal(format!("\"{}\" is not a table", other.name()))),
@@ -54,7 +54,7 @@ impl Ddl<'_> {
 
     /// What a statement still writes to, and what deferred constraints have yet to look at, must not
     /// change before they are done.
-    pub(crate) fn check_settled(&self, command: &str, table: &Table) -> Result<(), SqlError> {
+    pub(crate) fn check_settled(&self, command: &str, table: &Table) -> SqlResult<()> {
         let reason = if self.tx.firing.contains(&table.oid) {
             "it is being used by active queries in this session"
         } else if self.tx.deferred.concerns(table.oid) {

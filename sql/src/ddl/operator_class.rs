@@ -4,7 +4,7 @@ use super::extension;
 use catalog::{IndexMethod, Oid};
 use functions::postgres::recorded;
 use std::sync::LazyLock;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A row of `pg_opclass`.
 struct OperatorClass {
@@ -56,7 +56,7 @@ pub(super) fn operator_class(
     ty: SqlType,
     named: Option<&str>,
     has_extension: &dyn Fn(&str) -> bool,
-) -> Result<Oid, SqlError> {
+) -> SqlResult<Oid> {
     let plain = holds_all_ordered(method, has_extension);
     if plain && named.is_none() && default_class(IndexMethod::Btree, ty) != 0 {
         return Ok(0);

@@ -8,7 +8,7 @@ use crate::session::names::fold;
 use catalog::{Column, Oid, Relation, Table, TableLock};
 use grammar::StorageChange;
 use sqlparser::ast::{Ident, ObjectName, ReplicaIdentity};
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 /// Largest target of SET STATISTICS.
 const TARGET_MAX: i64 = 10_000;
@@ -18,7 +18,7 @@ impl Ddl<'_> {
         &mut self,
         oid: Oid,
         change: &StorageChange<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
 
@@ -53,7 +53,7 @@ impl Ddl<'_> {
     }
 
     /// CLUSTER ON, and SET WITHOUT CLUSTER.
-    fn mark_clustered(&mut self, table: &mut Table, index: Option<&Ident>) -> Result<(), SqlError> {
+    fn mark_clustered(&mut self, table: &mut Table, index: Option<&Ident>) -> SqlResult<()> {
         let found = index.map(|index| self.index_of(table, index)).transpose()?;
         if table.is_partitioned() {
             let message = "cannot mark index clustered in partitioned table";
@@ -70,7 +70,7 @@ impl Ddl<'_> {
         &mut self,
         table: &ObjectName,
         index: Option<&Ident>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let table = self.find_stored(table)?;
         self.view().need_owner(table.oid)?;
 
@@ -95,7 +95,7 @@ impl Ddl<'_> {
         &mut self,
         oid: Oid,
         identity: &ReplicaIdentity,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
 
@@ -116,7 +116,7 @@ impl Ddl<'_> {
     }
 
     /// The index of a table with this name.
-    fn index_of(&mut self, table: &Table, name: &Ident) -> Result<Oid, SqlError> {
+    fn index_of(&mut self, table: &Table, name: &Ident) -> SqlResult<Oid> {
         let name = fold(name);
         let (code, message) = match self.view().catalog.relation(table.schema, &name) {
             Some(Relation::Index(owner, index)) if owner.oid == table.oid => return Ok(*index),
@@ -135,7 +135,7 @@ impl Ddl<'_> {
     }
 
     /// An index that can tell the rows of a table from each other.
-    fn identifying_index(&mut self, table: &Table, name: &Ident) -> Result<Oid, SqlError> {
+    fn identifying_index(&mut self, table: &Table, name: &Ident) -> SqlResult<Oid> {
         let folded = fold(name);
         let wrong = |message: String| SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
         let oid = self.index_of(table, name)?;
@@ -170,7 +170,7 @@ impl Ddl<'_> {
     }
 
     /// A target of SET STATISTICS; -1 is the usual one.
-    pub(super) fn target(&mut self, target: i64) -> Result<i32, SqlError> {
+    pub(super) fn target(&mut self, target: i64) -> SqlResult<i32> {
         if target < -1 {
             let message = format!("statistics target {target} is too low");
             return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
@@ -186,7 +186,7 @@ impl Ddl<'_> {
     }
 }
 
-fn column_named<'a>(table: &'a mut Table, name: &Ident) -> Result<&'a mut Column, SqlError> {
+fn column_named<'a>(table: &'a mut Table, name: &Ident) -> SqlResult<&'a mut Column> {
     let name = fold(name);
     let error = missing_column(&name, &table.name);
     let found = table.columns.iter_mut().find(|c| c.is_visible() && c.name == name);
@@ -199,7 +199,7 @@ fn may_be_long(column: &Column) -> bool {
 }
 
 /// The letter of SET STORAGE.
-fn storage(column: &Column, value: &Ident) -> Result<u8, SqlError> {
+fn storage(column: &Column, value: &Ident) -> SqlResult<u8> {
     let letter = match fold(value).to_lowercase().as_str() {
         "plain" => b'p',
         "external" => b'e',
@@ -221,7 +221,7 @@ fn storage(column: &Column, value: &Ident) -> Result<u8, SqlError> {
 }
 
 /// The letter of SET COMPRESSION.
-fn compression(column: &Column, value: &Ident) -> Result<u8, SqlError> {
+fn compression(column: &Column, value: &Ident) -> SqlResult<u8> {
     if !may_be_long(column) {
         let ty = types::format_type(column.ty.oid, -1);
         let message = format!("column data type {ty} does not support compression");

@@ -8,14 +8,14 @@ use crate::session::names::{fold, parts};
 use catalog::{Descriptor, Header, Oid, Preset, SYSTEM, Setting};
 use grammar::utility::PresetOf;
 use grammar::utility::function::FunctionOption;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn change_preset(
         &mut self,
         of: &PresetOf,
         change: &FunctionOption,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let database = self.database_of(of)?;
 
         // 0 stands for all roles. The settings of ALTER SYSTEM have a number of their own.
@@ -58,7 +58,7 @@ impl Ddl<'_> {
         &mut self,
         settings: &mut Vec<Setting>,
         change: &FunctionOption,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (name, value) = match change {
             // RESET ALL.
             FunctionOption::Reset(None) => {
@@ -95,7 +95,7 @@ impl Ddl<'_> {
     }
 
     /// Removes the settings for sessions of a database that is dropped.
-    pub(super) async fn drop_presets(&mut self, of: Oid) -> Result<(), SqlError> {
+    pub(super) async fn drop_presets(&mut self, of: Oid) -> SqlResult<()> {
         let view = self.view();
         let presets = view.catalog.referencing(of);
         let presets = presets.filter(|object| matches!(object, Descriptor::Preset(_)));
@@ -107,7 +107,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn database_of(&mut self, of: &PresetOf) -> Result<Oid, SqlError> {
+    fn database_of(&mut self, of: &PresetOf) -> SqlResult<Oid> {
         let Some(name) = &of.database else { return Ok(0) };
         let name = fold(name);
         let found = self.view().catalog.database_named(&name).map(|database| database.oid);

@@ -4,7 +4,7 @@ use crate::session::errors;
 use crate::session::shared::Shared;
 use base::Timestamp;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// Announces a change that was committed at this time. `draw`: under which the log of changes has it. Locks that
 /// go after the commit are noted then.
@@ -12,7 +12,7 @@ pub(crate) async fn publish(
     shared: &Arc<Shared>,
     draw: Option<Timestamp>,
     at: Timestamp,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let catalog = shared.engine.catalog();
     let announced = match draw {
         Some(draw) => catalog.publish(draw, at).await,

@@ -5,10 +5,10 @@ use super::{Ddl, fence};
 use crate::session::names::simple;
 use catalog::{Oid, Relation, Table, TableKind, TableLock};
 use grammar::utility::{Reindex, ReindexOf};
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn reindex(&mut self, reindex: &Reindex) -> Result<(), SqlError> {
+    pub(super) async fn reindex(&mut self, reindex: &Reindex) -> SqlResult<()> {
         self.check_reindex(reindex)?;
 
         // PostgreSQL locks the tables meanwhile, so the command ends after those that have locked them.
@@ -23,7 +23,7 @@ impl Ddl<'_> {
     }
 
     /// The tables whose indexes are meant.
-    fn reindexed(&mut self, reindex: &Reindex) -> Result<Vec<Oid>, SqlError> {
+    fn reindexed(&mut self, reindex: &Reindex) -> SqlResult<Vec<Oid>> {
         Ok(match reindex.of {
             ReindexOf::Index | ReindexOf::Table => match self.find(&reindex.name)? {
                 Relation::Table(table) | Relation::Index(table, _) => vec![table.oid],
@@ -39,7 +39,7 @@ impl Ddl<'_> {
         })
     }
 
-    fn check_reindex(&mut self, reindex: &Reindex) -> Result<(), SqlError> {
+    fn check_reindex(&mut self, reindex: &Reindex) -> SqlResult<()> {
         if let Some(option) = &reindex.unknown {
             let message = format!("unrecognized REINDEX option \"{}\"", option.value);
             return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
@@ -66,7 +66,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn reindex_index(&mut self, reindex: &Reindex) -> Result<(), SqlError> {
+    fn reindex_index(&mut self, reindex: &Reindex) -> SqlResult<()> {
         let found = self.find_any(reindex)?;
         let Relation::Index(table, oid) = &found else {
             let message = format!("\"{}\" is not an index", found.name());
@@ -88,7 +88,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn reindex_table(&mut self, reindex: &Reindex) -> Result<(), SqlError> {
+    fn reindex_table(&mut self, reindex: &Reindex) -> SqlResult<()> {
         let found = self.find_any(reindex)?;
         let Relation::Table(table) = &found else {
             let message = format!("\"{}\" is not a table or materialized view", found.name());
@@ -106,7 +106,7 @@ impl Ddl<'_> {
     }
 
     /// The table or index that is named; those of `pg_catalog` are always made anew together.
-    fn find_any(&mut self, reindex: &Reindex) -> Result<Relation, SqlError> {
+    fn find_any(&mut self, reindex: &Reindex) -> SqlResult<Relation> {
         let found = self.find(&reindex.name)?;
         let is_catalog = match &found {
             Relation::Table(table) | Relation::Index(table, _) => table.kind == TableKind::Virtual,
@@ -146,7 +146,7 @@ impl Ddl<'_> {
 
     /// Fails inside a transaction block and inside a function. Commands that depend on what they are about to be
     /// refused there ask here.
-    pub(super) fn check_alone(&self, command: &str) -> Result<(), SqlError> {
+    pub(super) fn check_alone(&self, command: &str) -> SqlResult<()> {
         let place = if !self.tx.calls.is_empty() {
             "be executed from a function"
         } else if !self.tx.can_end {

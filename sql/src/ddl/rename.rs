@@ -5,10 +5,10 @@ use super::columns::{check_column_name, constraint_exists, has_constraint};
 use crate::session::errors::name_taken;
 use crate::session::quote;
 use catalog::{ColumnId, NameKind, Oid, Table};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn rename_table(&mut self, oid: Oid, name: String) -> Result<(), SqlError> {
+    pub(super) async fn rename_table(&mut self, oid: Oid, name: String) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
         new.name = name;
@@ -20,7 +20,7 @@ impl Ddl<'_> {
         oid: Oid,
         from: &str,
         to: String,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let id = old.column_named(from).ok_or_else(|| missing_column(from))?.id;
         check_column_name(&to)?;
@@ -48,7 +48,7 @@ impl Ddl<'_> {
         oid: Oid,
         from: &str,
         to: String,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         if !has_constraint(&old, from) {
             return Err(SqlError::new(
@@ -77,7 +77,7 @@ impl Ddl<'_> {
         table: &Table,
         name: &str,
         has_index: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The index is a relation, whose name no other one of the schema may have.
         if has_index && self.view().catalog.relation(table.schema, name).is_some() {
             return Err(name_taken(NameKind::Relation, name));

@@ -10,7 +10,7 @@ use catalog::{Index, RowWriter, Table};
 use query::exec::{ExecError, ExecResult, Kv, RowExpr};
 use std::sync::Arc;
 use txn::TxnScan;
-use types::{Datum, Settings, SqlError, SqlType};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 
 /// About how many bytes are read, and written in one transaction, at a time.
 pub(super) const CHUNK_BYTES: u64 = 2 << 20;
@@ -25,7 +25,7 @@ pub(super) trait RowChange: Send {
 pub(super) type Changed<'a> = BoxFuture<'a, ExecResult<Vec<Datum>>>;
 
 /// A row that is there at once.
-pub(super) fn changed<'a>(row: Result<Vec<Datum>, SqlError>) -> Changed<'a> {
+pub(super) fn changed<'a>(row: SqlResult<Vec<Datum>>) -> Changed<'a> {
     Box::pin(std::future::ready(row.map_err(ExecError::from)))
 }
 
@@ -46,7 +46,7 @@ impl Ddl<'_> {
         old: &Arc<Table>,
         new: &Table,
         change: &mut dyn RowChange,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let reader = RowReader::new(old)?;
         let schema = self.schema_name(new);
         let mut fresh = self.fresh_reader(old);
@@ -92,7 +92,7 @@ impl Ddl<'_> {
     }
 
     /// Gives the table new storage; the old goes away once the transaction is committed.
-    pub(super) async fn move_storage(&mut self, table: &mut Table) -> Result<(), SqlError> {
+    pub(super) async fn move_storage(&mut self, table: &mut Table) -> SqlResult<()> {
         self.abandon(table, None);
         table.storage_id = self.new_oid().await?;
         self.note_storage(table.storage_id);
@@ -117,7 +117,7 @@ impl Ddl<'_> {
     }
 }
 
-fn check_not_null(schema: &str, table: &Table, row: &[Datum]) -> Result<(), SqlError> {
+fn check_not_null(schema: &str, table: &Table, row: &[Datum]) -> SqlResult<()> {
     for (column, value) in table.columns.iter().zip(row) {
         if column.is_not_null && !column.is_dropped && matches!(value, Datum::Null) {
             return Err(contains_nulls(schema, table, &column.name));

@@ -6,7 +6,7 @@ use catalog::acl::right;
 use catalog::{Schema, Table};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// The name of the schema that a table is in.
@@ -16,10 +16,7 @@ impl Ddl<'_> {
     }
 
     /// Schema and name of a relation that is named.
-    pub(crate) fn qualified(
-        &self,
-        name: &ObjectName,
-    ) -> Result<(Option<String>, String), SqlError> {
+    pub(crate) fn qualified(&self, name: &ObjectName) -> SqlResult<(Option<String>, String)> {
         qualified(name, &self.shared.database_name)
     }
 
@@ -28,7 +25,7 @@ impl Ddl<'_> {
         &mut self,
         name: &ObjectName,
         is_temporary: bool,
-    ) -> Result<(Arc<Schema>, String), SqlError> {
+    ) -> SqlResult<(Arc<Schema>, String)> {
         let (schema, name) = self.qualified(name)?;
         let own = self.shared.temp_schema_name();
         let is_other = |schema: &String| schema != "pg_temp" && *schema != own;
@@ -62,7 +59,7 @@ impl Ddl<'_> {
     }
 
     /// The schema of this name, or the first one of the search path.
-    fn schema_to_fill(&mut self, name: Option<&str>) -> Result<Arc<Schema>, SqlError> {
+    fn schema_to_fill(&mut self, name: Option<&str>) -> SqlResult<Arc<Schema>> {
         let view = self.view();
         match name {
             Some(schema) => view.schema_named(schema).cloned().ok_or_else(|| {

@@ -8,7 +8,7 @@ use crate::session::{internal, quote};
 use catalog::{Relation, Table};
 use grammar::utility::rule::CreateRule;
 use sqlparser::ast::{CreateView, Ident, Query, Statement, ViewColumnDef};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// ON SELECT: it makes a view of a table without rows, or gives a view another query.
@@ -16,7 +16,7 @@ impl Ddl<'_> {
         &mut self,
         create: &CreateRule,
         relation: &Relation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let query = selected_query(create)?;
 
         let name = relation.name();
@@ -48,7 +48,7 @@ impl Ddl<'_> {
     }
 
     /// Only a table without anything of its own can become a view.
-    async fn check_convertible(&mut self, table: &Table) -> Result<(), SqlError> {
+    async fn check_convertible(&mut self, table: &Table) -> SqlResult<()> {
         let name = &table.name;
         let wrong = |message| Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
         if table.is_partitioned() {
@@ -79,7 +79,7 @@ impl Ddl<'_> {
 }
 
 /// The query of a rule ON SELECT.
-fn selected_query(create: &CreateRule) -> Result<&Query, SqlError> {
+fn selected_query(create: &CreateRule) -> SqlResult<&Query> {
     // For PostgreSQL this rule is another way to write CREATE VIEW, so it is one SELECT.
     let [action] = create.actions.as_slice() else {
         return Err(match create.actions.len() {
@@ -111,7 +111,7 @@ fn equal_view(
     create: &CreateRule,
     query: &Query,
     columns: &[(String, SqlType)],
-) -> Result<CreateView, SqlError> {
+) -> SqlResult<CreateView> {
     let Statement::CreateView(mut view) = grammar::parse_statement("CREATE VIEW v AS SELECT 1")?
     else {
         return Err(SqlError::internal("CREATE VIEW is another statement"));

@@ -3,10 +3,10 @@
 use super::Ddl;
 use crate::session::classify::command_name;
 use sqlparser::ast::Statement;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
-    pub(super) async fn statement(&mut self, statement: &Statement) -> Result<String, SqlError> {
+    pub(super) async fn statement(&mut self, statement: &Statement) -> SqlResult<String> {
         match statement {
             // Arms that return have a command tag of their own, such as `SELECT 3`.
             Statement::CreateTable(create) if create.query.is_some() => {
@@ -48,7 +48,7 @@ impl Ddl<'_> {
     }
 
     /// Statements on extensions, and on what these bring along: operators and their classes.
-    async fn extension_statement(&mut self, statement: &Statement) -> Result<(), SqlError> {
+    async fn extension_statement(&mut self, statement: &Statement) -> SqlResult<()> {
         match statement {
             Statement::CreateExtension(create) => self.create_extension(create).await?,
             Statement::DropExtension(drop) => self.drop_extensions(drop).await?,

@@ -12,7 +12,7 @@ use query::bind::{self, BindContext, StoredPart};
 use sqlparser::ast::Expr;
 use std::ops::Range;
 use std::sync::Arc;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Ddl<'_> {
     /// The text under which an expression is kept that was checked before. `table`: whose columns it
@@ -22,7 +22,7 @@ impl Ddl<'_> {
         expr: &Expr,
         table: Option<&Table>,
         target: SqlType,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         self.kept_text(expr, |context| bind::parts_of(table, Some(target), context))
     }
 
@@ -31,7 +31,7 @@ impl Ddl<'_> {
         &mut self,
         condition: &Expr,
         table: &Arc<Table>,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         self.kept_text(condition, |context| bind::parts_of_condition(table, context))
     }
 
@@ -41,7 +41,7 @@ impl Ddl<'_> {
         &mut self,
         (one, its_table): (&str, &Table),
         (other, other_table): (&str, &Table),
-    ) -> Result<bool, SqlError> {
+    ) -> SqlResult<bool> {
         let view = self.view();
         let one = expression_text(&view, one, Some(its_table), false)?;
         Ok(one == expression_text(&view, other, Some(other_table), false)?)
@@ -50,8 +50,8 @@ impl Ddl<'_> {
     pub(in crate::ddl) fn kept_text(
         &mut self,
         expr: &Expr,
-        parts_of: impl FnOnce(&BindContext<'_>) -> Result<Vec<(Range<usize>, StoredPart)>, SqlError>,
-    ) -> Result<String, SqlError> {
+        parts_of: impl FnOnce(&BindContext<'_>) -> SqlResult<Vec<(Range<usize>, StoredPart)>>,
+    ) -> SqlResult<String> {
         // Parentheses around the whole say nothing, and equal expressions are known by equal texts.
         let mut expr = expr;
         while let Expr::Nested(inner) = expr {

@@ -10,11 +10,11 @@ use catalog::acl::right;
 use catalog::{CatalogSnapshot, Descriptor, OnCommit, Schema, Table};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// The session's schema for temporary tables, made when there is none yet.
-    pub(super) async fn temporary_schema(&mut self) -> Result<Arc<Schema>, SqlError> {
+    pub(super) async fn temporary_schema(&mut self) -> SqlResult<Arc<Schema>> {
         let name = self.shared.temp_schema_name();
         match self.view().schema_named(&name).cloned() {
             Some(schema) => Ok(schema),
@@ -33,10 +33,7 @@ impl Ddl<'_> {
 }
 
 /// Does what ON COMMIT says of temporary tables, as the last part of a transaction.
-pub(crate) async fn end_temporary(
-    shared: &Arc<Shared>,
-    tx: &mut Transaction,
-) -> Result<(), SqlError> {
+pub(crate) async fn end_temporary(shared: &Arc<Shared>, tx: &mut Transaction) -> SqlResult<()> {
     // Few sessions have such tables.
     if !shared.has_commit_actions.load(Ordering::Relaxed) {
         return Ok(());
@@ -79,7 +76,7 @@ fn is_written(tx: &Transaction, catalog: &CatalogSnapshot, table: &Table) -> boo
 }
 
 /// Rows must not stay without those that they refer to.
-fn check_emptied_together(catalog: &CatalogSnapshot, table: &Table) -> Result<(), SqlError> {
+fn check_emptied_together(catalog: &CatalogSnapshot, table: &Table) -> SqlResult<()> {
     for object in catalog.referencing(table.oid) {
         let Descriptor::Table(child) = object else { continue };
         let refers = child.foreign_keys.iter().any(|key| key.references == table.oid);
@@ -96,7 +93,7 @@ fn check_emptied_together(catalog: &CatalogSnapshot, table: &Table) -> Result<()
 
 impl Session {
     /// Drops the session's temporary tables.
-    pub(crate) async fn drop_temporary_schema(&mut self) -> Result<(), SqlError> {
+    pub(crate) async fn drop_temporary_schema(&mut self) -> SqlResult<()> {
         let name = self.shared().temp_schema_name();
         let Some(schema) = self.view().schema_named(&name).cloned() else { return Ok(()) };
         let shared = self.shared().clone();

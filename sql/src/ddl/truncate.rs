@@ -6,10 +6,10 @@ use catalog::{Descriptor, Oid, Statistics, Table, TableLock, TriggerTiming, stat
 use query::bind::CatalogView;
 use sqlparser::ast::{CascadeOption, Truncate, TruncateIdentityOption};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn truncate(&mut self, truncate: &Truncate) -> Result<(), SqlError> {
+    pub(super) async fn truncate(&mut self, truncate: &Truncate) -> SqlResult<()> {
         let mut tables = self.named_tables(truncate)?;
 
         // `TRUNCATE a, b` may name a table and what refers to it, so this waits for the whole list.
@@ -36,7 +36,7 @@ impl Ddl<'_> {
     }
 
     /// The tables that the statement names, with those below them.
-    fn named_tables(&mut self, truncate: &Truncate) -> Result<Vec<Arc<Table>>, SqlError> {
+    fn named_tables(&mut self, truncate: &Truncate) -> SqlResult<Vec<Arc<Table>>> {
         let mut tables: Vec<Arc<Table>> = Vec::new();
         for target in &truncate.table_names {
             match self.find_table(&target.name) {
@@ -74,7 +74,7 @@ impl Ddl<'_> {
         }
     }
 
-    pub(super) async fn truncate_table(&mut self, oid: Oid, restart: bool) -> Result<(), SqlError> {
+    pub(super) async fn truncate_table(&mut self, oid: Oid, restart: bool) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
 
@@ -93,7 +93,7 @@ impl Ddl<'_> {
     }
 
     /// RESTART IDENTITY: the sequences of a table begin anew.
-    async fn restart_sequences(&mut self, oid: Oid) -> Result<(), SqlError> {
+    async fn restart_sequences(&mut self, oid: Oid) -> SqlResult<()> {
         let owned: Vec<Oid> = self
             .view()
             .catalog
@@ -120,11 +120,7 @@ impl Ddl<'_> {
     }
 
     /// Tables whose foreign keys point to one of these have to be truncated with them.
-    fn add_referencing(
-        &mut self,
-        tables: &mut Vec<Arc<Table>>,
-        cascade: bool,
-    ) -> Result<(), SqlError> {
+    fn add_referencing(&mut self, tables: &mut Vec<Arc<Table>>, cascade: bool) -> SqlResult<()> {
         let view = self.view();
         let mut at = 0;
 
@@ -162,7 +158,7 @@ impl Ddl<'_> {
         &mut self,
         other: &Arc<Table>,
         tables: &mut Vec<Arc<Table>>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The rows of a partitioned table are in its partitions.
         let mut added = vec![other.clone()];
         if other.is_partitioned() {

@@ -5,16 +5,12 @@ use super::data_type::Found;
 use catalog::{Attribute, Column, Table, Type, TypeBody};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Gives a new table the columns of its type. They count as inherited until [`Ddl::own_columns`], so that
     /// definitions of the statement are joined with them.
-    pub(super) fn typed_columns(
-        &mut self,
-        table: &mut Table,
-        name: &ObjectName,
-    ) -> Result<(), SqlError> {
+    pub(super) fn typed_columns(&mut self, table: &mut Table, name: &ObjectName) -> SqlResult<()> {
         let (ty, fields) = self.row_type_named(name)?;
         table.of_type = ty.oid;
         for field in &fields {
@@ -24,10 +20,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn row_type_named(
-        &mut self,
-        name: &ObjectName,
-    ) -> Result<(Arc<Type>, Vec<Attribute>), SqlError> {
+    fn row_type_named(&mut self, name: &ObjectName) -> SqlResult<(Arc<Type>, Vec<Attribute>)> {
         if let Found::Type(ty) = self.find_type(name)?
             && let TypeBody::Composite(body) = &ty.body
         {
@@ -44,7 +37,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Table,
         of: Option<&ObjectName>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.view().need_owner(table.oid)?;
         let of_type = match of {
             Some(name) => {
@@ -76,7 +69,7 @@ pub(super) fn own_columns(table: &mut Table) {
 }
 
 /// Columns of a typed table change with its type alone.
-pub(super) fn check_change(table: &Table, operation: &AlterTableOperation) -> Result<(), SqlError> {
+pub(super) fn check_change(table: &Table, operation: &AlterTableOperation) -> SqlResult<()> {
     if table.of_type == 0 {
         return Ok(());
     }
@@ -98,7 +91,7 @@ pub(super) fn check_change(table: &Table, operation: &AlterTableOperation) -> Re
 }
 
 /// The table has the fields of the type, in their order, and no other columns.
-fn check_columns(table: &Table, fields: &[Attribute]) -> Result<(), SqlError> {
+fn check_columns(table: &Table, fields: &[Attribute]) -> SqlResult<()> {
     let wrong = |message| Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
 
     // Rows of the table are values of the type, so the order of the columns counts.

@@ -8,7 +8,7 @@ use base::codec::Direction;
 use catalog::{Index, IndexColumn, Oid, Relation, Table};
 use sqlparser::ast::ConstraintUsingIndex;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn adopt_index(
@@ -16,7 +16,7 @@ impl Ddl<'_> {
         oid: Oid,
         using: &ConstraintUsingIndex,
         is_primary: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         if old.is_partitioned() {
             let message =
@@ -57,7 +57,7 @@ impl Ddl<'_> {
         mut table: Table,
         name: String,
         index: Index,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         table.indexes.retain(|other| other.oid != index.oid);
         self.add_primary_key(&mut table, name, index.columns, index.include).await?;
 
@@ -71,7 +71,7 @@ impl Ddl<'_> {
     }
 
     /// An index that can be a constraint of the table.
-    fn usable_index(&mut self, table: &Table, name: &str) -> Result<Index, SqlError> {
+    fn usable_index(&mut self, table: &Table, name: &str) -> SqlResult<Index> {
         let view = self.view();
 
         // PostgreSQL asks first whether there is such an index at all, then whose it is.

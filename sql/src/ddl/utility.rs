@@ -5,11 +5,11 @@ use crate::session::names::fold;
 use catalog::Relation;
 use grammar::Utility;
 use sqlparser::ast::{Ident, ObjectName};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Runs such a statement.
-    pub(super) async fn utility(&mut self, utility: &Utility) -> Result<(), SqlError> {
+    pub(super) async fn utility(&mut self, utility: &Utility) -> SqlResult<()> {
         match utility {
             Utility::CreateSchema { name, owner, if_not_exists, elements } => {
                 let names = (name.as_ref(), owner.as_ref());
@@ -49,7 +49,7 @@ impl Ddl<'_> {
     }
 
     /// Types, triggers, functions and casts.
-    async fn change_code(&mut self, utility: &Utility) -> Result<(), SqlError> {
+    async fn change_code(&mut self, utility: &Utility) -> SqlResult<()> {
         match utility {
             Utility::CreateBaseType { name, options } => {
                 self.create_base_type(name, options).await?
@@ -86,7 +86,7 @@ impl Ddl<'_> {
     }
 
     /// Changes of tables, indexes, sequences and materialised views.
-    async fn change_relation(&mut self, utility: &Utility) -> Result<(), SqlError> {
+    async fn change_relation(&mut self, utility: &Utility) -> SqlResult<()> {
         match utility {
             Utility::AlterSequence { name, if_exists, options, restart } => {
                 self.alter_sequence(name, *if_exists, options, *restart).await?
@@ -126,7 +126,7 @@ impl Ddl<'_> {
     }
 
     /// Changes of indexes, and of relations of all kinds.
-    async fn change_index(&mut self, utility: &Utility) -> Result<(), SqlError> {
+    async fn change_index(&mut self, utility: &Utility) -> SqlResult<()> {
         match utility {
             Utility::AlterIndex { name, if_exists, change } => {
                 if self.is_there(name, *if_exists)? {
@@ -161,7 +161,7 @@ impl Ddl<'_> {
     }
 
     /// COMMENT ON what `sqlparser` does not know.
-    async fn change_comment(&mut self, utility: &Utility) -> Result<(), SqlError> {
+    async fn change_comment(&mut self, utility: &Utility) -> SqlResult<()> {
         match utility {
             Utility::CommentOnTrigger { name, table, text } => {
                 self.comment_on_trigger(name, table, text.clone()).await?
@@ -186,7 +186,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         if_exists: bool,
         to: &Ident,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !self.is_there(name, if_exists)? {
             return Ok(());
         }
@@ -199,7 +199,7 @@ impl Ddl<'_> {
     }
 }
 
-fn check_sequence(found: &Relation) -> Result<(), SqlError> {
+fn check_sequence(found: &Relation) -> SqlResult<()> {
     match found {
         Relation::Sequence(_) => Ok(()),
         other => {

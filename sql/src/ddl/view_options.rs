@@ -3,14 +3,14 @@
 use crate::session::names::{fold, simple};
 use catalog::{CheckOption, View};
 use sqlparser::ast::{Ident, SqlOption};
-use types::{Settings, SqlError, SqlType, sqlstate};
+use types::{Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Options that are true or false: whether conditions from outside may see rows that the view leaves out,
 /// and whether its tables are read as the role that runs the statement.
 const FLAGS: [&str; 2] = ["security_barrier", "security_invoker"];
 
 /// Sets options of a view.
-pub(super) fn set(view: &mut View, options: &[SqlOption]) -> Result<(), SqlError> {
+pub(super) fn set(view: &mut View, options: &[SqlOption]) -> SqlResult<()> {
     for option in options {
         let (name, value) = match option {
             SqlOption::KeyValue { key, value } => (simple(key), value.to_string()),
@@ -49,7 +49,7 @@ pub(super) fn set(view: &mut View, options: &[SqlOption]) -> Result<(), SqlError
 }
 
 /// Takes options of a view back.
-pub(super) fn reset(view: &mut View, options: &[Ident]) -> Result<(), SqlError> {
+pub(super) fn reset(view: &mut View, options: &[Ident]) -> SqlResult<()> {
     for name in options.iter().map(fold) {
         match name.as_str() {
             "check_option" => view.check_option = None,
@@ -68,7 +68,7 @@ fn unknown(name: &str) -> SqlError {
     SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
-fn check_option(value: &str) -> Result<CheckOption, SqlError> {
+fn check_option(value: &str) -> SqlResult<CheckOption> {
     match value {
         "local" => Ok(CheckOption::Local),
         "cascaded" => Ok(CheckOption::Cascaded),

@@ -4,11 +4,11 @@ use super::Ddl;
 use crate::session::errors;
 use catalog::{Descriptor, Oid, Table, store};
 use std::sync::Arc;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// Writes a new object of the session's role.
-    pub(crate) async fn create(&mut self, mut descriptor: Descriptor) -> Result<(), SqlError> {
+    pub(crate) async fn create(&mut self, mut descriptor: Descriptor) -> SqlResult<()> {
         self.own(&mut descriptor);
         self.create_owned(descriptor).await
     }
@@ -26,10 +26,7 @@ impl Ddl<'_> {
     }
 
     /// Writes a new object that has its owner already.
-    pub(crate) async fn create_owned(
-        &mut self,
-        mut descriptor: Descriptor,
-    ) -> Result<(), SqlError> {
+    pub(crate) async fn create_owned(&mut self, mut descriptor: Descriptor) -> SqlResult<()> {
         self.number_parts(&mut descriptor).await?;
         self.add_to_extension(&mut descriptor);
         self.note_needs(&mut descriptor);
@@ -50,7 +47,7 @@ impl Ddl<'_> {
     }
 
     /// Gives an OID to each part that has none yet: defaults, row types.
-    async fn number_parts(&self, descriptor: &mut Descriptor) -> Result<(), SqlError> {
+    async fn number_parts(&self, descriptor: &mut Descriptor) -> SqlResult<()> {
         for place in descriptor.unnumbered() {
             *place = self.new_oid().await?;
         }
@@ -68,11 +65,7 @@ impl Ddl<'_> {
     }
 
     /// Replaces a locked object.
-    pub(crate) async fn replace(
-        &mut self,
-        old: &Descriptor,
-        new: Descriptor,
-    ) -> Result<(), SqlError> {
+    pub(crate) async fn replace(&mut self, old: &Descriptor, new: Descriptor) -> SqlResult<()> {
         self.put(old, new).await.map(|_| ())
     }
 
@@ -81,7 +74,7 @@ impl Ddl<'_> {
         &mut self,
         old: &Descriptor,
         mut new: Descriptor,
-    ) -> Result<Descriptor, SqlError> {
+    ) -> SqlResult<Descriptor> {
         self.number_parts(&mut new).await?;
         self.note_needs(&mut new);
         let replaced = store::replace(&mut self.tx.txn, &mut self.tx.changes, old, new).await;
@@ -94,7 +87,7 @@ impl Ddl<'_> {
         &mut self,
         old: &Arc<Table>,
         mut new: Table,
-    ) -> Result<Arc<Table>, SqlError> {
+    ) -> SqlResult<Arc<Table>> {
         // The hidden column of an expression goes with the last index that needs it.
         new.drop_unused_computed();
         match self.put(&Descriptor::Table(old.clone()), new.into()).await? {

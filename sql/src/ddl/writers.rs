@@ -7,11 +7,11 @@ use super::Ddl;
 use crate::session::query::catalog_changed;
 use catalog::{Table, TableKind};
 use sqlparser::ast::AlterTableOperation;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// Waits for transactions that have written to the table, and lets no others write until this one ends.
-    pub(super) async fn keep_writers_out(&mut self, table: &Table) -> Result<(), SqlError> {
+    pub(super) async fn keep_writers_out(&mut self, table: &Table) -> SqlResult<()> {
         // No other session can write to a temporary table.
         if table.kind != TableKind::Ordinary || self.tx.fences.has(table.oid) {
             return Ok(());
@@ -29,7 +29,7 @@ impl Ddl<'_> {
     }
 
     /// The same for a table and all those that hold rows of it.
-    pub(super) async fn keep_writers_out_below(&mut self, table: &Table) -> Result<(), SqlError> {
+    pub(super) async fn keep_writers_out_below(&mut self, table: &Table) -> SqlResult<()> {
         self.keep_writers_out(table).await?;
         match table.kind {
             TableKind::Ordinary => self.fence_all_below(table.oid).await,

@@ -13,7 +13,7 @@ use catalog::CatalogChanges;
 use std::pin::pin;
 use std::sync::Arc;
 use txn::{Isolation, SavepointId, Txn};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// What a rollback in the store does not undo, as it was before a statement.
 struct Before {
@@ -41,7 +41,7 @@ impl Before {
         transaction: &mut Transaction,
         savepoint: SavepointId,
         error: &SqlError,
-    ) -> Result<bool, SqlError> {
+    ) -> SqlResult<bool> {
         let undone = undo_attempt(&mut transaction.txn, savepoint, error).await;
         let keeps_locks =
             undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
@@ -108,7 +108,7 @@ pub(super) async fn attempts<S: RowSink>(
     job: &mut Job<'_>,
     attempt: &mut u32,
     sink: &mut S,
-) -> Result<Done, SqlError> {
+) -> SqlResult<Done> {
     let clock = shared.engine.clock().clone();
     let mark = sink.mark();
 

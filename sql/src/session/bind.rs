@@ -10,9 +10,9 @@ use super::{Field, Format};
 use bytes::Bytes;
 use query::bind;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
-fn check_count(given: usize, wanted: usize, statement: &str) -> Result<(), SqlError> {
+fn check_count(given: usize, wanted: usize, statement: &str) -> SqlResult<()> {
     if given == wanted {
         return Ok(());
     }
@@ -32,7 +32,7 @@ impl Session {
         portal: &str,
         statement: &str,
         params: BindParams,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.note_time();
         let result = self.make_portal(portal, statement, params);
         if result.is_err() {
@@ -41,12 +41,7 @@ impl Session {
         result
     }
 
-    fn make_portal(
-        &mut self,
-        name: &str,
-        statement: &str,
-        bind: BindParams,
-    ) -> Result<(), SqlError> {
+    fn make_portal(&mut self, name: &str, statement: &str, bind: BindParams) -> SqlResult<()> {
         let statement_name = statement;
         let statement = self.statement(statement_name)?;
 
@@ -91,7 +86,7 @@ impl Session {
     fn shape_of(
         &mut self,
         statement: &Arc<Statement>,
-    ) -> Result<(Vec<SqlType>, Option<Arc<[Field]>>), SqlError> {
+    ) -> SqlResult<(Vec<SqlType>, Option<Arc<[Field]>>)> {
         // Clients need not declare the types of parameters: the plan tells them.
         if statement.class == Class::Plan {
             let planned = statement.plan(&self.view(), &self.settings())?;
@@ -108,7 +103,7 @@ impl Session {
         portal: &str,
         types: &[SqlType],
         bind: &BindParams,
-    ) -> Result<Arc<[Datum]>, SqlError> {
+    ) -> SqlResult<Arc<[Datum]>> {
         let settings = self.settings();
         let mut out = Vec::with_capacity(types.len());
         for (i, (ty, value)) in types.iter().zip(&bind.params).enumerate() {
@@ -140,12 +135,7 @@ impl Session {
 
     /// A text of the binary format in UTF-8, if it came in another character set. The protocol has converted those of
     /// the text format; here it does not know the types.
-    fn binary_text(
-        &self,
-        ty: SqlType,
-        format: Format,
-        bytes: &Bytes,
-    ) -> Result<Option<Bytes>, SqlError> {
+    fn binary_text(&self, ty: SqlType, format: Format, bytes: &Bytes) -> SqlResult<Option<Bytes>> {
         // ASCII is the same in all character sets.
         if format == Format::Text || bytes.is_ascii() {
             return Ok(None);
@@ -168,14 +158,14 @@ fn decode_param(
     format: Format,
     bytes: &Bytes,
     settings: &types::Settings,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     match format {
         Format::Binary => types::binary::decode(ty, bytes),
         Format::Text => types::text::parse(ty, text_of(bytes)?, settings),
     }
 }
 
-fn text_of(bytes: &[u8]) -> Result<&str, SqlError> {
+fn text_of(bytes: &[u8]) -> SqlResult<&str> {
     let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
     text.ok_or_else(|| invalid_utf8(bytes))
 }
@@ -208,7 +198,7 @@ fn in_parameter(mut error: SqlError, portal: &str, index: usize, text: Option<&B
     error.with_context(context)
 }
 
-fn check_result_formats(formats: &[Format], fields: Option<&[Field]>) -> Result<(), SqlError> {
+fn check_result_formats(formats: &[Format], fields: Option<&[Field]>) -> SqlResult<()> {
     let columns = fields.map_or(0, <[Field]>::len);
     if formats.len() > 1 && formats.len() != columns {
         return Err(SqlError::new(

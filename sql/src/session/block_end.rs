@@ -7,10 +7,10 @@ use super::session::Session;
 use super::shared::Modes;
 use super::transaction::State;
 use txn::Isolation;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Session {
-    pub(super) async fn commit_block(&mut self, chain: bool) -> Result<&'static str, SqlError> {
+    pub(super) async fn commit_block(&mut self, chain: bool) -> SqlResult<&'static str> {
         // AND CHAIN gives the next transaction the modes of this one.
         let modes = self.chained_modes();
 
@@ -55,7 +55,7 @@ impl Session {
 
     /// PREPARE TRANSACTION: there is no room for any, as in PostgreSQL with its own settings. The block
     /// ends with the error.
-    pub(super) async fn prepare_block(&mut self) -> Result<&'static str, SqlError> {
+    pub(super) async fn prepare_block(&mut self) -> SqlResult<&'static str> {
         // Without a block, PREPARE TRANSACTION warns and answers ROLLBACK, as in PostgreSQL.
         if !matches!(self.state, State::Block(_)) {
             return self.roll_back_block(false).await;
@@ -72,7 +72,7 @@ impl Session {
             .with_hint("Set max_prepared_transactions to a nonzero value."))
     }
 
-    pub(super) async fn roll_back_block(&mut self, chain: bool) -> Result<&'static str, SqlError> {
+    pub(super) async fn roll_back_block(&mut self, chain: bool) -> SqlResult<&'static str> {
         // AND CHAIN gives the next transaction the modes of this one.
         let modes = self.chained_modes();
         match &self.state {
@@ -95,7 +95,7 @@ impl Session {
         Ok("ROLLBACK")
     }
 
-    fn no_transaction(&self, chain: bool, command: &str) -> Result<(), SqlError> {
+    fn no_transaction(&self, chain: bool, command: &str) -> SqlResult<()> {
         if chain {
             return Err(chain_without_block(command));
         }
@@ -111,7 +111,7 @@ impl Session {
         }
     }
 
-    fn chain(&mut self, chain: bool, modes: Option<(Isolation, Modes)>) -> Result<(), SqlError> {
+    fn chain(&mut self, chain: bool, modes: Option<(Isolation, Modes)>) -> SqlResult<()> {
         if !chain {
             return Ok(());
         }

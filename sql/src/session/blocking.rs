@@ -6,11 +6,11 @@ use super::listed_session::SessionInfo;
 use super::transaction_info::Awaited;
 use catalog::{Oid, TableLock};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// The process ids of the sessions for which a session waits, sorted. Sessions of other nodes are 0, as
 /// prepared transactions are in PostgreSQL.
-pub(crate) async fn blockers(engine: &Engine, pid: i32) -> Result<Vec<i32>, SqlError> {
+pub(crate) async fn blockers(engine: &Engine, pid: i32) -> SqlResult<Vec<i32>> {
     let sessions = engine.sessions();
     let Some(waiter) = sessions.iter().find(|session| session.process_id == pid) else {
         return Ok(Vec::new());

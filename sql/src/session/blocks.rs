@@ -10,7 +10,7 @@ use super::transaction::{State, Transaction};
 use super::{RowSink, classify::Class, ending, names};
 use sqlparser::ast::{self, TransactionMode, TransactionModifier};
 use txn::{Isolation, Txn};
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// A transaction under the session's defaults.
@@ -24,7 +24,7 @@ impl Session {
     pub(crate) async fn commit_transaction(
         &mut self,
         transaction: Box<Transaction>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::commit_transaction");
         ending::commit(&self.shared, transaction).await
     }
@@ -39,7 +39,7 @@ impl Session {
         &mut self,
         statement: &ast::Statement,
         sink: &mut S,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let tag = match statement {
             ast::Statement::StartTransaction { modes, begin, modifier, .. } => {
                 refuse_modifier(modifier.as_ref())?;
@@ -82,7 +82,7 @@ impl Session {
         Ok(())
     }
 
-    fn begin_block(&mut self, modes: &[TransactionMode]) -> Result<(), SqlError> {
+    fn begin_block(&mut self, modes: &[TransactionMode]) -> SqlResult<()> {
         match std::mem::take(&mut self.state) {
             State::Idle => {
                 self.state = State::Block(Box::new(self.new_transaction()));
@@ -167,7 +167,7 @@ impl Session {
     }
 
     /// In a failed block only its end is accepted.
-    pub(super) fn check_not_failed(&self, statement: &Statement) -> Result<(), SqlError> {
+    pub(super) fn check_not_failed(&self, statement: &Statement) -> SqlResult<()> {
         let is_end = statement.is_empty()
             || (statement.class == Class::Transaction
                 && matches!(
@@ -198,7 +198,7 @@ pub(super) fn begin(shared: &Shared, guc: &Guc, isolation: Isolation) -> Txn {
     txn
 }
 
-fn refuse_modifier(modifier: Option<&TransactionModifier>) -> Result<(), SqlError> {
+fn refuse_modifier(modifier: Option<&TransactionModifier>) -> SqlResult<()> {
     match modifier {
         None => Ok(()),
         Some(_) => Err(SqlError::new(sqlstate::SYNTAX_ERROR, "syntax error in BEGIN or COMMIT")),

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use std::task::Poll;
 use std::time::Duration;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 const RUNNING: u8 = 0;
 const CANCEL: u8 = 1;
@@ -86,8 +86,8 @@ impl CancelToken {
 pub(super) async fn interruptible<T>(
     token: &CancelToken,
     clock: &Arc<dyn Clock>,
-    work: impl Future<Output = Result<T, SqlError>>,
-) -> Result<T, SqlError> {
+    work: impl Future<Output = SqlResult<T>>,
+) -> SqlResult<T> {
     let mut work = pin!(work);
     let mut timer = token.left(&**clock).map(|left| clock.sleep(left));
     poll_fn(|cx| {
@@ -109,7 +109,7 @@ pub(super) async fn interruptible<T>(
 /// Ends when there is a reason to interrupt the statement.
 pub(super) async fn interruption(token: &CancelToken, clock: &Arc<dyn Clock>) {
     // The caller asks for the reason itself when it gives up.
-    let _ = interruptible(token, clock, std::future::pending::<Result<(), SqlError>>()).await;
+    let _ = interruptible(token, clock, std::future::pending::<SqlResult<()>>()).await;
 }
 
 fn cancelled(message: &str) -> SqlError {

@@ -11,7 +11,7 @@ use base::session_wait::{SessionId, SessionWait};
 use catalog::TableLock;
 use std::sync::Arc;
 use std::time::Duration;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A wait that lasts this long is looked at: PostgreSQL's `deadlock_timeout`.
 pub(crate) const LOOK_AFTER: Duration = Duration::from_secs(1);
@@ -21,7 +21,7 @@ pub(crate) const LOOK_AFTER: Duration = Duration::from_secs(1);
 const CIRCLES_MAX: u32 = 3;
 
 /// Fails if the session waits for itself by way of others.
-pub(crate) async fn check_circle(engine: &Engine, session: u64) -> Result<(), SqlError> {
+pub(crate) async fn check_circle(engine: &Engine, session: u64) -> SqlResult<()> {
     match find_circle(engine, session).await.is_empty() {
         true => Ok(()),
         false => Err(deadlock()),
@@ -34,7 +34,7 @@ pub(crate) async fn check_circle_again(
     engine: &Engine,
     session: u64,
     seen: &mut u32,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let circle = find_circle(engine, session).await;
     if circle.is_empty() {
         *seen = 0;

@@ -8,7 +8,7 @@ use super::{RowSink, advisory, cursors, names, notify};
 use grammar::{ParsedStatement, is_move};
 use sqlparser::ast::{self, DiscardObject, Set};
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// Carries out a statement of the class [`super::classify::Class::Session`].
@@ -20,7 +20,7 @@ impl Session {
         output: Output<'_>,
         alone: bool,
         sink: &mut S,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let tag = match ast {
             ast::Statement::Set(Set::SetTransaction { snapshot: Some(snapshot), .. }) => {
                 let identifier = snapshot.value.clone().into_string().unwrap_or_default();
@@ -58,7 +58,7 @@ impl Session {
         Ok(())
     }
 
-    async fn discard(&mut self, what: &DiscardObject) -> Result<String, SqlError> {
+    async fn discard(&mut self, what: &DiscardObject) -> SqlResult<String> {
         match what {
             DiscardObject::ALL => {
                 if !matches!(self.state, State::Idle) {
@@ -95,7 +95,7 @@ impl Session {
     }
 
     /// Runs a query and keeps its rows.
-    pub(crate) async fn query_rows(&mut self, sql: &str) -> Result<Vec<Vec<Datum>>, SqlError> {
+    pub(crate) async fn query_rows(&mut self, sql: &str) -> SqlResult<Vec<Vec<Datum>>> {
         let sql: Arc<str> = sql.into();
         let parsed = ParsedStatement { ast: grammar::parse_statement(&sql)?, text: 0..sql.len() };
         let statement = Statement::new(sql, parsed, Vec::new());
@@ -117,7 +117,7 @@ pub(crate) struct RowKeeper {
 }
 
 super::sink::forward_sink!(RowKeeper {
-    fn row(&mut self, row: &[Datum]) -> Result<(), SqlError> {
+    fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.rows.push(row.to_vec());
         Ok(())
     }

@@ -14,7 +14,7 @@ use super::transaction::State;
 use super::{Field, Format, RowSink, names};
 use sqlparser::ast::{self, CloseCursor, FetchDirection};
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// DECLARE: the cursor sees what its transaction sees now, whenever it is read.
@@ -23,7 +23,7 @@ impl Session {
         outer: &Statement,
         declarations: &[ast::Declare],
         params: &Arc<[Datum]>,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         let (shared, view, settings) = (self.shared.clone(), self.view(), self.settings());
         let has_block = !matches!(self.state, State::Idle);
         let declaring = Declaring { shared: &shared, view: &view, settings: &settings, has_block };
@@ -49,7 +49,7 @@ impl Session {
         is_move: bool,
         output: Output<'_>,
         sink: &mut S,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let shared = self.shared.clone();
         let Fetched { moved, fields, formats, columns } =
             fetched(self, &shared, name, direction, is_move).await?;
@@ -76,7 +76,7 @@ impl Session {
         Ok(())
     }
 
-    pub(super) async fn finish_held_cursors(&mut self) -> Result<(), SqlError> {
+    pub(super) async fn finish_held_cursors(&mut self) -> SqlResult<()> {
         let shared = self.shared.clone();
         finish_held(self, &shared).await
     }
@@ -88,10 +88,7 @@ pub(super) fn to_hold(shared: &Shared) -> Vec<String> {
 }
 
 /// Runs them to their end: the transaction is about to commit.
-pub(super) async fn finish_held<R: Advances>(
-    reader: &mut R,
-    shared: &Shared,
-) -> Result<(), SqlError> {
+pub(super) async fn finish_held<R: Advances>(reader: &mut R, shared: &Shared) -> SqlResult<()> {
     for name in to_hold(shared) {
         if let Some(mut portal) = shared.portals.take(&name) {
             // Reading moves the cursor, which has to stay where it stands.
@@ -121,7 +118,7 @@ pub(super) async fn fetched<R: Advances>(
     name: &str,
     direction: &FetchDirection,
     is_move: bool,
-) -> Result<Fetched, SqlError> {
+) -> SqlResult<Fetched> {
     let movement = Movement::of(direction)?;
 
     // The portal is taken out while it runs, because its query uses the session.
@@ -144,7 +141,7 @@ pub(super) async fn fetched<R: Advances>(
 }
 
 /// CLOSE; the command tag.
-pub(super) fn close(shared: &Shared, cursor: &CloseCursor) -> Result<String, SqlError> {
+pub(super) fn close(shared: &Shared, cursor: &CloseCursor) -> SqlResult<String> {
     match cursor {
         CloseCursor::All => {
             // Portals that the client has bound by the protocol are not listed, and stay open.

@@ -14,7 +14,7 @@ use ::query::exec::spill::KeptRows;
 use grammar::ParsedStatement;
 use sqlparser::ast::{self, SetExpr};
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// A cursor whose query has not begun.
 pub(super) struct Declared {
@@ -38,7 +38,7 @@ impl Declaring<'_> {
         outer: &Statement,
         declarations: &[ast::Declare],
         params: &Arc<[Datum]>,
-    ) -> Result<Declared, SqlError> {
+    ) -> SqlResult<Declared> {
         let [declare] = declarations else {
             return Err(SqlError::not_supported("DECLARE of several cursors"));
         };
@@ -57,7 +57,7 @@ impl Declaring<'_> {
     }
 
     /// What speaks against the cursor, besides its query.
-    fn check(&self, name: &str, declare: &ast::Declare, planned: &Planned) -> Result<(), SqlError> {
+    fn check(&self, name: &str, declare: &ast::Declare, planned: &Planned) -> SqlResult<()> {
         let wants_hold = declare.hold == Some(true);
 
         // Without a block any cursor without HOLD would end at once.
@@ -148,7 +148,7 @@ impl Declaring<'_> {
         &self,
         outer: &Statement,
         query: &ast::Query,
-    ) -> Result<(Statement, Arc<Planned>, CursorRow), SqlError> {
+    ) -> SqlResult<(Statement, Arc<Planned>, CursorRow)> {
         let statement = |query: ast::Query| {
             let ast = ast::Statement::Query(Box::new(query));
             let parsed = ParsedStatement { ast, text: 0..outer.sql.len() };
@@ -186,7 +186,7 @@ fn locks_rows(query: &ast::Query) -> bool {
 }
 
 /// Rows that a cursor locks, or writes, are those of its transaction, met once.
-fn check_kind(planned: &Planned, declare: &ast::Declare) -> Result<(), SqlError> {
+fn check_kind(planned: &Planned, declare: &ast::Declare) -> SqlResult<()> {
     if planned.is_write() {
         return Err(SqlError::not_supported(
             "DECLARE CURSOR must not contain data-modifying statements in WITH",

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, Waker};
 use txn::Isolation;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlError, SqlResult, SqlType};
 
 /// Evaluates a condition for a value.
 pub(super) fn holds(
@@ -24,7 +24,7 @@ pub(super) fn holds(
     base: SqlType,
     condition: &str,
     value: &Datum,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     let (mut view, shared) = (view.noting(), &view.shared);
 
     // The condition was checked when it was made: its operators are found wherever they are.

@@ -15,7 +15,7 @@ use crate::ddl::{self, fence::Fences};
 use base::{KvError, Timestamp};
 use catalog::{CatalogChanges, CatalogSnapshot, Pin, changes};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A transaction under the session's defaults. `started` is what `now()` gives in it.
 pub(crate) fn begin_transaction(shared: &Arc<Shared>, started: i64) -> Transaction {
@@ -46,7 +46,7 @@ pub(crate) fn begin_transaction(shared: &Arc<Shared>, started: i64) -> Transacti
 async fn finish(
     shared: &Arc<Shared>,
     transaction: &mut Transaction,
-) -> Result<(bool, Option<Timestamp>), SqlError> {
+) -> SqlResult<(bool, Option<Timestamp>)> {
     run_deferred(shared, transaction).await?;
 
     // Functions may have declared cursors WITH HOLD, which read their rows while the transaction is open.
@@ -67,7 +67,7 @@ async fn finish(
 
 /// Runs what SET CONSTRAINTS DEFERRED has left for the end. Nothing has been promised yet: what it refuses fails the
 /// commit.
-async fn run_deferred(shared: &Arc<Shared>, transaction: &mut Transaction) -> Result<(), SqlError> {
+async fn run_deferred(shared: &Arc<Shared>, transaction: &mut Transaction) -> SqlResult<()> {
     while !transaction.deferred.is_empty() {
         // The checks look at the rows as they are now, not as they were when they were changed.
         transaction.txn.begin_statement(false);
@@ -81,7 +81,7 @@ async fn run_deferred(shared: &Arc<Shared>, transaction: &mut Transaction) -> Re
 pub(crate) async fn commit(
     shared: &Arc<Shared>,
     mut transaction: Box<Transaction>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let (has_ddl, draw) = match finish(shared, &mut transaction).await {
         Ok(finished) => finished,
         Err(error) => {
@@ -193,7 +193,7 @@ async fn prepare(
     shared: &Arc<Shared>,
     transaction: &mut Transaction,
     has_ddl: bool,
-) -> Result<Option<Timestamp>, SqlError> {
+) -> SqlResult<Option<Timestamp>> {
     // A process that was cut off has not heard of fences, and the owner of a fence has not waited
     // for it.
     if !transaction.pins.iter().all(Pin::holds) {

@@ -23,7 +23,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use txn::TxnClient;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 /// OIDs fetched at once.
 const OID_BLOCK: u64 = 64;
@@ -95,7 +95,7 @@ impl Engine {
 
     /// Sets the catalog up on the first start of a cluster, and loads it. What DDL of an earlier
     /// life of the process has left behind is cleared away.
-    pub async fn open(self: &Arc<Self>) -> Result<(), SqlError> {
+    pub async fn open(self: &Arc<Self>) -> SqlResult<()> {
         let opened = self.catalog.open().await;
         opened.map_err(|error| errors::from_catalog(error, &self.catalog.current()))?;
         fence::release_of_earlier_life(self).await?;
@@ -105,7 +105,7 @@ impl Engine {
     }
 
     /// Starts a session. Errors are FATAL: the connection ends with them.
-    pub async fn connect(self: &Arc<Engine>, params: ConnectParams) -> Result<Session, SqlError> {
+    pub async fn connect(self: &Arc<Engine>, params: ConnectParams) -> SqlResult<Session> {
         let catalog = self.catalog.current();
         let opened = Session::open(self.clone(), &catalog, params);
         opened.map_err(|error| error.with_severity(Severity::Fatal))
@@ -198,7 +198,7 @@ impl Engine {
     }
 
     /// A fresh OID. They are fetched in blocks: a table takes several.
-    pub async fn new_oid(&self, catalog: &CatalogSnapshot) -> Result<Oid, SqlError> {
+    pub async fn new_oid(&self, catalog: &CatalogSnapshot) -> SqlResult<Oid> {
         if let Some(oid) = self.oids.lock().next() {
             return Ok(oid);
         }

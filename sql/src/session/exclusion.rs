@@ -7,14 +7,10 @@ use super::view::SessionView;
 use catalog::{Index, Oid, Table};
 use query::plan::Plan;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// Plans the query for rows that conflict with another one, whose values are its parameters.
-pub(super) fn plan_query(
-    view: &SessionView,
-    table: &Table,
-    index: &Index,
-) -> Result<Arc<Plan>, SqlError> {
+pub(super) fn plan_query(view: &SessionView, table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {
     let elements = elements(view, table, index)?;
 
     // The operators of the constraint say which rows conflict, as `&&` in EXCLUDE USING gist
@@ -45,11 +41,7 @@ pub(super) fn plan_query(
 }
 
 /// The columns and expressions of an index's key, as a query writes them.
-pub(crate) fn elements(
-    view: &SessionView,
-    table: &Table,
-    index: &Index,
-) -> Result<Vec<String>, SqlError> {
+pub(crate) fn elements(view: &SessionView, table: &Table, index: &Index) -> SqlResult<Vec<String>> {
     let columns = index.columns.iter().filter_map(|key| table.column(key.column));
     columns
         .map(|column| match column.generated.as_ref().filter(|_| column.is_hidden) {

@@ -5,14 +5,14 @@ use super::view::SessionView;
 use sqlparser::ast::{Expr, Ident, Statement, Value, visit_expressions_mut};
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// A prepared statement with the arguments of EXECUTE in the place of its parameters.
 pub(crate) fn executed(
     view: &Arc<SessionView>,
     name: &Ident,
     arguments: &[&Expr],
-) -> Result<Statement, SqlError> {
+) -> SqlResult<Statement> {
     let name = fold(name);
     let known = view.shared.statements.lock().get(&name).cloned();
     let Some(prepared) = known else {
@@ -31,7 +31,7 @@ pub(crate) fn executed(
         return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message)
             .with_detail(format!("Expected {want} parameters but got {have}.")));
     }
-    let values: Result<Vec<Expr>, SqlError> =
+    let values: SqlResult<Vec<Expr>> =
         types.iter().zip(arguments).map(|(ty, argument)| value_of(*ty, argument)).collect();
     let values = values?;
 
@@ -56,7 +56,7 @@ fn with_values(statement: &Statement, values: &[Expr]) -> Statement {
 }
 
 /// An argument as a value of its parameter's type.
-fn value_of(ty: SqlType, argument: &Expr) -> Result<Expr, SqlError> {
+fn value_of(ty: SqlType, argument: &Expr) -> SqlResult<Expr> {
     let cast =
         grammar::parse_expression(&format!("NULL::{}", types::format_type(ty.oid, ty.typmod)))?;
     let Expr::Cast { kind, data_type, format, .. } = cast else {
@@ -76,7 +76,7 @@ pub(crate) fn explains_execute(statement: &Statement) -> bool {
 pub(crate) fn explained(
     view: &Arc<SessionView>,
     statement: &Statement,
-) -> Result<Option<Statement>, SqlError> {
+) -> SqlResult<Option<Statement>> {
     let mut explain = statement.clone();
     let Statement::Explain { statement: inner, .. } = &mut explain else { return Ok(None) };
     let Statement::Execute { name: Some(name), parameters, .. } = &**inner else {

@@ -8,7 +8,7 @@ use super::{CopyFormat, CopyInput, Field, Format, RowSink};
 use catalog::{FunctionKind, ParameterMode};
 use functions::postgres::{ProcKind, proc_by_oid};
 use std::sync::Arc;
-use types::{Datum, Oid, Settings, SqlError, SqlType, sqlstate};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 /// The name of the statement and the portal of a call. No client gives such a name.
 const NAME: &str = "\u{1}function call";
@@ -39,7 +39,7 @@ impl Session {
         function: Oid,
         arguments: BindParams,
         sink: &mut S,
-    ) -> Result<Returned, SqlError> {
+    ) -> SqlResult<Returned> {
         let result = self.called(function, arguments, sink).await;
 
         // Otherwise the next call would find its names in use.
@@ -64,7 +64,7 @@ impl Session {
         function: Oid,
         arguments: BindParams,
         sink: &mut S,
-    ) -> Result<Returned, SqlError> {
+    ) -> SqlResult<Returned> {
         if matches!(self.state, State::Failed(_)) {
             return Err(SqlError::new(
                 sqlstate::IN_FAILED_SQL_TRANSACTION,
@@ -102,7 +102,7 @@ impl Session {
         Ok(Returned { value: answer.value, ty, settings: self.settings() })
     }
 
-    fn callee(&mut self, function: Oid) -> Result<Callee, SqlError> {
+    fn callee(&mut self, function: Oid) -> SqlResult<Callee> {
         let found = self.function_with(function);
         let callee = found.ok_or_else(|| {
             let message = format!("function with OID {function} does not exist");
@@ -153,7 +153,7 @@ struct Answer<'s, S> {
 }
 
 impl<S: RowSink> RowSink for Answer<'_, S> {
-    fn row(&mut self, row: &[Datum]) -> Result<(), SqlError> {
+    fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.value = row.first().cloned().unwrap_or(Datum::Null);
         Ok(())
     }
@@ -166,7 +166,7 @@ impl<S: RowSink> RowSink for Answer<'_, S> {
         self.sink.parameter_status(name, value);
     }
 
-    async fn ready(&mut self) -> Result<(), SqlError> {
+    async fn ready(&mut self) -> SqlResult<()> {
         self.sink.ready().await
     }
 
@@ -178,11 +178,11 @@ impl<S: RowSink> RowSink for Answer<'_, S> {
         self.sink.rewind(mark)
     }
 
-    async fn begin_copy_in(&mut self, _: &CopyFormat) -> Result<(), SqlError> {
+    async fn begin_copy_in(&mut self, _: &CopyFormat) -> SqlResult<()> {
         Err(SqlError::internal("a function call reads no COPY data"))
     }
 
-    async fn copy_data(&mut self) -> Result<CopyInput, SqlError> {
+    async fn copy_data(&mut self) -> SqlResult<CopyInput> {
         Err(SqlError::internal("a function call reads no COPY data"))
     }
 

@@ -14,7 +14,7 @@ use query::exec::{Acting, Action, ExecResult, Firing, Host, Kv, WantedRows};
 use query::plan::Plan;
 use std::sync::Arc;
 use std::time::Duration;
-use types::{Datum, Record, SqlError};
+use types::{Datum, Record, SqlError, SqlResult};
 
 /// Time between two looks whether a statement should end that waits for one of its functions.
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(10);
@@ -57,10 +57,7 @@ impl Host for SessionView {
         }
     }
 
-    fn rows<'a>(
-        &'a self,
-        wanted: &'a WantedRows<'a>,
-    ) -> BoxFuture<'a, Result<Vec<Vec<Datum>>, SqlError>> {
+    fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>> {
         Box::pin(async move {
             let WantedRows { columns, equal, .. } = *wanted;
 
@@ -110,7 +107,7 @@ impl Host for SessionView {
         self.shared.room()
     }
 
-    fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, Result<i64, SqlError>> {
+    fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, SqlResult<i64>> {
         Box::pin(async move {
             let engine = &self.shared.engine;
             let ids = engine.counters().row_ids(engine.client(), table.storage_id, count).await;
@@ -138,11 +135,11 @@ impl Host for SessionView {
         acting::acting_for(self, role)
     }
 
-    fn plan_action(&self, action: &Action<'_>) -> Result<Arc<Plan>, SqlError> {
+    fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
         referential::plan_action(self, action)
     }
 
-    fn plan_exclusion(&self, table: &Table, index: &Index) -> Result<Arc<Plan>, SqlError> {
+    fn plan_exclusion(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {
         exclusion::plan_query(self, table, index)
     }
 

@@ -4,7 +4,7 @@
 use super::guc::{self, Context, Identity, role_value};
 use super::shared::Shared;
 use catalog::{CatalogSnapshot, Role, Through};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// SET and RESET (without a value) of a parameter.
 pub(crate) fn set_parameter(
@@ -13,7 +13,7 @@ pub(crate) fn set_parameter(
     name: &str,
     value: Option<&str>,
     is_local: bool,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let parameter = guc::parameter(name);
 
     // These two say who the session is, so the role has to be found and allowed.
@@ -41,7 +41,7 @@ pub(crate) fn set_parameter(
 }
 
 /// Fails for parameters that superusers alone may set, unless one does.
-pub(crate) fn check_may_set(name: &str, is_superuser: bool) -> Result<(), SqlError> {
+pub(crate) fn check_may_set(name: &str, is_superuser: bool) -> SqlResult<()> {
     match guc::parameter(name).filter(|found| found.context == Context::Superuser) {
         Some(parameter) if !is_superuser => {
             Err(denied(format!("permission denied to set parameter \"{}\"", parameter.name)))
@@ -56,7 +56,7 @@ fn set_role(
     catalog: &CatalogSnapshot,
     value: Option<&str>,
     is_local: bool,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let mut guc = shared.guc.lock();
     let identity = guc.derived().identity;
 
@@ -92,7 +92,7 @@ fn set_session_authorization(
     catalog: &CatalogSnapshot,
     value: Option<&str>,
     is_local: bool,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let mut guc = shared.guc.lock();
     check_may_change("session_authorization", guc.derived().identity)?;
 
@@ -118,7 +118,7 @@ fn set_session_authorization(
     Ok(())
 }
 
-fn find<'c>(catalog: &'c CatalogSnapshot, name: &str) -> Result<&'c Role, SqlError> {
+fn find<'c>(catalog: &'c CatalogSnapshot, name: &str) -> SqlResult<&'c Role> {
     let found = catalog.role_named(name).map(|role| &**role);
     found.ok_or_else(|| {
         let message = format!("role \"{name}\" does not exist");
@@ -127,7 +127,7 @@ fn find<'c>(catalog: &'c CatalogSnapshot, name: &str) -> Result<&'c Role, SqlErr
 }
 
 /// Code that runs for the owner of a function or of a table must not exchange the role.
-fn check_may_change(parameter: &str, identity: Identity) -> Result<(), SqlError> {
+fn check_may_change(parameter: &str, identity: Identity) -> SqlResult<()> {
     let within = match identity {
         Identity { is_restricted: true, .. } => "security-restricted operation",
         Identity { is_definer: true, .. } => "security-definer function",

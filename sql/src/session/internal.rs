@@ -7,7 +7,7 @@ use super::shared::Shared;
 use super::transaction::Transaction;
 use super::view::SessionView;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlType};
+use types::{Datum, Settings, SqlResult, SqlType};
 
 /// Runs a statement in the transaction and keeps its rows.
 pub(crate) async fn query(
@@ -15,7 +15,7 @@ pub(crate) async fn query(
     transaction: &mut Transaction,
     view: &Arc<SessionView>,
     sql: &str,
-) -> Result<Vec<Vec<Datum>>, SqlError> {
+) -> SqlResult<Vec<Vec<Datum>>> {
     let mut out = Vec::new();
     each_row(shared, transaction, view, sql, &mut |row| out.push(row)).await?;
     Ok(out)
@@ -28,7 +28,7 @@ pub(crate) async fn each_row(
     view: &Arc<SessionView>,
     sql: &str,
     take: &mut (dyn FnMut(Vec<Datum>) + Send),
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let statement = grammar::parse_statement(sql)?;
 
     // Such statements are made of texts that the catalog keeps.
@@ -56,7 +56,7 @@ pub(crate) async fn value_in_column(
     view: &Arc<SessionView>,
     expression: &str,
     ty: SqlType,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     // A cast that is written out would cut what is too long for the column, or for a field of it.
     let plain = types::plain_type(ty);
     let has_length = plain.typmod >= 0 || types::fields_of(plain.oid).is_some();

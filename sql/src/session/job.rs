@@ -17,7 +17,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use txn::Isolation;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// How often a statement is run again after a conflict before the client hears of it.
 pub(super) const ATTEMPTS_MAX: u32 = 100;
@@ -95,7 +95,7 @@ impl Session {
         output: Output<'_>,
         alone: bool,
         sink: &mut S,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.check_place(statement, output.announce, alone)?;
 
         // A node that is cut off from the cluster may have an old catalog.
@@ -128,7 +128,7 @@ impl Session {
         mut job: Job<'_>,
         alone: bool,
         sink: &mut S,
-    ) -> Result<Done, SqlError> {
+    ) -> SqlResult<Done> {
         if !self.has_lease() {
             wait_for_lease(self.shared.clone()).await?;
             // The catalog may have changed meanwhile.
@@ -137,11 +137,7 @@ impl Session {
         if alone { self.run_alone(job, sink).await } else { self.run_inside(job, sink).await }
     }
 
-    async fn run_alone<S: RowSink>(
-        &mut self,
-        mut job: Job<'_>,
-        sink: &mut S,
-    ) -> Result<Done, SqlError> {
+    async fn run_alone<S: RowSink>(&mut self, mut job: Job<'_>, sink: &mut S) -> SqlResult<Done> {
         tracing::trace!(target: "statement", "Session::run_alone");
 
         // Another attempt begins with the output and the notices as they are now.
@@ -199,11 +195,7 @@ impl Session {
         }
     }
 
-    async fn run_inside<S: RowSink>(
-        &mut self,
-        mut job: Job<'_>,
-        sink: &mut S,
-    ) -> Result<Done, SqlError> {
+    async fn run_inside<S: RowSink>(&mut self, mut job: Job<'_>, sink: &mut S) -> SqlResult<Done> {
         // The session gets the transaction back once the work is done.
         let (mut transaction, is_block) = match std::mem::take(&mut self.state) {
             State::Idle => (Box::new(self.new_transaction()), false),
@@ -232,7 +224,7 @@ impl Session {
 
 /// A node that has not heard from the cluster for long may serve an old catalog no more: its
 /// statements wait until it hears again.
-async fn wait_for_lease(shared: Arc<Shared>) -> Result<(), SqlError> {
+async fn wait_for_lease(shared: Arc<Shared>) -> SqlResult<()> {
     let wait = async {
         if shared.engine.catalog().wait_for_lease(LEASE_PATIENCE).await {
             return Ok(());

@@ -7,14 +7,10 @@ use super::identity::check_may_set;
 use catalog::acl::{AclKind, held_by_any, right};
 use catalog::{CatalogSnapshot, Database, Oid, Role, Through};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The role that a client names, if it may log in.
-pub(super) fn role(
-    engine: &Engine,
-    catalog: &CatalogSnapshot,
-    name: &str,
-) -> Result<Arc<Role>, SqlError> {
+pub(super) fn role(engine: &Engine, catalog: &CatalogSnapshot, name: &str) -> SqlResult<Arc<Role>> {
     let refused = |code, message: String| Err(SqlError::new(code, message));
     let Some(role) = catalog.role_named(name) else {
         let message = format!("role \"{name}\" does not exist");
@@ -42,7 +38,7 @@ pub(super) fn check_database(
     catalog: &CatalogSnapshot,
     role: &Role,
     database: &Database,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     if database.is_closed {
         let message =
             format!("database \"{}\" is not currently accepting connections", database.name);
@@ -77,7 +73,7 @@ fn set_initial(
     role: &Role,
     name: &str,
     value: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     match parameter(name).is_some_and(Parameter::is_role) {
         true => act_as(guc, catalog, role, name, value),
         false => guc.set_initial(name, value),
@@ -109,12 +105,12 @@ pub(super) fn parameters(
     role: &Role,
     database: Oid,
     params: &ConnectParams,
-) -> Result<Guc, SqlError> {
+) -> SqlResult<Guc> {
     let mut guc = Guc::new(role.oid, &role.name, role.is_superuser);
     set_stored(&mut guc, catalog, role, database);
 
     // The client may ask for what its role may SET.
-    let asked = |guc: &mut Guc, name: &str, value: &str| -> Result<(), SqlError> {
+    let asked = |guc: &mut Guc, name: &str, value: &str| -> SqlResult<()> {
         check_may_set(name, role.is_superuser)?;
         set_initial(guc, catalog, role, name, value)
     };
@@ -143,7 +139,7 @@ fn act_as(
     login: &Role,
     parameter: &str,
     name: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // A session begins without another role anyway.
     if name == "none" {
         return Ok(());

@@ -7,7 +7,7 @@ use super::transaction::State;
 use crate::utility::Command;
 use grammar::Utility;
 use sqlparser::ast;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// Whether the statement may run where it stands. `announce`: as in [`Output`].
@@ -16,7 +16,7 @@ impl Session {
         statement: &Statement,
         announce: bool,
         alone: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Commands such as VACUUM commit what they do, and ROLLBACK could not take it back.
         if let Some(command) = statement.command().and_then(Command::needs_no_block)
             && !alone

@@ -8,14 +8,11 @@ use super::transaction::{State, Transaction};
 use grammar::node::is_deferrable;
 use sqlparser::ast::{TransactionAccessMode, TransactionIsolationLevel, TransactionMode};
 use txn::Isolation;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// SET TRANSACTION, and the modes of BEGIN.
-    pub(super) fn set_transaction_modes(
-        &mut self,
-        modes: &[TransactionMode],
-    ) -> Result<(), SqlError> {
+    pub(super) fn set_transaction_modes(&mut self, modes: &[TransactionMode]) -> SqlResult<()> {
         match &mut self.state {
             State::Implicit(open) | State::Block(open) => set_modes(&self.shared, open, modes),
             _ => Ok(()),
@@ -28,7 +25,7 @@ pub(crate) fn set_modes(
     shared: &Shared,
     open: &mut Transaction,
     modes: &[TransactionMode],
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let guc = shared.guc.lock();
     for mode in modes {
         match mode {
@@ -51,7 +48,7 @@ pub(crate) fn set_modes(
 }
 
 /// A transaction can become read-write only before its first query.
-fn check_may_write(open: &Transaction) -> Result<(), SqlError> {
+fn check_may_write(open: &Transaction) -> SqlResult<()> {
     if open.is_read_only && open.has_run {
         return Err(SqlError::new(
             sqlstate::ACTIVE_SQL_TRANSACTION,
@@ -72,7 +69,7 @@ fn set_isolation(
     guc: &Guc,
     open: &mut Transaction,
     level: &TransactionIsolationLevel,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let isolation = isolation_of(level);
 
     // The level that the transaction has can be named at any time.

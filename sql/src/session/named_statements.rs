@@ -9,11 +9,11 @@ use super::show::utility_fields;
 use grammar::is_move;
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{Oid, SqlError, sqlstate};
+use types::{Oid, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// Parse: prepares a statement. The empty name is replaced silently.
-    pub async fn parse(&mut self, name: &str, sql: &str, params: &[Oid]) -> Result<(), SqlError> {
+    pub async fn parse(&mut self, name: &str, sql: &str, params: &[Oid]) -> SqlResult<()> {
         self.note_time();
         let result = self.prepare(name, sql, params).await;
         if result.is_err() {
@@ -22,7 +22,7 @@ impl Session {
         result
     }
 
-    async fn prepare(&mut self, name: &str, sql: &str, params: &[Oid]) -> Result<(), SqlError> {
+    async fn prepare(&mut self, name: &str, sql: &str, params: &[Oid]) -> SqlResult<()> {
         self.check_new(name, params)?;
 
         let sql: Arc<str> = self.standard_text(sql)?.into();
@@ -60,7 +60,7 @@ impl Session {
     }
 
     /// Whether a statement can get this name, and its parameters these types.
-    fn check_new(&mut self, name: &str, params: &[Oid]) -> Result<(), SqlError> {
+    fn check_new(&mut self, name: &str, params: &[Oid]) -> SqlResult<()> {
         if !name.is_empty() && self.shared.statements.lock().contains_key(name) {
             return Err(SqlError::new(
                 sqlstate::DUPLICATE_PSTATEMENT,
@@ -84,7 +84,7 @@ impl Session {
         sql: &Arc<str>,
         params: &[Oid],
         statement: &mut Statement,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if statement.class == Class::Plan {
             let view = self.view();
             statement.plan(&view, &self.settings())?;
@@ -103,7 +103,7 @@ impl Session {
     pub async fn describe_statement(
         &mut self,
         name: &str,
-    ) -> Result<super::StatementDescription, SqlError> {
+    ) -> SqlResult<super::StatementDescription> {
         self.note_time();
         let result = self.describe_prepared(name);
         if result.is_err() {
@@ -112,7 +112,7 @@ impl Session {
         result
     }
 
-    fn describe_prepared(&mut self, name: &str) -> Result<super::StatementDescription, SqlError> {
+    fn describe_prepared(&mut self, name: &str) -> SqlResult<super::StatementDescription> {
         let statement = self.statement(name)?;
         if statement.class == Class::Plan {
             self.check_not_failed(&statement)?;
@@ -131,7 +131,7 @@ impl Session {
     }
 
     /// A prepared statement by name.
-    pub(super) fn statement(&self, name: &str) -> Result<Arc<Statement>, SqlError> {
+    pub(super) fn statement(&self, name: &str) -> SqlResult<Arc<Statement>> {
         self.shared.statements.lock().get(name).cloned().ok_or_else(|| {
             let message = if name.is_empty() {
                 "unnamed prepared statement does not exist".to_owned()
@@ -151,7 +151,7 @@ impl Session {
     pub(super) fn utility_fields(
         &mut self,
         statement: &Statement,
-    ) -> Result<Option<Arc<[Field]>>, SqlError> {
+    ) -> SqlResult<Option<Arc<[Field]>>> {
         let Some(ast) = &statement.ast else { return Ok(None) };
 
         match ast {

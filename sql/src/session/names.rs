@@ -1,7 +1,7 @@
 //! Names in syntax trees.
 
 use sqlparser::ast::{Ident, ObjectName};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Longest name in bytes; what is beyond is cut off.
 pub(crate) const NAME_BYTES_MAX: usize = 63;
@@ -32,10 +32,7 @@ pub(crate) fn simple(name: &ObjectName) -> String {
 }
 
 /// Schema and name of a relation in the database of the session.
-pub(crate) fn qualified(
-    name: &ObjectName,
-    database: &str,
-) -> Result<(Option<String>, String), SqlError> {
+pub(crate) fn qualified(name: &ObjectName, database: &str) -> SqlResult<(Option<String>, String)> {
     let mut parts = parts(name);
     let last = parts.pop().unwrap_or_default();
     match parts.as_slice() {

@@ -3,19 +3,14 @@
 use super::view::SessionView;
 use ::functions::FunctionEnv;
 use catalog::Type;
-use types::{Datum, Oid, SqlError, SqlType};
+use types::{Datum, Oid, SqlResult, SqlType};
 
 impl types::ObjectNames for SessionView {
     fn object_name(&self, reg_type: Oid, object: Oid) -> Option<String> {
         FunctionEnv::reg_name(self, reg_type, object)
     }
 
-    fn domain_condition(
-        &self,
-        base: SqlType,
-        condition: &str,
-        value: &Datum,
-    ) -> Result<Datum, SqlError> {
+    fn domain_condition(&self, base: SqlType, condition: &str, value: &Datum) -> SqlResult<Datum> {
         super::domain_condition::holds(self, base, condition, value)
     }
 

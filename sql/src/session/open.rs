@@ -15,7 +15,7 @@ use catalog::{CatalogSnapshot, Database, Oid};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The state of a session that begins.
 fn shared_of(
@@ -67,7 +67,7 @@ impl Session {
         engine: Arc<Engine>,
         catalog: &Arc<CatalogSnapshot>,
         params: ConnectParams,
-    ) -> Result<Session, SqlError> {
+    ) -> SqlResult<Session> {
         // Without a name, the database is the one that is called like the role.
         let name = if params.database.is_empty() { &params.user } else { &params.database };
         let role = login::role(&engine, catalog, &params.user)?;

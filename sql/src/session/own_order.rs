@@ -13,7 +13,7 @@ use rustc_hash::FxHashMap;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use types::{Datum, Oid, SqlError, sqlstate};
+use types::{Datum, Oid, SqlError, SqlResult, sqlstate};
 
 /// How many different values a transaction may compare.
 const VALUES_MAX: usize = 1_000_000;
@@ -121,7 +121,7 @@ impl Order {
 }
 
 /// What the function says of two values.
-fn ordering(answer: Datum, function: &HostFunction) -> Result<Ordering, SqlError> {
+fn ordering(answer: Datum, function: &HostFunction) -> SqlResult<Ordering> {
     match answer {
         Datum::Int4(answer) => Ok(answer.cmp(&0)),
         _ => Err(SqlError::internal(format!("function {} returned NULL", function.oid))),

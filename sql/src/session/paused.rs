@@ -13,7 +13,7 @@ use query::exec::spill::KeptRows;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::Txn;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// How far a portal has come.
 pub(crate) enum Progress {
@@ -63,10 +63,10 @@ pub(crate) trait Advances: Send {
         &'a mut self,
         portal: &'a Portal,
         snapshot: Option<Box<Txn>>,
-    ) -> BoxFuture<'a, Result<Box<Paused>, SqlError>>;
+    ) -> BoxFuture<'a, SqlResult<Box<Paused>>>;
 
     /// The next rows of a plan; `None` at its end.
-    fn read(&mut self, reading: Box<Reading>) -> BoxFuture<'_, Result<Option<Batch>, SqlError>>;
+    fn read(&mut self, reading: Box<Reading>) -> BoxFuture<'_, SqlResult<Option<Batch>>>;
 }
 
 /// Rows, and the plan that goes on behind them.
@@ -77,7 +77,7 @@ impl Advances for Session {
         &'a mut self,
         portal: &'a Portal,
         snapshot: Option<Box<Txn>>,
-    ) -> BoxFuture<'a, Result<Box<Paused>, SqlError>> {
+    ) -> BoxFuture<'a, SqlResult<Box<Paused>>> {
         match snapshot {
             Some(snapshot) => {
                 Box::pin(self.run_declared(&portal.statement, &portal.params, snapshot))
@@ -86,7 +86,7 @@ impl Advances for Session {
         }
     }
 
-    fn read(&mut self, reading: Box<Reading>) -> BoxFuture<'_, Result<Option<Batch>, SqlError>> {
+    fn read(&mut self, reading: Box<Reading>) -> BoxFuture<'_, SqlResult<Option<Batch>>> {
         Box::pin(async move {
             let part = Job::Part { reading: Some(reading) };
             Ok(match self.run_job(part, false, &mut NoSink).await? {
@@ -105,7 +105,7 @@ pub(crate) async fn advance<R: Advances, T: TakeRow>(
     limit: u64,
     sent: &mut u64,
     taker: &mut T,
-) -> Result<(String, bool), SqlError> {
+) -> SqlResult<(String, bool)> {
     // If an error ends this, the portal has no more rows.
     let mut paused = match std::mem::replace(&mut portal.progress, Progress::Done) {
         Progress::Done => return Ok((portal.empty_tag(), true)),
@@ -152,7 +152,7 @@ impl Session {
         &mut self,
         statement: &Arc<Statement>,
         params: &Arc<[Datum]>,
-    ) -> Result<Box<Paused>, SqlError> {
+    ) -> SqlResult<Box<Paused>> {
         let mut paused = Paused { reading: None, waiting: VecDeque::new(), tag: String::new() };
         if statement.class == Class::Plan {
             let planned = statement.plan(&self.view(), &self.settings())?;
@@ -181,7 +181,7 @@ impl Session {
         statement: &Statement,
         params: &Arc<[Datum]>,
         snapshot: Box<Txn>,
-    ) -> Result<Box<Paused>, SqlError> {
+    ) -> SqlResult<Box<Paused>> {
         let planned = Some(statement.plan(&self.view(), &self.settings())?);
         let (output, snapshot) = (Output::SIMPLE, Some(snapshot));
         let job = Job::Plan { statement, planned, params, output, snapshot };
@@ -216,8 +216,8 @@ fn with_count(tag: &str, rows: u64) -> String {
 
 /// Where rows of a portal go.
 pub(crate) trait TakeRow: Send {
-    fn take(&mut self, row: &[Datum]) -> Result<(), SqlError>;
-    fn ready(&mut self) -> impl Future<Output = Result<(), SqlError>> + Send;
+    fn take(&mut self, row: &[Datum]) -> SqlResult<()>;
+    fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send;
 }
 
 /// Rows go to the client.
@@ -228,10 +228,10 @@ pub(crate) struct Sender<'a, S> {
 }
 
 impl<S: RowSink> TakeRow for Sender<'_, S> {
-    fn take(&mut self, row: &[Datum]) -> Result<(), SqlError> {
+    fn take(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.sink.row(&row[..self.columns.min(row.len())])
     }
-    fn ready(&mut self) -> impl Future<Output = Result<(), SqlError>> + Send {
+    fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send {
         self.sink.ready()
     }
 }
@@ -240,21 +240,21 @@ impl<S: RowSink> TakeRow for Sender<'_, S> {
 pub(crate) struct Skipper;
 
 impl TakeRow for Skipper {
-    fn take(&mut self, _: &[Datum]) -> Result<(), SqlError> {
+    fn take(&mut self, _: &[Datum]) -> SqlResult<()> {
         Ok(())
     }
-    async fn ready(&mut self) -> Result<(), SqlError> {
+    async fn ready(&mut self) -> SqlResult<()> {
         Ok(())
     }
 }
 
 /// Rows are kept for a cursor that can go back.
 impl TakeRow for KeptRows {
-    fn take(&mut self, row: &[Datum]) -> Result<(), SqlError> {
+    fn take(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.push(row);
         Ok(())
     }
-    fn ready(&mut self) -> impl Future<Output = Result<(), SqlError>> + Send {
+    fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send {
         self.settle()
     }
 }
@@ -266,11 +266,11 @@ pub(crate) struct Keeper {
 }
 
 impl TakeRow for Keeper {
-    fn take(&mut self, row: &[Datum]) -> Result<(), SqlError> {
+    fn take(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.rows.push(row.to_vec());
         Ok(())
     }
-    async fn ready(&mut self) -> Result<(), SqlError> {
+    async fn ready(&mut self) -> SqlResult<()> {
         Ok(())
     }
 }

@@ -10,7 +10,7 @@ use crate::ddl::fence;
 use base::api::lock::LockStrength;
 use catalog::{CatalogSnapshot, Fence, Oid, Table, TableLock};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The first statement fixes the snapshot of a transaction that has one for all. Writing statements
 /// need a transaction that may write. All of them pin the tables that they use.
@@ -18,7 +18,7 @@ pub(crate) async fn prepare_write(
     shared: &Arc<Shared>,
     transaction: &mut Transaction,
     planned: &Planned,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let fixed = transaction.txn.fix_snapshot().await;
     fixed.map_err(|error| errors::from_kv(error, &planned.view.catalog))?;
     if transaction.is_read_only {
@@ -42,7 +42,7 @@ pub(crate) async fn prepare_write(
 
 /// Fails if a read-only transaction may not run the plan. As in PostgreSQL, it may write to temporary
 /// tables and lock their rows.
-pub(crate) fn check_read_only(shared: &Shared, planned: &Planned) -> Result<(), SqlError> {
+pub(crate) fn check_read_only(shared: &Shared, planned: &Planned) -> SqlResult<()> {
     let catalog = &planned.view.catalog;
     let is_own = |table: &Oid| {
         catalog.table(*table).is_some_and(|table| is_own_temporary(shared, catalog, table))
@@ -68,7 +68,7 @@ pub(crate) fn is_own_temporary(shared: &Shared, catalog: &CatalogSnapshot, table
 }
 
 /// Only REFRESH changes the rows of a materialised view.
-fn refuse_materialized(planned: &Planned, table: Oid) -> Result<(), SqlError> {
+fn refuse_materialized(planned: &Planned, table: Oid) -> SqlResult<()> {
     match planned.view.catalog.table(table) {
         Some(table) if table.materialized.is_some() => {
             let message = format!("cannot change materialized view \"{}\"", table.name);
@@ -79,7 +79,7 @@ fn refuse_materialized(planned: &Planned, table: Oid) -> Result<(), SqlError> {
 }
 
 /// What a transaction writes stays in memory until its end, which must not be that of the process.
-pub(crate) fn check_size(shared: &Shared, transaction: &Transaction) -> Result<(), SqlError> {
+pub(crate) fn check_size(shared: &Shared, transaction: &Transaction) -> SqlResult<()> {
     let bytes = transaction.txn.buffered_bytes();
     if bytes == 0 || bytes <= shared.guc.lock().derived().transaction_bytes_max {
         return Ok(());
@@ -101,7 +101,7 @@ pub(crate) async fn pin_table(
     transaction: &mut Transaction,
     snapshot: &CatalogSnapshot,
     table: Oid,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     transaction.written.insert(table);
     let is_own = transaction.changes.has_created(table);
     let lock = TableLock::RowExclusive;
@@ -133,7 +133,7 @@ pub(crate) async fn pin_to_read(
     transaction: &mut Transaction,
     table: Oid,
     lock: TableLock,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let is_own = transaction.changes.has_created(table);
 
     // No other session can lock a table that this one has made or locked.

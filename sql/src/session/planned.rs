@@ -14,7 +14,7 @@ use query::plan::Plan;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use types::{Datum, Settings, SqlError, SqlType};
+use types::{Datum, Settings, SqlResult, SqlType};
 
 /// A plan with what a session has to know of it. It belongs to no session.
 pub(crate) struct PlannedStatement {
@@ -139,7 +139,7 @@ impl Planned {
     }
 
     /// Fails if the session's role may not do what the plan does.
-    pub(crate) fn check(&self) -> Result<(), SqlError> {
+    pub(crate) fn check(&self) -> SqlResult<()> {
         self.view.check_needs(&self.needs)
     }
 
@@ -148,7 +148,7 @@ impl Planned {
         self: &Arc<Self>,
         params: Arc<[Datum]>,
         settings: Settings,
-    ) -> Result<Run, SqlError> {
+    ) -> SqlResult<Run> {
         self.check()?;
         Ok(self.start_unchecked(params, settings))
     }

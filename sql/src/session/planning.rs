@@ -13,7 +13,7 @@ use query::plan::rel::Rel;
 use sqlparser::ast;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use types::{Settings, SqlError, SqlType};
+use types::{Settings, SqlResult, SqlType};
 
 /// Binds and plans a statement.
 pub(crate) fn plan_statement(
@@ -22,7 +22,7 @@ pub(crate) fn plan_statement(
     sql: &str,
     declared: &[Oid],
     settings: &Settings,
-) -> Result<Planned, SqlError> {
+) -> SqlResult<Planned> {
     tracing::trace!(target: "statement", "plan_statement");
     let explained = match explains_execute(statement) {
         true => explained(view, statement)?,
@@ -47,7 +47,7 @@ pub(crate) fn plan_in_function(
     args: &[Oid],
     parameters: Parameters,
     settings: &Settings,
-) -> Result<Planned, SqlError> {
+) -> SqlResult<Planned> {
     let settings = &naming(view, settings);
     let noting = view.noting();
     let context = BindContext { sql: text, catalog: &noting, settings, param_types: args };
@@ -62,7 +62,7 @@ pub(crate) fn plan_in_code(
     text: &str,
     variables: &dyn bind::Variables,
     settings: &Settings,
-) -> Result<Planned, SqlError> {
+) -> SqlResult<Planned> {
     let settings = &naming(view, settings);
     let noting = view.noting();
     let context = BindContext { sql: text, catalog: &noting, settings, param_types: &[] };
@@ -77,7 +77,7 @@ pub(crate) fn plan_part(
     value: &ast::Statement,
     variables: &dyn bind::Variables,
     settings: &Settings,
-) -> Result<Planned, SqlError> {
+) -> SqlResult<Planned> {
     let noting = view.noting();
     let context = BindContext { sql: "", catalog: &noting, settings, param_types: &[] };
     let bound = bind::bind_part(names, steps, value, variables, &context)?;
@@ -89,7 +89,7 @@ pub(crate) fn plan_view(
     view: &Arc<SessionView>,
     definition: &catalog::View,
     settings: &Settings,
-) -> Result<Planned, SqlError> {
+) -> SqlResult<Planned> {
     let noting = view.noting();
     let context = BindContext { sql: "", catalog: &noting, settings, param_types: &[] };
     plan_bound(bind::bind_view_query(definition, &context)?, &noting, view, settings)
@@ -106,7 +106,7 @@ fn plan_bound(
     noting: &SessionView,
     view: &Arc<SessionView>,
     settings: &Settings,
-) -> Result<Planned, SqlError> {
+) -> SqlResult<Planned> {
     // The planner takes `bound`, so this is looked up first.
     let fields = fields_of(&bound);
     let param_types = bound.params.clone();

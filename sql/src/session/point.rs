@@ -10,7 +10,7 @@ use super::transaction::{State, Transaction};
 use query::exec::PointRead;
 use query::exec::eval::Env;
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 impl Session {
     /// True when the statement has been answered; false: it has to go the long way.
@@ -21,7 +21,7 @@ impl Session {
         output: Output<'_>,
         alone: bool,
         sink: &mut S,
-    ) -> Result<bool, SqlError> {
+    ) -> SqlResult<bool> {
         // Only a query for a single row by its key can be answered here.
         let (Some(point), Some(fields)) = (PointRead::of(&planned.plan), &planned.fields) else {
             return Ok(false);
@@ -71,7 +71,7 @@ impl Session {
         planned: &Arc<Planned>,
         open: Option<&Transaction>,
         env: &Env<'_>,
-    ) -> Result<Option<Option<Vec<Datum>>>, SqlError> {
+    ) -> SqlResult<Option<Option<Vec<Datum>>>> {
         // Without a key there is no row, as for `id = NULL`.
         let Some(key) = point.key(env)? else { return Ok(Some(None)) };
         let found = match open {

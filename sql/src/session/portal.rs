@@ -13,7 +13,7 @@ use super::{Field, Format, RowSink};
 use query::exec::spill::KeptRows;
 use sqlparser::ast::Statement as Ast;
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// A bound statement.
 pub(crate) struct Portal {
@@ -46,7 +46,7 @@ pub(crate) struct Portal {
 
 impl Session {
     /// Describe of a portal.
-    pub fn describe_portal(&mut self, name: &str) -> Result<PortalDescription, SqlError> {
+    pub fn describe_portal(&mut self, name: &str) -> SqlResult<PortalDescription> {
         let describe = |portal: &Portal| PortalDescription {
             fields: portal.fields.clone(),
             formats: portal.formats.clone(),
@@ -66,7 +66,7 @@ impl Session {
         max_rows: u64,
         sync_follows: bool,
         sink: &mut S,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let result = self.execute_portal(portal, max_rows, sync_follows, sink).await;
         if result.is_err() {
             self.statement_failed().await;
@@ -81,7 +81,7 @@ impl Session {
         max_rows: u64,
         sync_follows: bool,
         sink: &mut S,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The portal is taken out while it runs, because its statement uses the session.
         let Some(mut portal) = self.shared.portals.take(name) else { return Err(no_portal(name)) };
 
@@ -133,7 +133,7 @@ impl Session {
         portal: &mut Portal,
         max_rows: u64,
         sink: &mut S,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.start_statement();
         let mut settings = self.settings();
         if let Some(fields) = &portal.fields {

@@ -10,7 +10,7 @@ use grammar::ParsedStatement;
 use query::bind;
 use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Session {
     pub(super) fn prepare_command(
@@ -19,7 +19,7 @@ impl Session {
         name_ident: &ast::Ident,
         data_types: &[ast::DataType],
         inner: &ast::Statement,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         let name = names::fold(name_ident);
         if self.shared.statements.lock().contains_key(&name) {
             return Err(SqlError::new(
@@ -60,7 +60,7 @@ impl Session {
         output: Output<'_>,
         alone: bool,
         sink: &mut S,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let statement = self.statement(name)?;
 
         // Only statements with a plan have parameters.
@@ -93,7 +93,7 @@ impl Session {
         exprs: &[ast::Expr],
         types: &[SqlType],
         sql: &str,
-    ) -> Result<Arc<[Datum]>, SqlError> {
+    ) -> SqlResult<Arc<[Datum]>> {
         if exprs.is_empty() {
             return Ok(Arc::new([]));
         }
@@ -107,7 +107,7 @@ impl Session {
         Ok(rows.into_iter().next().unwrap_or_default().into())
     }
 
-    pub(super) fn deallocate(&mut self, name: &ast::Ident) -> Result<String, SqlError> {
+    pub(super) fn deallocate(&mut self, name: &ast::Ident) -> SqlResult<String> {
         let folded = names::fold(name);
 
         // `DEALLOCATE "all"` names a statement.
@@ -131,7 +131,7 @@ fn declared_types(
     data_types: &[ast::DataType],
     sql: &str,
     view: &dyn bind::CatalogView,
-) -> Result<Vec<types::Oid>, SqlError> {
+) -> SqlResult<Vec<types::Oid>> {
     let mut declared = Vec::with_capacity(data_types.len());
     for (number, ty) in data_types.iter().enumerate() {
         let ty = bind::data_type(ty, view).map_err(|error| {

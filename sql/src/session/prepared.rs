@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use sqlparser::ast;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
-use types::{Oid, Settings, SqlError, sqlstate};
+use types::{Oid, Settings, SqlError, SqlResult, sqlstate};
 
 /// A statement as all sessions of the process share it.
 pub(crate) struct SharedStatement {
@@ -56,7 +56,7 @@ impl SharedStatement {
         &self,
         view: &Arc<SessionView>,
         settings: &Settings,
-    ) -> Result<Arc<Planned>, SqlError> {
+    ) -> SqlResult<Arc<Planned>> {
         let known = self.planned.lock().clone();
         if let Some(planned) = known.and_then(|known| known.for_view(view)) {
             return Ok(Arc::new(planned));
@@ -154,7 +154,7 @@ impl Statement {
         &self,
         view: &Arc<SessionView>,
         settings: &Settings,
-    ) -> Result<Arc<Planned>, SqlError> {
+    ) -> SqlResult<Arc<Planned>> {
         let planned = self.shared.plan(view, settings)?;
         let first = self.fields.get_or_init(|| planned.fields.clone());
         let is_same = *first == planned.fields

@@ -10,7 +10,7 @@ use base::KvError;
 use query::exec::{Deferred, ExecError};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Runs a plan to its end; the command tag.
 pub(crate) async fn run_plan<S: RowSink>(
@@ -20,7 +20,7 @@ pub(crate) async fn run_plan<S: RowSink>(
     output: Output<'_>,
     is_alone: bool,
     sink: &mut S,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     prepare_write(shared, transaction, &run.planned).await?;
     let has_rows = run.planned.fields.is_some();
 
@@ -82,11 +82,7 @@ async fn first_error(
 
 /// Keeps what waits for the end of the transaction. There the session's own role counts, so functions that run for
 /// another one may leave nothing behind.
-fn put_off(
-    shared: &Shared,
-    transaction: &mut Transaction,
-    deferred: Deferred,
-) -> Result<(), SqlError> {
+fn put_off(shared: &Shared, transaction: &mut Transaction, deferred: Deferred) -> SqlResult<()> {
     if !deferred.is_empty() && shared.guc.lock().derived().identity.is_restricted {
         let message = "cannot fire deferred trigger within security-restricted operation";
         return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
@@ -96,7 +92,7 @@ fn put_off(
 }
 
 /// Sends the rows of queries that rules have added to a statement.
-async fn tell<S: RowSink>(run: &mut Run, sink: &mut S) -> Result<(), SqlError> {
+async fn tell<S: RowSink>(run: &mut Run, sink: &mut S) -> SqlResult<()> {
     for told in run.execution.take_told() {
         let fields = told.columns.iter().map(field_of).collect();
         sink.begin_rows(&fields, &[], &run.settings, true);
@@ -116,7 +112,7 @@ pub(crate) async fn next_rows(
     shared: &Arc<Shared>,
     transaction: &mut Transaction,
     run: &mut Run,
-) -> Result<Option<VecDeque<Vec<Datum>>>, SqlError> {
+) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
     let rows = next_rows_unchecked(shared, transaction, run).await?;
     if rows.is_none() && run.planned.is_write() {
         let checked = transaction.txn.check_inserts().await;
@@ -130,7 +126,7 @@ pub(crate) async fn next_rows_unchecked(
     shared: &Arc<Shared>,
     transaction: &mut Transaction,
     run: &mut Run,
-) -> Result<Option<VecDeque<Vec<Datum>>>, SqlError> {
+) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
     // Before its first rows the statement pins its tables.
     if run.rows_sent == 0 {
         prepare_write(shared, transaction, &run.planned).await?;
@@ -157,9 +153,7 @@ pub(crate) async fn next_rows_unchecked(
 }
 
 /// The next rows of a plan that is read piece by piece; `None` at the end.
-pub(crate) async fn read_on(
-    reading: &mut Reading,
-) -> Result<Option<VecDeque<Vec<Datum>>>, SqlError> {
+pub(crate) async fn read_on(reading: &mut Reading) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
     let Reading { run, reader } = reading;
     let batch = run.execution.next_batch(reader).await;
     let batch = batch.map_err(|error| exec_error(error, &run.planned))?;

@@ -13,7 +13,7 @@ use query::plan::{self, Plan};
 use sqlparser::ast::ObjectName;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// What SET CONSTRAINTS has said in a transaction.
 #[derive(Clone, Default)]
@@ -33,7 +33,7 @@ impl ConstraintModes {
 }
 
 /// Plans the statement of a foreign key's action.
-pub(super) fn plan_action(view: &SessionView, action: &Action<'_>) -> Result<Arc<Plan>, SqlError> {
+pub(super) fn plan_action(view: &SessionView, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
     let Action { key, child, parent, change, set } = action;
     let name = |column: &u32| match child.column(*column) {
         Some(column) => Ok(quote::identifier(&column.name)),
@@ -44,7 +44,7 @@ pub(super) fn plan_action(view: &SessionView, action: &Action<'_>) -> Result<Arc
 
     // For ON UPDATE CASCADE the new values follow the old ones as parameters.
     let follow = |at: usize| format!("{} = ${}", columns[at], columns.len() + at + 1);
-    let set_to = |value: &str| -> Result<String, SqlError> {
+    let set_to = |value: &str| -> SqlResult<String> {
         let names = set.iter().map(name).collect::<Result<Vec<_>, _>>()?;
         Ok(names.iter().map(|c| format!("{c} = {value}")).collect::<Vec<_>>().join(", "))
     };
@@ -76,11 +76,7 @@ pub(super) fn plan_action(view: &SessionView, action: &Action<'_>) -> Result<Arc
 
 /// Plans a statement that a constraint asks for. `declared`: the types of its parameters. It sees all rows, whatever
 /// policies the session's role has to keep to.
-pub(super) fn plan_text(
-    view: &SessionView,
-    sql: &str,
-    declared: &[Oid],
-) -> Result<Arc<Plan>, SqlError> {
+pub(super) fn plan_text(view: &SessionView, sql: &str, declared: &[Oid]) -> SqlResult<Arc<Plan>> {
     let (settings, view) = (view.shared.settings(), view.of_role(POSTGRES_ROLE));
     let statement = grammar::parse_statement(sql)?;
     let context = BindContext { sql, catalog: &view, settings: &settings, param_types: declared };
@@ -120,7 +116,7 @@ pub(crate) async fn check(
     shared: &Arc<Shared>,
     transaction: &mut Transaction,
     due: Deferred,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     if due.is_empty() {
         return Ok(());
     }
@@ -161,7 +157,7 @@ pub(crate) async fn set_constraints(
     transaction: &mut Transaction,
     constraints: &[ObjectName],
     deferred: bool,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     if constraints.is_empty() {
         // What was said of single constraints before does not count any more.
         *shared.constraints.lock() = ConstraintModes { all: Some(deferred), ..Default::default() };
@@ -189,7 +185,7 @@ pub(crate) async fn set_constraints(
 }
 
 /// Constraints by name: all of that name in the first schema of the search path that has one.
-fn find(view: &SessionView, name: &ObjectName) -> Result<Vec<Oid>, SqlError> {
+fn find(view: &SessionView, name: &ObjectName) -> SqlResult<Vec<Oid>> {
     let parts = names::parts(name);
     let (schema, name) = match parts.as_slice() {
         [name] => (None, name),

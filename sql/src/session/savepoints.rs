@@ -7,7 +7,7 @@ use super::session::Session;
 use super::shared::Shared;
 use super::transaction::{Savepoint, State, Transaction};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Savepoint {
     /// Marks the place where a transaction is. `portal`: the session's newest one.
@@ -38,7 +38,7 @@ impl Savepoint {
         &self,
         shared: &Arc<Shared>,
         transaction: &mut Transaction,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let undone = transaction.txn.rollback_to(self.id).await;
         undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
         transaction.changes = self.changes.clone();
@@ -53,10 +53,7 @@ impl Savepoint {
 
     /// Gives back the locks of tables that the transaction has used only since then: no other one has to
     /// wait for them any more.
-    pub(crate) async fn unlock_tables(
-        &self,
-        transaction: &mut Transaction,
-    ) -> Result<(), SqlError> {
+    pub(crate) async fn unlock_tables(&self, transaction: &mut Transaction) -> SqlResult<()> {
         transaction.pins.retain(&self.used);
         transaction.fences.retain(&self.used).await
     }
@@ -69,7 +66,7 @@ impl Savepoint {
 }
 
 impl Session {
-    pub(super) fn set_savepoint(&mut self, name: String) -> Result<(), SqlError> {
+    pub(super) fn set_savepoint(&mut self, name: String) -> SqlResult<()> {
         let portal = self.shared.portals.last();
         match &mut self.state {
             State::Block(open) => {
@@ -82,7 +79,7 @@ impl Session {
         }
     }
 
-    pub(super) fn release_savepoint(&mut self, name: &str) -> Result<(), SqlError> {
+    pub(super) fn release_savepoint(&mut self, name: &str) -> SqlResult<()> {
         match &mut self.state {
             State::Block(open) => {
                 let at = open.find_savepoint(name).ok_or_else(|| no_savepoint(name))?;
@@ -100,7 +97,7 @@ impl Session {
         }
     }
 
-    pub(super) async fn roll_back_to(&mut self, name: &str) -> Result<(), SqlError> {
+    pub(super) async fn roll_back_to(&mut self, name: &str) -> SqlResult<()> {
         let was_failed = self.is_failed();
         let mut open = match std::mem::take(&mut self.state) {
             State::Block(open) | State::Failed(Some(open)) => open,

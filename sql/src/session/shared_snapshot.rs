@@ -9,7 +9,7 @@ use base::Timestamp;
 use base::meta_api::{MetaRequest, MetaResponse};
 use query::exec::{ExecError, Kv};
 use txn::Isolation;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// `pg_export_snapshot()`: an identifier that is good until the transaction ends.
 pub(super) async fn export(shared: &Shared, txn: &mut dyn Kv) -> Result<Datum, ExecError> {
@@ -27,7 +27,7 @@ pub(super) async fn export(shared: &Shared, txn: &mut dyn Kv) -> Result<Datum, E
 
 impl Session {
     /// SET TRANSACTION SNAPSHOT: the transaction reads what the exporting one reads.
-    pub(super) async fn import_snapshot(&mut self, identifier: &str) -> Result<(), SqlError> {
+    pub(super) async fn import_snapshot(&mut self, identifier: &str) -> SqlResult<()> {
         let client = self.engine().client().clone();
         let open = match &mut self.state {
             State::Implicit(open) | State::Block(open) => open,

@@ -8,7 +8,7 @@ use super::{Field, RowSink, guc, names};
 use ::functions::FunctionEnv;
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlError, SqlResult, SqlType};
 
 impl Session {
     pub(super) fn show<S: RowSink>(
@@ -16,7 +16,7 @@ impl Session {
         words: &[String],
         output: Output<'_>,
         sink: &mut S,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         let settings = self.settings();
         if let [all] = words
             && all == "all"
@@ -44,7 +44,7 @@ impl Session {
     }
 
     /// What SHOW prints for a parameter; those of the transaction come from the open one.
-    pub(crate) fn shown_value(&self, name: &str) -> Result<String, SqlError> {
+    pub(crate) fn shown_value(&self, name: &str) -> SqlResult<String> {
         let open = match &self.state {
             State::Implicit(open) | State::Block(open) | State::Failed(Some(open)) => Some(open),
             _ => None,
@@ -74,7 +74,7 @@ impl Session {
 pub(crate) fn show_in_code(
     view: &SessionView,
     words: &[String],
-) -> Result<(Vec<String>, Vec<Vec<Datum>>), SqlError> {
+) -> SqlResult<(Vec<String>, Vec<Vec<Datum>>)> {
     if let [all] = words
         && all == "all"
     {

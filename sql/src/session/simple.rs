@@ -11,15 +11,11 @@ use sqlparser::ast;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// Query: runs all statements of a query string. Without BEGIN they are one transaction.
-    pub async fn simple_query<S: RowSink>(
-        &mut self,
-        sql: &str,
-        sink: &mut S,
-    ) -> Result<(), SqlError> {
+    pub async fn simple_query<S: RowSink>(&mut self, sql: &str, sink: &mut S) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::simple_query");
         self.begin_activity(sql);
         let mut result = self.query_string(sql, sink).await;
@@ -36,7 +32,7 @@ impl Session {
         result
     }
 
-    async fn query_string<S: RowSink>(&mut self, sql: &str, sink: &mut S) -> Result<(), SqlError> {
+    async fn query_string<S: RowSink>(&mut self, sql: &str, sink: &mut S) -> SqlResult<()> {
         self.note_time();
 
         // The unnamed statement and portal do not survive a simple query.
@@ -91,7 +87,7 @@ impl Session {
         output: Output<'_>,
         alone: bool,
         sink: &mut S,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.start_statement();
         if statement.is_empty() {
             sink.empty_query();
@@ -148,7 +144,7 @@ impl Session {
     }
 
     /// Sync: the end of an implicit transaction, which may fail only now.
-    pub async fn sync<S: RowSink>(&mut self, sink: &mut S) -> Result<(), SqlError> {
+    pub async fn sync<S: RowSink>(&mut self, sink: &mut S) -> SqlResult<()> {
         let result = self.end_implicit().await;
         if result.is_err() {
             self.statement_failed().await;
@@ -157,7 +153,7 @@ impl Session {
         result
     }
 
-    async fn end_implicit(&mut self) -> Result<(), SqlError> {
+    async fn end_implicit(&mut self) -> SqlResult<()> {
         match std::mem::take(&mut self.state) {
             State::Implicit(open) => {
                 // Cursors WITH HOLD read their remaining rows while the transaction is open.
@@ -201,7 +197,7 @@ impl Session {
 }
 
 /// A statement that comes as text alone has no parameters.
-fn refuse_parameters(statement: &Statement, sql: &str) -> Result<(), SqlError> {
+fn refuse_parameters(statement: &Statement, sql: &str) -> SqlResult<()> {
     missing_parameter(statement.ast.as_ref(), sql, 0).map_or(Ok(()), Err)
 }
 

@@ -4,7 +4,7 @@ use ::functions::Charset;
 use bytes::Bytes;
 use query::exec::Batch;
 use std::sync::Arc;
-use types::{Datum, Oid, Settings, SqlError, SqlType};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 
 /// A column of a result.
 #[derive(Clone, Debug, PartialEq)]
@@ -61,10 +61,10 @@ pub trait RowSink: Send {
     );
 
     /// One row, a value for each field.
-    fn row(&mut self, row: &[Datum]) -> Result<(), SqlError>;
+    fn row(&mut self, row: &[Datum]) -> SqlResult<()>;
 
     /// A row of a batch, a column for each field.
-    fn row_of(&mut self, batch: &Batch, row: usize) -> Result<(), SqlError> {
+    fn row_of(&mut self, batch: &Batch, row: usize) -> SqlResult<()> {
         self.row(&batch.row(row))
     }
 
@@ -88,7 +88,7 @@ pub trait RowSink: Send {
 
     /// Back-pressure: ends once little enough is buffered. May send. An error means that the
     /// client is gone.
-    fn ready(&mut self) -> impl Future<Output = Result<(), SqlError>> + Send;
+    fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send;
 
     /// Where the buffered output ends now, for `rewind`.
     fn mark(&self) -> usize;
@@ -98,13 +98,10 @@ pub trait RowSink: Send {
     fn rewind(&mut self, mark: usize) -> bool;
 
     /// CopyInResponse, flushed.
-    fn begin_copy_in(
-        &mut self,
-        format: &CopyFormat,
-    ) -> impl Future<Output = Result<(), SqlError>> + Send;
+    fn begin_copy_in(&mut self, format: &CopyFormat) -> impl Future<Output = SqlResult<()>> + Send;
 
     /// The next COPY message of the client (Flush and Sync in between are skipped).
-    fn copy_data(&mut self) -> impl Future<Output = Result<CopyInput, SqlError>> + Send;
+    fn copy_data(&mut self) -> impl Future<Output = SqlResult<CopyInput>> + Send;
 
     /// CopyOutResponse.
     fn begin_copy_out(&mut self, format: &CopyFormat);
@@ -157,7 +154,7 @@ pub(crate) use forward_sink;
 pub(crate) struct NoSink;
 
 forward_sink!(NoSink {
-    fn row(&mut self, _: &[Datum]) -> Result<(), SqlError> {
+    fn row(&mut self, _: &[Datum]) -> SqlResult<()> {
         Ok(())
     }
     fn complete(&mut self, _: &str) {}

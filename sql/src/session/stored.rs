@@ -7,7 +7,7 @@ use query::bind::catalog_view::{HostFunction, WrittenOperator};
 use query::bind::{self, BindContext, CatalogView};
 use query::print::Style;
 use std::sync::Arc;
-use types::{Settings, SqlError};
+use types::{Settings, SqlResult};
 
 /// The columns of the table that a stored expression reads, each once.
 pub(crate) fn columns_in(stored: &str, table: &Table) -> Vec<ColumnId> {
@@ -21,7 +21,7 @@ pub(crate) fn expression_text(
     stored: &str,
     table: Option<&Table>,
     is_pretty: bool,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     with_style(view, is_pretty, 0, |style| {
         // It was written under these settings, and is shown under those of the session.
         let settings = Settings::default();

@@ -7,14 +7,14 @@ use futures::channel::oneshot;
 use grammar::{Parsed, cut_names, parse, standard_strings};
 use std::borrow::Cow;
 use std::sync::Arc;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 /// Shorter texts are read within a millisecond or two.
 const LONG_TEXT_BYTES: usize = 64 << 10;
 
 impl Session {
     /// A text of the client as it is with `standard_conforming_strings = on`.
-    pub(super) fn standard_text<'a>(&self, sql: &'a str) -> Result<Cow<'a, str>, SqlError> {
+    pub(super) fn standard_text<'a>(&self, sql: &'a str) -> SqlResult<Cow<'a, str>> {
         let have_escapes = self.shared.guc.lock().derived().strings_have_escapes;
         match have_escapes {
             true => standard_strings(sql),
@@ -23,7 +23,7 @@ impl Session {
     }
 
     /// Cuts a query string into statements.
-    pub(super) async fn parse_text(&mut self, sql: &Arc<str>) -> Result<Vec<Parsed>, SqlError> {
+    pub(super) async fn parse_text(&mut self, sql: &Arc<str>) -> SqlResult<Vec<Parsed>> {
         if sql.len() < LONG_TEXT_BYTES {
             let parsed = parse(sql)?;
             for (written, cut) in cut_names(sql) {
@@ -36,7 +36,7 @@ impl Session {
         Box::pin(self.parse_long(sql)).await
     }
 
-    async fn parse_long(&mut self, sql: &Arc<str>) -> Result<Vec<Parsed>, SqlError> {
+    async fn parse_long(&mut self, sql: &Arc<str>) -> SqlResult<Vec<Parsed>> {
         // Its timeout begins here: the statement itself is not known yet.
         self.start_statement();
 

@@ -8,7 +8,7 @@ use super::view::SessionView;
 use query::exec::{ExecError, Kv};
 use std::sync::Arc;
 use txn::Txn;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Whether a function is one of these.
 pub(super) fn has(name: &str) -> bool {
@@ -92,7 +92,7 @@ fn has_written(txn: &mut dyn Kv) -> bool {
     transaction.is_some_and(|transaction| !transaction.written.is_empty())
 }
 
-pub(super) async fn status(engine: &Arc<Engine>, args: &[Datum]) -> Result<Datum, SqlError> {
+pub(super) async fn status(engine: &Arc<Engine>, args: &[Datum]) -> SqlResult<Datum> {
     let Some(Datum::Int8(asked)) = args.first() else { return Ok(Datum::Null) };
     let asked = *asked as u64;
     let (status, highest) = {

@@ -13,7 +13,7 @@ use crate::utility::Command;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::Present;
-use types::{Datum, SqlError};
+use types::{Datum, SqlError, SqlResult};
 
 pub(super) async fn work<S: RowSink>(
     shared: &Arc<Shared>,
@@ -21,7 +21,7 @@ pub(super) async fn work<S: RowSink>(
     job: &mut Job<'_>,
     is_alone: bool,
     sink: &mut S,
-) -> Result<Done, SqlError> {
+) -> SqlResult<Done> {
     match job {
         Job::Plan { statement, planned, params, output, snapshot } => {
             let planned = plan_of(shared, transaction, statement, planned.take())?;
@@ -64,7 +64,7 @@ fn plan_of(
     transaction: &mut Transaction,
     statement: &Statement,
     known: Option<Arc<Planned>>,
-) -> Result<Arc<Planned>, SqlError> {
+) -> SqlResult<Arc<Planned>> {
     if let Some(planned) = known {
         return Ok(planned);
     }
@@ -85,8 +85,8 @@ fn end_reading(transaction: &mut Transaction, present: Option<Present>) {
 fn part_read(
     transaction: &mut Transaction,
     mut reading: Box<Reading>,
-    rows: Result<Option<VecDeque<Vec<Datum>>>, SqlError>,
-) -> Result<Done, SqlError> {
+    rows: SqlResult<Option<VecDeque<Vec<Datum>>>>,
+) -> SqlResult<Done> {
     // What it has read counts as read by the transaction.
     transaction.txn.answer_for(&mut reading.reader);
     match rows? {
@@ -101,7 +101,7 @@ pub(crate) async fn open(
     transaction: &mut Transaction,
     planned: &Arc<Planned>,
     params: &Arc<[Datum]>,
-) -> Result<Box<Reading>, SqlError> {
+) -> SqlResult<Box<Reading>> {
     pins::prepare_write(shared, transaction, planned).await?;
 
     // The plan reads on through this, whatever the transaction does meanwhile.
@@ -116,7 +116,7 @@ pub(super) async fn command<S: RowSink>(
     transaction: &mut Transaction,
     statement: &Statement,
     sink: &mut S,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     match statement.command() {
         Some(Command::Node(ast)) if statement.class == Class::Copy => {
             Box::pin(copy::run(shared, transaction, ast, &statement.sql, sink)).await

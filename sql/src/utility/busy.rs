@@ -5,7 +5,7 @@ use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use catalog::{Fence, Oid, Table, TableLock};
 use std::sync::Arc;
-use types::{Severity, SqlError, SqlState, sqlstate};
+use types::{Severity, SqlError, SqlResult, SqlState, sqlstate};
 
 /// How a statement treats locked tables.
 pub(super) struct Busy<'a> {
@@ -24,7 +24,7 @@ impl Busy<'_> {
         shared: &Arc<Shared>,
         tx: &mut Transaction,
         tables: Vec<Arc<Table>>,
-    ) -> Result<Vec<Arc<Table>>, SqlError> {
+    ) -> SqlResult<Vec<Arc<Table>>> {
         let lock = TableLock::ShareUpdateExclusive;
         let wanted = Fence { owner: shared.fence_owner(), lock };
         let mut free = Vec::with_capacity(tables.len());

@@ -17,7 +17,7 @@ use grammar::{Parsed, Utility};
 use sqlparser::ast::{DiscardObject, Reset, ResetStatement, Set, Statement};
 use std::sync::Arc;
 use txn::Isolation;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A statement without a plan.
 #[derive(Clone, Copy)]
@@ -81,7 +81,7 @@ impl Command<'_> {
         shared: &'f Arc<Shared>,
         tx: &'f mut Transaction,
         sql: &'f str,
-    ) -> BoxFuture<'f, Result<String, SqlError>>
+    ) -> BoxFuture<'f, SqlResult<String>>
     where
         Self: 'f,
     {
@@ -124,7 +124,7 @@ impl Command<'_> {
         shared: &Arc<Shared>,
         tx: &mut Transaction,
         sql: &str,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         match self {
             Command::Utility(utility) => {
                 maintain::run(shared, tx, utility, sql).await?;
@@ -144,7 +144,7 @@ impl Command<'_> {
         tx: &mut Transaction,
         sql: &str,
         code: Code,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         self.check_allowed(code)?;
         match self {
             Command::Node(statement) if self.class() == Class::Session => {
@@ -155,7 +155,7 @@ impl Command<'_> {
     }
 
     /// Fails for what functions cannot do.
-    pub(crate) fn check_allowed(self, code: Code) -> Result<(), SqlError> {
+    pub(crate) fn check_allowed(self, code: Code) -> SqlResult<()> {
         let refusal = match (self.class(), code.language) {
             (Class::Copy, Language::Sql) => "cannot COPY to/from client in an SQL function".into(),
             (Class::Copy, Language::PlPgSql) => "cannot COPY to/from client in PL/pgSQL".into(),
@@ -187,7 +187,7 @@ fn set_in_function(
     shared: &Arc<Shared>,
     tx: &mut Transaction,
     statement: &Statement,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let command = command_name(statement);
     match statement {
         // Behind its COMMIT, a procedure may choose the modes of the transaction that follows.

@@ -13,14 +13,14 @@ use catalog::PG_CHECKPOINT;
 use grammar::Utility;
 use sqlparser::ast::Statement;
 use std::sync::Arc;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 /// Runs a maintenance statement; the command tag.
 pub(crate) async fn maintain(
     shared: &Arc<Shared>,
     tx: &mut Transaction,
     statement: &Statement,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     match statement {
         Statement::Lock(lock) => {
             ddl::lock_tables(shared, tx, lock).await?;
@@ -37,7 +37,7 @@ pub(crate) async fn run(
     tx: &mut Transaction,
     utility: &Utility,
     sql: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     match utility {
         Utility::Vacuum { vacuum, analyze, skips_locked, tables } => {
             run_vacuum(shared, tx, (*vacuum, *analyze, *skips_locked), tables).await
@@ -69,7 +69,7 @@ pub(crate) async fn run(
     }
 }
 
-fn check_checkpoint(view: &SessionView) -> Result<(), SqlError> {
+fn check_checkpoint(view: &SessionView) -> SqlResult<()> {
     match view.current().has(PG_CHECKPOINT) {
         true => Ok(()),
         false => {
@@ -79,7 +79,7 @@ fn check_checkpoint(view: &SessionView) -> Result<(), SqlError> {
 }
 
 /// DROP of a kind that there are no objects of, other than PostgreSQL's own languages.
-fn drop_absent(shared: &Shared, kind: &str, name: &str, if_exists: bool) -> Result<(), SqlError> {
+fn drop_absent(shared: &Shared, kind: &str, name: &str, if_exists: bool) -> SqlResult<()> {
     let plain = name.trim_matches('"');
     if kind == "LANGUAGE" && ["sql", "plpgsql", "c", "internal"].contains(&plain) {
         let reason = match plain {

@@ -15,14 +15,14 @@ use sqlparser::ast::{Ident, ObjectName};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::TxnClient;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 pub(super) async fn run_vacuum(
     shared: &Arc<Shared>,
     tx: &mut Transaction,
     (vacuum, analyze, skips_locked): (bool, bool, bool),
     named: &[(ObjectName, Vec<Ident>)],
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let view = Arc::new(make_view(shared, Some(tx)));
     let tables = tables_meant(shared, &view, named, analyze)?;
 
@@ -70,7 +70,7 @@ fn tables_meant(
     view: &SessionView,
     named: &[(ObjectName, Vec<Ident>)],
     analyze: bool,
-) -> Result<Vec<Arc<Table>>, SqlError> {
+) -> SqlResult<Vec<Arc<Table>>> {
     if named.is_empty() {
         let own = |t: &&Arc<Table>| {
             t.kind == TableKind::Ordinary
@@ -93,7 +93,7 @@ async fn analyze_table(
     tx: &mut Transaction,
     view: &Arc<SessionView>,
     table: &Arc<Table>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // The owner has chosen the functions in expressions of the table: they run for him.
     let before = shared.guc.lock().mark();
     shared.guc.lock().lend_to(table.owner);
@@ -110,7 +110,7 @@ async fn analyze_table(
 }
 
 /// All columns are looked at together, but those that are named have to be there.
-fn check_columns(table: &Table, columns: &[Ident], analyze: bool) -> Result<(), SqlError> {
+fn check_columns(table: &Table, columns: &[Ident], analyze: bool) -> SqlResult<()> {
     if !columns.is_empty() && !analyze {
         let message = "ANALYZE option must be specified when a column list is provided";
         return Err(SqlError::not_supported(message));
@@ -176,11 +176,7 @@ async fn collect_garbage(client: &TxnClient, storages: &[u32]) -> base::KvResult
     Ok(())
 }
 
-fn find_table(
-    shared: &Shared,
-    view: &SessionView,
-    name: &ObjectName,
-) -> Result<Arc<Table>, SqlError> {
+fn find_table(shared: &Shared, view: &SessionView, name: &ObjectName) -> SqlResult<Arc<Table>> {
     let (schema, relation) = qualified(name, &shared.database_name)?;
     match view.find(schema.as_deref(), &relation) {
         Some(Relation::Table(table)) => Ok(table.clone()),

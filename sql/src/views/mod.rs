@@ -48,7 +48,7 @@ use rustc_hash::FxHashMap;
 use shape::{SHAPES, Shape};
 use source::{Answer, Source};
 use std::sync::{Arc, LazyLock};
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Where rows come from, by the relation's OID.
 static SOURCES: LazyLock<FxHashMap<Oid, &dyn Source>> = LazyLock::new(|| {
@@ -152,10 +152,7 @@ fn read(view: &SessionView, table: &Table, columns: &[usize]) -> Vec<Vec<Datum>>
 }
 
 /// The rows of one.
-pub(crate) async fn rows(
-    view: &SessionView,
-    wanted: &Wanted<'_>,
-) -> Result<Vec<Vec<Datum>>, SqlError> {
+pub(crate) async fn rows(view: &SessionView, wanted: &Wanted<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     let Some(source) = SOURCES.get(&wanted.table.oid) else { return Ok(Vec::new()) };
     match source.rows(view, wanted) {
         Answer::Rows(rows) => Ok(rows),

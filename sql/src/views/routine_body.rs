@@ -6,7 +6,7 @@ use catalog::Function;
 use grammar::{Parsed, body_parts};
 use query::bind::{BindContext, CatalogView, Parameters, print_body_statement};
 use query::plan::expr::{Expr, ExprKind};
-use types::{Settings, SqlError, SqlType};
+use types::{Settings, SqlError, SqlResult, SqlType};
 
 /// The body of a function; as it was written, if it has a form that cannot be printed.
 pub(super) fn shown_body(view: &SessionView, function: &Function) -> String {
@@ -17,7 +17,7 @@ pub(super) fn shown_body(view: &SessionView, function: &Function) -> String {
     })
 }
 
-fn printed(view: &SessionView, function: &Function) -> Result<String, SqlError> {
+fn printed(view: &SessionView, function: &Function) -> SqlResult<String> {
     // A body is a block, BEGIN ATOMIC … END, or a single RETURN.
     let is_block =
         function.body.trim_start().get(..5).is_some_and(|word| word.eq_ignore_ascii_case("begin"));

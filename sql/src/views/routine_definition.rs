@@ -6,11 +6,11 @@ use crate::session::quote;
 use crate::session::view::SessionView;
 use catalog::{Function, FunctionKind, FunctionVolatility, Parallel, Setting};
 use functions::postgres::ProcKind;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Routine {
     /// The statement that makes it again.
-    pub(crate) fn definition(&self, view: &SessionView) -> Result<String, SqlError> {
+    pub(crate) fn definition(&self, view: &SessionView) -> SqlResult<String> {
         let is_aggregate = match (&self.written, self.proc) {
             (Some(function), _) => function.kind == FunctionKind::Aggregate,
             (None, proc) => proc.is_some_and(|proc| proc.kind == ProcKind::Aggregate),

@@ -19,7 +19,7 @@ use crate::session::view::SessionView;
 use base::BoxFuture;
 use catalog::{Oid, Table};
 use std::sync::OnceLock;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// What a query reads of a relation.
 pub(crate) struct Wanted<'a> {
@@ -68,7 +68,7 @@ impl Wanted<'_> {
 /// Rows, or what has to be waited for to get them.
 pub(super) enum Answer<'a> {
     Rows(Vec<Vec<Datum>>),
-    Later(BoxFuture<'a, Result<Vec<Vec<Datum>>, SqlError>>),
+    Later(BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>),
 }
 
 /// The rows of one relation.
@@ -85,7 +85,7 @@ pub(super) enum Items<I> {
     /// Known to this process.
     Now(fn(&SessionView, &Wanted<'_>) -> Vec<I>),
     /// Asked of the cluster.
-    Later(for<'a> fn(&'a SessionView) -> BoxFuture<'a, Result<Vec<I>, SqlError>>),
+    Later(for<'a> fn(&'a SessionView) -> BoxFuture<'a, SqlResult<Vec<I>>>),
 }
 
 /// How the value of a column follows from what the row is made of.

@@ -4,7 +4,7 @@ use crate::session::stored::with_style;
 use crate::session::view::SessionView;
 use catalog::{Oid, View, ViewColumn};
 use query::bind::{self, BindContext, CatalogView};
-use types::{Settings, SqlError};
+use types::{Settings, SqlResult};
 
 /// Objects of users have OIDs from here on.
 const FIRST_OF_USERS: Oid = 16_384;
@@ -25,12 +25,7 @@ pub(super) fn view_definition(
     format!("{};", text.unwrap_or_else(|_| format!(" {}", found.query)))
 }
 
-fn printed(
-    view: &SessionView,
-    found: &View,
-    is_pretty: bool,
-    wrap: usize,
-) -> Result<String, SqlError> {
+fn printed(view: &SessionView, found: &View, is_pretty: bool, wrap: usize) -> SqlResult<String> {
     let catalog = view.with_search_path(&found.search_path);
     let settings = Settings::default();
     let context = BindContext {
@@ -69,7 +64,7 @@ pub(super) fn view_action(view: &SessionView, found: &View) -> String {
     format!("({{QUERY :commandType 1 :querySource 0 :canSetTag true :targetList {targets}}})")
 }
 
-fn origins(view: &SessionView, found: &View) -> Result<Vec<(Oid, i16)>, SqlError> {
+fn origins(view: &SessionView, found: &View) -> SqlResult<Vec<(Oid, i16)>> {
     let catalog = view.with_search_path(&found.search_path);
     let settings = Settings::default();
     let context = BindContext {

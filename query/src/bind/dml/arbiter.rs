@@ -11,7 +11,7 @@ use crate::plan::same::same_expr;
 use catalog::descriptor::{ColumnId, Index, Table};
 use grammar::node::arbiter_elements;
 use sqlparser::ast;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// The indexes that the conflict target names; without a target all unique ones, and all EXCLUDE constraints.
@@ -20,7 +20,7 @@ impl Binder<'_> {
         on: &ast::OnConflict,
         written: &Written,
         alias: &str,
-    ) -> Result<Vec<u16>, SqlError> {
+    ) -> SqlResult<Vec<u16>> {
         let table = &written.table;
         self.check_arbiters(on, table)?;
 
@@ -37,7 +37,7 @@ impl Binder<'_> {
     }
 
     /// Refuses constraints that cannot decide about conflicts.
-    fn check_arbiters(&self, on: &ast::OnConflict, table: &Table) -> Result<(), SqlError> {
+    fn check_arbiters(&self, on: &ast::OnConflict, table: &Table) -> SqlResult<()> {
         let is_meant = |index: &&Index| match &on.conflict_target {
             None => true,
             Some(ast::ConflictTarget::OnConstraint(name)) => {
@@ -73,7 +73,7 @@ impl Binder<'_> {
         predicate: Option<&ast::Expr>,
         written: &Written,
         alias: &str,
-    ) -> Result<Vec<u16>, SqlError> {
+    ) -> SqlResult<Vec<u16>> {
         let table = &written.table;
 
         // The parser's tree has no place for `ON CONFLICT (lower(a))`, so expressions come
@@ -110,7 +110,7 @@ impl Binder<'_> {
         &self,
         written: &Written,
         columns: &[ast::Ident],
-    ) -> Result<Vec<ColumnId>, SqlError> {
+    ) -> SqlResult<Vec<ColumnId>> {
         let mut wanted = Vec::with_capacity(columns.len());
         for ident in columns {
             // PostgreSQL points at the parenthesis in front of the columns.
@@ -134,7 +134,7 @@ impl Binder<'_> {
         written: &Written,
         elements: &[ast::Expr],
         alias: &str,
-    ) -> Result<Vec<ColumnId>, SqlError> {
+    ) -> SqlResult<Vec<ColumnId>> {
         let table = &written.table;
         let (item, _) = self.row_columns(table, alias)?;
         let scope = Scope { items: vec![written.row_then(item)], ..Scope::default() };
@@ -164,7 +164,7 @@ impl Binder<'_> {
         element: &ast::Expr,
         table: &Table,
         scope: &Scope<'_>,
-    ) -> Result<Vec<ColumnId>, SqlError> {
+    ) -> SqlResult<Vec<ColumnId>> {
         // The parts of an index are bound like conditions: without aggregates and windows.
         self.levels.push(Level { clause: Clause::Where, ..Level::default() });
         let bound = self.expr(element, scope);
@@ -192,7 +192,7 @@ impl Binder<'_> {
         predicate: Option<&ast::Expr>,
         written: &Written,
         alias: &str,
-    ) -> Result<Vec<u16>, SqlError> {
+    ) -> SqlResult<Vec<u16>> {
         let (item, _) = self.row_columns(&written.table, alias)?;
         let scope = Scope { items: vec![written.row_then(item)], ..Scope::default() };
         let given = self.given_conditions(predicate, &scope)?;
@@ -219,7 +219,7 @@ impl Binder<'_> {
         &mut self,
         predicate: Option<&ast::Expr>,
         scope: &Scope<'_>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         let mut given = Vec::new();
         if let Some(predicate) = predicate {
             self.levels.push(Level { clause: Clause::Where, ..Level::default() });
@@ -237,7 +237,7 @@ impl Binder<'_> {
 }
 
 /// The index of a constraint that ON CONFLICT ON CONSTRAINT names.
-fn constraint_named(table: &Table, name: &str) -> Result<Vec<u16>, SqlError> {
+fn constraint_named(table: &Table, name: &str) -> SqlResult<Vec<u16>> {
     let is_named =
         |i: &&Index| i.arbitrates() && (i.is_constraint || i.is_exclusion()) && i.name == name;
     table.indexes.iter().find(is_named).map(|i| vec![i.id]).ok_or_else(|| {

@@ -6,7 +6,7 @@ use crate::plan::expr::{Callee, Expr, ExprKind};
 use functions::{ARRAY_ASSIGN, ARRAY_ASSIGN_SLICE};
 use grammar::node::Step;
 use sqlparser::ast;
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
     /// An array with another element, or with other elements. `rest`: the steps inside of the
@@ -18,7 +18,7 @@ impl Binder<'_> {
         value: Expr,
         column: &ast::Ident,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let is_slice = subscripts.iter().any(|step| matches!(step, Step::Slice(..)));
         let value = match rest {
             [] => value,
@@ -53,7 +53,7 @@ impl Binder<'_> {
         value: Expr,
         is_slice: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let ty = before.ty;
         let mut args = vec![before, value];
         for step in subscripts {

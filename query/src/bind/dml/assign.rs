@@ -9,7 +9,7 @@ use crate::plan::expr::{Expr, ExprKind};
 use catalog::{Column, Identity};
 use grammar::node::Step;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 const MULTIPLE_SOURCE: &str =
     "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression";
@@ -21,7 +21,7 @@ impl Binder<'_> {
         assignments: &[ast::Assignment],
         written: &Written,
         scope: &Scope<'_>,
-    ) -> Result<Vec<(usize, Expr)>, SqlError> {
+    ) -> SqlResult<Vec<(usize, Expr)>> {
         let mut out: Vec<(usize, Expr)> = Vec::with_capacity(assignments.len());
         for ast::Assignment { target, value } in assignments {
             match target {
@@ -44,7 +44,7 @@ impl Binder<'_> {
         written: &Written,
         scope: &Scope<'_>,
         out: &mut Vec<(usize, Expr)>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // `SET (a, b) = (SELECT x, y …)`.
         if let ast::Expr::Subquery(query) = value {
             let values = self.row_subquery(query, scope)?;
@@ -78,7 +78,7 @@ impl Binder<'_> {
         &self,
         value: &'v ast::Expr,
         count: usize,
-    ) -> Result<Vec<&'v ast::Expr>, SqlError> {
+    ) -> SqlResult<Vec<&'v ast::Expr>> {
         Ok(match value {
             ast::Expr::Tuple(values) => values.iter().collect::<Vec<_>>(),
             ast::Expr::Function(f) => plain_args(f)?,
@@ -109,7 +109,7 @@ impl Binder<'_> {
         written: &Written,
         scope: &Scope<'_>,
         out: &mut Vec<(usize, Expr)>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (ident, steps) = target(name)?;
         let position = self.assigned_column(written, ident)?;
         self.note_written(written, &[position], false);
@@ -136,7 +136,7 @@ impl Binder<'_> {
     }
 
     /// `SET column = DEFAULT`.
-    fn assigned_default(&mut self, written: &Written, position: usize) -> Result<Expr, SqlError> {
+    fn assigned_default(&mut self, written: &Written, position: usize) -> SqlResult<Expr> {
         let column = &written.table.columns[position];
         if !written.is_view() {
             // The default is that of the table which the statement names, whichever holds the row.
@@ -163,7 +163,7 @@ impl Binder<'_> {
         written: &Written,
         scope: &Scope<'_>,
         out: &mut Vec<(usize, Expr)>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if names.len() != values.len() {
             let message = "number of columns does not match number of values";
             return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
@@ -195,7 +195,7 @@ impl Binder<'_> {
         steps: &[Step<'_>],
         value: Expr,
         scope: &Scope<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // `SET a[1] = 5, a[2] = 6` changes both elements.
         let earlier = out.iter().position(|(p, _)| *p == position).map(|at| out.remove(at).1);
         let before = earlier.or_else(|| self.value_before(ident, scope));
@@ -212,7 +212,7 @@ fn check_assigned_once(
     assigned: &[(usize, Expr)],
     position: usize,
     column: &Column,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     match assigned.iter().any(|(p, _)| *p == position) {
         true => Err(assigned_twice(column)),
         false => Ok(()),
@@ -225,7 +225,7 @@ pub(super) fn assigned_twice(column: &Column) -> SqlError {
 }
 
 /// Generated columns take no values but their own.
-fn check_updatable(column: &Column) -> Result<(), SqlError> {
+fn check_updatable(column: &Column) -> SqlResult<()> {
     if column.generated.is_some() {
         return Err(generated_only(column, "updated"));
     }

@@ -5,7 +5,7 @@ use crate::bind::scope::{Item, Scope};
 use crate::plan::expr::Expr;
 use crate::plan::rel::{JoinKind, Rel};
 use sqlparser::ast::TableWithJoins;
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// Each row of the target with each row of these tables. Expressions see all of them in the scope.
@@ -14,7 +14,7 @@ impl Binder<'_> {
         (target, item): (Rel, Item),
         tables: &[TableWithJoins],
         scope: &mut Scope<'_>,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         let given = self.given.take();
         scope.items.extend(given.iter().flat_map(|given| given.items.iter().cloned()));
         let known = scope.items.len();

@@ -8,7 +8,7 @@ use crate::bind::scope::{Item, Scope, fold};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use sqlparser::ast::{self, TableFactor};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
     /// The rows of a relation below views, and what it calls their columns.
@@ -17,7 +17,7 @@ impl Binder<'_> {
         target: &ast::TableWithJoins,
         written: &Written,
         scope: &mut Scope<'_>,
-    ) -> Result<(Rel, Item), SqlError> {
+    ) -> SqlResult<(Rel, Item)> {
         if !written.table.children.is_empty() && !written.is_only {
             let message = "rules of a table with children do not act through views";
             return Err(SqlError::not_supported(message));
@@ -41,7 +41,7 @@ impl Binder<'_> {
         (selection, assignments): (Option<&ast::Expr>, &[ast::Assignment]),
         written: &Written,
         outer: &Scope<'_>,
-    ) -> Result<RuleRows, SqlError> {
+    ) -> SqlResult<RuleRows> {
         let given = self.given.take();
         self.levels.push(Level { clause: Clause::From, ..Level::default() });
         let mut scope = self.level_scope(outer);
@@ -86,7 +86,7 @@ impl Binder<'_> {
         target: Option<&ast::TableWithJoins>,
         written: &Written,
         scope: &mut Scope<'_>,
-    ) -> Result<(Rel, Option<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Option<Item>)> {
         Ok(match target {
             Some(target) if written.is_view() => {
                 let (rel, old) = self.rows_below(target, written, scope)?;

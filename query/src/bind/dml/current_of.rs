@@ -7,7 +7,7 @@ use crate::plan::expr::{Callee, ColId, Expr, ExprKind};
 use functions::CURSOR_ROW;
 use grammar::node::Node;
 use sqlparser::ast;
-use types::{Datum, SqlError, SqlType, oid};
+use types::{Datum, SqlError, SqlResult, SqlType, oid};
 
 impl Binder<'_> {
     /// `WHERE condition`, or `WHERE CURRENT OF cursor`: the row's key is the cursor's.
@@ -17,7 +17,7 @@ impl Binder<'_> {
         written: &Written,
         row_key: ColId,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let Some(Node::CurrentOf(cursor)) = Node::of(selection) else {
             return self.condition(selection, "WHERE", scope);
         };

@@ -9,14 +9,10 @@ use crate::plan::expr::ColId;
 use crate::plan::rel::{Delete, Rel};
 use catalog::PolicyCommand;
 use sqlparser::ast::{self, FromTable, TableFactor};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
-    pub fn delete(
-        &mut self,
-        delete: &ast::Delete,
-        outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    pub fn delete(&mut self, delete: &ast::Delete, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
         match self.by_rules(Doing::Delete(delete), outer)? {
             Some(bound) => Ok(bound),
             None => self.delete_itself(delete, outer),
@@ -28,7 +24,7 @@ impl Binder<'_> {
         &mut self,
         delete: &ast::Delete,
         outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let given = self.given.take();
         let (FromTable::WithFromKeyword(from) | FromTable::WithoutKeyword(from)) = &delete.from;
         let Some(TableFactor::Table { name, alias, inheritance, .. }) =
@@ -63,7 +59,7 @@ impl Binder<'_> {
         alias: Option<&ast::TableAlias>,
         written: &Written,
         outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let table = written.table.clone();
         let shown = alias.map_or_else(|| written.name.clone(), |a| fold(&a.name));
         let (rows, item, row_key, old) = self.found_rows(written, &shown)?;
@@ -98,7 +94,7 @@ impl Binder<'_> {
         item: Item,
         (written, row_key): (&Written, ColId),
         outer: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         let mut scope = self.level_scope(outer);
         let using = delete.using.as_deref().unwrap_or_default();
         let mut rel = self.beside_tables((found, item), using, &mut scope)?;

@@ -9,7 +9,7 @@ use crate::bind::scope::Item;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::Rel;
 use catalog::{Condition, Oid};
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 /// The condition of an INSTEAD rule.
 #[derive(Clone, Debug)]
@@ -22,11 +22,7 @@ pub(in crate::bind) struct Exception {
 
 impl Binder<'_> {
     /// The condition of a rule over these rows.
-    pub(super) fn rule_condition(
-        &mut self,
-        rule: &Exception,
-        items: &[Item],
-    ) -> Result<Expr, SqlError> {
+    pub(super) fn rule_condition(&mut self, rule: &Exception, items: &[Item]) -> SqlResult<Expr> {
         let condition = (&rule.condition, "WHERE");
         self.kept_condition(condition, rule.acts_for, |inner, _| {
             // Where there is one row, its columns need no name in front.
@@ -42,7 +38,7 @@ impl Binder<'_> {
         written: &Written,
         input: Rel,
         values: Vec<Expr>,
-    ) -> Result<(Rel, Vec<Expr>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Expr>)> {
         let excepted = std::mem::take(&mut self.excepted);
         if excepted.is_empty() {
             return Ok((input, values));
@@ -65,7 +61,7 @@ impl Binder<'_> {
         mut rel: Rel,
         item: &Item,
         assigned: &[(usize, Expr)],
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         // Through views the row has other names. A table that inherits has its columns in an order of its
         // own, but the rule was written for those of the table above.
         let found = self.found_item.clone().filter(|_| written.is_view());

@@ -7,15 +7,11 @@ use crate::bind::{Binder, VIEW_DEPTH_MAX};
 use catalog::{Oid, Table, TableKind, View, ViewSource};
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// The relation that a statement writes to.
-    pub(super) fn written(
-        &mut self,
-        name: &ast::ObjectName,
-        verb: Verb,
-    ) -> Result<Written, SqlError> {
+    pub(super) fn written(&mut self, name: &ast::ObjectName, verb: Verb) -> SqlResult<Written> {
         self.written_to(name, verb, None)
     }
 
@@ -25,7 +21,7 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         verb: Verb,
         ruled: Option<Oid>,
-    ) -> Result<Written, SqlError> {
+    ) -> SqlResult<Written> {
         let (found, relation) = self.target_relation(name)?;
         let then = self.target_then(&found);
         let (table, layers, instead) = self.way_to_rows(found, verb, ruled)?;
@@ -68,7 +64,7 @@ impl Binder<'_> {
         mut found: Relation,
         verb: Verb,
         ruled: Option<Oid>,
-    ) -> Result<(Arc<Table>, Vec<Layer>, Option<Arc<View>>), SqlError> {
+    ) -> SqlResult<(Arc<Table>, Vec<Layer>, Option<Arc<View>>)> {
         let (mut layers, mut instead): (Vec<Layer>, _) = (Vec::new(), None);
         let table = loop {
             self.check_way(&found, &layers, verb)?;
@@ -102,7 +98,7 @@ impl Binder<'_> {
     }
 
     /// Fails if the way to the rows ends at this relation.
-    fn check_way(&self, found: &Relation, layers: &[Layer], verb: Verb) -> Result<(), SqlError> {
+    fn check_way(&self, found: &Relation, layers: &[Layer], verb: Verb) -> SqlResult<()> {
         match found {
             // A view over a sequence shows no table.
             Relation::Sequence(_) if let Some(layer) = layers.last() => {
@@ -136,7 +132,7 @@ impl Binder<'_> {
     pub(in crate::bind) fn target_relation(
         &mut self,
         name: &ast::ObjectName,
-    ) -> Result<(Relation, String), SqlError> {
+    ) -> SqlResult<(Relation, String)> {
         let (schema, relation, span) = self.relation_name(name)?;
         let known = self.source(schema.as_deref(), &relation);
         let known = known.and_then(|known| self.context.catalog.relation_by_oid(known.oid));

@@ -8,7 +8,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{Get, Rel};
 use catalog::descriptor::Table;
 use std::sync::Arc;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     /// A fresh column for every position of a table, dropped ones included.
@@ -16,7 +16,7 @@ impl Binder<'_> {
         &mut self,
         table: &Arc<Table>,
         alias: &str,
-    ) -> Result<(Item, Vec<ColId>), SqlError> {
+    ) -> SqlResult<(Item, Vec<ColId>)> {
         let mut ids = Vec::with_capacity(table.columns.len());
         let mut visible = Vec::with_capacity(table.columns.len());
         for column in &table.columns {
@@ -54,7 +54,7 @@ impl Binder<'_> {
         &mut self,
         table: &Arc<Table>,
         alias: &str,
-    ) -> Result<(Get, Item, ColId), SqlError> {
+    ) -> SqlResult<(Get, Item, ColId)> {
         let (item, ids) = self.row_columns(table, alias)?;
 
         // By its key the write finds the stored row again.
@@ -86,7 +86,7 @@ impl Binder<'_> {
         &mut self,
         written: &Written,
         alias: &str,
-    ) -> Result<(Rel, Item, ColId, Vec<ColId>), SqlError> {
+    ) -> SqlResult<(Rel, Item, ColId, Vec<ColId>)> {
         let table = &written.table;
         let Some(view) = &written.instead else {
             let (get, item, key) = self.target_scan(table, alias)?;

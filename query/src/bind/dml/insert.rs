@@ -10,14 +10,10 @@ use crate::bind::scope::{Item, Scope, fold};
 use crate::plan::expr::ColId;
 use crate::plan::rel::{Insert, Rel, Target};
 use sqlparser::ast;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
-    pub fn insert(
-        &mut self,
-        insert: &ast::Insert,
-        scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    pub fn insert(&mut self, insert: &ast::Insert, scope: &Scope<'_>) -> SqlResult<BoundQuery> {
         match self.by_rules(Doing::Insert(insert), scope)? {
             Some(bound) => Ok(bound),
             None => self.insert_itself(insert, scope),
@@ -29,7 +25,7 @@ impl Binder<'_> {
         &mut self,
         insert: &ast::Insert,
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         // The rows that a rule runs the statement for are for its source alone.
         let given = self.given.take();
         let ast::TableObject::TableName(name) = &insert.table else {
@@ -84,7 +80,7 @@ impl Binder<'_> {
         written: &Written,
         alias: &str,
         returns: bool,
-    ) -> Result<(Target, Item), SqlError> {
+    ) -> SqlResult<(Target, Item)> {
         let table = &written.table;
         // A write in the WITH clause has had a target of its own.
         self.target = written.access;
@@ -128,7 +124,7 @@ impl Binder<'_> {
         &self,
         columns: &[ast::ObjectName],
         written: &Written,
-    ) -> Result<Vec<usize>, SqlError> {
+    ) -> SqlResult<Vec<usize>> {
         // `INSERT INTO t VALUES (…)`: the values go to the columns in their order.
         if columns.is_empty() {
             return Ok(written.positions());

@@ -11,7 +11,7 @@ use crate::plan::rel::{Cte, Rel};
 use crate::plan::walk::deep;
 use grammar::node::Step;
 use sqlparser::ast::{self, SetExpr, Spanned};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlResult, SqlType, sqlstate};
 
 /// The positions of the columns that values go to, and the targets as they are written: `a`, `a[1]`, `a.b`.
 pub(super) type Places<'t> = (&'t [usize], &'t [(&'t ast::Ident, Vec<Step<'t>>)]);
@@ -24,7 +24,7 @@ impl Binder<'_> {
         insert: &ast::Insert,
         written: &Written,
         scope: &Scope<'_>,
-    ) -> Result<(Vec<Cte>, Rel, Vec<Expr>), SqlError> {
+    ) -> SqlResult<(Vec<Cte>, Rel, Vec<Expr>)> {
         let columns = self.insert_columns(&insert.columns, written)?;
 
         // The rows of a rule belong to the source, not to its WITH.
@@ -48,7 +48,7 @@ impl Binder<'_> {
         written: &Written,
         columns: &[usize],
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Expr>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Expr>)> {
         // `INSERT INTO t DEFAULT VALUES`.
         let Some(source) = &insert.source else {
             let given = self.given.take().map_or(Rel::Unit, |given| given.rel);
@@ -104,7 +104,7 @@ impl Binder<'_> {
         written: &Written,
         (columns, targets): Places<'_>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Expr>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Expr>)> {
         let table = &written.table;
 
         // In `INSERT INTO t SELECT '1'` the literal takes the type of its column.
@@ -136,11 +136,7 @@ impl Binder<'_> {
     }
 
     /// Literals of undecided type in a query's output take the types of the columns they go to.
-    fn decide_output(
-        &mut self,
-        mut bound: BoundQuery,
-        types: &[SqlType],
-    ) -> Result<BoundQuery, SqlError> {
+    fn decide_output(&mut self, mut bound: BoundQuery, types: &[SqlType]) -> SqlResult<BoundQuery> {
         for ((id, column), ty) in bound.output.iter_mut().zip(types) {
             if column.ty.oid == types::oid::UNKNOWN {
                 // In `INSERT INTO t SELECT '2024-12-01'`, the column decides that this is a date.
@@ -157,7 +153,7 @@ impl Binder<'_> {
         want: usize,
         named: &[ast::ObjectName],
         at: impl Fn() -> sqlparser::tokenizer::Span,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Without a column list there may be fewer values: the other columns get their defaults.
         let message = if have > want {
             "INSERT has more expressions than target columns"

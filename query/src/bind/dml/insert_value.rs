@@ -7,7 +7,7 @@ use crate::bind::scope::Scope;
 use crate::plan::expr::Expr;
 use catalog::{Identity, Table};
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn insert_value(
@@ -17,7 +17,7 @@ impl Binder<'_> {
         written: &Written,
         position: usize,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let table = &written.table;
         let column = &table.columns[position];
 
@@ -35,7 +35,7 @@ impl Binder<'_> {
         overriding: Option<ast::InsertOverriding>,
         table: &Table,
         position: usize,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let column = &table.columns[position];
         if column.generated.is_some() {
             return Err(generated_only(column, "inserted"));
@@ -63,7 +63,7 @@ impl Binder<'_> {
         written: &Written,
         positions: &[usize],
         given: Vec<Expr>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         // OVERRIDING USER VALUE: identity columns take the next number instead of the given value.
         let user = matches!(overriding, Some(ast::InsertOverriding::User));
         let mut given: Vec<Option<Expr>> = given.into_iter().map(Some).collect();
@@ -88,7 +88,7 @@ impl Binder<'_> {
     }
 
     /// The default of a column of the target: a view's, else the table's own.
-    fn inserted_default(&mut self, written: &Written, position: usize) -> Result<Expr, SqlError> {
+    fn inserted_default(&mut self, written: &Written, position: usize) -> SqlResult<Expr> {
         let column = &written.table.columns[position];
         let Some(default) = written.shown_default(position) else {
             return self.default_value(column);

@@ -8,7 +8,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use catalog::Table;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// VALUES: each value gets its column's type on the spot.
@@ -19,7 +19,7 @@ impl Binder<'_> {
         written: &Written,
         columns: &[usize],
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Expr>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Expr>)> {
         // The action of a rule may use its rows here: `INSERT INTO log VALUES (new.a)`.
         let rows_given = self.given.take();
         let items = rows_given.iter().flat_map(|given| given.items.iter().cloned()).collect();
@@ -67,7 +67,7 @@ impl Binder<'_> {
         written: &Written,
         columns: &[usize],
         scope: &Scope<'_>,
-    ) -> Result<Vec<Vec<Expr>>, SqlError> {
+    ) -> SqlResult<Vec<Vec<Expr>>> {
         let width = values.rows.first().map_or(0, |r| r.content.len());
         let mut rows = Vec::with_capacity(values.rows.len());
         for row in &values.rows {

@@ -6,7 +6,7 @@ use crate::plan::expr::{Callee, Expr, ExprKind};
 use functions::JSONB_ASSIGN;
 use grammar::node::Step;
 use sqlparser::ast::Spanned;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// `document['key'][0] = value`; NULL is an empty document.
@@ -16,7 +16,7 @@ impl Binder<'_> {
         subscripts: &[Step<'_>],
         value: Expr,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let path = self.json_path(subscripts, scope)?;
 
         // No value is JSON's null there; the rest of the document stays.
@@ -46,7 +46,7 @@ impl Binder<'_> {
         &mut self,
         subscripts: &[Step<'_>],
         scope: &Scope<'_>,
-    ) -> Result<Vec<(Expr, bool)>, SqlError> {
+    ) -> SqlResult<Vec<(Expr, bool)>> {
         let mut path = Vec::with_capacity(subscripts.len());
         for step in subscripts {
             let Step::Index(index) = step else {

@@ -14,14 +14,10 @@ use crate::plan::rel::{Get, JoinKind, Merge, MergeHolders, MergeWhen, Rel, Targe
 use catalog::descriptor::Table;
 use sqlparser::ast::{self, MergeClauseKind, TableFactor};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
-    pub(crate) fn merge(
-        &mut self,
-        merge: &ast::Merge,
-        outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    pub(crate) fn merge(&mut self, merge: &ast::Merge, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
         let TableFactor::Table { name, alias, inheritance, .. } = &merge.table else {
             return Err(SqlError::not_supported("MERGE needs a table"));
         };
@@ -64,7 +60,7 @@ impl Binder<'_> {
         table: &Arc<Table>,
         shown: &str,
         is_spread: bool,
-    ) -> Result<(Rel, Item, ColId, Vec<ColId>, Option<ColId>), SqlError> {
+    ) -> SqlResult<(Rel, Item, ColId, Vec<ColId>, Option<ColId>)> {
         Ok(match is_spread {
             true => {
                 self.refuse_policies("MERGE into several tables", table)?;
@@ -86,7 +82,7 @@ impl Binder<'_> {
         &mut self,
         table: &Arc<Table>,
         alias: &str,
-    ) -> Result<(Rel, Item, ColId, ColId), SqlError> {
+    ) -> SqlResult<(Rel, Item, ColId, ColId)> {
         let (item, ids) = self.row_columns(table, alias)?;
         let columns = table.columns.iter().zip(ids).enumerate();
         let visible = columns.filter(|(_, (column, _))| column.is_visible());
@@ -119,7 +115,7 @@ impl Binder<'_> {
         written: &Written,
         target: &mut Target,
         table_oid: ColId,
-    ) -> Result<MergeHolders, SqlError> {
+    ) -> SqlResult<MergeHolders> {
         let root = &written.table;
         let mut targets = Vec::new();
 
@@ -152,7 +148,7 @@ impl Binder<'_> {
         (table, item): (Rel, Item),
         written: &Written,
         outer: &Scope<'_>,
-    ) -> Result<(Rel, Vec<MergeWhen>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<MergeWhen>)> {
         // The scope of the source alone is kept: WHEN NOT MATCHED cannot see the target.
         let mut sources = self.level_scope(outer);
         let source = ast::TableWithJoins { relation: merge.source.clone(), joins: Vec::new() };
@@ -188,7 +184,7 @@ impl Binder<'_> {
 }
 
 /// MERGE is refused for views and for relations with rules.
-fn check_target(written: &Written) -> Result<(), SqlError> {
+fn check_target(written: &Written) -> SqlResult<()> {
     // PostgreSQL 15 allows MERGE only for tables.
     if written.is_view() || written.instead.is_some() {
         let message = format!("cannot execute MERGE on relation \"{}\"", written.name);

@@ -11,7 +11,7 @@ use grammar::node::merge_overriding;
 use sqlparser::ast::{
     self, MergeClauseKind, MergeInsertExpr, MergeInsertKind, MergeUpdateKind, Spanned,
 };
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// A WHEN clause. `scope`: the rows that it can read.
@@ -20,7 +20,7 @@ impl Binder<'_> {
         when: &ast::MergeClause,
         written: &Written,
         scope: &Scope<'_>,
-    ) -> Result<MergeWhen, SqlError> {
+    ) -> SqlResult<MergeWhen> {
         self.enter(Clause::Where);
         let condition = match &when.predicate {
             Some(predicate) => Some(self.condition(predicate, "WHEN", scope)?),
@@ -57,7 +57,7 @@ impl Binder<'_> {
         insert: &MergeInsertExpr,
         written: &Written,
         scope: &Scope<'_>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         let overriding = merge_overriding(insert);
         let columns = self.insert_columns(&insert.columns, written)?;
         self.note_written(written, &columns, true);
@@ -90,7 +90,7 @@ impl Binder<'_> {
 }
 
 /// The values of a new row; `None` where it has the defaults alone.
-fn merge_values(insert: &MergeInsertExpr) -> Result<Option<&[ast::Expr]>, SqlError> {
+fn merge_values(insert: &MergeInsertExpr) -> SqlResult<Option<&[ast::Expr]>> {
     match &insert.kind {
         MergeInsertKind::Values(values) => match values.rows.as_slice() {
             [row] => Ok(Some(row.content.as_slice())),
@@ -104,7 +104,7 @@ fn merge_values(insert: &MergeInsertExpr) -> Result<Option<&[ast::Expr]>, SqlErr
 }
 
 /// Behind a clause without a condition, another one of its kind never fits.
-pub(super) fn check_reachable(clauses: &[ast::MergeClause]) -> Result<(), SqlError> {
+pub(super) fn check_reachable(clauses: &[ast::MergeClause]) -> SqlResult<()> {
     let mut settled: Vec<MergeClauseKind> = Vec::new();
     for when in clauses {
         if settled.contains(&when.clause_kind) {

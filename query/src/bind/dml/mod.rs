@@ -52,11 +52,11 @@ use super::scope::fold;
 use catalog::descriptor::Column;
 use grammar::node::Step;
 use sqlparser::ast;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// Position in the table of a column that is assigned to.
-    fn assigned_column(&self, written: &Written, ident: &ast::Ident) -> Result<usize, SqlError> {
+    fn assigned_column(&self, written: &Written, ident: &ast::Ident) -> SqlResult<usize> {
         let name = fold(ident);
         written.position(&name)?.ok_or_else(|| {
             self.error_at(
@@ -69,7 +69,7 @@ impl Binder<'_> {
 }
 
 /// The column that a value goes to, and the steps to the part of it.
-fn target(name: &ast::ObjectName) -> Result<(&ast::Ident, Vec<Step<'_>>), SqlError> {
+fn target(name: &ast::ObjectName) -> SqlResult<(&ast::Ident, Vec<Step<'_>>)> {
     grammar::node::target(name)
         .ok_or_else(|| SqlError::new(sqlstate::SYNTAX_ERROR, "column name expected"))
 }

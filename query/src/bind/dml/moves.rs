@@ -8,7 +8,7 @@ use crate::plan::expr::Expr;
 use crate::plan::routes::{Membership, Routes};
 use catalog::descriptor::{Oid, Table, Trigger, TriggerTiming};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// Where rows of a partition go that an UPDATE takes out of it; `None` when it cannot do that.
@@ -17,7 +17,7 @@ impl Binder<'_> {
         written: &Written,
         assignments: &[(usize, Expr)],
         routes: &mut Option<Arc<Routes>>,
-    ) -> Result<Option<Arc<Routes>>, SqlError> {
+    ) -> SqlResult<Option<Arc<Routes>>> {
         // Only partitioning moves rows. A row of a table that inherits stays in its table.
         let Some(root) = written.root.clone().filter(|root| root.is_partitioned()) else {
             return Ok(None);
@@ -68,7 +68,7 @@ impl Binder<'_> {
         table: &Arc<Table>,
         item: &Item,
         below: Option<Oid>,
-    ) -> Result<Vec<Membership>, SqlError> {
+    ) -> SqlResult<Vec<Membership>> {
         let mut out = Vec::new();
         let mut lower = table.clone();
         let mut counts = below.is_none();

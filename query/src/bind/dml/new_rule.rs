@@ -9,7 +9,7 @@ use crate::plan::rel::Rel;
 use catalog::{RuleEvent, SourceColumn, Table, ViewSource};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The relation that a new rule is for.
 pub struct RuleOf<'a> {
@@ -35,7 +35,7 @@ pub fn bind_rule(
     statement: &Statement,
     of: &RuleOf<'_>,
     context: &BindContext<'_>,
-) -> Result<BoundRule, SqlError> {
+) -> SqlResult<BoundRule> {
     let mut binder = Binder::new(context);
     binder.notes = Some(Notes::with_targets());
     let Some(table) = rule_table(of.relation) else {
@@ -62,7 +62,7 @@ pub fn bind_rule(
 
 impl Binder<'_> {
     /// `old` and `new` for the text of a new rule.
-    fn rows_of_rule(&mut self, table: &Arc<Table>, of: &RuleOf<'_>) -> Result<RuleRows, SqlError> {
+    fn rows_of_rule(&mut self, table: &Arc<Table>, of: &RuleOf<'_>) -> SqlResult<RuleRows> {
         let (mut items, mut columns) = (Vec::new(), Vec::new());
         for name in ["old", "new"] {
             let (item, ids) = self.row_columns(table, name)?;

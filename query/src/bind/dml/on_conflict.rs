@@ -8,7 +8,7 @@ use crate::bind::scope::{Item, Scope};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{Conflict, ConflictUpdate, PolicyCheck, Target};
 use sqlparser::ast;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// ON CONFLICT: the indexes that it is about, and what happens to the row in the way. `target` has
@@ -19,7 +19,7 @@ impl Binder<'_> {
         written: &Written,
         alias: &str,
         target: &Target,
-    ) -> Result<Option<Conflict>, SqlError> {
+    ) -> SqlResult<Option<Conflict>> {
         let on = match &insert.on {
             None => return Ok(None),
             Some(ast::OnInsert::OnConflict(on)) => on,
@@ -64,7 +64,7 @@ impl Binder<'_> {
         written: &Written,
         alias: &str,
         new: &[ColId],
-    ) -> Result<ConflictUpdate, SqlError> {
+    ) -> SqlResult<ConflictUpdate> {
         // SET and WHERE see the row in the way by the table's name, the new one as `excluded`.
         let (scope, computed, [old, excluded]) = self.conflict_rows(written, alias)?;
         self.levels.push(Level { clause: Clause::Set, ..Level::default() });
@@ -107,7 +107,7 @@ impl Binder<'_> {
         &mut self,
         written: &Written,
         alias: &str,
-    ) -> Result<(Scope<'static>, Vec<(ColId, Expr)>, [Vec<ColId>; 2]), SqlError> {
+    ) -> SqlResult<(Scope<'static>, Vec<(ColId, Expr)>, [Vec<ColId>; 2])> {
         let table = &written.table;
         let (old_item, old) = self.row_columns(table, alias)?;
         let (excluded_item, excluded) = self.row_columns(table, "excluded")?;

@@ -8,7 +8,7 @@ use functions::POINT_ASSIGN;
 use grammar::node::Step;
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// The type of a part of a value.
@@ -48,7 +48,7 @@ impl Binder<'_> {
         value: Expr,
         column: &ast::Ident,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let name = fold(column);
         let ty = before.ty;
         let Some(first) = steps.first() else { return self.assign(value, ty, &name) };
@@ -97,7 +97,7 @@ impl Binder<'_> {
         value: Expr,
         column: &ast::Ident,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let ty = before.ty;
 
         // The whole value has to be one of the domain's again, once all of its parts are there.
@@ -119,7 +119,7 @@ impl Binder<'_> {
         value: Expr,
         column: &ast::Ident,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let (name, wanted, ty) = (fold(column), fold(field), before.ty);
         let Some(row_type) = self.context.catalog.fields_of(ty.oid) else {
             let message = format!(
@@ -148,7 +148,7 @@ impl Binder<'_> {
     }
 
     /// `pairs['key'] = value` for an `hstore`.
-    fn with_key(&mut self, before: Expr, key: Expr, value: Expr) -> Result<Expr, SqlError> {
+    fn with_key(&mut self, before: Expr, key: Expr, value: Expr) -> SqlResult<Expr> {
         let ty = before.ty;
         let key = self.assign(key, SqlType::TEXT, "hstore")?;
         let value = self.assign(value, SqlType::TEXT, "hstore")?;

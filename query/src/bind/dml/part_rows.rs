@@ -11,7 +11,7 @@ use crate::plan::rel::Rel;
 use grammar::node::Step;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// The rows, each value of the type of the part that it goes to.
@@ -22,7 +22,7 @@ impl Binder<'_> {
         written: &Written,
         (columns, targets): Places<'_>,
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         // The action of a rule may use its rows in the values: `VALUES (new.a), (old.a)`.
         let rows_given = self.given.take();
         let items = rows_given.iter().flat_map(|given| given.items.iter().cloned()).collect();
@@ -84,7 +84,7 @@ impl Binder<'_> {
         written: &Written,
         (columns, targets): Places<'_>,
         scope: &Scope<'_>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         self.levels.push(Level { clause: Clause::Values, ..Level::default() });
         let mut bound = Vec::with_capacity(row.len());
         for (value, (column, (ident, steps))) in row.iter().zip(columns.iter().zip(targets)) {
@@ -107,7 +107,7 @@ impl Binder<'_> {
 }
 
 /// A part has no default of its own.
-pub(super) fn check_part_value(value: &ast::Expr, steps: &[Step<'_>]) -> Result<(), SqlError> {
+pub(super) fn check_part_value(value: &ast::Expr, steps: &[Step<'_>]) -> SqlResult<()> {
     if !is_default(value) {
         return Ok(());
     }

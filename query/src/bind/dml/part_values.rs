@@ -9,7 +9,7 @@ use crate::bind::scope::Scope;
 use crate::plan::expr::Expr;
 use crate::plan::rel::Rel;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     /// A single row of VALUES for parts of columns: literals take the types of the parts.
@@ -20,7 +20,7 @@ impl Binder<'_> {
         written: &Written,
         places: Places<'_>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Expr>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Expr>)> {
         let row = values.rows.first().map_or(&[][..], |row| row.content.as_slice());
         self.check_width(row.len(), places.0.len(), &insert.columns, || values.span())?;
 
@@ -46,7 +46,7 @@ impl Binder<'_> {
         written: &Written,
         (columns, targets): Places<'_>,
         scope: &Scope<'_>,
-    ) -> Result<Vec<(usize, Expr)>, SqlError> {
+    ) -> SqlResult<Vec<(usize, Expr)>> {
         let table = &written.table;
         let mut given = Vec::with_capacity(row.len());
         for (value, (&position, (ident, steps))) in row.iter().zip(columns.iter().zip(targets)) {

@@ -8,15 +8,11 @@ use crate::print::Style;
 use catalog::descriptor::{Oid, PartitionKey, PartitionKeyPart, Table};
 use functions::quote_identifier;
 use sqlparser::tokenizer::Span;
-use types::{Datum, Settings, SqlError, SqlType};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
     /// The hash that a function of a user makes of a part of a partition key; NULL of NULL.
-    pub(in crate::bind) fn hashed_by(
-        &mut self,
-        function: Oid,
-        value: Expr,
-    ) -> Result<Expr, SqlError> {
+    pub(in crate::bind) fn hashed_by(&mut self, function: Oid, value: Expr) -> SqlResult<Expr> {
         // PostgreSQL uses one seed for the hashes of all partition keys.
         let seed = Expr::constant(Datum::Int8(functions::PARTITION_SEED as i64), SqlType::INT8);
         let is_null = ExprKind::IsNull(Box::new(value.clone()), false);
@@ -28,7 +24,7 @@ impl Binder<'_> {
     }
 
     /// The parts of a partition key as SQL writes them.
-    pub(super) fn key_names(&self, table: &Table) -> Result<Vec<String>, SqlError> {
+    pub(super) fn key_names(&self, table: &Table) -> SqlResult<Vec<String>> {
         let catalog = self.context.catalog;
         let is_in_path = |function: &HostFunction| {
             let found = catalog.host_functions(None, &function.name);
@@ -46,7 +42,7 @@ impl Binder<'_> {
         // Stored texts are written under these settings, and shown under those of the session.
         let settings = &Settings::default();
         let parts = table.partition_key.iter().flat_map(|key| &key.parts);
-        let name = |part: &PartitionKeyPart| -> Result<String, SqlError> {
+        let name = |part: &PartitionKeyPart| -> SqlResult<String> {
             let Some(stored) = &part.expression else {
                 let column = table.column(part.column);
                 return Ok(column.map_or_else(String::new, |c| quote_identifier(&c.name)));
@@ -67,7 +63,7 @@ impl Binder<'_> {
         table: &Table,
         row_of: &Table,
         item: &Item,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         let Some(PartitionKey { parts, .. }) = &table.partition_key else { return Ok(Vec::new()) };
         let mut out = Vec::with_capacity(parts.len());
         for part in parts {
@@ -89,7 +85,7 @@ impl Binder<'_> {
         table: &Table,
         row_of: &Table,
         item: &Item,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let lacks = || SqlError::internal("a partition lacks a column of the partition key");
         Ok(match &part.expression {
             None => {

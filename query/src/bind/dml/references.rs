@@ -4,11 +4,11 @@ use crate::bind::Binder;
 use crate::plan::references::{ChildKey, ParentKey, PartitionedParent, ReferencedPartition};
 use catalog::descriptor::{ColumnId, Table};
 use std::sync::Arc;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
     /// The foreign keys of a table.
-    pub(super) fn parent_keys(&mut self, table: &Table) -> Result<Vec<ParentKey>, SqlError> {
+    pub(super) fn parent_keys(&mut self, table: &Table) -> SqlResult<Vec<ParentKey>> {
         let mut out = Vec::new();
 
         // A key that refers to a partitioned table has copies for its partitions. They add
@@ -27,7 +27,7 @@ impl Binder<'_> {
         &mut self,
         table: &Arc<Table>,
         columns: &[ColumnId],
-    ) -> Result<Option<PartitionedParent>, SqlError> {
+    ) -> SqlResult<Option<PartitionedParent>> {
         let Some(key) = &table.partition_key else { return Ok(None) };
 
         // A unique index of a partitioned table includes the partition key. So the values of a
@@ -52,7 +52,7 @@ impl Binder<'_> {
     }
 
     /// The foreign keys that refer to a table.
-    pub(super) fn child_keys(&mut self, table: &Table) -> Result<Vec<ChildKey>, SqlError> {
+    pub(super) fn child_keys(&mut self, table: &Table) -> SqlResult<Vec<ChildKey>> {
         let mut out = Vec::new();
         for child in self.context.catalog.referencing(table.oid) {
             let refers = child.foreign_keys.iter().filter(|key| key.references == table.oid);
@@ -82,7 +82,7 @@ fn same_columns(
     table: &Table,
     columns: &[ColumnId],
     partition: &Table,
-) -> Result<Vec<ColumnId>, SqlError> {
+) -> SqlResult<Vec<ColumnId>> {
     if table.oid == partition.oid {
         return Ok(columns.to_vec());
     }

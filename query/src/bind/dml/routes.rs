@@ -12,7 +12,7 @@ use crate::plan::routes::{Fork, Leaf, Next, PlaceInNamed, Routes};
 use catalog::descriptor::{Oid, Table, Trigger, TriggerTiming};
 use sqlparser::ast::TableInheritance;
 use std::sync::Arc;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// A row of the table that a statement names: what names see, and all columns by position.
 type Row<'r> = (&'r Item, &'r [ColId]);
@@ -44,7 +44,7 @@ impl Binder<'_> {
         table: &Arc<Table>,
         row: Row<'_>,
         conflict: Option<&Conflict>,
-    ) -> Result<Arc<Routes>, SqlError> {
+    ) -> SqlResult<Arc<Routes>> {
         let mut routes = Routes { new: row.1.to_vec(), forks: Vec::new(), leaves: Vec::new() };
         let indexes = table.indexes.iter().map(|index| (index.id, index.oid)).collect();
         self.add_fork(table, table, row, (conflict, indexes), &mut routes)?;
@@ -60,7 +60,7 @@ impl Binder<'_> {
         row: Row<'_>,
         (conflict, indexes): (Option<&Conflict>, Vec<(u16, Oid)>),
         routes: &mut Routes,
-    ) -> Result<usize, SqlError> {
+    ) -> SqlResult<usize> {
         let children = self.partitions_of(table);
         let partitions = self.partitions(table)?;
 
@@ -97,7 +97,7 @@ impl Binder<'_> {
         table: &Arc<Table>,
         conflict: Option<&Conflict>,
         indexes: &[(u16, Oid)],
-    ) -> Result<Leaf, SqlError> {
+    ) -> SqlResult<Leaf> {
         let (mut target, item) = self.free_target(table, &table.name)?;
         be_part(&mut target, root);
         // The way from the root decides about all below it, unless a trigger changes the row there.
@@ -138,7 +138,7 @@ impl Binder<'_> {
     }
 
     /// The bounds of a table's partitions. A thousand partitions ask for them, one after the other.
-    pub(super) fn partitions(&mut self, table: &Table) -> Result<Arc<Partitions>, SqlError> {
+    pub(super) fn partitions(&mut self, table: &Table) -> SqlResult<Arc<Partitions>> {
         if let Some((_, known)) = self.partitions.iter().find(|(oid, _)| *oid == table.oid) {
             return Ok(known.clone());
         }

@@ -19,7 +19,7 @@ use crate::bind::{Binder, OutputColumn, Relation};
 use crate::plan::expr::ColId;
 use crate::plan::rel::{Rel, Told};
 use catalog::{Rule, RuleEvent};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// The statement as the rules of its target rewrite it; `None` when there are no such rules.
@@ -27,7 +27,7 @@ impl Binder<'_> {
         &mut self,
         doing: Doing<'_>,
         outer: &Scope<'_>,
-    ) -> Result<Option<BoundQuery>, SqlError> {
+    ) -> SqlResult<Option<BoundQuery>> {
         let verb = doing.verb();
         let Some(name) = doing.target().filter(|_| !self.is_kept()) else { return Ok(None) };
         let Ok((relation, name)) = self.target_relation(name) else { return Ok(None) };
@@ -63,7 +63,7 @@ impl Binder<'_> {
         doing: Doing<'_>,
         relation: Relation,
         name: String,
-    ) -> Result<Vec<Ruled>, SqlError> {
+    ) -> SqlResult<Vec<Ruled>> {
         let verb = doing.verb();
 
         // A statement on a view follows its rules, and those of the relations below it.
@@ -98,7 +98,7 @@ impl Binder<'_> {
         doing: Doing<'_>,
         levels: &[Ruled],
         outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let is_insert = matches!(doing, Doing::Insert(_));
         let (actions, excepted) = self.actions_of_all(doing, levels, outer)?;
 
@@ -136,7 +136,7 @@ impl Binder<'_> {
         doing: Doing<'_>,
         excepted: Vec<Exception>,
         outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         self.excepted = excepted;
         let own = match doing {
             Doing::Insert(insert) => self.insert_itself(insert, outer),
@@ -153,7 +153,7 @@ impl Binder<'_> {
         doing: Doing<'_>,
         levels: &[Ruled],
         outer: &Scope<'_>,
-    ) -> Result<(Vec<Acted>, Vec<Exception>), SqlError> {
+    ) -> SqlResult<(Vec<Acted>, Vec<Exception>)> {
         let given = self.given.take();
         let is_insert = matches!(doing, Doing::Insert(_));
         let (mut actions, mut excepted): (Vec<Acted>, _) = (Vec::new(), Vec::new());
@@ -184,7 +184,7 @@ impl Binder<'_> {
         ruled: &Ruled,
         actions: Vec<Acted>,
         returning: Option<usize>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         // The command tag counts the rows of the last action that does the same as the statement.
         let shown = returning.or_else(|| actions.iter().rposition(|action| action.is_like));
         let row = returning.and_then(|at| actions.get(at)).map(|a| a.bound.output.clone());

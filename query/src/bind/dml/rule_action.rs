@@ -8,7 +8,7 @@ use crate::bind::scope::Scope;
 use crate::bind::{BindContext, Binder};
 use catalog::{Condition, Rule, RuleEvent, ViewSource};
 use sqlparser::ast::{SelectItem, Statement};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// An action of a rule, bound.
 pub(super) struct Acted {
@@ -27,7 +27,7 @@ impl Binder<'_> {
         doing: Doing<'_>,
         ruled: &Ruled,
         outer: &Scope<'_>,
-    ) -> Result<Vec<Acted>, SqlError> {
+    ) -> SqlResult<Vec<Acted>> {
         let given = self.given.take();
         let mut out = Vec::with_capacity(rule.actions.len());
         for action in &rule.actions {
@@ -45,7 +45,7 @@ impl Binder<'_> {
         doing: Doing<'_>,
         ruled: &Ruled,
         outer: &Scope<'_>,
-    ) -> Result<Acted, SqlError> {
+    ) -> SqlResult<Acted> {
         // An action that reads no rows runs once, not for each row of the statement.
         let texts = rule.condition.iter().chain([action]);
         let needs_target = doing.has_condition() || texts.into_iter().any(reads_rows);
@@ -80,7 +80,7 @@ impl Binder<'_> {
         (action, statement): (&Condition, &Statement),
         mut rows: RuleRows,
         ruled: &Ruled,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         // Names mean what they meant when the rule was made.
         let catalog = self.context.catalog.with_search_path(&action.search_path);
         let context = BindContext {
@@ -103,7 +103,7 @@ impl Binder<'_> {
         })
     }
 
-    fn bound_action(&mut self, statement: &Statement) -> Result<BoundQuery, SqlError> {
+    fn bound_action(&mut self, statement: &Statement) -> SqlResult<BoundQuery> {
         let scope = Scope::default();
         match statement {
             Statement::Query(query) => self.query(query, &scope),

@@ -14,7 +14,7 @@ use crate::plan::rel::Rel;
 use catalog::Table;
 use sqlparser::ast;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// What a statement of a rule is run for.
 #[derive(Clone, Debug)]
@@ -57,7 +57,7 @@ impl Binder<'_> {
         ruled: &Ruled,
         needs_target: bool,
         outer: &Scope<'_>,
-    ) -> Result<RuleRows, SqlError> {
+    ) -> SqlResult<RuleRows> {
         let written = self.written_for(doing, ruled)?;
 
         // PostgreSQL leaves out a target that is not read: then the action does not run for
@@ -82,11 +82,7 @@ impl Binder<'_> {
     }
 
     /// The target as far as the relation with the rules.
-    pub(super) fn written_for(
-        &mut self,
-        doing: Doing<'_>,
-        ruled: &Ruled,
-    ) -> Result<Written, SqlError> {
+    pub(super) fn written_for(&mut self, doing: Doing<'_>, ruled: &Ruled) -> SqlResult<Written> {
         match doing.target().filter(|_| ruled.is_below) {
             Some(name) => self.written_to(name, doing.verb(), Some(ruled.oid)),
             None => Ok(self.ruled(&ruled.relation, ruled.name.clone(), doing.verb())),
@@ -98,7 +94,7 @@ impl Binder<'_> {
         insert: &ast::Insert,
         written: &Written,
         outer: &Scope<'_>,
-    ) -> Result<RuleRows, SqlError> {
+    ) -> SqlResult<RuleRows> {
         let (ctes, input, values) = self.insert_input(insert, written, outer)?;
         let (item, ids) = self.new_row(written)?;
 
@@ -111,7 +107,7 @@ impl Binder<'_> {
     }
 
     /// Columns for the values of a new row, by position; reading them needs no privilege.
-    pub(super) fn new_row(&mut self, written: &Written) -> Result<(Item, Vec<ColId>), SqlError> {
+    pub(super) fn new_row(&mut self, written: &Written) -> SqlResult<(Item, Vec<ColId>)> {
         let target = self.target.take();
         let row = self.row_columns(&written.table, "new");
         self.target = target;

@@ -5,7 +5,7 @@ use super::exception::Exception;
 use crate::bind::catalog_view::Relation;
 use catalog::{Condition, Oid, Rule, RuleEvent};
 use sqlparser::ast::{self, Statement};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// A relation with rules for what is done to it.
 pub(super) struct Ruled {
@@ -59,7 +59,7 @@ pub(super) fn replaces(rules: &[Rule]) -> bool {
 }
 
 /// A conditional rule leaves rows to the statement, which has to be possible then.
-pub(super) fn check_exception(doing: Doing<'_>, ruled: &Ruled) -> Result<(), SqlError> {
+pub(super) fn check_exception(doing: Doing<'_>, ruled: &Ruled) -> SqlResult<()> {
     match &ruled.relation {
         Relation::View(view)
             if !replaces(&ruled.rules) && !doing.verb().is_done_by_triggers(view) =>
@@ -70,7 +70,7 @@ pub(super) fn check_exception(doing: Doing<'_>, ruled: &Ruled) -> Result<(), Sql
     }
 }
 
-pub(super) fn check_conflict(doing: Doing<'_>, ruled: &Ruled) -> Result<(), SqlError> {
+pub(super) fn check_conflict(doing: Doing<'_>, ruled: &Ruled) -> SqlResult<()> {
     // A rule DO INSTEAD NOTHING for INSERT leaves nothing that could conflict.
     let acts = |rule: &Rule| {
         rule.event == RuleEvent::Insert && !rule.actions.is_empty()
@@ -91,7 +91,7 @@ pub(super) fn check_conflict(doing: Doing<'_>, ruled: &Ruled) -> Result<(), SqlE
 }
 
 /// A query of WITH can become another one, and nothing else.
-pub(super) fn check_in_with(levels: &[Ruled]) -> Result<(), SqlError> {
+pub(super) fn check_in_with(levels: &[Ruled]) -> SqlResult<()> {
     let rules = || levels.iter().flat_map(|level| &level.rules);
     let actions: Vec<(&Rule, &Condition)> =
         rules().flat_map(|rule| rule.actions.iter().map(move |action| (rule, action))).collect();

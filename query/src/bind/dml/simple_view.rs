@@ -9,7 +9,7 @@ use crate::bind::{BindContext, Binder};
 use catalog::{Column, Oid, Table, TableKind, View};
 use sqlparser::ast::{self, SetExpr, Statement, TableFactor};
 use std::sync::Arc;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// Which columns of a view can be written; none if its rows cannot be changed.
 pub fn updatable_columns(schema: &str, view: &str, context: &BindContext<'_>) -> Vec<bool> {
@@ -41,7 +41,7 @@ pub fn shown_relation(
 
 impl Binder<'_> {
     /// Finds out which columns of the views are the table's.
-    pub(super) fn place_columns(&mut self, written: &mut Written) -> Result<(), SqlError> {
+    pub(super) fn place_columns(&mut self, written: &mut Written) -> SqlResult<()> {
         // Nothing of the row is used but its names: what its expressions ask for is forgotten.
         let marks = self.marks.len();
         let (mut item, ids) = self.row_columns(&written.table, &written.name)?;
@@ -61,7 +61,7 @@ impl Binder<'_> {
     }
 
     /// The one relation that a view's query reads.
-    pub(super) fn only_source(&self, select: &ast::Select) -> Result<Relation, SqlError> {
+    pub(super) fn only_source(&self, select: &ast::Select) -> SqlResult<Relation> {
         let Some(TableFactor::Table { name, .. }) = select.from.first().map(|f| &f.relation) else {
             return Err(SqlError::internal("a view without a table"));
         };
@@ -99,9 +99,7 @@ const NOT_ONE_TABLE: &str = "that do not select from a single table or view";
 
 /// The SELECT of a view over one relation, or why the view is more than that.
 #[allow(clippy::type_complexity)]
-pub(super) fn simple_select(
-    view: &View,
-) -> Result<Result<Box<ast::Select>, &'static str>, SqlError> {
+pub(super) fn simple_select(view: &View) -> SqlResult<Result<Box<ast::Select>, &'static str>> {
     let Statement::Query(query) = grammar::parse_statement(&view.query)? else {
         return Err(SqlError::internal(format!("view \"{}\" is not a query", view.name)));
     };

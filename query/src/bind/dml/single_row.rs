@@ -7,14 +7,14 @@ use crate::bind::query::all_fields_of;
 use functions::Body;
 use sqlparser::ast::{self, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Statement};
 use std::ops::ControlFlow;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
     /// The SELECT in the place of such a VALUES, if only a SELECT can stand for it.
     pub(super) fn single_row_query(
         &self,
         source: &ast::Query,
-    ) -> Result<Option<Box<ast::Query>>, SqlError> {
+    ) -> SqlResult<Option<Box<ast::Query>>> {
         let SetExpr::Values(values) = source.body.as_ref() else { return Ok(None) };
         let [row] = values.rows.as_slice() else { return Ok(None) };
         let needs_select = |value: &ast::Expr| {

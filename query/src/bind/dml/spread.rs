@@ -8,7 +8,7 @@ use crate::plan::rel::{Rel, SpreadWrite, Target};
 use crate::plan::routes::PlaceInNamed;
 use catalog::descriptor::{Table, Trigger};
 use sqlparser::ast;
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// Puts the triggers of the named table for the statement around the writes to all tables.
@@ -18,7 +18,7 @@ impl Binder<'_> {
         written: &Written,
         assigned: Option<Vec<usize>>,
         writes: BoundQuery,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let fires = |trigger: &Trigger| !trigger.is_for_rows && written.has_verb_of(trigger);
         if !written.table.triggers.iter().any(fires) {
             return Ok(writes);
@@ -38,7 +38,7 @@ impl Binder<'_> {
         &self,
         assignments: &[ast::Assignment],
         written: &Written,
-    ) -> Result<Vec<usize>, SqlError> {
+    ) -> SqlResult<Vec<usize>> {
         let names = assignments.iter().flat_map(|assignment| match &assignment.target {
             ast::AssignmentTarget::ColumnName(name) => std::slice::from_ref(name),
             ast::AssignmentTarget::Tuple(names) => names.as_slice(),

@@ -4,7 +4,7 @@ use crate::bind::Binder;
 use crate::bind::scope::{Item, Scope, ScopeColumn};
 use crate::plan::expr::{ColId, Expr};
 use catalog::descriptor::{Column, Table};
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 impl Binder<'_> {
     /// An expression that the catalog keeps as text, over a table's columns.
@@ -12,7 +12,7 @@ impl Binder<'_> {
         &mut self,
         sql: &str,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let ast = grammar::parse_expression(sql)?;
         // Variables of the code around the statement mean nothing to it, and its places are not those of the
         // statement's text.
@@ -33,7 +33,7 @@ impl Binder<'_> {
         &mut self,
         table: &Table,
         columns: &[(ColId, usize)],
-    ) -> Result<Vec<(u16, Expr)>, SqlError> {
+    ) -> SqlResult<Vec<(u16, Expr)>> {
         // A text that is only kept or printed needs no index.
         if self.is_kept() || table.indexes.iter().all(|index| index.predicate.is_none()) {
             return Ok(Vec::new());
@@ -66,7 +66,7 @@ impl Binder<'_> {
     }
 
     /// A column's default value; NULL without one.
-    pub(in crate::bind) fn default_value(&mut self, column: &Column) -> Result<Expr, SqlError> {
+    pub(in crate::bind) fn default_value(&mut self, column: &Column) -> SqlResult<Expr> {
         // The value of a generated column is computed later, from the whole row.
         if column.generated.is_some() {
             return Ok(Expr::null(column.ty));

@@ -9,7 +9,7 @@ use crate::plan::rel::{PolicyCheck, Rel};
 use crate::plan::replace::{nodes_after, replace};
 use catalog::{CheckOption, View, ViewSource};
 use sqlparser::ast::{self, TableFactor};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// Nodes of the largest expression that views may compute of each other.
 const NODES_MAX: usize = 100_000;
@@ -33,7 +33,7 @@ impl Binder<'_> {
         mut rel: Rel,
         mut item: Item,
         is_filtered: bool,
-    ) -> Result<(Rel, Item), SqlError> {
+    ) -> SqlResult<(Rel, Item)> {
         let name = item.name.clone();
         item = written.as_seen(item);
 
@@ -66,7 +66,7 @@ impl Binder<'_> {
         &mut self,
         written: &Written,
         item: Item,
-    ) -> Result<(Item, Vec<(ColId, Expr)>), SqlError> {
+    ) -> SqlResult<(Item, Vec<(ColId, Expr)>)> {
         if !written.is_view() {
             return Ok((written.row_then(item), Vec::new()));
         }
@@ -96,7 +96,7 @@ impl Binder<'_> {
         &mut self,
         written: &Written,
         item: &Item,
-    ) -> Result<(Vec<(String, Expr)>, Vec<PolicyCheck>), SqlError> {
+    ) -> SqlResult<(Vec<(String, Expr)>, Vec<PolicyCheck>)> {
         // An inner view's condition is checked before that of the view around it.
         let (mut out, mut waiting) = (Vec::new(), Vec::new());
         let marks = self.marks.len();
@@ -144,7 +144,7 @@ impl Binder<'_> {
         layer: &Layer,
         below: &Item,
         numbers: &[u32],
-    ) -> Result<Shown, SqlError> {
+    ) -> SqlResult<Shown> {
         let view = &layer.view;
         let (predicate, outputs) =
             self.inside_view(view, |inner| inner.shown_parts(verb, layer, below, numbers))?;
@@ -164,7 +164,7 @@ impl Binder<'_> {
         layer: &Layer,
         below: &Item,
         numbers: &[u32],
-    ) -> Result<(Expr, Vec<OutputExpr>), SqlError> {
+    ) -> SqlResult<(Expr, Vec<OutputExpr>)> {
         let Layer { view, select, .. } = layer;
         let scope =
             Scope { items: vec![self.named_below(select, below, numbers)?], ..Scope::default() };
@@ -221,7 +221,7 @@ impl Binder<'_> {
         select: &ast::Select,
         below: &Item,
         numbers: &[u32],
-    ) -> Result<Item, SqlError> {
+    ) -> SqlResult<Item> {
         let Some(TableFactor::Table { name, alias, .. }) = select.from.first().map(|f| &f.relation)
         else {
             return Err(SqlError::internal("a view without a table"));
@@ -268,7 +268,7 @@ fn columns_then(known: Option<&ViewSource>, below: &Item, numbers: &[u32]) -> Ve
 }
 
 /// Puts what views compute in place of the columns that stand for it.
-pub(super) fn spell_out(expr: &mut Expr, computed: &[(ColId, Expr)]) -> Result<(), SqlError> {
+pub(super) fn spell_out(expr: &mut Expr, computed: &[(ColId, Expr)]) -> SqlResult<()> {
     let made = |id: ColId| computed.iter().find(|(known, _)| *known == id).map(|(_, expr)| expr);
 
     // A view that names a column twice which the view below it computes doubles that.

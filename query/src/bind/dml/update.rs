@@ -11,14 +11,10 @@ use crate::plan::routes::Routes;
 use catalog::PolicyCommand;
 use sqlparser::ast::{self, SelectItem, TableFactor};
 use std::sync::Arc;
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
-    pub fn update(
-        &mut self,
-        update: &ast::Update,
-        outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    pub fn update(&mut self, update: &ast::Update, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
         match self.by_rules(Doing::Update(update), outer)? {
             Some(bound) => Ok(bound),
             None => self.update_itself(update, outer),
@@ -30,7 +26,7 @@ impl Binder<'_> {
         &mut self,
         update: &ast::Update,
         outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let given = self.given.take();
         let TableFactor::Table { name, alias, inheritance, .. } = &update.table.relation else {
             return Err(SqlError::not_supported("UPDATE needs a table"));
@@ -65,7 +61,7 @@ impl Binder<'_> {
         written: &Written,
         routes: &mut Option<Arc<Routes>>,
         outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let shown = alias.map_or_else(|| written.name.clone(), |a| fold(&a.name));
         let (rows, item, row_key, old) = self.found_rows(written, &shown)?;
 
@@ -109,7 +105,7 @@ impl Binder<'_> {
         alias: &str,
         found: &[(ColId, usize)],
         returning: Option<&[SelectItem]>,
-    ) -> Result<(Target, Item), SqlError> {
+    ) -> SqlResult<(Target, Item)> {
         let (mut target, new_item) = self.write_target(&written.table, alias)?;
         written.fit(&mut target);
 
@@ -139,7 +135,7 @@ impl Binder<'_> {
         item: Item,
         (written, row_key): (&Written, ColId),
         outer: &Scope<'_>,
-    ) -> Result<(Rel, Vec<(usize, Expr)>, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<(usize, Expr)>, Vec<Item>)> {
         let mut scope = self.level_scope(outer);
         let mut rel = self.beside_tables((found, item), from, &mut scope)?;
         self.enter(Clause::Set);

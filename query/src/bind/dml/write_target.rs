@@ -7,7 +7,7 @@ use crate::plan::expr::ColId;
 use crate::plan::rel::{Target, Triggers};
 use catalog::descriptor::{Table, Trigger};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// Everything a write has to do besides storing the row; expressions are over fresh columns
@@ -16,7 +16,7 @@ impl Binder<'_> {
         &mut self,
         table: &Arc<Table>,
         alias: &str,
-    ) -> Result<(Target, Item), SqlError> {
+    ) -> SqlResult<(Target, Item)> {
         let (mut target, item) = self.free_target(table, alias)?;
         target.memberships = self.memberships(table, &item, None)?;
         Ok((target, item))
@@ -27,7 +27,7 @@ impl Binder<'_> {
         &mut self,
         table: &Arc<Table>,
         alias: &str,
-    ) -> Result<(Target, Item), SqlError> {
+    ) -> SqlResult<(Target, Item)> {
         let (item, new) = self.row_columns(table, alias)?;
         let scope = Scope { items: vec![item.clone()], ..Scope::default() };
         let mut target = self.bare_target(table, new)?;
@@ -64,11 +64,7 @@ impl Binder<'_> {
     }
 
     /// A table with its triggers alone.
-    pub(super) fn bare_target(
-        &mut self,
-        table: &Arc<Table>,
-        new: Vec<ColId>,
-    ) -> Result<Target, SqlError> {
+    pub(super) fn bare_target(&mut self, table: &Arc<Table>, new: Vec<ColId>) -> SqlResult<Target> {
         Ok(Target {
             table: table.clone(),
             schema: self.context.catalog.schema_name(table.schema).unwrap_or_default(),
@@ -109,7 +105,7 @@ impl Binder<'_> {
     }
 
     /// The triggers of a table. Their conditions name columns of `old` and `new`.
-    fn triggers(&mut self, table: &Arc<Table>) -> Result<Option<Box<Triggers>>, SqlError> {
+    fn triggers(&mut self, table: &Arc<Table>) -> SqlResult<Option<Box<Triggers>>> {
         let triggers = self.triggers_of(table);
         if triggers.is_empty() {
             return Ok(None);

@@ -9,7 +9,7 @@ use catalog::acl::right;
 use catalog::{RuleEvent, Table, Trigger, TriggerTiming, View, ViewSource};
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// What is done to the target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -165,7 +165,7 @@ impl Written {
     }
 
     /// Position in the table of a column by its name in the relation; `None` when there is none.
-    pub(super) fn position(&self, name: &str) -> Result<Option<usize>, SqlError> {
+    pub(super) fn position(&self, name: &str) -> SqlResult<Option<usize>> {
         let Some(name) = self.present_name(name) else { return Ok(None) };
         if !self.is_view() {
             let columns = &self.table.columns;
@@ -279,7 +279,7 @@ impl Written {
     }
 
     /// Fails if one of the first columns cannot be written, or if two of them are one of the table.
-    pub(super) fn check_first(&self, count: usize) -> Result<(), SqlError> {
+    pub(super) fn check_first(&self, count: usize) -> SqlResult<()> {
         let first = &self.columns[..count.min(self.columns.len())];
         for (at, (name, position)) in first.iter().enumerate() {
             let Some(position) = position else { return Err(self.computed(name)) };
@@ -291,7 +291,7 @@ impl Written {
     }
 
     /// Fails if a view has a default for a column that is none of the table's: INSERT cannot put it anywhere.
-    pub(super) fn check_defaults(&self) -> Result<(), SqlError> {
+    pub(super) fn check_defaults(&self) -> SqlResult<()> {
         for layer in &self.layers {
             let mut columns = layer.view.columns.iter().zip(&layer.places);
             let lost = columns.find(|(column, place)| column.default.is_some() && place.is_none());

@@ -9,7 +9,7 @@ use functions::{ARRAY_SLICE, NAME_ELEMENT};
 use sqlparser::ast::{self, AccessExpr, Spanned, Subscript};
 use sqlparser::tokenizer::Span;
 use types::cast::CastContext;
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn field_access(
@@ -17,7 +17,7 @@ impl Binder<'_> {
         root: &ast::Expr,
         chain: &[AccessExpr],
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let (mut value, mut rest) = self.access_root(root, chain, scope)?;
         while let [access, tail @ ..] = rest {
             match access {
@@ -52,7 +52,7 @@ impl Binder<'_> {
         root: &ast::Expr,
         chain: &'c [AccessExpr],
         scope: &Scope<'_>,
-    ) -> Result<(Expr, &'c [AccessExpr]), SqlError> {
+    ) -> SqlResult<(Expr, &'c [AccessExpr])> {
         // Names without subscripts in between may be `schema.table.column`.
         let mut idents = Vec::new();
         let mut rest = chain;
@@ -91,7 +91,7 @@ impl Binder<'_> {
         subscripts: &[Subscript],
         span: Span,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         if value.ty.oid == oid::JSONB {
             return self.json_subscript(value, subscripts, scope);
         }
@@ -120,7 +120,7 @@ impl Binder<'_> {
         subscripts: &[Subscript],
         span: Span,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let base = types::base_oid(value.ty.oid);
         let is_slice =
             subscripts.iter().any(|subscript| matches!(subscript, Subscript::Slice { .. }));
@@ -158,7 +158,7 @@ impl Binder<'_> {
         &mut self,
         subscripts: &[Subscript],
         scope: &Scope<'_>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         let mut bound = Vec::with_capacity(subscripts.len());
         for subscript in subscripts {
             if let Subscript::Index { index } = subscript {
@@ -179,7 +179,7 @@ impl Binder<'_> {
         value: Expr,
         subscripts: &[Subscript],
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let mut path = Vec::with_capacity(subscripts.len());
         for subscript in subscripts {
             let Subscript::Index { index } = subscript else {
@@ -218,7 +218,7 @@ impl Binder<'_> {
         value: Expr,
         subscripts: &[Subscript],
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let ty = value.ty;
 
         // The function takes two bounds for each dimension. Extreme numbers mean that there is
@@ -251,11 +251,7 @@ impl Binder<'_> {
         Ok(Expr::new(ExprKind::Call(Callee::Function(&ARRAY_SLICE), args), ty))
     }
 
-    pub(crate) fn array_bound(
-        &mut self,
-        index: &ast::Expr,
-        scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    pub(crate) fn array_bound(&mut self, index: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         let bound = self.expr(index, scope)?;
         let ty = bound.ty;
         let bound = self.try_coerce(bound, SqlType::INT4, CastContext::Assignment)?;

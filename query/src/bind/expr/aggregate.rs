@@ -12,7 +12,7 @@ use crate::plan::rel::{AggregateCall, SortKey};
 use crate::plan::same::same_expr;
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments, Spanned};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlResult, sqlstate};
 
 /// The function that computes an aggregate of a user from the rows that the plan has gathered. Other
 /// aggregates have none: the plan computes them.
@@ -37,7 +37,7 @@ impl Binder<'_> {
         name: &CallName,
         is_written: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let saved = self.enter(Clause::AggregateArgument);
         let bound = self.aggregate_parts(call, name, is_written, scope);
         self.leave(saved);
@@ -52,7 +52,7 @@ impl Binder<'_> {
         name: &CallName,
         is_written: bool,
         scope: &Scope<'_>,
-    ) -> Result<(AggregateCall, OverRows), SqlError> {
+    ) -> SqlResult<(AggregateCall, OverRows)> {
         let (distinct, star, mut order_asts) = aggregate_modifiers(call);
         self.check_within_group(call, name, order_asts)?;
 
@@ -104,7 +104,7 @@ impl Binder<'_> {
         call: &ast::Function,
         name: &CallName,
         args: &[Expr],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let places = plain_args(call).unwrap_or_default();
         for (at, arg) in args.iter().enumerate() {
             let place = places.get(at).map_or(name.span, |arg| arg.span());
@@ -117,7 +117,7 @@ impl Binder<'_> {
         &mut self,
         items: &[ast::OrderByExpr],
         scope: &Scope<'_>,
-    ) -> Result<Vec<SortKey>, SqlError> {
+    ) -> SqlResult<Vec<SortKey>> {
         let mut order = Vec::new();
         for item in items {
             let expr = self.expr(&item.expr, scope)?;
@@ -134,7 +134,7 @@ impl Binder<'_> {
         args: &[Expr],
         order: &[SortKey],
         items: &[ast::OrderByExpr],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The rows that DISTINCT takes for one may differ in every other value.
         let is_argument = |key: &SortKey| args.iter().any(|arg| same_expr(arg, &key.expr));
         if let Some(at) = order.iter().position(|key| !is_argument(key)) {

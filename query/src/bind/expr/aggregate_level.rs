@@ -9,7 +9,7 @@ use crate::plan::rel::AggregateCall;
 use crate::print::tree::Form;
 use sqlparser::ast;
 use std::collections::BTreeSet;
-use types::{SqlError, sqlstate};
+use types::{SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// Makes an aggregate a column of the query that it belongs to.
@@ -19,7 +19,7 @@ impl Binder<'_> {
         name: &CallName,
         scope: &Scope<'_>,
         aggregate: AggregateCall,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // An aggregate may belong to an outer query. Then the rules are those of the clause there,
         // in which the subquery stands.
         let (owner, is_nested) = self.owner(&aggregate, scope);
@@ -61,7 +61,7 @@ impl Binder<'_> {
         owner: usize,
         name: &CallName,
         scope: &Scope<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut used = BTreeSet::new();
         aggregate.args[..aggregate.direct].iter().for_each(|arg| arg.free_columns(&mut used));
         if used.is_empty() || self.owner_of(&used, scope) <= owner {

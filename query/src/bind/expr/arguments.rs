@@ -8,7 +8,7 @@ use crate::bind::resolve::Signature;
 use crate::bind::scope::{Scope, fold};
 use crate::plan::expr::Expr;
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArgOperator, FunctionArguments};
-use types::{Oid, SqlError, oid, sqlstate};
+use types::{Oid, SqlResult, oid, sqlstate};
 
 /// The arguments of a call.
 #[derive(Clone, Debug, Default)]
@@ -169,7 +169,7 @@ impl Binder<'_> {
         call: &ast::Function,
         name: &CallName,
         scope: &Scope<'_>,
-    ) -> Result<Args, SqlError> {
+    ) -> SqlResult<Args> {
         let FunctionArguments::List(list) = &call.args else {
             return Ok(self.call_args(call, scope)?.into());
         };
@@ -182,7 +182,7 @@ impl Binder<'_> {
         list: &[FunctionArg],
         name: &CallName,
         scope: &Scope<'_>,
-    ) -> Result<Args, SqlError> {
+    ) -> SqlResult<Args> {
         let mut args = Args::default();
         for arg in list {
             let value = match (named(arg), arg) {
@@ -216,7 +216,7 @@ impl Binder<'_> {
     }
 
     /// Adds the name of an argument, which may come only once.
-    fn add_name(&self, args: &mut Args, ident: &ast::Ident) -> Result<(), SqlError> {
+    fn add_name(&self, args: &mut Args, ident: &ast::Ident) -> SqlResult<()> {
         let ident_name = fold(ident);
 
         // For example `f(a => 1, a => 2)`.

@@ -7,7 +7,7 @@ use crate::plan::expr::{Callee, Expr, ExprKind};
 use crate::plan::rel::FunctionSource;
 use crate::print::tree::Form;
 use functions::{Body, Function};
-use types::{Oid, SqlError, SqlType, oid};
+use types::{Oid, SqlError, SqlResult, SqlType, oid};
 
 impl Binder<'_> {
     pub(super) fn build_call(
@@ -15,7 +15,7 @@ impl Binder<'_> {
         function: &'static Function,
         declared: &[Oid],
         args: Vec<Expr>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // `pg_typeof('a')` is `unknown`, although the literal is text for the function.
         let is_type_question = function.name == "pg_typeof";
         let literal = |arg: &Expr| {
@@ -50,7 +50,7 @@ impl Binder<'_> {
         &mut self,
         args: Vec<Expr>,
         declared: &[Oid],
-    ) -> Result<(Vec<Expr>, Polymorphic), SqlError> {
+    ) -> SqlResult<(Vec<Expr>, Polymorphic)> {
         let actual: Vec<Oid> = args.iter().map(|a| a.ty.oid).collect();
         check_known(declared, &actual)?;
         let poly = polymorphic(declared, &actual).unwrap_or_default();
@@ -64,7 +64,7 @@ impl Binder<'_> {
         function: FunctionSource,
         args: Vec<Expr>,
         ty: SqlType,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // The fields of its records are known, so that `(f()).a` finds them.
         let ty = match function.row_type() {
             Some(row_type) if !row_type.fields.is_empty() && ty.oid == oid::RECORD => {
@@ -96,7 +96,7 @@ impl Binder<'_> {
         &mut self,
         name: &CallName,
         args: &[Expr],
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         if let Some(range) = self.range_call(name, args)? {
             return Ok(Some(range));
         }

@@ -14,14 +14,10 @@ use crate::plan::rel::SortKey;
 use functions::Function;
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments};
 use sqlparser::tokenizer::Span;
-use types::{Oid, SqlError, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, oid, sqlstate};
 
 impl Binder<'_> {
-    pub(super) fn function(
-        &mut self,
-        call: &ast::Function,
-        scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    pub(super) fn function(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Expr> {
         let name = call_name(&call.name)?;
         if let Some(over) = &call.over {
             return self.window_call(call, &name, over, scope);
@@ -57,11 +53,7 @@ impl Binder<'_> {
     }
 
     /// The positional arguments of a call.
-    pub fn call_args(
-        &mut self,
-        call: &ast::Function,
-        scope: &Scope<'_>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    pub fn call_args(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Vec<Expr>> {
         let FunctionArguments::List(list) = &call.args else {
             return plain_args(call)?.into_iter().map(|arg| self.expr(arg, scope)).collect();
         };
@@ -79,12 +71,7 @@ impl Binder<'_> {
     }
 
     /// A call of a function by name from another construct (`LIKE … ESCAPE`, EXTRACT).
-    pub fn call_named(
-        &mut self,
-        name: &str,
-        args: Vec<Expr>,
-        span: Span,
-    ) -> Result<Expr, SqlError> {
+    pub fn call_named(&mut self, name: &str, args: Vec<Expr>, span: Span) -> SqlResult<Expr> {
         self.call(&CallName::plain(name, span), args)
     }
 
@@ -94,17 +81,13 @@ impl Binder<'_> {
         args: &[&ast::Expr],
         span: Span,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let args = args.iter().map(|arg| self.expr(arg, scope)).collect::<Result<Vec<_>, _>>()?;
         self.call_named(name, args, span)
     }
 
     /// Resolves and builds a call of a scalar, set-returning or session function.
-    pub(crate) fn call(
-        &mut self,
-        name: &CallName,
-        args: impl Into<Args>,
-    ) -> Result<Expr, SqlError> {
+    pub(crate) fn call(&mut self, name: &CallName, args: impl Into<Args>) -> SqlResult<Expr> {
         let resolved = match self.resolve_call(name, args.into())? {
             Meaning::Call(resolved) => resolved,
             Meaning::Cast(cast) => return Ok(cast),
@@ -136,7 +119,7 @@ impl Binder<'_> {
         mut args: Vec<Expr>,
         mut declared: Vec<Oid>,
         mut is_repeated: bool,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // The EXECUTE privilege of built-in functions can be revoked, too.
         self.note_called(function.proc.map_or(0, |proc| proc.oid));
         if let ("pg_collation_for", [arg], false) =

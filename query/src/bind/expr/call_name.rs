@@ -3,7 +3,7 @@
 use crate::bind::scope::fold;
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
-use types::{Oid, SqlError, sqlstate};
+use types::{Oid, SqlError, SqlResult, sqlstate};
 
 /// A call's name, taken apart.
 #[derive(Clone, Debug)]
@@ -25,7 +25,7 @@ impl CallName {
 }
 
 /// Takes a function's name apart.
-pub(crate) fn call_name(name: &ast::ObjectName) -> Result<CallName, SqlError> {
+pub(crate) fn call_name(name: &ast::ObjectName) -> SqlResult<CallName> {
     let idents: Vec<&ast::Ident> = name.0.iter().filter_map(|p| p.as_ident()).collect();
     match idents.as_slice() {
         [ident] => {

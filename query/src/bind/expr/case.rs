@@ -7,7 +7,7 @@ use crate::plan::expr::{Expr, ExprKind};
 use crate::print::tree::Form;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     pub(super) fn case(
@@ -16,7 +16,7 @@ impl Binder<'_> {
         conditions: &[ast::CaseWhen],
         otherwise: Option<&ast::Expr>,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let mut whens = Vec::with_capacity(conditions.len());
         let mut results = Vec::with_capacity(conditions.len() + 1);
 
@@ -63,7 +63,7 @@ impl Binder<'_> {
         operand: Option<&ast::Expr>,
         once: Option<&Expr>,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         match operand {
             None => self.condition(&when.condition, "CASE/WHEN", scope),
             Some(operand) => {
@@ -84,7 +84,7 @@ impl Binder<'_> {
         whens: &[(Expr, Expr)],
         otherwise: Expr,
         scope: &Scope<'_>,
-    ) -> Result<Form, SqlError> {
+    ) -> SqlResult<Form> {
         let operand = self.expr(operand, scope)?;
         let operand = self.decided(operand)?;
         let whens = whens.iter().cloned().map(|(test, then)| (compared_with(test), then));
@@ -93,11 +93,7 @@ impl Binder<'_> {
 
     /// The operand of a CASE that would be another one for each WHEN, as a column of its own: `CASE
     /// (random() * 2)::int WHEN 0 THEN … WHEN 1 THEN …`. `None` for all others.
-    fn computed_once(
-        &mut self,
-        operand: &ast::Expr,
-        scope: &Scope<'_>,
-    ) -> Result<Option<Expr>, SqlError> {
+    fn computed_once(&mut self, operand: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Option<Expr>> {
         let is_selected = self.levels.last().is_some_and(|level| level.clause == Clause::Select);
         // Without a call, the operand has the same value in each WHEN.
         if !is_selected || self.is_recording() || !operand.to_string().contains('(') {

@@ -13,7 +13,7 @@ use crate::plan::expr::{Callee, ColId, Expr, ExprKind, SubqueryKind};
 use crate::print::tree::Form;
 use functions::COLLATED;
 use sqlparser::ast::{self, Spanned};
-use types::{Datum, Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// The collations that there are, as `COLLATION FOR` prints them.
 const COLLATIONS: [(&str, Oid, &str); 4] = [
@@ -57,7 +57,7 @@ impl Derived {
     }
 
     /// That of two operands together.
-    fn with(self, other: Derived) -> Result<Derived, SqlError> {
+    fn with(self, other: Derived) -> SqlResult<Derived> {
         let is_same = self.collation == other.collation;
         Ok(match self.source.cmp(&other.source) {
             std::cmp::Ordering::Greater => self,
@@ -86,7 +86,7 @@ impl Binder<'_> {
         expr: &ast::Expr,
         collation: &ast::ObjectName,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let name = collation.0.last().and_then(|part| part.as_ident()).map(fold);
         let known = COLLATIONS.iter().find(|(known, ..)| Some(*known) == name.as_deref());
         let Some((name, collation, _)) = known else {
@@ -128,7 +128,7 @@ impl Binder<'_> {
     }
 
     /// `COLLATION FOR (a)`.
-    pub(super) fn collation_for(&self, arg: &Expr) -> Result<Expr, SqlError> {
+    pub(super) fn collation_for(&self, arg: &Expr) -> SqlResult<Expr> {
         let is_unknown = arg.ty.oid == oid::UNKNOWN;
         if !is_unknown && own_collation(arg.ty) == 0 {
             return Err(not_collatable(arg.ty));
@@ -144,7 +144,7 @@ impl Binder<'_> {
         &mut self,
         column: ColId,
         values: impl Iterator<Item = &'e Expr>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !self.asks_collation || own_collation(self.meta(column).ty) == 0 {
             return Ok(());
         }
@@ -156,7 +156,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn derived(&self, expr: &Expr) -> Result<Derived, SqlError> {
+    fn derived(&self, expr: &Expr) -> SqlResult<Derived> {
         let own = own_collation(expr.ty);
         match &expr.kind {
             ExprKind::Const(_) | ExprKind::Param(_) => return Ok(Derived::implicit(own)),
@@ -194,7 +194,7 @@ impl Binder<'_> {
         &self,
         operands: impl IntoIterator<Item = &'e Expr>,
         own: Oid,
-    ) -> Result<Derived, SqlError> {
+    ) -> SqlResult<Derived> {
         let mut all = NOTHING;
         for operand in operands {
             all = all.with(self.derived(operand)?)?;
@@ -202,7 +202,7 @@ impl Binder<'_> {
         Ok(if all.source == Source::Nothing { Derived::implicit(own) } else { all })
     }
 
-    fn collation_of_column(&self, column: ColId, own: Oid) -> Result<Derived, SqlError> {
+    fn collation_of_column(&self, column: ColId, own: Oid) -> SqlResult<Derived> {
         // Aggregates and their kin have left a column for their result.
         for level in &self.levels {
             if let Some((_, call)) = level.aggregates.iter().find(|(known, _)| *known == column) {

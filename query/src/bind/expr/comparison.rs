@@ -6,7 +6,7 @@ use crate::bind::scope::Scope;
 use crate::plan::expr::{Expr, ExprKind};
 use grammar::node::Node;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
     pub(super) fn distinct_from(
@@ -15,7 +15,7 @@ impl Binder<'_> {
         b: &ast::Expr,
         negated: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let position = self.operator_position(a.span());
 
         // Rows are distinct if two of their fields are.
@@ -32,7 +32,7 @@ impl Binder<'_> {
         self.distinct_values(a, b, negated).map_err(|e| place_at(e, position))
     }
 
-    fn distinct_values(&mut self, a: Expr, b: Expr, negated: bool) -> Result<Expr, SqlError> {
+    fn distinct_values(&mut self, a: Expr, b: Expr, negated: bool) -> SqlResult<Expr> {
         // The operator decides only where neither value is NULL.
         let eq = self.built_in_operator("=", a.ty.oid, b.ty.oid)?;
         let (args, _) = self.operator_args(eq, a, b)?;
@@ -47,7 +47,7 @@ impl Binder<'_> {
         low: &ast::Expr,
         high: &ast::Expr,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // SYMMETRIC: the bounds may come in either order.
         if let Some(Node::Symmetric(low)) = Node::of(low) {
             let parts = vec![
@@ -75,7 +75,7 @@ impl Binder<'_> {
         pattern: &ast::Expr,
         escape: Option<&ast::Expr>,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let position = self.operator_position(arg.span());
         let a = self.expr(arg, scope)?;
         let mut b = self.expr(pattern, scope)?;
@@ -95,7 +95,7 @@ impl Binder<'_> {
         pattern: &ast::Expr,
         escape: Option<&ast::Expr>,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let a = self.expr(arg, scope)?;
         let mut args = vec![self.expr(pattern, scope)?];
         if let Some(escape) = escape {
@@ -108,7 +108,7 @@ impl Binder<'_> {
     }
 }
 
-fn two(args: Vec<Expr>) -> Result<Box<[Expr; 2]>, SqlError> {
+fn two(args: Vec<Expr>) -> SqlResult<Box<[Expr; 2]>> {
     <[Expr; 2]>::try_from(args)
         .map(Box::new)
         .map_err(|_| SqlError::internal("operator without two operands"))

@@ -3,7 +3,7 @@
 use crate::bind::resolve::{self, Choice};
 use crate::bind::{Binder, WrittenOperator};
 use functions::{self, Operator};
-use types::{Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// The function behind an operator of a user, if the operands mean that and no built-in one. `left` is 0 for an
@@ -96,11 +96,7 @@ impl Binder<'_> {
 }
 
 /// The operator for two operand types.
-pub(crate) fn find_operator(
-    symbol: &str,
-    left: Oid,
-    right: Oid,
-) -> Result<&'static Operator, SqlError> {
+pub(crate) fn find_operator(symbol: &str, left: Oid, right: Oid) -> SqlResult<&'static Operator> {
     operator_by_casts(symbol, left, right, &|_, _| false)
 }
 
@@ -109,7 +105,7 @@ pub(super) fn operator_by_casts(
     left: Oid,
     right: Oid,
     casts: resolve::WrittenCasts<'_>,
-) -> Result<&'static Operator, SqlError> {
+) -> SqlResult<&'static Operator> {
     // A domain is compared as what it is declared over.
     let plain = |ty: Oid| types::code_of(types::plain_type(SqlType::new(ty)).oid);
     let (left, right) = (plain(left), plain(right));

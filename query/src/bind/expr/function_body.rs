@@ -11,7 +11,7 @@ use catalog::ViewSource;
 use functions::Volatility;
 use grammar::{Parsed, ParsedStatement};
 use sqlparser::ast::{self, SelectItem, SetExpr, Statement};
-use types::{Datum, Oid, SqlError, SqlType};
+use types::{Datum, Oid, SqlResult, SqlType};
 
 /// Longest text by which a query in place of a call is known.
 const TEXT_MAX: usize = 4 << 20;
@@ -49,8 +49,8 @@ impl Binder<'_> {
         &mut self,
         body: &Body<'_>,
         args: &[Expr],
-        bind: impl FnOnce(&mut Binder<'_>) -> Result<T, SqlError>,
-    ) -> Result<(T, Vec<usize>), SqlError> {
+        bind: impl FnOnce(&mut Binder<'_>) -> SqlResult<T>,
+    ) -> SqlResult<(T, Vec<usize>)> {
         // The function may have a search path of its own, which decides what its names mean.
         let own = body.search_path.map(|path| self.context.catalog.with_search_path(path));
         let catalog: &dyn CatalogView = match &own {
@@ -83,10 +83,7 @@ impl Binder<'_> {
     }
 
     /// `SELECT value` without rows: the value. `None` where it needs a query after all.
-    pub(in crate::bind) fn plain_value(
-        &mut self,
-        value: &ast::Expr,
-    ) -> Result<Option<Expr>, SqlError> {
+    pub(in crate::bind) fn plain_value(&mut self, value: &ast::Expr) -> SqlResult<Option<Expr>> {
         self.levels.push(Level { clause: Clause::Select, ..Level::default() });
         let bound = self.expr(value, &Scope::default());
         let level = self.levels.pop().unwrap_or_default();
@@ -96,7 +93,7 @@ impl Binder<'_> {
     }
 
     /// The first row's value of a query.
-    pub(super) fn first_value(&mut self, query: &ast::Query) -> Result<Option<Expr>, SqlError> {
+    pub(super) fn first_value(&mut self, query: &ast::Query) -> SqlResult<Option<Expr>> {
         let BoundQuery { rel, output } = self.query(query, &Scope::default())?;
         let [(column, meta)] = output.as_slice() else { return Ok(None) };
         if !is_pure(&rel) {

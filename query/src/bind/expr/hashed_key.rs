@@ -3,7 +3,7 @@
 
 use crate::bind::Binder;
 use crate::plan::expr::{Expr, ExprKind};
-use types::{Datum, SqlError, SqlType, oid};
+use types::{Datum, SqlResult, SqlType, oid};
 
 /// The table, the modulus and the remainder stand in front of the key.
 const BEFORE_KEY: usize = 3;
@@ -14,7 +14,7 @@ impl Binder<'_> {
         &mut self,
         mut args: Vec<Expr>,
         is_repeated: bool,
-    ) -> Result<(Vec<Expr>, bool), SqlError> {
+    ) -> SqlResult<(Vec<Expr>, bool)> {
         let table = match args.first().map(|table| &table.kind) {
             Some(ExprKind::Const(Datum::Oid(table))) => self.context.catalog.table_by_oid(*table),
             _ => None,

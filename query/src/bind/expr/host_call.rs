@@ -8,7 +8,7 @@ use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::FunctionSource;
 use functions::Function;
 use std::sync::Arc;
-use types::{Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn host_call(
@@ -18,7 +18,7 @@ impl Binder<'_> {
         declared: &[Oid],
         args: Vec<Expr>,
         is_repeated: bool,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         self.check_callable(&function, name, &args)?;
 
         let (args, poly) = self.converted(args, declared)?;
@@ -56,7 +56,7 @@ impl Binder<'_> {
         function: &HostFunction,
         name: &CallName,
         args: &[Expr],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if function.is_aggregate() {
             let message = format!("aggregate function {} cannot be called here", name.name);
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
@@ -72,11 +72,7 @@ impl Binder<'_> {
     }
 
     /// A function of LANGUAGE internal: the built-in function that its body names, under types of its own.
-    fn internal_call(
-        &mut self,
-        function: &HostFunction,
-        args: &[Expr],
-    ) -> Result<Option<Expr>, SqlError> {
+    fn internal_call(&mut self, function: &HostFunction, args: &[Expr]) -> SqlResult<Option<Expr>> {
         let code = function.code.as_ref().filter(|code| code.language == "internal");
         let Some(code) = code.filter(|_| !self.is_recording()) else { return Ok(None) };
         let Some(called) = functions::function_by_source(&code.body) else { return Ok(None) };

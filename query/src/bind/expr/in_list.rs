@@ -10,7 +10,7 @@ use crate::bind::{Binder, can_coerce};
 use crate::plan::expr::{Expr, ExprKind};
 use sqlparser::ast::{self, BinaryOperator as B, Spanned};
 use types::cast::CastContext;
-use types::{Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn is_in(
@@ -19,7 +19,7 @@ impl Binder<'_> {
         target: &ast::InTarget,
         negated: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let list = match target {
             ast::InTarget::List(list) => list,
             ast::InTarget::Subquery(query) => {
@@ -53,7 +53,7 @@ impl Binder<'_> {
         list: &[ast::Expr],
         negated: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let symbol = if negated { "<>" } else { "=" };
         let mut parts = Vec::with_capacity(list.len());
         for item in list {
@@ -66,7 +66,7 @@ impl Binder<'_> {
         Ok(Expr::new(kind, SqlType::BOOL))
     }
 
-    fn in_list(&mut self, arg: Expr, items: Vec<Expr>, negated: bool) -> Result<Expr, SqlError> {
+    fn in_list(&mut self, arg: Expr, items: Vec<Expr>, negated: bool) -> SqlResult<Expr> {
         if self.is_recording() {
             return self.written_in_list(arg, items, negated);
         }
@@ -104,12 +104,7 @@ impl Binder<'_> {
     }
 
     /// The items of a list as what the operator compares: `element`.
-    fn items_as(
-        &mut self,
-        items: Vec<Expr>,
-        common: Oid,
-        element: Oid,
-    ) -> Result<Vec<Expr>, SqlError> {
+    fn items_as(&mut self, items: Vec<Expr>, common: Oid, element: Oid) -> SqlResult<Vec<Expr>> {
         // Among several items a literal is of their common type first: a name is one of a `regclass`.
         let is_list = items.len() > 1;
         let mut list = Vec::with_capacity(items.len());
@@ -128,7 +123,7 @@ impl Binder<'_> {
         arg: Expr,
         items: Vec<Expr>,
         negated: bool,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let symbol = if negated { "<>" } else { "=" };
         let mut parts = Vec::with_capacity(items.len());
         for item in items {
@@ -140,12 +135,7 @@ impl Binder<'_> {
 
     /// `x IN (a, b, …)` in the form that PostgreSQL keeps: items without columns are one array, the
     /// others are compared one by one.
-    fn written_in_list(
-        &mut self,
-        arg: Expr,
-        items: Vec<Expr>,
-        negated: bool,
-    ) -> Result<Expr, SqlError> {
+    fn written_in_list(&mut self, arg: Expr, items: Vec<Expr>, negated: bool) -> SqlResult<Expr> {
         let symbol = if negated { "<>" } else { "=" };
         let reads = |item: &Expr| self.recorder.as_ref().is_some_and(|r| r.reads_columns(item));
         let (mut single, mut listed): (Vec<Expr>, Vec<Expr>) = items.into_iter().partition(reads);
@@ -186,7 +176,7 @@ impl Binder<'_> {
         right: &ast::Expr,
         all: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let Some(symbol) = symbol(op) else {
             return Err(SqlError::not_supported(format!("operator {op} is not supported")));
         };
@@ -226,7 +216,7 @@ impl Binder<'_> {
         arg: Expr,
         (array, element): (Expr, Oid),
         all: bool,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // A literal on the left has the type of the elements.
         let op = self.built_in_operator(symbol, arg.ty.oid, element)?;
         if op.returns != oid::BOOL {

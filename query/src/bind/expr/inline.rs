@@ -16,7 +16,7 @@ use grammar::function_body;
 use sqlparser::ast::Ident;
 use std::sync::Arc;
 use types::cast::CastContext;
-use types::{SqlError, SqlType, oid};
+use types::{SqlResult, SqlType, oid};
 
 /// What an argument may cost that is computed more than once: PostgreSQL's limit.
 const PRICE_MAX: usize = 10;
@@ -60,7 +60,7 @@ impl Binder<'_> {
         &mut self,
         function: &Arc<HostFunction>,
         args: &[Expr],
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         // Who prints a query wants to see the call.
         let is_plain = is_inlinable(function) && !self.is_recording();
         if !is_plain || function.returns_set || !function.columns.is_empty() {
@@ -81,7 +81,7 @@ impl Binder<'_> {
         text: &str,
         args: Vec<Expr>,
         returns: SqlType,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // Printed queries show the call, not what the body computes.
         if self.is_recording() {
             return Ok(Expr::new(ExprKind::Call(Callee::Function(function), args), returns));
@@ -111,7 +111,7 @@ impl Binder<'_> {
         body: &Body<'_>,
         args: &[Expr],
         returns: SqlType,
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         // A function that calls itself would be replaced without end.
         if self.active.contains(&body.oid) {
             return Ok(None);
@@ -163,7 +163,7 @@ impl Binder<'_> {
         &mut self,
         function: &Arc<HostFunction>,
         args: &[Expr],
-    ) -> Result<Option<BoundQuery>, SqlError> {
+    ) -> SqlResult<Option<BoundQuery>> {
         let is_plain = is_inlinable(function)
             && !self.is_recording()
             && function.returns_set

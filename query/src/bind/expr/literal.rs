@@ -4,13 +4,13 @@ use crate::bind::scope::Scope;
 use crate::bind::{Binder, unknown_text};
 use crate::plan::expr::{Expr, ExprKind};
 use sqlparser::ast::{self, Value};
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Highest number of a parameter, as the protocol counts them in 16 bits.
 const PARAM_MAX: usize = 65_535;
 
 impl Binder<'_> {
-    pub(super) fn value(&mut self, literal: &ast::ValueWithSpan) -> Result<Expr, SqlError> {
+    pub(super) fn value(&mut self, literal: &ast::ValueWithSpan) -> SqlResult<Expr> {
         match &literal.value {
             Value::Number(text, _) => self.number(text),
             Value::SingleQuotedString(s)
@@ -37,18 +37,13 @@ impl Binder<'_> {
         expr
     }
 
-    fn bits(
-        &self,
-        base: char,
-        digits: &str,
-        span: sqlparser::tokenizer::Span,
-    ) -> Result<Expr, SqlError> {
+    fn bits(&self, base: char, digits: &str, span: sqlparser::tokenizer::Span) -> SqlResult<Expr> {
         let ty = SqlType::new(oid::BIT);
         let value = types::text::parse(ty, &format!("{base}{digits}"), self.context.settings);
         Ok(Expr::constant(value.map_err(|e| self.place(e, span))?, ty))
     }
 
-    fn number(&mut self, text: &str) -> Result<Expr, SqlError> {
+    fn number(&mut self, text: &str) -> SqlResult<Expr> {
         if let Ok(value) = text.parse::<i32>() {
             return Ok(Expr::constant(Datum::Int4(value), SqlType::INT4));
         }
@@ -61,11 +56,7 @@ impl Binder<'_> {
         Ok(Expr::constant(value, SqlType::NUMERIC))
     }
 
-    fn placeholder(
-        &mut self,
-        text: &str,
-        span: sqlparser::tokenizer::Span,
-    ) -> Result<Expr, SqlError> {
+    fn placeholder(&mut self, text: &str, span: sqlparser::tokenizer::Span) -> SqlResult<Expr> {
         let number = text.strip_prefix('$').and_then(|n| n.parse::<usize>().ok());
         // In PL/pgSQL, `$1` is a variable like others.
         if self.variables.is_some() {
@@ -95,7 +86,7 @@ impl Binder<'_> {
         self.error_at(span, sqlstate::UNDEFINED_PARAMETER, message)
     }
 
-    pub(super) fn typed_string(&mut self, typed: &ast::TypedString) -> Result<Expr, SqlError> {
+    pub(super) fn typed_string(&mut self, typed: &ast::TypedString) -> SqlResult<Expr> {
         let to = self.data_type(&typed.data_type)?;
         let literal = self.value(&typed.value)?;
         self.explicit(literal, to).map_err(|e| self.place(e, typed.value.span))
@@ -105,7 +96,7 @@ impl Binder<'_> {
         &mut self,
         interval: &ast::Interval,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let fields = match (&interval.leading_field, &interval.last_field) {
             (None, _) => None,
             (Some(first), None) => Some(field_word(first)),
@@ -127,11 +118,7 @@ impl Binder<'_> {
         self.explicit(value, to)
     }
 
-    pub(super) fn array(
-        &mut self,
-        elements: &[ast::Expr],
-        scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    pub(super) fn array(&mut self, elements: &[ast::Expr], scope: &Scope<'_>) -> SqlResult<Expr> {
         if elements.is_empty() {
             return Err(SqlError::new(
                 sqlstate::INDETERMINATE_DATATYPE,
@@ -150,7 +137,7 @@ impl Binder<'_> {
     }
 
     /// Inner brackets of a nested constructor come without the word ARRAY.
-    fn array_element(&mut self, element: &ast::Expr, scope: &Scope<'_>) -> Result<Expr, SqlError> {
+    fn array_element(&mut self, element: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         match element {
             ast::Expr::Array(inner) => self.array(&inner.elem, scope),
             other => self.expr(other, scope),
@@ -163,7 +150,7 @@ impl Binder<'_> {
         elements: &[ast::Expr],
         element: SqlType,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // The cast goes to each element, however deep: `ARRAY[['1'], ['2']]::int[]`.
         let mut bound = Vec::with_capacity(elements.len());
         let mut nested = false;
@@ -186,7 +173,7 @@ impl Binder<'_> {
         Ok(Expr::new(ExprKind::Array(bound, nested), array))
     }
 
-    fn finish_array(&mut self, elements: Vec<Expr>, ty: SqlType) -> Result<Expr, SqlError> {
+    fn finish_array(&mut self, elements: Vec<Expr>, ty: SqlType) -> SqlResult<Expr> {
         // A vector is one value, not a row of a wider array.
         let is_vector = matches!(ty.oid, oid::INT2VECTOR | oid::OIDVECTOR);
         if types::element_of(ty.oid).is_some() && !is_vector {

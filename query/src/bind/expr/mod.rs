@@ -47,16 +47,16 @@ use crate::plan::expr::Expr;
 use crate::plan::walk::deep;
 use grammar::node::Node;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// Binds an expression; literals and parameters may come out with the type `unknown`.
-    pub fn expr(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> Result<Expr, SqlError> {
+    pub fn expr(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         self.go_on()?;
         deep(|| self.expr_inner(ast, scope))
     }
 
-    fn expr_inner(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> Result<Expr, SqlError> {
+    fn expr_inner(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         use ast::Expr as A;
         match ast {
             A::Identifier(ident) => self.identifier(ident, scope),
@@ -102,7 +102,7 @@ impl Binder<'_> {
         self.place(error, expr.span())
     }
 
-    fn identifier(&mut self, ident: &ast::Ident, scope: &Scope<'_>) -> Result<Expr, SqlError> {
+    fn identifier(&mut self, ident: &ast::Ident, scope: &Scope<'_>) -> SqlResult<Expr> {
         if let Some(found) = self.find_column(ident, scope)? {
             return self.or_variable(found, std::slice::from_ref(ident));
         }
@@ -129,7 +129,7 @@ impl Binder<'_> {
     }
 
     /// `table.column`, or `function.parameter` in the body of a function.
-    fn compound(&mut self, idents: &[ast::Ident], scope: &Scope<'_>) -> Result<Expr, SqlError> {
+    fn compound(&mut self, idents: &[ast::Ident], scope: &Scope<'_>) -> SqlResult<Expr> {
         let is_table = find_item(scope, &super::scope::fold(&idents[0])).is_some();
         if !is_table && let Some(parameter) = self.parameter_named(idents) {
             return Ok(parameter);
@@ -145,12 +145,7 @@ impl Binder<'_> {
     }
 
     /// An expression that must be boolean.
-    pub fn condition(
-        &mut self,
-        ast: &ast::Expr,
-        what: &str,
-        scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    pub fn condition(&mut self, ast: &ast::Expr, what: &str, scope: &Scope<'_>) -> SqlResult<Expr> {
         let expr = self.expr(ast, scope)?;
         self.boolean(expr, what).map_err(|e| self.place(e, ast.span()))
     }
@@ -161,7 +156,7 @@ impl Binder<'_> {
         arg: &ast::Expr,
         data_type: &ast::DataType,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // PostgreSQL's error points to `::`, or to the word CAST.
         let is_infix = *kind == ast::CastKind::DoubleColon;
         let behind = |binder: &Self| match is_infix {
@@ -194,7 +189,7 @@ impl Binder<'_> {
         element: types::Oid,
         to: SqlType,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         if !matches!(to.oid, oid::INT2VECTOR | oid::OIDVECTOR) {
             return self.array_of(items, SqlType::with_typmod(element, to.typmod), scope);
         }

@@ -13,7 +13,7 @@ use crate::print::tree::Form;
 use functions::Operator;
 use sqlparser::ast::{self, BinaryOperator as B, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn binary(
@@ -23,7 +23,7 @@ impl Binder<'_> {
         op: &B,
         right: &ast::Expr,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         match op {
             B::And | B::Or => return self.logic(whole, op, scope),
             _ => {}
@@ -43,7 +43,7 @@ impl Binder<'_> {
         symbol: &str,
         right: &ast::Expr,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // PostgreSQL compares two written rows field by field, and not by an operator for records.
         if let Some(expr) = self.row_comparison(left, symbol, right, scope)? {
             return Ok(expr);
@@ -57,7 +57,7 @@ impl Binder<'_> {
     }
 
     /// AND and OR chains are left-deep in the grammar's tree: taken apart in a loop.
-    fn logic(&mut self, whole: &ast::Expr, op: &B, scope: &Scope<'_>) -> Result<Expr, SqlError> {
+    fn logic(&mut self, whole: &ast::Expr, op: &B, scope: &Scope<'_>) -> SqlResult<Expr> {
         let what = if *op == B::And { "AND" } else { "OR" };
         let mut parts = Vec::new();
         let mut rest = whole;
@@ -80,7 +80,7 @@ impl Binder<'_> {
     }
 
     /// `a op b` by PostgreSQL's resolution.
-    pub fn operator(&mut self, symbol: &str, a: Expr, b: Expr) -> Result<Expr, SqlError> {
+    pub fn operator(&mut self, symbol: &str, a: Expr, b: Expr) -> SqlResult<Expr> {
         self.operator_in(None, symbol, a, b)
     }
 
@@ -91,7 +91,7 @@ impl Binder<'_> {
         symbol: &str,
         a: Expr,
         b: Expr,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         if let Some(schema) = schema {
             self.check_operators_in(schema, symbol, [a.ty.oid, b.ty.oid])?;
         }
@@ -128,7 +128,7 @@ impl Binder<'_> {
         schema: &str,
         symbol: &str,
         [left, right]: [Oid; 2],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !self.context.catalog.schema_exists(schema) {
             let message = format!("schema \"{schema}\" does not exist");
             return Err(SqlError::new(sqlstate::UNDEFINED_SCHEMA, message));
@@ -147,17 +147,13 @@ impl Binder<'_> {
         symbol: &str,
         left: Oid,
         right: Oid,
-    ) -> Result<&'static Operator, SqlError> {
+    ) -> SqlResult<&'static Operator> {
         operator_by_casts(symbol, left, right, &|from, to| self.casts_implicitly(from, to))
     }
 
     /// An operand as operators see it. Those of `citext` are found by the search path as all are: without its
     /// schema in it values are text, unless the operator is written with it.
-    pub(super) fn comparable(
-        &mut self,
-        schema: Option<&str>,
-        operand: Expr,
-    ) -> Result<Expr, SqlError> {
+    pub(super) fn comparable(&mut self, schema: Option<&str>, operand: Expr) -> SqlResult<Expr> {
         let ty = operand.ty.oid;
         if types::code_of(ty) != oid::CITEXT || ty == oid::CITEXT || self.is_stored {
             return Ok(operand);
@@ -175,7 +171,7 @@ impl Binder<'_> {
         op: &'static Operator,
         a: Expr,
         b: Expr,
-    ) -> Result<(Vec<Expr>, SqlType), SqlError> {
+    ) -> SqlResult<(Vec<Expr>, SqlType)> {
         let declared = [op.left, op.right];
         let actual = [a.ty.oid, b.ty.oid];
         let poly = polymorphic(&declared, &actual).unwrap_or_default();
@@ -185,12 +181,7 @@ impl Binder<'_> {
     }
 
     /// Brings one argument to its declared type.
-    pub fn argument(
-        &mut self,
-        arg: Expr,
-        declared: Oid,
-        poly: &Polymorphic,
-    ) -> Result<Expr, SqlError> {
+    pub fn argument(&mut self, arg: Expr, declared: Oid, poly: &Polymorphic) -> SqlResult<Expr> {
         match poly.actual(declared) {
             // A function that takes anything takes a literal as it is.
             Some(oid::ANY) if self.is_recording() && arg.ty.oid == oid::UNKNOWN => Ok(arg),

@@ -5,10 +5,10 @@ use crate::bind::{Binder, unknown_text};
 use crate::plan::expr::Expr;
 use crate::print::tree::Special;
 use sqlparser::ast::{self, Spanned};
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 impl Binder<'_> {
-    pub(super) fn phrase(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> Result<Expr, SqlError> {
+    pub(super) fn phrase(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         use ast::Expr as A;
         match ast {
             A::AtTimeZone { timestamp, time_zone } => {
@@ -55,7 +55,7 @@ impl Binder<'_> {
         field: &ast::DateTimeField,
         arg: &ast::Expr,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let word = match field {
             ast::DateTimeField::Custom(ident) => fold(ident),
             other => other.to_string().to_ascii_lowercase(),
@@ -75,7 +75,7 @@ impl Binder<'_> {
         length: Option<&ast::Expr>,
         shorthand: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let mut args = vec![self.expr(arg, scope)?];
         match (from, length) {
             // `substring(x FOR n)` begins with the first character.
@@ -99,7 +99,7 @@ impl Binder<'_> {
         arg: &ast::Expr,
         characters: Option<&[ast::Expr]>,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let (name, word) = match side {
             Some(ast::TrimWhereField::Leading) => ("ltrim", "LEADING"),
             Some(ast::TrimWhereField::Trailing) => ("rtrim", "TRAILING"),

@@ -6,15 +6,11 @@ use super::call_name::CallName;
 use crate::bind::Binder;
 use crate::bind::resolve::Choice;
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// What only aggregates have, in the call of a function that is none.
-    pub(super) fn check_plain_call(
-        &self,
-        call: &ast::Function,
-        name: &CallName,
-    ) -> Result<(), SqlError> {
+    pub(super) fn check_plain_call(&self, call: &ast::Function, name: &CallName) -> SqlResult<()> {
         let (distinct, star, order) = aggregate_modifiers(call);
 
         // The first of these is told.
@@ -53,7 +49,7 @@ impl Binder<'_> {
 }
 
 /// The expressions of a call's arguments; named and starred ones are refused.
-pub(crate) fn plain_args(call: &ast::Function) -> Result<Vec<&ast::Expr>, SqlError> {
+pub(crate) fn plain_args(call: &ast::Function) -> SqlResult<Vec<&ast::Expr>> {
     match &call.args {
         FunctionArguments::None => Ok(Vec::new()),
         FunctionArguments::Subquery(_) => {
@@ -63,7 +59,7 @@ pub(crate) fn plain_args(call: &ast::Function) -> Result<Vec<&ast::Expr>, SqlErr
     }
 }
 
-pub(crate) fn plain_arg(arg: &FunctionArg) -> Result<&ast::Expr, SqlError> {
+pub(crate) fn plain_arg(arg: &FunctionArg) -> SqlResult<&ast::Expr> {
     match arg {
         FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Ok(expr),
         FunctionArg::Named { arg: FunctionArgExpr::Expr(expr), .. } => Ok(expr),

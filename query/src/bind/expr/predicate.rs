@@ -5,15 +5,11 @@ use crate::bind::scope::Scope;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::print::tree::Form;
 use sqlparser::ast;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     /// A condition, or else a [`Binder::phrase`].
-    pub(super) fn predicate(
-        &mut self,
-        ast: &ast::Expr,
-        scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    pub(super) fn predicate(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         use ast::Expr as A;
         match ast {
             A::IsNull(e) => self.is_null(e, false, scope),
@@ -53,12 +49,7 @@ impl Binder<'_> {
         }
     }
 
-    fn is_null(
-        &mut self,
-        arg: &ast::Expr,
-        negated: bool,
-        scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    fn is_null(&mut self, arg: &ast::Expr, negated: bool, scope: &Scope<'_>) -> SqlResult<Expr> {
         let arg = self.expr(arg, scope)?;
         let arg = self.decided_unless_param(arg)?;
         Ok(Expr::new(ExprKind::IsNull(Box::new(arg), negated), SqlType::BOOL))
@@ -71,7 +62,7 @@ impl Binder<'_> {
         negated: bool,
         what: &str,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let arg = self.condition(arg, what, scope)?;
         Ok(Expr::new(ExprKind::IsBool { arg: Box::new(arg), value, negated }, SqlType::BOOL))
     }
@@ -82,7 +73,7 @@ impl Binder<'_> {
         negated: bool,
         what: &str,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let arg = self.condition(arg, what, scope)?;
         let test = Expr::new(ExprKind::IsNull(Box::new(arg.clone()), negated), SqlType::BOOL);
         Ok(self.formed(test, || Form::Unknown { arg, negated }))

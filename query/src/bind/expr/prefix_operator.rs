@@ -10,15 +10,10 @@ use crate::plan::expr::{Callee, Expr, ExprKind};
 use functions::Operator;
 use sqlparser::ast::{self, Spanned, UnaryOperator as U};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
-    pub(super) fn unary(
-        &mut self,
-        op: U,
-        arg: &ast::Expr,
-        scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    pub(super) fn unary(&mut self, op: U, arg: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         let symbol = match op {
             U::Not => {
                 let arg = self.condition(arg, "NOT", scope)?;
@@ -50,7 +45,7 @@ impl Binder<'_> {
         symbol: &str,
         arg: &ast::Expr,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let bound = self.expr(arg, scope)?;
         self.prefix(symbol, bound).map_err(|e| {
             let place = self.position_before(arg.span(), symbol);
@@ -59,7 +54,7 @@ impl Binder<'_> {
     }
 
     /// `-9223372036854775808` fits bigint only together with its sign.
-    fn negative_literal(&mut self, arg: &ast::Expr) -> Result<Option<Expr>, SqlError> {
+    fn negative_literal(&mut self, arg: &ast::Expr) -> SqlResult<Option<Expr>> {
         let ast::Expr::Value(value) = arg else { return Ok(None) };
         let ast::Value::Number(text, _) = &value.value else { return Ok(None) };
         let text = format!("-{text}");
@@ -75,7 +70,7 @@ impl Binder<'_> {
         Ok(Some(Expr::constant(number, SqlType::NUMERIC)))
     }
 
-    fn prefix(&mut self, symbol: &str, arg: Expr) -> Result<Expr, SqlError> {
+    fn prefix(&mut self, symbol: &str, arg: Expr) -> SqlResult<Expr> {
         // An operator of CREATE OPERATOR is a call of its function.
         if let Some(function) = self.written_operator(None, symbol, 0, arg.ty.oid) {
             let name = CallName { oid: Some(function), ..CallName::plain(symbol, Span::empty()) };

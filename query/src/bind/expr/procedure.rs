@@ -12,7 +12,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{FunctionScan, FunctionSource, Rel};
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// `CALL p(…)`: a row with what the procedure writes to its parameters, if it does.
@@ -20,7 +20,7 @@ impl Binder<'_> {
         &mut self,
         call: &ast::Function,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<(ColId, OutputColumn)>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<(ColId, OutputColumn)>)> {
         let name = call_name(&call.name)?;
         self.levels.push(Level { clause: Clause::Call, ..Level::default() });
         let args = self.arguments(call, &name, scope);
@@ -60,7 +60,7 @@ impl Binder<'_> {
         &mut self,
         function: &HostFunction,
         resolved: Resolved,
-    ) -> Result<(HostFunction, Vec<Expr>), SqlError> {
+    ) -> SqlResult<(HostFunction, Vec<Expr>)> {
         // What it only writes to is no argument.
         let is_read = |at: &usize| !function.code.iter().any(|code| code.written.contains(at));
         let (args, poly) = self.converted(resolved.args, &resolved.declared)?;
@@ -86,7 +86,7 @@ impl Binder<'_> {
         &mut self,
         name: &CallName,
         args: Args,
-    ) -> Result<(Arc<HostFunction>, Resolved), SqlError> {
+    ) -> SqlResult<(Arc<HostFunction>, Resolved)> {
         let shown = args.shown(name);
         let resolved = self.resolve_call(name, args).map_err(|mut error| {
             // The same words for another kind of routine.

@@ -9,7 +9,7 @@ use crate::bind::polymorphic::{check_known, polymorphic};
 use crate::bind::resolve::{self, Choice};
 use crate::plan::expr::Expr;
 use functions::Aggregate;
-use types::{Oid, SqlError, SqlType, sqlstate};
+use types::{Oid, SqlResult, SqlType, sqlstate};
 
 /// An aggregate with its arguments and the type of its result.
 pub(super) type ResolvedAggregate = (&'static Aggregate, Vec<Expr>, SqlType);
@@ -20,7 +20,7 @@ impl Binder<'_> {
         name: &CallName,
         args: Vec<Expr>,
         star: bool,
-    ) -> Result<ResolvedAggregate, SqlError> {
+    ) -> SqlResult<ResolvedAggregate> {
         let actual: Vec<Oid> = args.iter().map(|a| a.ty.oid).collect();
 
         // PostgreSQL has a message of its own for `count()`.
@@ -63,7 +63,7 @@ impl Binder<'_> {
         function: &'static Aggregate,
         declared: &[Oid],
         args: Vec<Expr>,
-    ) -> Result<ResolvedAggregate, SqlError> {
+    ) -> SqlResult<ResolvedAggregate> {
         if function.state.is_none() {
             return Err(self.place(function.missing(), name.span));
         }

@@ -12,7 +12,7 @@ use crate::bind::resolve::{self, Choice, Signature};
 use crate::bind::row_fields::field_at;
 use crate::bind::scope::Scope;
 use crate::plan::expr::{Expr, ExprKind};
-use types::{Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What a call means.
 pub(crate) enum Meaning {
@@ -72,11 +72,7 @@ impl Binder<'_> {
     }
 
     /// Whether a function of this name takes a row. A cast does not count.
-    pub(in crate::bind) fn takes_row(
-        &mut self,
-        name: &CallName,
-        row: &Expr,
-    ) -> Result<bool, SqlError> {
+    pub(in crate::bind) fn takes_row(&mut self, name: &CallName, row: &Expr) -> SqlResult<bool> {
         match self.resolve_call(name, vec![row.clone()].into()) {
             Ok(meaning) => Ok(matches!(meaning, Meaning::Call(_))),
             Err(error) if error.code == sqlstate::UNDEFINED_FUNCTION => Ok(false),
@@ -85,11 +81,7 @@ impl Binder<'_> {
     }
 
     /// What a call means.
-    pub(super) fn resolve_call(
-        &mut self,
-        name: &CallName,
-        mut args: Args,
-    ) -> Result<Meaning, SqlError> {
+    pub(super) fn resolve_call(&mut self, name: &CallName, mut args: Args) -> SqlResult<Meaning> {
         // Drivers write `{? = call f(?)}` with a parameter for the result, which is no argument.
         if args.names.is_empty() {
             args.values
@@ -121,12 +113,7 @@ impl Binder<'_> {
     }
 
     /// A call of the function that was chosen.
-    fn chosen(
-        &mut self,
-        name: &CallName,
-        candidate: Candidate,
-        args: Args,
-    ) -> Result<Meaning, SqlError> {
+    fn chosen(&mut self, name: &CallName, candidate: Candidate, args: Args) -> SqlResult<Meaning> {
         let Candidate { function, fit, .. } = candidate;
         if let Called::Host(written) = &function
             && written.code.is_some()
@@ -142,12 +129,7 @@ impl Binder<'_> {
     }
 
     /// What a call means for which no function is right: the field of a row, or an error.
-    fn without_function(
-        &self,
-        name: &CallName,
-        args: &Args,
-        choice: Choice,
-    ) -> Result<Meaning, SqlError> {
+    fn without_function(&self, name: &CallName, args: &Args, choice: Choice) -> SqlResult<Meaning> {
         // `f(row)`, where f is no function: the field f of the row.
         if let (None, [row]) = (&name.schema, args.values.as_slice())
             && let Some(row_type) = self.row_type(row.ty)
@@ -192,7 +174,7 @@ impl Binder<'_> {
         function: &Called,
         fit: Fit,
         args: Args,
-    ) -> Result<(Vec<Expr>, Vec<Oid>), SqlError> {
+    ) -> SqlResult<(Vec<Expr>, Vec<Oid>)> {
         // Named arguments come in any order: `f(b => 1, a => 2)`.
         let count = function.types().len().max(args.values.len());
         let mut out: Vec<Option<(Expr, Oid)>> = vec![None; count];
@@ -214,7 +196,7 @@ impl Binder<'_> {
     }
 
     /// The default of a parameter, and the type of that.
-    fn default_argument(&mut self, function: &Called, at: usize) -> Result<(Expr, Oid), SqlError> {
+    fn default_argument(&mut self, function: &Called, at: usize) -> SqlResult<(Expr, Oid)> {
         let Some(text) = function.default(at) else {
             return Err(SqlError::internal("an argument without a value"));
         };

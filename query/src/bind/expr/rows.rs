@@ -8,7 +8,7 @@ use crate::bind::scope::Scope;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::print::tree::Form;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// `(a, b) op (c, d)`: column by column for (in)equality, the first difference decides else.
@@ -18,7 +18,7 @@ impl Binder<'_> {
         symbol: &str,
         right: &ast::Expr,
         scope: &Scope<'_>,
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         // Only written rows are compared here. Other values have operators.
         if let (Some(row), ast::Expr::Subquery(query)) = (row_items(left), unnest(right)) {
             return self.row_against(&row, symbol, query, scope);
@@ -40,7 +40,7 @@ impl Binder<'_> {
         left: &ast::Expr,
         right: &ast::Expr,
         scope: &Scope<'_>,
-    ) -> Result<Option<Vec<(Expr, Expr)>>, SqlError> {
+    ) -> SqlResult<Option<Vec<(Expr, Expr)>>> {
         if let Some((a, b)) = self.rows_with_stars(left, right, scope)? {
             if a.len() != b.len() {
                 return Err(self.unequal(left));
@@ -75,7 +75,7 @@ impl Binder<'_> {
         left: &ast::Expr,
         right: &ast::Expr,
         scope: &Scope<'_>,
-    ) -> Result<Option<(Vec<Expr>, Vec<Expr>)>, SqlError> {
+    ) -> SqlResult<Option<(Vec<Expr>, Vec<Expr>)>> {
         if !(has_star(left) && is_written_row(right) || has_star(right) && is_written_row(left)) {
             return Ok(None);
         }
@@ -92,7 +92,7 @@ impl Binder<'_> {
         symbol: &str,
         query: &ast::Query,
         scope: &Scope<'_>,
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         let row = row.iter().map(|item| self.expr(item, scope)).collect::<Result<Vec<_>, _>>()?;
         let found = self.row_subquery(query, scope)?;
         if row.len() != found.len() {
@@ -104,11 +104,7 @@ impl Binder<'_> {
     }
 
     /// Compares rows given as pairs of fields.
-    pub fn compare_rows(
-        &mut self,
-        symbol: &str,
-        pairs: Vec<(Expr, Expr)>,
-    ) -> Result<Expr, SqlError> {
+    pub fn compare_rows(&mut self, symbol: &str, pairs: Vec<(Expr, Expr)>) -> SqlResult<Expr> {
         if pairs.is_empty() {
             return Err(SqlError::not_supported("cannot compare rows of zero length"));
         }
@@ -125,7 +121,7 @@ impl Binder<'_> {
     }
 
     /// An operator that puts nothing in order compares rows of one field: `a LIKE ANY (SELECT …)`.
-    fn compared_alone(&mut self, symbol: &str, pairs: &[(Expr, Expr)]) -> Result<Expr, SqlError> {
+    fn compared_alone(&mut self, symbol: &str, pairs: &[(Expr, Expr)]) -> SqlResult<Expr> {
         let mut tests = self.field_tests(symbol, pairs)?;
         if let Some(other) = tests.iter().find(|test| test.ty.oid != SqlType::BOOL.oid) {
             let ty = types::sql_name(other.ty.oid);
@@ -145,7 +141,7 @@ impl Binder<'_> {
     }
 
     /// `(a, b) < (x, y)` and its kin.
-    fn ordered_rows(&mut self, symbol: &str, pairs: &[(Expr, Expr)]) -> Result<Expr, SqlError> {
+    fn ordered_rows(&mut self, symbol: &str, pairs: &[(Expr, Expr)]) -> SqlResult<Expr> {
         // The first pair of fields that differs decides.
         let firsts = self.field_tests(&symbol.replace('=', ""), pairs)?;
         let equals = self.field_tests("=", pairs)?;
@@ -164,7 +160,7 @@ impl Binder<'_> {
     }
 
     /// An operator between the two fields of each pair.
-    fn field_tests(&mut self, op: &str, pairs: &[(Expr, Expr)]) -> Result<Vec<Expr>, SqlError> {
+    fn field_tests(&mut self, op: &str, pairs: &[(Expr, Expr)]) -> SqlResult<Vec<Expr>> {
         pairs.iter().map(|(a, b)| self.operator(op, a.clone(), b.clone())).collect()
     }
 }

@@ -9,7 +9,7 @@ use crate::plan::expr::{Expr, ExprKind};
 use crate::print::tree::Form;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// COALESCE, NULLIF, GREATEST, LEAST and what else looks like a call but has rules of its own.
@@ -18,7 +18,7 @@ impl Binder<'_> {
         call: &ast::Function,
         name: &CallName,
         scope: &Scope<'_>,
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         match name.name.as_str() {
             "coalesce" => self.coalesce(call, scope).map(Some),
             "greatest" | "least" => self.extreme(call, name.name == "greatest", scope).map(Some),
@@ -55,7 +55,7 @@ impl Binder<'_> {
         }
     }
 
-    fn coalesce(&mut self, call: &ast::Function, scope: &Scope<'_>) -> Result<Expr, SqlError> {
+    fn coalesce(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Expr> {
         let places = places(call)?;
         let args = self.call_args(call, scope)?;
         let (args, ty) = self.unify_placed(args, &places, "COALESCE")?;
@@ -72,7 +72,7 @@ impl Binder<'_> {
         call: &ast::Function,
         greatest: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let places = places(call)?;
         let args = self.call_args(call, scope)?;
         let word = if greatest { "GREATEST" } else { "LEAST" };
@@ -85,7 +85,7 @@ impl Binder<'_> {
         call: &ast::Function,
         name: &CallName,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let args = self.call_args(call, scope)?;
         let [a, b] = <[Expr; 2]>::try_from(args).map_err(|_| {
             self.error_at(name.span, sqlstate::SYNTAX_ERROR, "NULLIF takes two arguments")
@@ -107,7 +107,7 @@ impl Binder<'_> {
     }
 
     /// `current_time(2)`: the start of the transaction with so many digits of its seconds.
-    fn moment(&mut self, name: &str, digits: i32) -> Result<Expr, SqlError> {
+    fn moment(&mut self, name: &str, digits: i32) -> SqlResult<Expr> {
         let type_oid = match name {
             "current_time" => oid::TIMETZ,
             "current_timestamp" => oid::TIMESTAMPTZ,
@@ -122,12 +122,12 @@ impl Binder<'_> {
     }
 
     /// Words that are calls without parentheses.
-    pub(super) fn bare_word(&mut self, word: &str) -> Result<Option<Expr>, SqlError> {
+    pub(super) fn bare_word(&mut self, word: &str) -> SqlResult<Option<Expr>> {
         let called = self.called_word(word)?;
         Ok(called.map(|call| self.formed(call, || Form::Word(word.to_uppercase()))))
     }
 
-    fn called_word(&mut self, word: &str) -> Result<Option<Expr>, SqlError> {
+    fn called_word(&mut self, word: &str) -> SqlResult<Option<Expr>> {
         let span = Span::empty();
         let call = |binder: &mut Self, name: &str| binder.call_named(name, Vec::new(), span);
 
@@ -163,7 +163,7 @@ impl Binder<'_> {
 }
 
 /// What stands in `ROW(…)`.
-pub(super) fn row_args(call: &ast::Function) -> Result<Vec<ast::FunctionArgExpr>, SqlError> {
+pub(super) fn row_args(call: &ast::Function) -> SqlResult<Vec<ast::FunctionArgExpr>> {
     let ast::FunctionArguments::List(list) = &call.args else { return Ok(Vec::new()) };
     let unnamed = |arg: &ast::FunctionArg| match arg {
         ast::FunctionArg::Unnamed(arg) => Ok(arg.clone()),
@@ -173,6 +173,6 @@ pub(super) fn row_args(call: &ast::Function) -> Result<Vec<ast::FunctionArgExpr>
 }
 
 /// Where the arguments of a call stand.
-pub(super) fn places(call: &ast::Function) -> Result<Vec<Span>, SqlError> {
+pub(super) fn places(call: &ast::Function) -> SqlResult<Vec<Span>> {
     Ok(plain_args(call)?.into_iter().map(Spanned::span).collect())
 }

@@ -8,14 +8,10 @@ use crate::bind::{Binder, OutputColumn, Stored};
 use crate::plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use crate::plan::rel::Rel;
 use sqlparser::ast::{self, Spanned};
-use types::{RowType, SqlError, SqlType, sqlstate};
+use types::{RowType, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
-    fn inner_query(
-        &mut self,
-        query: &ast::Query,
-        scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    fn inner_query(&mut self, query: &ast::Query, scope: &Scope<'_>) -> SqlResult<BoundQuery> {
         // PostgreSQL refuses `CHECK (a IN (SELECT …))`: a change of the other table could break it.
         if let Some(Clause::Stored(stored)) = self.levels.last().map(|level| level.clause)
             && stored != Stored::Policy
@@ -35,7 +31,7 @@ impl Binder<'_> {
         matches!(clause, Some(Clause::Stored(stored)) if stored != Stored::Policy)
     }
 
-    fn one_column(&self, query: &ast::Query, bound: &BoundQuery) -> Result<(), SqlError> {
+    fn one_column(&self, query: &ast::Query, bound: &BoundQuery) -> SqlResult<()> {
         if bound.output.len() == 1 {
             return Ok(());
         }
@@ -47,7 +43,7 @@ impl Binder<'_> {
         &mut self,
         query: &ast::Query,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let bound = self.inner_query(query, scope)?;
         self.one_column(query, &bound)?;
         let ty = bound.output[0].1.ty;
@@ -55,11 +51,7 @@ impl Binder<'_> {
     }
 
     /// A subquery that gives one row of several columns: the fields of the row.
-    pub fn row_subquery(
-        &mut self,
-        query: &ast::Query,
-        scope: &Scope<'_>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    pub fn row_subquery(&mut self, query: &ast::Query, scope: &Scope<'_>) -> SqlResult<Vec<Expr>> {
         let BoundQuery { rel, output } = self.inner_query(query, scope)?;
         // A subquery in an expression gives a single value, so its columns become the fields of a
         // record.
@@ -93,7 +85,7 @@ impl Binder<'_> {
         &mut self,
         query: &ast::Query,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let bound = self.inner_query(query, scope)?;
         self.one_column(query, &bound)?;
         let element = bound.output[0].1.ty;
@@ -113,7 +105,7 @@ impl Binder<'_> {
         query: &ast::Query,
         negated: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let bound = self.inner_query(query, scope).map_err(|error| {
             // The word that is not allowed here, rather than its query.
             match error.code == sqlstate::FEATURE_NOT_SUPPORTED && self.is_stored() {
@@ -137,7 +129,7 @@ impl Binder<'_> {
         query: &ast::Query,
         negated: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let any = self.quantified(left, "=", query, false, scope)?;
         if !negated {
             return Ok(any);
@@ -153,7 +145,7 @@ impl Binder<'_> {
         query: &ast::Query,
         all: bool,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let position = self.operator_position(left.span());
         let operands = self.row_or_value(left, scope)?;
         let bound = self.inner_query(query, scope)?;
@@ -182,7 +174,7 @@ impl Binder<'_> {
 
     /// What is compared with the subquery's columns, one by one: the fields of a written row, also
     /// of one with a type (`ROW(1, 'a')::pair`), else the value itself.
-    fn row_or_value(&mut self, left: &ast::Expr, scope: &Scope<'_>) -> Result<Vec<Expr>, SqlError> {
+    fn row_or_value(&mut self, left: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Vec<Expr>> {
         if let Some(items) = row_items(left) {
             return items.into_iter().map(|item| self.expr(item, scope)).collect();
         }

@@ -5,15 +5,11 @@ use crate::bind::Binder;
 use crate::plan::expr::{Callee, Expr, ExprKind};
 use functions::{MULTIRANGE, RANGE};
 use types::cast::CastContext::Implicit;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     /// The range between two bounds or the multirange of some ranges, if the name is of such a type.
-    pub(super) fn range_call(
-        &mut self,
-        name: &CallName,
-        args: &[Expr],
-    ) -> Result<Option<Expr>, SqlError> {
+    pub(super) fn range_call(&mut self, name: &CallName, args: &[Expr]) -> SqlResult<Option<Expr>> {
         let made = self.context.catalog.type_named(name.schema.as_deref(), &name.name);
         let Some(made) = made else { return Ok(None) };
 

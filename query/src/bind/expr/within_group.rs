@@ -8,7 +8,7 @@ use crate::bind::resolve::Choice;
 use crate::plan::expr::Expr;
 use crate::plan::rel::SortKey;
 use sqlparser::ast;
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// The arguments of a call with WITHIN GROUP. `direct`: those in front of it.
@@ -17,7 +17,7 @@ impl Binder<'_> {
         mut direct: Vec<Expr>,
         order: &[SortKey],
         name: &CallName,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         // An ordered-set aggregate takes what it orders by as its last argument.
         if is_window(&name.name) {
             return self.hypothetical_args(direct, order, name);
@@ -32,7 +32,7 @@ impl Binder<'_> {
         call: &ast::Function,
         name: &CallName,
         order: &[ast::OrderByExpr],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let function = &name.name;
 
         // Without WITHIN GROUP, `rank` is a window function, so only these three demand it.
@@ -69,7 +69,7 @@ impl Binder<'_> {
         direct: Vec<Expr>,
         order: &[SortKey],
         name: &CallName,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         if direct.len() != order.len() {
             let (wanted, keys) = (direct.len(), order.len());
             let all = direct.into_iter().chain(order.iter().map(|key| key.expr.clone()));

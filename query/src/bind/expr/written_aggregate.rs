@@ -11,7 +11,7 @@ use crate::bind::{Binder, HostFunction};
 use crate::plan::expr::Expr;
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{Field, Oid, RowType, SqlError, SqlType, oid, sqlstate};
+use types::{Field, Oid, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// True when a name is that of such an aggregate.
@@ -53,7 +53,7 @@ impl Binder<'_> {
         &mut self,
         name: &CallName,
         args: Args,
-    ) -> Result<(ResolvedAggregate, Arc<HostFunction>), SqlError> {
+    ) -> SqlResult<(ResolvedAggregate, Arc<HostFunction>)> {
         let (function, row) = self.gathered_row(name, args)?;
 
         // `array_agg` has another form for arrays, which would join them. The one that takes any
@@ -69,7 +69,7 @@ impl Binder<'_> {
         &mut self,
         name: &CallName,
         args: Args,
-    ) -> Result<(Arc<HostFunction>, Expr), SqlError> {
+    ) -> SqlResult<(Arc<HostFunction>, Expr)> {
         let resolved = match self.resolve_call(name, args)? {
             Meaning::Call(resolved) => resolved,
             Meaning::Cast(_) => return Err(SqlError::internal("an aggregate is no cast")),

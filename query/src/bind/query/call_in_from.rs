@@ -12,7 +12,7 @@ use crate::plan::rel::FunctionSource;
 use functions::UNNEST_SEVERAL;
 use grammar::node::CAST;
 use sqlparser::ast;
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// The arguments of a call in FROM.
 #[derive(Clone, Copy)]
@@ -29,7 +29,7 @@ pub(super) enum Given<'a> {
 pub(super) fn call_in_from<'a>(
     name: &ast::ObjectName,
     args: &'a [ast::FunctionArg],
-) -> Result<(CallName, Given<'a>), SqlError> {
+) -> SqlResult<(CallName, Given<'a>)> {
     let is_marked = |ident: &ast::Ident| ident.quote_style.is_none() && ident.value == CAST;
     let called = call_name(name)?;
     match args {
@@ -51,7 +51,7 @@ impl Binder<'_> {
         shown: &str,
         aliases: &[ast::TableAliasColumnDef],
         scope: &Scope<'_>,
-    ) -> Result<Called, SqlError> {
+    ) -> SqlResult<Called> {
         // Arguments may use what stands to the left: LATERAL is implied.
         let inner = Scope::inside(scope);
         self.levels.push(Level { clause: Clause::CallInFrom, ..Level::default() });
@@ -89,7 +89,7 @@ impl Binder<'_> {
         mut args: Args,
         is_construct: bool,
         aliases: &[ast::TableAliasColumnDef],
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         match told_by_columns(name, &args) {
             _ if is_construct => {
                 args.values.pop().ok_or_else(|| SqlError::internal("a construct without a value"))
@@ -107,7 +107,7 @@ impl Binder<'_> {
         name: &CallName,
         args: Given<'_>,
         scope: &Scope<'_>,
-    ) -> Result<Args, SqlError> {
+    ) -> SqlResult<Args> {
         match args {
             Given::Call(args) => self.argument_list(args, name, scope),
             Given::Values(args) => {
@@ -119,7 +119,7 @@ impl Binder<'_> {
     }
 
     /// `unnest(a, b, …)`: the arrays side by side.
-    fn unnest_several(&mut self, name: &CallName, args: Vec<Expr>) -> Result<Called, SqlError> {
+    fn unnest_several(&mut self, name: &CallName, args: Vec<Expr>) -> SqlResult<Called> {
         // Each array has a column of its own. Shorter ones end in NULLs.
         let mut shape = Vec::with_capacity(args.len());
         for arg in &args {

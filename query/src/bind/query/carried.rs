@@ -8,7 +8,7 @@ use crate::bind::scope::{Scope, fold};
 use crate::plan::expr::{Expr, ExprKind};
 use grammar::node::{Cycle, Search};
 use sqlparser::ast::{self, Ident};
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlResult, SqlType, oid, sqlstate};
 
 /// A column that rows carry along.
 pub(super) struct Carried {
@@ -33,7 +33,7 @@ impl Binder<'_> {
     pub(super) fn carried_columns(
         &mut self,
         query: &ast::Query,
-    ) -> Result<Vec<(String, SqlType)>, SqlError> {
+    ) -> SqlResult<Vec<(String, SqlType)>> {
         let (search, cycle) = grammar::node::search_and_cycle(query);
         let mut out = Vec::new();
         if let Some(search) = &search {
@@ -54,7 +54,7 @@ impl Binder<'_> {
         search: &Search,
         growing: &Growing<'_>,
         base: &BoundQuery,
-    ) -> Result<Carried, SqlError> {
+    ) -> SqlResult<Carried> {
         let by = self.listed(&search.by, "search", growing)?;
         let name = self.new_name(&search.column, "search sequence", growing)?;
         let key = self.key_of(base, &by, None);
@@ -75,7 +75,7 @@ impl Binder<'_> {
         cycle: &Cycle,
         growing: &Growing<'_>,
         base: &BoundQuery,
-    ) -> Result<[Carried; 2], SqlError> {
+    ) -> SqlResult<[Carried; 2]> {
         let columns = self.listed(&cycle.columns, "cycle", growing)?;
         let mark = self.new_name(&cycle.mark, "cycle mark", growing)?;
         let path = self.new_name(&cycle.path, "cycle path", growing)?;
@@ -101,7 +101,7 @@ impl Binder<'_> {
     }
 
     /// The mark of a row that closes a cycle, and that of the others.
-    fn cycle_values(&mut self, cycle: &Cycle) -> Result<(Expr, Expr), SqlError> {
+    fn cycle_values(&mut self, cycle: &Cycle) -> SqlResult<(Expr, Expr)> {
         let Some((found, other)) = &cycle.values else {
             return Ok((Expr::bool(true), Expr::bool(false)));
         };
@@ -121,7 +121,7 @@ impl Binder<'_> {
         names: &[Ident],
         clause: &str,
         growing: &Growing<'_>,
-    ) -> Result<Vec<usize>, SqlError> {
+    ) -> SqlResult<Vec<usize>> {
         let mut out = Vec::with_capacity(names.len());
         for ident in names {
             let name = fold(ident);
@@ -148,12 +148,7 @@ impl Binder<'_> {
     }
 
     /// The name of a new column, which no other may have.
-    fn new_name(
-        &self,
-        ident: &Ident,
-        what: &str,
-        growing: &Growing<'_>,
-    ) -> Result<String, SqlError> {
+    fn new_name(&self, ident: &Ident, what: &str, growing: &Growing<'_>) -> SqlResult<String> {
         let name = fold(ident);
         if growing.columns.iter().all(|(column, _)| *column != name) {
             return Ok(name);

@@ -9,7 +9,7 @@ use crate::plan::rel::FunctionSource;
 use functions::UNNEST_SEVERAL;
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{Datum, Field, Record, RowType, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, Field, Record, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// `AS t(a int, b text)` behind functions whose records may look any way: the function learns
@@ -19,7 +19,7 @@ impl Binder<'_> {
         called: &mut Called,
         name: &CallName,
         aliases: &[ast::TableAliasColumnDef],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let any_shape = has_any_shape(&called.source);
         let is_defined = aliases.iter().any(|alias| alias.data_type.is_some());
 
@@ -61,7 +61,7 @@ impl Binder<'_> {
         ty: SqlType,
         called: &mut Called,
         aliases: &[ast::TableAliasColumnDef],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let fields = self.defined_fields(aliases)?;
         if let Some(row_type) = self.row_type(ty) {
             check_defined(&row_type, &fields)?;
@@ -72,7 +72,7 @@ impl Binder<'_> {
     }
 
     /// Fails if there are definitions of columns.
-    fn refuse_definition(&self, aliases: &[ast::TableAliasColumnDef]) -> Result<(), SqlError> {
+    fn refuse_definition(&self, aliases: &[ast::TableAliasColumnDef]) -> SqlResult<()> {
         match aliases.iter().find(|alias| alias.data_type.is_some()) {
             None => Ok(()),
             Some(alias) => Err(self.error_at(
@@ -108,10 +108,7 @@ fn tell_columns(called: &mut Called, fields: Vec<Field>) {
 
 impl Binder<'_> {
     /// The columns of `AS t(a int, b text)`.
-    fn defined_fields(
-        &mut self,
-        aliases: &[ast::TableAliasColumnDef],
-    ) -> Result<Vec<Field>, SqlError> {
+    fn defined_fields(&mut self, aliases: &[ast::TableAliasColumnDef]) -> SqlResult<Vec<Field>> {
         let mut fields = Vec::with_capacity(aliases.len());
         for alias in aliases {
             if let Some(ty) = &alias.data_type {
@@ -123,7 +120,7 @@ impl Binder<'_> {
 }
 
 /// A record of known fields has to be defined as what it is.
-fn check_defined(row_type: &RowType, fields: &[Field]) -> Result<(), SqlError> {
+fn check_defined(row_type: &RowType, fields: &[Field]) -> SqlResult<()> {
     let (have, want) = (row_type.fields.len(), fields.len());
     let other = || {
         let mut pairs = row_type.fields.iter().zip(fields).enumerate();

@@ -9,7 +9,7 @@ use crate::plan::rel::Cte;
 use sqlparser::ast::{self, SetExpr};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlResult, SqlType, sqlstate};
 
 /// A WITH query in sight.
 #[derive(Clone, Debug)]
@@ -30,7 +30,7 @@ pub(crate) struct CteEntry {
 
 impl Binder<'_> {
     /// Binds the queries of a WITH clause and brings their names in sight.
-    pub fn with(&mut self, with: &ast::With, scope: &Scope<'_>) -> Result<Vec<Cte>, SqlError> {
+    pub fn with(&mut self, with: &ast::With, scope: &Scope<'_>) -> SqlResult<Vec<Cte>> {
         self.check_items(with)?;
         let mut out = Vec::with_capacity(with.cte_tables.len());
         for (at, cte) in self.with_in_order(with)?.into_iter().enumerate() {
@@ -45,12 +45,7 @@ impl Binder<'_> {
 
     /// Binds a query of a WITH clause; those that follow may read it. `may_recur`: the clause is
     /// RECURSIVE.
-    fn with_query(
-        &mut self,
-        cte: &ast::Cte,
-        may_recur: bool,
-        scope: &Scope<'_>,
-    ) -> Result<Cte, SqlError> {
+    fn with_query(&mut self, cte: &ast::Cte, may_recur: bool, scope: &Scope<'_>) -> SqlResult<Cte> {
         let name = fold(&cte.alias.name);
         self.check_top_level(cte)?;
         let first_access = self.accesses.get_mut().count();
@@ -89,7 +84,7 @@ impl Binder<'_> {
     }
 
     /// Fails for a write in the WITH clause of a subquery.
-    fn check_top_level(&self, cte: &ast::Cte) -> Result<(), SqlError> {
+    fn check_top_level(&self, cte: &ast::Cte) -> SqlResult<()> {
         // A subquery may run several times or not at all, but a write has to run once.
         if self.depth > 1 && is_write(&cte.query) {
             return Err(self.error_at(
@@ -109,7 +104,7 @@ impl Binder<'_> {
         number: usize,
         is_recursive: bool,
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         Ok(if is_recursive {
             let parts = self.recursive_parts(cte, name)?;
             self.check_recursive(&cte.query)?;
@@ -140,7 +135,7 @@ impl Binder<'_> {
         ctes
     }
 
-    fn check_items(&self, with: &ast::With) -> Result<(), SqlError> {
+    fn check_items(&self, with: &ast::With) -> SqlResult<()> {
         let mut names = BTreeSet::new();
         for cte in &with.cte_tables {
             if matches!(*cte.query.body, SetExpr::Merge(_)) {
@@ -166,7 +161,7 @@ impl Binder<'_> {
 
     /// The queries of a WITH clause, each behind those that it reads. With RECURSIVE they may stand in
     /// any order.
-    fn with_in_order<'w>(&self, with: &'w ast::With) -> Result<Vec<&'w ast::Cte>, SqlError> {
+    fn with_in_order<'w>(&self, with: &'w ast::With) -> SqlResult<Vec<&'w ast::Cte>> {
         let mut ctes: Vec<&ast::Cte> = with.cte_tables.iter().collect();
         if !with.recursive || ctes.len() < 2 {
             return Ok(ctes);
@@ -199,7 +194,7 @@ impl Binder<'_> {
         cte: &ast::Cte,
         name: &str,
         output: &[(ColId, OutputColumn)],
-    ) -> Result<Vec<(String, SqlType)>, SqlError> {
+    ) -> SqlResult<Vec<(String, SqlType)>> {
         let aliases = &cte.alias.columns;
         if aliases.len() > output.len() {
             return Err(self.error_at(

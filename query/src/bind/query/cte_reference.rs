@@ -7,7 +7,7 @@ use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
 use crate::print::tree::Source;
 use sqlparser::ast;
-use types::{SqlError, sqlstate};
+use types::{SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// A reference to a WITH query in FROM.
@@ -17,7 +17,7 @@ impl Binder<'_> {
         alias: &str,
         table_alias: Option<&ast::TableAlias>,
         span: sqlparser::tokenizer::Span,
-    ) -> Result<Option<(Rel, Item)>, SqlError> {
+    ) -> SqlResult<Option<(Rel, Item)>> {
         let column_aliases = table_alias.map(|a| a.columns.as_slice()).unwrap_or_default();
 
         // The innermost WITH query of a name hides the others.

@@ -6,7 +6,7 @@ use crate::plan::expr::{Callee, ColId, Expr, ExprKind};
 use crate::plan::rel::AggregateCall;
 use crate::plan::same::same_expr;
 use std::collections::BTreeSet;
-use types::{Datum, SqlError, SqlType, oid};
+use types::{Datum, SqlError, SqlResult, SqlType, oid};
 
 /// The aggregates of a query, some in place of others.
 pub(super) struct Direct {
@@ -22,7 +22,7 @@ impl Grouping<'_, '_> {
         &mut self,
         calls: Vec<(ColId, AggregateCall)>,
         marks: &mut Vec<(ColId, Vec<i32>)>,
-    ) -> Result<Direct, SqlError> {
+    ) -> SqlResult<Direct> {
         let mut out = Direct { calls: Vec::with_capacity(calls.len()), chosen: Vec::new() };
         for (column, call) in calls {
             // For each grouping set: the groups that the arguments use and the set leaves out.
@@ -50,7 +50,7 @@ impl Grouping<'_, '_> {
         missing: &[BTreeSet<usize>],
         marks: &mut Vec<(ColId, Vec<i32>)>,
         out: &mut Direct,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Sets that leave out the same columns share a call.
         let kinds: Vec<&BTreeSet<usize>> =
             missing.iter().collect::<BTreeSet<_>>().into_iter().collect();
@@ -79,7 +79,7 @@ impl Grouping<'_, '_> {
     }
 
     /// The groups that expressions use.
-    fn groups_in(&mut self, exprs: &[Expr]) -> Result<BTreeSet<usize>, SqlError> {
+    fn groups_in(&mut self, exprs: &[Expr]) -> SqlResult<BTreeSet<usize>> {
         let mut used = BTreeSet::new();
         for expr in exprs {
             let mut expr = expr.clone();
@@ -105,7 +105,7 @@ fn forget(expr: &mut Expr, left_out: &[Expr]) {
 }
 
 /// `column = number`.
-fn is_number(column: ColId, number: i32) -> Result<Expr, SqlError> {
+fn is_number(column: ColId, number: i32) -> SqlResult<Expr> {
     let equal = functions::operator("=", oid::INT4, oid::INT4);
     let equal = equal.ok_or_else(|| SqlError::internal("integers cannot be compared"))?;
     let number = Expr::constant(Datum::Int4(number), SqlType::INT4);

@@ -4,14 +4,14 @@ use crate::bind::Binder;
 use crate::bind::catalog_view::Relation;
 use crate::bind::scope::fold;
 use sqlparser::ast;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// Schema and name of a relation.
     pub fn relation_name(
         &self,
         name: &ast::ObjectName,
-    ) -> Result<(Option<String>, String, sqlparser::tokenizer::Span), SqlError> {
+    ) -> SqlResult<(Option<String>, String, sqlparser::tokenizer::Span)> {
         let idents: Vec<&ast::Ident> = name.0.iter().filter_map(|p| p.as_ident()).collect();
         match idents.as_slice() {
             [table] => Ok((None, fold(table), table.span)),
@@ -41,7 +41,7 @@ impl Binder<'_> {
         schema: Option<&str>,
         name: &str,
         span: sqlparser::tokenizer::Span,
-    ) -> Result<Relation, SqlError> {
+    ) -> SqlResult<Relation> {
         // A missing privilege for the schema is told before a missing relation.
         if let Some(schema) = schema {
             let usable = self.context.catalog.check_schema(schema);

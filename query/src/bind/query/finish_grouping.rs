@@ -4,7 +4,7 @@ use super::grouping::Grouping;
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{AggregateCall, Aggregation, Rel};
 use crate::plan::same::same_expr;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl<'b, 'a> Grouping<'b, 'a> {
     /// The aggregation over `input`.
@@ -13,7 +13,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
         input: Rel,
         calls: Vec<(ColId, AggregateCall)>,
         groupings: Vec<(ColId, Vec<Expr>)>,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         let mut marks = Vec::with_capacity(groupings.len());
         for (column, args) in groupings {
             marks.push((column, self.marks(&args)?));
@@ -66,7 +66,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
 
     /// The values of `grouping(…)` for each grouping set: a bit for each argument that is not in the
     /// set, the first one highest.
-    fn marks(&self, args: &[Expr]) -> Result<Vec<i32>, SqlError> {
+    fn marks(&self, args: &[Expr]) -> SqlResult<Vec<i32>> {
         let place = |arg: &Expr| {
             let place = self.groups.iter().position(|(_, group)| same_expr(group, arg));
             place.ok_or_else(|| {

@@ -11,7 +11,7 @@ use crate::bind::scope::Scope;
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{Rel, SortKey};
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// Projection, DISTINCT, ORDER BY, locks, LIMIT.
@@ -23,7 +23,7 @@ impl Binder<'_> {
         clauses: Clauses,
         locks: Vec<LockOf>,
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let Clauses { outputs, named: mut output, keys, distinct_on, .. } = clauses;
         let mut exprs: Vec<(ColId, Expr)> = Vec::with_capacity(outputs.len());
         for ((id, column), OutputExpr { expr, .. }) in output.iter_mut().zip(outputs) {
@@ -69,7 +69,7 @@ impl Binder<'_> {
         &mut self,
         keys: SortItems,
         exprs: &mut Vec<(ColId, Expr)>,
-    ) -> Result<Vec<SortKey>, SqlError> {
+    ) -> SqlResult<Vec<SortKey>> {
         let mut sort = Vec::with_capacity(keys.len());
         for (place, options) in keys {
             let id = self.placed(place, exprs)?;
@@ -86,7 +86,7 @@ impl Binder<'_> {
         rel: Rel,
         visible: Vec<ColId>,
         sort: Vec<SortKey>,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         // Equal outputs may come from rows with different values of a hidden sort key, and then no
         // order of the distinct rows is right.
         if let Some(at) = sort.iter().position(|k| !is_one_of(k, &visible)) {
@@ -112,7 +112,7 @@ impl Binder<'_> {
         rel: Rel,
         on: Vec<ColId>,
         mut sort: Vec<SortKey>,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         let mut leading = sort.iter().take(on.len());
         if !leading.all(|k| is_one_of(k, &on)) {
             return Err(SqlError::new(

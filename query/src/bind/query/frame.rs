@@ -8,7 +8,7 @@ use crate::plan::rel::{Bound, Frame, FrameUnit, SortKey};
 use grammar::node::Exclusion;
 use sqlparser::ast::{self, Spanned, WindowFrameBound, WindowFrameUnits};
 use types::cast::CastContext;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn frame(
@@ -17,7 +17,7 @@ impl Binder<'_> {
         exclude: Option<Exclusion>,
         order: &[SortKey],
         scope: &Scope<'_>,
-    ) -> Result<Frame, SqlError> {
+    ) -> SqlResult<Frame> {
         // The SQL standard's default: from the first row to the last one that is equal to the
         // current row in ORDER BY.
         let Some(frame) = frame else {
@@ -57,7 +57,7 @@ impl Binder<'_> {
         unit: FrameUnit,
         order: &[SortKey],
         scope: &Scope<'_>,
-    ) -> Result<Bound, SqlError> {
+    ) -> SqlResult<Bound> {
         // ROWS and GROUPS count, while RANGE adds the offset to the value that is sorted by.
         let mut offset = |expr: &ast::Expr| match unit {
             FrameUnit::Rows => self.count(expr, "ROWS", scope),
@@ -80,7 +80,7 @@ impl Binder<'_> {
         ast: &ast::Expr,
         order: &[SortKey],
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // `RANGE 5 PRECEDING` compares values, so there must be exactly one to compare.
         let [key] = order else {
             let error = SqlError::new(

@@ -11,15 +11,11 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use grammar::node::ROWS_FROM;
 use sqlparser::ast::{self, TableFactor};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// Binds a FROM list. Items end up in `scope`.
-    pub fn from(
-        &mut self,
-        from: &[ast::TableWithJoins],
-        scope: &mut Scope<'_>,
-    ) -> Result<Rel, SqlError> {
+    pub fn from(&mut self, from: &[ast::TableWithJoins], scope: &mut Scope<'_>) -> SqlResult<Rel> {
         let mut rel = Rel::Unit;
         for item in from {
             // The items before this one are in scope already, so LATERAL may use them.
@@ -35,11 +31,7 @@ impl Binder<'_> {
     }
 
     /// Two table references of a query need names of their own.
-    pub(in crate::bind) fn check_aliases(
-        &self,
-        known: &[Item],
-        new: &[Item],
-    ) -> Result<(), SqlError> {
+    pub(in crate::bind) fn check_aliases(&self, known: &[Item], new: &[Item]) -> SqlResult<()> {
         // Columns that JOIN USING has merged stand in an item without a name.
         for item in new.iter().filter(|i| !i.name.is_empty()) {
             // Tables of one name in different schemas are told apart: `FROM a.t, b.t`.
@@ -61,7 +53,7 @@ impl Binder<'_> {
         &mut self,
         item: &ast::TableWithJoins,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         let (mut rel, mut items) = self.table_factor(&item.relation, scope)?;
         for join in &item.joins {
             // A lateral item may use what stands to the left of it in the join.
@@ -78,7 +70,7 @@ impl Binder<'_> {
         &mut self,
         factor: &TableFactor,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         match factor {
             TableFactor::Table { name, alias, args: None, sample, inheritance, .. } => {
                 let (alias, inheritance) = (alias.as_ref(), inheritance.as_ref());
@@ -119,7 +111,7 @@ impl Binder<'_> {
         inheritance: Option<&ast::TableInheritance>,
         sample: Option<&ast::TableSampleKind>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         // `FROM ONLY t` leaves out the tables that inherit from t.
         let is_only = is_only(inheritance);
         let (mut rel, item) = self.named_relation(name, alias, is_only)?;
@@ -135,7 +127,7 @@ impl Binder<'_> {
         joined: &ast::TableWithJoins,
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         let (rel, items) = self.table_with_joins(joined, scope)?;
         let Some(alias) = alias else { return Ok((rel, items)) };
         let item = self.renamed_join(items, alias)?;
@@ -149,14 +141,14 @@ impl Binder<'_> {
         ordinality: bool,
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         let name = CallName::plain("unnest", sqlparser::tokenizer::Span::empty());
         let args: Vec<&ast::Expr> = arrays.iter().collect();
         self.function_rows(&name, Given::Values(&args), ordinality, alias, scope)
     }
 
     /// `(a JOIN b …) AS alias`: one item with all columns.
-    fn renamed_join(&self, items: Vec<Item>, alias: &ast::TableAlias) -> Result<Item, SqlError> {
+    fn renamed_join(&self, items: Vec<Item>, alias: &ast::TableAlias) -> SqlResult<Item> {
         // The alias hides the names of the joined tables.
         let shown = items.iter().flat_map(|item| &item.columns);
         let count = shown.filter(|column| !column.system && !column.merged).count();
@@ -190,7 +182,7 @@ impl Binder<'_> {
         subquery: &ast::Query,
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         let Some(alias) = alias else {
             let (what, example) = match subquery.body.as_ref() {
                 ast::SetExpr::Values(_) => ("VALUES", "VALUES"),
@@ -223,7 +215,7 @@ fn output_item(
     name: &str,
     aliases: &[ast::TableAliasColumnDef],
     output: &[(ColId, OutputColumn)],
-) -> Result<Item, SqlError> {
+) -> SqlResult<Item> {
     // For example `FROM (SELECT 1) AS t (a, b)`.
     if aliases.len() > output.len() {
         let message = format!(

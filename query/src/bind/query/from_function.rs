@@ -10,7 +10,7 @@ use crate::bind::scope::{Item, Scope, ScopeColumn, fold};
 use crate::plan::expr::ColId;
 use crate::plan::rel::{FunctionScan, FunctionSource, Rel};
 use sqlparser::ast;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     pub(super) fn function_item(
@@ -20,7 +20,7 @@ impl Binder<'_> {
         ordinality: bool,
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         let (name, args) = call_in_from(name, args)?;
         self.function_rows(&name, args, ordinality, alias, scope)
     }
@@ -32,7 +32,7 @@ impl Binder<'_> {
         ordinality: bool,
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         // Without an alias, the rows go by the function's name.
         let shown = alias.map_or_else(|| name.name.clone(), |a| fold(&a.name));
         let aliases = alias.map(|a| a.columns.as_slice()).unwrap_or_default();

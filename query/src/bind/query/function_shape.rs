@@ -4,7 +4,7 @@ use super::Level;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::FunctionSource;
 use catalog::Oid;
-use types::{SqlError, SqlType, oid};
+use types::{SqlError, SqlResult, SqlType, oid};
 
 /// What a call in FROM gives: its source and arguments, and names and types of its columns.
 pub(super) struct Called {
@@ -31,7 +31,7 @@ pub(super) fn with_fields(called: &mut Called) {
 }
 
 /// Takes a bound call apart.
-pub(super) fn function_shape(bound: Expr, level: Level, shown: &str) -> Result<Called, SqlError> {
+pub(super) fn function_shape(bound: Expr, level: Level, shown: &str) -> SqlResult<Called> {
     let plain = |ty: SqlType| vec![(shown.to_owned(), ty)];
     let is_nested = level.sets.len() > 1;
 

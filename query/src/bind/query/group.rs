@@ -11,7 +11,7 @@ use crate::print::tree::Form;
 use grammar::node::is_distinct_sets;
 use sqlparser::ast::{self, GroupByExpr, Spanned};
 use std::collections::BTreeSet;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Bound grouping expressions.
 #[derive(Default)]
@@ -57,7 +57,7 @@ impl Binder<'_> {
         outputs: &[OutputExpr],
         named: &[(ColId, OutputColumn)],
         scope: &Scope<'_>,
-    ) -> Result<Groups, SqlError> {
+    ) -> SqlResult<Groups> {
         let GroupByExpr::Expressions(items, modifiers) = group_by else {
             return Err(SqlError::not_supported("GROUP BY ALL is not supported"));
         };
@@ -108,7 +108,7 @@ impl Binder<'_> {
         outputs: &[OutputExpr],
         named: &[(ColId, OutputColumn)],
         scope: &Scope<'_>,
-    ) -> Result<Vec<Vec<usize>>, SqlError> {
+    ) -> SqlResult<Vec<Vec<usize>>> {
         let listed = sets_of(item)?;
         let mut here = Vec::with_capacity(listed.len());
         for list in &listed {
@@ -137,7 +137,7 @@ impl Binder<'_> {
         call: &ast::Function,
         name: &CallName,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let args = self.call_args(call, scope)?;
         // Like an aggregate it belongs to the query whose columns it names.
         let mut used = BTreeSet::new();
@@ -184,7 +184,7 @@ fn product(a: &[Vec<usize>], b: &[Vec<usize>]) -> Vec<Vec<usize>> {
 }
 
 /// The grouping sets that an item stands for; those inside of GROUPING SETS come in its place.
-fn sets_of(item: &ast::Expr) -> Result<Vec<Vec<ast::Expr>>, SqlError> {
+fn sets_of(item: &ast::Expr) -> SqlResult<Vec<Vec<ast::Expr>>> {
     match item {
         ast::Expr::Rollup(lists) => Ok(rollup(lists)),
         ast::Expr::Cube(lists) => cube(lists),
@@ -215,7 +215,7 @@ fn rollup(lists: &[Vec<ast::Expr>]) -> Vec<Vec<ast::Expr>> {
 /// CUBE of more than this many items has too many sets.
 const CUBE_MAX: usize = 12;
 
-fn cube(lists: &[Vec<ast::Expr>]) -> Result<Vec<Vec<ast::Expr>>, SqlError> {
+fn cube(lists: &[Vec<ast::Expr>]) -> SqlResult<Vec<Vec<ast::Expr>>> {
     if lists.len() > CUBE_MAX {
         return Err(SqlError::new(
             sqlstate::TOO_MANY_COLUMNS,

@@ -6,7 +6,7 @@ use crate::bind::scope::Scope;
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{Rel, WindowCall};
 use crate::plan::same::same_expr;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Rewrites the expressions of a grouped query so that they use groups and aggregates only.
 pub(super) struct Grouping<'b, 'a> {
@@ -40,7 +40,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
     }
 
     /// Rewrites an output, which may stand for one of several groups with the same expression.
-    pub(super) fn apply_output(&mut self, id: ColId, expr: &mut Expr) -> Result<(), SqlError> {
+    pub(super) fn apply_output(&mut self, id: ColId, expr: &mut Expr) -> SqlResult<()> {
         match self.outputs.iter().find(|(output, _)| *output == id) {
             Some((_, group)) => {
                 *expr = Expr::column(*group, expr.ty);
@@ -51,7 +51,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
     }
 
     /// Rewrites one expression.
-    pub(super) fn apply(&mut self, expr: &mut Expr) -> Result<(), SqlError> {
+    pub(super) fn apply(&mut self, expr: &mut Expr) -> SqlResult<()> {
         crate::plan::walk::deep(|| {
             // The whole expression is compared before its columns are: GROUP BY a + b allows `a +
             // b`, but not `a` alone.
@@ -81,7 +81,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
         })
     }
 
-    fn apply_column(&mut self, expr: &mut Expr, id: ColId, position: u32) -> Result<(), SqlError> {
+    fn apply_column(&mut self, expr: &mut Expr, id: ColId, position: u32) -> SqlResult<()> {
         // GROUP BY a column of one side allows what JOIN USING makes of it.
         let merged = self.binder.facts.merged.iter().find(|(column, _)| *column == id);
         if let Some((_, made_of)) = merged {
@@ -94,7 +94,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
         self.check_column(expr, id, position)
     }
 
-    fn apply_rel(&mut self, rel: &mut Rel) -> Result<(), SqlError> {
+    fn apply_rel(&mut self, rel: &mut Rel) -> SqlResult<()> {
         // The walk cannot end early, so the first error is kept until it is over.
         let mut result = Ok(());
         rel.own_exprs_mut(&mut |e| {
@@ -113,14 +113,14 @@ impl<'b, 'a> Grouping<'b, 'a> {
         result
     }
 
-    pub(super) fn apply_window(&mut self, call: &mut WindowCall) -> Result<(), SqlError> {
+    pub(super) fn apply_window(&mut self, call: &mut WindowCall) -> SqlResult<()> {
         call.args.iter_mut().try_for_each(|a| self.apply(a))?;
         call.partition.iter_mut().try_for_each(|p| self.apply(p))?;
         call.filter.iter_mut().try_for_each(|f| self.apply(f))?;
         call.order.iter_mut().try_for_each(|k| self.apply(&mut k.expr))
     }
 
-    fn check_column(&mut self, expr: &mut Expr, id: ColId, position: u32) -> Result<(), SqlError> {
+    fn check_column(&mut self, expr: &mut Expr, id: ColId, position: u32) -> SqlResult<()> {
         let Some(&(_, item)) = self.local.iter().find(|(c, _)| *c == id) else {
             return Ok(());
         };

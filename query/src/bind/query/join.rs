@@ -9,7 +9,7 @@ use crate::bind::suggest::with_hidden;
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{JoinKind, Rel};
 use sqlparser::ast::{self, JoinConstraint, JoinOperator};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn join(
@@ -18,7 +18,7 @@ impl Binder<'_> {
         right: (Rel, Vec<Item>),
         join: &ast::Join,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         let (kind, constraint) = kind_and_constraint(&join.join_operator)?;
         let (left, left_items) = left;
         let (right, right_items) = right;
@@ -65,7 +65,7 @@ impl Binder<'_> {
         items: &mut Vec<Item>,
         (item, computed): Merged,
         constraint: &JoinConstraint,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         if !computed.is_empty() {
             rel = with_columns(rel, computed);
         }
@@ -89,7 +89,7 @@ impl Binder<'_> {
         items: &mut [Item],
         split: usize,
         scope: &Scope<'_>,
-    ) -> Result<(Expr, Option<Merged>), SqlError> {
+    ) -> SqlResult<(Expr, Option<Merged>)> {
         Ok(match constraint {
             JoinConstraint::None => (Expr::bool(true), None),
             JoinConstraint::On(condition) => {
@@ -116,7 +116,7 @@ impl Binder<'_> {
     }
 }
 
-fn kind_and_constraint(operator: &JoinOperator) -> Result<(JoinKind, &JoinConstraint), SqlError> {
+fn kind_and_constraint(operator: &JoinOperator) -> SqlResult<(JoinKind, &JoinConstraint)> {
     Ok(match operator {
         JoinOperator::Join(c) | JoinOperator::Inner(c) => (JoinKind::Inner, c),
         JoinOperator::CrossJoin(c) => (JoinKind::Inner, c),

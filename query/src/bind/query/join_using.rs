@@ -5,7 +5,7 @@ use crate::bind::scope::{Item, ScopeColumn, fold};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::JoinKind;
 use sqlparser::ast;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// The columns that USING or NATURAL has merged, and how they are computed.
 pub(super) type Merged = (Item, Vec<(ColId, Expr)>);
@@ -18,7 +18,7 @@ impl Binder<'_> {
         kind: JoinKind,
         items: &mut [Item],
         split: usize,
-    ) -> Result<(Expr, Merged), SqlError> {
+    ) -> SqlResult<(Expr, Merged)> {
         let mut tests = Vec::with_capacity(names.len());
         let mut columns = Vec::with_capacity(names.len());
         let mut computed = Vec::new();
@@ -50,7 +50,7 @@ impl Binder<'_> {
         (left, left_type): (ColId, SqlType),
         (right, right_type): (ColId, SqlType),
         computed: &mut Vec<(ColId, Expr)>,
-    ) -> Result<(ColId, SqlType), SqlError> {
+    ) -> SqlResult<(ColId, SqlType)> {
         let (a, b) = (Expr::column(left, left_type), Expr::column(right, right_type));
         let ty = self.common_of(&[&a, &b], "JOIN/USING")?;
 
@@ -85,7 +85,7 @@ impl Binder<'_> {
         items: &mut [Item],
         name: &str,
         side: &str,
-    ) -> Result<(ColId, SqlType), SqlError> {
+    ) -> SqlResult<(ColId, SqlType)> {
         let mut found = None;
         for column in items.iter_mut().flat_map(|i| &mut i.columns) {
             // What an earlier JOIN USING has merged is found as the merged column alone.

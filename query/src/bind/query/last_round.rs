@@ -5,7 +5,7 @@ use super::search::Growing;
 use crate::bind::Binder;
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{JoinKind, Rel};
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     /// What the step needs of the last round for these columns.
@@ -13,7 +13,7 @@ impl Binder<'_> {
         &mut self,
         growing: &Growing<'_>,
         carried: &[Carried],
-    ) -> Result<LastRound, SqlError> {
+    ) -> SqlResult<LastRound> {
         // The step sees the values of the last round's rows, behind the columns that these have.
         let mut columns = Vec::with_capacity(carried.len());
         for column in carried {

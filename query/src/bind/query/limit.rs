@@ -6,7 +6,7 @@ use crate::bind::scope::Scope;
 use crate::plan::expr::Expr;
 use crate::plan::rel::Rel;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// LIMIT, OFFSET and FETCH.
@@ -15,7 +15,7 @@ impl Binder<'_> {
         rel: Rel,
         query: &ast::Query,
         scope: &Scope<'_>,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         let (mut limit, offset) = match &query.limit_clause {
             None => (None, None),
             Some(ast::LimitClause::LimitOffset { limit, offset, .. }) => {
@@ -57,7 +57,7 @@ impl Binder<'_> {
         ast: &ast::Expr,
         what: &str,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // In a level of its own the clause is known, which allows no aggregates.
         self.levels.push(Level { clause: Clause::Limit, ..Level::default() });
         let expr = self.expr(ast, scope);
@@ -74,7 +74,7 @@ impl Binder<'_> {
         expr: Expr,
         ast: &ast::Expr,
         to: SqlType,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         // PostgreSQL takes what could be assigned to a column of the type: LIMIT 1.5 is two rows.
         let from = expr.ty;
         match self.try_coerce(expr, to, types::cast::CastContext::Assignment)? {
@@ -94,7 +94,7 @@ impl Binder<'_> {
         ast: &ast::Expr,
         what: &str,
         scope: &Scope<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Columns of outer queries are allowed: they have one value while this query runs.
         let used = expr.columns();
         let mut own = scope.items.iter().flat_map(|item| &item.columns);
@@ -110,7 +110,7 @@ impl Binder<'_> {
 }
 
 /// Fails if WITH TIES is not possible.
-fn check_fetch(query: &ast::Query, fetch: &ast::Fetch) -> Result<(), SqlError> {
+fn check_fetch(query: &ast::Query, fetch: &ast::Fetch) -> SqlResult<()> {
     check_ties(query, fetch.with_ties)?;
 
     // Without ties, NULL means no limit.
@@ -125,7 +125,7 @@ fn check_fetch(query: &ast::Query, fetch: &ast::Fetch) -> Result<(), SqlError> {
 }
 
 /// Ties are rows that ORDER BY does not tell apart.
-fn check_ties(query: &ast::Query, with_ties: bool) -> Result<(), SqlError> {
+fn check_ties(query: &ast::Query, with_ties: bool) -> SqlResult<()> {
     let skips = |lock: &ast::LockClause| lock.nonblock == Some(ast::NonBlock::SkipLocked);
     let message = match with_ties {
         true if order_items(query)?.is_empty() => {

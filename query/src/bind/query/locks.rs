@@ -10,7 +10,7 @@ use catalog::descriptor::Table;
 use grammar::row_lock::RowLock as Written;
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// FOR UPDATE and FOR SHARE: which tables are locked. Their scans hand out row keys.
@@ -19,7 +19,7 @@ impl Binder<'_> {
         rel: &mut Rel,
         query: Option<&ast::Query>,
         scope: &Scope<'_>,
-    ) -> Result<Vec<LockOf>, SqlError> {
+    ) -> SqlResult<Vec<LockOf>> {
         let mut out = Vec::new();
 
         // Several clauses may lock several tables: `FOR UPDATE OF a FOR SHARE OF b`.
@@ -44,7 +44,7 @@ impl Binder<'_> {
         table: &ast::Ident,
         written: Written,
         scope: &'s Scope<'_>,
-    ) -> Result<&'s Item, SqlError> {
+    ) -> SqlResult<&'s Item> {
         let name = fold(table);
         let item = scope.items.iter().find(|item| item.name == name);
         item.ok_or_else(|| {
@@ -62,7 +62,7 @@ impl Binder<'_> {
         of: Option<&Item>,
         (written, lock): (Written, RowLock),
         out: &mut Vec<LockOf>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match rel {
             Rel::Get(get) if of.is_none_or(|item| item.name == get.alias) => {
                 self.lock_table(get, lock, out)?;
@@ -101,7 +101,7 @@ impl Binder<'_> {
         (first, table, key): (ColId, Arc<Table>, ColId),
         lock: RowLock,
         out: &mut Vec<LockOf>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.note_locked(&[(first, 0)]);
 
         // Their columns are the visible ones of the table that is named.
@@ -114,12 +114,7 @@ impl Binder<'_> {
     }
 
     /// Locks the rows of a table.
-    fn lock_table(
-        &mut self,
-        get: &mut Get,
-        lock: RowLock,
-        out: &mut Vec<LockOf>,
-    ) -> Result<(), SqlError> {
+    fn lock_table(&mut self, get: &mut Get, lock: RowLock, out: &mut Vec<LockOf>) -> SqlResult<()> {
         // Of several clauses for one table the strongest lock counts, and the way to wait
         // that waits least.
         if let Some(key) = get.row_key {
@@ -157,7 +152,7 @@ impl Binder<'_> {
         rel: &mut Rel,
         lock: (Written, RowLock),
         out: &mut Vec<LockOf>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Who locks rows of a view needs the privilege for the view, too.
         let shown: Vec<(ColId, usize)> = rel.columns().into_iter().zip(0..).collect();
         self.note_locked(&shown);
@@ -206,7 +201,7 @@ impl Binder<'_> {
         grouped: bool,
         aggregated: bool,
         windows: &[crate::plan::rel::WindowCall],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // After any of these a row of the result no longer stands for single rows of the tables.
         let with = if select.distinct.is_some() {
             "DISTINCT clause"

@@ -60,7 +60,7 @@ use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
 use grammar::row_lock::RowLock;
 use sqlparser::ast::{self, SetExpr};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A bound query: the plan and which of its columns are the result.
 #[derive(Clone, Debug)]
@@ -78,11 +78,7 @@ pub struct TopQuery {
 
 impl Binder<'_> {
     /// A query that is a statement of its own. Data-modifying statements after WITH come here too.
-    pub fn top_query(
-        &mut self,
-        query: &ast::Query,
-        scope: &Scope<'_>,
-    ) -> Result<TopQuery, SqlError> {
+    pub fn top_query(&mut self, query: &ast::Query, scope: &Scope<'_>) -> SqlResult<TopQuery> {
         // `WITH … INSERT` is parsed as a query, but its command tag is that of the write.
         let command = match query.body.as_ref() {
             SetExpr::Insert(_) => Command::Insert,
@@ -96,7 +92,7 @@ impl Binder<'_> {
     }
 
     /// A query inside `scope.outer`; `scope` itself is empty.
-    pub fn query(&mut self, query: &ast::Query, scope: &Scope<'_>) -> Result<BoundQuery, SqlError> {
+    pub fn query(&mut self, query: &ast::Query, scope: &Scope<'_>) -> SqlResult<BoundQuery> {
         crate::plan::walk::deep(|| {
             self.depth += 1;
             let mark = self.ctes.len();
@@ -132,7 +128,7 @@ impl Binder<'_> {
         &mut self,
         query: &ast::Query,
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let order = order_items(query)?;
         // The ORDER BY of a SELECT may name columns that are no outputs, so it is bound with the
         // SELECT.
@@ -152,11 +148,7 @@ impl Binder<'_> {
     }
 
     /// The body of a query without its ORDER BY and LIMIT.
-    pub(super) fn set_expr(
-        &mut self,
-        body: &SetExpr,
-        scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    pub(super) fn set_expr(&mut self, body: &SetExpr, scope: &Scope<'_>) -> SqlResult<BoundQuery> {
         crate::plan::walk::deep(|| match body {
             SetExpr::Select(select) => self.select(select, &[], None, scope),
             SetExpr::Query(query) => self.query(query, scope),
@@ -182,7 +174,7 @@ impl Binder<'_> {
 }
 
 /// The items of a query's ORDER BY.
-fn order_items(query: &ast::Query) -> Result<&[ast::OrderByExpr], SqlError> {
+fn order_items(query: &ast::Query) -> SqlResult<&[ast::OrderByExpr]> {
     match &query.order_by {
         None => Ok(&[]),
         Some(ast::OrderBy { kind: ast::OrderByKind::Expressions(items), .. }) => Ok(items),

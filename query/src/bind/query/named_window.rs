@@ -5,11 +5,11 @@ use crate::bind::expr::place_at;
 use crate::bind::scope::fold;
 use grammar::node::partition_of;
 use sqlparser::ast::{self, WindowType};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// The window a call refers to, named windows filled in.
-    pub(super) fn window_spec(&self, over: &WindowType) -> Result<ast::WindowSpec, SqlError> {
+    pub(super) fn window_spec(&self, over: &WindowType) -> SqlResult<ast::WindowSpec> {
         let count = self.levels.last().map_or(0, |level| level.named_windows.len());
         match over {
             WindowType::NamedWindow(name) => self.named_window(name, count),
@@ -24,7 +24,7 @@ impl Binder<'_> {
         spec: &ast::WindowSpec,
         count: usize,
         is_call: bool,
-    ) -> Result<ast::WindowSpec, SqlError> {
+    ) -> SqlResult<ast::WindowSpec> {
         let Some(name) = &spec.window_name else { return Ok(spec.clone()) };
         // Errors point at the parenthesis in front of the name.
         let place = self.position_before(name.span, "(");
@@ -66,7 +66,7 @@ impl Binder<'_> {
     }
 
     /// One of the first `count` windows of WINDOW.
-    fn named_window(&self, name: &ast::Ident, count: usize) -> Result<ast::WindowSpec, SqlError> {
+    fn named_window(&self, name: &ast::Ident, count: usize) -> SqlResult<ast::WindowSpec> {
         let wanted = fold(name);
         let windows = self.levels.last().map_or(&[][..], |level| &level.named_windows);
 
@@ -84,7 +84,7 @@ impl Binder<'_> {
     }
 
     /// Names of WINDOW are different.
-    pub(super) fn check_named_windows(&self, select: &ast::Select) -> Result<(), SqlError> {
+    pub(super) fn check_named_windows(&self, select: &ast::Select) -> SqlResult<()> {
         for (at, window) in select.named_window.iter().enumerate() {
             let name = fold(&window.0);
             if select.named_window[..at].iter().any(|other| fold(&other.0) == name) {

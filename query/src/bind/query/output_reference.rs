@@ -6,7 +6,7 @@ use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// ORDER BY of a set operation or of VALUES: output columns by name or number only.
@@ -15,7 +15,7 @@ impl Binder<'_> {
         rel: Rel,
         output: &[(ColId, OutputColumn)],
         items: &[ast::OrderByExpr],
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         let mut keys = Vec::with_capacity(items.len());
         for item in items {
             // Both sides have only the output columns in common.
@@ -61,7 +61,7 @@ impl Binder<'_> {
         expr: &ast::Expr,
         output: &[(ColId, OutputColumn)],
         clause: &str,
-    ) -> Result<Option<ColId>, SqlError> {
+    ) -> SqlResult<Option<ColId>> {
         match expr {
             // `ORDER BY (1)` means the first column too.
             ast::Expr::Nested(inner) => self.output_reference(inner, output, clause),
@@ -91,7 +91,7 @@ impl Binder<'_> {
         ident: &ast::Ident,
         output: &[(ColId, OutputColumn)],
         clause: &str,
-    ) -> Result<Option<ColId>, SqlError> {
+    ) -> SqlResult<Option<ColId>> {
         let name = fold(ident);
         let mut found = output.iter().filter(|(_, c)| c.name == name).map(|(id, _)| *id);
         let first = found.next();
@@ -115,7 +115,7 @@ impl Binder<'_> {
         value: &ast::ValueWithSpan,
         output: &[(ColId, OutputColumn)],
         clause: &str,
-    ) -> Result<Option<ColId>, SqlError> {
+    ) -> SqlResult<Option<ColId>> {
         match &value.value {
             // An output is named by its place, from 1.
             ast::Value::Number(text, _) => {

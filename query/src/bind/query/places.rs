@@ -7,7 +7,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::same::same_expr;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Where a sort key comes from.
 pub(super) enum Place {
@@ -24,7 +24,7 @@ impl Binder<'_> {
         outputs: &[OutputExpr],
         named: &[(ColId, OutputColumn)],
         scope: &Scope<'_>,
-    ) -> Result<Vec<(Place, ast::OrderByOptions)>, SqlError> {
+    ) -> SqlResult<Vec<(Place, ast::OrderByOptions)>> {
         let mut keys = Vec::with_capacity(order.len());
         for item in order {
             if let Some(ast::OrderBySort::Using(operator)) = &item.options.sort {
@@ -50,7 +50,7 @@ impl Binder<'_> {
         named: &[(ColId, OutputColumn)],
         clause: &str,
         scope: &Scope<'_>,
-    ) -> Result<Place, SqlError> {
+    ) -> SqlResult<Place> {
         // Two outputs of one name are no conflict when they are the same expression.
         if let Some(id) = self.same_output(expr, outputs, named) {
             return Ok(Place::Output(id));
@@ -93,13 +93,13 @@ impl Binder<'_> {
         outputs: &[OutputExpr],
         named: &[(ColId, OutputColumn)],
         scope: &Scope<'_>,
-    ) -> Result<Option<Vec<Place>>, SqlError> {
+    ) -> SqlResult<Option<Vec<Place>>> {
         let Some(ast::Distinct::On(exprs)) = &select.distinct else { return Ok(None) };
 
         // As in ORDER BY, a name or a number may mean an output.
         let places = exprs
             .iter()
-            .map(|e| -> Result<Place, SqlError> {
+            .map(|e| -> SqlResult<Place> {
                 let place = self.place_of(e, outputs, named, "SELECT DISTINCT ON", scope)?;
                 self.check_equality(self.type_at(&place), e.span())?;
                 Ok(place)
@@ -117,7 +117,7 @@ impl Binder<'_> {
         outputs: &[OutputExpr],
         named: &[(ColId, OutputColumn)],
         scope: &Scope<'_>,
-    ) -> Result<(Expr, Option<ColId>), SqlError> {
+    ) -> SqlResult<(Expr, Option<ColId>)> {
         let shown = |expr: Expr| {
             let at = outputs.iter().position(|output| same_expr(&output.expr, &expr));
             (expr, at.map(|at| named[at].0))
@@ -145,7 +145,7 @@ impl Binder<'_> {
     }
 
     /// An output that GROUP BY names has neither aggregates nor window functions.
-    fn check_grouped(&self, expr: &Expr, span: Span) -> Result<(), SqlError> {
+    fn check_grouped(&self, expr: &Expr, span: Span) -> SqlResult<()> {
         // The output may itself be an aggregate, which is known only by the column that it was
         // given.
         let made: Vec<ColId> = self
@@ -176,7 +176,7 @@ impl Binder<'_> {
         &mut self,
         place: Place,
         exprs: &mut Vec<(ColId, Expr)>,
-    ) -> Result<ColId, SqlError> {
+    ) -> SqlResult<ColId> {
         match place {
             Place::Output(id) => Ok(id),
             Place::Hidden(expr) => {

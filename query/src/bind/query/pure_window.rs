@@ -11,7 +11,7 @@ use crate::plan::expr::Expr;
 use crate::plan::rel::WindowFunction;
 use sqlparser::ast;
 use std::ops::RangeInclusive;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn pure_window(
@@ -19,7 +19,7 @@ impl Binder<'_> {
         call: &ast::Function,
         name: &CallName,
         scope: &Scope<'_>,
-    ) -> Result<(WindowFunction, Vec<Expr>, SqlType), SqlError> {
+    ) -> SqlResult<(WindowFunction, Vec<Expr>, SqlType)> {
         let args = self.call_args(call, scope)?;
         let shown = Args::from(args.clone()).shown(name);
         let unknown = || no_function(&shown, Choice::None);
@@ -72,7 +72,7 @@ impl Binder<'_> {
     }
 
     /// Offsets and counts are integers; a value and the default for it have a type in common.
-    fn window_args(&mut self, name: &str, mut args: Vec<Expr>) -> Result<Vec<Expr>, SqlError> {
+    fn window_args(&mut self, name: &str, mut args: Vec<Expr>) -> SqlResult<Vec<Expr>> {
         let count = match name {
             "ntile" => Some(0),
             "lag" | "lead" | "nth_value" => Some(1),

@@ -10,7 +10,7 @@ use crate::plan::expr::ColId;
 use crate::plan::rel::{Recursive, Rel, SetOpKind};
 use sqlparser::ast::{self, SetExpr, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// `base UNION [ALL] step` of a query that reads itself.
@@ -18,7 +18,7 @@ impl Binder<'_> {
         &self,
         cte: &'q ast::Cte,
         name: &str,
-    ) -> Result<(&'q SetExpr, &'q SetExpr, bool), SqlError> {
+    ) -> SqlResult<(&'q SetExpr, &'q SetExpr, bool)> {
         let invalid = |message: String| {
             Err(self.error_at(cte.alias.name.span, sqlstate::INVALID_RECURSION, message))
         };
@@ -55,7 +55,7 @@ impl Binder<'_> {
     }
 
     /// What PostgreSQL has not implemented either.
-    pub(super) fn check_recursive(&self, query: &ast::Query) -> Result<(), SqlError> {
+    pub(super) fn check_recursive(&self, query: &ast::Query) -> SqlResult<()> {
         let refused = |what: &str, span: Span| {
             let message = format!("{what} in a recursive query is not implemented");
             Err(self.error_at(span, sqlstate::FEATURE_NOT_SUPPORTED, message))
@@ -91,7 +91,7 @@ impl Binder<'_> {
         number: usize,
         parts: (&SetExpr, &SetExpr, bool),
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         // Both parts of the UNION see the WITH queries inside.
         let mark = self.ctes.len();
         let own = match &cte.query.with {
@@ -116,12 +116,7 @@ impl Binder<'_> {
     }
 
     /// SEARCH and CYCLE need two plain queries.
-    fn check_terms(
-        &self,
-        query: &ast::Query,
-        base: &SetExpr,
-        step: &SetExpr,
-    ) -> Result<(), SqlError> {
+    fn check_terms(&self, query: &ast::Query, base: &SetExpr, step: &SetExpr) -> SqlResult<()> {
         if matches!(grammar::node::search_and_cycle(query), (None, None)) {
             return Ok(());
         }
@@ -154,7 +149,7 @@ impl Binder<'_> {
         number: usize,
         (base, step, distinct): (&SetExpr, &SetExpr, bool),
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let mut first = self.set_expr(base, &inner(scope))?;
         let columns = self.cte_columns(cte, name, &first.output)?;
         self.check_terms(&cte.query, base, step)?;
@@ -197,7 +192,7 @@ impl Binder<'_> {
         growing: &Growing<'_>,
         step: &SetExpr,
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         // Only the step sees the query's own name, and with the columns of the base.
         let carried = self.carried_columns(query)?;
         self.ctes.push(CteEntry {

@@ -5,7 +5,7 @@ use crate::bind::scope::fold;
 use crate::plan::expr::ExprKind;
 use crate::plan::rel::{JoinKind, Rel, SetOpKind};
 use sqlparser::ast::{self, SetExpr};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Why a step may not refer to the last round's rows as it does: each of them has to be met once.
 pub(super) fn misplaced(step: &Rel, cte: usize) -> Option<&'static str> {
@@ -57,7 +57,7 @@ pub(super) fn check_step(
     number: usize,
     first: &BoundQuery,
     next: &BoundQuery,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // An aggregate would need all rows, but a round has only those of the last one.
     if reads_directly(step, name) && aggregates(&next.rel, number) {
         let message = "aggregate functions are not allowed in a recursive query's recursive term";
@@ -78,7 +78,7 @@ pub(super) fn check_step(
 }
 
 /// The rows of a step are input of the next one, so the step must not need wider types than the base has.
-fn check_types(name: &str, first: &BoundQuery, next: &BoundQuery) -> Result<(), SqlError> {
+fn check_types(name: &str, first: &BoundQuery, next: &BoundQuery) -> SqlResult<()> {
     for (i, ((_, a), (_, b))) in first.output.iter().zip(&next.output).enumerate() {
         // The common type of both parts has to be that of the base.
         let common = crate::bind::common::common_type(&[a.ty.oid, b.ty.oid]);

@@ -9,7 +9,7 @@ use crate::plan::rel::{Get, HostRows, Rel};
 use catalog::{Sequence, Table, TableKind, View, ViewSource};
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// What a query says of a relation that it names.
 struct Reference<'r> {
@@ -37,7 +37,7 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         alias: Option<&ast::TableAlias>,
         is_only: bool,
-    ) -> Result<(Rel, Item), SqlError> {
+    ) -> SqlResult<(Rel, Item)> {
         let (schema, table, span) = self.relation_name(name)?;
         let shown = alias.map_or_else(|| table.clone(), |a| fold(&a.name));
 
@@ -70,7 +70,7 @@ impl Binder<'_> {
         table: Arc<Table>,
         reference: Reference<'_>,
         is_only: bool,
-    ) -> Result<(Rel, Item), SqlError> {
+    ) -> SqlResult<(Rel, Item)> {
         // A definition reads nothing yet.
         if !self.is_kept() {
             check_populated(&table)?;
@@ -109,7 +109,7 @@ impl Binder<'_> {
         columns: Vec<(ColId, usize)>,
         item: &Item,
         has_children: bool,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         if table.kind == TableKind::Virtual {
             let rows = self.context.catalog.virtual_rows(&table);
             let relation = Relation::Table(table);
@@ -129,11 +129,7 @@ impl Binder<'_> {
         if has_children { self.with_children(get, item) } else { Ok(Rel::Get(get)) }
     }
 
-    fn view_reference(
-        &mut self,
-        view: &View,
-        reference: Reference<'_>,
-    ) -> Result<(Rel, Item), SqlError> {
+    fn view_reference(&mut self, view: &View, reference: Reference<'_>) -> SqlResult<(Rel, Item)> {
         self.check_unrestricted(view)?;
         let aliases = reference.column_aliases();
         let (mut rel, mut item) = self.view(view, &reference.shown, aliases, reference.known)?;
@@ -188,7 +184,7 @@ impl Binder<'_> {
 }
 
 /// A materialised view WITH NO DATA cannot be read.
-fn check_populated(table: &Table) -> Result<(), SqlError> {
+fn check_populated(table: &Table) -> SqlResult<()> {
     if table.materialized.as_ref().is_none_or(|materialized| materialized.is_populated) {
         return Ok(());
     }

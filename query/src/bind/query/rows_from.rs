@@ -8,7 +8,7 @@ use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{JoinKind, Rel, SortKey};
 use grammar::node::{RowSource, row_sources};
 use sqlparser::ast;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn rows_from(
@@ -17,7 +17,7 @@ impl Binder<'_> {
         ordinality: bool,
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Vec<Item>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<Item>)> {
         let (mark, _) = self.recorded_marks();
         let mut joined: Option<(Rel, Expr)> = None;
         let mut columns = Vec::new();
@@ -78,7 +78,7 @@ impl Binder<'_> {
         source: RowSource<'_>,
         name: ast::Ident,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Expr, Vec<ScopeColumn>), SqlError> {
+    ) -> SqlResult<(Rel, Expr, Vec<ScopeColumn>)> {
         let defined = ast::TableAlias { explicit: true, name, columns: source.columns, at: None };
         let (rel, mut items) =
             self.function_item(source.name, source.args, true, Some(&defined), scope)?;
@@ -98,7 +98,7 @@ impl Binder<'_> {
         &mut self,
         (left, before): (Rel, Expr),
         (rel, number): (Rel, Expr),
-    ) -> Result<(Rel, Expr), SqlError> {
+    ) -> SqlResult<(Rel, Expr)> {
         let on = self.operator("=", before.clone(), number.clone())?;
         let (left, right) = (Box::new(left), Box::new(rel));
         let either = ExprKind::Coalesce(vec![before, number]);

@@ -10,7 +10,7 @@ use crate::print::tree::Sample;
 use functions::{Function, ROW_VERSION, SAMPLE_SEED, SAMPLE_SHARE};
 use sqlparser::ast::{self, ObjectName, TableSampleKind};
 use sqlparser::tokenizer::Span;
-use types::{Datum, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// Some rows of a table reference.
@@ -20,7 +20,7 @@ impl Binder<'_> {
         item: &Item,
         sample: &TableSampleKind,
         scope: &Scope<'_>,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         if !matches!(rel, Rel::Get(_)) && self.inherited_in(&rel).is_none() {
             let message = "TABLESAMPLE clause can only be applied to tables and materialized views";
             return Err(SqlError::not_supported(message));
@@ -60,7 +60,7 @@ impl Binder<'_> {
         &self,
         sample: &grammar::Sample<'s>,
         method: &str,
-    ) -> Result<&'s ast::Expr, SqlError> {
+    ) -> SqlResult<&'s ast::Expr> {
         let [percent] = sample.arguments[..] else {
             let count = sample.arguments.len();
             return Err(self.error_at(
@@ -73,7 +73,7 @@ impl Binder<'_> {
     }
 
     /// A number for each row, and the end of the range that it lies in.
-    fn row_number(&mut self, item: &Item, seed: Option<Expr>) -> Result<(Expr, f64), SqlError> {
+    fn row_number(&mut self, item: &Item, seed: Option<Expr>) -> SqlResult<(Expr, f64)> {
         Ok(match seed {
             None => (self.call_named("random", Vec::new(), Span::empty())?, 1.0),
             Some(seed) => {
@@ -88,7 +88,7 @@ impl Binder<'_> {
     }
 
     /// The method of this name. These two belong to PostgreSQL itself; others come with extensions.
-    fn sample_method(&self, name: &ObjectName) -> Result<&'static str, SqlError> {
+    fn sample_method(&self, name: &ObjectName) -> SqlResult<&'static str> {
         let names: Vec<String> =
             name.0.iter().filter_map(|part| part.as_ident()).map(fold).collect();
         let own = match &names[..] {
@@ -114,7 +114,7 @@ impl Binder<'_> {
         argument: &ast::Expr,
         ty: SqlType,
         scope: &Scope<'_>,
-    ) -> Result<(Expr, Expr), SqlError> {
+    ) -> SqlResult<(Expr, Expr)> {
         let given = self.expr(argument, scope)?;
         let value = self.argument_of(what, given.clone(), argument, ty)?;
 
@@ -124,7 +124,7 @@ impl Binder<'_> {
     }
 
     /// An argument that this function checks when the statement runs.
-    fn checked(&self, function: &'static Function, argument: Expr) -> Result<Expr, SqlError> {
+    fn checked(&self, function: &'static Function, argument: Expr) -> SqlResult<Expr> {
         let mut arguments = vec![argument];
         crate::optimize::fold_expr(&mut arguments[0], self.context.settings);
         let is_known = matches!(arguments[0].kind, ExprKind::Const(_));

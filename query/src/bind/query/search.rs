@@ -21,7 +21,7 @@ use crate::plan::rel::Rel;
 use grammar::node::{Cycle, Search};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
-use types::{Datum, RowType, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A WITH query that is being bound.
 pub(super) struct Growing<'a> {
@@ -41,7 +41,7 @@ impl Binder<'_> {
         growing: &Growing<'_>,
         base: &mut BoundQuery,
         step: &mut BoundQuery,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (search, cycle) = grammar::node::search_and_cycle(query);
 
         // Both clauses add columns, which need different names.
@@ -80,7 +80,7 @@ impl Binder<'_> {
     }
 
     /// Fails if SEARCH and CYCLE add a column of the same name.
-    fn check_added(&self, search: &Search, cycle: &Cycle) -> Result<(), SqlError> {
+    fn check_added(&self, search: &Search, cycle: &Cycle) -> SqlResult<()> {
         for (name, what) in [(&cycle.mark, "cycle mark"), (&cycle.path, "cycle path")] {
             if fold(name) == fold(&search.column) {
                 let message =
@@ -98,7 +98,7 @@ impl Binder<'_> {
         carried: &[Carried],
         last: &LastRound,
         step: &BoundQuery,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         let mut next = Vec::with_capacity(carried.len());
         for (column, (id, ty)) in carried.iter().zip(&last.columns) {
             let before = Expr::column(*id, *ty);
@@ -116,7 +116,7 @@ impl Binder<'_> {
         before: Expr,
         path: Option<Expr>,
         step: &BoundQuery,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         match what {
             What::Path(by) => {
                 let key = path_of(self.key_of(step, by, None));

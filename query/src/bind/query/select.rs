@@ -12,7 +12,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use crate::print::tree::FromItem;
 use sqlparser::ast;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The clauses of a SELECT that compute something from its rows.
 pub(super) struct Clauses {
@@ -48,7 +48,7 @@ impl Binder<'_> {
         order: &[ast::OrderByExpr],
         query: Option<&ast::Query>,
         outer: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         // Only the outputs of this query may stay undecided, not those of the queries inside it.
         let keep_unknown = std::mem::take(&mut self.keep_unknown);
         self.check_named_windows(select)?;
@@ -66,7 +66,7 @@ impl Binder<'_> {
         query: Option<&ast::Query>,
         outer: &Scope<'_>,
         keep_unknown: bool,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         if select.into.is_some() {
             let message = "SELECT ... INTO is not allowed here";
             return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
@@ -109,7 +109,7 @@ impl Binder<'_> {
         mut rel: Rel,
         selection: Option<&ast::Expr>,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Option<Expr>), SqlError> {
+    ) -> SqlResult<(Rel, Option<Expr>)> {
         let mut filter = None;
         if let Some(selection) = selection {
             self.enter(Clause::Where);
@@ -125,7 +125,7 @@ impl Binder<'_> {
         &mut self,
         select: &ast::Select,
         scope: &mut Scope<'_>,
-    ) -> Result<(Rel, Vec<FromItem>), SqlError> {
+    ) -> SqlResult<(Rel, Vec<FromItem>)> {
         self.enter(Clause::From);
         let (recorded, _) = self.recorded_marks();
         // A statement of a rule runs over `old` and `new`, too.
@@ -145,7 +145,7 @@ impl Binder<'_> {
         order: &[ast::OrderByExpr],
         keep_unknown: bool,
         scope: &Scope<'_>,
-    ) -> Result<Clauses, SqlError> {
+    ) -> SqlResult<Clauses> {
         // GROUP BY and ORDER BY may name outputs, so the select list is bound before them.
         self.enter(Clause::Select);
         let outputs = self.select_list(&select.projection, scope, keep_unknown)?;

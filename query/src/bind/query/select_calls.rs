@@ -11,7 +11,7 @@ use crate::bind::scope::Scope;
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use sqlparser::ast;
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// Computes what the clauses have left in the level, in the order in which PostgreSQL does it: groups
@@ -23,7 +23,7 @@ impl Binder<'_> {
         mut clauses: Clauses,
         mut level: Level,
         scope: &Scope<'_>,
-    ) -> Result<(Rel, Clauses), SqlError> {
+    ) -> SqlResult<(Rel, Clauses)> {
         // The order in which PostgreSQL computes windows depends on ORDER BY and GROUP BY.
         level.windows = in_order(level.windows, clauses.sorted_and_grouped_by());
 
@@ -68,7 +68,7 @@ impl Binder<'_> {
         clauses: &mut Clauses,
         level: &mut Level,
         scope: &Scope<'_>,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         let mut grouping = Grouping::new(self, scope, std::mem::take(&mut clauses.groups));
         for ((id, _), output) in clauses.named.iter().zip(&mut clauses.outputs) {
             grouping.apply_output(*id, &mut output.expr)?;

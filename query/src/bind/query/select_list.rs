@@ -9,7 +9,7 @@ use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::Rel;
 use sqlparser::ast::{self, SelectItem, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// One output expression of a SELECT.
 pub struct OutputExpr {
@@ -23,7 +23,7 @@ impl Binder<'_> {
         items: &[SelectItem],
         scope: &Scope<'_>,
         keep_unknown: bool,
-    ) -> Result<Vec<OutputExpr>, SqlError> {
+    ) -> SqlResult<Vec<OutputExpr>> {
         let mut out = Vec::with_capacity(items.len());
         for item in items {
             match item {
@@ -68,7 +68,7 @@ impl Binder<'_> {
         record: &ast::Expr,
         span: Span,
         scope: &Scope<'_>,
-    ) -> Result<Vec<OutputExpr>, SqlError> {
+    ) -> SqlResult<Vec<OutputExpr>> {
         let record = self.expr(record, scope)?;
         let fields = self.all_fields(record);
         let fields = fields.map_err(|e| self.place(e, span))?;
@@ -82,7 +82,7 @@ impl Binder<'_> {
         record: &ast::Expr,
         span: Span,
         scope: &Scope<'_>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         let outputs = self.field_outputs(record, span, scope)?;
         Ok(outputs.into_iter().map(|output| output.expr).collect())
     }
@@ -92,7 +92,7 @@ impl Binder<'_> {
         &self,
         options: &ast::WildcardAdditionalOptions,
         scope: &Scope<'_>,
-    ) -> Result<Vec<OutputExpr>, SqlError> {
+    ) -> SqlResult<Vec<OutputExpr>> {
         if scope.items.is_empty() {
             return Err(self.error_at(
                 options.wildcard_token.0.span,
@@ -118,7 +118,7 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         token: Span,
         scope: &Scope<'_>,
-    ) -> Result<Vec<OutputExpr>, SqlError> {
+    ) -> SqlResult<Vec<OutputExpr>> {
         // In the body of a function, `name.*` may mean a variable that holds a row.
         if let Some(row) = self.row_variable(name, scope)? {
             let output = |(name, expr)| OutputExpr { name, expr };
@@ -161,7 +161,7 @@ impl Binder<'_> {
         expr: &ast::Expr,
         scope: &Scope<'_>,
         keep_unknown: bool,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let bound = self.expr(expr, scope)?;
         if keep_unknown { Ok(bound) } else { self.decided(bound) }
     }
@@ -172,7 +172,7 @@ impl Binder<'_> {
         rel: Rel,
         items: Option<&[SelectItem]>,
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let mut rel = rel;
         let Some(items) = items else {
             self.place_marks(&mut rel);
@@ -195,7 +195,7 @@ impl Binder<'_> {
     pub(super) fn output_columns(
         &mut self,
         outputs: &[OutputExpr],
-    ) -> Result<Vec<(ColId, OutputColumn)>, SqlError> {
+    ) -> SqlResult<Vec<(ColId, OutputColumn)>> {
         let mut out = Vec::with_capacity(outputs.len());
         for output in outputs {
             // Clients learn which column of which table an output shows.

@@ -7,7 +7,7 @@ use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{Rel, SetOp, SetOpKind};
 use sqlparser::ast::{self, SetExpr, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn set_operation(
@@ -17,7 +17,7 @@ impl Binder<'_> {
         quantifier: ast::SetQuantifier,
         right: &SetExpr,
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         let (kind, word) = kind_of(op);
         let all = keeps_all(quantifier)?;
 
@@ -60,7 +60,7 @@ impl Binder<'_> {
         b: &BoundQuery,
         (all, word): (bool, &str),
         right: &SetExpr,
-    ) -> Result<(Vec<(ColId, OutputColumn)>, Vec<SqlType>), SqlError> {
+    ) -> SqlResult<(Vec<(ColId, OutputColumn)>, Vec<SqlType>)> {
         let mut output = Vec::with_capacity(a.output.len());
         let mut types = Vec::with_capacity(a.output.len());
         for ((left_id, x), (right_id, y)) in a.output.iter().zip(&b.output) {
@@ -94,7 +94,7 @@ impl Binder<'_> {
         &mut self,
         mut query: BoundQuery,
         types: &[SqlType],
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         for ((id, column), ty) in query.output.iter_mut().zip(types) {
             if column.ty.oid == oid::UNKNOWN {
                 self.decide_in_place(&mut query.rel, *id, *ty)?;
@@ -121,12 +121,7 @@ impl Binder<'_> {
         Ok(BoundQuery { rel: Rel::Project { input: Box::new(query.rel), exprs }, output })
     }
 
-    pub fn decide_in_place(
-        &mut self,
-        rel: &mut Rel,
-        id: ColId,
-        ty: SqlType,
-    ) -> Result<(), SqlError> {
+    pub fn decide_in_place(&mut self, rel: &mut Rel, id: ColId, ty: SqlType) -> SqlResult<()> {
         match rel {
             // These operators hand on the columns of their input. The literal is in a projection
             // below them.
@@ -151,7 +146,7 @@ impl Binder<'_> {
 }
 
 /// UNION ALL and its kin keep equal rows.
-fn keeps_all(quantifier: ast::SetQuantifier) -> Result<bool, SqlError> {
+fn keeps_all(quantifier: ast::SetQuantifier) -> SqlResult<bool> {
     match quantifier {
         ast::SetQuantifier::All => Ok(true),
         ast::SetQuantifier::None | ast::SetQuantifier::Distinct => Ok(false),

@@ -21,7 +21,7 @@ use crate::plan::same::same_expr;
 use functions::Volatility;
 use sqlparser::ast;
 use std::collections::BTreeSet;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// A function with its arguments, and the column of its values.
 pub(super) type SetCall = (ColId, FunctionSource, Vec<Expr>);
@@ -92,7 +92,7 @@ impl Binder<'_> {
         outputs: &[(ColId, Expr)],
         keys: &mut SortItems,
         distinct_on: &mut Option<Vec<Place>>,
-    ) -> Result<Rel, SqlError> {
+    ) -> SqlResult<Rel> {
         let expr = |place: &Place| match place {
             Place::Hidden(expr) => Some(expr.clone()),
             Place::Output(id) => {
@@ -132,7 +132,7 @@ impl Binder<'_> {
         &mut self,
         by: Vec<Expr>,
         keys: &mut SortItems,
-    ) -> Result<(Vec<(ColId, Expr)>, Vec<SortKey>), SqlError> {
+    ) -> SqlResult<(Vec<(ColId, Expr)>, Vec<SortKey>)> {
         let mut computed = Vec::with_capacity(by.len());
         let mut sort = Vec::with_capacity(by.len());
         for (expr, (_, options)) in by.into_iter().zip(keys.drain(..)) {
@@ -172,7 +172,7 @@ impl Binder<'_> {
     }
 
     /// Refuses set-returning functions within a construct that may not get to them for every row.
-    pub(in crate::bind) fn no_sets_in(&self, expr: &Expr, what: &str) -> Result<(), SqlError> {
+    pub(in crate::bind) fn no_sets_in(&self, expr: &Expr, what: &str) -> SqlResult<()> {
         let Some(level) = self.levels.last().filter(|level| !level.sets.is_empty()) else {
             return Ok(());
         };

@@ -5,7 +5,7 @@ use crate::bind::scope::{Item, ScopeColumn, fold, key_column};
 use crate::plan::expr::ColId;
 use catalog::{Column, Table, ViewSource};
 use sqlparser::ast;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// A table's columns under fresh ids: what names see, and the positions they come from. `known`:
@@ -17,7 +17,7 @@ impl Binder<'_> {
         alias: &str,
         aliases: &[ast::TableAliasColumnDef],
         known: Option<&ViewSource>,
-    ) -> Result<(Item, Vec<(ColId, usize)>), SqlError> {
+    ) -> SqlResult<(Item, Vec<(ColId, usize)>)> {
         let mut columns = Vec::with_capacity(table.columns.len());
         let mut visible: Vec<ScopeColumn> = Vec::with_capacity(table.columns.len());
         let mut aliases = aliases.iter().peekable();

@@ -10,7 +10,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use crate::print::tree::Body;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// VALUES as a query.
@@ -18,7 +18,7 @@ impl Binder<'_> {
         &mut self,
         values: &ast::Values,
         scope: &Scope<'_>,
-    ) -> Result<BoundQuery, SqlError> {
+    ) -> SqlResult<BoundQuery> {
         // In the action of a rule it is run for each row.
         let given = self.given.take();
         let items = given.iter().flat_map(|given| given.items.iter().cloned()).collect();
@@ -42,10 +42,7 @@ impl Binder<'_> {
     }
 
     /// Brings the values of each column to one type.
-    fn unified_columns(
-        &mut self,
-        rows: &mut [Vec<Expr>],
-    ) -> Result<Vec<(ColId, OutputColumn)>, SqlError> {
+    fn unified_columns(&mut self, rows: &mut [Vec<Expr>]) -> SqlResult<Vec<(ColId, OutputColumn)>> {
         let width = rows.first().map_or(0, Vec::len);
         let mut output = Vec::with_capacity(width);
         for i in 0..width {
@@ -66,11 +63,7 @@ impl Binder<'_> {
         Ok(output)
     }
 
-    fn value_rows(
-        &mut self,
-        values: &ast::Values,
-        scope: &Scope<'_>,
-    ) -> Result<Vec<Vec<Expr>>, SqlError> {
+    fn value_rows(&mut self, values: &ast::Values, scope: &Scope<'_>) -> SqlResult<Vec<Vec<Expr>>> {
         let mut rows: Vec<Vec<Expr>> = Vec::with_capacity(values.rows.len());
         for row in &values.rows {
             let bound = self.value_row(&row.content, scope)?;
@@ -92,7 +85,7 @@ impl Binder<'_> {
         Ok(rows)
     }
 
-    fn value_row(&mut self, row: &[ast::Expr], scope: &Scope<'_>) -> Result<Vec<Expr>, SqlError> {
+    fn value_row(&mut self, row: &[ast::Expr], scope: &Scope<'_>) -> SqlResult<Vec<Expr>> {
         let mut values = Vec::with_capacity(row.len());
         for value in row {
             match all_fields_of(value) {

@@ -10,7 +10,7 @@ use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
 use catalog::{Oid, Sequence, SourceColumn, Table, TableKind, View, ViewSource};
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl<'a> Binder<'a> {
     /// A view in FROM: its query is bound in place of the name.
@@ -20,7 +20,7 @@ impl<'a> Binder<'a> {
         alias: &str,
         aliases: &[ast::TableAliasColumnDef],
         known: Option<&ViewSource>,
-    ) -> Result<(Rel, Item), SqlError> {
+    ) -> SqlResult<(Rel, Item)> {
         let ast::Statement::Query(query) = grammar::parse_statement(&view.query)? else {
             return Err(SqlError::internal(format!("view \"{}\" is not a query", view.name)));
         };
@@ -48,7 +48,7 @@ impl<'a> Binder<'a> {
     }
 
     /// Fails for views that the session may not use. Definitions may name them.
-    pub(in crate::bind) fn check_unrestricted(&self, view: &View) -> Result<(), SqlError> {
+    pub(in crate::bind) fn check_unrestricted(&self, view: &View) -> SqlResult<()> {
         if self.is_kept() || !self.context.catalog.is_restricted(view.oid) {
             return Ok(());
         }
@@ -60,8 +60,8 @@ impl<'a> Binder<'a> {
     pub fn inside_view<T>(
         &mut self,
         view: &View,
-        bind: impl FnOnce(&mut Binder<'_>) -> Result<T, SqlError>,
-    ) -> Result<T, SqlError> {
+        bind: impl FnOnce(&mut Binder<'_>) -> SqlResult<T>,
+    ) -> SqlResult<T> {
         // Names in the query mean what they meant when the view was made.
         let catalog = self.context.catalog.with_search_path(&view.search_path);
         let context = BindContext {
@@ -81,8 +81,8 @@ impl<'a> Binder<'a> {
     pub(crate) fn inside<'c, T>(
         &mut self,
         context: &'c BindContext<'c>,
-        bind: impl FnOnce(&mut Binder<'c>) -> Result<T, SqlError>,
-    ) -> Result<T, SqlError> {
+        bind: impl FnOnce(&mut Binder<'c>) -> SqlResult<T>,
+    ) -> SqlResult<T> {
         if self.view_depth >= VIEW_DEPTH_MAX {
             return Err(grammar::too_deep());
         }

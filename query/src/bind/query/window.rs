@@ -12,7 +12,7 @@ use crate::plan::same::same_expr;
 use crate::print::tree::{Form, FrameForm};
 use grammar::node::partition_of;
 use sqlparser::ast::{self, Spanned, WindowType};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlResult, SqlType, sqlstate};
 
 /// A function with its arguments, FILTER and type.
 type Called = (WindowFunction, Vec<Expr>, Option<Expr>, SqlType);
@@ -24,7 +24,7 @@ impl Binder<'_> {
         name: &CallName,
         over: &WindowType,
         scope: &Scope<'_>,
-    ) -> Result<Expr, SqlError> {
+    ) -> SqlResult<Expr> {
         let clause = self.levels.last().map_or(Clause::None, |l| l.clause);
         if !clause.allows_windows() {
             let code = match clause {
@@ -71,7 +71,7 @@ impl Binder<'_> {
         name: &CallName,
         over: &WindowType,
         scope: &Scope<'_>,
-    ) -> Result<(WindowCall, OverRows), SqlError> {
+    ) -> SqlResult<(WindowCall, OverRows)> {
         let (called, over_rows) = self.window_function(call, name, scope)?;
         let (function, args, filter, ty) = called;
 
@@ -95,7 +95,7 @@ impl Binder<'_> {
         call: &ast::Function,
         name: &CallName,
         scope: &Scope<'_>,
-    ) -> Result<(Called, OverRows), SqlError> {
+    ) -> SqlResult<(Called, OverRows)> {
         // Aggregates are window functions too: `sum(a) OVER ()`.
         let is_written = self.is_written_aggregate(name);
         let (aggregate, over_rows) = match is_written || is_aggregate(call, name) {
@@ -127,7 +127,7 @@ impl Binder<'_> {
         &mut self,
         partition_by: &[ast::Expr],
         scope: &Scope<'_>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         let mut partition = Vec::with_capacity(partition_by.len());
         for expr in partition_by {
             let bound = self.expr(expr, scope)?;
@@ -141,7 +141,7 @@ impl Binder<'_> {
         &mut self,
         order_by: &[ast::OrderByExpr],
         scope: &Scope<'_>,
-    ) -> Result<Vec<SortKey>, SqlError> {
+    ) -> SqlResult<Vec<SortKey>> {
         let mut order: Vec<SortKey> = Vec::with_capacity(order_by.len());
         for item in order_by {
             let bound = self.expr(&item.expr, scope)?;

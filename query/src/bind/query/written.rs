@@ -10,7 +10,7 @@ use crate::print::GROUPING_SETS;
 use crate::print::tree::{Body, Distinct, Form, FromItem, Group, Select};
 use grammar::row_lock::RowLock;
 use sqlparser::ast;
-use types::SqlError;
+use types::SqlResult;
 
 /// A SELECT while it is bound.
 pub(super) struct SelectParts<'s> {
@@ -44,7 +44,7 @@ impl Binder<'_> {
         having: Option<Expr>,
         keys: &[(Place, ast::OrderByOptions)],
         distinct_on: Option<&[Place]>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let distinct = match (&parts.select.distinct, distinct_on) {
             (Some(ast::Distinct::On(_)), Some(places)) => {
                 Distinct::On(places.iter().map(|place| parts.expr_at(place)).collect())
@@ -77,7 +77,7 @@ impl Binder<'_> {
     }
 
     /// GROUP BY as it was written, ROLLUP and CUBE included.
-    fn written_groups(&mut self, parts: &SelectParts<'_>) -> Result<Vec<Group>, SqlError> {
+    fn written_groups(&mut self, parts: &SelectParts<'_>) -> SqlResult<Vec<Group>> {
         let ast::GroupByExpr::Expressions(items, _) = &parts.select.group_by else {
             return Ok(Vec::new());
         };
@@ -112,7 +112,7 @@ impl Binder<'_> {
         &mut self,
         items: &[ast::Expr],
         parts: &SelectParts<'_>,
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         let mut out = Vec::with_capacity(items.len());
         for item in items {
             out.push(self.group_item(item, parts.outputs, parts.named, parts.scope)?.0);

@@ -6,7 +6,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::print::tree::{OwnColumn, Source};
 use catalog::{Sequence, Table, View};
 use sqlparser::ast;
-use types::SqlError;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// A table in FROM, with the names that its columns have now.
@@ -83,7 +83,7 @@ impl Binder<'_> {
         has_ordinality: bool,
         alias: Option<&ast::TableAlias>,
         item: &Item,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !self.is_recording() {
             return Ok(());
         }

@@ -8,13 +8,13 @@ use crate::plan::expr::{Callee, Expr, ExprKind};
 use functions::vector::{Typed, Vector};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType, oid};
+use types::{Datum, SqlResult, SqlType, oid};
 
 /// Fewer rows are evaluated one by one: columns of operands would cost more than they save.
 const ROWS_MIN: usize = 8;
 
 /// Evaluates an expression for every row.
-pub fn eval_batch(expr: &Expr, batch: &Batch, env: &Env<'_>) -> Result<Arc<Vector>, SqlError> {
+pub fn eval_batch(expr: &Expr, batch: &Batch, env: &Env<'_>) -> SqlResult<Arc<Vector>> {
     // Without rows nothing is computed, so nothing can fail.
     if batch.rows == 0 {
         return Ok(Arc::new(Vector::Const(Datum::Null, 0)));
@@ -55,7 +55,7 @@ pub fn eval_batch(expr: &Expr, batch: &Batch, env: &Env<'_>) -> Result<Arc<Vecto
 }
 
 /// Evaluates the operands for all rows first; `None` for kinds that are evaluated row by row.
-fn by_column(expr: &Expr, batch: &Batch, env: &Env<'_>) -> Result<Option<Vector>, SqlError> {
+fn by_column(expr: &Expr, batch: &Batch, env: &Env<'_>) -> SqlResult<Option<Vector>> {
     Ok(Some(match &expr.kind {
         ExprKind::Call(callee, args) => called(callee, args, expr.ty, batch, env)?,
         ExprKind::Cast { arg, explicit } => {
@@ -99,7 +99,7 @@ fn by_column(expr: &Expr, batch: &Batch, env: &Env<'_>) -> Result<Option<Vector>
 }
 
 /// IS [NOT] NULL.
-fn are_null(arg: &Expr, negated: bool, batch: &Batch, env: &Env<'_>) -> Result<Vector, SqlError> {
+fn are_null(arg: &Expr, negated: bool, batch: &Batch, env: &Env<'_>) -> SqlResult<Vector> {
     let column = eval_batch(arg, batch, env)?;
     let is_null = |row| is_null(&column.get(row), negated);
     Ok(Vector::Bool(Typed::dense(match column.as_ref() {
@@ -119,7 +119,7 @@ fn called(
     ty: SqlType,
     batch: &Batch,
     env: &Env<'_>,
-) -> Result<Vector, SqlError> {
+) -> SqlResult<Vector> {
     let mut columns = Vec::with_capacity(args.len());
     for arg in args {
         columns.push(eval_batch(arg, batch, env)?);
@@ -147,8 +147,8 @@ fn each(
     ty: SqlType,
     batch: &Batch,
     env: &Env<'_>,
-    mut value: impl FnMut(usize) -> Result<Datum, SqlError>,
-) -> Result<Vector, SqlError> {
+    mut value: impl FnMut(usize) -> SqlResult<Datum>,
+) -> SqlResult<Vector> {
     let mut out = Vector::for_type(ty.oid, batch.rows);
     for row in 0..batch.rows {
         env.go_on(row)?;
@@ -163,7 +163,7 @@ pub(super) fn eval_some(
     batch: &Batch,
     rows: &[u32],
     env: &Env<'_>,
-) -> Result<Arc<Vector>, SqlError> {
+) -> SqlResult<Arc<Vector>> {
     if rows.len() == batch.rows {
         return eval_batch(expr, batch, env);
     }
@@ -181,11 +181,7 @@ fn is_relabelling(from: &Expr, to: &Expr) -> bool {
 }
 
 /// The rows for which a condition is true; `None` when all are.
-pub fn filter_batch(
-    predicate: &Expr,
-    batch: &Batch,
-    env: &Env<'_>,
-) -> Result<Option<Vec<u32>>, SqlError> {
+pub fn filter_batch(predicate: &Expr, batch: &Batch, env: &Env<'_>) -> SqlResult<Option<Vec<u32>>> {
     // Conjuncts run one after the other, each only over what the former ones left.
     if let ExprKind::And(parts) = &predicate.kind {
         return filter_by_all(parts, batch, env);
@@ -210,11 +206,7 @@ pub fn filter_batch(
 }
 
 /// The same for several conditions.
-fn filter_by_all(
-    parts: &[Expr],
-    batch: &Batch,
-    env: &Env<'_>,
-) -> Result<Option<Vec<u32>>, SqlError> {
+fn filter_by_all(parts: &[Expr], batch: &Batch, env: &Env<'_>) -> SqlResult<Option<Vec<u32>>> {
     let mut kept: Option<Vec<u32>> = None;
     for part in parts {
         let next = match &kept {

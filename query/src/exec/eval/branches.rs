@@ -8,7 +8,7 @@ use crate::plan::expr::Expr;
 use functions::vector::{Typed, Vector};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// AND (decided by false) or OR (decided by true) for every row.
 pub(super) fn decide(
@@ -16,7 +16,7 @@ pub(super) fn decide(
     by: bool,
     batch: &Batch,
     env: &Env<'_>,
-) -> Result<Typed<bool>, SqlError> {
+) -> SqlResult<Typed<bool>> {
     // Without a part that decides, AND is true and OR is false.
     let mut values = vec![!by; batch.rows];
     let mut is_unknown = vec![false; batch.rows];
@@ -67,12 +67,12 @@ pub(super) fn case(
     ty: SqlType,
     batch: &Batch,
     env: &Env<'_>,
-) -> Result<Vector, SqlError> {
+) -> SqlResult<Vector> {
     // Results, and for each row in which of them its value stands, and where.
     let mut results: Vec<Arc<Vector>> = vec![Arc::new(Vector::Const(Datum::Null, 1))];
     let mut places = vec![(0, 0); batch.rows];
     let mut open: Vec<u32> = (0..batch.rows as u32).collect();
-    let mut take = |then: &Expr, rows: &[u32]| -> Result<(), SqlError> {
+    let mut take = |then: &Expr, rows: &[u32]| -> SqlResult<()> {
         if !rows.is_empty() {
             results.push(eval_some(then, batch, rows, env)?);
             for (at, row) in rows.iter().enumerate() {
@@ -114,7 +114,7 @@ pub(super) fn coalesce(
     ty: SqlType,
     batch: &Batch,
     env: &Env<'_>,
-) -> Result<Vector, SqlError> {
+) -> SqlResult<Vector> {
     // Where all values are NULL, the place (0, 0) stays, where a NULL stands.
     let mut results: Vec<Arc<Vector>> = vec![Arc::new(Vector::Const(Datum::Null, 1))];
     let mut places = vec![(0, 0); batch.rows];
@@ -154,7 +154,7 @@ fn filter_some(
     batch: &Batch,
     rows: &[u32],
     env: &Env<'_>,
-) -> Result<Option<Vec<u32>>, SqlError> {
+) -> SqlResult<Option<Vec<u32>>> {
     if rows.len() == batch.rows {
         return filter_batch(condition, batch, env);
     }

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use rustc_hash::FxHashSet;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use types::{Array, Datum, Oid, SqlError, SqlType, oid};
+use types::{Array, Datum, Oid, SqlResult, SqlType, oid};
 
 /// Fewer elements are compared one by one, as in PostgreSQL.
 pub const HASHED_MIN: usize = 9;
@@ -109,7 +109,7 @@ pub(super) fn search(
     all: bool,
     rows: usize,
     env: &Env<'_>,
-) -> Result<Option<Vector>, SqlError> {
+) -> SqlResult<Option<Vector>> {
     // The set of elements answers `= ANY` and `<> ALL`. For `= ALL` and `<> ANY` every element
     // counts.
     if let Some(searched) = env.searched.filter(|_| all == (op.symbol == "<>"))
@@ -141,7 +141,7 @@ pub(super) fn listed(
     list: &[Expr],
     negated: bool,
     rows: usize,
-) -> Result<Option<Vector>, SqlError> {
+) -> SqlResult<Option<Vector>> {
     let constant = |item: &Expr| match &item.kind {
         ExprKind::Const(value) => Some(value.clone()),
         _ => None,
@@ -167,7 +167,7 @@ fn compare_each<'e>(
     elements: impl Iterator<Item = &'e Datum>,
     all: bool,
     rows: usize,
-) -> Result<Option<Typed<bool>>, SqlError> {
+) -> SqlResult<Option<Typed<bool>>> {
     let mut out = Typed::dense(vec![all; rows]);
     let mut is_unknown = vec![false; rows];
     for element in elements {

@@ -15,7 +15,7 @@ pub use row::{eval_row, eval_scalar, is_true};
 
 use super::awaited::{Answers, NO_ANSWERS};
 use functions::{EvalContext, FunctionEnv};
-use types::{Datum, Settings, SqlError};
+use types::{Datum, Settings, SqlResult};
 
 /// Rounds of a loop between two looks whether the statement should end.
 const LOOK_EVERY: usize = 16;
@@ -46,7 +46,7 @@ impl<'a> Env<'a> {
     }
 
     /// Asked in long loops, with the number of the round: fails once the statement should end.
-    pub fn go_on(&self, round: usize) -> Result<(), SqlError> {
+    pub fn go_on(&self, round: usize) -> SqlResult<()> {
         if round % LOOK_EVERY < LOOK_EVERY - 1 {
             return Ok(());
         }

@@ -9,7 +9,7 @@ use crate::exec::state::Cx;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{Node, Op};
 use std::slice::from_ref;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// One row, no row, or VALUES.
 #[derive(Default)]
@@ -30,7 +30,7 @@ impl Step for ValuesOp {
                 // A function in a later row may see what the earlier rows have done.
                 let most = if cx.state.plan.row_by_row { 1 } else { BATCH_ROWS };
                 for row in rows.iter().skip(self.given).take(most) {
-                    let values = |env: &Env<'_>| -> Result<Vec<Datum>, SqlError> {
+                    let values = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
                         row.iter().map(|expr| eval_scalar(expr, env)).collect()
                     };
                     builder.push(cx.evaluate(values).await?);

@@ -7,14 +7,10 @@ use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::is_known_before;
 use crate::plan::physical::{AggregateSlot, PartialAggregate, Scan};
 use crate::pushdown::{Fragment, Output, PartialCall};
-use types::SqlError;
+use types::SqlResult;
 
 /// The fragment that the shards run for a scan.
-pub(super) fn fragment(
-    scan: &Scan,
-    env: &Env<'_>,
-    left: Option<u64>,
-) -> Result<Fragment, SqlError> {
+pub(super) fn fragment(scan: &Scan, env: &Env<'_>, left: Option<u64>) -> SqlResult<Fragment> {
     let mut left = left;
     let with_key = needs_key(scan);
     let known = |expr: &Expr| with_values(expr, env);
@@ -48,9 +44,9 @@ pub(super) fn fragment(
 }
 
 /// Groups and aggregates that the shards compute as far as they can.
-fn groups(partial: &PartialAggregate, env: &Env<'_>) -> Result<Output, SqlError> {
+fn groups(partial: &PartialAggregate, env: &Env<'_>) -> SqlResult<Output> {
     let known = |expr: &Expr| with_values(expr, env);
-    let call = |call: &AggregateSlot| -> Result<PartialCall, SqlError> {
+    let call = |call: &AggregateSlot| -> SqlResult<PartialCall> {
         Ok(PartialCall {
             function: call.function,
             args: call.args.iter().map(known).collect::<Result<_, _>>()?,
@@ -68,19 +64,19 @@ fn groups(partial: &PartialAggregate, env: &Env<'_>) -> Result<Output, SqlError>
 /// Sort keys and the number of rows, when only the first rows are needed.
 type FirstRows = (Vec<(Expr, bool, bool)>, u64);
 
-fn first_rows(scan: &Scan, env: &Env<'_>) -> Result<Option<FirstRows>, SqlError> {
+fn first_rows(scan: &Scan, env: &Env<'_>) -> SqlResult<Option<FirstRows>> {
     let Some(top) = &scan.top else { return Ok(None) };
     let Some(limit) = bounds(&top.limit, env)?.wanted() else { return Ok(None) };
     let known = |(key, desc, nulls_first): &(Expr, bool, bool)| {
         Ok((with_values(key, env)?, *desc, *nulls_first))
     };
-    let keys: Result<_, SqlError> = top.keys.iter().map(known).collect();
+    let keys: SqlResult<_> = top.keys.iter().map(known).collect();
     // A sort that wants no row does not ask.
     Ok(Some((keys?, limit.max(1))))
 }
 
 /// The expression with everything put in that is known before the scan.
-fn with_values(expr: &Expr, env: &Env<'_>) -> Result<Expr, SqlError> {
+fn with_values(expr: &Expr, env: &Env<'_>) -> SqlResult<Expr> {
     let mut expr = expr.clone();
     let mut failed = None;
     expr.rewrite(&mut |e| {

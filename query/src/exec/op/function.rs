@@ -10,7 +10,7 @@ use crate::plan::expr::Expr;
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::FunctionSource;
 use functions::{EvalContext, Function, SetRows};
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// A function in FROM.
 #[derive(Default)]
@@ -48,7 +48,7 @@ impl Step for FunctionOp {
 }
 
 /// A row value stands for its fields where columns of other types are expected.
-fn spread(row: Vec<Datum>, columns: &[SqlType]) -> Result<Vec<Datum>, SqlError> {
+fn spread(row: Vec<Datum>, columns: &[SqlType]) -> SqlResult<Vec<Datum>> {
     let is_row = |ty: &SqlType| {
         let base = types::base_oid(ty.oid);
         base == types::oid::RECORD || types::fields_of(base).is_some()
@@ -77,7 +77,7 @@ async fn start(
     node: &Node,
     cx: &mut Cx<'_>,
 ) -> ExecResult<SetRows> {
-    let values = |env: &Env<'_>| -> Result<Vec<Datum>, SqlError> {
+    let values = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
         args.iter().map(|arg| eval_scalar(arg, env)).collect()
     };
 
@@ -105,7 +105,7 @@ pub(super) fn start_set<R: crate::exec::eval::Row + ?Sized>(
     row: &R,
     ty: SqlType,
     env: &Env<'_>,
-) -> Result<SetRows, SqlError> {
+) -> SqlResult<SetRows> {
     let values = args.iter().map(|a| eval_row(a, row, env)).collect::<Result<Vec<_>, _>>()?;
     let types: Vec<SqlType> = args.iter().map(|a| a.ty).collect();
     function.eval_set(&values, &EvalContext::new(env.settings, env.functions).typed(&types, ty))

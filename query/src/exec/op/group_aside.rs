@@ -9,7 +9,7 @@ use crate::exec::eval::Env;
 use crate::exec::spill::Sorter;
 use crate::exec::state::State;
 use crate::plan::physical::{AggregateNode, AggregateSlot, SortSlot};
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// The columns in front of the arguments: the number of the group, the key that ORDER BY makes, the one that
 /// DISTINCT compares, and whether the state of the group has the row already.
@@ -100,7 +100,7 @@ fn feed(
     batch: &Batch,
     last: &mut Option<(Datum, Datum)>,
     env: &Env<'_>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     for row in 0..batch.rows {
         env.go_on(row)?;
         let here = (batch.get(0, row), batch.get(2, row));

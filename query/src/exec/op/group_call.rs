@@ -7,7 +7,7 @@ use functions::vector::Vector;
 use functions::{AggState, AggStates, EvalContext};
 use rustc_hash::FxHashSet;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// One aggregate of all groups.
 pub(super) struct Call {
@@ -67,7 +67,7 @@ impl Call {
         args: &[Arc<Vector>],
         here: &BatchRow<'_>,
         env: &Env<'_>,
-    ) -> Result<usize, SqlError> {
+    ) -> SqlResult<usize> {
         let Some(values) = passed(slot, args, here, env)? else { return Ok(0) };
 
         let kept = &mut self.kept[group];
@@ -104,7 +104,7 @@ impl Call {
         slot: &AggregateSlot,
         group: usize,
         env: &Env<'_>,
-    ) -> Result<Datum, SqlError> {
+    ) -> SqlResult<Datum> {
         let context = EvalContext::new(env.settings, env.functions).typed(&self.types, slot.ty);
         let state: &mut dyn AggState = self.states.get(group);
 
@@ -169,7 +169,7 @@ impl Call {
         group: usize,
         values: &[Datum],
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let context = EvalContext::new(env.settings, env.functions).typed(&self.types, slot.ty);
         let state = self.states.get(group);
         let before = state.memory();
@@ -185,7 +185,7 @@ fn passed(
     args: &[Arc<Vector>],
     here: &BatchRow<'_>,
     env: &Env<'_>,
-) -> Result<Option<Vec<Datum>>, SqlError> {
+) -> SqlResult<Option<Vec<Datum>>> {
     // The arguments are evaluated only for rows that pass the filter: they may fail for the
     // others.
     let values: Vec<Datum> = match &slot.filter {
@@ -209,7 +209,7 @@ fn order_key(
     values: &[Datum],
     here: &BatchRow<'_>,
     env: &Env<'_>,
-) -> Result<Vec<u8>, SqlError> {
+) -> SqlResult<Vec<u8>> {
     let mut key = Vec::new();
     for (expr, desc, nulls_first) in &slot.order {
         let value = eval_row(expr, here, env)?;

@@ -10,7 +10,7 @@ use crate::exec::spill::{Divider, Part, hash};
 use crate::exec::state::{Cx, State};
 use crate::plan::physical::AggregateNode;
 use std::ops::Range;
-use types::SqlError;
+use types::SqlResult;
 
 /// The groups of the rows so far.
 pub(super) struct Filling {
@@ -130,9 +130,9 @@ impl Filling {
         set: usize,
         batch: &Batch,
         env: &Env<'_>,
-    ) -> Result<Others, SqlError> {
+    ) -> SqlResult<Others> {
         let groups = plan.groups.iter().map(|group| eval_batch(group, batch, env));
-        let columns = groups.collect::<Result<Vec<_>, SqlError>>()?;
+        let columns = groups.collect::<SqlResult<Vec<_>>>()?;
 
         let (mut known, mut others) = (Vec::new(), Others::default());
         let mut key = Vec::new();

@@ -11,7 +11,7 @@ use functions::EvalContext;
 use functions::vector::Vector;
 use std::ops::Range;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// Bytes that a state takes.
 const STATE_BYTES: usize = 48;
@@ -120,7 +120,7 @@ impl Table {
         sets: Range<usize>,
         batch: &Batch,
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The groups and arguments are the same for all grouping sets.
         let mut columns = Vec::with_capacity(plan.groups.len());
         for group in &plan.groups {
@@ -206,7 +206,7 @@ impl Table {
     }
 
     /// Takes the states that shards have sent.
-    fn merge(&mut self, groups: &[usize], encoded: &[Arc<Vector>]) -> Result<(), SqlError> {
+    fn merge(&mut self, groups: &[usize], encoded: &[Arc<Vector>]) -> SqlResult<()> {
         for (call, column) in self.calls.iter_mut().zip(encoded) {
             for (row, group) in groups.iter().enumerate() {
                 if let Datum::Bytea(encoded) = column.get(row) {
@@ -224,7 +224,7 @@ impl Table {
         groups: Range<usize>,
         types: &[SqlType],
         env: &Env<'_>,
-    ) -> Result<Batch, SqlError> {
+    ) -> SqlResult<Batch> {
         // The values of the groups come first, the aggregates behind them.
         let slice = |values: &Vector| Arc::new(values.slice(groups.clone()));
         let mut columns: Vec<Arc<Vector>> = self.values.iter().map(slice).collect();
@@ -248,7 +248,7 @@ impl Table {
 }
 
 /// Evaluates the arguments of all calls. With FILTER they are evaluated only for the rows that pass.
-fn arguments(plan: &AggregateNode, batch: &Batch, env: &Env<'_>) -> Result<Arguments, SqlError> {
+fn arguments(plan: &AggregateNode, batch: &Batch, env: &Env<'_>) -> SqlResult<Arguments> {
     let mut columns = Vec::with_capacity(plan.calls.len());
     for call in &plan.calls {
         // When states of shards are merged, the shards have evaluated the arguments.

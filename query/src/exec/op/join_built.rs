@@ -10,7 +10,7 @@ use crate::plan::rel::JoinKind;
 use functions::vector::Vector;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// The right side.
 pub(in crate::exec) struct Built {
@@ -29,11 +29,7 @@ fn returns_right(plan: &HashJoin) -> bool {
 
 impl Built {
     /// Puts right rows into a table.
-    pub(super) fn new(
-        plan: &HashJoin,
-        batches: Vec<Batch>,
-        env: &Env<'_>,
-    ) -> Result<Built, SqlError> {
+    pub(super) fn new(plan: &HashJoin, batches: Vec<Batch>, env: &Env<'_>) -> SqlResult<Built> {
         let rows = Batch::joined(batches, &plan.right.types);
         let keys = Keys::of(&plan.right_keys, is_by_integer(plan), &rows, env)?;
         let matched = vec![false; if returns_right(plan) { rows.rows } else { 0 }];

@@ -13,7 +13,7 @@ use crate::pushdown::KeyFilter;
 use functions::vector::Vector;
 use rustc_hash::FxHashSet;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// The left side is read first if the right one is expected to have so many times its rows.
 const LEFT_FIRST: f64 = 4.0;
@@ -28,7 +28,7 @@ pub(super) fn tell_left(
     plan: &HashJoin,
     right: &Batch,
     state: &mut State,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     if !needs_partner(plan.kind) {
         return Ok(());
     }
@@ -44,7 +44,7 @@ pub(super) fn tell_right<'a>(
     plan: &HashJoin,
     left: impl IntoIterator<Item = &'a Batch> + Copy,
     state: &mut State,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     for (from, to) in plan.left_keys.iter().zip(&plan.right_keys) {
         tell(join, (&plan.right, to), from, left, state)?;
     }
@@ -58,7 +58,7 @@ fn tell<'a>(
     from: &Expr,
     rows: impl IntoIterator<Item = &'a Batch>,
     state: &mut State,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let mut places = scans_of(node, to);
     places.retain(|place| place.made.is_some() || is_integer(from.ty));
     if places.is_empty() {
@@ -67,7 +67,7 @@ fn tell<'a>(
 
     let env = state.env();
     let columns = rows.into_iter().map(|batch| eval_batch(from, batch, &env));
-    let columns = columns.collect::<Result<Vec<_>, SqlError>>()?;
+    let columns = columns.collect::<SqlResult<Vec<_>>>()?;
 
     // Shards test each row, which works for many keys too. The session looks each key up.
     let (made, stored): (Vec<_>, Vec<_>) =

@@ -11,7 +11,7 @@ use crate::exec::state::Cx;
 use crate::plan::physical::HashJoin;
 use crate::plan::rel::JoinKind;
 use std::ops::Range;
-use types::SqlError;
+use types::SqlResult;
 
 /// A left batch in work.
 pub(super) struct Probe {
@@ -52,7 +52,7 @@ fn probe_now(
     built: &mut Built,
     current: &mut Probe,
     env: &Env<'_>,
-) -> Result<Batch, SqlError> {
+) -> SqlResult<Batch> {
     // These joins return no right columns: it is enough to know whether there is a partner.
     if matches!(plan.kind, JoinKind::Semi | JoinKind::Anti) {
         return semi_join(plan, built, current, env);
@@ -103,7 +103,7 @@ fn semi_join(
     built: &Built,
     current: &mut Probe,
     env: &Env<'_>,
-) -> Result<Batch, SqlError> {
+) -> SqlResult<Batch> {
     let found = with_partner(plan, built, current, env)?;
     current.row = current.batch.rows;
     let wanted = plan.kind == JoinKind::Semi;
@@ -120,7 +120,7 @@ fn with_partner(
     built: &Built,
     current: &Probe,
     env: &Env<'_>,
-) -> Result<Vec<bool>, SqlError> {
+) -> SqlResult<Vec<bool>> {
     let mut found = vec![false; current.batch.rows];
     let mut open = Pairs::default();
     for (row, found) in found.iter_mut().enumerate() {

@@ -8,7 +8,7 @@ use crate::plan::physical::HashJoin;
 use functions::vector::Vector;
 use rustc_hash::FxHasher;
 use std::hash::Hasher;
-use types::{Datum, SqlError, oid};
+use types::{Datum, SqlResult, oid};
 
 /// Stands for no row.
 const NONE: u32 = u32::MAX;
@@ -42,7 +42,7 @@ impl Keys {
         by_integer: bool,
         batch: &Batch,
         env: &Env<'_>,
-    ) -> Result<Keys, SqlError> {
+    ) -> SqlResult<Keys> {
         let mut columns = Vec::with_capacity(exprs.len());
         for expr in exprs {
             columns.push(eval_batch(expr, batch, env)?);

@@ -7,7 +7,7 @@ use crate::exec::eval::{Env, eval_scalar};
 use crate::exec::hash_key;
 use crate::exec::state::Cx;
 use crate::plan::physical::{LimitExprs, Node, Op, SortSlot};
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// A running limit.
 pub(super) struct LimitOp {
@@ -32,8 +32,8 @@ impl Bounds {
 }
 
 /// Evaluates LIMIT and OFFSET.
-pub(crate) fn bounds(exprs: &LimitExprs, env: &Env<'_>) -> Result<Bounds, SqlError> {
-    let value = |expr: &Option<crate::plan::expr::Expr>| -> Result<Option<i64>, SqlError> {
+pub(crate) fn bounds(exprs: &LimitExprs, env: &Env<'_>) -> SqlResult<Bounds> {
+    let value = |expr: &Option<crate::plan::expr::Expr>| -> SqlResult<Option<i64>> {
         match expr {
             None => Ok(None),
             Some(expr) => match eval_scalar(expr, env)? {

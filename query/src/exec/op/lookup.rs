@@ -12,7 +12,7 @@ use crate::plan::expr::Expr;
 use crate::plan::physical::{LookupJoin, Node, Op};
 use crate::plan::rel::JoinKind;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// Pairs of rows over which a condition is evaluated at once.
 const PAIRS_AT_ONCE: usize = 8 << 10;
@@ -76,7 +76,7 @@ fn matching(
     right: &Batch,
     pairs: Pairs,
     env: &Env<'_>,
-) -> Result<Pairs, SqlError> {
+) -> SqlResult<Pairs> {
     let mut out = Pairs::default();
 
     // A left row may have many partners, so not all pairs are brought together at once.

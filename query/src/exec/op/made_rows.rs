@@ -7,7 +7,7 @@ use crate::exec::eval::{Env, eval_scalar};
 use crate::exec::host::WantedRows;
 use crate::exec::state::Cx;
 use crate::plan::physical::{KeyColumn, Node, Op};
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Rows of a virtual table or a sequence.
 #[derive(Default)]
@@ -27,7 +27,7 @@ impl Step for HostRowsOp {
         }
 
         // The host can leave out rows whose keys have other values.
-        let keys = |env: &Env<'_>| -> Result<Vec<(usize, Vec<Datum>)>, SqlError> {
+        let keys = |env: &Env<'_>| -> SqlResult<Vec<(usize, Vec<Datum>)>> {
             equal.iter().map(|(place, key)| Ok((*place, key_values(key, env)?))).collect()
         };
         let mut equal = cx.evaluate(keys).await?;
@@ -46,7 +46,7 @@ impl Step for HostRowsOp {
 }
 
 /// The values that a key column may have.
-fn key_values(key: &KeyColumn, env: &Env<'_>) -> Result<Vec<Datum>, SqlError> {
+fn key_values(key: &KeyColumn, env: &Env<'_>) -> SqlResult<Vec<Datum>> {
     let mut out = Vec::with_capacity(key.values.len());
     for value in &key.values {
         match eval_scalar(value, env)? {

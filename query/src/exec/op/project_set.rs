@@ -11,7 +11,7 @@ use crate::plan::physical::{Node, Op};
 use crate::plan::rel::FunctionSource;
 use functions::SetRows;
 use std::sync::Arc;
-use types::{Datum, Record, RowType, SqlError, SqlType};
+use types::{Datum, Record, RowType, SqlResult, SqlType};
 
 /// Set-returning functions in a select list: all advance together, the shorter ones end in NULLs.
 pub(super) struct ProjectSetOp {
@@ -99,7 +99,7 @@ impl SetsOfRow {
     }
 
     /// The row with the next values of its sets; `None` once all have ended.
-    fn next(&mut self) -> Result<Option<Vec<Datum>>, SqlError> {
+    fn next(&mut self) -> SqlResult<Option<Vec<Datum>>> {
         let mut values = self.batch.row(self.row);
         let mut any = false;
         for set in &mut self.sets {
@@ -124,7 +124,7 @@ async fn start_one(
     ty: SqlType,
     cx: &mut Cx<'_>,
 ) -> ExecResult<SetRows> {
-    let values = |env: &Env<'_>| -> Result<Vec<Datum>, SqlError> {
+    let values = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
         args.iter().map(|arg| eval_row(arg, here, env)).collect()
     };
 

@@ -12,7 +12,7 @@ use catalog::descriptor::{Index, Table};
 use catalog::search_keys::{class, key_span, range_span, row_key};
 use txn::TxnScan;
 use types::gin::Search;
-use types::{Datum, SqlError};
+use types::{Datum, SqlError, SqlResult};
 
 /// Entries of each search key that are read before the first look at which keys are rare.
 const FIRST_ROWS: usize = 1000;
@@ -55,7 +55,7 @@ struct Resolver<'a> {
 }
 
 impl Resolver<'_> {
-    fn rows(&self, wanted: &SearchFor) -> Result<Rows, SqlError> {
+    fn rows(&self, wanted: &SearchFor) -> SqlResult<Rows> {
         match wanted {
             SearchFor::Test(test) => self.test(test),
             SearchFor::All(parts) => self.all(parts),
@@ -70,7 +70,7 @@ impl Resolver<'_> {
         }
     }
 
-    fn all(&self, parts: &[SearchFor]) -> Result<Rows, SqlError> {
+    fn all(&self, parts: &[SearchFor]) -> SqlResult<Rows> {
         let mut kept = Vec::with_capacity(parts.len());
         for part in parts {
             match self.rows(part)? {
@@ -83,7 +83,7 @@ impl Resolver<'_> {
         Ok(if kept.is_empty() { Rows::All } else { Rows::Some(kept.len(), kept) })
     }
 
-    fn test(&self, test: &SearchTest) -> Result<Rows, SqlError> {
+    fn test(&self, test: &SearchTest) -> SqlResult<Rows> {
         let none: &[Datum] = &[];
         let operands = test.operands.iter().map(|operand| eval_row(operand, none, self.env));
         let operands = operands.collect::<Result<Vec<Datum>, _>>()?;

@@ -4,7 +4,7 @@ use super::{Block, Room, RowFile};
 use crate::exec::batch::Batch;
 use functions::vector::Vector;
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Rows that are kept together.
 const GROUP_ROWS: usize = 256;
@@ -42,7 +42,7 @@ impl KeptRows {
     }
 
     /// Puts the last rows where they stay. Called after each one.
-    pub async fn settle(&mut self) -> Result<(), SqlError> {
+    pub async fn settle(&mut self) -> SqlResult<()> {
         if self.last.len() < GROUP_ROWS {
             return Ok(());
         }
@@ -72,7 +72,7 @@ impl KeptRows {
     }
 
     /// The rows of a stretch; those that do not exist are left out.
-    pub async fn rows(&self, from: usize, to: usize) -> Result<Vec<Vec<Datum>>, SqlError> {
+    pub async fn rows(&self, from: usize, to: usize) -> SqlResult<Vec<Vec<Datum>>> {
         let to = to.min(self.count());
         let mut out = Vec::with_capacity(to.saturating_sub(from));
         let mut at = from;

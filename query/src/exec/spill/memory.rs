@@ -5,7 +5,7 @@ use base::BoxFuture;
 use parking_lot::Mutex;
 use std::future::ready;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Files that have no disk.
 #[derive(Default)]
@@ -21,7 +21,7 @@ struct MemoryFile {
 }
 
 impl TempSpace for MemorySpace {
-    fn create(&self) -> BoxFuture<'static, Result<Arc<dyn TempFile>, SqlError>> {
+    fn create(&self) -> BoxFuture<'static, SqlResult<Arc<dyn TempFile>>> {
         let bytes_max = self.bytes_max.unwrap_or(u64::MAX);
         let file: Arc<dyn TempFile> = Arc::new(MemoryFile { bytes: Mutex::default(), bytes_max });
         Box::pin(ready(Ok(file)))
@@ -29,7 +29,7 @@ impl TempSpace for MemorySpace {
 }
 
 impl TempFile for MemoryFile {
-    fn write(&self, at: u64, bytes: Vec<u8>) -> BoxFuture<'static, Result<(), SqlError>> {
+    fn write(&self, at: u64, bytes: Vec<u8>) -> BoxFuture<'static, SqlResult<()>> {
         let end = at + bytes.len() as u64;
         if end > self.bytes_max {
             let message = "could not write to temporary file: No space left on device";
@@ -44,7 +44,7 @@ impl TempFile for MemoryFile {
         Box::pin(ready(Ok(())))
     }
 
-    fn read(&self, at: u64, len: usize) -> BoxFuture<'static, Result<Vec<u8>, SqlError>> {
+    fn read(&self, at: u64, len: usize) -> BoxFuture<'static, SqlResult<Vec<u8>>> {
         let held = self.bytes.lock();
         let found = held.get(at as usize..at as usize + len).map(<[u8]>::to_vec);
         let message = "could not read from temporary file: it ends early";

@@ -4,7 +4,7 @@ use super::{Room, TempFile};
 use crate::exec::batch::{BATCH_ROWS, Batch};
 use crate::pushdown::{decode_batch, encode_batch};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// Bytes that are written at once. Each write is a change of threads.
 const WRITE_BYTES: usize = 256 << 10;
@@ -31,7 +31,7 @@ pub(in crate::exec) struct Block {
 
 impl RowFile {
     /// A new file of the session.
-    pub(in crate::exec) async fn create(room: &Room) -> Result<RowFile, SqlError> {
+    pub(in crate::exec) async fn create(room: &Room) -> SqlResult<RowFile> {
         let file = room.space.create().await?;
         Ok(RowFile { room: room.clone(), file, written: 0, pending: Vec::new() })
     }
@@ -48,7 +48,7 @@ impl RowFile {
     }
 
     /// Appends rows as one block.
-    pub(in crate::exec) async fn put(&mut self, batch: &Batch) -> Result<Block, SqlError> {
+    pub(in crate::exec) async fn put(&mut self, batch: &Batch) -> SqlResult<Block> {
         let bytes = encode_batch(&batch.columns, batch.rows);
         let block = Block { at: self.bytes(), len: bytes.len(), rows: batch.rows };
         self.room.take(bytes.len() as u64)?;
@@ -65,7 +65,7 @@ impl RowFile {
     }
 
     /// Appends rows in blocks of a good size.
-    pub(in crate::exec) async fn put_all(&mut self, batch: &Batch) -> Result<Vec<Block>, SqlError> {
+    pub(in crate::exec) async fn put_all(&mut self, batch: &Batch) -> SqlResult<Vec<Block>> {
         let step = RowFile::block_rows(batch.rows, batch.memory());
         let mut blocks = Vec::with_capacity(batch.rows / step + 1);
         for from in (0..batch.rows).step_by(step) {
@@ -76,7 +76,7 @@ impl RowFile {
     }
 
     /// The rows of a block.
-    pub(in crate::exec) async fn get(&self, block: Block) -> Result<Batch, SqlError> {
+    pub(in crate::exec) async fn get(&self, block: Block) -> SqlResult<Batch> {
         // The block is still among the bytes that were not written yet.
         if block.at >= self.written {
             let from = (block.at - self.written) as usize;

@@ -4,20 +4,20 @@ use super::MemorySpace;
 use base::BoxFuture;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Makes temporary files: in the data directory for the server, in memory for the simulator and tests.
 pub trait TempSpace: Send + Sync {
     /// A new file, which is empty.
-    fn create(&self) -> BoxFuture<'static, Result<Arc<dyn TempFile>, SqlError>>;
+    fn create(&self) -> BoxFuture<'static, SqlResult<Arc<dyn TempFile>>>;
 }
 
 /// A temporary file. It is deleted when it is dropped.
 pub trait TempFile: Send + Sync {
     /// Writes bytes at a place. The future may be dropped before the work is done.
-    fn write(&self, at: u64, bytes: Vec<u8>) -> BoxFuture<'static, Result<(), SqlError>>;
+    fn write(&self, at: u64, bytes: Vec<u8>) -> BoxFuture<'static, SqlResult<()>>;
     /// Reads as many bytes from a place.
-    fn read(&self, at: u64, len: usize) -> BoxFuture<'static, Result<Vec<u8>, SqlError>>;
+    fn read(&self, at: u64, len: usize) -> BoxFuture<'static, SqlResult<Vec<u8>>>;
 }
 
 /// What a session may use for the rows of its operators.
@@ -42,7 +42,7 @@ impl Default for Room {
 
 impl Room {
     /// Counts bytes that are about to be written.
-    pub(super) fn take(&self, bytes: u64) -> Result<(), SqlError> {
+    pub(super) fn take(&self, bytes: u64) -> SqlResult<()> {
         let used = self.used.fetch_add(bytes, Ordering::Relaxed) + bytes;
         match self.file_limit {
             // As in PostgreSQL, `temp_file_limit` counts kilobytes.

@@ -13,7 +13,7 @@ use catalog::descriptor::{Column, Index, IndexColumn, Table, TableKind};
 use functions::FunctionEnv;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use types::{Datum, Oid, SqlError, SqlType, oid};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid};
 
 /// Rows by key; inserts are checked at once.
 #[derive(Default)]
@@ -281,7 +281,7 @@ impl Host for MemoryHost {
     fn rows<'a>(
         &'a self,
         _wanted: &'a crate::exec::WantedRows<'a>,
-    ) -> BoxFuture<'a, Result<Vec<Vec<Datum>>, SqlError>> {
+    ) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>> {
         Box::pin(async { Ok(Vec::new()) })
     }
 
@@ -293,19 +293,15 @@ impl Host for MemoryHost {
         self.room.clone()
     }
 
-    fn row_ids<'a>(
-        &'a self,
-        _table: &'a Table,
-        _count: u64,
-    ) -> BoxFuture<'a, Result<i64, SqlError>> {
+    fn row_ids<'a>(&'a self, _table: &'a Table, _count: u64) -> BoxFuture<'a, SqlResult<i64>> {
         Box::pin(async { Ok(1) })
     }
 
-    fn plan_action(&self, action: &Action<'_>) -> Result<Arc<Plan>, SqlError> {
+    fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
         Err(SqlError::internal(action.key.name.clone()))
     }
 
-    fn plan_exclusion(&self, _table: &Table, index: &Index) -> Result<Arc<Plan>, SqlError> {
+    fn plan_exclusion(&self, _table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {
         Err(SqlError::internal(index.name.clone()))
     }
 

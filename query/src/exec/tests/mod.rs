@@ -13,7 +13,7 @@ use base::KvError;
 use futures::executor::block_on;
 use memory::{MemoryCatalog, MemoryHost, MemoryTxn, index, table};
 use std::sync::Arc;
-use types::{Datum, Direction, Settings, SqlError, SqlType, text};
+use types::{Datum, Direction, Settings, SqlError, SqlResult, SqlType, text};
 
 #[derive(Default)]
 struct Db {
@@ -64,12 +64,12 @@ impl Db {
         db
     }
 
-    fn try_run(&mut self, sql: &str, params: &[&str]) -> Result<(Vec<String>, u64), SqlError> {
+    fn try_run(&mut self, sql: &str, params: &[&str]) -> SqlResult<(Vec<String>, u64)> {
         // The thread of a test has less stack than a session: all steps share one fresh segment.
         deep(|| self.run_here(sql, params))
     }
 
-    fn run_here(&mut self, sql: &str, params: &[&str]) -> Result<(Vec<String>, u64), SqlError> {
+    fn run_here(&mut self, sql: &str, params: &[&str]) -> SqlResult<(Vec<String>, u64)> {
         let settings = Settings::default();
         let statement = grammar::parse_statement(sql)?;
         let context =
@@ -77,7 +77,7 @@ impl Db {
         let bound = bind_statement(&statement, &context)?;
         let planner = Planner { settings: &settings, catalog: &self.catalog };
         let prepared = Arc::new(plan(bound, &planner)?);
-        let values: Result<Vec<Datum>, SqlError> = params
+        let values: SqlResult<Vec<Datum>> = params
             .iter()
             .zip(&prepared.params)
             .map(|(value, ty)| text::parse(*ty, value, &settings))

@@ -16,7 +16,7 @@ use catalog::descriptor::Index;
 use catalog::layout::{self, IndexEntry};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Unique entries that one statement locks because they go. To lock those of a large DELETE would take as long, and as
 /// much memory, as to lock its rows; and rarely does anybody want their keys at the same time.
@@ -51,7 +51,7 @@ impl Changes {
         target: &WriteTarget,
         row: &[Datum],
         env: &Env<'_>,
-    ) -> Result<Key, SqlError> {
+    ) -> SqlResult<Key> {
         let key = layout::row_key(&target.table, row)?;
         let value = layout::row_value(&target.table, row)?;
         self.new.push(match target.table.row_id() {
@@ -69,7 +69,7 @@ impl Changes {
         key: Key,
         row: &[Datum],
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.gone.push(Gone::Row(key));
         each_entry(target, row, env, |entry| self.remove_entry(entry))
     }
@@ -82,7 +82,7 @@ impl Changes {
         old: &[Datum],
         new: &[Datum],
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let new_key = match keeps_key(&target.table, old, new) {
             true => key.clone(),
             false => layout::row_key(&target.table, new)?,
@@ -110,7 +110,7 @@ impl Changes {
         old: &[Datum],
         new: &[Datum],
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // A change may bring the row into a partial index, or take it out.
         let was_there = belongs(target, index, old, env)?;
         let is_there = belongs(target, index, new, env)?;
@@ -144,7 +144,7 @@ impl Changes {
         index: &Index,
         old: Option<&[Datum]>,
         new: Option<&[Datum]>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let table = &target.table;
         // Search keys may be many and costly to find, and most updates leave the columns alone.
         if let (Some(old), Some(new)) = (old, new) {
@@ -155,7 +155,7 @@ impl Changes {
             }
         }
 
-        let keys = |row: Option<&[Datum]>| -> Result<BTreeSet<Key>, SqlError> {
+        let keys = |row: Option<&[Datum]>| -> SqlResult<BTreeSet<Key>> {
             let mut out = BTreeSet::new();
             if let Some(row) = row {
                 layout::index_entries(table, index, row, |entry| {
@@ -244,7 +244,7 @@ fn each_entry(
     row: &[Datum],
     env: &Env<'_>,
     mut take: impl FnMut(IndexEntry),
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     for index in target.table.secondary_indexes() {
         if belongs(target, index, row, env)? {
             layout::index_entries(&target.table, index, row, &mut take)?;

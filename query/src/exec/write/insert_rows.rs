@@ -6,7 +6,7 @@ use crate::exec::eval::{BatchRow, Env, eval_row};
 use crate::exec::op::Operator;
 use crate::exec::state::Cx;
 use crate::plan::physical::InsertNode;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// The rows to insert.
 pub(super) enum Rows<'a> {
@@ -61,7 +61,7 @@ impl Rows<'_> {
 
 /// The values of a row to insert, by position.
 async fn new_row(plan: &InsertNode, here: BatchRow<'_>, cx: &mut Cx<'_>) -> ExecResult<Vec<Datum>> {
-    let values = |env: &Env<'_>| -> Result<Vec<Datum>, SqlError> {
+    let values = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
         plan.values.iter().map(|value| eval_row(value, &here, env)).collect()
     };
     cx.evaluate(values).await

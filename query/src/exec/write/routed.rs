@@ -7,7 +7,7 @@ use crate::exec::state::Cx;
 use crate::plan::physical::{UpdateNode, WriteTarget};
 use crate::plan::routes::{Fork, LeafNode, Next, RoutesNode};
 use std::collections::BTreeMap;
-use types::{Datum, Settings, SqlError, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Inserts rows of the partitioned table; answers what was written, in the order of the given rows and with
 /// their places. Triggers may leave some out.
@@ -113,7 +113,7 @@ impl LeafNode {
 }
 
 /// The partition that holds a row, by its place among the leaves.
-fn leaf_of(routes: &RoutesNode, row: &[Datum], env: &Env<'_>) -> Result<usize, SqlError> {
+fn leaf_of(routes: &RoutesNode, row: &[Datum], env: &Env<'_>) -> SqlResult<usize> {
     let mut at = 0;
     loop {
         // A partition may be partitioned itself, by another key.

@@ -6,7 +6,7 @@ use crate::exec::state::Cx;
 use crate::plan::physical::WriteTarget;
 use crate::plan::rel::PolicyCheck;
 use catalog::descriptor::Index;
-use types::{Datum, Settings, SqlError, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Computes generated columns and checks everything that depends on the row alone. Its expressions may call
 /// functions of users, which the session runs.
@@ -49,19 +49,19 @@ pub(super) async fn know_entries(
     cx.evaluate(|env| predicates(target, row, env)).await
 }
 
-fn predicates(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> Result<(), SqlError> {
+fn predicates(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<()> {
     target.predicates.iter().try_for_each(|(_, e)| eval_row(e, row, env).map(drop))
 }
 
 /// Computes the generated columns.
-fn generate(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> Result<(), SqlError> {
+fn generate(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> SqlResult<()> {
     for (position, expr) in &target.generated {
         row[*position] = eval_row(expr, &*row, env)?;
     }
     Ok(())
 }
 
-fn completed(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> Result<(), SqlError> {
+fn completed(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> SqlResult<()> {
     // The checks below read generated columns too.
     generate(target, row, env)?;
 
@@ -96,7 +96,7 @@ pub(super) async fn check_shown(
     cx.evaluate(|env| check_views(target, row, env)).await
 }
 
-fn check_views(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> Result<(), SqlError> {
+fn check_views(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<()> {
     for (view, check) in &target.view_checks {
         if !matches!(eval_row(check, row, env)?, Datum::Bool(true)) {
             return Err(outside_view(target, view, row, env.settings));
@@ -156,7 +156,7 @@ pub(super) async fn check_policies_of(
     cx.evaluate(|env| generate(target, &mut row, env)).await?;
 
     for check in checks {
-        let holds = |env: &Env<'_>| -> Result<bool, SqlError> {
+        let holds = |env: &Env<'_>| -> SqlResult<bool> {
             Ok(is_true(&eval_row(&check.condition, row.as_slice(), env)?))
         };
         if !cx.evaluate(holds).await? {
@@ -193,7 +193,7 @@ pub(super) async fn is_member(
     cx.evaluate(|env| fits_partition(target, row, env)).await
 }
 
-fn fits_partition(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> Result<bool, SqlError> {
+fn fits_partition(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<bool> {
     for membership in &target.memberships {
         let key = membership.key.iter().map(|part| eval_row(part, row, env));
         let key = key.collect::<Result<Vec<Datum>, _>>()?;
@@ -267,7 +267,7 @@ pub(super) fn belongs(
     index: &Index,
     row: &[Datum],
     env: &Env<'_>,
-) -> Result<bool, SqlError> {
+) -> SqlResult<bool> {
     match target.predicates.iter().find(|(id, _)| *id == index.id) {
         None => Ok(true),
         Some((_, predicate)) => Ok(matches!(eval_row(predicate, row, env)?, Datum::Bool(true))),

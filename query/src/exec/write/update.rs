@@ -17,7 +17,7 @@ use crate::plan::routes::RoutesNode;
 use crate::plan::strength::update_strength;
 use base::Key;
 use std::collections::BTreeSet;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// A running UPDATE.
 pub(crate) struct UpdateOp {
@@ -132,7 +132,7 @@ impl<'p> Work<'p> {
         let target = &self.plan.target;
         let slot = |s: &Option<usize>| s.map_or(Datum::Null, |s| here.batch.get(s, here.row));
         let old: Vec<Datum> = self.plan.old.iter().map(slot).collect();
-        let assigned = |env: &Env<'_>| -> Result<Vec<Datum>, SqlError> {
+        let assigned = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
             let mut new = old.clone();
             for (position, expr) in &self.plan.assignments {
                 new[*position] = eval_row(expr, &here, env)?;

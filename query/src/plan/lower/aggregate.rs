@@ -6,7 +6,7 @@ use crate::optimize::is_volatile;
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::physical::*;
 use crate::plan::rel::{AggregateCall, Aggregation, Bound, Rel, SortKey, WindowCall};
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
     pub(super) fn aggregate(
@@ -14,7 +14,7 @@ impl Lower<'_> {
         aggregation: Aggregation,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let Aggregation { input, mut groups, mut calls, sets, marks } = aggregation;
 
         // Results that nothing reads are not computed, and so cannot fail.
@@ -62,7 +62,7 @@ impl Lower<'_> {
         &mut self,
         call: AggregateCall,
         layout: &[ColId],
-    ) -> Result<AggregateSlot, SqlError> {
+    ) -> SqlResult<AggregateSlot> {
         Ok(AggregateSlot {
             function: call.function,
             args: self.exprs(call.args, layout)?,
@@ -77,7 +77,7 @@ impl Lower<'_> {
         &mut self,
         keys: Vec<SortKey>,
         layout: &[ColId],
-    ) -> Result<Vec<(Expr, bool, bool)>, SqlError> {
+    ) -> SqlResult<Vec<(Expr, bool, bool)>> {
         keys.into_iter().map(|k| Ok((self.expr(k.expr, layout)?, k.desc, k.nulls_first))).collect()
     }
 
@@ -87,7 +87,7 @@ impl Lower<'_> {
         mut calls: Vec<WindowCall>,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         // As with aggregates, a result that nothing reads is not computed, unless its call is
         // volatile.
         calls.retain(|call| {
@@ -124,7 +124,7 @@ impl Lower<'_> {
         Ok(self.node(op, columns, rows))
     }
 
-    fn window_node(&mut self, call: WindowCall, layout: &[ColId]) -> Result<WindowNode, SqlError> {
+    fn window_node(&mut self, call: WindowCall, layout: &[ColId]) -> SqlResult<WindowNode> {
         Ok(WindowNode {
             function: call.function,
             args: self.exprs(call.args, layout)?,
@@ -141,7 +141,7 @@ impl Lower<'_> {
         })
     }
 
-    fn bound(&mut self, bound: Bound, layout: &[ColId]) -> Result<Bound, SqlError> {
+    fn bound(&mut self, bound: Bound, layout: &[ColId]) -> SqlResult<Bound> {
         Ok(match bound {
             Bound::Preceding(e) => Bound::Preceding(self.expr(e, layout)?),
             Bound::Following(e) => Bound::Following(self.expr(e, layout)?),

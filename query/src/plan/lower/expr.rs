@@ -9,15 +9,11 @@ use crate::plan::physical::Awaited;
 use crate::plan::rel::Rel;
 use functions::Volatility;
 use std::sync::Arc;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Lower<'_> {
     /// Lowers an expression over a layout.
-    pub(in crate::plan) fn expr(
-        &mut self,
-        mut expr: Expr,
-        layout: &[ColId],
-    ) -> Result<Expr, SqlError> {
+    pub(in crate::plan) fn expr(&mut self, mut expr: Expr, layout: &[ColId]) -> SqlResult<Expr> {
         self.lower_in_place(&mut expr, layout)?;
         crate::optimize::fold_expr(&mut expr, self.planner.settings);
 
@@ -33,15 +29,11 @@ impl Lower<'_> {
         &mut self,
         exprs: Vec<Expr>,
         layout: &[ColId],
-    ) -> Result<Vec<Expr>, SqlError> {
+    ) -> SqlResult<Vec<Expr>> {
         exprs.into_iter().map(|e| self.expr(e, layout)).collect()
     }
 
-    pub(super) fn lower_in_place(
-        &mut self,
-        expr: &mut Expr,
-        layout: &[ColId],
-    ) -> Result<(), SqlError> {
+    pub(super) fn lower_in_place(&mut self, expr: &mut Expr, layout: &[ColId]) -> SqlResult<()> {
         crate::plan::walk::deep(|| {
             if let ExprKind::Column(id, _) = expr.kind {
                 expr.kind = self.column(id, layout)?;
@@ -81,7 +73,7 @@ impl Lower<'_> {
     }
 
     /// A column of the layout, or of the row around a correlated subquery.
-    fn column(&self, id: ColId, layout: &[ColId]) -> Result<ExprKind, SqlError> {
+    fn column(&self, id: ColId, layout: &[ColId]) -> SqlResult<ExprKind> {
         if let Some(slot) = place(layout, id) {
             return Ok(ExprKind::Slot(slot));
         }

@@ -5,7 +5,7 @@ use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::{Get, Rel};
 use functions::Volatility;
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
     pub(super) fn filter(
@@ -14,7 +14,7 @@ impl Lower<'_> {
         predicate: Expr,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         // No row can pass, so the input need not run.
         if matches!(predicate.kind, ExprKind::Const(ref v) if !crate::exec::eval::is_true(v)) {
             let columns = input.columns();
@@ -46,7 +46,7 @@ impl Lower<'_> {
         parts: Vec<Expr>,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         if parts.iter().any(|part| self.is_never_true(part)) {
             let columns = get.columns.iter().map(|(column, _)| *column);
             let columns = columns.chain(get.row_key).filter(|c| needed.contains(c)).collect();
@@ -75,7 +75,7 @@ impl Lower<'_> {
         self.filter_node(scan, seeing, rows)
     }
 
-    fn filter_node(&mut self, input: Node, parts: Vec<Expr>, rows: f64) -> Result<Node, SqlError> {
+    fn filter_node(&mut self, input: Node, parts: Vec<Expr>, rows: f64) -> SqlResult<Node> {
         self.input_rows = input.rows;
         let predicate = self.expr(Expr::and(parts), &input.columns)?;
         let columns = input.columns.clone();

@@ -4,15 +4,11 @@ use super::{Lower, Needed};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::{FunctionScan, FunctionSource, Rel};
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
     /// A function in FROM.
-    pub(super) fn function_scan(
-        &mut self,
-        scan: FunctionScan,
-        rows: f64,
-    ) -> Result<Node, SqlError> {
+    pub(super) fn function_scan(&mut self, scan: FunctionScan, rows: f64) -> SqlResult<Node> {
         let args = self.exprs(scan.args, &[])?;
         let mut columns = scan.columns;
         columns.extend(scan.ordinality);
@@ -38,7 +34,7 @@ impl Lower<'_> {
         calls: Vec<(ColId, FunctionSource, Vec<Expr>)>,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let mut below = self.below(&input, needed);
         calls.iter().flat_map(|c| &c.2).for_each(|e| e.free_columns(&mut below));
 
@@ -60,7 +56,7 @@ impl Lower<'_> {
         columns: Vec<ColId>,
         values: Vec<Vec<Expr>>,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let mut lowered = Vec::with_capacity(values.len());
         for row in values {
             // VALUES has no input whose columns it could read.

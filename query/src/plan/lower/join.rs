@@ -8,7 +8,7 @@ use crate::optimize::{estimate, is_pure, is_volatile, untied};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::physical::*;
 use crate::plan::rel::{JoinKind, Rel};
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
     #[allow(clippy::too_many_arguments)]
@@ -21,7 +21,7 @@ impl Lower<'_> {
         lateral: bool,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         if lateral {
             return self.tied_join(kind, left, right, on, needed, rows);
         }
@@ -71,7 +71,7 @@ impl Lower<'_> {
         on: Expr,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         // Only a column that nothing reads may have tied the right side to the left row.
         if let Some(right) = without_unread(&right, &on, needed)
             && let Rel::Join { kind, left, right, on, lateral: false } =
@@ -98,7 +98,7 @@ impl Lower<'_> {
         right: Rel,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         // A hash table needs an equality for its key.
         if keys.is_empty() {
             if matches!(kind, JoinKind::Inner | JoinKind::Left | JoinKind::Semi | JoinKind::Anti)
@@ -120,7 +120,7 @@ impl Lower<'_> {
         (parts, waiting): (Vec<Expr>, Vec<Expr>),
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let (left, right) = (Box::new(left), Box::new(right));
         if kind == JoinKind::Inner {
             let join = Rel::Join { kind, left, right, on: Expr::and(parts), lateral: false };
@@ -180,7 +180,7 @@ impl Lower<'_> {
         side: Rel,
         needed: &Needed,
         used: &Needed,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let wanted = self.side_needed(&side, needed, used);
         self.rel(side, &wanted)
     }

@@ -6,7 +6,7 @@ use super::{Lower, Needed};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::physical::*;
 use crate::plan::rel::{JoinKind, Rel};
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
     #[allow(clippy::too_many_arguments)]
@@ -19,7 +19,7 @@ impl Lower<'_> {
         residual: Vec<Expr>,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let (sides, is_left_named) = (Sides::new(&left, &right), is_named(&left));
         let mut used = Needed::new();
         keys.iter().chain(&residual).for_each(|p| p.free_columns(&mut used));
@@ -56,7 +56,7 @@ impl Lower<'_> {
         sides: &Sides,
         left: &[ColId],
         right: &[ColId],
-    ) -> Result<(Vec<Expr>, Vec<Expr>), SqlError> {
+    ) -> SqlResult<(Vec<Expr>, Vec<Expr>)> {
         let mut left_keys = Vec::with_capacity(keys.len());
         let mut right_keys = Vec::with_capacity(keys.len());
         for key in keys {
@@ -75,7 +75,7 @@ impl Lower<'_> {
         &mut self,
         parts: Vec<Expr>,
         layout: &[ColId],
-    ) -> Result<Option<Expr>, SqlError> {
+    ) -> SqlResult<Option<Expr>> {
         if parts.is_empty() {
             return Ok(None);
         }

@@ -11,7 +11,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::physical::*;
 use crate::plan::rel::{Get, JoinKind, Rel};
 use std::collections::BTreeSet;
-use types::SqlError;
+use types::SqlResult;
 
 /// Rows that are read and hashed in the time that it takes to fetch one by its key.
 pub(super) const POINT_ROWS: f64 = 25.0;
@@ -31,7 +31,7 @@ impl Lower<'_> {
         access: Access,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let own: BTreeSet<ColId> = get.columns.iter().map(|(c, _)| *c).collect();
         // Keys were matched over filters and join conditions together: split them again.
         let count = filters.len();

@@ -5,7 +5,7 @@ use super::{Lower, Needed};
 use crate::plan::expr::Expr;
 use crate::plan::physical::*;
 use crate::plan::rel::{JoinKind, Rel};
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
     pub(super) fn nested(
@@ -16,7 +16,7 @@ impl Lower<'_> {
         on: Expr,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let mut used = Needed::new();
         on.free_columns(&mut used);
         let left = self.rel_side(left, needed, &used)?;
@@ -39,7 +39,7 @@ impl Lower<'_> {
         on: Expr,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let free = right.free_columns();
         let mut used = free.clone();
         on.free_columns(&mut used);

@@ -18,7 +18,7 @@ use crate::plan::physical::{Node, Op};
 use crate::plan::rel::{Get, Rel};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// Of a larger table, joins and conditions let shards send only the rows that are needed this time.
 const TABLE_ROWS_MAX: f64 = 10_000.0;
@@ -70,7 +70,7 @@ impl Lower<'_> {
     }
 
     /// Lowers a part of the plan whose rows are kept.
-    pub(super) fn materialize(&mut self, rel: Rel, needed: &Needed) -> Result<Node, SqlError> {
+    pub(super) fn materialize(&mut self, rel: Rel, needed: &Needed) -> SqlResult<Node> {
         let input = self.for_all(|lower| lower.rel_inner(rel, needed))?;
 
         // Conditions that are never true, for example, have left nothing to read.

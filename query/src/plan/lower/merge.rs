@@ -7,10 +7,10 @@ use crate::plan::physical::*;
 use crate::plan::rel::{Merge, MergeAction, MergeHolders, MergePolicies, MergeWhen};
 use crate::plan::routes::PlaceInNamed;
 use catalog::Table;
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
-    pub(super) fn merge(&mut self, merge: Merge, rows: f64) -> Result<Node, SqlError> {
+    pub(super) fn merge(&mut self, merge: Merge, rows: f64) -> SqlResult<Node> {
         self.is_read_only = false;
         let Merge { target, input, row_key, old, clauses, holders, policies } = merge;
         let mut below = Needed::new();
@@ -49,7 +49,7 @@ impl Lower<'_> {
         Ok(self.node(Op::Merge(Box::new(node)), Vec::new(), rows))
     }
 
-    fn merge_step(&mut self, when: MergeWhen, layout: &[ColId]) -> Result<MergeStep, SqlError> {
+    fn merge_step(&mut self, when: MergeWhen, layout: &[ColId]) -> SqlResult<MergeStep> {
         let condition = when.condition.map(|e| self.expr(e, layout)).transpose()?;
         let action = match when.action {
             MergeAction::Update(assignments) => {
@@ -67,7 +67,7 @@ impl Lower<'_> {
         holders: MergeHolders,
         named: &Table,
         input: &Node,
-    ) -> Result<MergeSpread, SqlError> {
+    ) -> SqlResult<MergeSpread> {
         let mut lowered = Vec::with_capacity(holders.targets.len());
         for target in holders.targets {
             let place = PlaceInNamed::new(&target.table, named);

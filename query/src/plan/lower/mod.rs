@@ -42,7 +42,7 @@ use crate::optimize::{Optimizer, estimate};
 use functions::Volatility;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use types::{Settings, SqlError, SqlType};
+use types::{Settings, SqlError, SqlResult, SqlType};
 
 pub(crate) use pushable::is_known_before;
 pub use restrictions::{Restriction, Test, restrictions};
@@ -60,7 +60,7 @@ pub struct Planner<'a> {
 }
 
 /// Makes a plan that can be run any number of times.
-pub fn plan(bound: Bound, planner: &Planner<'_>) -> Result<Plan, SqlError> {
+pub fn plan(bound: Bound, planner: &Planner<'_>) -> SqlResult<Plan> {
     let Planner { settings, catalog } = *planner;
     let mut optimizer = Optimizer { columns: bound.columns, settings, catalog };
     let rel = optimizer.optimize(bound.rel)?;
@@ -207,7 +207,7 @@ impl Lower<'_> {
     }
 
     /// Lowers a plan of which these columns are needed.
-    pub(super) fn rel(&mut self, rel: Rel, needed: &Needed) -> Result<Node, SqlError> {
+    pub(super) fn rel(&mut self, rel: Rel, needed: &Needed) -> SqlResult<Node> {
         self.begun += 1;
         if self.begun.is_multiple_of(LOOK_EVERY) {
             self.planner.catalog.interrupted().map_or(Ok(()), Err)?;
@@ -219,7 +219,7 @@ impl Lower<'_> {
         })
     }
 
-    fn rel_inner(&mut self, rel: Rel, needed: &Needed) -> Result<Node, SqlError> {
+    fn rel_inner(&mut self, rel: Rel, needed: &Needed) -> SqlResult<Node> {
         let rows = estimate(&rel);
 
         // One function an operator; `needed` are the columns that the operators above read.

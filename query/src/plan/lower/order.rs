@@ -6,7 +6,7 @@ use super::{Lower, Needed, place};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::physical::{LimitExprs, Node, Op, SortSlot};
 use crate::plan::rel::{Rel, SortKey};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Lower<'_> {
     pub(super) fn sort(
@@ -16,7 +16,7 @@ impl Lower<'_> {
         limit: Option<LimitExprs>,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let mut below = needed.clone();
         keys.iter().for_each(|k| k.expr.free_columns(&mut below));
         let mut node = self.rel(input, &below)?;
@@ -39,7 +39,7 @@ impl Lower<'_> {
         Ok(self.node(Op::Sort { input: Box::new(node), keys, limit }, columns, rows))
     }
 
-    fn sort_slots(&self, keys: &[SortKey], layout: &[ColId]) -> Result<Vec<SortSlot>, SqlError> {
+    fn sort_slots(&self, keys: &[SortKey], layout: &[ColId]) -> SqlResult<Vec<SortSlot>> {
         keys.iter()
             .map(|key| match key.expr.kind {
                 ExprKind::Column(id, _) => place(layout, id)
@@ -62,7 +62,7 @@ impl Lower<'_> {
         on: Vec<ColId>,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         // The compared columns are needed below, even if nothing above reads them.
         let mut below = needed.clone();
         below.extend(on.iter().copied());
@@ -86,7 +86,7 @@ impl Lower<'_> {
         ties: usize,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let limit = limit.map(|l| self.expr(l, &[])).transpose()?;
         let offset = offset.map(|o| self.expr(o, &[])).transpose()?;
         let bounds = LimitExprs { limit, offset };

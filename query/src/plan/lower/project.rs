@@ -5,7 +5,7 @@ use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::Rel;
 use std::collections::BTreeSet;
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
     /// Exactly these columns.
@@ -15,7 +15,7 @@ impl Lower<'_> {
         exprs: Vec<(ColId, Expr)>,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         // A volatile expression is computed even if nothing reads it.
         let exprs: Vec<(ColId, Expr)> = exprs
             .into_iter()
@@ -47,7 +47,7 @@ impl Lower<'_> {
         exprs: Vec<(ColId, Expr)>,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         let mut all: Vec<(ColId, Expr)> = Vec::new();
         for column in input.columns().into_iter().filter(|c| needed.contains(c)) {
             all.push((column, Expr::column(column, self.ty(column))));

@@ -6,12 +6,12 @@ use crate::plan::physical::ConflictNode;
 use crate::plan::rel::Conflict;
 use crate::plan::routes::{Fork, LeafNode, Membership, Routes, RoutesNode};
 use std::sync::Arc;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Lower<'_> {
     /// The partitions of the table that a statement names. UPDATE has a plan for each partition, and all of
     /// them may move rows to any other: they share the routes.
-    pub(super) fn routes(&mut self, routes: &Arc<Routes>) -> Result<Arc<RoutesNode>, SqlError> {
+    pub(super) fn routes(&mut self, routes: &Arc<Routes>) -> SqlResult<Arc<RoutesNode>> {
         if let Some((known, node)) = &self.known_routes
             && Arc::ptr_eq(known, routes)
         {
@@ -56,7 +56,7 @@ impl Lower<'_> {
         conflict: &Conflict,
         from: &[Option<usize>],
         new: &[ColId],
-    ) -> Result<ConflictNode, SqlError> {
+    ) -> SqlResult<ConflictNode> {
         let indexes = conflict.indexes.clone();
         let Some(update) = &conflict.update else {
             let (old_policies, new_policies) = (Vec::new(), Vec::new());
@@ -90,7 +90,7 @@ impl Lower<'_> {
         &mut self,
         memberships: Vec<Membership>,
         layout: &[ColId],
-    ) -> Result<Vec<Membership>, SqlError> {
+    ) -> SqlResult<Vec<Membership>> {
         let mut lowered = Vec::with_capacity(memberships.len());
         for membership in memberships {
             let key: Vec<Expr> = self.exprs(membership.key, layout)?;

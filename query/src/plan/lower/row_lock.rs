@@ -6,7 +6,7 @@ use crate::plan::physical::*;
 use crate::plan::rel::RowLock;
 use catalog::descriptor::Table;
 use std::sync::Arc;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Lower<'_> {
     /// SELECT … FOR UPDATE. Where nothing stands between the locks and the one table, the scan locks
@@ -18,7 +18,7 @@ impl Lower<'_> {
         lock: RowLock,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         self.is_read_only = false;
         let mut input = input;
         if lock_in_scan(&mut input, lock) {

@@ -10,7 +10,7 @@ use crate::plan::physical::{KeyColumn, Node, Op};
 use crate::plan::rel::{HostRows, JoinKind, Rel};
 use crate::plan::walk::deep;
 use std::collections::BTreeSet;
-use types::SqlError;
+use types::SqlResult;
 
 /// Making rows for one key takes as long as making so many rows at once.
 const ROWS_PER_KEY: f64 = 10.0;
@@ -23,7 +23,7 @@ impl Lower<'_> {
         conditions: &[Expr],
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         // With these keys the session makes fewer rows.
         let mut equal = keys(&host, conditions);
         for (_, key) in &mut equal {

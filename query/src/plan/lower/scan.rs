@@ -11,7 +11,7 @@ use crate::plan::rel::Get;
 use base::layout::PRIMARY_INDEX;
 use std::collections::BTreeSet;
 use std::slice::from_ref;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 impl Lower<'_> {
     /// Lowers a scan with the conditions on it.
@@ -20,7 +20,7 @@ impl Lower<'_> {
         mut get: Get,
         parts: Vec<Expr>,
         needed: &Needed,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         self.keep_usable(&mut get, &parts);
         let own: BTreeSet<ColId> = get.columns.iter().map(|(c, _)| *c).collect();
         let wanted = wanted_columns(&get, &parts, needed);
@@ -54,7 +54,7 @@ impl Lower<'_> {
         access: Access,
         needed: &Needed,
         outer_layout: &[ColId],
-    ) -> Result<(Scan, Vec<ColId>, f64), SqlError> {
+    ) -> SqlResult<(Scan, Vec<ColId>, f64)> {
         let rows = whole_rows(table_rows(get.rows()) * share_of_rows(&get, &parts));
         let (condition, rest) = split_by_access(&get, parts, &access);
         let Access { index, found, covering } = access;
@@ -103,7 +103,7 @@ impl Lower<'_> {
         get: &Get,
         needed: &Needed,
         more: &BTreeSet<ColId>,
-    ) -> Result<Vec<ScanColumn>, SqlError> {
+    ) -> SqlResult<Vec<ScanColumn>> {
         let mut out = Vec::new();
         for (id, position) in &get.columns {
             if !needed.contains(id) && !more.contains(id) {
@@ -134,7 +134,7 @@ impl Lower<'_> {
         parts: Vec<Expr>,
         layout: &[ColId],
         rows: f64,
-    ) -> Result<(Option<Expr>, Option<Expr>), SqlError> {
+    ) -> SqlResult<(Option<Expr>, Option<Expr>)> {
         self.input_rows = rows;
         let silent: Vec<bool> = parts.iter().map(is_silent).collect();
         let lowered = self.exprs(parts, layout)?;

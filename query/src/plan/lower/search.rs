@@ -11,7 +11,7 @@ use crate::plan::rel::{Get, Rel};
 use base::layout::PRIMARY_INDEX;
 use catalog::descriptor::Index;
 use std::collections::BTreeSet;
-use types::SqlError;
+use types::SqlResult;
 
 /// Conditions that indexes find rows for.
 pub(super) struct Found {
@@ -101,7 +101,7 @@ impl Lower<'_> {
         get: &Get,
         parts: &[Expr],
         found: Found,
-    ) -> Result<IndexSearch, SqlError> {
+    ) -> SqlResult<IndexSearch> {
         // The scan itself checks all conditions. These lists are for EXPLAIN.
         let (mut condition, mut filter) = (Vec::new(), Vec::new());
         for (at, part) in parts.iter().enumerate() {
@@ -119,7 +119,7 @@ impl Lower<'_> {
         })
     }
 
-    fn search_tests(&mut self, tests: Vec<SearchFor>) -> Result<Vec<SearchFor>, SqlError> {
+    fn search_tests(&mut self, tests: Vec<SearchFor>) -> SqlResult<Vec<SearchFor>> {
         let lowered = tests.into_iter().map(|test| {
             Ok(match test {
                 SearchFor::Test(test) => {

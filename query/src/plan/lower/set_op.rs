@@ -3,18 +3,13 @@
 use super::{Lower, Needed};
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::{Recursive, SetOp, SetOpKind};
-use types::SqlError;
+use types::SqlResult;
 
 /// How often the step of WITH RECURSIVE is expected to run.
 const ROUNDS: f64 = 10.0;
 
 impl Lower<'_> {
-    pub(super) fn set_op(
-        &mut self,
-        mut op: SetOp,
-        needed: &Needed,
-        rows: f64,
-    ) -> Result<Node, SqlError> {
+    pub(super) fn set_op(&mut self, mut op: SetOp, needed: &Needed, rows: f64) -> SqlResult<Node> {
         // UNION ALL compares no rows, so it can do without columns that nothing reads.
         if op.kind == SetOpKind::Union && op.all {
             keep_needed(&mut op, needed);
@@ -42,7 +37,7 @@ impl Lower<'_> {
     }
 
     /// WITH RECURSIVE: a start, and a step that runs over the rows of the last round.
-    pub(super) fn recursive(&mut self, recursive: Recursive, rows: f64) -> Result<Node, SqlError> {
+    pub(super) fn recursive(&mut self, recursive: Recursive, rows: f64) -> SqlResult<Node> {
         let base_needed = recursive.base_columns.iter().copied().collect();
         let base = self.rel(recursive.base, &base_needed)?;
 

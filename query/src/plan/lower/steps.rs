@@ -4,7 +4,7 @@ use super::{Lower, Needed};
 use crate::plan::expr::ColId;
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::{Rel, Told};
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
     /// Statements that run one after the other. `shown` is the one whose rows are those of the whole.
@@ -15,7 +15,7 @@ impl Lower<'_> {
         told: Vec<Told>,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         // Nothing is written if the rule says NOTHING, and it is no query all the same.
         self.is_read_only = false;
         let mut lowered = Vec::with_capacity(steps.len());

@@ -7,14 +7,14 @@ use crate::plan::expr::{Callee, ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use crate::plan::physical::{Awaited, Node, SubPlan, SubPlanKind, Test};
 use crate::plan::rel::Rel;
 use std::collections::BTreeSet;
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 /// An argument of a subquery: the column under which the subquery knows it, and its value.
 type Argument = (ColId, Expr);
 
 impl Lower<'_> {
     /// Replaces a subquery by a reference to its plan.
-    pub(super) fn subquery(&mut self, expr: &mut Expr, layout: &[ColId]) -> Result<(), SqlError> {
+    pub(super) fn subquery(&mut self, expr: &mut Expr, layout: &[ColId]) -> SqlResult<()> {
         let ty = expr.ty;
         let old = std::mem::replace(&mut expr.kind, ExprKind::Param(0));
         let ExprKind::Subquery(sub) = old else { return Err(SqlError::internal("no subquery")) };
@@ -69,7 +69,7 @@ impl Lower<'_> {
         rel: Rel,
         free: &Needed,
         wanted: &[ColId],
-    ) -> Result<(Node, Vec<usize>), SqlError> {
+    ) -> SqlResult<(Node, Vec<usize>)> {
         let saved = self.outer.clone();
         // Whether the subquery is reached at all depends on the expression around it.
         let fails = self.fails.take();
@@ -98,7 +98,7 @@ impl Lower<'_> {
         ty: SqlType,
         args: usize,
         layout: &[ColId],
-    ) -> Result<SubPlanKind, SqlError> {
+    ) -> SqlResult<SubPlanKind> {
         Ok(match kind {
             SubqueryKind::Scalar => SubPlanKind::Scalar,
             SubqueryKind::Exists => SubPlanKind::Exists,
@@ -122,7 +122,7 @@ impl Lower<'_> {
         at: usize,
         args: Vec<Argument>,
         layout: &[ColId],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let args = self.exprs(args.into_iter().map(|(_, arg)| arg).collect(), layout)?;
 
         // A subquery may depend on a query further out alone. All rows at hand have the same value then.
@@ -159,13 +159,7 @@ impl Lower<'_> {
 
     /// The test of a quantified subquery over its arguments and columns. Rows whose column differs
     /// from the argument decide nothing: `symbol` is the operator of which that is true.
-    fn test(
-        &mut self,
-        test: Expr,
-        symbol: &str,
-        args: usize,
-        both: &[ColId],
-    ) -> Result<Test, SqlError> {
+    fn test(&mut self, test: Expr, symbol: &str, args: usize, both: &[ColId]) -> SqlResult<Test> {
         let is_argument = |e: &Expr| e.columns().iter().all(|c| both[..args].contains(c));
         let is_column = |e: &Expr| e.columns().iter().all(|c| both[args..].contains(c));
         let pair = |part: &Expr| match &part.kind {

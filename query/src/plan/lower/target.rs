@@ -5,10 +5,10 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::physical::*;
 use crate::plan::rel::{PolicyCheck, Target};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
-    pub(super) fn target(&mut self, target: Target) -> Result<Arc<WriteTarget>, SqlError> {
+    pub(super) fn target(&mut self, target: Target) -> SqlResult<Arc<WriteTarget>> {
         // All of these expressions are about the new row.
         let layout = target.new;
         let generated = self.with_exprs(target.generated, &layout)?;
@@ -50,7 +50,7 @@ impl Lower<'_> {
         &mut self,
         pairs: Vec<(T, Expr)>,
         layout: &[ColId],
-    ) -> Result<Vec<(T, Expr)>, SqlError> {
+    ) -> SqlResult<Vec<(T, Expr)>> {
         pairs.into_iter().map(|(with, expr)| Ok((with, self.expr(expr, layout)?))).collect()
     }
 
@@ -58,7 +58,7 @@ impl Lower<'_> {
         &mut self,
         checks: Vec<PolicyCheck>,
         layout: &[ColId],
-    ) -> Result<Vec<PolicyCheck>, SqlError> {
+    ) -> SqlResult<Vec<PolicyCheck>> {
         let lowered = checks.into_iter().map(|check| {
             Ok(PolicyCheck { condition: self.expr(check.condition, layout)?, ..check })
         });

@@ -5,7 +5,7 @@ use crate::plan::expr::ColId;
 use crate::plan::physical::{CteNode, Node, Op};
 use crate::plan::rel::{Cte, Rel};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Lower<'_> {
     pub(super) fn with(
@@ -14,7 +14,7 @@ impl Lower<'_> {
         body: Rel,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         // Below an operator that runs anew, these queries do so as well.
         for cte in &ctes {
             match self.runs {
@@ -33,7 +33,7 @@ impl Lower<'_> {
     }
 
     /// A WITH query that is computed once.
-    fn cte(&mut self, cte: Cte) -> Result<CteNode, SqlError> {
+    fn cte(&mut self, cte: Cte) -> SqlResult<CteNode> {
         let writes = cte.rel.writes();
 
         // The other queries of the statement must not see what it writes.

@@ -8,7 +8,7 @@ use crate::plan::strength::update_strength;
 use base::api::lock::{LockStrength, LockWait};
 use catalog::{Table, TableKind};
 use std::sync::Arc;
-use types::{Field, RowType, SqlError};
+use types::{Field, RowType, SqlError, SqlResult};
 
 impl Lower<'_> {
     pub(super) fn insert(
@@ -16,7 +16,7 @@ impl Lower<'_> {
         insert: Insert,
         returned: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         self.is_read_only = false;
         let Insert { target, input, values, conflict, routes, replaced, placed } = insert;
 
@@ -47,7 +47,7 @@ impl Lower<'_> {
     }
 
     /// ON CONFLICT. `new`: the columns of the new rows.
-    fn conflict(&mut self, conflict: Conflict, new: &[ColId]) -> Result<ConflictNode, SqlError> {
+    fn conflict(&mut self, conflict: Conflict, new: &[ColId]) -> SqlResult<ConflictNode> {
         let (mut old_policies, mut new_policies) = (Vec::new(), Vec::new());
         let update = match conflict.update {
             // `DO NOTHING`.
@@ -68,12 +68,7 @@ impl Lower<'_> {
         Ok(ConflictNode { indexes, update, old_policies, new_policies })
     }
 
-    pub(super) fn update(
-        &mut self,
-        update: Update,
-        needed: &Needed,
-        rows: f64,
-    ) -> Result<Node, SqlError> {
+    pub(super) fn update(&mut self, update: Update, needed: &Needed, rows: f64) -> SqlResult<Node> {
         self.is_read_only = false;
         let Update { target, mut input, row_key, old, assignments, moves, placed } = update;
         let assigned: Vec<usize> = assignments.iter().map(|(position, _)| *position).collect();
@@ -113,12 +108,7 @@ impl Lower<'_> {
         Ok(self.node(Op::Update(Box::new(node)), columns, rows))
     }
 
-    pub(super) fn delete(
-        &mut self,
-        delete: Delete,
-        needed: &Needed,
-        rows: f64,
-    ) -> Result<Node, SqlError> {
+    pub(super) fn delete(&mut self, delete: Delete, needed: &Needed, rows: f64) -> SqlResult<Node> {
         self.is_read_only = false;
         let Delete { target, mut input, row_key, old } = delete;
 
@@ -150,7 +140,7 @@ impl Lower<'_> {
         spread: SpreadWrite,
         needed: &Needed,
         rows: f64,
-    ) -> Result<Node, SqlError> {
+    ) -> SqlResult<Node> {
         self.is_read_only = false;
         let SpreadWrite { target, input, assigned } = spread;
         let input = self.rel(input, needed)?;
@@ -165,7 +155,7 @@ impl Lower<'_> {
         &mut self,
         table: &Table,
         triggers: Triggers,
-    ) -> Result<TargetTriggers, SqlError> {
+    ) -> SqlResult<TargetTriggers> {
         let mut list = Vec::with_capacity(triggers.list.len());
         for (trigger, condition) in triggers.list {
             let condition = condition.map(|e| self.expr(e, &triggers.columns)).transpose()?;
@@ -195,7 +185,7 @@ pub(super) fn old_slots(old: &[ColId], input: &Node) -> Vec<Option<usize>> {
     old.iter().map(|c| place(&input.columns, *c)).collect()
 }
 
-pub(super) fn key_slot(input: &Node, key: ColId) -> Result<usize, SqlError> {
+pub(super) fn key_slot(input: &Node, key: ColId) -> SqlResult<usize> {
     place(&input.columns, key).ok_or_else(|| SqlError::internal("row key is not in the input"))
 }
 

@@ -2,7 +2,7 @@
 
 use super::super::options::CopyOptions;
 use super::{Field, Fields};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Fields {
     /// Cuts a row of csv form. No field is NULL yet.
@@ -10,7 +10,7 @@ impl Fields {
         &mut self,
         row: &[u8],
         options: &CopyOptions,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.fields.clear();
 
         // The memory of the last row is used again.

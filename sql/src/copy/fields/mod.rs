@@ -8,7 +8,7 @@ mod unescape;
 
 use crate::session::portal::invalid_utf8;
 use std::ops::Range;
-use types::SqlError;
+use types::SqlResult;
 
 /// The fields of a row. Their texts lie in one piece of memory, which the next row uses again.
 #[derive(Default)]
@@ -47,7 +47,7 @@ impl Fields {
     }
 
     /// Takes the bytes of all fields. Each has to be a text by itself.
-    fn set_text(&mut self, text: Vec<u8>) -> Result<(), SqlError> {
+    fn set_text(&mut self, text: Vec<u8>) -> SqlResult<()> {
         for place in self.fields.iter().filter_map(|field| field.place.clone()) {
             utf8(&text[place])?;
         }
@@ -56,7 +56,7 @@ impl Fields {
     }
 }
 
-fn utf8(bytes: &[u8]) -> Result<&str, SqlError> {
+fn utf8(bytes: &[u8]) -> SqlResult<&str> {
     match std::str::from_utf8(bytes) {
         Ok(text) if !bytes.contains(&0) => Ok(text),
         _ => Err(invalid_utf8(bytes)),

@@ -3,7 +3,7 @@
 use super::super::options::CopyOptions;
 use super::unescape::unescape;
 use super::{Field, Fields, utf8};
-use types::SqlError;
+use types::SqlResult;
 
 impl Fields {
     /// Cuts a row of text form.
@@ -11,7 +11,7 @@ impl Fields {
         &mut self,
         row: &[u8],
         options: &CopyOptions,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.fields.clear();
         let (delimiter, null) = (options.delimiter, options.null.as_bytes());
         if row.contains(&b'\\') {
@@ -30,7 +30,7 @@ impl Fields {
         Ok(())
     }
 
-    fn split_escaped(&mut self, row: &[u8], delimiter: u8, null: &[u8]) -> Result<(), SqlError> {
+    fn split_escaped(&mut self, row: &[u8], delimiter: u8, null: &[u8]) -> SqlResult<()> {
         // The memory of the last row is used again.
         let mut text = std::mem::take(&mut self.text).into_bytes();
         text.clear();

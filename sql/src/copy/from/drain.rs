@@ -1,14 +1,10 @@
 //! Loading the rows that have come, behind the header.
 
 use super::{Load, Source};
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Load<'_> {
-    pub(super) async fn drain(
-        &mut self,
-        source: &mut Source,
-        is_last: bool,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn drain(&mut self, source: &mut Source, is_last: bool) -> SqlResult<()> {
         match source {
             Source::Lines(rows) => {
                 while let Some(row) = rows.next(is_last) {
@@ -45,13 +41,13 @@ impl Load<'_> {
         }
     }
 
-    async fn put(&mut self, values: Vec<Datum>) -> Result<(), SqlError> {
+    async fn put(&mut self, values: Vec<Datum>) -> SqlResult<()> {
         self.count += 1;
         self.target.put(self.shared, self.tx, values, self.line).await
     }
 
     /// HEADER MATCH: the first line names the columns, in their order.
-    fn check_header(&self) -> Result<(), SqlError> {
+    fn check_header(&self) -> SqlResult<()> {
         let wrong = |message: String| Err(SqlError::new(sqlstate::BAD_COPY_FILE_FORMAT, message));
         let expected = self.target.positions.len();
         let found = self.fields.len();

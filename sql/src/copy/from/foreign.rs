@@ -2,7 +2,7 @@
 
 use super::super::lines::check_length;
 use ::functions::Charset;
-use types::SqlError;
+use types::SqlResult;
 
 /// Converts the data as it comes.
 pub(super) struct Foreign {
@@ -18,7 +18,7 @@ impl Foreign {
     }
 
     /// The lines that have come whole; at the end all that is left.
-    pub(super) fn lines(&mut self, data: &[u8], is_last: bool) -> Result<String, SqlError> {
+    pub(super) fn lines(&mut self, data: &[u8], is_last: bool) -> SqlResult<String> {
         check_length(self.rest.len() + data.len())?;
         self.rest.extend_from_slice(data);
 

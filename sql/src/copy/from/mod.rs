@@ -14,7 +14,7 @@ use crate::session::transaction::Transaction;
 use crate::session::{CopyFormat, CopyInput, RowSink, pins};
 use foreign::Foreign;
 use std::sync::Arc;
-use types::{Settings, SqlError, sqlstate};
+use types::{Settings, SqlError, SqlResult, sqlstate};
 
 /// Reads rows from the client into the table; how many.
 pub(super) async fn copy_in<S: RowSink>(
@@ -23,7 +23,7 @@ pub(super) async fn copy_in<S: RowSink>(
     target: Target,
     options: &CopyOptions,
     sink: &mut S,
-) -> Result<u64, SqlError> {
+) -> SqlResult<u64> {
     let format =
         CopyFormat { is_binary: options.form == CopyForm::Binary, columns: target.positions.len() };
 
@@ -83,7 +83,7 @@ impl Source {
         }
     }
 
-    fn push(&mut self, data: &[u8]) -> Result<(), SqlError> {
+    fn push(&mut self, data: &[u8]) -> SqlResult<()> {
         match self {
             Source::Lines(rows) => rows.push(data),
             Source::Binary(rows) => rows.push(data),

@@ -4,11 +4,11 @@ use super::super::binary::BinaryRows;
 use super::super::options::{CopyForm, CopyOptions};
 use super::super::target_table::Target;
 use super::Load;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 impl Load<'_> {
     /// Cuts a row into its fields.
-    pub(super) fn split(&mut self, row: &[u8]) -> Result<(), SqlError> {
+    pub(super) fn split(&mut self, row: &[u8]) -> SqlResult<()> {
         let options = self.options;
         let split = match options.form {
             CopyForm::Csv => self.fields.split_csv(row, options),
@@ -25,7 +25,7 @@ impl Load<'_> {
         Ok(())
     }
 
-    pub(super) fn read_row(&mut self, row: &[u8]) -> Result<Vec<Datum>, SqlError> {
+    pub(super) fn read_row(&mut self, row: &[u8]) -> SqlResult<Vec<Datum>> {
         self.split(row)?;
         let (found, wanted) = (self.fields.len(), self.target.positions.len());
         if found > wanted {
@@ -54,7 +54,7 @@ impl Load<'_> {
         &self,
         rows: &mut BinaryRows,
         is_last: bool,
-    ) -> Result<Option<Vec<Datum>>, SqlError> {
+    ) -> SqlResult<Option<Vec<Datum>>> {
         let wanted = self.target.positions.len();
         let Some(fields) = rows.next(wanted, is_last).map_err(|e| self.at_line(e))? else {
             return Ok(None);

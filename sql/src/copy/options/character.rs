@@ -1,9 +1,9 @@
 //! Characters that COPY can use between values and around them.
 
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The delimiter must be told from the data and, in csv, from the quote.
-pub(super) fn check_delimiter(delimiter: u8, quote: Option<u8>) -> Result<(), SqlError> {
+pub(super) fn check_delimiter(delimiter: u8, quote: Option<u8>) -> SqlResult<()> {
     // A delimiter in the data is written behind a backslash, where these characters have other
     // meanings.
     let forbidden = b"\\.abcdefghijklmnopqrstuvwxyz0123456789";
@@ -24,7 +24,7 @@ pub(super) fn check_delimiter(delimiter: u8, quote: Option<u8>) -> Result<(), Sq
 }
 
 /// What stands for NULL must not be taken for two fields or for a quoted value.
-pub(super) fn check_null(null: &str, delimiter: u8, quote: Option<u8>) -> Result<(), SqlError> {
+pub(super) fn check_null(null: &str, delimiter: u8, quote: Option<u8>) -> SqlResult<()> {
     if null.contains(delimiter as char) {
         let message = "COPY delimiter must not appear in the NULL specification";
         return Err(SqlError::not_supported(message));
@@ -36,7 +36,7 @@ pub(super) fn check_null(null: &str, delimiter: u8, quote: Option<u8>) -> Result
     Ok(())
 }
 
-pub(super) fn single(given: Option<char>, default: char, what: &str) -> Result<u8, SqlError> {
+pub(super) fn single(given: Option<char>, default: char, what: &str) -> SqlResult<u8> {
     let c = given.unwrap_or(default);
     if c == '\n' || c == '\r' {
         return Err(SqlError::new(

@@ -7,7 +7,7 @@ mod settle;
 use ::functions::Charset;
 use catalog::Table;
 use sqlparser::ast::CopyOption;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The form of the data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,10 +53,7 @@ struct Said {
 
 impl CopyOptions {
     /// `client`: the client's character set, which counts unless the statement names another one.
-    pub(super) fn of(
-        options: &[CopyOption],
-        client: Option<Charset>,
-    ) -> Result<CopyOptions, SqlError> {
+    pub(super) fn of(options: &[CopyOption], client: Option<Charset>) -> SqlResult<CopyOptions> {
         let mut said = Said { encoding: client, ..Said::default() };
         for option in options {
             said.take(option)?;
@@ -65,7 +62,7 @@ impl CopyOptions {
     }
 
     /// Some options are for one direction only.
-    pub(super) fn check_direction(&self, to: bool) -> Result<(), SqlError> {
+    pub(super) fn check_direction(&self, to: bool) -> SqlResult<()> {
         let options = [
             (&self.force_quote, "force quote", true),
             (&self.force_not_null, "force not null", false),
@@ -82,7 +79,7 @@ impl CopyOptions {
     }
 
     /// The options name columns of the data.
-    pub(super) fn check_columns(&self, table: &Table, data: &[usize]) -> Result<(), SqlError> {
+    pub(super) fn check_columns(&self, table: &Table, data: &[usize]) -> SqlResult<()> {
         let options = [
             (&self.force_quote, "FORCE_QUOTE"),
             (&self.force_not_null, "FORCE_NOT_NULL"),

@@ -5,10 +5,10 @@ use crate::session::guc::encoding;
 use crate::session::names::fold;
 use ::functions::Charset;
 use sqlparser::ast::{CopyOption, Ident};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Said {
-    pub(super) fn take(&mut self, option: &CopyOption) -> Result<(), SqlError> {
+    pub(super) fn take(&mut self, option: &CopyOption) -> SqlResult<()> {
         match option {
             // `HEADER MATCH` is not in the parser's list of options.
             option if grammar::is_header_match(option) => {
@@ -47,7 +47,7 @@ fn names(idents: &[Ident]) -> Vec<String> {
     idents.iter().map(fold).collect()
 }
 
-fn charset(name: &str) -> Result<Charset, SqlError> {
+fn charset(name: &str) -> SqlResult<Charset> {
     let unknown = || {
         let message = "argument to option \"encoding\" must be a valid encoding name";
         SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)

@@ -3,10 +3,10 @@
 use super::character::{check_delimiter, check_null, single};
 use super::{CopyForm, CopyOptions, Said};
 use ::functions::Charset;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Said {
-    pub(super) fn settle(self) -> Result<CopyOptions, SqlError> {
+    pub(super) fn settle(self) -> SqlResult<CopyOptions> {
         let form = self.form.unwrap_or(CopyForm::Text);
         let is_csv = form == CopyForm::Csv;
 
@@ -66,7 +66,7 @@ impl Said {
     }
 
     /// The binary form has the length in front of each value, so it needs no characters between them.
-    fn check_binary(&self) -> Result<(), SqlError> {
+    fn check_binary(&self) -> SqlResult<()> {
         for (is_set, name) in
             [(self.delimiter.is_some(), "DELIMITER"), (self.null.is_some(), "NULL")]
         {

@@ -12,7 +12,7 @@ use crate::session::{CopyFormat, Field, RowSink, query};
 use plan::plan;
 use sqlparser::ast::CopySource;
 use std::sync::Arc;
-use types::{Settings, SqlError, sqlstate};
+use types::{Settings, SqlError, SqlResult, sqlstate};
 
 /// Sends the rows of a table or query to the client; how many.
 pub(super) async fn copy_out<S: RowSink>(
@@ -23,7 +23,7 @@ pub(super) async fn copy_out<S: RowSink>(
     options: &CopyOptions,
     sql: &str,
     sink: &mut S,
-) -> Result<u64, SqlError> {
+) -> SqlResult<u64> {
     let settings = shared.settings();
     let planned = plan(shared, view, source, options, sql, &settings)?;
 

@@ -10,7 +10,7 @@ use crate::session::view::SessionView;
 use catalog::{Relation, Table};
 use sqlparser::ast::{CopySource, Statement};
 use std::sync::Arc;
-use types::{Settings, SqlError, sqlstate};
+use types::{Settings, SqlError, SqlResult, sqlstate};
 
 /// The query whose rows COPY sends.
 pub(super) fn plan(
@@ -20,7 +20,7 @@ pub(super) fn plan(
     options: &CopyOptions,
     sql: &str,
     settings: &Settings,
-) -> Result<Planned, SqlError> {
+) -> SqlResult<Planned> {
     match source {
         CopySource::Query(query) => {
             plan_statement(view, &Statement::Query(query.clone()), sql, &[], settings)
@@ -40,7 +40,7 @@ fn table_query(
     name: &sqlparser::ast::ObjectName,
     columns: &[sqlparser::ast::Ident],
     options: &CopyOptions,
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let (schema, relation) = qualified(name, &shared.database_name)?;
     let found = view.find(schema.as_deref(), &relation);
     let Some(found) = found else {
@@ -60,7 +60,7 @@ fn table_query(
 }
 
 /// The table whose own rows COPY reads. The rows of other relations are those of a query.
-fn readable(found: &Relation) -> Result<&Arc<Table>, SqlError> {
+fn readable(found: &Relation) -> SqlResult<&Arc<Table>> {
     let wrong = |message| SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
     let name = found.name();
     let what = match found {

@@ -4,10 +4,10 @@ use super::super::binary::SIGNATURE;
 use super::super::options::CopyForm;
 use super::Writer;
 use crate::session::RowSink;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 impl Writer<'_> {
-    pub(super) fn flush<S: RowSink>(&mut self, sink: &mut S) -> Result<(), SqlError> {
+    pub(super) fn flush<S: RowSink>(&mut self, sink: &mut S) -> SqlResult<()> {
         if self.line.is_empty() {
             return Ok(());
         }

@@ -17,7 +17,7 @@ use catalog::Table;
 use gathered::Gathered;
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 use way::{check_allowed, direct};
 
 /// The table and columns that COPY FROM fills.
@@ -51,7 +51,7 @@ impl Target {
         name: &ObjectName,
         columns: &[Ident],
         condition: Option<&str>,
-    ) -> Result<Target, SqlError> {
+    ) -> SqlResult<Target> {
         // COPY is no INSERT: rules do not act on it.
         let view = &Arc::new(view.without_rules());
         let table = find_table(shared, view, name)?;
@@ -76,7 +76,7 @@ impl Target {
     }
 
     /// The errors of the condition come before the data.
-    fn check_condition(&self, shared: &Shared) -> Result<(), SqlError> {
+    fn check_condition(&self, shared: &Shared) -> SqlResult<()> {
         let (view, sql) = self.gathered_insert(Vec::new());
         let statement = grammar::parse_statement(&sql)?;
         let planned = plan_statement(&view, &statement, &sql, &[], &shared.settings());

@@ -6,7 +6,7 @@ use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::{errors, query};
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 impl Target {
     /// Puts a row into the table; it came from this line of the data.
@@ -16,7 +16,7 @@ impl Target {
         tx: &mut Transaction,
         values: Vec<Datum>,
         line: u64,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let done = match &mut self.way {
             Way::Gathered(gathered) => gathered.push(shared, values),
             Way::Direct(direct) => {
@@ -47,7 +47,7 @@ impl Target {
         &mut self,
         shared: &Arc<Shared>,
         tx: &mut Transaction,
-    ) -> Result<Option<u64>, SqlError> {
+    ) -> SqlResult<Option<u64>> {
         let mut written = None;
 
         // For a table with triggers, or with a WHERE, all rows are inserted by one statement.
@@ -74,7 +74,7 @@ async fn insert(
     shared: &Arc<Shared>,
     tx: &mut Transaction,
     values: Vec<Datum>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let mut run = planned.start_unchecked(values.into(), shared.settings());
 
     // The keys of all rows are checked together at the end.

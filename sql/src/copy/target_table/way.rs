@@ -12,14 +12,14 @@ use crate::session::{internal, pins};
 use ::query::bind::CatalogView;
 use catalog::{Index, Table};
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlError, SqlResult};
 
 pub(super) fn check_allowed(
     shared: &Shared,
     tx: &Transaction,
     view: &Arc<SessionView>,
     (table, positions): (&Arc<Table>, &[usize]),
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     view.check_needs(&Needs::inserting(table.oid, positions))?;
     if view.policies(table, None)?.is_some() {
         let message = "COPY FROM not supported with row-level security";
@@ -52,7 +52,7 @@ pub(super) async fn direct(
     view: &Arc<SessionView>,
     table: &Arc<Table>,
     positions: &[usize],
-) -> Result<Option<Way>, SqlError> {
+) -> SqlResult<Option<Way>> {
     // `None` makes the caller plan an INSERT.
     if needs_plan(table) {
         return Ok(None);

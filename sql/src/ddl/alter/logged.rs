@@ -4,7 +4,7 @@ use crate::ddl::Ddl;
 use crate::session::view::SessionView;
 use catalog::{Descriptor, Table, TableKind};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// SET LOGGED and SET UNLOGGED. A table that is logged refers to such tables alone.
@@ -12,7 +12,7 @@ impl Ddl<'_> {
         &mut self,
         oid: catalog::Oid,
         unlogged: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let invalid = |message| Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
         let old = self.lock_table(oid).await?;
 

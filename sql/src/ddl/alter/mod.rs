@@ -18,10 +18,10 @@ use super::{Ddl, fence};
 use catalog::{Oid, Table, TableKind, TableLock};
 use sqlparser::ast::{AlterTable, AlterTableOperation};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn alter_table(&mut self, alter: &AlterTable) -> Result<String, SqlError> {
+    pub(super) async fn alter_table(&mut self, alter: &AlterTable) -> SqlResult<String> {
         if !self.is_there(&alter.name, alter.if_exists)? {
             return Ok("ALTER TABLE".to_owned());
         }
@@ -62,7 +62,7 @@ impl Ddl<'_> {
     }
 
     /// Carries the operations out in their order.
-    async fn run_steps(&mut self, alter: &AlterTable, table: Oid) -> Result<(), SqlError> {
+    async fn run_steps(&mut self, alter: &AlterTable, table: Oid) -> SqlResult<()> {
         // Changes of types are one step: each USING reads the row as it was before all of them.
         for step in steps(&alter.operations) {
             match step {
@@ -79,7 +79,7 @@ impl Ddl<'_> {
     }
 
     /// Fails if statements or deferred constraints are not done with the table or those below it.
-    fn check_family_settled(&mut self, table: &Arc<Table>, is_only: bool) -> Result<(), SqlError> {
+    fn check_family_settled(&mut self, table: &Arc<Table>, is_only: bool) -> SqlResult<()> {
         // Tables that inherit from this one change with it, unless the statement says ONLY.
         let mut changed = vec![table.clone()];
         while let Some(table) = changed.pop() {

@@ -4,7 +4,7 @@ use crate::ddl::{Ddl, typed};
 use crate::session::names::{fold, simple};
 use grammar::utility::trigger::Firing;
 use sqlparser::ast::{AlterTableOperation, DropBehavior, RenameTableNameKind};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn alter_operation(
@@ -12,7 +12,7 @@ impl Ddl<'_> {
         oid: catalog::Oid,
         operation: &AlterTableOperation,
         is_only: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         use AlterTableOperation as Op;
 
         // The columns of `CREATE TABLE t OF ty` change with the type alone.
@@ -45,7 +45,7 @@ impl Ddl<'_> {
         &mut self,
         oid: catalog::Oid,
         operation: &AlterTableOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         use AlterTableOperation as Op;
         match operation {
             Op::AddConstraint { constraint, not_valid } => {
@@ -68,7 +68,7 @@ impl Ddl<'_> {
         &mut self,
         oid: catalog::Oid,
         operation: &AlterTableOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         use AlterTableOperation as Op;
         match operation {
             Op::RenameTable { table_name } => {
@@ -105,7 +105,7 @@ impl Ddl<'_> {
         &mut self,
         oid: catalog::Oid,
         operation: &AlterTableOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         use AlterTableOperation as Op;
         match operation {
             // ENABLE makes policies count for all roles but the owner, FORCE for the owner too.

@@ -4,7 +4,7 @@ use super::refused::no_table;
 use crate::ddl::{Ddl, view_options};
 use crate::session::names::{fold, simple};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, RenameTableNameKind};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// An operation on a relation that is no table.
@@ -12,7 +12,7 @@ impl Ddl<'_> {
         &mut self,
         relation: &catalog::Relation,
         operation: &AlterTableOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match operation {
             AlterTableOperation::RenameTable { table_name } => {
                 let (RenameTableNameKind::As(name) | RenameTableNameKind::To(name)) = table_name;
@@ -46,7 +46,7 @@ impl Ddl<'_> {
         &mut self,
         view: &catalog::View,
         operation: &AlterTableOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match operation {
             AlterTableOperation::RenameColumn { old_column_name, new_column_name } => {
                 let (from, to) = (fold(old_column_name), fold(new_column_name));

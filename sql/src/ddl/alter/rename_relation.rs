@@ -5,7 +5,7 @@ use crate::session::errors::name_taken;
 use catalog::acl::right;
 use catalog::{Descriptor, NameKind};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// ALTER VIEW and what else renames relations by ALTER TABLE.
@@ -13,7 +13,7 @@ impl Ddl<'_> {
         &mut self,
         relation: &catalog::Relation,
         name: String,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The new name is one that the role might have given to a new relation.
         self.view().need_of(relation.schema(), right::CREATE)?;
 
@@ -54,7 +54,7 @@ impl Ddl<'_> {
         table: catalog::Oid,
         index: catalog::Oid,
         name: String,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(table).await?;
         let mut new = (*old).clone();
         if let Some(found) = new.all_indexes_mut().find(|i| i.oid == index) {

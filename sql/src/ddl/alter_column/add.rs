@@ -11,11 +11,11 @@ use query::exec::{Kv, RowExpr};
 use sqlparser::ast::ColumnDef;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlType, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// Other tables may have columns whose values are rows of this one: those would stay as they are.
-    pub(in crate::ddl) fn check_rows_not_stored(&mut self, table: &Table) -> Result<(), SqlError> {
+    pub(in crate::ddl) fn check_rows_not_stored(&mut self, table: &Table) -> SqlResult<()> {
         let view = self.view();
         for other in view.catalog.tables().filter(|_| table.row_type != 0) {
             if let Some(column) =
@@ -36,7 +36,7 @@ impl Ddl<'_> {
         &mut self,
         old: &Arc<Table>,
         new: &Arc<Table>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(column) = new.columns.last() else { return Ok(()) };
         let view = self.view();
         let text = match (&column.generated, &column.default, column.sequence) {
@@ -83,7 +83,7 @@ impl Ddl<'_> {
         oid: catalog::Oid,
         def: &ColumnDef,
         if_not_exists: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         if !self.is_new_column(&old, &fold(&def.name), if_not_exists)? {
             return Ok(());
@@ -124,12 +124,7 @@ impl Ddl<'_> {
     }
 
     /// False, with a notice, for a column that is there and that the statement names with IF NOT EXISTS.
-    fn is_new_column(
-        &self,
-        old: &Table,
-        name: &str,
-        if_not_exists: bool,
-    ) -> Result<bool, SqlError> {
+    fn is_new_column(&self, old: &Table, name: &str, if_not_exists: bool) -> SqlResult<bool> {
         if old.column_named(name).is_some() {
             let message = format!("column \"{name}\" of relation \"{}\" already exists", old.name);
 

@@ -6,7 +6,7 @@ use crate::ddl::rewrite::contains_nulls;
 use crate::session::internal;
 use catalog::{Sequence, Table};
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Decides what existing rows have in a new column: a constant is kept in the descriptor; true
@@ -17,7 +17,7 @@ impl Ddl<'_> {
         table: &mut Table,
         position: usize,
         sequences: &[Sequence],
-    ) -> Result<bool, SqlError> {
+    ) -> SqlResult<bool> {
         let column = table.columns[position].clone();
 
         // SERIAL, identity and generated columns have another value in each row.
@@ -54,7 +54,7 @@ impl Ddl<'_> {
         &mut self,
         old: &Arc<Table>,
         column: &catalog::Column,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if types::domain_of(column.ty.oid).is_some() {
             // The domain says whether the rows can have NULL there.
             let (ty, table) = (type_text(column.ty), self.view().display_name(old.oid));
@@ -71,7 +71,7 @@ impl Ddl<'_> {
         table: &mut Table,
         position: usize,
         default: &str,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let column = &table.columns[position];
 
         // The default is the same for all rows, so it is computed once.
@@ -100,11 +100,7 @@ impl Ddl<'_> {
     }
 
     /// A NOT NULL column without a value for existing rows needs that there are none.
-    async fn forbid_nulls(
-        &mut self,
-        old: &Arc<Table>,
-        column: &catalog::Column,
-    ) -> Result<(), SqlError> {
+    async fn forbid_nulls(&mut self, old: &Arc<Table>, column: &catalog::Column) -> SqlResult<()> {
         if !column.is_not_null {
             return Ok(());
         }
@@ -118,7 +114,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Arc<Table>,
         violation: impl FnOnce(&[Datum]) -> SqlError,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.fence(table.oid).await?;
         let sql = format!("SELECT 1 FROM ONLY {} LIMIT 1", self.view().display_name(table.oid));
         self.expect_no_rows(&sql, violation).await

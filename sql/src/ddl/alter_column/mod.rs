@@ -21,7 +21,7 @@ use grammar::References;
 use sqlparser::ast::{AlterColumnOperation, GeneratedAs, SequenceOptions};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn alter_column(
@@ -29,7 +29,7 @@ impl Ddl<'_> {
         oid: Oid,
         name: &str,
         operation: &AlterColumnOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let column = old.column_named(name).ok_or_else(|| missing_column(name, &old.name))?;
         let position = old.position(column.id).unwrap_or_default();
@@ -57,7 +57,7 @@ impl Ddl<'_> {
         }
     }
 
-    async fn drop_not_null(&mut self, old: &Arc<Table>, position: usize) -> Result<(), SqlError> {
+    async fn drop_not_null(&mut self, old: &Arc<Table>, position: usize) -> SqlResult<()> {
         let column = &old.columns[position];
 
         // Such keys identify rows, so none of their columns may be NULL.
@@ -85,7 +85,7 @@ impl Ddl<'_> {
         position: usize,
         generated_as: Option<&GeneratedAs>,
         options: &[SequenceOptions],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut table = (**old).clone();
         table.columns[position].identity = Some(match generated_as {
             Some(GeneratedAs::ByDefault) => Identity::ByDefault,
@@ -99,7 +99,7 @@ impl Ddl<'_> {
         self.create(Descriptor::Sequence(Arc::new(sequence))).await
     }
 
-    pub(super) async fn set_not_null(&mut self, oid: Oid, position: usize) -> Result<(), SqlError> {
+    pub(super) async fn set_not_null(&mut self, oid: Oid, position: usize) -> SqlResult<()> {
         // No session may write a NULL while the rows are read.
         self.fence(oid).await?;
         let old = self.lock_table(oid).await?;

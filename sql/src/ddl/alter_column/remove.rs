@@ -8,7 +8,7 @@ use crate::depend::Address;
 use crate::session::stored;
 use catalog::{ColumnId, Index, Oid, StatisticsObject, Table};
 use query::exec::Kv;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn drop_column(
@@ -18,7 +18,7 @@ impl Ddl<'_> {
         if_exists: bool,
         cascade: bool,
         is_only: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let Some(column) = old.column_named(name).cloned() else {
             let error = missing_column(name, &old.name);
@@ -48,11 +48,7 @@ impl Ddl<'_> {
 
     /// Drops a column that nothing else needs, with the indexes, constraints and sequences that it is
     /// a part of.
-    pub(in crate::ddl) async fn remove_column(
-        &mut self,
-        oid: Oid,
-        id: ColumnId,
-    ) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn remove_column(&mut self, oid: Oid, id: ColumnId) -> SqlResult<()> {
         let known = self.lock_table(oid).await?;
         let (indexes, checks) = parts_with(&known, id);
         if !indexes.is_empty() {

@@ -7,7 +7,7 @@ use functions::postgres::recorded;
 use grammar::utility::CastMethod;
 use grammar::utility::function::RoutineKind;
 use std::sync::Arc;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Ddl<'_> {
     /// The function that a cast calls, if it calls one.
@@ -16,7 +16,7 @@ impl Ddl<'_> {
         method: &CastMethod,
         source: Oid,
         target: Oid,
-    ) -> Result<Option<Arc<Function>>, SqlError> {
+    ) -> SqlResult<Option<Arc<Function>>> {
         let called = match method {
             CastMethod::Function(name) => Some(self.function_named(RoutineKind::Function, name)?),
             CastMethod::Text | CastMethod::Same => None,
@@ -37,7 +37,7 @@ impl Ddl<'_> {
 
 /// What a function of a cast takes: the value, and on request the type modifier of the target and whether the
 /// cast was written.
-fn check_function(function: &Function, source: Oid, target: Oid) -> Result<(), SqlError> {
+fn check_function(function: &Function, source: Oid, target: Oid) -> SqlResult<()> {
     let types = function.argument_types();
     let (Some(value), true) = (types.first(), types.len() <= 3) else {
         return Err(invalid("cast function must take one to three arguments"));

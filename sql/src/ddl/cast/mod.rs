@@ -13,11 +13,11 @@ use catalog::{Cast, CastApplies, Header, Oid};
 use grammar::utility::{CastMethod, CastTypes, CastUse};
 use query::bind::data_type;
 use std::sync::Arc;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// A cast changes how a type behaves, so its maker has to own one of the two.
-    fn need_one_of(&mut self, source: Oid, target: Oid) -> Result<(), SqlError> {
+    fn need_one_of(&mut self, source: Oid, target: Oid) -> SqlResult<()> {
         let view = self.view();
         let owns = |ty: &Oid| {
             let object = view.catalog.object_with(*ty);
@@ -35,7 +35,7 @@ impl Ddl<'_> {
         types: &CastTypes,
         method: &CastMethod,
         applies: CastUse,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (source, target) = self.types_of(types)?;
         self.need_one_of(source, target)?;
 
@@ -78,7 +78,7 @@ impl Ddl<'_> {
         self.create(cast.into()).await
     }
 
-    fn check_cast_is_new(&mut self, source: Oid, target: Oid) -> Result<(), SqlError> {
+    fn check_cast_is_new(&mut self, source: Oid, target: Oid) -> SqlResult<()> {
         let database = self.shared.database;
         let is_there = self.view().catalog.cast(database, source, target).is_some();
 
@@ -105,7 +105,7 @@ impl Ddl<'_> {
     }
 
     /// WITHOUT FUNCTION: values of both types have to have the same form.
-    fn check_relabel(&mut self, source: Oid, target: Oid) -> Result<(), SqlError> {
+    fn check_relabel(&mut self, source: Oid, target: Oid) -> SqlResult<()> {
         // A wrong cast of this kind can crash PostgreSQL's server, so it asks for a superuser.
         if !self.view().is_superuser {
             return Err(refused("must be superuser to create a cast WITHOUT FUNCTION"));
@@ -139,7 +139,7 @@ impl Ddl<'_> {
         types: &CastTypes,
         if_exists: bool,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let found = match self.cast_of(types) {
             Ok(found) => found,
             // IF EXISTS covers types that do not exist, too.
@@ -154,7 +154,7 @@ impl Ddl<'_> {
     }
 
     /// An existing cast of a user.
-    pub(super) fn cast_of(&mut self, types: &CastTypes) -> Result<Arc<Cast>, SqlError> {
+    pub(super) fn cast_of(&mut self, types: &CastTypes) -> SqlResult<Arc<Cast>> {
         let (source, target) = self.types_of(types)?;
         let found = self.view().catalog.cast(self.shared.database, source, target).cloned();
         found.ok_or_else(|| {
@@ -164,7 +164,7 @@ impl Ddl<'_> {
         })
     }
 
-    fn types_of(&mut self, types: &CastTypes) -> Result<(Oid, Oid), SqlError> {
+    fn types_of(&mut self, types: &CastTypes) -> SqlResult<(Oid, Oid)> {
         let view = self.view();
         let (source, target) =
             (data_type(&types.source, &*view)?, data_type(&types.target, &*view)?);

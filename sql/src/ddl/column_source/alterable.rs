@@ -2,14 +2,14 @@
 
 use catalog::{Column, Table};
 use sqlparser::ast::AlterColumnOperation;
-use types::{SqlError, SqlState, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlState, SqlType, sqlstate};
 
 /// The values of identity and generated columns have their source; a default would be ignored.
 pub(in crate::ddl) fn check_alterable(
     table: &Table,
     column: &Column,
     operation: &AlterColumnOperation,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     use AlterColumnOperation as Op;
 
     match operation {
@@ -28,7 +28,7 @@ fn check_takes_default(
     table: &Table,
     column: &Column,
     operation: &AlterColumnOperation,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let (what, hint) = if column.identity.is_some() {
         ("is an identity column", "Use ALTER TABLE ... ALTER COLUMN ... DROP IDENTITY instead.")
     } else if column.generated.is_some() {
@@ -44,7 +44,7 @@ fn check_takes_default(
 }
 
 /// ADD GENERATED … AS IDENTITY.
-fn check_takes_identity(table: &Table, column: &Column) -> Result<(), SqlError> {
+fn check_takes_identity(table: &Table, column: &Column) -> SqlResult<()> {
     // The values of an identity column come from a sequence, which counts in integers.
     let is_integer = [SqlType::INT2, SqlType::INT4, SqlType::INT8].contains(&column.ty);
     if !is_integer {

@@ -13,7 +13,7 @@ use crate::session::names::fold;
 use catalog::{Column, Identity, Oid, Table};
 use grammar::utility::{SourceChange, TableChange};
 use sqlparser::ast::{AlterTable, Ident, SequenceOptions};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// ALTER TABLE with several changes, one after the other.
@@ -21,7 +21,7 @@ impl Ddl<'_> {
         &mut self,
         table: &AlterTable,
         changes: &[TableChange],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // IF EXISTS gives one notice, not one for each change.
         if !self.is_there(&table.name, table.if_exists)? {
             return Ok(());
@@ -46,7 +46,7 @@ impl Ddl<'_> {
         table: &AlterTable,
         column: &Ident,
         change: &SourceChange,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let found = self.find_table(&table.name)?;
         self.view().need_owner(found.oid)?;
         let old = self.lock_table(found.oid).await?;
@@ -84,12 +84,7 @@ impl Ddl<'_> {
     }
 
     /// False, with a notice, for a column without the source that the statement names with IF EXISTS.
-    fn has_source(
-        &self,
-        table: &Table,
-        column: &Column,
-        change: &SourceChange,
-    ) -> Result<bool, SqlError> {
+    fn has_source(&self, table: &Table, column: &Column, change: &SourceChange) -> SqlResult<bool> {
         let (has_source, kind, if_exists) = source_of(column, change);
 
         // IF EXISTS speaks of the source here, not of the column: `DROP IDENTITY IF EXISTS`.
@@ -111,7 +106,7 @@ impl Ddl<'_> {
         sequence: Option<Oid>,
         options: &[SequenceOptions],
         restart: Option<Option<i64>>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         check_identity_options(options)?;
         let Some(sequence) = sequence else { return Ok(()) };
 
@@ -128,7 +123,7 @@ impl Ddl<'_> {
         table: &Table,
         column: &str,
         is_only: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
         if is_only && table.children.iter().any(|child| view.catalog.table(*child).is_some()) {
             let message = "ALTER TABLE / DROP EXPRESSION must be applied to child tables too";
@@ -178,7 +173,7 @@ fn set_source(column: &mut Column, change: &SourceChange) {
 }
 
 /// The type of an identity column's sequence and its owner are the column's.
-fn check_identity_options(options: &[SequenceOptions]) -> Result<(), SqlError> {
+fn check_identity_options(options: &[SequenceOptions]) -> SqlResult<()> {
     let refused = options.iter().find_map(|option| match option {
         SequenceOptions::DataType(_) => Some("as"),
         SequenceOptions::OwnedBy(_) => Some("owned_by"),

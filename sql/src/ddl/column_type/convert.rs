@@ -11,7 +11,7 @@ use query::bind::Stored;
 use query::exec::{Context, RowExpr};
 use sqlparser::ast::Expr;
 use std::sync::Arc;
-use types::{Settings, SqlError, SqlType, sqlstate};
+use types::{Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// How the values of a column change with its type, if what reads the column allows it.
@@ -19,7 +19,7 @@ impl Ddl<'_> {
         &mut self,
         old: &Arc<Table>,
         new: &NewType<'_>,
-    ) -> Result<Box<dyn RowChange>, SqlError> {
+    ) -> SqlResult<Box<dyn RowChange>> {
         let &NewType { position, ty: to, using, .. } = new;
         let column = &old.columns[position];
         let from = column.ty;
@@ -42,7 +42,7 @@ impl Ddl<'_> {
         position: usize,
         to: SqlType,
         expr: &Expr,
-    ) -> Result<ComputeColumn, SqlError> {
+    ) -> SqlResult<ComputeColumn> {
         let from = self.check_expression(expr, Some(old), Stored::Transform, to)?;
         let is_undecided = from.oid == types::oid::UNKNOWN;
         if !is_undecided && !is_assignable(from, to) {
@@ -75,7 +75,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Table,
         text: &str,
-    ) -> Result<RowExpr, SqlError> {
+    ) -> SqlResult<RowExpr> {
         let view = self.view();
 
         // The expression may be one that the catalog keeps.
@@ -90,7 +90,7 @@ impl Ddl<'_> {
 }
 
 /// The text of a value of one type as that of another one.
-pub(super) fn cast_text(text: &str, from: SqlType, to: SqlType) -> Result<String, SqlError> {
+pub(super) fn cast_text(text: &str, from: SqlType, to: SqlType) -> SqlResult<String> {
     let settings = types::Settings::default();
     let value = types::text::parse(from, text, &settings)?;
     let value = types::cast::cast(value, from, to, false, &settings)?;

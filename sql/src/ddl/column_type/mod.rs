@@ -19,7 +19,7 @@ use grammar::node;
 use sqlparser::ast::{
     AlterColumnOperation, AlterTableOperation, DataType, Expr, ObjectName, SequenceOptions,
 };
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// A new type for a column.
 pub(super) struct NewType<'a> {
@@ -37,7 +37,7 @@ impl Ddl<'_> {
         oid: Oid,
         operations: &[&AlterTableOperation],
         is_only: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let before = self.lock_table(oid).await?;
         let mut wanted: Vec<(ColumnId, SqlType, Oid, Option<&Expr>)> = Vec::new();
         let (mut usings, mut indexes) = (Vec::new(), Vec::new());
@@ -86,7 +86,7 @@ impl Ddl<'_> {
         column: &Column,
         data_type: &DataType,
         collation: Option<ObjectName>,
-    ) -> Result<(SqlType, Oid), SqlError> {
+    ) -> SqlResult<(SqlType, Oid)> {
         let ty = self.part_type(data_type)?;
 
         // With `ALTER a TYPE t`, rows of the table `t` would hold rows of the table `t`.
@@ -102,7 +102,7 @@ impl Ddl<'_> {
 }
 
 /// A generated column gets its new values from its own expression.
-fn check_using(column: &Column, using: Option<&Expr>) -> Result<(), SqlError> {
+fn check_using(column: &Column, using: Option<&Expr>) -> SqlResult<()> {
     if using.is_none() || column.generated.is_none() {
         return Ok(());
     }

@@ -7,15 +7,11 @@ use crate::depend::{Address, FUNCTION, Graph, POLICY, RELATION, RULE, TRIGGER, d
 use crate::session::stored;
 use catalog::{Column, Descriptor, Table};
 use query::bind::Stored;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// What reads a column has been bound to its type.
-    pub(super) fn check_type_readers(
-        &mut self,
-        table: &Table,
-        column: &Column,
-    ) -> Result<(), SqlError> {
+    pub(super) fn check_type_readers(&mut self, table: &Table, column: &Column) -> SqlResult<()> {
         let view = self.view();
         let graph = Graph::new(&view.catalog);
         let own = Address::column(table.oid, column.attnum);
@@ -45,11 +41,7 @@ impl Ddl<'_> {
 
     /// What is kept with the table must go together with the column's new type: its default, checks,
     /// predicates of indexes, foreign keys.
-    pub(super) fn check_with_new_type(
-        &mut self,
-        table: &Table,
-        position: usize,
-    ) -> Result<(), SqlError> {
+    pub(super) fn check_with_new_type(&mut self, table: &Table, position: usize) -> SqlResult<()> {
         let column = &table.columns[position];
         if let Some(default) = &column.default {
             let expr = grammar::parse_expression(default)?;
@@ -84,7 +76,7 @@ impl Ddl<'_> {
     }
 
     /// The indexes of the column can hold the new type, under the operator classes that they have.
-    fn check_classes(&mut self, table: &Table, column: &Column) -> Result<(), SqlError> {
+    fn check_classes(&mut self, table: &Table, column: &Column) -> SqlResult<()> {
         for index in &table.indexes {
             let place = index.columns.iter().position(|key| key.column == column.id);
             let Some(place) = place else { continue };
@@ -98,7 +90,7 @@ impl Ddl<'_> {
     }
 
     /// Both ends of each foreign key can still be compared.
-    fn check_keys_with_new_type(&mut self, table: &Table) -> Result<(), SqlError> {
+    fn check_keys_with_new_type(&mut self, table: &Table) -> SqlResult<()> {
         // Foreign keys in both directions are concerned. The catalog still has this table with the
         // old type, so the new descriptor takes its place.
         let view = self.view();
@@ -126,7 +118,7 @@ impl Ddl<'_> {
 }
 
 /// Other columns may be computed from this one.
-fn check_generated_readers(table: &Table, column: &Column) -> Result<(), SqlError> {
+fn check_generated_readers(table: &Table, column: &Column) -> SqlResult<()> {
     for other in table.columns.iter().filter(|other| !other.is_dropped) {
         if let Some(text) = &other.generated
             && stored::columns_in(text, table).contains(&column.id)

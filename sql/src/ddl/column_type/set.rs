@@ -7,7 +7,7 @@ use crate::ddl::place::unplaced;
 use crate::ddl::rewrite::{Changed, RowChange};
 use catalog::{Oid, Table};
 use query::exec::Kv;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Changes of several columns. Each of them sees the row as it was.
 struct Together(Vec<(usize, Box<dyn RowChange>)>);
@@ -36,7 +36,7 @@ impl Ddl<'_> {
         &mut self,
         oid: Oid,
         types: &[NewType<'_>],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // No session may write values of the old types while the rows are changed.
         self.fence(oid).await?;
         let old = self.lock_table(oid).await?;

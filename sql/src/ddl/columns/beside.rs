@@ -5,14 +5,14 @@ use sqlparser::ast::{
     CheckConstraint, ColumnOption, ForeignKeyConstraint, Ident, PrimaryKeyConstraint,
     TableConstraint, UniqueConstraint,
 };
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// A constraint that stands beside its column, as one of the table.
 pub(super) fn beside_column(
     plan: &ColumnPlan,
     constraint_name: Option<&Ident>,
     option: &ColumnOption,
-) -> Result<TableConstraint, SqlError> {
+) -> SqlResult<TableConstraint> {
     // With the span, errors about the constraint point to the column.
     let own_name = || Ident { span: plan.span, ..Ident::with_quote('"', &plan.column.name) };
     let own = || vec![index_column(own_name())];

@@ -25,7 +25,7 @@ use catalog::Column;
 use query::bind;
 use sqlparser::ast::{ColumnDef, ColumnOption, SequenceOptions, TableConstraint};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 use valid_type::serial_type;
 
 /// A column as its definition says, before it has a place in a table.
@@ -61,11 +61,7 @@ impl ColumnPlan {
 
 impl Ddl<'_> {
     /// Reads one column definition of this table.
-    pub(super) fn plan_column(
-        &mut self,
-        table: &str,
-        def: &ColumnDef,
-    ) -> Result<ColumnPlan, SqlError> {
+    pub(super) fn plan_column(&mut self, table: &str, def: &ColumnDef) -> SqlResult<ColumnPlan> {
         let name = fold(&def.name);
         check_column_name(&name)?;
 
@@ -104,7 +100,7 @@ impl Ddl<'_> {
         Ok(plan)
     }
 
-    fn written_type(&mut self, def: &ColumnDef) -> Result<SqlType, SqlError> {
+    fn written_type(&mut self, def: &ColumnDef) -> SqlResult<SqlType> {
         bind::data_type(&def.data_type, &*self.view())
             .map_err(|e| placed(e, self.sql, |places| places.after(def.name.span)))
     }

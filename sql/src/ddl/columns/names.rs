@@ -3,7 +3,7 @@
 use crate::ddl::names::free_name;
 use crate::session::names::fold;
 use catalog::Table;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Names that every PostgreSQL table has already.
 pub(in crate::ddl) const SYSTEM_COLUMNS: [&str; 6] =
@@ -15,7 +15,7 @@ pub(in crate::ddl) fn is_system_column(name: &str) -> bool {
 }
 
 /// A column cannot have the name of one that every table has.
-pub(in crate::ddl) fn check_column_name(name: &str) -> Result<(), SqlError> {
+pub(in crate::ddl) fn check_column_name(name: &str) -> SqlResult<()> {
     if !is_system_column(name) {
         return Ok(());
     }
@@ -28,7 +28,7 @@ pub(in crate::ddl) fn constraint_name(
     table: &Table,
     given: Option<&sqlparser::ast::Ident>,
     (column, label): (&str, &str),
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     let is_taken = |name: &str| has_constraint(table, name);
 
     match given {

@@ -7,7 +7,7 @@ use crate::ddl::collation::collation_of;
 use crate::ddl::place::placed;
 use catalog::Identity;
 use sqlparser::ast::{ColumnOption, Expr, GeneratedAs, SequenceOptions};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) fn column_option(
@@ -16,7 +16,7 @@ impl Ddl<'_> {
         plan: &mut ColumnPlan,
         constraint_name: Option<&sqlparser::ast::Ident>,
         option: &ColumnOption,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match option {
             ColumnOption::Null => {}
             ColumnOption::NotNull => plan.column.is_not_null = true,
@@ -39,12 +39,7 @@ impl Ddl<'_> {
     }
 
     /// DEFAULT, with the collation that may stand behind it.
-    fn default_option(
-        &self,
-        table: &str,
-        plan: &mut ColumnPlan,
-        expr: &Expr,
-    ) -> Result<(), SqlError> {
+    fn default_option(&self, table: &str, plan: &mut ColumnPlan, expr: &Expr) -> SqlResult<()> {
         if plan.is_serial || plan.default.is_some() {
             let error = column_error("multiple default values specified", table, plan);
             // SERIAL's own default stands nowhere.
@@ -67,7 +62,7 @@ impl Ddl<'_> {
         table: &str,
         plan: &ColumnPlan,
         has_expr: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let again = match has_expr {
             true if plan.generated.is_some() => Some("multiple generation clauses specified"),
             false if plan.column.identity.is_some() => Some("multiple identity specifications"),
@@ -86,7 +81,7 @@ impl Ddl<'_> {
         table: &str,
         plan: &ColumnPlan,
         option: &ColumnOption,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let has_default = plan.is_serial || plan.default.is_some();
         let sources = match (has_default, plan.column.identity.is_some(), plan.generated.is_some())
         {
@@ -108,7 +103,7 @@ impl Ddl<'_> {
         generated_as: &GeneratedAs,
         options: &Option<Vec<SequenceOptions>>,
         expr: Option<&sqlparser::ast::Expr>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if let Some(expr) = expr {
             // Until its text is known, the column is marked as generated.
             plan.column.generated = Some(expr.to_string());

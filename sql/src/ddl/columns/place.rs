@@ -9,7 +9,7 @@ use catalog::acl::right;
 use catalog::{Column, Oid, OwnedBy, Sequence, Table};
 use sqlparser::ast::SequenceOptions;
 use std::collections::BTreeSet;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Widest table.
 const COLUMNS_MAX: usize = 1600;
@@ -20,7 +20,7 @@ impl Ddl<'_> {
         &mut self,
         table: &mut Table,
         mut column: Column,
-    ) -> Result<usize, SqlError> {
+    ) -> SqlResult<usize> {
         if table.column_named(&column.name).is_some() {
             return Err(SqlError::new(
                 sqlstate::DUPLICATE_COLUMN,
@@ -59,7 +59,7 @@ impl Ddl<'_> {
         position: usize,
         options: &[SequenceOptions],
         taken: &mut BTreeSet<String>,
-    ) -> Result<Sequence, SqlError> {
+    ) -> SqlResult<Sequence> {
         let view = self.view();
         view.need_of(table.schema, right::CREATE)?;
         let column = &table.columns[position];

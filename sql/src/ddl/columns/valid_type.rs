@@ -2,7 +2,7 @@
 
 use catalog::Oid;
 use sqlparser::ast::DataType;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 pub(super) fn serial_type(ty: &DataType) -> Option<SqlType> {
     let DataType::Custom(name, _) = ty else { return None };
@@ -14,7 +14,7 @@ pub(super) fn serial_type(ty: &DataType) -> Option<SqlType> {
     }
 }
 
-pub(in crate::ddl) fn check_column_type(name: &str, ty: SqlType) -> Result<(), SqlError> {
+pub(in crate::ddl) fn check_column_type(name: &str, ty: SqlType) -> SqlResult<()> {
     // `record`, `any` and `anyelement` are for arguments and results of functions, not for stored values.
     let is_pseudo = ty == SqlType::UNKNOWN
         || types::type_by_oid(ty.oid).is_none_or(|info| info.category == 'P');
@@ -28,11 +28,7 @@ pub(in crate::ddl) fn check_column_type(name: &str, ty: SqlType) -> Result<(), S
 }
 
 /// The rows of a table, or values of a composite type, cannot have a field that they are in.
-pub(in crate::ddl) fn check_not_inside(
-    name: &str,
-    row: Oid,
-    field: SqlType,
-) -> Result<(), SqlError> {
+pub(in crate::ddl) fn check_not_inside(name: &str, row: Oid, field: SqlType) -> SqlResult<()> {
     if !is_made_of(field.oid, row) {
         return Ok(());
     }

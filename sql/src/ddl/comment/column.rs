@@ -7,14 +7,14 @@ use crate::session::names::parts;
 use catalog::{Descriptor, PartComment, Relation, Table, TypeBody, View};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn comment_on_column(
         &mut self,
         name: &ObjectName,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut names = parts(name);
         let column = names.pop().unwrap_or_default();
 
@@ -54,7 +54,7 @@ impl Ddl<'_> {
         table: &Table,
         column: &str,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(table.oid).await?;
         let mut new = (*old).clone();
         match new.columns.iter_mut().find(|c| c.is_visible() && c.name == column) {
@@ -69,7 +69,7 @@ impl Ddl<'_> {
         view: &View,
         column: &str,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let place = view.columns.iter().position(|c| c.name == column);
         let place = place.ok_or_else(|| missing_column(column, &view.name))?;
         let mut new = self.lock(view.oid).await?;
@@ -89,7 +89,7 @@ impl Ddl<'_> {
         field: &str,
         text: Option<String>,
         missing: SqlError,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Ok(Found::Type(found)) = self.find_type(name) else { return Err(missing) };
         if !matches!(found.body, TypeBody::Composite(_)) {
             return Err(missing);

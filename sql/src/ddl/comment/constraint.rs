@@ -6,7 +6,7 @@ use crate::session::names::fold;
 use catalog::{Descriptor, PartComment, Relation, Table, TypeBody};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn comment_on_domain_constraint(
@@ -14,7 +14,7 @@ impl Ddl<'_> {
         constraint: &Ident,
         domain: &ObjectName,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = fold(constraint);
         let found = match self.find_type(domain)? {
             Found::Type(ty) if matches!(ty.body, TypeBody::Domain(_)) => ty.oid,
@@ -46,7 +46,7 @@ impl Ddl<'_> {
         constraint: &Ident,
         table: &ObjectName,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = fold(constraint);
         let found = self.find(table)?;
         let missing = SqlError::new(

@@ -15,7 +15,7 @@ use crate::access::refused;
 use catalog::{Oid, Relation};
 use grammar::utility::Commented;
 use sqlparser::ast::{CommentObject, ObjectName, ObjectType};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn comment(
@@ -23,7 +23,7 @@ impl Ddl<'_> {
         kind: &CommentObject,
         name: &ObjectName,
         text: Option<&str>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // PostgreSQL removes the comment when the new text is empty.
         let text = text.filter(|text| !text.is_empty()).map(str::to_owned);
         match kind {
@@ -61,7 +61,7 @@ impl Ddl<'_> {
         &mut self,
         object: &Commented,
         text: Option<&str>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // PostgreSQL removes the comment when the new text is empty.
         let text = text.filter(|text| !text.is_empty()).map(str::to_owned);
 
@@ -100,7 +100,7 @@ impl Ddl<'_> {
         kind: ObjectType,
         name: &ObjectName,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let found = self.find(name)?;
         let actual = match &found {
             Relation::Table(_) => ObjectType::Table,
@@ -127,7 +127,7 @@ impl Ddl<'_> {
         table: Oid,
         index: Oid,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // An index is a part of its table's descriptor.
         self.view().need_owner(index)?;
         let old = self.lock_table(table).await?;
@@ -138,16 +138,12 @@ impl Ddl<'_> {
         self.replace_table(&old, new).await.map(|_| ())
     }
 
-    pub(super) async fn set_comment(
-        &mut self,
-        oid: u32,
-        text: Option<String>,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn set_comment(&mut self, oid: u32, text: Option<String>) -> SqlResult<()> {
         self.view().need_owner(oid)?;
         self.write_comment(oid, text).await
     }
 
-    async fn write_comment(&mut self, oid: u32, text: Option<String>) -> Result<(), SqlError> {
+    async fn write_comment(&mut self, oid: u32, text: Option<String>) -> SqlResult<()> {
         let mut new = self.lock(oid).await?;
         let old = new.clone();
         // An empty comment is none.

@@ -5,14 +5,14 @@ use crate::ddl::Ddl;
 use crate::ddl::schema::no_schema;
 use catalog::Role;
 use sqlparser::ast::CommentObject;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn comment_on_extension(
         &mut self,
         name: &str,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let found = self.view().catalog.extension(self.shared.database, name).cloned();
         let found = found.ok_or_else(|| {
             let message = format!("extension \"{name}\" does not exist");
@@ -27,7 +27,7 @@ impl Ddl<'_> {
         kind: &CommentObject,
         name: &str,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
         let found = match kind {
             CommentObject::Schema => {
@@ -61,7 +61,7 @@ impl Ddl<'_> {
         self.set_comment(found, text).await
     }
 
-    async fn comment_on_role(&mut self, role: &Role, text: Option<String>) -> Result<(), SqlError> {
+    async fn comment_on_role(&mut self, role: &Role, text: Option<String>) -> SqlResult<()> {
         // CREATEROLE is not enough for changes to a superuser.
         if role.is_superuser && !self.view().is_superuser {
             return Err(refused("must be superuser"));

@@ -8,7 +8,7 @@ use catalog::{Index, Table};
 use sqlparser::ast::TableConstraint;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// ALTER TABLE … ADD CONSTRAINT: the descriptor, then the rows that are there.
@@ -17,7 +17,7 @@ impl Ddl<'_> {
         oid: catalog::Oid,
         constraint: &TableConstraint,
         not_valid: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Rows that are written during the check would escape it.
         self.fence(oid).await?;
         let old = self.lock_table(oid).await?;
@@ -60,7 +60,7 @@ impl Ddl<'_> {
         mut table: Table,
         constraint: &TableConstraint,
         not_valid: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if let TableConstraint::Exclude(_) = constraint {
             return self.exclude_rows(old, table).await;
         }
@@ -95,7 +95,7 @@ impl Ddl<'_> {
         table: Table,
         constraint: &TableConstraint,
         not_valid: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match constraint {
             TableConstraint::Check(_) if !not_valid => {
                 // The checks are sorted by name, so the new one can be anywhere in the list.
@@ -118,7 +118,7 @@ impl Ddl<'_> {
         &mut self,
         old: &Table,
         new: &Arc<Table>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The copy for a partition is checked with the key that it was made from.
         let is_new = |key: &&catalog::ForeignKey| {
             key.parent == 0 && !old.foreign_keys.iter().any(|known| known.oid == key.oid)

@@ -5,7 +5,7 @@ use crate::ddl::columns::has_constraint;
 use crate::depend::{Address, CONSTRAINT};
 use catalog::{Check, ForeignKey, Table, TableLock};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// ALTER CONSTRAINT: when a foreign key is checked. `modes`: DEFERRABLE, INITIALLY DEFERRED.
@@ -14,7 +14,7 @@ impl Ddl<'_> {
         table: catalog::Oid,
         name: &str,
         modes: (bool, bool),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(table).await?;
         let Some(key) = old.foreign_keys.iter().find(|key| key.name == name) else {
             return Err(no_foreign_key(&old, name));
@@ -54,7 +54,7 @@ impl Ddl<'_> {
         &mut self,
         oid: catalog::Oid,
         name: &str,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Rows that are written meanwhile are held to the constraint already.
         self.fence_as(oid, TableLock::ShareUpdateExclusive).await?;
         let table = self.lock_table(oid).await?;
@@ -88,11 +88,7 @@ impl Ddl<'_> {
     }
 
     /// VALIDATE CONSTRAINT for a CHECK.
-    async fn validate_with_children(
-        &mut self,
-        table: &Arc<Table>,
-        check: &Check,
-    ) -> Result<(), SqlError> {
+    async fn validate_with_children(&mut self, table: &Arc<Table>, check: &Check) -> SqlResult<()> {
         let name = &check.name;
 
         // PostgreSQL lets a statement validate a constraint twice.
@@ -118,7 +114,7 @@ impl Ddl<'_> {
         name: &str,
         if_exists: bool,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let known = self.lock_table(oid).await?;
         if !has_constraint(&known, name) {
             let message =

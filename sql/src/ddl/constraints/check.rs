@@ -9,14 +9,14 @@ use catalog::{Check, Table};
 use query::bind::Stored;
 use sqlparser::ast::CheckConstraint;
 use std::sync::Arc;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn add_check(
         &mut self,
         table: &mut Table,
         check: &CheckConstraint,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if check.no_inherit && table.is_partitioned() {
             return Err(never_inherited(table));
         }
@@ -73,10 +73,7 @@ pub(in crate::ddl) fn never_inherited(table: &Table) -> SqlError {
 
 impl Ddl<'_> {
     /// The rows that are there satisfy all checks of the table.
-    pub(in crate::ddl) async fn validate_checks(
-        &mut self,
-        table: &Arc<Table>,
-    ) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn validate_checks(&mut self, table: &Arc<Table>) -> SqlResult<()> {
         for check in &table.checks {
             self.validate_check(table, Some(check)).await?;
         }
@@ -87,7 +84,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Arc<Table>,
         check: Option<&catalog::Check>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(check) = check else { return Ok(()) };
         let name = self.view().display_name(table.oid);
 

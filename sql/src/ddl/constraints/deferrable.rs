@@ -6,7 +6,7 @@ use crate::ddl::rename::quoted_names;
 use crate::ddl::rewrite::contains_nulls;
 use catalog::{Index, Table};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// A unique key whose index does not find duplicates: the rows that are there are asked.
@@ -15,7 +15,7 @@ impl Ddl<'_> {
         old: &Arc<Table>,
         table: Table,
         index: &Index,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // An index of such a key does not refuse duplicates, so a query looks for them.
         let columns: Vec<_> = index.columns.iter().map(|key| key.column).collect();
         let names = quoted_names(&table, &columns);
@@ -44,7 +44,7 @@ impl Ddl<'_> {
         rows: &str,
         names: &[String],
         index: &Index,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let shown: Vec<String> = names.iter().map(|name| format!("{name}::text")).collect();
 
         // Only with NULLS NOT DISTINCT can rows with NULL be duplicates.

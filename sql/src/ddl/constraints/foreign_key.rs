@@ -13,14 +13,14 @@ use sqlparser::ast::{
     ConstraintReferenceMatchKind, ForeignKeyConstraint, ObjectName, ReferentialAction,
 };
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn add_foreign_key(
         &mut self,
         table: &mut Table,
         key: &ForeignKeyConstraint,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let columns = fold_all(&key.columns);
         let own = referring_columns(table, &columns)?;
 
@@ -69,11 +69,7 @@ impl Ddl<'_> {
     }
 
     /// The table that a foreign key names, and whether it is the new table itself.
-    fn referenced_table(
-        &mut self,
-        table: &Table,
-        name: &ObjectName,
-    ) -> Result<(Table, bool), SqlError> {
+    fn referenced_table(&mut self, table: &Table, name: &ObjectName) -> SqlResult<(Table, bool)> {
         let (schema, plain) = self.qualified(name)?;
 
         // A new table is not in the catalog yet: a key to the table itself refers to what is built
@@ -88,10 +84,7 @@ impl Ddl<'_> {
     }
 
     /// The table that a foreign key refers to.
-    pub(in crate::ddl) fn find_referenced(
-        &mut self,
-        name: &ObjectName,
-    ) -> Result<Arc<Table>, SqlError> {
+    pub(in crate::ddl) fn find_referenced(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
         self.find_table(name).map_err(|error| match error.code == sqlstate::WRONG_OBJECT_TYPE {
             true => {
                 let message = format!("referenced relation \"{}\" is not a table", simple(name));
@@ -103,7 +96,7 @@ impl Ddl<'_> {
 }
 
 /// The columns of a foreign key in its own table.
-fn referring_columns(table: &Table, names: &[String]) -> Result<Vec<Column>, SqlError> {
+fn referring_columns(table: &Table, names: &[String]) -> SqlResult<Vec<Column>> {
     names
         .iter()
         .map(|name| table.column_named(name).cloned().ok_or_else(|| missing_key_column_fk(name)))
@@ -111,7 +104,7 @@ fn referring_columns(table: &Table, names: &[String]) -> Result<Vec<Column>, Sql
 }
 
 /// A foreign key refers to rows that last as long as its own.
-fn check_kept_alike(table: &Table, parent: &Table) -> Result<(), SqlError> {
+fn check_kept_alike(table: &Table, parent: &Table) -> SqlResult<()> {
     let rank = |table: &Table| match (table.kind, table.is_unlogged) {
         (TableKind::Temporary, _) => 2,
         (_, true) => 1,
@@ -133,7 +126,7 @@ fn set_columns(
     key: &ForeignKeyConstraint,
     own: &[Column],
     table: &Table,
-) -> Result<Vec<catalog::ColumnId>, SqlError> {
+) -> SqlResult<Vec<catalog::ColumnId>> {
     if sets_on_update(key) {
         return Err(no_list_on_update(key));
     }
@@ -185,7 +178,7 @@ pub(super) fn missing_key_column_fk(name: &str) -> SqlError {
 }
 
 /// No action may write to a generated column.
-fn check_generated(key: &ForeignKeyConstraint, own: &[Column]) -> Result<(), SqlError> {
+fn check_generated(key: &ForeignKeyConstraint, own: &[Column]) -> SqlResult<()> {
     use ForeignKeyAction::{Cascade, SetDefault, SetNull};
 
     let event = match (action(key.on_update.as_ref()), action(key.on_delete.as_ref())) {

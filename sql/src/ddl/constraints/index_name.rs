@@ -8,7 +8,7 @@ use catalog::{ColumnId, IndexColumn, Table};
 use query::bind::output_name;
 use sqlparser::ast::Ident;
 use std::collections::BTreeSet;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// The name of an index, given or chosen.
@@ -19,7 +19,7 @@ impl Ddl<'_> {
         columns: &[String],
         label: &str,
         taken: &mut BTreeSet<String>,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         let view = self.view();
         let name = match given {
             Some(ident) => self.given_index_name(table, fold(ident), label, taken)?,
@@ -42,7 +42,7 @@ impl Ddl<'_> {
         name: String,
         label: &str,
         taken: &BTreeSet<String>,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         // Constraints of the same statement are not in the catalog yet; their names are in
         // `taken`.
         if self.view().catalog.relation(table.schema, &name).is_some() || taken.contains(&name) {

@@ -4,7 +4,7 @@ use super::key_columns::require_values;
 use crate::ddl::Ddl;
 use base::layout::PRIMARY_INDEX;
 use catalog::{Index, IndexColumn, IndexMethod, Table};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// What the parser says of an index or a unique constraint.
 #[derive(Default)]
@@ -34,7 +34,7 @@ impl Ddl<'_> {
         name: String,
         columns: Vec<IndexColumn>,
         include: Vec<catalog::ColumnId>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // PRIMARY KEY implies NOT NULL.
         require_values(table, &columns);
 
@@ -74,7 +74,7 @@ impl Ddl<'_> {
         &mut self,
         table: &mut Table,
         plan: IndexPlan,
-    ) -> Result<u16, SqlError> {
+    ) -> SqlResult<u16> {
         let oid = self.new_oid().await?;
 
         // PostgreSQL lists a constraint and its index as two objects.
@@ -110,7 +110,7 @@ impl Ddl<'_> {
     }
 
     /// A number that no other index of the table ever had, those of rolled back DDL included.
-    async fn index_number(&self, table: &Table) -> Result<u16, SqlError> {
+    async fn index_number(&self, table: &Table) -> SqlResult<u16> {
         let is_new = self.view.catalog.table(table.oid).is_none();
         // Its first indexes are made with it. Later ones get new numbers even if the table is of this transaction:
         // ROLLBACK TO may undo an index whose entries are written already.

@@ -13,7 +13,7 @@ use sqlparser::ast::{
     Expr, IndexOption, NullsDistinctOption, PrimaryKeyConstraint, UniqueConstraint,
 };
 use std::collections::BTreeSet;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// PRIMARY KEY.
@@ -22,7 +22,7 @@ impl Ddl<'_> {
         table: &mut Table,
         key: &PrimaryKeyConstraint,
         taken: &mut BTreeSet<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let place = |e| self.place_constraint(e, &key.columns, "PRIMARY");
         let columns = self.key_columns(table, &key.columns, KeyKind::Primary).map_err(place)?;
         if table.indexes.iter().any(|index| index.is_primary) {
@@ -68,7 +68,7 @@ impl Ddl<'_> {
         table: &mut Table,
         unique: &UniqueConstraint,
         taken: &mut BTreeSet<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let place = |e| self.place_constraint(e, &unique.columns, "UNIQUE");
         let columns = self.key_columns(table, &unique.columns, KeyKind::Unique).map_err(place)?;
         check_covers_partition_key(table, &columns, "UNIQUE")?;
@@ -119,7 +119,7 @@ pub(in crate::ddl) fn second_key(table: &Table) -> SqlError {
 }
 
 /// `WITH (fillfactor = 70)` behind PRIMARY KEY and UNIQUE.
-fn index_parameters(given: &[IndexOption]) -> Result<Vec<String>, SqlError> {
+fn index_parameters(given: &[IndexOption]) -> SqlResult<Vec<String>> {
     let (given, mut options) = (node::storage_options_of_key(given), Vec::new());
     storage_options::set_of_index(&mut options, &given, IndexMethod::Btree)?;
     Ok(options)

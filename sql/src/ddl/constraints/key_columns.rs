@@ -6,7 +6,7 @@ use crate::ddl::index::direction_of;
 use crate::session::names::fold;
 use catalog::{IndexColumn, IndexMethod, Table};
 use sqlparser::ast::{Expr, Ident};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Most columns of a key.
 pub(in crate::ddl) const KEY_COLUMNS_MAX: usize = 32;
@@ -37,7 +37,7 @@ impl Ddl<'_> {
         table: &Table,
         columns: &[sqlparser::ast::IndexColumn],
         kind: KeyKind,
-    ) -> Result<Vec<IndexColumn>, SqlError> {
+    ) -> SqlResult<Vec<IndexColumn>> {
         if columns.len() > KEY_COLUMNS_MAX {
             return Err(too_many_columns());
         }
@@ -70,7 +70,7 @@ impl Ddl<'_> {
 pub(in crate::ddl) fn include_columns(
     table: &Table,
     idents: &[Ident],
-) -> Result<Vec<catalog::ColumnId>, SqlError> {
+) -> SqlResult<Vec<catalog::ColumnId>> {
     idents
         .iter()
         .map(|ident| {

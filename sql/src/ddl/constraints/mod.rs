@@ -33,7 +33,7 @@ use super::Ddl;
 use catalog::Table;
 use sqlparser::ast::{ConstraintCharacteristics, DeferrableInitial, TableConstraint};
 use std::collections::BTreeSet;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Adds constraints to a table that is not in use yet; checks no rows.
@@ -42,7 +42,7 @@ impl Ddl<'_> {
         table: &mut Table,
         constraints: &[TableConstraint],
         taken: &mut BTreeSet<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The primary key comes first: it is what foreign keys to the table itself refer to.
         let (first, rest): (Vec<_>, Vec<_>) =
             constraints.iter().partition(|c| matches!(c, TableConstraint::PrimaryKey(_)));
@@ -58,7 +58,7 @@ impl Ddl<'_> {
         table: &mut Table,
         constraint: &TableConstraint,
         taken: &mut BTreeSet<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         check_modes(constraint)?;
         match constraint {
             TableConstraint::PrimaryKey(key) => self.add_primary(table, key, taken).await,
@@ -79,7 +79,7 @@ pub(super) fn modes(characteristics: Option<&ConstraintCharacteristics>) -> (boo
 }
 
 /// A constraint that is checked later has to be DEFERRABLE.
-fn check_modes(constraint: &TableConstraint) -> Result<(), SqlError> {
+fn check_modes(constraint: &TableConstraint) -> SqlResult<()> {
     let characteristics = match constraint {
         TableConstraint::PrimaryKey(key) => key.characteristics.as_ref(),
         TableConstraint::Unique(key) => key.characteristics.as_ref(),

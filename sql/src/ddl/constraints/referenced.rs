@@ -5,12 +5,12 @@ use crate::session::names::fold;
 use catalog::{Column, Index, Table};
 use sqlparser::ast::Ident;
 use types::cast::CastContext;
-use types::{Oid, SqlError, SqlType, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
 
 pub(super) fn referenced_columns(
     parent: &Table,
     named: &[Ident],
-) -> Result<Vec<catalog::ColumnId>, SqlError> {
+) -> SqlResult<Vec<catalog::ColumnId>> {
     if named.is_empty() {
         return primary_key_of(parent);
     }
@@ -29,7 +29,7 @@ pub(super) fn referenced_columns(
 }
 
 /// A foreign key needs a key that keeps the referenced columns unique.
-fn check_has_key(parent: &Table, ids: &[catalog::ColumnId]) -> Result<(), SqlError> {
+fn check_has_key(parent: &Table, ids: &[catalog::ColumnId]) -> SqlResult<()> {
     // The order of the columns does not matter.
     let covers = |index: &&Index| {
         index.promises_unique()
@@ -57,7 +57,7 @@ fn check_has_key(parent: &Table, ids: &[catalog::ColumnId]) -> Result<(), SqlErr
 }
 
 /// What a foreign key without a list of columns refers to.
-fn primary_key_of(parent: &Table) -> Result<Vec<catalog::ColumnId>, SqlError> {
+fn primary_key_of(parent: &Table) -> SqlResult<Vec<catalog::ColumnId>> {
     let key = parent.indexes.iter().find(|index| index.is_primary).ok_or_else(|| {
         SqlError::new(
             sqlstate::UNDEFINED_OBJECT,
@@ -85,7 +85,7 @@ pub(in crate::ddl) fn check_key_types(
     own: &[Column],
     parent: &Table,
     referenced: &[catalog::ColumnId],
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     if own.len() != referenced.len() {
         return Err(SqlError::new(
             sqlstate::INVALID_FOREIGN_KEY,

@@ -6,7 +6,7 @@ use crate::ddl::rename::quoted_names;
 use crate::session::view::SessionView;
 use catalog::{ForeignKey, Table};
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Every row that is there has its parent row.
@@ -14,7 +14,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Arc<Table>,
         key: &catalog::ForeignKey,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
         let Some(parent) = view.catalog.table(key.references).cloned() else { return Ok(()) };
         let own = quoted_names(table, &key.columns);
@@ -36,7 +36,7 @@ impl Ddl<'_> {
         table: &Arc<Table>,
         key: &catalog::ForeignKey,
         columns: &[String],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // With `MATCH FULL (a, b)` the key (1, NULL) is an error; (NULL, NULL) refers to nothing.
         let is_null: Vec<String> = columns.iter().map(|name| format!("{name} IS NULL")).collect();
         let sql = format!(

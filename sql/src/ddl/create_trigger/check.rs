@@ -2,10 +2,10 @@
 
 use catalog::Relation;
 use grammar::utility::trigger::{CreateTrigger, Event, Timing};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Which triggers a relation may have.
-pub(super) fn check_relation(relation: &Relation, create: &CreateTrigger) -> Result<(), SqlError> {
+pub(super) fn check_relation(relation: &Relation, create: &CreateTrigger) -> SqlResult<()> {
     let name = relation.name();
     let is_instead = create.timing == Timing::InsteadOf;
     let (message, detail) = match relation {
@@ -46,7 +46,7 @@ pub(super) fn check_relation(relation: &Relation, create: &CreateTrigger) -> Res
 }
 
 /// Transition tables hold the rows of one table, of which a trigger for rows of a family would not know it.
-pub(super) fn check_family(relation: &Relation, create: &CreateTrigger) -> Result<(), SqlError> {
+pub(super) fn check_family(relation: &Relation, create: &CreateTrigger) -> SqlResult<()> {
     let Relation::Table(table) = relation else { return Ok(()) };
     if !create.is_for_rows || create.tables.is_empty() {
         return Ok(());
@@ -66,7 +66,7 @@ pub(super) fn check_family(relation: &Relation, create: &CreateTrigger) -> Resul
 }
 
 /// What cannot stand together in one trigger.
-pub(super) fn check_form(create: &CreateTrigger) -> Result<(), SqlError> {
+pub(super) fn check_form(create: &CreateTrigger) -> SqlResult<()> {
     let has_columns =
         create.events.iter().any(|event| matches!(event, Event::Update(c) if !c.is_empty()));
     let is_instead = create.timing == Timing::InsteadOf;
@@ -98,7 +98,7 @@ pub(super) fn check_form(create: &CreateTrigger) -> Result<(), SqlError> {
 }
 
 /// REFERENCING.
-fn check_transitions(create: &CreateTrigger, has_columns: bool) -> Result<(), SqlError> {
+fn check_transitions(create: &CreateTrigger, has_columns: bool) -> SqlResult<()> {
     if create.tables.is_empty() {
         return Ok(());
     }
@@ -138,7 +138,7 @@ fn check_transitions(create: &CreateTrigger, has_columns: bool) -> Result<(), Sq
 }
 
 /// OLD TABLE and NEW TABLE stand once each, for events that have such rows.
-fn check_table_kinds(create: &CreateTrigger) -> Result<(), SqlError> {
+fn check_table_kinds(create: &CreateTrigger) -> SqlResult<()> {
     let invalid = sqlstate::INVALID_OBJECT_DEFINITION;
     for is_new in [true, false] {
         // An INSERT has no old rows, and a DELETE has no new ones.

@@ -19,11 +19,11 @@ use grammar::utility::trigger::CreateTrigger;
 use query::bind::{self, BindContext};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 use written::written_trigger;
 
 impl Ddl<'_> {
-    pub(super) async fn create_trigger(&mut self, create: &CreateTrigger) -> Result<(), SqlError> {
+    pub(super) async fn create_trigger(&mut self, create: &CreateTrigger) -> SqlResult<()> {
         let relation = self.find(&create.table)?;
         check_relation(&relation, create)?;
         self.view().need_of(relation.oid(), right::TRIGGER)?;
@@ -66,11 +66,7 @@ impl Ddl<'_> {
     }
 
     /// The OID of the new trigger: that of the one it replaces, or a new one.
-    async fn trigger_oid(
-        &mut self,
-        create: &CreateTrigger,
-        relation: &Relation,
-    ) -> Result<Oid, SqlError> {
+    async fn trigger_oid(&mut self, create: &CreateTrigger, relation: &Relation) -> SqlResult<Oid> {
         let name = fold(&create.name);
         let existing = Trigger::list(relation).iter().find(|known| known.name == name);
 
@@ -98,7 +94,7 @@ impl Ddl<'_> {
     }
 
     /// The function that a trigger runs.
-    fn trigger_function(&mut self, name: &ObjectName) -> Result<Oid, SqlError> {
+    fn trigger_function(&mut self, name: &ObjectName) -> SqlResult<Oid> {
         // The function has no parameters: a trigger passes its arguments in TG_ARGV.
         let wanted = FunctionName { name: name.clone(), parameters: Some(Vec::new()) };
         let found = self.function_named(RoutineKind::Function, &wanted);
@@ -135,7 +131,7 @@ impl Ddl<'_> {
         create: &CreateTrigger,
         table: Option<&Arc<Table>>,
         trigger: &Trigger,
-    ) -> Result<Option<String>, SqlError> {
+    ) -> SqlResult<Option<String>> {
         let (Some(condition), Some(table)) = (&create.condition, table) else {
             return Ok(None);
         };

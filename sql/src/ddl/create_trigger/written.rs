@@ -4,13 +4,10 @@ use crate::session::names::fold;
 use catalog::{Table, Trigger, TriggerTiming};
 use grammar::utility::trigger::{CreateTrigger, Event, Timing, TransitionTable};
 use sqlparser::ast::Ident;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// What the statement says of the trigger itself: when it runs, and the names that it knows.
-pub(super) fn written_trigger(
-    create: &CreateTrigger,
-    table: Option<&Table>,
-) -> Result<Trigger, SqlError> {
+pub(super) fn written_trigger(create: &CreateTrigger, table: Option<&Table>) -> SqlResult<Trigger> {
     let mut trigger = Trigger {
         name: fold(&create.name),
         timing: match create.timing {
@@ -35,7 +32,7 @@ fn set_events(
     trigger: &mut Trigger,
     create: &CreateTrigger,
     table: Option<&Table>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // `BEFORE INSERT OR UPDATE`: each event may be named once.
     for event in &create.events {
         let place = match event {
@@ -59,7 +56,7 @@ fn set_events(
     Ok(())
 }
 
-fn name_tables(trigger: &mut Trigger, tables: &[TransitionTable]) -> Result<(), SqlError> {
+fn name_tables(trigger: &mut Trigger, tables: &[TransitionTable]) -> SqlResult<()> {
     for table in tables {
         let place = if table.is_new { &mut trigger.new_table } else { &mut trigger.old_table };
         *place = Some(fold(&table.name));
@@ -74,7 +71,7 @@ fn name_tables(trigger: &mut Trigger, tables: &[TransitionTable]) -> Result<(), 
 }
 
 /// UPDATE OF.
-fn assigned_columns(table: &Table, names: &[Ident]) -> Result<Vec<catalog::ColumnId>, SqlError> {
+fn assigned_columns(table: &Table, names: &[Ident]) -> SqlResult<Vec<catalog::ColumnId>> {
     let mut columns = Vec::with_capacity(names.len());
     for ident in names {
         let name = fold(ident);

@@ -8,10 +8,10 @@ use crate::session::names::fold;
 use catalog::{Descriptor, NameKind, Type, TypeBody};
 use sqlparser::ast::{AlterType, AlterTypeAddValue, AlterTypeOperation, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(in crate::ddl) async fn alter_type(&mut self, alter: &AlterType) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn alter_type(&mut self, alter: &AlterType) -> SqlResult<()> {
         match &alter.operation {
             AlterTypeOperation::Rename(rename) => {
                 let ty = self.own_type(&alter.name)?;
@@ -34,11 +34,7 @@ impl Ddl<'_> {
         }
     }
 
-    async fn add_value(
-        &mut self,
-        name: &ObjectName,
-        add: &AlterTypeAddValue,
-    ) -> Result<(), SqlError> {
+    async fn add_value(&mut self, name: &ObjectName, add: &AlterTypeAddValue) -> SqlResult<()> {
         let ty = self.enum_type(name)?;
 
         // All nodes have to know the label before a value can have it.
@@ -65,7 +61,7 @@ impl Ddl<'_> {
     }
 
     /// A type that ALTER TYPE can change.
-    pub(in crate::ddl) fn own_type(&mut self, name: &ObjectName) -> Result<Arc<Type>, SqlError> {
+    pub(in crate::ddl) fn own_type(&mut self, name: &ObjectName) -> SqlResult<Arc<Type>> {
         let wrong = |message| SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
         match self.find_type(name)? {
             Found::Type(ty) => {
@@ -84,7 +80,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn enum_type(&mut self, name: &ObjectName) -> Result<Arc<Type>, SqlError> {
+    fn enum_type(&mut self, name: &ObjectName) -> SqlResult<Arc<Type>> {
         let shown = match self.find_type(name)? {
             Found::Type(ty) if matches!(ty.body, TypeBody::Enum(_)) => {
                 self.view().need_owner(ty.oid)?;
@@ -100,8 +96,8 @@ impl Ddl<'_> {
     pub(in crate::ddl) async fn change_type(
         &mut self,
         ty: &Type,
-        change: impl FnOnce(&mut Type) -> Result<(), SqlError>,
-    ) -> Result<(), SqlError> {
+        change: impl FnOnce(&mut Type) -> SqlResult<()>,
+    ) -> SqlResult<()> {
         let old = self.lock(ty.oid).await?;
         let Descriptor::Type(found) = &old else {
             return Err(SqlError::internal(format!("\"{}\" is not a type", ty.name)));
@@ -116,11 +112,7 @@ impl Ddl<'_> {
         self.replace(&old, new.into()).await
     }
 
-    pub(in crate::ddl) async fn rename_type(
-        &mut self,
-        ty: &Type,
-        name: String,
-    ) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn rename_type(&mut self, ty: &Type, name: String) -> SqlResult<()> {
         if self.view().catalog.named(NameKind::Type, ty.schema, &name).is_some() {
             return Err(name_taken(NameKind::Type, &name));
         }

@@ -12,7 +12,7 @@ use crate::session::errors;
 use catalog::{CatalogChanges, Descriptor, Type, TypeBody, changes, store};
 use sqlparser::ast::AlterTypeAddValue;
 use txn::Isolation;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// Announces a label. A transaction that has changed the type before holds its lock, and one with a
@@ -21,7 +21,7 @@ impl Ddl<'_> {
         &mut self,
         ty: &Type,
         add: &AlterTypeAddValue,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let has_snapshot = self.tx.txn.isolation() != Isolation::ReadCommitted;
         if has_snapshot || self.tx.changes.has_changed(ty.oid) {
             return Ok(());

@@ -9,7 +9,7 @@ use crate::session::names::fold;
 use catalog::{CompositeBody, Descriptor, NameKind, Type, TypeBody};
 use grammar::utility::TypeChange;
 use sqlparser::ast::{DataType, Ident, ObjectName};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn change_attributes(
@@ -17,7 +17,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         changes: &[TypeChange],
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The fields are columns of a relation, and errors name that.
         let is_move = matches!(changes, [TypeChange::SetSchema(_)]);
         if let Err(error) = self.find_type(name)
@@ -48,7 +48,7 @@ impl Ddl<'_> {
         ty: &Type,
         change: &TypeChange,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.check_typed_tables(ty, cascade)?;
         if let TypeChange::DropAttribute { name, .. } = change {
             let (row, name) = ((ty.oid, Address::new(TYPE, ty.oid)), fold(name));
@@ -63,7 +63,7 @@ impl Ddl<'_> {
         self.check_users_hold(ty, &broken)
     }
 
-    async fn change_attribute(&mut self, ty: &Type, change: &TypeChange) -> Result<(), SqlError> {
+    async fn change_attribute(&mut self, ty: &Type, change: &TypeChange) -> SqlResult<()> {
         // As earlier changes have left it, of this statement and of other sessions.
         let locked = self.lock(ty.oid).await?;
         let body = match &locked {
@@ -113,7 +113,7 @@ impl Ddl<'_> {
         body: &mut CompositeBody,
         name: &str,
         if_exists: bool,
-    ) -> Result<bool, SqlError> {
+    ) -> SqlResult<bool> {
         match position(body, name) {
             Some(at) => {
                 body.attributes.remove(at);
@@ -139,7 +139,7 @@ impl Ddl<'_> {
         body: &mut CompositeBody,
         name: &Ident,
         data_type: &DataType,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let taken = body.attributes.iter().any(|known| known.name == fold(name));
         if taken {
             let (column, relation) = (fold(name), &ty.name);
@@ -161,7 +161,7 @@ impl Ddl<'_> {
         body: &mut CompositeBody,
         from: &str,
         to: String,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // PostgreSQL's error for RENAME names no relation.
         let at = position(body, from).ok_or_else(|| missing(from, None))?;
         if position(body, &to).is_some() {
@@ -179,7 +179,7 @@ impl Ddl<'_> {
         &mut self,
         ty: &Type,
         number: i16,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.change_type(ty, |ty| {
             if let TypeBody::Composite(body) = &mut ty.body {
                 body.attributes.retain(|field| i64::from(field.number) != i64::from(number));
@@ -190,7 +190,7 @@ impl Ddl<'_> {
     }
 
     /// Values that tables hold cannot get another form.
-    fn check_not_stored(&mut self, ty: &Type) -> Result<(), SqlError> {
+    fn check_not_stored(&mut self, ty: &Type) -> SqlResult<()> {
         let view = self.view();
         for table in view.catalog.tables() {
             if let Some(column) =
@@ -206,7 +206,7 @@ impl Ddl<'_> {
     }
 
     /// SET SCHEMA.
-    pub(super) async fn move_type(&mut self, ty: &Type, schema: &str) -> Result<(), SqlError> {
+    pub(super) async fn move_type(&mut self, ty: &Type, schema: &str) -> SqlResult<()> {
         let schema = self.new_schema_of(ty.schema, schema)?;
         if schema == ty.schema {
             return Ok(());

@@ -10,7 +10,7 @@ use catalog::{BaseBody, Descriptor, Oid, Type, TypeBody};
 use grammar::utility::aggregate::AggregateValue;
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{Severity, SqlError, TypeInfo, oid, sqlstate};
+use types::{Severity, SqlError, SqlResult, TypeInfo, oid, sqlstate};
 
 /// What the statement says.
 #[derive(Default)]
@@ -35,7 +35,7 @@ impl Ddl<'_> {
         &mut self,
         name: &ObjectName,
         options: &[(Ident, AggregateValue)],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // PostgreSQL gives raw bytes to the functions of a base type, so a wrong one can crash it.
         if !self.view().is_superuser {
             let message = "must be superuser to create a base type";
@@ -66,10 +66,7 @@ impl Ddl<'_> {
         self.replace(&old, Descriptor::Type(Arc::new(new))).await
     }
 
-    fn said_of_type<'a>(
-        &self,
-        options: &'a [(Ident, AggregateValue)],
-    ) -> Result<Said<'a>, SqlError> {
+    fn said_of_type<'a>(&self, options: &'a [(Ident, AggregateValue)]) -> SqlResult<Said<'a>> {
         let mut out = Said::default();
         let mut seen: Vec<String> = Vec::new();
         for (option, value) in options {
@@ -114,7 +111,7 @@ impl Ddl<'_> {
         Ok(out)
     }
 
-    fn base_body(&mut self, ty: Oid, said: &Said<'_>) -> Result<BaseBody, SqlError> {
+    fn base_body(&mut self, ty: Oid, said: &Said<'_>) -> SqlResult<BaseBody> {
         // PostgreSQL's values for what the statement leaves out.
         let mut body = BaseBody {
             len: -1,
@@ -143,7 +140,7 @@ impl Ddl<'_> {
     }
 
     /// The functions that read and write the values: as texts, then as bytes.
-    fn io_functions(&mut self, ty: Oid, said: &Said<'_>) -> Result<[Oid; 4], SqlError> {
+    fn io_functions(&mut self, ty: Oid, said: &Said<'_>) -> SqlResult<[Oid; 4]> {
         let [input, output, receive, send] = said.functions;
         let input = input.ok_or_else(|| invalid("type input function must be specified"))?;
         let output = output.ok_or_else(|| invalid("type output function must be specified"))?;
@@ -169,7 +166,7 @@ impl Ddl<'_> {
     }
 
     /// The type that LIKE names.
-    fn like_of(&mut self, said: &Said<'_>) -> Result<Option<&'static TypeInfo>, SqlError> {
+    fn like_of(&mut self, said: &Said<'_>) -> SqlResult<Option<&'static TypeInfo>> {
         let Some(ty) = said.like.and_then(|like| like.ty.as_ref()) else { return Ok(None) };
         let like = query::bind::data_type(ty, &*self.view())?;
         Ok(types::type_by_oid(like.oid))
@@ -182,7 +179,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         arguments: &[Vec<Oid>],
         returns: Oid,
-    ) -> Result<Oid, SqlError> {
+    ) -> SqlResult<Oid> {
         let mut missing = None;
         for arguments in arguments {
             match self.function_of(name, arguments) {
@@ -202,7 +199,7 @@ impl Ddl<'_> {
     }
 
     /// The built-in type whose values an input function reads.
-    fn code_of_input(&mut self, input: Oid) -> Result<Oid, SqlError> {
+    fn code_of_input(&mut self, input: Oid) -> SqlResult<Oid> {
         let view = self.view();
 
         // With `AS 'textin' LANGUAGE internal` the new type shares the code of `text`.

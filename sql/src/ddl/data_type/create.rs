@@ -8,14 +8,14 @@ use catalog::{Attribute, BaseBody, CompositeBody, Header, NameKind, Oid, Type, T
 use sqlparser::ast::{
     Ident, ObjectName, UserDefinedTypeCompositeAttributeDef, UserDefinedTypeRepresentation,
 };
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn create_type(
         &mut self,
         name: &ObjectName,
         representation: Option<&UserDefinedTypeRepresentation>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (schema, name) = self.schema_for(name, false).await?;
         if self.view().catalog.named(NameKind::Type, schema.oid, &name).is_some() {
             return Err(name_taken(NameKind::Type, &name));
@@ -47,7 +47,7 @@ impl Ddl<'_> {
         schema: Oid,
         name: &str,
         body: TypeBody,
-    ) -> Result<Oid, SqlError> {
+    ) -> SqlResult<Oid> {
         let oid = self.new_oid().await?;
         let created = Type {
             header: Header::new(oid, schema, name),
@@ -80,7 +80,7 @@ impl Ddl<'_> {
     fn composite_body(
         &mut self,
         attributes: &[UserDefinedTypeCompositeAttributeDef],
-    ) -> Result<CompositeBody, SqlError> {
+    ) -> SqlResult<CompositeBody> {
         let mut body = CompositeBody::default();
         for attribute in attributes {
             self.add_attribute(&mut body, &attribute.name, &attribute.data_type)?;
@@ -94,7 +94,7 @@ impl Ddl<'_> {
         body: &mut CompositeBody,
         name: &Ident,
         data_type: &sqlparser::ast::DataType,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = fold(name);
         if body.attributes.iter().any(|known| known.name == name) {
             let message = format!("column \"{name}\" specified more than once");

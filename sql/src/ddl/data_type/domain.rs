@@ -12,11 +12,11 @@ use query::bind::Stored;
 use sqlparser::ast::{DataType, Expr, ObjectName};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// Runs the command; its tag.
-    pub(in crate::ddl) async fn domain(&mut self, command: &DomainCommand) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn domain(&mut self, command: &DomainCommand) -> SqlResult<()> {
         match command {
             DomainCommand::Create { name, base, parts } => {
                 self.create_domain(name, base, parts).await?;
@@ -34,7 +34,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         base: &DataType,
         parts: &[DomainPart],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (schema, name) = self.schema_for(name, false).await?;
         if self.view().catalog.named(NameKind::Type, schema.oid, &name).is_some() {
             return Err(name_taken(NameKind::Type, &name));
@@ -67,7 +67,7 @@ impl Ddl<'_> {
         body: &mut DomainBody,
         name: &str,
         parts: &[DomainPart],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut is_nullable = false;
         for part in parts {
             match part {
@@ -91,16 +91,12 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn domain_default(&mut self, expr: &Expr, base: SqlType) -> Result<Option<String>, SqlError> {
+    fn domain_default(&mut self, expr: &Expr, base: SqlType) -> SqlResult<Option<String>> {
         self.check_expression(expr, None, Stored::Default, base)?;
         self.default_text(expr, base)
     }
 
-    async fn alter_domain(
-        &mut self,
-        name: &ObjectName,
-        change: &DomainChange,
-    ) -> Result<(), SqlError> {
+    async fn alter_domain(&mut self, name: &ObjectName, change: &DomainChange) -> SqlResult<()> {
         let (ty, body) = self.find_domain(name)?;
 
         match change {
@@ -135,7 +131,7 @@ impl Ddl<'_> {
         ty: &Type,
         body: &DomainBody,
         is_not_null: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The values that are there were written without this rule.
         if is_not_null && !body.is_not_null {
             self.check_columns(ty, "value IS NULL", |table, column| {
@@ -148,7 +144,7 @@ impl Ddl<'_> {
         self.change_domain(ty, |body| body.is_not_null = is_not_null).await
     }
 
-    fn find_domain(&mut self, name: &ObjectName) -> Result<(Arc<Type>, DomainBody), SqlError> {
+    fn find_domain(&mut self, name: &ObjectName) -> SqlResult<(Arc<Type>, DomainBody)> {
         if let Found::Type(ty) = self.find_type(name)?
             && let TypeBody::Domain(body) = &ty.body
         {
@@ -163,7 +159,7 @@ impl Ddl<'_> {
         &mut self,
         ty: &Type,
         change: impl FnOnce(&mut DomainBody),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.change_type(ty, |ty| {
             if let TypeBody::Domain(body) = &mut ty.body {
                 change(body);
@@ -180,7 +176,7 @@ impl Ddl<'_> {
     }
 
     /// Values inside of others are not looked at: arrays, rows and ranges with such values are refused.
-    pub(super) fn check_not_nested(&mut self, ty: &Type) -> Result<(), SqlError> {
+    pub(super) fn check_not_nested(&mut self, ty: &Type) -> SqlResult<()> {
         let is_nested = |column: SqlType| is_made_of(column.oid, ty.oid) && !is_of(column, ty.oid);
         let view = self.view();
         for table in view.catalog.tables() {

@@ -7,7 +7,7 @@ use crate::session::quote;
 use catalog::{DomainBody, DomainCheck, Type};
 use grammar::utility::DomainCondition;
 use query::bind::{self, BindContext, bind_domain_condition};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn add_domain_check(
@@ -15,7 +15,7 @@ impl Ddl<'_> {
         ty: &Type,
         body: &DomainBody,
         check: &DomainCondition,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The type itself changes only after the stored values have been checked.
         let mut with_check = body.clone();
         self.add_domain_condition(&mut with_check, &ty.name, check)?;
@@ -34,7 +34,7 @@ impl Ddl<'_> {
         body: &DomainBody,
         name: &str,
         if_exists: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !body.checks.iter().any(|check| check.name == name) {
             let error = no_constraint(ty, name);
             if if_exists {
@@ -52,7 +52,7 @@ impl Ddl<'_> {
         body: &DomainBody,
         from: &str,
         to: &str,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !body.checks.iter().any(|check| check.name == from) {
             return Err(no_constraint(ty, from));
         }
@@ -74,7 +74,7 @@ impl Ddl<'_> {
         ty: &Type,
         body: &DomainBody,
         name: &str,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let check = body.checks.iter().find(|check| check.name == name);
         let check = check.ok_or_else(|| no_constraint(ty, name))?;
 
@@ -89,7 +89,7 @@ impl Ddl<'_> {
         .await
     }
 
-    async fn check_condition(&mut self, ty: &Type, condition: &str) -> Result<(), SqlError> {
+    async fn check_condition(&mut self, ty: &Type, condition: &str) -> SqlResult<()> {
         self.check_columns(ty, &format!("NOT ({condition})"), |table, column| {
             let message = format!(
                 "column \"{column}\" of table \"{table}\" contains values that violate the new \
@@ -106,7 +106,7 @@ impl Ddl<'_> {
         ty: &Type,
         condition: &str,
         violation: impl Fn(&str, &str) -> SqlError,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.check_not_nested(ty)?;
         for (table, column) in self.columns_of(ty.oid) {
             // No other session may write a value under the old conditions while the rows are read,
@@ -129,7 +129,7 @@ impl Ddl<'_> {
         body: &mut DomainBody,
         domain: &str,
         check: &DomainCondition,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let is_taken = |name: &str| body.checks.iter().any(|check| check.name == name);
         let name = match &check.name {
             Some(name) => fold(name),

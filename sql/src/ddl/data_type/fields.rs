@@ -8,7 +8,7 @@ use crate::session::quote;
 use catalog::{Descriptor, Oid, Table, Type};
 use query::bind::FieldOf;
 use query::bind::notes::spliced;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// A type with fields: its OID, and the address of the type or table whose it is.
 pub(in crate::ddl) type Row = (Oid, Address);
@@ -29,7 +29,7 @@ impl Ddl<'_> {
         name: &str,
         shown: &str,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
         let field = FieldOf { ty, name };
         let mut readers: Vec<Address> = Vec::new();
@@ -60,11 +60,7 @@ impl Ddl<'_> {
 
     /// Fails if a change of the fields has made a text meaningless, for example `ROW(1, 2)::pair` by a third field.
     /// `before`: what [`Ddl::broken_users`] has answered before the change.
-    pub(super) fn check_users_hold(
-        &mut self,
-        ty: &Type,
-        before: &[Descriptor],
-    ) -> Result<(), SqlError> {
+    pub(super) fn check_users_hold(&mut self, ty: &Type, before: &[Descriptor]) -> SqlResult<()> {
         let is_new = |user: &Descriptor| before.iter().all(|known| known.oid() != user.oid());
         let Some(user) = self.broken_users(ty).into_iter().find(is_new) else { return Ok(()) };
 
@@ -83,7 +79,7 @@ impl Ddl<'_> {
         (ty, of): Row,
         from: &str,
         to: &str,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
         let (field, to) = (FieldOf { ty, name: from }, quote::identifier(to));
         for mut user in users_of(&view, of) {

@@ -6,7 +6,7 @@ use catalog::{Oid, Type, TypeBody};
 use query::bind::CatalogView;
 use sqlparser::ast::{DataType, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// What a name of a type stands for.
 pub(in crate::ddl) enum Found {
@@ -18,7 +18,7 @@ pub(in crate::ddl) enum Found {
 
 impl Ddl<'_> {
     /// An existing type.
-    pub(in crate::ddl) fn find_type(&mut self, name: &ObjectName) -> Result<Found, SqlError> {
+    pub(in crate::ddl) fn find_type(&mut self, name: &ObjectName) -> SqlResult<Found> {
         let (schema, simple) = self.qualified(name)?;
         let view = self.view();
         let missing = || {
@@ -51,19 +51,14 @@ impl Ddl<'_> {
     }
 
     /// The type of a part of an object, which the role has to have USAGE on.
-    pub(in crate::ddl) fn part_type(&mut self, written: &DataType) -> Result<SqlType, SqlError> {
+    pub(in crate::ddl) fn part_type(&mut self, written: &DataType) -> SqlResult<SqlType> {
         let view = self.view();
         let ty = query::bind::data_type(written, &*view)?;
         view.need_type(ty.oid)?;
         Ok(ty)
     }
 
-    fn type_to_drop(
-        &mut self,
-        name: &ObjectName,
-        found: Found,
-        domains: bool,
-    ) -> Result<Oid, SqlError> {
+    fn type_to_drop(&mut self, name: &ObjectName, found: Found, domains: bool) -> SqlResult<Oid> {
         match found {
             Found::Type(ty) if domains && !matches!(ty.body, TypeBody::Domain(_)) => {
                 let message = format!("\"{name}\" is not a domain");
@@ -87,7 +82,7 @@ impl Ddl<'_> {
         if_exists: bool,
         cascade: bool,
         domains: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut named = Vec::new();
         for name in names {
             let found = match self.find_type(name) {

@@ -9,11 +9,11 @@ use crate::depend::{Address, TYPE};
 use crate::session::view::SessionView;
 use catalog::{BoundKind, Descriptor, Table, Type, TypeBody};
 use std::sync::Arc;
-use types::{Settings, SqlError, SqlType, text};
+use types::{Settings, SqlResult, SqlType, text};
 
 impl Ddl<'_> {
     /// Makes a name free that a label had before, if one had.
-    pub(super) async fn free_label(&mut self, ty: &Type, name: &str) -> Result<(), SqlError> {
+    pub(super) async fn free_label(&mut self, ty: &Type, name: &str) -> SqlResult<()> {
         if !ty.labels().iter().flat_map(|label| &label.former).any(|former| former == name) {
             return Ok(());
         }
@@ -38,11 +38,7 @@ impl Ddl<'_> {
 }
 
 /// An object whose texts call all labels as these are called now. `name`: the former name that has to go.
-fn with_new_labels(
-    view: &SessionView,
-    object: &Descriptor,
-    name: &str,
-) -> Result<Descriptor, SqlError> {
+fn with_new_labels(view: &SessionView, object: &Descriptor, name: &str) -> SqlResult<Descriptor> {
     let mut object = object.clone();
     for text in texts_of(&mut object) {
         match text.with_new_labels(view) {
@@ -59,7 +55,7 @@ fn with_new_labels(
 }
 
 /// A table also keeps plain values as texts: what older rows have in an added column, and its bounds as a partition.
-fn print_values_anew(view: &SessionView, table: &mut Table) -> Result<(), SqlError> {
+fn print_values_anew(view: &SessionView, table: &mut Table) -> SqlResult<()> {
     for column in table.columns.iter_mut().filter(|column| !column.is_dropped) {
         column.missing.iter_mut().try_for_each(|value| print_anew(value, column.ty))?;
     }
@@ -79,7 +75,7 @@ fn print_values_anew(view: &SessionView, table: &mut Table) -> Result<(), SqlErr
     Ok(())
 }
 
-fn print_anew(value: &mut String, ty: SqlType) -> Result<(), SqlError> {
+fn print_anew(value: &mut String, ty: SqlType) -> SqlResult<()> {
     if types::has_labels(ty.oid) {
         let (ty, settings) = (types::plain_type(ty), Settings::default());
         *value = text::to_string(&text::parse(ty, value, &settings)?, ty, &settings);

@@ -3,10 +3,10 @@
 use crate::session::names::NAME_BYTES_MAX;
 use catalog::{EnumBody, Label};
 use sqlparser::ast::{AlterTypeAddValue, AlterTypeAddValuePosition, Ident};
-use types::{SqlError, first_keys, key_between, sqlstate};
+use types::{SqlError, SqlResult, first_keys, key_between, sqlstate};
 
 /// The labels of a new type.
-pub(super) fn new_body(labels: &[Ident]) -> Result<EnumBody, SqlError> {
+pub(super) fn new_body(labels: &[Ident]) -> SqlResult<EnumBody> {
     let mut body = EnumBody::default();
     for (label, key) in labels.iter().zip(first_keys(labels.len())) {
         check_label(&label.value)?;
@@ -36,7 +36,7 @@ pub(super) fn add_pending(body: &mut EnumBody, wanted: &AlterTypeAddValue) -> bo
 }
 
 /// Adds a label at its place; false when it is there already and that does not matter.
-pub(super) fn add(body: &mut EnumBody, add: &AlterTypeAddValue) -> Result<bool, SqlError> {
+pub(super) fn add(body: &mut EnumBody, add: &AlterTypeAddValue) -> SqlResult<bool> {
     let name = &add.value.value;
     check_label(name)?;
     if position(body, name).is_some() {
@@ -79,7 +79,7 @@ pub(super) fn add(body: &mut EnumBody, add: &AlterTypeAddValue) -> Result<bool, 
 }
 
 /// Gives a label another name.
-pub(super) fn rename(body: &mut EnumBody, from: &str, to: &str) -> Result<(), SqlError> {
+pub(super) fn rename(body: &mut EnumBody, from: &str, to: &str) -> SqlResult<()> {
     check_label(to)?;
 
     // A statement that was rolled back may have left a label of this name behind.
@@ -106,14 +106,14 @@ fn position(body: &EnumBody, name: &str) -> Option<usize> {
     body.labels.iter().position(|label| !label.is_pending && label.name == name)
 }
 
-fn existing(body: &EnumBody, name: &str) -> Result<usize, SqlError> {
+fn existing(body: &EnumBody, name: &str) -> SqlResult<usize> {
     position(body, name).ok_or_else(|| {
         let message = format!("\"{name}\" is not an existing enum label");
         SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
     })
 }
 
-fn check_label(name: &str) -> Result<(), SqlError> {
+fn check_label(name: &str) -> SqlResult<()> {
     if name.len() <= NAME_BYTES_MAX {
         return Ok(());
     }

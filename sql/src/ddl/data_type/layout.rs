@@ -2,10 +2,10 @@
 
 use super::base::{Said, invalid};
 use catalog::BaseBody;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// How values lie in memory; nothing here depends on it but what `pg_type` shows.
-pub(super) fn set_layout(body: &mut BaseBody, said: &Said<'_>) -> Result<(), SqlError> {
+pub(super) fn set_layout(body: &mut BaseBody, said: &Said<'_>) -> SqlResult<()> {
     let wrong = |what: &str, text: &str| {
         let message = format!("{what} \"{text}\" not recognized");
         SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)

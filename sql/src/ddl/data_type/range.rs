@@ -5,7 +5,7 @@ use super::super::collation::collation_of;
 use catalog::{Header, Oid, RangeBody, Type, TypeBody};
 use query::bind;
 use sqlparser::ast::{ObjectName, UserDefinedTypeRangeOption};
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What CREATE TYPE … AS RANGE says.
 struct RangeOptions {
@@ -20,7 +20,7 @@ impl Ddl<'_> {
     async fn range_options(
         &mut self,
         options: &[UserDefinedTypeRangeOption],
-    ) -> Result<RangeOptions, SqlError> {
+    ) -> SqlResult<RangeOptions> {
         let mut subtype = None;
         let mut multirange = None;
         let mut difference = None;
@@ -66,7 +66,7 @@ impl Ddl<'_> {
         schema: Oid,
         name: &str,
         options: &[UserDefinedTypeRangeOption],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let RangeOptions { subtype, multirange: named, difference, collation } =
             self.range_options(options).await?;
 
@@ -92,7 +92,7 @@ impl Ddl<'_> {
     }
 
     /// The function that tells how far apart two values of a range's subtype are.
-    fn difference_of(&mut self, name: &ObjectName, subtype: Oid) -> Result<Oid, SqlError> {
+    fn difference_of(&mut self, name: &ObjectName, subtype: Oid) -> SqlResult<Oid> {
         let (function, returns) = self.function_of(name, &[subtype, subtype])?;
         if returns != oid::FLOAT8 {
             let subtype = types::sql_name(subtype);

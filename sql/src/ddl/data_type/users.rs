@@ -5,7 +5,7 @@ use catalog::{Oid, Table, Type};
 use grammar::utility::TypeChange;
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ColumnDef, DataType, Ident};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     fn typed_tables(&mut self, ty: Oid) -> Vec<Arc<Table>> {
@@ -14,7 +14,7 @@ impl Ddl<'_> {
     }
 
     /// Typed tables change with their type, if CASCADE says so.
-    pub(super) fn check_typed_tables(&mut self, ty: &Type, cascade: bool) -> Result<(), SqlError> {
+    pub(super) fn check_typed_tables(&mut self, ty: &Type, cascade: bool) -> SqlResult<()> {
         if cascade || self.typed_tables(ty.oid).is_empty() {
             return Ok(());
         }
@@ -29,7 +29,7 @@ impl Ddl<'_> {
         &mut self,
         ty: &Type,
         change: &TypeChange,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for table in self.typed_tables(ty.oid) {
             self.keep_writers_out(&table).await?;
 

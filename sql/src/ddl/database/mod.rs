@@ -15,7 +15,7 @@ use grammar::utility::DatabaseOption;
 use options::{set_option, with_options};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_database(
@@ -23,7 +23,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         if_not_exists: bool,
         options: &[DatabaseOption],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = plain_name(name);
         let owner = self.check_options(options)?;
         self.check_may_create_databases("permission denied to create database")?;
@@ -58,7 +58,7 @@ impl Ddl<'_> {
         &mut self,
         name: &ObjectName,
         to: &ObjectName,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (name, to) = (plain_name(name), plain_name(to));
         let Some(database) = self.view().catalog.database_named(&name).cloned() else {
             let message = format!("database \"{name}\" does not exist");
@@ -89,7 +89,7 @@ impl Ddl<'_> {
         &mut self,
         name: &ObjectName,
         options: &[DatabaseOption],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = plain_name(name);
         let Some(database) = self.view().catalog.database_named(&name).cloned() else {
             let message = format!("database \"{name}\" does not exist");
@@ -116,7 +116,7 @@ impl Ddl<'_> {
         if new == old { Ok(()) } else { self.replace(&old, new).await }
     }
 
-    fn check_may_create_databases(&mut self, refusal: &str) -> Result<(), SqlError> {
+    fn check_may_create_databases(&mut self, refusal: &str) -> SqlResult<()> {
         let view = self.view();
         let role = view.catalog.role(view.role);
         match role.is_some_and(|role| role.is_superuser || role.can_create_db) {

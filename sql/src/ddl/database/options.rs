@@ -4,12 +4,12 @@ use crate::ddl::Ddl;
 use crate::session::guc;
 use catalog::{Database, Oid};
 use grammar::utility::DatabaseOption;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Checks the options of CREATE DATABASE; the owner. All databases are made alike: an option may
     /// only ask for what they are.
-    pub(super) fn check_options(&mut self, options: &[DatabaseOption]) -> Result<Oid, SqlError> {
+    pub(super) fn check_options(&mut self, options: &[DatabaseOption]) -> SqlResult<Oid> {
         let mut owner = self.view().role;
         for (at, (name, value)) in options.iter().enumerate() {
             if options[..at].iter().any(|(other, _)| other == name) {
@@ -67,10 +67,7 @@ impl Ddl<'_> {
 }
 
 /// A database with the options of ALTER DATABASE.
-pub(super) fn with_options(
-    database: &Database,
-    options: &[DatabaseOption],
-) -> Result<Database, SqlError> {
+pub(super) fn with_options(database: &Database, options: &[DatabaseOption]) -> SqlResult<Database> {
     let mut changed = database.clone();
     for (at, (name, value)) in options.iter().enumerate() {
         // `CONNECTION LIMIT 5 CONNECTION LIMIT 5` is an error too, though both say the same.
@@ -99,7 +96,7 @@ pub(super) fn set_option(
     database: &mut Database,
     name: &str,
     value: Option<&str>,
-) -> Result<bool, SqlError> {
+) -> SqlResult<bool> {
     let is_on = |otherwise: bool| match value {
         None => Ok(otherwise),
         Some(value) => guc::parse_bool(value).ok_or_else(|| {
@@ -126,7 +123,7 @@ pub(super) fn set_option(
 }
 
 /// Texts are UTF-8.
-fn check_encoding(name: &str) -> Result<(), SqlError> {
+fn check_encoding(name: &str) -> SqlResult<()> {
     const OTHERS: [&str; 12] = [
         "SQLASCII", "LATIN1", "LATIN2", "LATIN9", "ISO88591", "WIN1250", "WIN1251", "WIN1252",
         "KOI8R", "EUCJP", "EUCKR", "EUCCN",

@@ -7,7 +7,7 @@ use catalog::{Database, Descriptor};
 use sqlparser::ast::ObjectName;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Pause between looks at sessions that DROP DATABASE waits for.
 const END_PAUSE: Duration = Duration::from_millis(20);
@@ -20,7 +20,7 @@ impl Ddl<'_> {
         names: &[ObjectName],
         if_exists: bool,
         force: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for name in names {
             let name = plain_name(name);
             let Some(database) = self.view().catalog.database_named(&name).cloned() else {
@@ -44,7 +44,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    async fn check_may_drop(&mut self, database: &Database, force: bool) -> Result<(), SqlError> {
+    async fn check_may_drop(&mut self, database: &Database, force: bool) -> SqlResult<()> {
         self.view().need_owner(database.oid)?;
 
         // The owner can take the mark away, and drop the database then.
@@ -61,11 +61,7 @@ impl Ddl<'_> {
 
     /// Fails if a database has sessions on any node. A client that has just left may still have its
     /// session, so they have some time to end; `force` tells them to do so.
-    pub(super) async fn check_not_in_use(
-        &self,
-        database: &Database,
-        force: bool,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn check_not_in_use(&self, database: &Database, force: bool) -> SqlResult<()> {
         let engine = &self.shared.engine;
         let mut looks = 0;
         loop {
@@ -92,7 +88,7 @@ impl Ddl<'_> {
         }
     }
 
-    async fn drop_everything_in(&mut self, database: &Database) -> Result<(), SqlError> {
+    async fn drop_everything_in(&mut self, database: &Database) -> SqlResult<()> {
         let view = self.view();
 
         // The list has the built-in schemas too, which all databases share.

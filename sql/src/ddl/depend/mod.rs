@@ -7,7 +7,7 @@ mod remove;
 use super::Ddl;
 use crate::depend::{Address, Edge, Graph, Kind, PartOf, RELATION, Target, describe};
 use rustc_hash::FxHashSet;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 /// Most objects that a detail lists.
 const LISTED_MAX: usize = 100;
@@ -18,7 +18,7 @@ impl Ddl<'_> {
         &mut self,
         named: &[Address],
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let graph = Graph::new(&self.view().catalog);
         let targets =
             graph.dropped_with(named).map_err(|whole| self.is_part(named, &whole, &graph))?;
@@ -35,7 +35,7 @@ impl Ddl<'_> {
         readers: &[Address],
         field: &str,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let graph = Graph::new(&self.view().catalog);
         let targets =
             graph.dropped_with(readers).map_err(|whole| self.is_part(readers, &whole, &graph))?;
@@ -61,7 +61,7 @@ impl Ddl<'_> {
         self.remove_targets(&targets, &graph).await
     }
 
-    async fn remove_targets(&mut self, targets: &[Target], graph: &Graph) -> Result<(), SqlError> {
+    async fn remove_targets(&mut self, targets: &[Target], graph: &Graph) -> SqlResult<()> {
         let dropped: FxHashSet<Address> = targets.iter().map(|target| target.address).collect();
 
         // What goes away with its table needs no step of its own.
@@ -96,7 +96,7 @@ impl Ddl<'_> {
         targets: &[Target],
         graph: &Graph,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut lines = Vec::new();
 
         // Targets are in the order in which they are dropped. PostgreSQL lists them from the other

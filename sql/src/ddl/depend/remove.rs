@@ -8,14 +8,10 @@ use crate::depend::{
 };
 use catalog::{Descriptor, Oid, Relation, Type, TypeBody, View};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
-    pub(super) async fn remove_target(
-        &mut self,
-        address: Address,
-        graph: &Graph,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn remove_target(&mut self, address: Address, graph: &Graph) -> SqlResult<()> {
         let view = self.view();
         match address.class {
             // The only parts of a relation with an address of this class are its columns.
@@ -54,7 +50,7 @@ impl Ddl<'_> {
     }
 
     /// Removes a part of another object that has no descriptor of its own.
-    async fn remove_part(&mut self, part: Address, owner: Address) -> Result<(), SqlError> {
+    async fn remove_part(&mut self, part: Address, owner: Address) -> SqlResult<()> {
         match part.class {
             // A constraint belongs to a table or to a domain.
             CONSTRAINT if owner.class == TYPE => self.remove_condition(owner.oid, part.oid).await,
@@ -68,7 +64,7 @@ impl Ddl<'_> {
         }
     }
 
-    async fn remove_object(&mut self, oid: Oid) -> Result<(), SqlError> {
+    async fn remove_object(&mut self, oid: Oid) -> SqlResult<()> {
         let old = self.lock(oid).await?;
         if let Descriptor::Table(table) = &old {
             self.check_settled("DROP TABLE", table)?;
@@ -82,7 +78,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    async fn remove_constraint(&mut self, table: Oid, constraint: Oid) -> Result<(), SqlError> {
+    async fn remove_constraint(&mut self, table: Oid, constraint: Oid) -> SqlResult<()> {
         let old = self.lock_table(table).await?;
 
         // PRIMARY KEY, UNIQUE and EXCLUDE are kept as indexes.
@@ -97,7 +93,7 @@ impl Ddl<'_> {
         self.replace_table(&old, new).await.map(|_| ())
     }
 
-    async fn remove_condition(&mut self, domain: Oid, condition: Oid) -> Result<(), SqlError> {
+    async fn remove_condition(&mut self, domain: Oid, condition: Oid) -> SqlResult<()> {
         let old = self.lock(domain).await?;
         let mut new = old.clone();
         if let Descriptor::Type(ty) = &mut new
@@ -108,7 +104,7 @@ impl Ddl<'_> {
         self.replace(&old, new).await
     }
 
-    async fn remove_default(&mut self, column: Address) -> Result<(), SqlError> {
+    async fn remove_default(&mut self, column: Address) -> SqlResult<()> {
         let view = self.view().catalog.view(column.oid).cloned();
         if let Some(view) = view {
             let remove = |new: &mut View| {

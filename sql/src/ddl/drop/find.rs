@@ -3,7 +3,7 @@
 use crate::ddl::{Ddl, is_missing, object_word};
 use catalog::{Relation, TableKind};
 use sqlparser::ast::{ObjectName, ObjectType};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) fn find_to_drop(
@@ -11,7 +11,7 @@ impl Ddl<'_> {
         kind: ObjectType,
         name: &ObjectName,
         if_exists: bool,
-    ) -> Result<Option<Relation>, SqlError> {
+    ) -> SqlResult<Option<Relation>> {
         let word = object_word(kind);
         let (schema, relation) = self.qualified(name)?;
 
@@ -55,7 +55,7 @@ impl Ddl<'_> {
 }
 
 /// What a relation is for DROP. System catalogs are refused.
-fn kind_of(found: &Relation) -> Result<ObjectType, SqlError> {
+fn kind_of(found: &Relation) -> SqlResult<ObjectType> {
     Ok(match found {
         Relation::Table(table) if table.kind == TableKind::Virtual => {
             return Err(SqlError::new(

@@ -11,13 +11,10 @@ use base::layout::PRIMARY_INDEX;
 use catalog::{ColumnId, Descriptor, Oid, Relation, TableKind};
 use grammar::node::is_concurrent_drop;
 use sqlparser::ast::{ObjectName, ObjectType, Statement};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn drop_statement(
-        &mut self,
-        statement: &Statement,
-    ) -> Result<String, SqlError> {
+    pub(super) async fn drop_statement(&mut self, statement: &Statement) -> SqlResult<String> {
         let Statement::Drop { object_type, if_exists, names, cascade, .. } = statement else {
             return Err(SqlError::internal("not DROP"));
         };
@@ -48,11 +45,7 @@ impl Ddl<'_> {
     }
 
     /// PostgreSQL waits for the users of one index at a time.
-    fn check_concurrent_drop(
-        &mut self,
-        names: &[ObjectName],
-        cascade: bool,
-    ) -> Result<(), SqlError> {
+    fn check_concurrent_drop(&mut self, names: &[ObjectName], cascade: bool) -> SqlResult<()> {
         let refused = |what: &str| {
             let message = format!("DROP INDEX CONCURRENTLY does not support {what}");
             Err(SqlError::not_supported(message))
@@ -83,7 +76,7 @@ impl Ddl<'_> {
         names: &[ObjectName],
         if_exists: bool,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut found = Vec::new();
         for name in names {
             if let Some(relation) = self.find_to_drop(kind, name, if_exists)? {
@@ -115,7 +108,7 @@ impl Ddl<'_> {
         &mut self,
         table: Oid,
         column: Option<ColumnId>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
         let owned: Vec<Oid> = view
             .catalog
@@ -140,7 +133,7 @@ impl Ddl<'_> {
     }
 
     /// Drops an index that nothing else needs; the primary key takes the rows to new storage.
-    pub(super) async fn remove_index(&mut self, table: Oid, index: Oid) -> Result<(), SqlError> {
+    pub(super) async fn remove_index(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
         // Sessions that still know the index would go on to write entries, which would stay behind.
         self.fence(table).await?;
         let old = self.lock_table(table).await?;

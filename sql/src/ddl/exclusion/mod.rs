@@ -12,7 +12,7 @@ use catalog::{IndexMethod, Table};
 use query::bind::Stored;
 use sqlparser::ast::{ExcludeConstraint, ExcludeConstraintOperator, Expr, IndexColumn};
 use std::collections::BTreeSet;
-use types::{Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Operators that hold for a pair of values in both orders.
 const COMMUTATIVE: [&str; 5] = ["=", "<>", "&&", "-|-", "~="];
@@ -24,7 +24,7 @@ impl Ddl<'_> {
         table: &mut Table,
         constraint: &ExcludeConstraint,
         taken: &mut BTreeSet<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if table.is_partitioned() {
             let message = "exclusion constraints are not supported on partitioned tables";
             return Err(SqlError::not_supported(message));
@@ -66,7 +66,7 @@ impl Ddl<'_> {
         constraint: &ExcludeConstraint,
         columns: &[catalog::IndexColumn],
         method: IndexMethod,
-    ) -> Result<Vec<String>, SqlError> {
+    ) -> SqlResult<Vec<String>> {
         let mut exclusion = Vec::with_capacity(columns.len());
         for (element, column) in constraint.elements.iter().zip(columns) {
             let ty = table.column(column.column).map_or(SqlType::TEXT, |column| column.ty);
@@ -84,7 +84,7 @@ impl Ddl<'_> {
         method: IndexMethod,
         (element, ty): (&Expr, SqlType),
         operator: &str,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let shown = types::format_type(ty.oid, -1);
         // The operator is looked up as in an expression that compares the element with itself.
         let pair = grammar::parse_expression(&format!("({element}) {operator} ({element})"))?;
@@ -111,10 +111,7 @@ impl Ddl<'_> {
     }
 }
 
-fn exclusion_keys(
-    table: &Table,
-    constraint: &ExcludeConstraint,
-) -> Result<Vec<IndexColumn>, SqlError> {
+fn exclusion_keys(table: &Table, constraint: &ExcludeConstraint) -> SqlResult<Vec<IndexColumn>> {
     let keys: Vec<IndexColumn> =
         constraint.elements.iter().map(|element| element.column.clone()).collect();
     // PostgreSQL's error for a missing column is that of keys here, not that of expressions.
@@ -129,7 +126,7 @@ fn exclusion_keys(
 }
 
 /// The access method of the constraint's index.
-fn exclusion_method(constraint: &ExcludeConstraint) -> Result<IndexMethod, SqlError> {
+fn exclusion_method(constraint: &ExcludeConstraint) -> SqlResult<IndexMethod> {
     let method = match &constraint.index_method {
         Some(name) => named_method(&fold(name))?,
         None => IndexMethod::Btree,

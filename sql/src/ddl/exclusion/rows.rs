@@ -6,7 +6,7 @@ use crate::session::exclusion::elements;
 use crate::session::stored::expression_text;
 use catalog::{Index, Table};
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// ALTER TABLE … ADD EXCLUDE: the index, then the rows that are there.
@@ -14,7 +14,7 @@ impl Ddl<'_> {
         &mut self,
         old: &Arc<Table>,
         table: Table,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(index) = table.indexes.last().cloned() else { return Ok(()) };
 
         // An index on an expression adds a hidden column, which every row needs before the index is
@@ -33,7 +33,7 @@ impl Ddl<'_> {
     }
 
     /// The query for a pair of rows that the constraint forbids.
-    fn conflicts(&mut self, table: &Table, index: &Index) -> Result<String, SqlError> {
+    fn conflicts(&mut self, table: &Table, index: &Index) -> SqlResult<String> {
         let view = self.view();
         let elements = elements(&view, table, index)?;
 

@@ -6,14 +6,14 @@ use crate::session::names::fold;
 use catalog::{DependencyKind, Descriptor, Extension, Oid};
 use grammar::utility::ExtensionChange;
 use sqlparser::ast::Ident;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn alter_extension(
         &mut self,
         name: &Ident,
         change: &ExtensionChange,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = fold(name);
         let found = self.view().catalog.extension(self.shared.database, &name).cloned();
         if let Some(found) = &found {
@@ -43,12 +43,7 @@ impl Ddl<'_> {
     }
 
     /// There is one release of each extension, so UPDATE finds it installed.
-    fn update_extension(
-        &self,
-        name: &str,
-        installed: &str,
-        wanted: Option<&str>,
-    ) -> Result<(), SqlError> {
+    fn update_extension(&self, name: &str, installed: &str, wanted: Option<&str>) -> SqlResult<()> {
         let newest = AVAILABLE.iter().find(|available| available.name == name);
         let newest = newest.map_or(installed, |available| available.release);
         let wanted = wanted.unwrap_or(newest);
@@ -67,11 +62,7 @@ impl Ddl<'_> {
     }
 
     /// SET SCHEMA: the objects of the extension move along.
-    async fn move_extension(
-        &mut self,
-        extension: &Extension,
-        schema: &str,
-    ) -> Result<(), SqlError> {
+    async fn move_extension(&mut self, extension: &Extension, schema: &str) -> SqlResult<()> {
         let target = self.new_schema_of(extension.schema, schema)?;
         if target == extension.schema {
             return Ok(());

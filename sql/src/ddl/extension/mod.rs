@@ -21,10 +21,10 @@ use catalog::{
 use grammar::{Parsed, ParsedStatement, Utility};
 use sqlparser::ast::{CreateExtension, DropExtension, ObjectName, ReferentialAction, Statement};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// There is one release of each extension, so no other version can be had.
-fn check_release(available: &Available, create: &CreateExtension) -> Result<(), SqlError> {
+fn check_release(available: &Available, create: &CreateExtension) -> SqlResult<()> {
     let name = available.name;
     if let Some(version) = &create.version
         && version.value != available.release
@@ -40,7 +40,7 @@ fn check_release(available: &Available, create: &CreateExtension) -> Result<(), 
 }
 
 /// The schema that the statement names, or that new objects go to.
-fn schema_of(view: &SessionView, create: &CreateExtension) -> Result<Arc<Schema>, SqlError> {
+fn schema_of(view: &SessionView, create: &CreateExtension) -> SqlResult<Arc<Schema>> {
     match &create.schema {
         Some(schema) => {
             let schema = fold(schema);
@@ -55,10 +55,7 @@ fn schema_of(view: &SessionView, create: &CreateExtension) -> Result<Arc<Schema>
 }
 
 impl Ddl<'_> {
-    pub(super) async fn create_extension(
-        &mut self,
-        create: &CreateExtension,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn create_extension(&mut self, create: &CreateExtension) -> SqlResult<()> {
         let name = fold(&create.name);
         let database = self.shared.database;
         if name == PLPGSQL.name || self.view().catalog.extension(database, &name).is_some() {
@@ -99,12 +96,7 @@ impl Ddl<'_> {
     }
 
     /// Makes the objects of an extension in a schema.
-    async fn run_script(
-        &mut self,
-        script: &str,
-        schema: &str,
-        extension: Oid,
-    ) -> Result<(), SqlError> {
+    async fn run_script(&mut self, script: &str, schema: &str, extension: Oid) -> SqlResult<()> {
         let shared = self.shared;
         let mut inner = Ddl::new(shared, self.tx, script);
 
@@ -146,7 +138,7 @@ impl Ddl<'_> {
     }
 
     /// A base type whose code is there under its name.
-    async fn create_coded_type(&mut self, name: &ObjectName) -> Result<(), SqlError> {
+    async fn create_coded_type(&mut self, name: &ObjectName) -> SqlResult<()> {
         let (schema, name) = self.schema_for(name, false).await?;
         let Some(code) = types::extension_code(&name) else {
             return Err(SqlError::internal(format!("no code for type {name}")));
@@ -163,7 +155,7 @@ impl Ddl<'_> {
         descriptor.header_mut().dependencies.push(Dependency { kind, ..dependency });
     }
 
-    pub(super) async fn drop_extensions(&mut self, drop: &DropExtension) -> Result<(), SqlError> {
+    pub(super) async fn drop_extensions(&mut self, drop: &DropExtension) -> SqlResult<()> {
         let mut named = Vec::new();
         for name in drop.names.iter().map(fold) {
             // This language is a part of the server, so each database has it.

@@ -6,7 +6,7 @@ use crate::session::transaction::Transaction;
 use crate::session::transaction_info::Awaited;
 use catalog::{Fence, Oid, TableLock};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// Waits until no other session keeps a lock on a table out.
 pub(crate) async fn wait(
@@ -14,7 +14,7 @@ pub(crate) async fn wait(
     transaction: &mut Transaction,
     table: Oid,
     lock: TableLock,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let mut waiting = Waiting::new(shared);
     let _shown = shared.transaction.wait_for(Awaited::Table(table, lock));
     let wanted = Fence { owner: shared.fence_owner(), lock };

@@ -8,7 +8,7 @@ use catalog::{Oid, TableLock, fence};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use txn::Txn;
-use types::SqlError;
+use types::SqlResult;
 
 /// The fences of one transaction. They go with its commit, and not before: savepoints do not undo
 /// them. Whatever else ends the transaction releases them, in the background if need be.
@@ -46,7 +46,7 @@ impl Fences {
 
     /// Makes the transaction's commit remove those that no other session can have as well. Answers their
     /// tables.
-    pub(crate) async fn release_with(&self, txn: &mut Txn) -> Result<Vec<Oid>, SqlError> {
+    pub(crate) async fn release_with(&self, txn: &mut Txn) -> SqlResult<Vec<Oid>> {
         let catalog = self.shared.engine.catalog().current();
 
         // Locks that several sessions can have at once are released after the commit.
@@ -67,12 +67,12 @@ impl Fences {
     }
 
     /// Removes those that are left after the transaction's end.
-    pub(crate) async fn release(&mut self) -> Result<(), SqlError> {
+    pub(crate) async fn release(&mut self) -> SqlResult<()> {
         self.retain(&BTreeSet::new()).await
     }
 
     /// Removes all but those of some tables.
-    pub(crate) async fn retain(&mut self, used: &BTreeSet<Oid>) -> Result<(), SqlError> {
+    pub(crate) async fn retain(&mut self, used: &BTreeSet<Oid>) -> SqlResult<()> {
         let mut tables = self.tables();
         tables.retain(|table| !used.contains(table));
         if tables.is_empty() {

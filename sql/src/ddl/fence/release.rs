@@ -4,14 +4,14 @@ use crate::session::{Engine, errors};
 use catalog::{CatalogChanges, FenceOwner, Oid, changes, fence};
 use std::sync::Arc;
 use txn::Isolation;
-use types::SqlError;
+use types::SqlResult;
 
 /// Removes fences outside of the transaction that took them.
 pub(super) async fn release(
     engine: &Arc<Engine>,
     tables: &[Oid],
     owner: FenceOwner,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let catalog = engine.catalog().current();
     let to_sql = |error| errors::from_kv(error, &catalog);
     let to_sql_too = |error| errors::from_catalog(error, &catalog);
@@ -40,7 +40,7 @@ pub(super) async fn release(
 
 /// Removes what an earlier life of this process has left: no other process can tell that it is
 /// over.
-pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> Result<(), SqlError> {
+pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> SqlResult<()> {
     let catalog = engine.catalog().current();
     let is_earlier = |owner: &FenceOwner| {
         owner.node == engine.node() && owner.process_started != engine.started_millis()

@@ -12,22 +12,18 @@ use catalog::{CatalogChanges, Drain, Fence, FenceOwner, Oid, TableLock, changes,
 use futures::future::{Either, select};
 use std::pin::pin;
 use txn::Isolation;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// From now on to the end of the transaction no other session writes to the table.
-    pub(in crate::ddl) async fn fence(&mut self, table: Oid) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn fence(&mut self, table: Oid) -> SqlResult<()> {
         self.fence_as(table, TableLock::Definition).await
     }
 
     /// Locks a table unless the transaction has made it or has locked it already, and waits for
     /// transactions that have used it in another way. Rows reach a partition by way of the tables above
     /// it too: those are fenced with it.
-    pub(in crate::ddl) async fn fence_as(
-        &mut self,
-        table: Oid,
-        lock: TableLock,
-    ) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn fence_as(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
         let view = self.view();
         let Some(found) = view.catalog.table(table) else {
             return self.fence_one(table, lock).await;
@@ -43,7 +39,7 @@ impl Ddl<'_> {
     }
 
     /// The same for all tables that hold the table's rows.
-    pub(in crate::ddl) async fn fence_all_below(&mut self, table: Oid) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn fence_all_below(&mut self, table: Oid) -> SqlResult<()> {
         let mut tables = vec![table];
         let mut at = 0;
         while let Some(table) = tables.get(at).copied() {
@@ -55,7 +51,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    async fn fence_one(&mut self, table: Oid, mut lock: TableLock) -> Result<(), SqlError> {
+    async fn fence_one(&mut self, table: Oid, mut lock: TableLock) -> SqlResult<()> {
         // The two strongest modes keep out more than writers, so another fence does not replace them.
         let has_enough = match lock {
             TableLock::Exclusive | TableLock::AccessExclusive => false,
@@ -88,7 +84,7 @@ impl Ddl<'_> {
     }
 
     /// Takes a fence as soon as no other session keeps it out.
-    async fn take_turn(&mut self, table: Oid, lock: TableLock) -> Result<(), SqlError> {
+    async fn take_turn(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
         let mut waiting = Waiting::new(self.shared);
         let mut is_ahead = false;
         while let Some(other) = self.try_fence(table, lock, is_ahead).await? {
@@ -109,7 +105,7 @@ impl Ddl<'_> {
     }
 
     /// Waits for transactions that have used the table in a way that a fence does not allow.
-    async fn drain(&self, table: Oid, lock: TableLock) -> Result<(), SqlError> {
+    async fn drain(&self, table: Oid, lock: TableLock) -> SqlResult<()> {
         let engine = &self.shared.engine;
         let to_sql = |error| errors::from_kv(error, &engine.catalog().current());
         let now = engine.client().now().await.map_err(to_sql)?;
@@ -138,7 +134,7 @@ impl Ddl<'_> {
 
     /// Fences a table that no other session knows yet. It keeps out none of them, so there is nothing to
     /// wait for.
-    pub(in crate::ddl) async fn fence_own(&mut self, table: Oid) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn fence_own(&mut self, table: Oid) -> SqlResult<()> {
         let lock = TableLock::Definition;
         if self.tx.fences.has(table) {
             return Ok(());
@@ -160,7 +156,7 @@ impl Ddl<'_> {
         table: Oid,
         lock: TableLock,
         is_ahead: bool,
-    ) -> Result<Option<FenceOwner>, SqlError> {
+    ) -> SqlResult<Option<FenceOwner>> {
         let engine = &self.shared.engine;
         let catalog = engine.catalog().current();
         let to_sql = |error| errors::from_kv(error, &catalog);

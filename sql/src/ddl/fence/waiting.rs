@@ -8,7 +8,7 @@ use base::MonoTime;
 use catalog::{Fence, FenceOwner, Oid, Pin};
 use std::sync::Arc;
 use std::time::Duration;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Pause between looks at the fence of another session.
 const FENCE_POLL: Duration = Duration::from_millis(5);
@@ -37,7 +37,7 @@ impl<'a> Waiting<'a> {
     }
 
     /// True if the session waits for itself by way of others, as far as the last look tells.
-    pub(super) fn is_in_circle(&self, looked: &Result<(), SqlError>) -> bool {
+    pub(super) fn is_in_circle(&self, looked: &SqlResult<()>) -> bool {
         let is_deadlock = |error: &SqlError| error.code == sqlstate::T_R_DEADLOCK_DETECTED;
         self.circles > 0 || looked.as_ref().is_err_and(is_deadlock)
     }
@@ -60,7 +60,7 @@ impl<'a> Waiting<'a> {
         transaction: &Transaction,
         table: Oid,
         owner: FenceOwner,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let engine = &self.shared.engine;
         // The owner of a fence waits for all transactions that have used the table in another way, then
         // for its lock.

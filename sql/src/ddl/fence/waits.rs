@@ -2,7 +2,7 @@
 
 use catalog::FenceOwner;
 use std::collections::BTreeMap;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Which sessions of the process wait for whose fence.
 #[derive(Default)]
@@ -40,11 +40,7 @@ impl FenceWaits {
     }
 
     /// Notes a wait until the answer is dropped; fails where it closes a circle.
-    pub(crate) fn waiting(
-        &self,
-        waiter: FenceOwner,
-        owner: FenceOwner,
-    ) -> Result<Noted<'_>, SqlError> {
+    pub(crate) fn waiting(&self, waiter: FenceOwner, owner: FenceOwner) -> SqlResult<Noted<'_>> {
         match self.begin(waiter, owner) {
             true => Err(SqlError::new(sqlstate::T_R_DEADLOCK_DETECTED, "deadlock detected")),
             false => Ok(Noted { waits: self, session: waiter.session }),

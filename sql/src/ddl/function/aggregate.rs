@@ -10,13 +10,13 @@ use catalog::{
 use grammar::utility::aggregate::CreateAggregate;
 use grammar::utility::function::{self, Mode};
 use std::sync::Arc;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn create_aggregate(
         &mut self,
         create: &CreateAggregate,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (schema, name) = self.schema_for(&create.name, false).await?;
 
         let said = self.aggregate_options(create)?;
@@ -65,7 +65,7 @@ impl Ddl<'_> {
     }
 
     /// The options of the statement. Warnings about unknown ones come before any error.
-    fn aggregate_options<'c>(&self, create: &'c CreateAggregate) -> Result<Said<'c>, SqlError> {
+    fn aggregate_options<'c>(&self, create: &'c CreateAggregate) -> SqlResult<Said<'c>> {
         let mut unknown = Vec::new();
         let said = said(create, |warning| unknown.push(warning));
         for warning in unknown {
@@ -76,11 +76,7 @@ impl Ddl<'_> {
     }
 
     /// Creates the aggregate, or replaces the one with the same arguments.
-    async fn keep_aggregate(
-        &mut self,
-        mut function: Function,
-        or_replace: bool,
-    ) -> Result<(), SqlError> {
+    async fn keep_aggregate(&mut self, mut function: Function, or_replace: bool) -> SqlResult<()> {
         let view = self.view();
         let inputs = function.argument_types();
         let known = view
@@ -107,7 +103,7 @@ impl Ddl<'_> {
         &mut self,
         create: &CreateAggregate,
         said: &Said<'_>,
-    ) -> Result<Vec<Parameter>, SqlError> {
+    ) -> SqlResult<Vec<Parameter>> {
         if create.ordered.is_some() {
             return Err(unsupported("ordered sets"));
         }
@@ -137,7 +133,7 @@ impl Ddl<'_> {
     }
 }
 
-fn check_inputs(arguments: &[function::Parameter]) -> Result<(), SqlError> {
+fn check_inputs(arguments: &[function::Parameter]) -> SqlResult<()> {
     let is_input =
         |parameter: &function::Parameter| matches!(parameter.mode, Mode::In | Mode::Variadic);
     if !arguments.iter().all(is_input) {

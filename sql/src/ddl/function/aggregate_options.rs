@@ -4,7 +4,7 @@ use super::invalid;
 use catalog::Parallel;
 use grammar::utility::aggregate::{AggregateValue, CreateAggregate};
 use sqlparser::ast::{DataType, Ident, ObjectName};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// What the statement says of the aggregate.
 #[derive(Default)]
@@ -38,7 +38,7 @@ pub(super) struct Moving<'a> {
 }
 
 impl Moving<'_> {
-    fn check(&self) -> Result<(), SqlError> {
+    fn check(&self) -> SqlResult<()> {
         let refuse = |what: &str, how: &str| {
             Err(invalid(format!(
                 "aggregate {what} must {how} mstype{}",
@@ -74,7 +74,7 @@ impl Moving<'_> {
 pub(super) fn said<'a>(
     create: &'a CreateAggregate,
     mut warn: impl FnMut(String),
-) -> Result<Said<'a>, SqlError> {
+) -> SqlResult<Said<'a>> {
     let mut out = Said::default();
     for (option, value) in &create.options {
         let text = value.text.as_deref();
@@ -119,7 +119,7 @@ pub(super) fn said<'a>(
 }
 
 /// The type that a value names.
-pub(super) fn type_of(value: &AggregateValue) -> Result<&DataType, SqlError> {
+pub(super) fn type_of(value: &AggregateValue) -> SqlResult<&DataType> {
     let shown = value.text.as_deref().unwrap_or_default();
     value.ty.as_ref().ok_or_else(|| {
         SqlError::new(sqlstate::UNDEFINED_OBJECT, format!("type \"{shown}\" does not exist"))
@@ -130,7 +130,7 @@ fn name_of(option: &Ident) -> String {
     crate::session::names::fold(option)
 }
 
-fn parallel(text: &str) -> Result<Parallel, SqlError> {
+fn parallel(text: &str) -> SqlResult<Parallel> {
     match text.to_lowercase().as_str() {
         "safe" => Ok(Parallel::Safe),
         "restricted" => Ok(Parallel::Restricted),
@@ -142,7 +142,7 @@ fn parallel(text: &str) -> Result<Parallel, SqlError> {
     }
 }
 
-fn modify(option: &str, text: Option<&str>) -> Result<char, SqlError> {
+fn modify(option: &str, text: Option<&str>) -> SqlResult<char> {
     match text.unwrap_or_default().to_lowercase().as_str() {
         "read_only" => Ok('r'),
         "shareable" => Ok('s'),

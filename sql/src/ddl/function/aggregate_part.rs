@@ -11,7 +11,7 @@ use grammar::function_reference;
 use query::bind::{can_coerce, returned};
 use sqlparser::ast::ObjectName;
 use types::cast::CastContext;
-use types::{BUILT_IN_MAX, SqlError, SqlType, oid, sqlstate};
+use types::{BUILT_IN_MAX, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Built-in functions cannot be dropped, so only those of users are noted.
 pub(super) fn needs_of_parts(step: &Part, last: Option<&Part>) -> Vec<Dependency> {
@@ -44,7 +44,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         arguments: &[Oid],
         missing: SqlError,
-    ) -> Result<(Oid, Oid), SqlError> {
+    ) -> SqlResult<(Oid, Oid)> {
         let converts = || {
             let types: Vec<String> = arguments.iter().map(|ty| types::sql_name(*ty)).collect();
             let message =
@@ -84,7 +84,7 @@ impl Ddl<'_> {
     }
 
     /// A function that the aggregate is made of.
-    pub(super) fn part(&mut self, name: &ObjectName, arguments: &[Oid]) -> Result<Part, SqlError> {
+    pub(super) fn part(&mut self, name: &ObjectName, arguments: &[Oid]) -> SqlResult<Part> {
         let (oid, returns) = match self.function_of(name, arguments) {
             Ok(found) => found,
             Err(missing) => self.general_function(name, arguments, missing)?,

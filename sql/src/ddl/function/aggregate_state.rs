@@ -6,15 +6,11 @@ use super::{Ddl, invalid};
 use crate::ddl::cast::is_binary_coercible;
 use catalog::{Aggregate, Oid};
 use sqlparser::ast::ObjectName;
-use types::{SqlError, SqlType, TypeKind, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, TypeKind, oid, sqlstate};
 
 impl Ddl<'_> {
     /// The type of the state, and the function that makes the next one.
-    pub(super) fn transition(
-        &mut self,
-        said: &Said<'_>,
-        inputs: &[Oid],
-    ) -> Result<(Oid, Part), SqlError> {
+    pub(super) fn transition(&mut self, said: &Said<'_>, inputs: &[Oid]) -> SqlResult<(Oid, Part)> {
         let (Some(state), Some(step)) = (said.state, said.step) else {
             return Err(SqlError::internal("an aggregate without a state"));
         };
@@ -42,7 +38,7 @@ impl Ddl<'_> {
 
     /// The type of a polymorphic state is known with a call only, so its first value cannot be
     /// checked here.
-    pub(super) fn check_first_state(&self, said: &Said<'_>, state: Oid) -> Result<(), SqlError> {
+    pub(super) fn check_first_state(&self, said: &Said<'_>, state: Oid) -> SqlResult<()> {
         let is_general =
             types::type_by_oid(state).is_some_and(|info| info.kind == TypeKind::Pseudo);
         if let Some(text) = said.initial.filter(|_| !is_general) {
@@ -52,11 +48,7 @@ impl Ddl<'_> {
     }
 
     /// Looks at the functions for moving frames, which nothing here needs.
-    pub(super) fn check_moving(
-        &mut self,
-        moving: &Moving<'_>,
-        inputs: &[Oid],
-    ) -> Result<(), SqlError> {
+    pub(super) fn check_moving(&mut self, moving: &Moving<'_>, inputs: &[Oid]) -> SqlResult<()> {
         let (Some(state), Some(step), Some(inverse)) = (moving.state, moving.step, moving.inverse)
         else {
             return Ok(());
@@ -81,11 +73,7 @@ impl Ddl<'_> {
     }
 
     /// The functions that join and carry states. The catalog shows them; nothing here calls them.
-    pub(super) fn parallel_parts(
-        &mut self,
-        said: &Said<'_>,
-        state: Oid,
-    ) -> Result<Aggregate, SqlError> {
+    pub(super) fn parallel_parts(&mut self, said: &Said<'_>, state: Oid) -> SqlResult<Aggregate> {
         let combine = said.combine.map(|combine| self.combine(combine, state)).transpose()?;
         let (serialize, deserialize) = self.serialization(said, state)?;
         Ok(Aggregate {
@@ -96,7 +84,7 @@ impl Ddl<'_> {
         })
     }
 
-    fn combine(&mut self, combine: &ObjectName, state: Oid) -> Result<Oid, SqlError> {
+    fn combine(&mut self, combine: &ObjectName, state: Oid) -> SqlResult<Oid> {
         let combine = self.part(combine, &[state, state])?;
         check_returned(&combine, state, "combine")?;
         if state == oid::INTERNAL && combine.is_strict {
@@ -108,7 +96,7 @@ impl Ddl<'_> {
     }
 
     /// A state of type `internal` is a pointer: another process can only get it as bytes.
-    fn serialization(&mut self, said: &Said<'_>, state: Oid) -> Result<(Oid, Oid), SqlError> {
+    fn serialization(&mut self, said: &Said<'_>, state: Oid) -> SqlResult<(Oid, Oid)> {
         match (said.serialize, said.deserialize) {
             (None, None) => Ok((0, 0)),
             _ if state != oid::INTERNAL => Err(invalid(format!(
@@ -132,7 +120,7 @@ impl Ddl<'_> {
 }
 
 /// A state of a polymorphic type takes it from an argument.
-fn check_state(state: Oid, inputs: &[Oid], what: &str) -> Result<(), SqlError> {
+fn check_state(state: Oid, inputs: &[Oid], what: &str) -> SqlResult<()> {
     let is_polymorphic = |ty: &Oid| {
         types::type_by_oid(*ty).is_some_and(|info| info.category == 'P') && *ty != oid::INTERNAL
     };
@@ -143,7 +131,7 @@ fn check_state(state: Oid, inputs: &[Oid], what: &str) -> Result<(), SqlError> {
     Err(invalid(format!("cannot determine {what} data type")).with_detail(detail))
 }
 
-fn check_returned(part: &Part, wanted: Oid, what: &str) -> Result<(), SqlError> {
+fn check_returned(part: &Part, wanted: Oid, what: &str) -> SqlResult<()> {
     if part.returns == wanted || are_texts(part.returns, wanted) {
         return Ok(());
     }

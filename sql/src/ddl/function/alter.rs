@@ -8,7 +8,7 @@ use catalog::acl::right;
 use catalog::{Descriptor, Function, Oid};
 use grammar::utility::function::{FunctionChange, FunctionName, RoutineKind};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// DROP FUNCTION, PROCEDURE or ROUTINE.
@@ -18,7 +18,7 @@ impl Ddl<'_> {
         functions: &[FunctionName],
         if_exists: bool,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut found = Vec::new();
         for name in functions {
             match self.function_named(kind, name) {
@@ -54,7 +54,7 @@ impl Ddl<'_> {
         kind: RoutineKind,
         name: &FunctionName,
         change: &FunctionChange,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let found = self.function_named(kind, name)?;
         self.view().need_owner(found.oid)?;
         let old = self.lock(found.oid).await?;
@@ -85,7 +85,7 @@ impl Ddl<'_> {
 }
 
 /// Functions with other arguments may have the same name.
-fn check_free(view: &SessionView, new: &Function) -> Result<(), SqlError> {
+fn check_free(view: &SessionView, new: &Function) -> SqlResult<()> {
     let arguments = new.argument_types();
     let is_same = |other: &Arc<Function>| other.argument_types() == arguments;
     if !view.catalog.functions_named(new.schema, &new.name).any(is_same) {

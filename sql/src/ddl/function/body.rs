@@ -11,15 +11,11 @@ use grammar::{Locator, Parsed, function_body};
 use query::bind::Uses;
 use query::bind::notes::spliced;
 use sqlparser::ast::Statement;
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
     /// The language that the statement names, or that the form of the body tells.
-    fn set_language(
-        &mut self,
-        function: &mut Function,
-        body: Option<&Body>,
-    ) -> Result<(), SqlError> {
+    fn set_language(&mut self, function: &mut Function, body: Option<&Body>) -> SqlResult<()> {
         if function.language.is_empty() {
             match body {
                 // A body that is no string can only be SQL.
@@ -50,7 +46,7 @@ impl Ddl<'_> {
         &mut self,
         function: &mut Function,
         create: &CreateFunction,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.set_language(function, create.body.as_ref())?;
         if create.has_two_bodies {
             return Err(invalid("duplicate function body specified"));
@@ -95,7 +91,7 @@ fn no_language(name: &str) -> SqlError {
 }
 
 /// A body that is bound when it is written needs to know the types of its parameters.
-pub(super) fn check_not_polymorphic(function: &Function) -> Result<(), SqlError> {
+pub(super) fn check_not_polymorphic(function: &Function) -> SqlResult<()> {
     let is_polymorphic = |ty: Oid| {
         types::type_by_oid(ty).is_some_and(|info| info.category == 'P')
             && !matches!(ty, oid::RECORD | oid::VOID)
@@ -109,7 +105,7 @@ pub(super) fn check_not_polymorphic(function: &Function) -> Result<(), SqlError>
 }
 
 /// The body goes on to mean the same when anything that it names gets another name. `uses`: what it names, by statement.
-pub(super) fn keep_names(function: &mut Function, uses: Vec<Uses>) -> Result<(), SqlError> {
+pub(super) fn keep_names(function: &mut Function, uses: Vec<Uses>) -> SqlResult<()> {
     // Only these statements are printed from what they mean. Others show their text, which has to read well.
     let statements = function_body(&function.body)?;
     let is_printed = |parsed: &Parsed| {

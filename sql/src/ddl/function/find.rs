@@ -5,7 +5,7 @@ use catalog::{Function, FunctionKind, Oid};
 use grammar::utility::function::{FunctionName, Mode, RoutineKind};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// The function of a user that a statement names, by its arguments where there are several.
@@ -13,7 +13,7 @@ impl Ddl<'_> {
         &mut self,
         kind: RoutineKind,
         name: &FunctionName,
-    ) -> Result<Arc<Function>, SqlError> {
+    ) -> SqlResult<Arc<Function>> {
         let types = self.input_types(name)?;
         let (schema, plain) = self.qualified(&name.name)?;
         let view = self.view();
@@ -48,7 +48,7 @@ impl Ddl<'_> {
     }
 
     /// The schema that stands in front of a name, or the search path.
-    fn schemas_to_search(&mut self, schema: Option<&str>) -> Result<Vec<Oid>, SqlError> {
+    fn schemas_to_search(&mut self, schema: Option<&str>) -> SqlResult<Vec<Oid>> {
         let view = self.view();
         let Some(schema) = schema else { return Ok(view.path.clone()) };
         match view.schema_named(schema) {
@@ -64,7 +64,7 @@ impl Ddl<'_> {
     pub(in crate::ddl) fn input_types(
         &mut self,
         name: &FunctionName,
-    ) -> Result<Option<Vec<Oid>>, SqlError> {
+    ) -> SqlResult<Option<Vec<Oid>>> {
         let Some(parameters) = &name.parameters else { return Ok(None) };
         let mut types = Vec::with_capacity(parameters.len());
         for parameter in parameters {
@@ -84,7 +84,7 @@ fn the_one(
     types: Option<&[Oid]>,
     found: &[Arc<Function>],
     is_ambiguous: bool,
-) -> Result<Arc<Function>, SqlError> {
+) -> SqlResult<Arc<Function>> {
     let wanted = |function: &Arc<Function>| match kind {
         RoutineKind::Function => function.kind == FunctionKind::Function,
         RoutineKind::Procedure => function.kind == FunctionKind::Procedure,

@@ -23,13 +23,10 @@ use catalog::{Descriptor, Function, FunctionKind, Header, Oid, Parameter, Parame
 use grammar::utility::function::{CreateFunction, column_of};
 use sqlparser::ast::DataType;
 use std::sync::Arc;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn create_function(
-        &mut self,
-        create: &CreateFunction,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn create_function(&mut self, create: &CreateFunction) -> SqlResult<()> {
         let (schema, name) = self.schema_for(&create.name, false).await?;
         let mut function = Function {
             header: Header::new(0, schema.oid, name),
@@ -76,7 +73,7 @@ impl Ddl<'_> {
     }
 
     /// Checks the code of a new function, which will run with the parameters that it sets for itself.
-    fn check_code(&mut self, function: &Function) -> Result<(), SqlError> {
+    fn check_code(&mut self, function: &Function) -> SqlResult<()> {
         if function.settings.is_empty() {
             return check_body(&self.view(), function, self.sql);
         }
@@ -100,7 +97,7 @@ impl Ddl<'_> {
         function: &mut Function,
         existing: Option<Oid>,
         or_replace: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match existing {
             None => {
                 function.oid = self.new_oid().await?;
@@ -115,7 +112,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn type_named(&mut self, ty: &DataType) -> Result<SqlType, SqlError> {
+    fn type_named(&mut self, ty: &DataType) -> SqlResult<SqlType> {
         let view = self.view();
 
         // `t.a%TYPE` stands for the type of a column.
@@ -140,7 +137,7 @@ impl Ddl<'_> {
         &mut self,
         create: &CreateFunction,
         parameters: &[Parameter],
-    ) -> Result<(Oid, bool), SqlError> {
+    ) -> SqlResult<(Oid, bool)> {
         let outputs: Vec<&Parameter> =
             parameters.iter().filter(|parameter| parameter.mode.is_output()).collect();
         let is_table = outputs.iter().any(|parameter| parameter.mode == ParameterMode::Table);
@@ -185,7 +182,7 @@ fn already_exists(function: &Function) -> SqlError {
 }
 
 /// A call of a procedure names all its parameters, also those that are only written.
-fn check_order(parameters: &[Parameter]) -> Result<(), SqlError> {
+fn check_order(parameters: &[Parameter]) -> SqlResult<()> {
     let before_last = &parameters[..parameters.len().saturating_sub(1)];
     if before_last.iter().any(|parameter| parameter.mode == ParameterMode::Variadic) {
         return Err(invalid("VARIADIC parameter must be the last parameter"));

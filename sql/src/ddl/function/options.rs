@@ -4,14 +4,14 @@ use super::{Ddl, invalid};
 use crate::session::names::fold;
 use catalog::{Function, FunctionKind, FunctionVolatility, Parallel};
 use grammar::utility::function::FunctionOption;
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
     pub(super) fn set_options(
         &mut self,
         function: &mut Function,
         options: &[FunctionOption],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for option in options {
             if function.kind == FunctionKind::Procedure && !fits_procedure(option) {
                 return Err(invalid("invalid attribute in procedure definition"));
@@ -25,7 +25,7 @@ impl Ddl<'_> {
         &mut self,
         function: &mut Function,
         option: &FunctionOption,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match option {
             // PostgreSQL may call a leakproof function with rows that a policy hides.
             FunctionOption::Leakproof(true) if !self.view().is_superuser => {
@@ -61,7 +61,7 @@ impl Ddl<'_> {
 }
 
 /// ROWS is how many rows the planner expects.
-fn expected_rows(function: &Function, rows: &str) -> Result<String, SqlError> {
+fn expected_rows(function: &Function, rows: &str) -> SqlResult<String> {
     let rows = positive(rows, "ROWS")?;
     if !function.returns_set {
         return Err(SqlError::new(
@@ -101,7 +101,7 @@ fn parallel(letter: char) -> Parallel {
 }
 
 /// What COST or ROWS says, as it is written.
-fn positive(number: &str, option: &str) -> Result<String, SqlError> {
+fn positive(number: &str, option: &str) -> SqlResult<String> {
     match number.parse::<f64>().is_ok_and(|number| number > 0.0) {
         true => Ok(number.to_owned()),
         false => {

@@ -7,7 +7,7 @@ use catalog::{Parameter, ParameterMode, UnknownFields};
 use grammar::utility::function;
 use grammar::utility::function::Mode;
 use sqlparser::ast::Expr;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// PostgreSQL's limit.
 const PARAMETERS_MAX: usize = 100;
@@ -17,7 +17,7 @@ impl Ddl<'_> {
     pub(super) fn parameters(
         &mut self,
         declared: &[function::Parameter],
-    ) -> Result<Vec<Parameter>, SqlError> {
+    ) -> SqlResult<Vec<Parameter>> {
         let mut out: Vec<Parameter> = Vec::with_capacity(declared.len());
         if declared.len() > PARAMETERS_MAX {
             let message = format!("functions cannot have more than {PARAMETERS_MAX} arguments");
@@ -53,7 +53,7 @@ impl Ddl<'_> {
         default: &Expr,
         mode: ParameterMode,
         ty: SqlType,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         if !mode.is_input() {
             return Err(invalid("only input parameters can have default values"));
         }
@@ -90,7 +90,7 @@ fn check_parameter(
     name: &str,
     mode: ParameterMode,
     ty: SqlType,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // An input and an output may share a name.
     let clashes = |other: &Parameter| {
         (other.mode.is_input() && mode.is_input()) || (other.mode.is_output() && mode.is_output())

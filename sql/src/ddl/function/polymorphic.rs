@@ -1,7 +1,7 @@
 //! Results whose type follows from that of the arguments.
 
 use catalog::{Oid, Parameter};
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 /// Types that stand for any others, in two families: those of one family are decided together.
 const FAMILIES: [&[Oid]; 2] = [
@@ -23,7 +23,7 @@ const FAMILIES: [&[Oid]; 2] = [
 ];
 
 /// Whether the arguments of a function tell the type of what it answers.
-pub(super) fn check_result(returns: Oid, parameters: &[Parameter]) -> Result<(), SqlError> {
+pub(super) fn check_result(returns: Oid, parameters: &[Parameter]) -> SqlResult<()> {
     let outputs = parameters.iter().filter(|parameter| parameter.mode.is_output());
     for ty in outputs.map(|parameter| parameter.ty.oid).chain([returns]) {
         let Some(family) = FAMILIES.iter().find(|family| family.contains(&ty)) else { continue };

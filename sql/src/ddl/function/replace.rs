@@ -6,10 +6,10 @@ use crate::session::view::SessionView;
 use crate::views::routine::Routine;
 use catalog::{DependencyKind, Descriptor, Function, FunctionKind, Oid};
 use std::sync::Arc;
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn replace_function(&mut self, mut new: Function) -> Result<(), SqlError> {
+    pub(super) async fn replace_function(&mut self, mut new: Function) -> SqlResult<()> {
         let old = self.lock(new.oid).await?;
         let Descriptor::Function(known) = &old else {
             return Err(SqlError::internal("not a function"));
@@ -31,11 +31,7 @@ impl Ddl<'_> {
 }
 
 /// CREATE OR REPLACE keeps what others rely on.
-fn check_replacement(
-    view: &SessionView,
-    old: &Arc<Function>,
-    new: &Function,
-) -> Result<(), SqlError> {
+fn check_replacement(view: &SessionView, old: &Arc<Function>, new: &Function) -> SqlResult<()> {
     if old.kind != new.kind {
         let word = match old.kind {
             FunctionKind::Function => "function",
@@ -66,7 +62,7 @@ fn check_replacement(
 }
 
 /// Calls may name their arguments, and leave out those that have a default.
-fn check_inputs(old: &Function, new: &Function, hint: &dyn Fn() -> String) -> Result<(), SqlError> {
+fn check_inputs(old: &Function, new: &Function, hint: &dyn Fn() -> String) -> SqlResult<()> {
     for (before, after) in old.inputs().zip(new.inputs()) {
         if !before.name.is_empty() && before.name != after.name {
             let message = format!("cannot change name of input parameter \"{}\"", before.name);

@@ -9,11 +9,11 @@ use catalog::Function;
 use grammar::utility::function::{CreateFunction, FunctionOption};
 use query::bind::data_type;
 use sqlparser::ast::DataType;
-use types::{Severity, SqlError, SqlType, sqlstate};
+use types::{Severity, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// The type of a parameter or a result.
-    pub(super) fn type_or_shell(&mut self, ty: &DataType) -> Result<SqlType, SqlError> {
+    pub(super) fn type_or_shell(&mut self, ty: &DataType) -> SqlResult<SqlType> {
         if let DataType::Custom(name, modifiers) = ty
             && modifiers.is_empty()
             && let Ok(Found::Type(found)) = self.find_type(name)
@@ -25,10 +25,7 @@ impl Ddl<'_> {
     }
 
     /// An input function may come before the type that it makes: then there is a shell of that from now on.
-    pub(super) async fn make_shell_of_result(
-        &mut self,
-        create: &CreateFunction,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn make_shell_of_result(&mut self, create: &CreateFunction) -> SqlResult<()> {
         let is_internal = |option: &FunctionOption| matches!(option, FunctionOption::Language(name) if fold(name) == INTERNAL);
         let Some(returns) = create.returns.as_ref() else { return Ok(()) };
         let DataType::Custom(name, modifiers) = &returns.ty else { return Ok(()) };
@@ -51,7 +48,7 @@ impl Ddl<'_> {
     }
 
     /// Only functions that read and write values can do with the name of a type alone.
-    pub(super) fn check_shells(&self, function: &Function) -> Result<(), SqlError> {
+    pub(super) fn check_shells(&self, function: &Function) -> SqlResult<()> {
         let result = SqlType::new(function.returns);
         let parameters = function.parameters.iter().map(|parameter| parameter.ty);
         let used = [("return", result)].into_iter().chain(parameters.map(|ty| ("argument", ty)));

@@ -9,7 +9,7 @@ use crate::ddl::columns::SYSTEM_COLUMNS;
 use catalog::acl::{self, AclKind};
 use catalog::{AclItem, Descriptor};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// Columns whose lists change: place, privileges, and whether the statement names the column. REVOKE from
 /// a table takes the same from each column that has a list.
@@ -18,7 +18,7 @@ pub(super) fn concerned(
     wanted: &Wanted,
     whole: u32,
     is_grant: bool,
-) -> Result<Vec<(usize, u32, bool)>, SqlError> {
+) -> SqlResult<Vec<(usize, u32, bool)>> {
     // Dropped and hidden columns keep their place in the list, without a name.
     let names: Vec<Option<&str>> = match object {
         Descriptor::Table(table) => {
@@ -61,7 +61,7 @@ impl Ddl<'_> {
         wanted: u32,
         is_named: bool,
         change: &Change,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let owner = object.header().owner;
         let acl = column_acl(object, at).cloned().unwrap_or_default();
 

@@ -11,7 +11,7 @@ use catalog::{AclItem, DefaultAcl, Descriptor, Oid, Role, UnknownFields};
 use grammar::utility::grant::{Grant, GrantKind};
 use grammar::utility::role::RoleName;
 use sqlparser::ast::Ident;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     pub(super) async fn change_defaults(
@@ -21,7 +21,7 @@ impl Ddl<'_> {
         grantees: &[Oid],
         owners: &[RoleName],
         schemas: &[Ident],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Schemas are not in other schemas.
         if kind == GrantKind::Schema && !schemas.is_empty() {
             return Err(invalid("cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS"));
@@ -55,7 +55,7 @@ impl Ddl<'_> {
     }
 
     /// The schemas behind IN SCHEMA. 0 stands for all schemas.
-    fn places_meant(&mut self, schemas: &[Ident]) -> Result<Vec<Oid>, SqlError> {
+    fn places_meant(&mut self, schemas: &[Ident]) -> SqlResult<Vec<Oid>> {
         let mut places = Vec::with_capacity(schemas.len().max(1));
         for name in schemas.iter().map(fold) {
             let found = self.view().schema_named(&name).map(|schema| schema.oid);
@@ -75,7 +75,7 @@ impl Ddl<'_> {
         schema: Oid,
         (kind, privileges): (AclKind, u32),
         change: &Change,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let key = (self.shared.database, schema, letter(kind));
         let known = self.view().catalog.role(owner.oid).cloned();
         let known = known.iter().flat_map(|role| &role.default_acls);
@@ -105,7 +105,7 @@ impl Ddl<'_> {
     }
 
     /// Lists for objects in a schema go with it.
-    pub(in crate::ddl) async fn forget_defaults_in(&mut self, schema: Oid) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn forget_defaults_in(&mut self, schema: Oid) -> SqlResult<()> {
         let is_there = |known: &DefaultAcl| known.schema == schema;
         let view = self.view();
         let concerned = view.catalog.roles().filter(|role| role.default_acls.iter().any(is_there));

@@ -11,14 +11,14 @@ use catalog::acl::{self, AclKind};
 use catalog::large_objects::{self as store, Address, LargeObject};
 use catalog::{CatalogError, Oid};
 use grammar::utility::role::RoleName;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     fn large_object(&self, oid: Oid) -> Address {
         Address { database: self.shared.database, oid }
     }
 
-    async fn lock_large_object(&mut self, oid: Oid) -> Result<LargeObject, SqlError> {
+    async fn lock_large_object(&mut self, oid: Oid) -> SqlResult<LargeObject> {
         let at = self.large_object(oid);
         let found = store::lock(&mut self.tx.txn, at).await;
         let to_sql = |error: CatalogError| errors::from_catalog(error, &self.view.catalog);
@@ -30,7 +30,7 @@ impl Ddl<'_> {
         oid: Oid,
         wanted: &Wanted,
         change: &Change,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut object = self.lock_large_object(oid).await?;
         let kind = AclKind::LargeObject;
 
@@ -58,7 +58,7 @@ impl Ddl<'_> {
         &mut self,
         oid: Oid,
         owner: &RoleName,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let owner = self.role_named(owner)?.oid;
         let mut object = self.owned_large_object(oid).await?;
         self.view().need_membership(owner)?;
@@ -75,7 +75,7 @@ impl Ddl<'_> {
         &mut self,
         oid: Oid,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut object = self.owned_large_object(oid).await?;
         object.comment = text;
         let at = self.large_object(oid);
@@ -84,10 +84,7 @@ impl Ddl<'_> {
     }
 
     /// Those of a database that goes.
-    pub(in crate::ddl) async fn drop_large_objects(
-        &mut self,
-        database: Oid,
-    ) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn drop_large_objects(&mut self, database: Oid) -> SqlResult<()> {
         let all = store::all(&mut self.tx.txn, database).await;
         let to_sql = |error: CatalogError| errors::from_catalog(error, &self.view.catalog);
         for (oid, _) in all.map_err(to_sql)? {
@@ -100,7 +97,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    async fn owned_large_object(&mut self, oid: Oid) -> Result<LargeObject, SqlError> {
+    async fn owned_large_object(&mut self, oid: Oid) -> SqlResult<LargeObject> {
         let object = self.lock_large_object(oid).await?;
         match self.view().current().has(object.owner) {
             true => Ok(object),

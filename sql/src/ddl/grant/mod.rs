@@ -18,11 +18,11 @@ use catalog::acl::EVERYBODY;
 use change::Change;
 use grammar::utility::grant::{Grant, GrantTarget};
 use grammar::utility::role::RoleName;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Carries out GRANT, REVOKE or ALTER DEFAULT PRIVILEGES.
-    pub(super) async fn grant(&mut self, grant: &Grant) -> Result<(), SqlError> {
+    pub(super) async fn grant(&mut self, grant: &Grant) -> SqlResult<()> {
         // PostgreSQL accepts GRANTED BY for the current role only.
         if let Some(by) = &grant.by
             && self.role_named(by)?.oid != self.view().role
@@ -57,7 +57,7 @@ impl Ddl<'_> {
     }
 
     /// The roles of TO and FROM, PUBLIC among them.
-    fn grantees(&mut self, names: &[RoleName]) -> Result<Vec<Oid>, SqlError> {
+    fn grantees(&mut self, names: &[RoleName]) -> SqlResult<Vec<Oid>> {
         let grantee = |name: &RoleName| match name {
             RoleName::Public(_) => Ok(EVERYBODY),
             name => self.role_named(name).map(|role| role.oid),

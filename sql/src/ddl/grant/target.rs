@@ -11,7 +11,7 @@ use functions::postgres::{Proc, procs};
 use grammar::utility::function::{FunctionName, RoutineKind};
 use grammar::utility::grant::{GrantKind, GrantTarget};
 use sqlparser::ast::{Ident, ObjectName};
-use types::{SqlError, SqlState, sqlstate};
+use types::{SqlError, SqlResult, SqlState, sqlstate};
 
 /// An object whose privileges change.
 #[derive(Clone, Copy, Debug)]
@@ -24,7 +24,7 @@ pub(super) enum Target {
 }
 
 impl Ddl<'_> {
-    pub(super) fn grant_targets(&mut self, on: &GrantTarget) -> Result<Vec<Target>, SqlError> {
+    pub(super) fn grant_targets(&mut self, on: &GrantTarget) -> SqlResult<Vec<Target>> {
         match on {
             GrantTarget::Objects(kind, names) => {
                 names.iter().map(|name| self.grant_target(*kind, name)).collect()
@@ -38,11 +38,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn function_target(
-        &mut self,
-        kind: GrantKind,
-        name: &FunctionName,
-    ) -> Result<Target, SqlError> {
+    fn function_target(&mut self, kind: GrantKind, name: &FunctionName) -> SqlResult<Target> {
         let mut found = self.function_named(kind.routine(), name);
 
         // Aggregates have privileges as functions.
@@ -58,7 +54,7 @@ impl Ddl<'_> {
         })
     }
 
-    fn targets_in(&mut self, kind: GrantKind, schemas: &[Ident]) -> Result<Vec<Target>, SqlError> {
+    fn targets_in(&mut self, kind: GrantKind, schemas: &[Ident]) -> SqlResult<Vec<Target>> {
         let mut out = Vec::new();
         for name in schemas {
             let name = fold(name);
@@ -72,7 +68,7 @@ impl Ddl<'_> {
         Ok(out)
     }
 
-    fn grant_target(&mut self, kind: GrantKind, name: &ObjectName) -> Result<Target, SqlError> {
+    fn grant_target(&mut self, kind: GrantKind, name: &ObjectName) -> SqlResult<Target> {
         match kind {
             GrantKind::Table | GrantKind::Sequence => self.relation_target(kind, name),
             GrantKind::Schema => {
@@ -113,7 +109,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn relation_target(&mut self, kind: GrantKind, name: &ObjectName) -> Result<Target, SqlError> {
+    fn relation_target(&mut self, kind: GrantKind, name: &ObjectName) -> SqlResult<Target> {
         match self.find(name)? {
             Relation::Index(..) => {
                 let message = format!("\"{}\" is an index", fold_last(name));
@@ -128,7 +124,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn type_target(&mut self, kind: GrantKind, name: &ObjectName) -> Result<Target, SqlError> {
+    fn type_target(&mut self, kind: GrantKind, name: &ObjectName) -> SqlResult<Target> {
         match self.find_type(name)? {
             // Every domain is a type, but not every type is a domain.
             Found::Type(ty)
@@ -148,7 +144,7 @@ impl Ddl<'_> {
     }
 
     /// A function of the system, by its arguments where there are several.
-    fn built_in_function(&mut self, name: &FunctionName) -> Result<Option<Oid>, SqlError> {
+    fn built_in_function(&mut self, name: &FunctionName) -> SqlResult<Option<Oid>> {
         let types = self.input_types(name)?;
         let plain = fold_last(&name.name);
         let is_meant = |proc: &&Proc| {
@@ -165,7 +161,7 @@ impl Ddl<'_> {
     }
 }
 
-fn language_target(name: &str) -> Result<Target, SqlError> {
+fn language_target(name: &str) -> SqlResult<Target> {
     match name {
         name if language(name).is_some() => {
             Ok(Target::BuiltIn(LANGUAGES, language(name).unwrap_or_default()))

@@ -4,7 +4,7 @@ use super::invalid;
 use crate::session::names::fold;
 use catalog::acl::{AclKind, right_named};
 use grammar::utility::grant::{GrantKind, GrantTarget, Privileges};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Privileges for an object as a whole, and for some of its columns.
 #[derive(Clone, Debug, Default)]
@@ -16,7 +16,7 @@ pub(super) struct Wanted {
 }
 
 /// What a statement asks for, if objects of the kind have it.
-pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> Result<Wanted, SqlError> {
+pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> SqlResult<Wanted> {
     let kind = kind_of(on);
     let mut wanted = Wanted::default();
     let named = match privileges {
@@ -67,7 +67,7 @@ fn kind_of(on: &GrantTarget) -> GrantKind {
     }
 }
 
-fn right_of(name: &str) -> Result<u32, SqlError> {
+fn right_of(name: &str) -> SqlResult<u32> {
     right_named(name).ok_or_else(|| {
         let message = format!("unrecognized privilege type \"{name}\"");
         SqlError::new(sqlstate::SYNTAX_ERROR, message)

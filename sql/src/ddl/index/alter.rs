@@ -4,7 +4,7 @@ use crate::ddl::{Ddl, storage_options};
 use crate::session::names::fold;
 use catalog::{ColumnId, Oid, Table};
 use grammar::utility::IndexChange;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// ALTER INDEX.
@@ -12,7 +12,7 @@ impl Ddl<'_> {
         &mut self,
         found: catalog::Relation,
         change: &IndexChange,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // It renames other relations too.
         if let IndexChange::Rename(to) = change {
             return self.rename_relation(&found, fold(to)).await;
@@ -47,7 +47,7 @@ impl Ddl<'_> {
         table: &mut Table,
         index: Oid,
         (number, target): (i64, i64),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !(1..=i64::from(i16::MAX)).contains(&number) {
             let message = "column number must be in range from 1 to 32767";
             return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));

@@ -8,7 +8,7 @@ use query::bind::Stored;
 use query::exec::{Kv, RowExpr};
 use sqlparser::ast::Expr;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// The column that holds an expression: one that another index has, or a new one.
@@ -16,7 +16,7 @@ impl Ddl<'_> {
         &mut self,
         table: &mut Table,
         expr: &Expr,
-    ) -> Result<ColumnId, SqlError> {
+    ) -> SqlResult<ColumnId> {
         let ty = self.check_expression(expr, Some(table), Stored::Index, SqlType::UNKNOWN)?;
         if ty.oid == types::oid::RECORD {
             let message = "column \"row\" has pseudo-type record";
@@ -37,7 +37,7 @@ impl Ddl<'_> {
     }
 
     /// Calls the columns that indexes on expressions hold like these expressions.
-    pub(in crate::ddl) fn name_computed(&mut self, table: &mut Table) -> Result<(), SqlError> {
+    pub(in crate::ddl) fn name_computed(&mut self, table: &mut Table) -> SqlResult<()> {
         let known = table.clone();
         for column in table.columns.iter_mut().filter(|column| column.is_hidden) {
             let Some(stored) = &column.generated else { continue };
@@ -52,7 +52,7 @@ impl Ddl<'_> {
         &mut self,
         old: &Arc<Table>,
         mut table: Table,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // pg_dump makes the indexes of a materialized view before its rows.
         if old.materialized.as_ref().is_some_and(|materialized| !materialized.is_populated) {
             return self.replace_table(old, table).await.map(|_| ());

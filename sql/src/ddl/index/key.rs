@@ -12,7 +12,7 @@ use base::codec::Direction;
 use catalog::{ColumnId, IndexColumn, IndexMethod, Oid, Table};
 use query::bind::TypeOrder;
 use sqlparser::ast::{self, Expr, OrderBySort};
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Ddl<'_> {
     /// The key of an index, and the operator classes that are no defaults. Expressions get columns that hold
@@ -22,7 +22,7 @@ impl Ddl<'_> {
         table: &mut Table,
         elements: &[ast::IndexColumn],
         method: IndexMethod,
-    ) -> Result<(Vec<IndexColumn>, Vec<Oid>), SqlError> {
+    ) -> SqlResult<(Vec<IndexColumn>, Vec<Oid>)> {
         let mut out = Vec::with_capacity(elements.len());
         let mut classes = Vec::with_capacity(elements.len());
         for element in elements {
@@ -57,7 +57,7 @@ impl Ddl<'_> {
     }
 
     /// The column that an element of an index names, or one that holds its expression.
-    fn indexed_column(&mut self, table: &mut Table, expr: &Expr) -> Result<ColumnId, SqlError> {
+    fn indexed_column(&mut self, table: &mut Table, expr: &Expr) -> SqlResult<ColumnId> {
         match expr {
             Expr::Identifier(name) => {
                 let name = fold(name);
@@ -79,7 +79,7 @@ impl Ddl<'_> {
         method: IndexMethod,
         ty: SqlType,
         named: Option<&str>,
-    ) -> Result<Oid, SqlError> {
+    ) -> SqlResult<Oid> {
         let catalog = &self.view.catalog;
         // A class of a user orders values as their type does.
         let is_written =
@@ -113,7 +113,7 @@ impl Ddl<'_> {
         &self,
         table: &Table,
         columns: &[IndexColumn],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for column in columns.iter().filter_map(|key| table.column(key.column)) {
             let ty = types::plain_type(column.ty).oid;
             if let TypeOrder::Written(_) = self.view.order_of_type(ty) {

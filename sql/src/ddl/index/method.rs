@@ -2,9 +2,9 @@
 
 use catalog::IndexMethod;
 use sqlparser::ast::{CreateIndex, IndexType};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
-pub(super) fn method(using: Option<&IndexType>) -> Result<IndexMethod, SqlError> {
+pub(super) fn method(using: Option<&IndexType>) -> SqlResult<IndexMethod> {
     Ok(match using {
         None | Some(IndexType::BTree) => IndexMethod::Btree,
         Some(IndexType::Hash) => IndexMethod::Hash,
@@ -17,7 +17,7 @@ pub(super) fn method(using: Option<&IndexType>) -> Result<IndexMethod, SqlError>
 }
 
 /// An access method by name.
-pub(in crate::ddl) fn named_method(name: &str) -> Result<IndexMethod, SqlError> {
+pub(in crate::ddl) fn named_method(name: &str) -> SqlResult<IndexMethod> {
     use IndexMethod::{Brin, Btree, Gin, Gist, Hash, Spgist};
     let found = [Btree, Hash, Gin, Gist, Spgist, Brin].into_iter().find(|m| m.name() == name);
     found.ok_or_else(|| {
@@ -27,12 +27,12 @@ pub(in crate::ddl) fn named_method(name: &str) -> Result<IndexMethod, SqlError> 
 }
 
 /// Fails unless there is an access method of this name.
-pub(crate) fn check_method(name: &str) -> Result<(), SqlError> {
+pub(crate) fn check_method(name: &str) -> SqlResult<()> {
     named_method(&name.to_lowercase()).map(|_| ())
 }
 
 /// What a method cannot do is refused, as in PostgreSQL.
-pub(super) fn check_abilities(method: IndexMethod, create: &CreateIndex) -> Result<(), SqlError> {
+pub(super) fn check_abilities(method: IndexMethod, create: &CreateIndex) -> SqlResult<()> {
     use IndexMethod::{Btree, Gist, Hash, Spgist};
     let options = || create.columns.iter().map(|element| &element.column.options);
     let lacks = [

@@ -26,10 +26,10 @@ use query::bind::Stored;
 use sqlparser::ast::{CreateIndex, Expr, Ident};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Ddl<'_> {
-    pub(super) async fn create_index(&mut self, create: &CreateIndex) -> Result<(), SqlError> {
+    pub(super) async fn create_index(&mut self, create: &CreateIndex) -> SqlResult<()> {
         let method = method(create.using.as_ref())?;
         check_abilities(method, create)?;
         let found = self.find_stored(&create.table_name)?;
@@ -75,7 +75,7 @@ impl Ddl<'_> {
         create: &CreateIndex,
         method: IndexMethod,
         given: Option<&Ident>,
-    ) -> Result<IndexPlan, SqlError> {
+    ) -> SqlResult<IndexPlan> {
         // A partial index holds only the rows for which this is true.
         let predicate = self.stored_predicate(table, create.predicate.as_ref())?;
         let (columns, classes) = self.index_columns(table, &create.columns, method)?;
@@ -112,7 +112,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Table,
         predicate: Option<&Expr>,
-    ) -> Result<Option<String>, SqlError> {
+    ) -> SqlResult<Option<String>> {
         let Some(expr) = predicate else { return Ok(None) };
         self.check_expression(expr, Some(table), Stored::Predicate, SqlType::BOOL)?;
         self.stored_text(expr, Some(table), SqlType::BOOL).map(Some)
@@ -124,7 +124,7 @@ impl Ddl<'_> {
         old: Arc<Table>,
         table: Table,
         id: u16,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The values of an expression get a column, which all rows need before the index is built.
         if table.columns.len() > old.columns.len() {
             self.compute_columns(&old, table).await?;

@@ -4,7 +4,7 @@ use crate::ddl::Ddl;
 use catalog::{PartitionBound, Table, TableKind};
 use sqlparser::ast::CreateTable;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// INHERITS and PARTITION OF.
 #[derive(Default)]
@@ -16,11 +16,7 @@ pub(in crate::ddl) struct Ancestry {
 }
 
 /// Whether the table can be a parent behind INHERITS, beside the parents that are known already.
-fn check_may_inherit(
-    create: &CreateTable,
-    found: &Table,
-    parents: &[Arc<Table>],
-) -> Result<(), SqlError> {
+fn check_may_inherit(create: &CreateTable, found: &Table, parents: &[Arc<Table>]) -> SqlResult<()> {
     if found.is_partitioned() {
         let message = format!("cannot inherit from partitioned table \"{}\"", found.name);
         return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
@@ -42,7 +38,7 @@ impl Ddl<'_> {
         &mut self,
         create: &CreateTable,
         name: &str,
-    ) -> Result<Ancestry, SqlError> {
+    ) -> SqlResult<Ancestry> {
         let mut ancestry = Ancestry::default();
         if create.partition_by.is_some() && create.inherits.is_some() {
             let message = "cannot create partitioned table as inheritance child";
@@ -72,7 +68,7 @@ impl Ddl<'_> {
     }
 
     /// Whether the table can get a new partition that the statement creates.
-    fn check_may_divide(&self, create: &CreateTable, found: &Table) -> Result<(), SqlError> {
+    fn check_may_divide(&self, create: &CreateTable, found: &Table) -> SqlResult<()> {
         if !found.is_partitioned() {
             let message = format!("\"{}\" is not partitioned", found.name);
             return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
@@ -92,7 +88,7 @@ impl Ddl<'_> {
     }
 }
 
-fn check_persistence(is_temporary: bool, parent: &Table) -> Result<(), SqlError> {
+fn check_persistence(is_temporary: bool, parent: &Table) -> SqlResult<()> {
     if is_temporary || parent.kind != TableKind::Temporary {
         return Ok(());
     }

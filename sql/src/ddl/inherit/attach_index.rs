@@ -6,7 +6,7 @@ use base::BoxFuture;
 use catalog::{Index, Oid, Relation, Table};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
-use types::{SqlError, SqlState, sqlstate};
+use types::{SqlError, SqlResult, SqlState, sqlstate};
 
 impl Ddl<'_> {
     /// Marks the indexes that a partitioned table has got for itself alone.
@@ -14,7 +14,7 @@ impl Ddl<'_> {
         &mut self,
         before: &Table,
         table: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(table).await?;
         if !old.is_partitioned() || old.children.is_empty() {
             return Ok(());
@@ -30,7 +30,7 @@ impl Ddl<'_> {
         &mut self,
         parent: Relation,
         name: &ObjectName,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let no_index = |code: SqlState, name: &str| {
             Err(SqlError::new(code, format!("\"{name}\" is not an index")))
         };
@@ -77,7 +77,7 @@ impl Ddl<'_> {
         &mut self,
         (above, parent): (&Arc<Table>, &Index),
         (table, index): (&Arc<Table>, &Index),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let refused = |code: SqlState, detail: String| {
             let message = format!(
                 "cannot attach index \"{}\" as a partition of index \"{}\"",
@@ -125,11 +125,7 @@ impl Ddl<'_> {
     }
 
     /// An index of a partitioned table is whole once all partitions have theirs.
-    fn complete_index<'a>(
-        &'a mut self,
-        table: Oid,
-        index: Oid,
-    ) -> BoxFuture<'a, Result<(), SqlError>> {
+    fn complete_index<'a>(&'a mut self, table: Oid, index: Oid) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
             let view = self.view();
             let old = self.lock_table(table).await?;
@@ -159,7 +155,7 @@ impl Ddl<'_> {
     }
 
     /// DROP INDEX of one that belongs to an index of the table above.
-    pub(in crate::ddl) fn check_not_attached(&mut self, index: Oid) -> Result<(), SqlError> {
+    pub(in crate::ddl) fn check_not_attached(&mut self, index: Oid) -> SqlResult<()> {
         let view = self.view();
         let Some((_, index)) = view.catalog.index(index) else { return Ok(()) };
         let Some((_, above)) = view.catalog.index(index.parent) else { return Ok(()) };

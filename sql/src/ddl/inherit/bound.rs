@@ -8,7 +8,7 @@ use catalog::{BoundKind, BoundValue, PartitionBound, PartitionKey, Table};
 use query::partition::Bound;
 use sqlparser::ast::{Expr, ForValues, Spanned};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// `FROM (10) TO (10)` holds no row.
 fn empty_range(bound: &PartitionBound, name: &str) -> SqlError {
@@ -35,7 +35,7 @@ fn overlapped<'o>(
     new: &Bound,
     key: &PartitionKey,
     others: &'o [Arc<Table>],
-) -> Result<Option<(&'o Table, &'o PartitionBound)>, SqlError> {
+) -> SqlResult<Option<(&'o Table, &'o PartitionBound)>> {
     for other in others {
         if let Some(known) = &other.bound
             && new.overlaps(&Bound::new(known, key)?, key)
@@ -64,7 +64,7 @@ impl Ddl<'_> {
         parent: &Arc<Table>,
         name: &str,
         values: &ForValues,
-    ) -> Result<PartitionBound, SqlError> {
+    ) -> SqlResult<PartitionBound> {
         let Some(key) = &parent.partition_key else {
             return Err(SqlError::internal("a partition of a table without a partition key"));
         };
@@ -113,7 +113,7 @@ impl Ddl<'_> {
         parent: &Arc<Table>,
         default: &Arc<Table>,
         bound: &PartitionBound,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // No session may add such rows while the query below looks for them.
         self.fence(default.oid).await?;
 
@@ -146,7 +146,7 @@ impl Ddl<'_> {
 }
 
 /// Of any two moduli one must be a multiple of the other: else partitions would overlap in part.
-fn check_modulus(bound: &PartitionBound, others: &[Arc<Table>]) -> Result<(), SqlError> {
+fn check_modulus(bound: &PartitionBound, others: &[Arc<Table>]) -> SqlResult<()> {
     // Only hash partitions have a modulus.
     if bound.modulus == 0 {
         return Ok(());

@@ -3,14 +3,14 @@
 use catalog::{BoundValue, PartitionBound, PartitionKey};
 use query::partition::Bound;
 use sqlparser::ast::{Expr, ForValues, PartitionBoundValue};
-use types::SqlError;
+use types::SqlResult;
 
 /// The value that lies in another partition.
 pub(super) fn overlapping<'v>(
     values: &'v ForValues,
     (bound, other): (&PartitionBound, &PartitionBound),
     key: &PartitionKey,
-) -> Result<Option<&'v Expr>, SqlError> {
+) -> SqlResult<Option<&'v Expr>> {
     Ok(match values {
         // Values that are written twice are kept once, and have other places then.
         ForValues::In(list) if list.len() == bound.values.len() => {

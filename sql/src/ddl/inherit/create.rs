@@ -7,7 +7,7 @@ use grammar::renumbered;
 use sqlparser::ast::{ColumnDef, DataType, Expr};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// A column that several parents have with different defaults needs one of its own. `own`: the columns that
@@ -16,7 +16,7 @@ impl Ddl<'_> {
         &mut self,
         parents: &[Arc<Table>],
         own: &[&str],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut known: BTreeMap<&str, &str> = BTreeMap::new();
         for column in parents.iter().flat_map(|parent| parent.visible_columns()) {
             let Some(default) = &column.default else { continue };
@@ -35,11 +35,7 @@ impl Ddl<'_> {
 
     /// A column definition with the type that the column has from the parents: partitions name columns
     /// without one.
-    pub(in crate::ddl) fn with_type(
-        &self,
-        def: &ColumnDef,
-        table: &Table,
-    ) -> Result<ColumnDef, SqlError> {
+    pub(in crate::ddl) fn with_type(&self, def: &ColumnDef, table: &Table) -> SqlResult<ColumnDef> {
         // Only partitions and typed tables have columns without a type in their definition.
         if def.data_type != DataType::Unspecified {
             return Ok(def.clone());
@@ -63,7 +59,7 @@ impl Ddl<'_> {
         &mut self,
         table: &mut Table,
         parent: &Table,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for check in parent.checks.iter().filter(|check| !check.no_inherit) {
             let expr = in_child(&check.expr, parent, table)?;
             let (relation, is_partition) = (table.name.clone(), table.is_partition());
@@ -97,7 +93,7 @@ impl Ddl<'_> {
         &mut self,
         child: Oid,
         parents: &[Arc<Table>],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for parent in parents {
             let old = self.lock_table(parent.oid).await?;
             let mut new = (*old).clone();
@@ -128,7 +124,7 @@ fn join_check(
     check: &Check,
     (expr, relation): (&str, &str),
     is_partition: bool,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // The tables below need the inherited check too, which NO INHERIT would prevent.
     if known.no_inherit {
         let message = format!(
@@ -153,11 +149,7 @@ fn join_check(
 }
 
 /// A stored expression of a parent over the columns of a child, or of another table with columns of the same names.
-pub(in crate::ddl) fn in_child(
-    stored: &str,
-    parent: &Table,
-    child: &Table,
-) -> Result<String, SqlError> {
+pub(in crate::ddl) fn in_child(stored: &str, parent: &Table, child: &Table) -> SqlResult<String> {
     let there = |number: i16| {
         let column = parent.columns.iter().find(|column| column.attnum == number)?;
         child.column_named(&column.name).map(|column| column.attnum)

@@ -10,7 +10,7 @@ use catalog::{Check, Column, Oid, Table};
 use sqlparser::ast::{AlterTableOperation, Expr};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// One operation of ALTER TABLE on a table that is part of a family.
@@ -19,7 +19,7 @@ impl Ddl<'_> {
         oid: Oid,
         operation: &AlterTableOperation,
         is_only: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let before = self.lock_table(oid).await?;
         self.check_inherited(&before, operation)?;
         self.check_new_foreign_key(&before, operation, is_only)?;
@@ -34,7 +34,7 @@ impl Ddl<'_> {
         before: Arc<Table>,
         is_only: bool,
         usings: &[(String, &Expr)],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (oid, view) = (before.oid, self.view());
         // Dropped children are still in the list.
         if !before.children.iter().any(|child| view.catalog.table(*child).is_some()) {
@@ -57,7 +57,7 @@ impl Ddl<'_> {
         &'a mut self,
         before: Arc<Table>,
         usings: &'a [(String, &'a Expr)],
-    ) -> BoxFuture<'a, Result<(), SqlError>> {
+    ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
             let view = self.view();
             let Some(after) = view.catalog.table(before.oid).cloned() else { return Ok(()) };
@@ -84,7 +84,7 @@ impl Ddl<'_> {
     }
 
     /// Columns and checks that a table has lost alone are its children's own from then on.
-    async fn leave_columns(&mut self, before: &Table, after: &Table) -> Result<(), SqlError> {
+    async fn leave_columns(&mut self, before: &Table, after: &Table) -> SqlResult<()> {
         let is_lost = |column: &&Column| {
             !column.is_dropped && after.column(column.id).is_none_or(|now| now.is_dropped)
         };
@@ -116,7 +116,7 @@ impl Ddl<'_> {
     }
 
     /// A column that must have values in a partitioned table must have them in the partitions.
-    fn check_values_below(&mut self, before: &Table, after: &Table) -> Result<(), SqlError> {
+    fn check_values_below(&mut self, before: &Table, after: &Table) -> SqlResult<()> {
         let view = self.view();
         let was_free = |column: &&Column| before.column(column.id).is_some_and(|c| !c.is_not_null);
         for column in after.visible_columns().filter(|c| c.is_not_null).filter(was_free) {
@@ -147,7 +147,7 @@ impl Ddl<'_> {
         parent: &Table,
         column: &str,
         verb: &str,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
 
         // A table and all that it inherits from.

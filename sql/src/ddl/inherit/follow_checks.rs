@@ -5,7 +5,7 @@ use super::refusals::check_mergeable;
 use crate::ddl::Ddl;
 use crate::ddl::columns::{constraint_exists, has_constraint};
 use catalog::{Check, Oid, Table};
-use types::{SqlError, sqlstate};
+use types::{SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn follow_checks(
@@ -13,7 +13,7 @@ impl Ddl<'_> {
         before: &Table,
         after: &Table,
         child: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Checks that are gone, or have another name.
         for check in before.checks.iter().filter(|check| !check.no_inherit) {
             let now = after.checks.iter().find(|now| now.oid == check.oid);
@@ -38,7 +38,7 @@ impl Ddl<'_> {
         check: &Check,
         now: Option<&Check>,
         child: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(child).await?;
         let mut new = (*old).clone();
         match now {
@@ -64,7 +64,7 @@ impl Ddl<'_> {
         after: &Table,
         check: &Check,
         child: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(child).await?;
         if let Some(known) = old.checks.iter().find(|known| known.name == check.name) {
             let is_same = self.say_the_same((&known.expr, &old), (&check.expr, after))?;

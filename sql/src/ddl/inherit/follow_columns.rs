@@ -5,7 +5,7 @@ use crate::ddl::Ddl;
 use crate::ddl::column_type::NewType;
 use catalog::{Column, ColumnId, Oid, Table};
 use sqlparser::ast::Expr;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn follow_columns(
@@ -14,7 +14,7 @@ impl Ddl<'_> {
         after: &Table,
         child: Oid,
         usings: &[(String, &Expr)],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut types = Vec::new();
         for column in after.columns.iter().filter(|column| !column.is_hidden) {
             let Some(old) = before.column(column.id) else {
@@ -63,7 +63,7 @@ impl Ddl<'_> {
         own: ColumnId,
         old: &Column,
         column: &Column,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let table = self.lock_table(child).await?;
         let mut new = (*table).clone();
         let position = table.position(own).unwrap_or_default();
@@ -80,7 +80,7 @@ impl Ddl<'_> {
         &mut self,
         child: Oid,
         types: &[(ColumnId, &Column, Option<&Expr>)],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if types.is_empty() {
             return Ok(());
         }
@@ -107,7 +107,7 @@ impl Ddl<'_> {
         parent: &Table,
         column: &Column,
         child: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(child).await?;
 
         // A column of that name that the child has already becomes the inherited one.
@@ -138,12 +138,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn join_existing(
-        &mut self,
-        child: &Table,
-        known: &Column,
-        column: &Column,
-    ) -> Result<(), SqlError> {
+    fn join_existing(&mut self, child: &Table, known: &Column, column: &Column) -> SqlResult<()> {
         if known.ty != column.ty {
             let message = format!(
                 "child table \"{}\" has different type for column \"{}\"",

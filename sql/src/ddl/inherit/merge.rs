@@ -6,10 +6,10 @@ use crate::ddl::alter_column::type_text;
 use crate::ddl::collation::collation_name;
 use crate::ddl::columns::ColumnPlan;
 use catalog::{Column, Table};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Joins a column of a parent with that of the same name from an earlier parent.
-fn join_inherited(known: &mut Column, column: &Column) -> Result<(), SqlError> {
+fn join_inherited(known: &mut Column, column: &Column) -> SqlResult<()> {
     if known.ty != column.ty {
         return Err(type_conflict("inherited column", &column.name, known, column));
     }
@@ -33,7 +33,7 @@ fn join_inherited(known: &mut Column, column: &Column) -> Result<(), SqlError> {
 }
 
 /// Expressions over columns come once all columns have their numbers.
-fn inherit_expressions(table: &mut Table, parent: &Table) -> Result<(), SqlError> {
+fn inherit_expressions(table: &mut Table, parent: &Table) -> SqlResult<()> {
     for column in parent.visible_columns() {
         let Some(stored) = &column.generated else { continue };
         let text = in_child(stored, parent, table)?;
@@ -50,7 +50,7 @@ fn inherit_expressions(table: &mut Table, parent: &Table) -> Result<(), SqlError
 }
 
 /// A child cannot have another source for a column that its parent computes.
-fn check_source(known: &Column, plan: &ColumnPlan) -> Result<(), SqlError> {
+fn check_source(known: &Column, plan: &ColumnPlan) -> SqlResult<()> {
     let own = &plan.column;
     if known.generated.is_some() {
         let wrong = match (own.generated.is_some(), own.identity.is_some()) {
@@ -90,7 +90,7 @@ impl Ddl<'_> {
         &mut self,
         table: &mut Table,
         parent: &Table,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for column in parent.visible_columns() {
             let known = table.columns.iter_mut().find(|known| known.name == column.name);
             let Some(known) = known else {
@@ -123,7 +123,7 @@ impl Ddl<'_> {
         table: &mut Table,
         plan: &ColumnPlan,
         is_partition: bool,
-    ) -> Result<usize, SqlError> {
+    ) -> SqlResult<usize> {
         let own = &plan.column;
 
         // A definition can repeat inherited columns only. `place_column` refuses all others.
@@ -157,7 +157,7 @@ impl Ddl<'_> {
 
 /// Two definitions of one column agree on collation, storage and compression. `storage`: that of the second one, 0
 /// if it says nothing.
-fn check_kept_alike(what: &str, one: &Column, other: &Column, storage: u8) -> Result<(), SqlError> {
+fn check_kept_alike(what: &str, one: &Column, other: &Column, storage: u8) -> SqlResult<()> {
     let conflict = |code, what: &str, kind: &str, pair: (&str, &str)| {
         let message = format!("{what} \"{}\" has a {kind} conflict", one.name);
         Err(SqlError::new(code, message).with_detail(format!("{} versus {}", pair.0, pair.1)))

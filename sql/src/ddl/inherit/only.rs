@@ -1,10 +1,10 @@
 //! ALTER TABLE ONLY: some changes cannot be made to a table and not to its children.
 
 use catalog::{Check, Table};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Some changes cannot be made to a table and not to its children.
-pub(super) fn check_only(before: &Table, after: &Table) -> Result<(), SqlError> {
+pub(super) fn check_only(before: &Table, after: &Table) -> SqlResult<()> {
     let invalid = |message: &str| Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
 
     // A child has all columns of its parent.
@@ -46,7 +46,7 @@ pub(super) fn check_only(before: &Table, after: &Table) -> Result<(), SqlError> 
     check_only_columns(before, after)
 }
 
-fn check_only_columns(before: &Table, after: &Table) -> Result<(), SqlError> {
+fn check_only_columns(before: &Table, after: &Table) -> SqlResult<()> {
     let invalid = |message: &str| Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
 
     for column in after.columns.iter().filter(|column| !column.is_hidden) {

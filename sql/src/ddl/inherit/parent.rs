@@ -5,15 +5,11 @@ use crate::ddl::Ddl;
 use catalog::{Check, Column, Oid, Table, TableKind};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
-use types::{SqlError, SqlState, sqlstate};
+use types::{SqlError, SqlResult, SqlState, sqlstate};
 
 impl Ddl<'_> {
     /// `ALTER TABLE child INHERIT parent`.
-    pub(in crate::ddl) async fn inherit(
-        &mut self,
-        child: Oid,
-        name: &ObjectName,
-    ) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn inherit(&mut self, child: Oid, name: &ObjectName) -> SqlResult<()> {
         let parent = self.find_table(name)?;
         self.view().need_owner(parent.oid)?;
         let parent = self.lock_table(parent.oid).await?;
@@ -34,7 +30,7 @@ impl Ddl<'_> {
         &mut self,
         child: Oid,
         name: &ObjectName,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // PostgreSQL asks for the owner of the child only.
         let parent = self.find_table(name)?;
         let child = self.lock_table(child).await?;
@@ -56,7 +52,7 @@ impl Ddl<'_> {
     }
 
     /// Notes in a table that it has a new parent, whose columns and checks it must have already.
-    pub(super) fn adopt(&mut self, parent: &Table, child: &mut Table) -> Result<(), SqlError> {
+    pub(super) fn adopt(&mut self, parent: &Table, child: &mut Table) -> SqlResult<()> {
         // Expressions are compared in the form in which the child would keep them.
         let known = child.clone();
         for column in parent.visible_columns() {
@@ -92,7 +88,7 @@ impl Ddl<'_> {
         &mut self,
         (parent, column): (&Table, &Column),
         (child, own): (&Table, &Column),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(stored) = &column.generated else { return Ok(()) };
         let wrong = match &own.generated {
             None => "must be a generated column",
@@ -109,7 +105,7 @@ impl Ddl<'_> {
         &mut self,
         parent: &Arc<Table>,
         child: &Arc<Table>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // With `ALTER TABLE a INHERIT b`, `b` must not inherit from `a` already.
         let view = self.view();
         let mut above = vec![parent.clone()];
@@ -126,7 +122,7 @@ impl Ddl<'_> {
     }
 }
 
-fn check_can_join(parent: &Table, child: &Table) -> Result<(), SqlError> {
+fn check_can_join(parent: &Table, child: &Table) -> SqlResult<()> {
     let wrong = |message: String| Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
 
     // A partition needs bounds, so it joins by ATTACH PARTITION only.
@@ -156,10 +152,9 @@ fn check_can_join(parent: &Table, child: &Table) -> Result<(), SqlError> {
 }
 
 /// A column of a child has to be like the parent's.
-fn check_same_column(column: &Column, child: &Table, own: &Column) -> Result<(), SqlError> {
-    let mismatch = |code: SqlState, message: String| -> Result<(), SqlError> {
-        Err(SqlError::new(code, message))
-    };
+fn check_same_column(column: &Column, child: &Table, own: &Column) -> SqlResult<()> {
+    let mismatch =
+        |code: SqlState, message: String| -> SqlResult<()> { Err(SqlError::new(code, message)) };
     let name = &child.name;
     let differs = |what: &str| {
         format!("child table \"{name}\" has different {what} for column \"{}\"", column.name)
@@ -180,10 +175,9 @@ fn check_same_column(column: &Column, child: &Table, own: &Column) -> Result<(),
 }
 
 /// A check of a child has to be like the parent's. `name`: the child's; `is_same`: both conditions say the same.
-fn check_same_check(check: &Check, name: &str, own: &Check, is_same: bool) -> Result<(), SqlError> {
-    let mismatch = |code: SqlState, message: String| -> Result<(), SqlError> {
-        Err(SqlError::new(code, message))
-    };
+fn check_same_check(check: &Check, name: &str, own: &Check, is_same: bool) -> SqlResult<()> {
+    let mismatch =
+        |code: SqlState, message: String| -> SqlResult<()> { Err(SqlError::new(code, message)) };
     if !is_same {
         let message = format!(
             "child table \"{name}\" has different definition for check constraint \"{}\"",

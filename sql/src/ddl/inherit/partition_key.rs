@@ -11,7 +11,7 @@ use query::bind::Stored;
 use sqlparser::ast::{
     Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, ObjectName,
 };
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Most parts of a partition key.
 const PARTS_MAX: usize = 32;
@@ -22,7 +22,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Table,
         written: &Expr,
-    ) -> Result<PartitionKey, SqlError> {
+    ) -> SqlResult<PartitionKey> {
         // To the parser, `RANGE (a, b)` is the call of a function.
         let Expr::Function(call) = written else {
             return Err(SqlError::new(sqlstate::SYNTAX_ERROR, "PARTITION BY needs a strategy"));
@@ -65,7 +65,7 @@ impl Ddl<'_> {
         part: &mut PartitionKeyPart,
         method: IndexMethod,
         class: Option<&Ident>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if let Some(class) = class {
             let name = ObjectName::from(vec![class.clone()]);
             match self.written_class(method, &name)? {
@@ -86,7 +86,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn key_part(&mut self, table: &Table, element: &Expr) -> Result<PartitionKeyPart, SqlError> {
+    fn key_part(&mut self, table: &Table, element: &Expr) -> SqlResult<PartitionKeyPart> {
         let invalid = |message: String| SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message);
         let element = match element {
             // Expressions stand in parentheses of their own: `RANGE ((a + b))`.
@@ -119,7 +119,7 @@ impl Ddl<'_> {
     }
 }
 
-fn strategy_of(call: &Function) -> Result<PartitionStrategy, SqlError> {
+fn strategy_of(call: &Function) -> SqlResult<PartitionStrategy> {
     let name = call.name.to_string().to_lowercase();
     match name.as_str() {
         "range" => Ok(PartitionStrategy::Range),
@@ -133,11 +133,7 @@ fn strategy_of(call: &Function) -> Result<PartitionStrategy, SqlError> {
 }
 
 /// PostgreSQL gives a text constant without a type the pseudo-type unknown.
-fn check_pseudo_type(
-    part: &PartitionKeyPart,
-    element: &Expr,
-    number: usize,
-) -> Result<(), SqlError> {
+fn check_pseudo_type(part: &PartitionKeyPart, element: &Expr, number: usize) -> SqlResult<()> {
     let is_constant = part.column == 0 && matches!(element, Expr::Value(_) | Expr::Nested(_));
     let pseudo = match part.ty.oid {
         types::oid::RECORD => Some("record"),
@@ -152,7 +148,7 @@ fn check_pseudo_type(
 }
 
 /// A part of the key that is a column.
-fn key_column(table: &Table, name: &str) -> Result<PartitionKeyPart, SqlError> {
+fn key_column(table: &Table, name: &str) -> SqlResult<PartitionKeyPart> {
     let invalid = |message: String| SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message);
     if is_system_column(name) && table.column_named(name).is_none() {
         return Err(invalid(format!("cannot use system column \"{name}\" in partition key")));

@@ -5,7 +5,7 @@ use crate::ddl::Ddl;
 use crate::ddl::columns::{constraint_name, has_constraint};
 use catalog::{ColumnId, ForeignKey, Oid, Table};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     pub(super) async fn add_partition_key(
@@ -13,7 +13,7 @@ impl Ddl<'_> {
         parent: &Arc<Table>,
         key: &ForeignKey,
         child: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Rows that are written during the check would escape it.
         self.fence(child).await?;
         let old = self.lock_table(child).await?;
@@ -51,7 +51,7 @@ impl Ddl<'_> {
 }
 
 /// The name of the key, or another one if the partition has a constraint of that name.
-fn free_name(table: &Table, key: &ForeignKey, columns: &[ColumnId]) -> Result<String, SqlError> {
+fn free_name(table: &Table, key: &ForeignKey, columns: &[ColumnId]) -> SqlResult<String> {
     if !has_constraint(table, &key.name) {
         return Ok(key.name.clone());
     }

@@ -8,10 +8,10 @@ use catalog::{
 };
 use query::bind::Stored;
 use sqlparser::ast::{Expr, ForValues, PartitionBoundValue, Value};
-use types::{Datum, Settings, SqlError, SqlType, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Behind MINVALUE or MAXVALUE no value could count.
-fn check_open_ends(edges: &[BoundValue]) -> Result<(), SqlError> {
+fn check_open_ends(edges: &[BoundValue]) -> SqlResult<()> {
     for pair in edges.windows(2) {
         let word = match pair[0].kind {
             BoundKind::MinValue => "MINVALUE",
@@ -32,7 +32,7 @@ fn invalid(message: &str) -> SqlError {
     SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message)
 }
 
-fn hash_bound(modulus: u64, remainder: u64) -> Result<PartitionBound, SqlError> {
+fn hash_bound(modulus: u64, remainder: u64) -> SqlResult<PartitionBound> {
     if modulus == 0 {
         let message = "modulus for hash partition must be an integer value greater than zero";
         return Err(invalid(message));
@@ -58,7 +58,7 @@ impl Ddl<'_> {
         parent: &Table,
         key: &PartitionKey,
         values: &ForValues,
-    ) -> Result<PartitionBound, SqlError> {
+    ) -> SqlResult<PartitionBound> {
         match (values, key.strategy) {
             // Hash partitions can cover all rows, so a default one would stay empty.
             (ForValues::Default, PartitionStrategy::Hash) => {
@@ -93,7 +93,7 @@ impl Ddl<'_> {
         parent: &Table,
         key: &PartitionKey,
         list: &[Expr],
-    ) -> Result<PartitionBound, SqlError> {
+    ) -> SqlResult<PartitionBound> {
         let mut bound = PartitionBound::default();
 
         // A table by LIST has one key column, and all values are of its type.
@@ -116,7 +116,7 @@ impl Ddl<'_> {
         key: &PartitionKey,
         from: &[PartitionBoundValue],
         to: &[PartitionBoundValue],
-    ) -> Result<PartitionBound, SqlError> {
+    ) -> SqlResult<PartitionBound> {
         let mut bound = PartitionBound::default();
 
         // Both lists are checked before a value is computed.
@@ -141,7 +141,7 @@ impl Ddl<'_> {
         &mut self,
         edge: &PartitionBoundValue,
         target: (&str, SqlType),
-    ) -> Result<BoundValue, SqlError> {
+    ) -> SqlResult<BoundValue> {
         let limit = |kind| Ok(BoundValue { kind, text: String::new() });
         match edge {
             PartitionBoundValue::MinValue => limit(BoundKind::MinValue),
@@ -164,7 +164,7 @@ impl Ddl<'_> {
         &mut self,
         value: &Expr,
         (column, ty): (&str, SqlType),
-    ) -> Result<BoundValue, SqlError> {
+    ) -> SqlResult<BoundValue> {
         // `FOR VALUES IN (NULL)` is a valid bound: a partition by LIST can hold these rows.
         if matches!(value, Expr::Value(value) if value.value == Value::Null) {
             return Ok(BoundValue { kind: BoundKind::Null, text: String::new() });

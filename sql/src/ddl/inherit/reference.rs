@@ -13,7 +13,7 @@ use catalog::{CatalogSnapshot, ForeignKey, Oid, Table};
 use query::partition::Partitions;
 use sqlparser::ast::{AlterTableOperation, TableConstraint};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Gives a foreign key of a table its copies for all partitions of `parent`, the table that it refers to.
@@ -22,9 +22,9 @@ impl Ddl<'_> {
         table: &mut Table,
         key: &ForeignKey,
         parent: &Table,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
-        let below = |key: &ForeignKey, table: &Table| -> Result<Vec<_>, SqlError> {
+        let below = |key: &ForeignKey, table: &Table| -> SqlResult<Vec<_>> {
             let partitions = partitions(&view.catalog, table)?.into_iter().rev();
             Ok(partitions.map(|partition| (key.clone(), partition)).collect())
         };
@@ -44,7 +44,7 @@ impl Ddl<'_> {
         table: &Table,
         operation: &AlterTableOperation,
         is_only: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let AlterTableOperation::AddConstraint {
             constraint: TableConstraint::ForeignKey(key),
             not_valid,
@@ -76,7 +76,7 @@ impl Ddl<'_> {
         table: Oid,
         key: Oid,
         modes: (bool, bool),
-    ) -> BoxFuture<'a, Result<(), SqlError>> {
+    ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
             let old = self.lock_table(table).await?;
             let mut new = (*old).clone();
@@ -102,7 +102,7 @@ impl Ddl<'_> {
         table: &mut Table,
         key: &ForeignKey,
         partition: &Table,
-    ) -> Result<ForeignKey, SqlError> {
+    ) -> SqlResult<ForeignKey> {
         let view = self.view();
         let lost = || SqlError::internal("a partition lacks a referenced column");
         let parent = view.catalog.table(key.references).ok_or_else(lost)?;
@@ -130,7 +130,7 @@ impl Ddl<'_> {
         &mut self,
         parent: &Table,
         partition: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = self.view();
         let Some(partition) = view.catalog.table(partition).cloned() else { return Ok(()) };
         for (table, key) in referring(&view.catalog, parent.oid) {
@@ -151,7 +151,7 @@ impl Ddl<'_> {
     }
 
     /// A table that was a partition has foreign keys of its own now: they need their copies.
-    pub(super) async fn free_foreign_keys(&mut self, table: &mut Table) -> Result<(), SqlError> {
+    pub(super) async fn free_foreign_keys(&mut self, table: &mut Table) -> SqlResult<()> {
         let view = self.view();
         for at in 0..table.foreign_keys.len() {
             let key = table.foreign_keys[at].clone();
@@ -207,7 +207,7 @@ pub(super) fn referring(catalog: &CatalogSnapshot, table: Oid) -> Vec<(Arc<Table
 }
 
 /// The partitions of a table in the order of what they hold.
-fn partitions(catalog: &CatalogSnapshot, table: &Table) -> Result<Vec<Arc<Table>>, SqlError> {
+fn partitions(catalog: &CatalogSnapshot, table: &Table) -> SqlResult<Vec<Arc<Table>>> {
     let children = table.children.iter().filter_map(|oid| catalog.table(*oid).cloned());
     let children: Vec<Arc<Table>> = children.collect();
     let Some(partitions) = Partitions::of(table, &children)? else { return Ok(Vec::new()) };

@@ -5,7 +5,7 @@ use crate::ddl::columns::is_system_column;
 use crate::session::names::fold;
 use catalog::{Check, Column, Table};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ColumnOption, ColumnOptionDef};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// What a table has from its parents is changed there.
@@ -13,7 +13,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Table,
         operation: &AlterTableOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         use AlterTableOperation as Op;
 
         check_system_columns(operation)?;
@@ -99,7 +99,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Table,
         operation: &AlterTableOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let AlterTableOperation::AddColumn { column_def, .. } = operation else { return Ok(()) };
         if table.is_partition() {
             let message = "cannot add column to a partition";
@@ -126,7 +126,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Table,
         operation: &AlterTableOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (verb, names): (&str, Vec<String>) = match operation {
             AlterTableOperation::DropColumn { column_names, .. } => {
                 ("drop", column_names.iter().map(fold).collect())
@@ -168,7 +168,7 @@ fn key_column<'t>(table: &'t Table, names: &[String]) -> Option<&'t Column> {
 }
 
 /// The columns that every table has stay as they are.
-fn check_system_columns(operation: &AlterTableOperation) -> Result<(), SqlError> {
+fn check_system_columns(operation: &AlterTableOperation) -> SqlResult<()> {
     let (verb, names) = match operation {
         AlterTableOperation::DropColumn { column_names, .. } => ("drop", column_names.as_slice()),
         AlterTableOperation::RenameColumn { old_column_name, .. } => {
@@ -193,7 +193,7 @@ pub(super) fn check_mergeable(
     new: &Check,
     is_same: bool,
     relation: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let name = &new.name;
     if !is_same {
         let message = format!("constraint \"{name}\" for relation \"{relation}\" already exists");

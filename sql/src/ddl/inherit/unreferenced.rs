@@ -7,14 +7,11 @@ use crate::ddl::rename::quoted_names;
 use crate::session::view::SessionView;
 use catalog::{ForeignKey, Table};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// A partition leaves its table: no row may refer to it by way of that table, and the copies for it go.
-    pub(super) async fn forget_partition(
-        &mut self,
-        partition: &Arc<Table>,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn forget_partition(&mut self, partition: &Arc<Table>) -> SqlResult<()> {
         let view = self.view();
 
         // Each copy stands for a key that refers to the whole partitioned table.
@@ -41,7 +38,7 @@ impl Ddl<'_> {
         table: &Arc<Table>,
         key: &ForeignKey,
         partition: &Arc<Table>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let sql = references(&self.view(), table, key, partition);
 
         let columns = key.columns.iter().filter_map(|id| table.column(*id));

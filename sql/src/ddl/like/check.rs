@@ -3,7 +3,7 @@
 use crate::ddl::Ddl;
 use crate::ddl::constraints::never_inherited;
 use catalog::{Check, PartComment, Table};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn copy_check(
@@ -12,7 +12,7 @@ impl Ddl<'_> {
         source: &Table,
         check: &Check,
         has_comments: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if check.no_inherit && table.is_partitioned() {
             return Err(never_inherited(table));
         }
@@ -38,7 +38,7 @@ impl Ddl<'_> {
     }
 
     /// The table has a check of this name already: both have to say the same.
-    fn merge_copy(&mut self, table: &mut Table, at: usize, expr: &str) -> Result<(), SqlError> {
+    fn merge_copy(&mut self, table: &mut Table, at: usize, expr: &str) -> SqlResult<()> {
         if !self.say_the_same((&table.checks[at].expr, table), (expr, table))? {
             let message = format!(
                 "check constraint \"{}\" already exists with another expression",

@@ -4,7 +4,7 @@ use crate::ddl::Ddl;
 use crate::ddl::constraints::{IndexPlan, column_names, second_key};
 use catalog::{ColumnId, Index, IndexColumn, Table};
 use std::collections::BTreeSet;
-use types::{SqlError, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Ddl<'_> {
     pub(super) async fn copy_indexes(
@@ -13,7 +13,7 @@ impl Ddl<'_> {
         source: &Table,
         has_comments: bool,
         taken: &mut BTreeSet<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for index in source.all_indexes() {
             let comment = index.comment.clone().filter(|_| has_comments);
             let name = self.copy_index(table, source, index, taken).await?;
@@ -30,7 +30,7 @@ impl Ddl<'_> {
         source: &Table,
         index: &Index,
         taken: &mut BTreeSet<String>,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         let (columns, include) = self.copy_key(table, source, index)?;
 
         // `CREATE TABLE u (a int PRIMARY KEY, LIKE t INCLUDING INDEXES)` may name two.
@@ -72,7 +72,7 @@ impl Ddl<'_> {
         table: &mut Table,
         source: &Table,
         index: &Index,
-    ) -> Result<(Vec<IndexColumn>, Vec<ColumnId>), SqlError> {
+    ) -> SqlResult<(Vec<IndexColumn>, Vec<ColumnId>)> {
         let mut columns = Vec::with_capacity(index.columns.len());
         for key in &index.columns {
             let column = self.copy_of(table, source, key.column)?;
@@ -92,7 +92,7 @@ impl Ddl<'_> {
         table: &mut Table,
         source: &Table,
         column: ColumnId,
-    ) -> Result<ColumnId, SqlError> {
+    ) -> SqlResult<ColumnId> {
         let lost = || SqlError::internal("an index has a column that its table lacks");
         let column = source.column(column).ok_or_else(lost)?;
 

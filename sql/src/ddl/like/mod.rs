@@ -16,11 +16,11 @@ use catalog::{Column, Relation, Sequence, Table};
 use sqlparser::ast::ObjectName;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// The table that LIKE names. A view or a composite type is like a table without anything but columns.
-    pub(super) fn like_source(&mut self, name: &ObjectName) -> Result<Arc<Table>, SqlError> {
+    pub(super) fn like_source(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
         let columns: Vec<(String, SqlType)> = match self.find(name) {
             Ok(Relation::Table(source)) => {
                 // PostgreSQL asks for SELECT, though LIKE reads no rows.
@@ -60,7 +60,7 @@ impl Ddl<'_> {
         table: &mut Table,
         source: &Table,
         included: &[&str],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for column in source.visible_columns() {
             // The table may inherit a column of this name: then the two become one.
             let plan = ColumnPlan::of(column_like(column, included));
@@ -89,7 +89,7 @@ impl Ddl<'_> {
         source: &Table,
         table: &Table,
         target: SqlType,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         // In the same words, so that a table which becomes a partition is known to have what the others have.
         if let Ok(text) = in_child(stored, source, table) {
             return Ok(text);
@@ -106,7 +106,7 @@ impl Ddl<'_> {
         source: &Table,
         included: &[&str],
         taken: &mut BTreeSet<String>,
-    ) -> Result<Vec<Sequence>, SqlError> {
+    ) -> SqlResult<Vec<Sequence>> {
         let sequences = match included.contains(&"identity") {
             true => self.copy_identities(table, source, taken).await?,
             false => Vec::new(),
@@ -134,7 +134,7 @@ impl Ddl<'_> {
         table: &mut Table,
         source: &Table,
         taken: &mut BTreeSet<String>,
-    ) -> Result<Vec<Sequence>, SqlError> {
+    ) -> SqlResult<Vec<Sequence>> {
         let mut sequences = Vec::new();
         for column in source.visible_columns().filter(|column| column.identity.is_some()) {
             let found = table.columns.iter().position(|copy| copy.name == column.name);

@@ -4,7 +4,7 @@ use crate::ddl::Ddl;
 use crate::ddl::names::free_relation_name;
 use catalog::{ColumnId, StatisticsObject, Table};
 use std::collections::BTreeSet;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     pub(super) async fn copy_statistics(
@@ -13,7 +13,7 @@ impl Ddl<'_> {
         source: &Table,
         has_comments: bool,
         taken: &mut BTreeSet<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for object in &source.statistics {
             let mut copy = self.copy_object(table, source, object, taken).await?;
             copy.comment = object.comment.clone().filter(|_| has_comments);
@@ -28,7 +28,7 @@ impl Ddl<'_> {
         source: &Table,
         object: &StatisticsObject,
         taken: &mut BTreeSet<String>,
-    ) -> Result<StatisticsObject, SqlError> {
+    ) -> SqlResult<StatisticsObject> {
         let mut columns = Vec::with_capacity(object.columns.len());
         for column in &object.columns {
             columns.push(self.copy_of(table, source, *column)?);

@@ -12,16 +12,13 @@ use catalog::{Header, Oid, Operator};
 use functions::postgres::{Proc, procs};
 use sqlparser::ast::{CreateOperator, DataType, DropBehavior, DropOperator, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// What operators are made of.
 const SYMBOLS: &str = "+-*/<>=~!@#%^&|`?";
 
 impl Ddl<'_> {
-    pub(super) async fn create_operator(
-        &mut self,
-        create: &CreateOperator,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn create_operator(&mut self, create: &CreateOperator) -> SqlResult<()> {
         let (schema, name) = self.schema_for(&create.name, false).await?;
         check_symbol(&name)?;
         if create.function.0.is_empty() {
@@ -60,7 +57,7 @@ impl Ddl<'_> {
     }
 
     /// The types of both operands; 0 for a missing left one.
-    fn operands(&mut self, create: &CreateOperator) -> Result<(Oid, Oid), SqlError> {
+    fn operands(&mut self, create: &CreateOperator) -> SqlResult<(Oid, Oid)> {
         let (left, right) =
             (self.operand(create.left_arg.as_ref())?, self.operand(create.right_arg.as_ref())?);
 
@@ -71,7 +68,7 @@ impl Ddl<'_> {
         Ok((left, right))
     }
 
-    pub(super) fn operand(&mut self, ty: Option<&DataType>) -> Result<Oid, SqlError> {
+    pub(super) fn operand(&mut self, ty: Option<&DataType>) -> SqlResult<Oid> {
         match ty {
             Some(ty) if ty.to_string().eq_ignore_ascii_case("none") => Ok(0),
             Some(ty) => Ok(query::bind::data_type(ty, &*self.view())?.oid),
@@ -84,7 +81,7 @@ impl Ddl<'_> {
         &mut self,
         name: &ObjectName,
         arguments: &[Oid],
-    ) -> Result<(Oid, Oid), SqlError> {
+    ) -> SqlResult<(Oid, Oid)> {
         let view = self.view();
         let names = parts(name);
         let (schema, simple) = match names.as_slice() {
@@ -126,7 +123,7 @@ impl Ddl<'_> {
         named.find(|found| (found.left, found.right) == (left, right)).cloned()
     }
 
-    pub(super) async fn drop_operators(&mut self, drop: &DropOperator) -> Result<(), SqlError> {
+    pub(super) async fn drop_operators(&mut self, drop: &DropOperator) -> SqlResult<()> {
         let mut named = Vec::new();
         for signature in &drop.operators {
             let operands = self
@@ -162,7 +159,7 @@ impl Ddl<'_> {
         &mut self,
         name: &ObjectName,
         operands: (Oid, Oid),
-    ) -> Result<Arc<Operator>, SqlError> {
+    ) -> SqlResult<Arc<Operator>> {
         let (schema, symbol) = self.qualified(name)?;
         let view = self.view();
         let schemas: Vec<Oid> = match &schema {
@@ -215,7 +212,7 @@ fn no_right_operand(left: Oid) -> SqlError {
     }
 }
 
-fn check_symbol(symbol: &str) -> Result<(), SqlError> {
+fn check_symbol(symbol: &str) -> SqlResult<()> {
     let is_made = symbol.chars().all(|c| SYMBOLS.contains(c)) && !symbol.is_empty();
     // `=>` stands before the value of a named argument: `f(a => 1)`.
     if is_made && symbol != "=>" {

@@ -4,14 +4,14 @@ use crate::ddl::Ddl;
 use catalog::{Descriptor, Oid, Operator};
 use sqlparser::ast::{ObjectName, OperatorOption};
 use std::sync::Arc;
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
     pub(super) fn set_operator_option(
         &mut self,
         operator: &mut Operator,
         option: &OperatorOption,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // MERGES and HASHES are about joins with `a = b`: two operands, and a boolean result.
         let is_test = operator.left != 0 && operator.returns == oid::BOOL;
         let refuse = |what: &str| {
@@ -64,7 +64,7 @@ impl Ddl<'_> {
         found.map_or(0, |found| found.oid)
     }
 
-    pub(super) async fn forget_counterpart(&mut self, gone: Oid) -> Result<(), SqlError> {
+    pub(super) async fn forget_counterpart(&mut self, gone: Oid) -> SqlResult<()> {
         let view = self.view();
         let names = |other: &&Arc<Operator>| {
             other.oid != gone && (other.commutator == gone || other.negator == gone)

@@ -11,10 +11,10 @@ use grammar::utility::policy::{PolicyCommand, PolicyParts};
 use parts::{check_parts, command_of};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn policy_command(&mut self, command: &PolicyCommand) -> Result<(), SqlError> {
+    pub(super) async fn policy_command(&mut self, command: &PolicyCommand) -> SqlResult<()> {
         match command {
             PolicyCommand::Create { name, table, kind, command, parts } => {
                 self.create_policy(name, table, (kind.as_ref(), command.as_ref()), parts).await
@@ -44,7 +44,7 @@ impl Ddl<'_> {
     }
 
     /// A table that the session's role owns. It is locked, so that its policies stay as they are.
-    async fn table_with_policies(&mut self, name: &ObjectName) -> Result<Arc<Table>, SqlError> {
+    async fn table_with_policies(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
         let table = self.find_table(name)?;
         self.view().need_owner(table.oid)?;
         self.keep_writers_out(&table).await?;
@@ -57,7 +57,7 @@ impl Ddl<'_> {
         table: &ObjectName,
         (kind, command): (Option<&Ident>, Option<&Ident>),
         parts: &PolicyParts,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let is_restrictive = self.is_restrictive(kind)?;
         let command = command_of(command)?;
 
@@ -88,7 +88,7 @@ impl Ddl<'_> {
         table: &Arc<Table>,
         name: &str,
         parts: &PolicyParts,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let known = table.policies.iter().find(|policy| policy.name == name);
         let mut policy = known.cloned().ok_or_else(|| missing(name, table))?;
         check_parts(policy.command, parts)?;
@@ -112,7 +112,7 @@ impl Ddl<'_> {
         table: &Arc<Table>,
         name: &str,
         change: impl FnOnce(&mut Policy),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(table.oid).await?;
         let mut new = Table::clone(&old);
         let found = new.policies.iter_mut().find(|policy| policy.name == name);
@@ -125,7 +125,7 @@ impl Ddl<'_> {
         name: &str,
         table: &ObjectName,
         if_exists: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The notice names the table as the statement does.
         let written = names::parts(table).join(".");
         let table = match self.find(table) {
@@ -152,7 +152,7 @@ impl Ddl<'_> {
         }
     }
 
-    pub(super) async fn remove_policy(&mut self, table: Oid, policy: Oid) -> Result<(), SqlError> {
+    pub(super) async fn remove_policy(&mut self, table: Oid, policy: Oid) -> SqlResult<()> {
         let old = self.lock_table(table).await?;
         let mut new = Table::clone(&old);
         new.policies.retain(|known| known.oid != policy);
@@ -164,7 +164,7 @@ impl Ddl<'_> {
         &mut self,
         table: Oid,
         change: impl FnOnce(&mut Table),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(table).await?;
         let mut new = Table::clone(&old);
         change(&mut new);

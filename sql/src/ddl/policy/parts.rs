@@ -10,11 +10,11 @@ use grammar::utility::policy::PolicyParts;
 use grammar::utility::role::RoleName;
 use query::bind::{BoundView, Stored};
 use sqlparser::ast::{Expr, Ident, Statement};
-use types::{Severity, SqlError, SqlType, sqlstate};
+use types::{Severity, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// One PERMISSIVE policy that allows a row is enough; RESTRICTIVE ones all have to allow it.
-    pub(super) fn is_restrictive(&self, kind: Option<&Ident>) -> Result<bool, SqlError> {
+    pub(super) fn is_restrictive(&self, kind: Option<&Ident>) -> SqlResult<bool> {
         Ok(match kind.map(|kind| (kind, fold(kind))) {
             None => false,
             Some((_, word)) if word == "permissive" => false,
@@ -28,7 +28,7 @@ impl Ddl<'_> {
         })
     }
 
-    pub(super) fn policy_roles(&mut self, names: &[RoleName]) -> Result<Vec<Oid>, SqlError> {
+    pub(super) fn policy_roles(&mut self, names: &[RoleName]) -> SqlResult<Vec<Oid>> {
         if names.is_empty() {
             return Ok(vec![EVERYBODY]);
         }
@@ -50,7 +50,7 @@ impl Ddl<'_> {
         &mut self,
         condition: Option<&Expr>,
         table: &Table,
-    ) -> Result<Option<Condition>, SqlError> {
+    ) -> SqlResult<Option<Condition>> {
         let Some(condition) = condition else { return Ok(None) };
 
         // By itself first: errors have its words, and their place.
@@ -73,7 +73,7 @@ impl Ddl<'_> {
 }
 
 /// What a policy is for: the word behind FOR.
-pub(super) fn command_of(word: Option<&Ident>) -> Result<Command, SqlError> {
+pub(super) fn command_of(word: Option<&Ident>) -> SqlResult<Command> {
     Ok(match word.map(fold).as_deref() {
         None | Some("all") => Command::All,
         Some("select") => Command::Select,
@@ -87,7 +87,7 @@ pub(super) fn command_of(word: Option<&Ident>) -> Result<Command, SqlError> {
 }
 
 /// New rows are checked where there are some, and found where there were some before.
-pub(super) fn check_parts(command: Command, parts: &PolicyParts) -> Result<(), SqlError> {
+pub(super) fn check_parts(command: Command, parts: &PolicyParts) -> SqlResult<()> {
     let wrong = |message| Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
     match command {
         // SELECT and DELETE write no rows that could be checked.

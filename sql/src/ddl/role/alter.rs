@@ -8,14 +8,14 @@ use crate::session::errors::name_taken;
 use crate::session::md5;
 use catalog::{NameKind, Role};
 use grammar::utility::role::{RoleName, RoleOption};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn alter_role(
         &mut self,
         name: &RoleName,
         options: &[RoleOption],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         check_once(options)?;
         let role = self.role_named(name)?;
         Self::check_not_predefined(&role)?;
@@ -36,7 +36,7 @@ impl Ddl<'_> {
         .await
     }
 
-    fn check_may_alter(&mut self, role: &Role, options: &[RoleOption]) -> Result<(), SqlError> {
+    fn check_may_alter(&mut self, role: &Role, options: &[RoleOption]) -> SqlResult<()> {
         let view = self.view();
         if view.is_superuser {
             return Ok(());
@@ -64,11 +64,7 @@ impl Ddl<'_> {
         }
     }
 
-    pub(super) async fn rename_role(
-        &mut self,
-        name: &RoleName,
-        to: &RoleName,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn rename_role(&mut self, name: &RoleName, to: &RoleName) -> SqlResult<()> {
         let role = self.role_named(name)?;
         Self::check_not_predefined(&role)?;
 

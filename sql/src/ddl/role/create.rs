@@ -9,7 +9,7 @@ use catalog::{Descriptor, Header, NameKind, Role};
 use grammar::utility::role::{RoleName, RoleOption};
 use std::mem::discriminant;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_role(
@@ -17,7 +17,7 @@ impl Ddl<'_> {
         name: &RoleName,
         can_login: bool,
         options: &[RoleOption],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = self.new_role_name(name)?;
         check_once(options)?;
         self.check_may_create(options)?;
@@ -40,11 +40,7 @@ impl Ddl<'_> {
     }
 
     /// A membership needs both roles to exist.
-    async fn add_memberships(
-        &mut self,
-        role: &Arc<Role>,
-        options: &[RoleOption],
-    ) -> Result<(), SqlError> {
+    async fn add_memberships(&mut self, role: &Arc<Role>, options: &[RoleOption]) -> SqlResult<()> {
         for option in options {
             match option {
                 // IN ROLE makes the new role a member, ROLE and ADMIN make others members of it.
@@ -67,7 +63,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn check_may_create(&mut self, options: &[RoleOption]) -> Result<(), SqlError> {
+    fn check_may_create(&mut self, options: &[RoleOption]) -> SqlResult<()> {
         if self.view().is_superuser {
             return Ok(());
         }
@@ -92,11 +88,7 @@ impl Ddl<'_> {
     }
 
     /// Sets what an option says of the role itself.
-    pub(super) fn set_option(
-        &mut self,
-        role: &mut Role,
-        option: &RoleOption,
-    ) -> Result<(), SqlError> {
+    pub(super) fn set_option(&mut self, role: &mut Role, option: &RoleOption) -> SqlResult<()> {
         match option {
             RoleOption::Superuser(on) => role.is_superuser = *on,
             RoleOption::CreateDb(on) => role.can_create_db = *on,
@@ -159,7 +151,7 @@ impl Ddl<'_> {
     }
 }
 
-fn connection_limit(limit: i64) -> Result<Option<i32>, SqlError> {
+fn connection_limit(limit: i64) -> SqlResult<Option<i32>> {
     match i32::try_from(limit) {
         // -1 means no limit.
         Ok(-1) => Ok(None),
@@ -172,7 +164,7 @@ fn connection_limit(limit: i64) -> Result<Option<i32>, SqlError> {
 }
 
 /// Each option may be given once.
-pub(super) fn check_once(options: &[RoleOption]) -> Result<(), SqlError> {
+pub(super) fn check_once(options: &[RoleOption]) -> SqlResult<()> {
     for (at, option) in options.iter().enumerate() {
         if options[..at].iter().any(|other| discriminant(other) == discriminant(option)) {
             let message = "conflicting or redundant options";

@@ -9,14 +9,14 @@ use crate::session::names::fold;
 use catalog::Role;
 use grammar::utility::role::RoleName;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn drop_roles(
         &mut self,
         names: &[RoleName],
         if_exists: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !self.may_create_roles() {
             return Err(refused("permission denied to drop role"));
         }
@@ -43,11 +43,7 @@ impl Ddl<'_> {
     }
 
     /// All roles are looked up first, since they may be members of each other.
-    fn roles_to_drop(
-        &mut self,
-        names: &[RoleName],
-        if_exists: bool,
-    ) -> Result<Vec<Arc<Role>>, SqlError> {
+    fn roles_to_drop(&mut self, names: &[RoleName], if_exists: bool) -> SqlResult<Vec<Arc<Role>>> {
         let mut dropped = Vec::new();
         for name in names {
             let (RoleName::Named(ident) | RoleName::Public(ident)) = name else {
@@ -69,7 +65,7 @@ impl Ddl<'_> {
         Ok(dropped)
     }
 
-    fn check_may_drop_role(&mut self, role: &Role) -> Result<(), SqlError> {
+    fn check_may_drop_role(&mut self, role: &Role) -> SqlResult<()> {
         let identity = self.shared.guc.lock().derived().identity;
         let in_use = |message| Err(SqlError::new(sqlstate::OBJECT_IN_USE, message));
 
@@ -97,7 +93,7 @@ impl Ddl<'_> {
     }
 
     /// A role that owns something, or has privileges, stays.
-    fn check_not_needed(&mut self, role: &Role) -> Result<(), SqlError> {
+    fn check_not_needed(&mut self, role: &Role) -> SqlResult<()> {
         let needs = needs_of(&self.view(), role.oid);
         if needs.is_empty() {
             return Ok(());

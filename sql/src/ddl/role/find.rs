@@ -7,11 +7,11 @@ use catalog::Role;
 use grammar::utility::role::RoleName;
 use sqlparser::ast::Ident;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// An existing role.
-    pub(in crate::ddl) fn role_named(&mut self, name: &RoleName) -> Result<Arc<Role>, SqlError> {
+    pub(in crate::ddl) fn role_named(&mut self, name: &RoleName) -> SqlResult<Arc<Role>> {
         let view = self.view();
         let found = match name {
             // No role can have the name `public`, so this word finds none.
@@ -27,15 +27,12 @@ impl Ddl<'_> {
     }
 
     /// Several existing roles.
-    pub(in crate::ddl) fn roles_named(
-        &mut self,
-        names: &[RoleName],
-    ) -> Result<Vec<Arc<Role>>, SqlError> {
+    pub(in crate::ddl) fn roles_named(&mut self, names: &[RoleName]) -> SqlResult<Vec<Arc<Role>>> {
         names.iter().map(|name| self.role_named(name)).collect()
     }
 
     /// The name of a role that is still to be made.
-    pub(super) fn new_role_name(&self, name: &RoleName) -> Result<String, SqlError> {
+    pub(super) fn new_role_name(&self, name: &RoleName) -> SqlResult<String> {
         let at = |error: SqlError, name: &Ident| placed(error, self.sql, |p| p.at(name.span));
         let word = match name {
             RoleName::Public(name) => return Err(at(reserved("public"), name)),

@@ -5,7 +5,7 @@ use super::for_superusers;
 use crate::access::refused;
 use catalog::{Membership, Oid, PG_DATABASE_OWNER, Role, Through};
 use std::sync::Arc;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Makes roles members of another one. Without a grantor it is the session's role.
@@ -15,7 +15,7 @@ impl Ddl<'_> {
         members: &[Arc<Role>],
         grantor: Option<&Role>,
         is_admin: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if members.is_empty() {
             return Ok(());
         }
@@ -50,7 +50,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn check_may_add(&mut self, role: &Role, grantor: Oid) -> Result<(), SqlError> {
+    fn check_may_add(&mut self, role: &Role, grantor: Oid) -> SqlResult<()> {
         self.check_may_grant(role)?;
 
         // GRANTED BY names another role, which only a superuser may do.
@@ -72,7 +72,7 @@ impl Ddl<'_> {
         role: &Role,
         members: &[Arc<Role>],
         only_admin: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if members.is_empty() {
             return Ok(());
         }
@@ -103,7 +103,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn check_may_grant(&mut self, role: &Role) -> Result<(), SqlError> {
+    fn check_may_grant(&mut self, role: &Role) -> SqlResult<()> {
         let view = self.view();
         if view.is_superuser {
             return Ok(());
@@ -117,7 +117,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn check_no_circle_of_roles(&mut self, role: &Role, member: &Role) -> Result<(), SqlError> {
+    fn check_no_circle_of_roles(&mut self, role: &Role, member: &Role) -> SqlResult<()> {
         if member.oid == PG_DATABASE_OWNER {
             let message = format!("role \"{}\" cannot be a member of any role", member.name);
             return Err(SqlError::internal(message));

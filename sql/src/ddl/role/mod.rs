@@ -15,11 +15,11 @@ use crate::access::refused;
 use catalog::{Descriptor, Role};
 use grammar::utility::role::RoleCommand;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Carries out a statement about roles.
-    pub(super) async fn role_command(&mut self, command: &RoleCommand) -> Result<(), SqlError> {
+    pub(super) async fn role_command(&mut self, command: &RoleCommand) -> SqlResult<()> {
         match command {
             RoleCommand::Create { name, can_login, options } => {
                 self.create_role(name, *can_login, options).await
@@ -66,7 +66,7 @@ impl Ddl<'_> {
         &mut self,
         role: &Role,
         change: impl FnOnce(&mut Role),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock(role.oid).await?;
         let Descriptor::Role(locked) = &old else {
             return Err(SqlError::internal(format!("\"{}\" is not a role", role.name)));
@@ -86,7 +86,7 @@ impl Ddl<'_> {
     }
 
     /// PostgreSQL's own roles stay as they are.
-    fn check_not_predefined(role: &Role) -> Result<(), SqlError> {
+    fn check_not_predefined(role: &Role) -> SqlResult<()> {
         match role.name.starts_with("pg_") {
             true => Err(reserved(&role.name).with_detail("Cannot alter reserved roles.")),
             false => Ok(()),

@@ -9,7 +9,7 @@ use catalog::acl::{AclChange, changed};
 use catalog::{AclItem, Descriptor, Oid, Role};
 use grammar::utility::role::RoleName;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// REASSIGN OWNED.
@@ -17,7 +17,7 @@ impl Ddl<'_> {
         &mut self,
         from: &[RoleName],
         to: &RoleName,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let from = self.roles_named(from)?;
         self.check_acts_for(&from, "reassign")?;
         let to = self.role_named(to)?;
@@ -31,11 +31,7 @@ impl Ddl<'_> {
     }
 
     /// DROP OWNED: drops what roles own in this database, and takes their privileges.
-    pub(super) async fn drop_owned(
-        &mut self,
-        roles: &[RoleName],
-        cascade: bool,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn drop_owned(&mut self, roles: &[RoleName], cascade: bool) -> SqlResult<()> {
         let roles = self.roles_named(roles)?;
         self.check_acts_for(&roles, "drop")?;
         for role in &roles {
@@ -58,7 +54,7 @@ impl Ddl<'_> {
         self.drop_with_dependents(&named, cascade).await
     }
 
-    fn check_acts_for(&mut self, roles: &[Arc<Role>], what: &str) -> Result<(), SqlError> {
+    fn check_acts_for(&mut self, roles: &[Arc<Role>], what: &str) -> SqlResult<()> {
         let view = self.view();
         match roles.iter().all(|role| view.current().has(role.oid)) {
             true => Ok(()),
@@ -80,7 +76,7 @@ impl Ddl<'_> {
     }
 
     /// Takes all privileges from a role: those for objects of this database, and for databases.
-    async fn take_privileges(&mut self, role: Oid) -> Result<(), SqlError> {
+    async fn take_privileges(&mut self, role: Oid) -> SqlResult<()> {
         let view = self.view();
         let concerns = |object: &&Descriptor| {
             let is_here = database_of(&view, object).is_none_or(|db| db == view.shared.database);
@@ -102,7 +98,7 @@ impl Ddl<'_> {
     }
 
     /// Defaults for what the role would make, and for what others will.
-    async fn take_defaults(&mut self, role: Oid) -> Result<(), SqlError> {
+    async fn take_defaults(&mut self, role: Oid) -> SqlResult<()> {
         let view = self.view();
         let database = self.shared.database;
         let roles: Vec<Arc<Role>> = view.catalog.roles().cloned().collect();

@@ -9,10 +9,10 @@ use catalog::{AclItem, Descriptor, Oid, Relation, Role};
 use grammar::utility::role::{Owned, RoleName};
 use sqlparser::ast::{ObjectName, ObjectType};
 use std::sync::Arc;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn set_owner(&mut self, what: &Owned, to: &RoleName) -> Result<(), SqlError> {
+    pub(super) async fn set_owner(&mut self, what: &Owned, to: &RoleName) -> SqlResult<()> {
         let oid = match what {
             Owned::Function(kind, function) => self.function_named(*kind, function)?.oid,
             Owned::Operator(name, left, right) => {
@@ -54,7 +54,7 @@ impl Ddl<'_> {
         kind: ObjectType,
         relation: &Relation,
         to: &Role,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !may_name(kind, relation) {
             let message = format!("\"{}\" is not a {}", relation.name(), object_word(kind));
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
@@ -76,7 +76,7 @@ impl Ddl<'_> {
     }
 
     /// The sequence of a column always has the owner of the table.
-    fn check_not_linked(&mut self, relation: &Relation) -> Result<(), SqlError> {
+    fn check_not_linked(&mut self, relation: &Relation) -> SqlResult<()> {
         if let Relation::Sequence(sequence) = relation
             && let Some(owned) = sequence.owned_by
         {
@@ -92,7 +92,7 @@ impl Ddl<'_> {
 
     /// Who gives something away has to own it, and to be a member of the new owner, who might have
     /// made it.
-    fn check_may_own(&mut self, oid: Oid, to: &Role) -> Result<(), SqlError> {
+    fn check_may_own(&mut self, oid: Oid, to: &Role) -> SqlResult<()> {
         let view = self.view();
         let Some(object) = view.catalog.object(oid) else { return Ok(()) };
 
@@ -118,11 +118,7 @@ impl Ddl<'_> {
     }
 
     /// The new owner of an object may make such objects in its schema. Superusers need not look at that.
-    pub(in crate::ddl) fn check_may_create_in(
-        &mut self,
-        schema: Oid,
-        to: &Role,
-    ) -> Result<(), SqlError> {
+    pub(in crate::ddl) fn check_may_create_in(&mut self, schema: Oid, to: &Role) -> SqlResult<()> {
         let view = self.view();
         match view.catalog.object(schema) {
             Some(schema)
@@ -148,7 +144,7 @@ impl Ddl<'_> {
     }
 
     /// Gives an object to another role, with the sequences of its columns.
-    pub(in crate::ddl) async fn give(&mut self, oid: Oid, to: Oid) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn give(&mut self, oid: Oid, to: Oid) -> SqlResult<()> {
         let of_columns = self.sequences_of(oid);
 
         for oid in [oid].into_iter().chain(of_columns) {
@@ -190,7 +186,7 @@ impl Ddl<'_> {
         &mut self,
         name: &ObjectName,
         to: &sqlparser::ast::Owner,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         use sqlparser::ast::Owner;
         let to = match to {
             Owner::Ident(name) => RoleName::Named(name.clone()),

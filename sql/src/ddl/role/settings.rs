@@ -11,7 +11,7 @@ use grammar::utility::PresetOf;
 use grammar::utility::function::FunctionOption;
 use grammar::utility::role::RoleName;
 use sqlparser::ast::Ident;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn configure_role(
@@ -19,7 +19,7 @@ impl Ddl<'_> {
         name: Option<&RoleName>,
         database: Option<&Ident>,
         change: &FunctionOption,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // `ALTER ROLE ALL SET …` names no role.
         let Some(name) = name else {
             if !self.view().is_superuser {
@@ -64,7 +64,7 @@ impl Ddl<'_> {
     }
 
     /// The database behind IN DATABASE. 0 stands for all databases.
-    fn database_meant(&mut self, database: Option<&Ident>) -> Result<Oid, SqlError> {
+    fn database_meant(&mut self, database: Option<&Ident>) -> SqlResult<Oid> {
         let Some(name) = database.map(fold) else { return Ok(0) };
         match self.view().catalog.database_named(&name) {
             Some(database) => Ok(database.oid),
@@ -75,7 +75,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn check_may_configure(&mut self, role: &Role) -> Result<(), SqlError> {
+    fn check_may_configure(&mut self, role: &Role) -> SqlResult<()> {
         let view = self.view();
         if role.is_superuser && !view.is_superuser {
             return Err(for_superusers("alter superusers"));
@@ -88,7 +88,7 @@ impl Ddl<'_> {
 
     /// The value has to be one that the parameter can have, and the session's role must be allowed to
     /// set it.
-    fn check_setting(&mut self, name: &str, value: Option<&str>) -> Result<(), SqlError> {
+    fn check_setting(&mut self, name: &str, value: Option<&str>) -> SqlResult<()> {
         check_may_set(name, self.view().is_superuser)?;
         match value {
             Some(value) if !guc::parameter(name).is_some_and(|found| found.is_role()) => {

@@ -4,10 +4,10 @@ use catalog::Relation;
 use grammar::utility::rule::CreateRule;
 use query::bind::{BoundRule, OutputColumn};
 use sqlparser::ast::Statement;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Which relations may have rules.
-pub(super) fn check_relation(relation: &Relation) -> Result<(), SqlError> {
+pub(super) fn check_relation(relation: &Relation) -> SqlResult<()> {
     let detail = match relation {
         Relation::Table(table) if table.materialized.is_some() => {
             return Err(SqlError::not_supported("rules on materialized views are not supported"));
@@ -35,7 +35,7 @@ pub(super) fn check_returned(
     bound: &BoundRule,
     relation: &Relation,
     has_another: bool,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // A statement with RETURNING needs one list of rows, whatever the rule's condition says.
     let refused = match (has_another, &create.condition, create.is_instead) {
         (true, ..) => Some("cannot have multiple RETURNING lists in a rule"),
@@ -67,7 +67,7 @@ pub(in crate::ddl) fn check_list(
     columns: &[(String, SqlType)],
     list: &str,
     needs_names: bool,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let invalid = |message| Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
     let entry = if needs_names { format!("{list} entry") } else { format!("{list} list's entry") };
 

@@ -16,13 +16,13 @@ use catalog::{Oid, Relation, Rule, RuleEvent, TriggerFiring};
 use check::check_relation;
 use grammar::utility::rule::{CreateRule, Event, RuleCommand};
 use sqlparser::ast::{AlterTableOperation, Ident, ObjectName};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The name of the rule that is the query of a view.
 pub(super) const OF_VIEW: &str = "_RETURN";
 
 impl Ddl<'_> {
-    pub(super) async fn rule_command(&mut self, command: &RuleCommand) -> Result<(), SqlError> {
+    pub(super) async fn rule_command(&mut self, command: &RuleCommand) -> SqlResult<()> {
         match command {
             RuleCommand::Create(create) => self.create_rule(create).await,
             RuleCommand::Rename { name, table, to } => {
@@ -51,7 +51,7 @@ impl Ddl<'_> {
         }
     }
 
-    async fn create_rule(&mut self, create: &CreateRule) -> Result<(), SqlError> {
+    async fn create_rule(&mut self, create: &CreateRule) -> SqlResult<()> {
         let relation = self.find(&create.table)?;
         self.view().need_owner(relation.oid())?;
         check_relation(&relation)?;
@@ -86,7 +86,7 @@ impl Ddl<'_> {
     }
 
     /// Adds a rule to its relation, or puts it in place of the one with its OID.
-    async fn put_rule(&mut self, relation: Oid, mut rule: Rule) -> Result<(), SqlError> {
+    async fn put_rule(&mut self, relation: Oid, mut rule: Rule) -> SqlResult<()> {
         self.change_attached(relation, |rules: &mut Vec<Rule>| {
             // OR REPLACE leaves the comment, and whether the rule is enabled.
             if let Some(at) = rules.iter().position(|known| known.oid == rule.oid) {
@@ -98,7 +98,7 @@ impl Ddl<'_> {
         .await
     }
 
-    fn find_rule(&mut self, name: &Ident, table: &ObjectName) -> Result<(Relation, Oid), SqlError> {
+    fn find_rule(&mut self, name: &Ident, table: &ObjectName) -> SqlResult<(Relation, Oid)> {
         let (relation, name) = (self.find(table)?, fold(name));
         self.view().need_owner(relation.oid())?;
 
@@ -123,7 +123,7 @@ impl Ddl<'_> {
         table: &ObjectName,
         if_exists: bool,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let found = self.find_rule(name, table).map(|(_, rule)| Address::new(RULE, rule));
         if let Some(rule) = self.unless_missing::<Rule>(found, name, table, if_exists)? {
             self.drop_with_dependents(&[rule], cascade).await?;
@@ -132,7 +132,7 @@ impl Ddl<'_> {
     }
 
     /// Removes a rule that nothing needs any more.
-    pub(super) async fn remove_rule(&mut self, relation: Oid, rule: Oid) -> Result<(), SqlError> {
+    pub(super) async fn remove_rule(&mut self, relation: Oid, rule: Oid) -> SqlResult<()> {
         self.change_attached(relation, |rules: &mut Vec<Rule>| {
             rules.retain(|known| known.oid != rule)
         })
@@ -144,7 +144,7 @@ impl Ddl<'_> {
         &mut self,
         relation: &Relation,
         operation: &AlterTableOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (name, firing) = match operation {
             AlterTableOperation::EnableRule { name } => (name, TriggerFiring::Origin),
             AlterTableOperation::DisableRule { name } => (name, TriggerFiring::Disabled),
@@ -168,7 +168,7 @@ impl Ddl<'_> {
         relation: Oid,
         oid: Oid,
         change: impl FnOnce(&mut Rule),
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.change_attached(relation, |rules: &mut Vec<Rule>| {
             if let Some(rule) = rules.iter_mut().find(|rule| rule.oid == oid) {
                 change(rule);

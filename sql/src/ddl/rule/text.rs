@@ -10,7 +10,7 @@ use grammar::utility::rule::{CreateRule, RuleAction};
 use query::bind::notes::spliced;
 use query::bind::{self, BindContext, BoundRule, CatalogView, RuleOf};
 use sqlparser::ast::{Expr, Statement};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// The statements of a rule as they are kept.
@@ -19,7 +19,7 @@ impl Ddl<'_> {
         create: &CreateRule,
         relation: &Relation,
         event: RuleEvent,
-    ) -> Result<Vec<Condition>, SqlError> {
+    ) -> SqlResult<Vec<Condition>> {
         let mut actions = Vec::with_capacity(create.actions.len());
         let mut has_returning = false;
         for action in &create.actions {
@@ -45,7 +45,7 @@ impl Ddl<'_> {
         condition: &Expr,
         relation: &Relation,
         event: RuleEvent,
-    ) -> Result<Condition, SqlError> {
+    ) -> SqlResult<Condition> {
         let text = format!("SELECT 1 WHERE ({condition})");
         let (text, _) = self.kept_rule(&text, relation, event, true)?;
         Ok(text)
@@ -57,7 +57,7 @@ impl Ddl<'_> {
         action: &RuleAction,
         relation: &Relation,
         event: RuleEvent,
-    ) -> Result<(Condition, BoundRule), SqlError> {
+    ) -> SqlResult<(Condition, BoundRule)> {
         // As the user wrote it, so that errors have their place.
         let (view, settings) = (self.view(), self.shared.settings());
         let context =
@@ -73,7 +73,7 @@ impl Ddl<'_> {
         self.kept_rule(&text, relation, event, false)
     }
 
-    fn rule_of(&mut self, relation: &Relation) -> Result<bind::Relation, SqlError> {
+    fn rule_of(&mut self, relation: &Relation) -> SqlResult<bind::Relation> {
         let found = CatalogView::relation_by_oid(&*self.view(), relation.oid());
         found.ok_or_else(|| missing_relation(None, relation.name()))
     }
@@ -84,7 +84,7 @@ impl Ddl<'_> {
         relation: &Relation,
         event: RuleEvent,
         is_condition: bool,
-    ) -> Result<(Condition, BoundRule), SqlError> {
+    ) -> SqlResult<(Condition, BoundRule)> {
         let (view, settings) = (self.view(), self.shared.settings());
         let context =
             BindContext { sql: text, catalog: &*view, settings: &settings, param_types: &[] };

@@ -7,7 +7,7 @@ use grammar::Utility;
 use grammar::utility::SchemaElement;
 use grammar::utility::role::RoleName;
 use sqlparser::ast::{Ident, SchemaName, Statement};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// CREATE SCHEMA with an owner, and with objects in it: their names without a schema are those of the
@@ -17,7 +17,7 @@ impl Ddl<'_> {
         (name, owner): (Option<&Ident>, Option<&RoleName>),
         if_not_exists: bool,
         elements: &[SchemaElement],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let owner = owner.map(|owner| self.role_named(owner)).transpose()?;
 
         // A schema without a name is called like its owner.
@@ -57,7 +57,7 @@ impl Ddl<'_> {
         owner: Oid,
         name: String,
         elements: &[SchemaElement],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The role of before returns even after an error.
         let before = self.shared.guc.lock().mark();
         self.shared.guc.lock().act_for(owner);
@@ -68,11 +68,7 @@ impl Ddl<'_> {
         filled
     }
 
-    async fn fill_schema(
-        &mut self,
-        name: String,
-        elements: &[SchemaElement],
-    ) -> Result<(), SqlError> {
+    async fn fill_schema(&mut self, name: String, elements: &[SchemaElement]) -> SqlResult<()> {
         // The elements find names without a schema in the new one first.
         self.first_schema = Some(name);
 

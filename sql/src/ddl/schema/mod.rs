@@ -15,14 +15,14 @@ use catalog::acl::right;
 use catalog::{Descriptor, Header, NameKind, Schema};
 use sqlparser::ast::{AlterSchema, AlterSchemaOperation, ObjectName, SchemaName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_schema(
         &mut self,
         name: &SchemaName,
         if_not_exists: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = match name {
             SchemaName::Simple(name) | SchemaName::NamedAuthorization(name, _) => plain_name(name),
             // `CREATE SCHEMA AUTHORIZATION joe` makes the schema `joe`.
@@ -45,7 +45,7 @@ impl Ddl<'_> {
         self.new_schema(name).await.map(|_| ())
     }
 
-    pub(super) async fn new_schema(&mut self, name: String) -> Result<Arc<Schema>, SqlError> {
+    pub(super) async fn new_schema(&mut self, name: String) -> SqlResult<Arc<Schema>> {
         let schema = Arc::new(Schema {
             header: Header::new(self.new_oid().await?, 0, name),
             database: self.shared.database,
@@ -55,7 +55,7 @@ impl Ddl<'_> {
         Ok(schema)
     }
 
-    pub(super) async fn alter_schema(&mut self, alter: &AlterSchema) -> Result<(), SqlError> {
+    pub(super) async fn alter_schema(&mut self, alter: &AlterSchema) -> SqlResult<()> {
         let name = plain_name(&alter.name);
         let Some(schema) = self.view().schema_named(&name).cloned() else {
             return Err(no_schema(&name));
@@ -77,7 +77,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    async fn rename_schema(&mut self, schema: &Schema, to: String) -> Result<(), SqlError> {
+    async fn rename_schema(&mut self, schema: &Schema, to: String) -> SqlResult<()> {
         let view = self.view();
         if view.schema_named(&to).is_some() {
             return Err(name_taken(NameKind::Schema, &to));
@@ -98,7 +98,7 @@ impl Ddl<'_> {
         names: &[ObjectName],
         if_exists: bool,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut schemas = Vec::with_capacity(names.len());
         for name in names {
             let name = plain_name(name);
@@ -127,7 +127,7 @@ impl Ddl<'_> {
     }
 }
 
-fn check_not_reserved(name: &str) -> Result<(), SqlError> {
+fn check_not_reserved(name: &str) -> SqlResult<()> {
     if !name.starts_with("pg_") {
         return Ok(());
     }

@@ -7,12 +7,12 @@ use crate::session::view::SessionView;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, Relation};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// The schema that SET SCHEMA names, for an object of the schema `from`: the session's role may make
     /// objects there.
-    pub(in crate::ddl) fn new_schema_of(&mut self, from: Oid, name: &str) -> Result<Oid, SqlError> {
+    pub(in crate::ddl) fn new_schema_of(&mut self, from: Oid, name: &str) -> SqlResult<Oid> {
         let view = self.view();
         let target = view.schema_named(name).ok_or_else(|| no_schema(name))?;
         let temporary = view.schema_named("pg_temp").map(|schema| schema.oid);
@@ -42,7 +42,7 @@ impl Ddl<'_> {
         &mut self,
         relation: &Relation,
         schema: &str,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if let Relation::Index(..) = relation {
             let message = format!("cannot change schema of index \"{}\"", relation.name());
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
@@ -78,7 +78,7 @@ impl Ddl<'_> {
     }
 
     /// The sequence of a column moves with its table only.
-    fn check_moves_alone(&mut self, relation: &Relation) -> Result<(), SqlError> {
+    fn check_moves_alone(&mut self, relation: &Relation) -> SqlResult<()> {
         if let Relation::Sequence(sequence) = relation
             && let Some(owner) = sequence.owned_by
         {

@@ -1,7 +1,7 @@
 //! The values that a sequence can have: those of its type, and MINVALUE and MAXVALUE.
 
 use catalog::Sequence;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 pub(super) fn bounds(ty: SqlType) -> (i64, i64) {
     match ty.oid {
@@ -12,7 +12,7 @@ pub(super) fn bounds(ty: SqlType) -> (i64, i64) {
 }
 
 /// Another type; bounds that were those of the old one become those of the new one.
-pub(super) fn change_type(sequence: &mut Sequence, ty: SqlType) -> Result<(), SqlError> {
+pub(super) fn change_type(sequence: &mut Sequence, ty: SqlType) -> SqlResult<()> {
     let (old_min, old_max) = bounds(sequence.ty);
     sequence.ty = SqlType::new(ty.oid);
     check_type(sequence)?;
@@ -27,7 +27,7 @@ pub(super) fn change_type(sequence: &mut Sequence, ty: SqlType) -> Result<(), Sq
     Ok(())
 }
 
-pub(super) fn check_type(sequence: &Sequence) -> Result<(), SqlError> {
+pub(super) fn check_type(sequence: &Sequence) -> SqlResult<()> {
     if [oid::INT2, oid::INT4, oid::INT8].contains(&sequence.ty.oid) {
         return Ok(());
     }
@@ -41,7 +41,7 @@ pub(super) fn set_bounds(
     sequence: &mut Sequence,
     (min, max): (Option<Option<i64>>, Option<Option<i64>>),
     is_new: bool,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let (type_min, type_max) = bounds(sequence.ty);
     let ascending = sequence.increment > 0;
 
@@ -68,7 +68,7 @@ pub(super) fn set_bounds(
 }
 
 /// The value from which a sequence goes on lies within its bounds.
-pub(super) fn check_restart(value: i64, sequence: &Sequence) -> Result<(), SqlError> {
+pub(super) fn check_restart(value: i64, sequence: &Sequence) -> SqlResult<()> {
     let (word, edge, bound) = if value < sequence.min {
         ("less", "MINVALUE", sequence.min)
     } else if value > sequence.max {
@@ -79,12 +79,7 @@ pub(super) fn check_restart(value: i64, sequence: &Sequence) -> Result<(), SqlEr
     Err(invalid(format!("RESTART value ({value}) cannot be {word} than {edge} ({bound})")))
 }
 
-fn check_bound(
-    what: &str,
-    value: i64,
-    ty: SqlType,
-    (min, max): (i64, i64),
-) -> Result<(), SqlError> {
+fn check_bound(what: &str, value: i64, ty: SqlType, (min, max): (i64, i64)) -> SqlResult<()> {
     if value < min || value > max {
         return Err(invalid(format!(
             "{what} ({value}) is out of range for sequence data type {ty}"

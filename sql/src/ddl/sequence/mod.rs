@@ -17,7 +17,7 @@ use catalog::{Descriptor, Oid, Sequence};
 use query::bind;
 use sqlparser::ast::{ObjectName, SequenceOptions, Spanned};
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_sequence(
@@ -26,7 +26,7 @@ impl Ddl<'_> {
         is_temporary: bool,
         if_not_exists: bool,
         options: &[SequenceOptions],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let span = name.span();
         let (schema, name) = self.schema_for(name, is_temporary).await?;
         if self.exists_already(schema.oid, &name, if_not_exists)? {
@@ -53,7 +53,7 @@ impl Ddl<'_> {
         if_exists: bool,
         options: &[SequenceOptions],
         restart: Option<Option<i64>>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if !self.is_there(name, if_exists)? {
             return Ok(());
         }
@@ -77,7 +77,7 @@ impl Ddl<'_> {
         oid: Oid,
         options: &[SequenceOptions],
         restart: Option<Option<i64>>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock(oid).await?;
         let Descriptor::Sequence(sequence) = &old else {
             return Err(SqlError::internal("a sequence turned into something else"));
@@ -108,11 +108,7 @@ impl Ddl<'_> {
     }
 
     /// The counter goes on from where it is.
-    async fn keep_counter(
-        &mut self,
-        old: &Arc<Sequence>,
-        new: &mut Sequence,
-    ) -> Result<(), SqlError> {
+    async fn keep_counter(&mut self, old: &Arc<Sequence>, new: &mut Sequence) -> SqlResult<()> {
         let counted = state(&self.view(), old).await?.concat();
         if let Some(Datum::Int8(last)) = counted.first() {
             check_restart(*last, new)?;
@@ -128,7 +124,7 @@ impl Ddl<'_> {
         &mut self,
         sequence: &mut Sequence,
         start: Option<i64>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The old counter stays as it is, so that a rollback finds it unchanged.
         sequence.storage_id = self.new_oid().await?;
         sequence.first = None;
@@ -148,7 +144,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn type_option(&mut self, options: &[SequenceOptions]) -> Result<Option<SqlType>, SqlError> {
+    fn type_option(&mut self, options: &[SequenceOptions]) -> SqlResult<Option<SqlType>> {
         let view = self.view();
         let ty = options.iter().find_map(|option| match option {
             SequenceOptions::DataType(ty) => Some(bind::data_type(ty, &*view)),

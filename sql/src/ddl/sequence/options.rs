@@ -3,7 +3,7 @@
 use super::bounds::{bounds, check_type, invalid, set_bounds};
 use catalog::{Header, Oid, Sequence, UnknownFields};
 use sqlparser::ast::{Expr, SequenceOptions, UnaryOperator};
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// A sequence with the defaults of its type.
 pub(in crate::ddl) fn new_sequence(oid: Oid, schema: Oid, name: &str, ty: SqlType) -> Sequence {
@@ -30,7 +30,7 @@ pub(in crate::ddl) fn apply_options(
     sequence: &mut Sequence,
     options: &[SequenceOptions],
     is_new: bool,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     check_type(sequence)?;
     let (mut min, mut max, mut start) = (None, None, None);
     for option in options {
@@ -69,7 +69,7 @@ pub(in crate::ddl) fn apply_options(
 }
 
 /// START and CACHE have to fit the rest.
-fn check_values(sequence: &Sequence) -> Result<(), SqlError> {
+fn check_values(sequence: &Sequence) -> SqlResult<()> {
     // An older start may lie outside of the new bounds.
     if sequence.start < sequence.min {
         return Err(invalid(format!(
@@ -90,7 +90,7 @@ fn check_values(sequence: &Sequence) -> Result<(), SqlError> {
     Ok(())
 }
 
-fn integer(expr: &Expr) -> Result<i64, SqlError> {
+fn integer(expr: &Expr) -> SqlResult<i64> {
     // The parser reads `-1` as a minus sign before a number.
     let (negative, expr) = match expr {
         Expr::UnaryOp { op: UnaryOperator::Minus, expr } => (true, &**expr),

@@ -5,11 +5,11 @@ use crate::ddl::alter::missing_column;
 use crate::session::names::parts;
 use catalog::{OwnedBy, Sequence};
 use sqlparser::ast::{ObjectName, SequenceOptions};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// A sequence goes with the table that it belongs to: so it is in the same schema and has the same owner.
-    pub(super) fn check_beside_table(&mut self, sequence: &Sequence) -> Result<(), SqlError> {
+    pub(super) fn check_beside_table(&mut self, sequence: &Sequence) -> SqlResult<()> {
         let view = self.view();
         let table = sequence.owned_by.and_then(|owned| view.catalog.table(owned.table));
         let Some(table) = table else { return Ok(()) };
@@ -28,7 +28,7 @@ impl Ddl<'_> {
     }
 
     /// The sequence of an identity column goes with the column.
-    pub(super) fn check_owner_may_change(&mut self, sequence: &Sequence) -> Result<(), SqlError> {
+    pub(super) fn check_owner_may_change(&mut self, sequence: &Sequence) -> SqlResult<()> {
         let Some(owner) = sequence.owned_by.filter(|owner| owner.is_identity) else {
             return Ok(());
         };
@@ -42,7 +42,7 @@ impl Ddl<'_> {
     pub(super) fn owner_option(
         &mut self,
         options: &[SequenceOptions],
-    ) -> Result<Option<Option<OwnedBy>>, SqlError> {
+    ) -> SqlResult<Option<Option<OwnedBy>>> {
         // `Some(None)` stands for OWNED BY NONE, `None` for a statement without OWNED BY.
         for option in options {
             match option {
@@ -56,7 +56,7 @@ impl Ddl<'_> {
     }
 
     /// The column that OWNED BY names; `None` for NONE.
-    fn owning_column(&mut self, name: &ObjectName) -> Result<Option<OwnedBy>, SqlError> {
+    fn owning_column(&mut self, name: &ObjectName) -> SqlResult<Option<OwnedBy>> {
         let mut names = parts(name);
         let column = names.pop().unwrap_or_default();
         if names.is_empty() {

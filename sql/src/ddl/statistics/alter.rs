@@ -6,7 +6,7 @@ use catalog::acl::right;
 use catalog::{NameKind, Oid, StatisticsObject, Table};
 use grammar::utility::StatisticsChange;
 use sqlparser::ast::ObjectName;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn alter_statistics(
@@ -14,7 +14,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         if_exists: bool,
         change: &StatisticsChange,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (found, object) = match self.table_with_statistics(name) {
             Ok(found) => found,
             Err(error) if if_exists && is_missing(&error) => {
@@ -40,7 +40,7 @@ impl Ddl<'_> {
         &mut self,
         object: &mut StatisticsObject,
         change: &StatisticsChange,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match change {
             StatisticsChange::Owner(to) => {
                 let to = self.role_named(to)?;
@@ -71,7 +71,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn check_statistics_are_new(&mut self, schema: Oid, name: &str) -> Result<(), SqlError> {
+    fn check_statistics_are_new(&mut self, schema: Oid, name: &str) -> SqlResult<()> {
         let view = self.view();
         if view.catalog.named(NameKind::Statistics, schema, name).is_none() {
             return Ok(());

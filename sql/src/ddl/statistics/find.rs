@@ -6,15 +6,11 @@ use crate::ddl::schema::no_schema;
 use catalog::{NameKind, Oid, StatisticsObject};
 use query::bind::CatalogView;
 use sqlparser::ast::ObjectName;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// A statistics object has an owner of its own.
-    pub(super) fn need_statistics_owner(
-        &mut self,
-        table: Oid,
-        object: Oid,
-    ) -> Result<(), SqlError> {
+    pub(super) fn need_statistics_owner(&mut self, table: Oid, object: Oid) -> SqlResult<()> {
         let view = self.view();
         let object = self.statistics_object(table, object)?;
 
@@ -31,7 +27,7 @@ impl Ddl<'_> {
         &mut self,
         table: Oid,
         object: Oid,
-    ) -> Result<StatisticsObject, SqlError> {
+    ) -> SqlResult<StatisticsObject> {
         let view = self.view();
         let mut objects = view.catalog.table(table).into_iter().flat_map(|table| &table.statistics);
         let found = objects.find(|known| known.oid == object).cloned();
@@ -39,10 +35,7 @@ impl Ddl<'_> {
     }
 
     /// The table that a statistics object is a part of, and the object.
-    pub(super) fn table_with_statistics(
-        &mut self,
-        name: &ObjectName,
-    ) -> Result<(Oid, Oid), SqlError> {
+    pub(super) fn table_with_statistics(&mut self, name: &ObjectName) -> SqlResult<(Oid, Oid)> {
         let (schema, plain) = self.qualified(name)?;
         let view = self.view();
         let schemas: Vec<Oid> = match &schema {

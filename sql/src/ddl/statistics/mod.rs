@@ -13,13 +13,10 @@ use catalog::{NameKind, Oid, StatisticsObject, Table};
 use grammar::utility::CreateStatistics;
 use parts::kinds_of;
 use sqlparser::ast::ObjectName;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn create_statistics(
-        &mut self,
-        create: &CreateStatistics,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn create_statistics(&mut self, create: &CreateStatistics) -> SqlResult<()> {
         let (schema, name) = self.schema_for(&create.name, false).await?;
         if self.has_statistics(schema.oid, &name, create.if_not_exists)? {
             return Ok(());
@@ -52,12 +49,7 @@ impl Ddl<'_> {
     }
 
     /// True, with a notice, for an object that is there and that the statement names with IF NOT EXISTS.
-    fn has_statistics(
-        &mut self,
-        schema: Oid,
-        name: &str,
-        if_not_exists: bool,
-    ) -> Result<bool, SqlError> {
+    fn has_statistics(&mut self, schema: Oid, name: &str, if_not_exists: bool) -> SqlResult<bool> {
         if self.view().catalog.named(NameKind::Statistics, schema, name).is_some() {
             let message = format!("statistics object \"{name}\" already exists");
             if if_not_exists {
@@ -73,7 +65,7 @@ impl Ddl<'_> {
         &mut self,
         names: &[ObjectName],
         if_exists: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for name in names {
             let (found, object) = match self.table_with_statistics(name) {
                 Ok(found) => found,
@@ -98,11 +90,7 @@ impl Ddl<'_> {
     }
 
     /// A statistics object is a part of its table's descriptor.
-    pub(super) async fn remove_statistics(
-        &mut self,
-        table: Oid,
-        object: Oid,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn remove_statistics(&mut self, table: Oid, object: Oid) -> SqlResult<()> {
         let old = self.lock_table(table).await?;
         let mut table: Table = (*old).clone();
         table.statistics.retain(|known| known.oid != object);
@@ -113,7 +101,7 @@ impl Ddl<'_> {
         &mut self,
         name: &ObjectName,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (found, object) = self.table_with_statistics(name)?;
         self.need_statistics_owner(found, object)?;
         let old = self.lock_table(found).await?;

@@ -7,7 +7,7 @@ use catalog::{ColumnId, StatisticsExpression, Table};
 use query::bind::Stored;
 use sqlparser::ast::{Expr, Ident};
 use std::sync::Arc;
-use types::{SqlError, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Most columns of a statistics object.
 const COLUMNS_MAX: usize = 8;
@@ -20,7 +20,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Arc<Table>,
         elements: &[Expr],
-    ) -> Result<(Vec<ColumnId>, Vec<StatisticsExpression>), SqlError> {
+    ) -> SqlResult<(Vec<ColumnId>, Vec<StatisticsExpression>)> {
         if elements.len() > COLUMNS_MAX {
             let message = format!("cannot have more than {COLUMNS_MAX} columns in statistics");
             return Err(SqlError::new(sqlstate::TOO_MANY_COLUMNS, message));
@@ -65,7 +65,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Arc<Table>,
         element: &Expr,
-    ) -> Result<StatisticsExpression, SqlError> {
+    ) -> SqlResult<StatisticsExpression> {
         let (stored, none) = (Stored::Statistics, SqlType::UNKNOWN);
         let ty = self.check_expression(element, Some(table), stored, none)?;
         let text = self.stored_text(element, Some(table), ty)?;
@@ -78,7 +78,7 @@ pub(super) fn kinds_of(
     names: &[Ident],
     columns: &[ColumnId],
     expressions: &[StatisticsExpression],
-) -> Result<String, SqlError> {
+) -> SqlResult<String> {
     // `CREATE STATISTICS s ON (a + b) FROM t`: kinds are about several columns.
     let is_single = columns.is_empty() && expressions.len() == 1;
     if is_single && !names.is_empty() {
@@ -97,7 +97,7 @@ pub(super) fn kinds_of(
     Ok(kinds)
 }
 
-fn column_of(table: &Table, name: &str) -> Result<ColumnId, SqlError> {
+fn column_of(table: &Table, name: &str) -> SqlResult<ColumnId> {
     if let Some(column) = table.column_named(name) {
         return Ok(column.id);
     }
@@ -109,7 +109,7 @@ fn column_of(table: &Table, name: &str) -> Result<ColumnId, SqlError> {
     Err(SqlError::new(sqlstate::UNDEFINED_COLUMN, message))
 }
 
-fn named_kinds(names: &[Ident]) -> Result<String, SqlError> {
+fn named_kinds(names: &[Ident]) -> SqlResult<String> {
     if names.is_empty() {
         return Ok(ALL_KINDS.to_owned());
     }

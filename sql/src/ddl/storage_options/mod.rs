@@ -13,7 +13,7 @@ use crate::session::names::{parts, simple};
 use catalog::{IndexMethod, Oid};
 use known::{COLUMN, Parameters, TABLE, of_index};
 use sqlparser::ast::{ObjectName, SqlOption};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 use value::{check, text_of};
 
 impl Ddl<'_> {
@@ -22,7 +22,7 @@ impl Ddl<'_> {
         &mut self,
         oid: Oid,
         changes: &[SqlOption],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
         set_of_table(&mut new.options, changes)?;
@@ -37,7 +37,7 @@ impl Ddl<'_> {
         &mut self,
         oid: Oid,
         names: &[ObjectName],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
 
@@ -49,10 +49,7 @@ impl Ddl<'_> {
 }
 
 /// Sets parameters of a table.
-pub(super) fn set_of_table(
-    options: &mut Vec<String>,
-    changes: &[SqlOption],
-) -> Result<(), SqlError> {
+pub(super) fn set_of_table(options: &mut Vec<String>, changes: &[SqlOption]) -> SqlResult<()> {
     let mut others = changes.to_vec();
     others.retain(|change| !is_oids(change));
     for change in changes.iter().filter(|change| is_oids(change)) {
@@ -75,15 +72,12 @@ pub(super) fn set_of_index(
     options: &mut Vec<String>,
     changes: &[SqlOption],
     method: IndexMethod,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     set(options, changes, of_index(method))
 }
 
 /// Sets parameters of a column.
-pub(super) fn set_of_column(
-    options: &mut Vec<String>,
-    changes: &[SqlOption],
-) -> Result<(), SqlError> {
+pub(super) fn set_of_column(options: &mut Vec<String>, changes: &[SqlOption]) -> SqlResult<()> {
     set(options, changes, COLUMN)
 }
 
@@ -101,11 +95,7 @@ pub(super) fn reset(options: &mut Vec<String>, names: &[String]) {
     options.retain(|option| !names.iter().any(|name| option.split('=').next() == Some(name)));
 }
 
-fn set(
-    options: &mut Vec<String>,
-    changes: &[SqlOption],
-    known: Parameters,
-) -> Result<(), SqlError> {
+fn set(options: &mut Vec<String>, changes: &[SqlOption], known: Parameters) -> SqlResult<()> {
     let mut names: Vec<String> = Vec::with_capacity(changes.len());
     for change in changes {
         let (key, value) = match change {
@@ -134,7 +124,7 @@ fn set(
 }
 
 /// The name of a parameter; `None` for one of the storage of long values, which there is none of here.
-fn name_of(key: &ObjectName) -> Result<Option<String>, SqlError> {
+fn name_of(key: &ObjectName) -> SqlResult<Option<String>> {
     let mut names = parts(key);
     let name = names.pop().unwrap_or_default();
     match names.as_slice() {

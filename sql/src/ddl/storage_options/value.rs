@@ -4,7 +4,7 @@ use super::invalid;
 use super::known::Kind::{self, Bool, Int, Real, Word};
 use crate::session::guc::parse_bool;
 use sqlparser::ast::{Expr, Value};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 pub(super) fn text_of(value: &Expr) -> String {
     match value {
@@ -19,7 +19,7 @@ pub(super) fn text_of(value: &Expr) -> String {
     }
 }
 
-pub(super) fn check(name: &str, value: &str, kind: Kind) -> Result<(), SqlError> {
+pub(super) fn check(name: &str, value: &str, kind: Kind) -> SqlResult<()> {
     let is_within = match kind {
         Bool if parse_bool(value).is_some() => true,
         Bool => {

@@ -8,14 +8,14 @@ use grammar::node::Like;
 use sqlparser::ast::{ColumnDef, CreateTable, TableConstraint};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// The tables that LIKE names, with the clauses.
     pub(super) fn like_sources<'c>(
         &mut self,
         create: &'c CreateTable,
-    ) -> Result<Vec<(Arc<Table>, Like<'c>)>, SqlError> {
+    ) -> SqlResult<Vec<(Arc<Table>, Like<'c>)>> {
         let mut likes = Vec::new();
         for like in grammar::node::likes(create) {
             likes.push((self.like_source(&like.source)?, like));
@@ -32,7 +32,7 @@ impl Ddl<'_> {
         parents: &[Arc<Table>],
         likes: &[(Arc<Table>, Like<'_>)],
         fixed: Option<&str>,
-    ) -> Result<(Vec<(usize, ColumnPlan)>, Vec<TableConstraint>), SqlError> {
+    ) -> SqlResult<(Vec<(usize, ColumnPlan)>, Vec<TableConstraint>)> {
         let mut constraints: Vec<TableConstraint> = Vec::new();
         let mut plans = Vec::with_capacity(create.columns.len());
         for (at, def) in create.columns.iter().enumerate() {
@@ -72,7 +72,7 @@ impl Ddl<'_> {
         parents: &[Arc<Table>],
         likes: &[(Arc<Table>, Like<'_>)],
         taken: &mut BTreeSet<String>,
-    ) -> Result<Vec<Sequence>, SqlError> {
+    ) -> SqlResult<Vec<Sequence>> {
         let mut sequences = Vec::new();
 
         // Foreign keys may refer to keys of the table itself.
@@ -100,7 +100,7 @@ impl Ddl<'_> {
         table: &mut Table,
         plans: &[(usize, ColumnPlan)],
         taken: &mut BTreeSet<String>,
-    ) -> Result<Vec<Sequence>, SqlError> {
+    ) -> SqlResult<Vec<Sequence>> {
         let mut sequences = Vec::new();
         for (position, plan) in plans {
             self.check_defaults(table, *position, plan.default.as_ref(), plan.generated.as_ref())?;
@@ -123,7 +123,7 @@ pub(super) fn fixed_by(is_partition: bool, is_typed: bool) -> Option<&'static st
 }
 
 /// A definition may repeat an inherited column and is joined with it. It may not repeat another definition.
-pub(super) fn check_named_once(columns: &[ColumnDef]) -> Result<(), SqlError> {
+pub(super) fn check_named_once(columns: &[ColumnDef]) -> SqlResult<()> {
     for (at, def) in columns.iter().enumerate() {
         let name = fold(&def.name);
         if columns[at + 1..].iter().any(|other| fold(&other.name) == name) {

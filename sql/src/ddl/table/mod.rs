@@ -16,10 +16,10 @@ use definition::{check_named_once, fixed_by};
 use sqlparser::ast::CreateTable;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
-    pub(super) async fn create_table(&mut self, create: &CreateTable) -> Result<(), SqlError> {
+    pub(super) async fn create_table(&mut self, create: &CreateTable) -> SqlResult<()> {
         let (schema, name) = self.schema_of_table(create).await?;
         if self.exists_already(schema.oid, &name, create.if_not_exists)? {
             return Ok(());
@@ -82,7 +82,7 @@ impl Ddl<'_> {
         &mut self,
         table: Table,
         sequences: Vec<Sequence>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.create(Descriptor::Table(Arc::new(table))).await?;
         for sequence in sequences {
             self.create(Descriptor::Sequence(Arc::new(sequence))).await?;

@@ -6,7 +6,7 @@ use catalog::{Header, NameKind, OnCommit, Schema, Table, TableKind};
 use sqlparser::ast::{CreateTable, CreateTableOptions, Spanned};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Errors of the new table's schema stand at its name.
 fn stands_at_name(error: &SqlError) -> bool {
@@ -19,7 +19,7 @@ impl Ddl<'_> {
     pub(super) async fn schema_of_table(
         &mut self,
         create: &CreateTable,
-    ) -> Result<(Arc<Schema>, String), SqlError> {
+    ) -> SqlResult<(Arc<Schema>, String)> {
         let found = self.schema_for(&create.name, create.temporary).await;
         found.map_err(|error| match stands_at_name(&error) {
             true => placed(error, self.sql, |places| places.at(create.name.span())),
@@ -33,7 +33,7 @@ impl Ddl<'_> {
         create: &CreateTable,
         schema: &Schema,
         name: String,
-    ) -> Result<Table, SqlError> {
+    ) -> SqlResult<Table> {
         let mut table = self.empty_table(schema.oid, name, create.temporary).await?;
         table.is_unlogged = create.unlogged;
 
@@ -48,7 +48,7 @@ impl Ddl<'_> {
     }
 
     /// What commits do to the new table. The session remembers that there is such a table.
-    pub(in crate::ddl) fn on_commit(&self, create: &CreateTable) -> Result<OnCommit, SqlError> {
+    pub(in crate::ddl) fn on_commit(&self, create: &CreateTable) -> SqlResult<OnCommit> {
         use sqlparser::ast::OnCommit as Said;
         let Some(said) = &create.on_commit else { return Ok(OnCommit::PreserveRows) };
         if !create.temporary {
@@ -75,7 +75,7 @@ impl Ddl<'_> {
         schema: catalog::Oid,
         name: &str,
         if_not_exists: bool,
-    ) -> Result<bool, SqlError> {
+    ) -> SqlResult<bool> {
         if self.view().catalog.relation(schema, name).is_none() {
             return Ok(false);
         }
@@ -95,7 +95,7 @@ impl Ddl<'_> {
         schema: catalog::Oid,
         name: String,
         is_temporary: bool,
-    ) -> Result<Table, SqlError> {
+    ) -> SqlResult<Table> {
         let oid = self.new_oid().await?;
         let kind = if is_temporary { TableKind::Temporary } else { TableKind::Ordinary };
         Ok(Table::new(Header::new(oid, schema, name), kind))
@@ -103,7 +103,7 @@ impl Ddl<'_> {
 }
 
 /// WITH (…) as `pg_class.reloptions` shows it.
-pub(in crate::ddl) fn table_options(options: &CreateTableOptions) -> Result<Vec<String>, SqlError> {
+pub(in crate::ddl) fn table_options(options: &CreateTableOptions) -> SqlResult<Vec<String>> {
     let mut out = Vec::new();
     if let CreateTableOptions::With(options)
     | CreateTableOptions::Options(options)

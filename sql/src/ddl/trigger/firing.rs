@@ -6,7 +6,7 @@ use catalog::{Descriptor, Oid, Trigger, TriggerFiring};
 use grammar::utility::trigger::{Firing, TriggerChoice};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
@@ -14,7 +14,7 @@ impl Ddl<'_> {
         &mut self,
         table: &ObjectName,
         changes: &[(Firing, TriggerChoice)],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let table = self.find_table(table)?;
         self.view().need_owner(table.oid)?;
         for (firing, choice) in changes {
@@ -29,7 +29,7 @@ impl Ddl<'_> {
         table: Oid,
         firing: Firing,
         name: &Ident,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // `ENABLE TRIGGER "all"` is about one trigger, which has this name.
         let choice = match (name.quote_style, fold(name).as_str()) {
             (None, "all") => TriggerChoice::All,
@@ -44,7 +44,7 @@ impl Ddl<'_> {
         table: Oid,
         firing: Firing,
         choice: &TriggerChoice,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let table = self.lock_table(table).await?;
         let name = match choice {
             TriggerChoice::Named(name) => Some(fold(name)),
@@ -73,7 +73,7 @@ impl Ddl<'_> {
     }
 
     /// Foreign keys are triggers of their tables, too, as far as ALL means them.
-    async fn check_foreign_keys(&mut self, table: Oid, is_on: bool) -> Result<(), SqlError> {
+    async fn check_foreign_keys(&mut self, table: Oid, is_on: bool) -> SqlResult<()> {
         let old = self.lock(table).await?;
         let mut new = old.clone();
         if let Descriptor::Table(table) = &mut new {

@@ -16,7 +16,7 @@ use crate::views::trigger::copied_oid;
 use catalog::{Column, Oid, PartComment, Relation, Table, Trigger};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// The trigger of this name that a partition has from a table above it, and that table.
@@ -43,7 +43,7 @@ impl Ddl<'_> {
         name: &Ident,
         table: &ObjectName,
         verb: &str,
-    ) -> Result<(Relation, Oid), SqlError> {
+    ) -> SqlResult<(Relation, Oid)> {
         let (relation, name) = (self.find(table)?, fold(name));
         let found = Trigger::list(&relation).iter().find(|trigger| trigger.name == name);
 
@@ -72,7 +72,7 @@ impl Ddl<'_> {
         table: &ObjectName,
         if_exists: bool,
         cascade: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let found = self.find_trigger(name, table, "drop");
         let found = found.map(|(_, trigger)| Address::new(TRIGGER, trigger));
         if let Some(trigger) = self.unless_missing::<Trigger>(found, name, table, if_exists)? {
@@ -86,7 +86,7 @@ impl Ddl<'_> {
         name: &Ident,
         table: &ObjectName,
         to: &Ident,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (relation, oid) = self.find_trigger(name, table, "rename")?;
         let to = fold(to);
         if Trigger::list(&relation).iter().any(|trigger| trigger.name == to) {
@@ -103,7 +103,7 @@ impl Ddl<'_> {
         name: &Ident,
         table: &ObjectName,
         text: Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // An empty comment is none.
         let text = text.filter(|text| !text.is_empty());
 
@@ -128,11 +128,7 @@ impl Ddl<'_> {
     }
 
     /// Removes a trigger that nothing needs any more.
-    pub(super) async fn remove_trigger(
-        &mut self,
-        relation: Oid,
-        trigger: Oid,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn remove_trigger(&mut self, relation: Oid, trigger: Oid) -> SqlResult<()> {
         self.change_attached(relation, |triggers: &mut Vec<Trigger>| {
             // A constraint trigger is also known by the OID of its constraint.
             triggers.retain(|known| known.oid != trigger && known.constraint != trigger);

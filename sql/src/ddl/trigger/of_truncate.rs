@@ -5,7 +5,7 @@ use crate::session::{internal, language};
 use catalog::{Column, Table, Trigger, TriggerTiming};
 use query::exec::{TransitionTables, TriggerEvent};
 use std::sync::Arc;
-use types::{Datum, Field, RowType, SqlError};
+use types::{Datum, Field, RowType, SqlResult};
 
 impl Ddl<'_> {
     /// Runs the triggers of TRUNCATE.
@@ -13,7 +13,7 @@ impl Ddl<'_> {
         &mut self,
         tables: &[Arc<Table>],
         timing: TriggerTiming,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for table in tables {
             // The code of a trigger may name the columns of the table, though TRUNCATE gives it no row.
             let field =
@@ -35,7 +35,7 @@ impl Ddl<'_> {
         table: &Arc<Table>,
         trigger: &Trigger,
         row_type: Arc<RowType>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // An earlier trigger may have changed the catalog, so each one takes a new view.
         let (view, schema) = (self.view(), self.schema_name(table));
 

@@ -7,10 +7,10 @@ use catalog::{Descriptor, View};
 use query::bind::Stored;
 use sqlparser::ast::{AlterColumnOperation, AlterView, AlterViewOperation};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(in crate::ddl) async fn alter_view(&mut self, alter: &AlterView) -> Result<(), SqlError> {
+    pub(in crate::ddl) async fn alter_view(&mut self, alter: &AlterView) -> SqlResult<()> {
         if !self.is_there(&alter.name, alter.if_exists)? {
             return Ok(());
         }
@@ -45,7 +45,7 @@ impl Ddl<'_> {
         relation: &catalog::Relation,
         view: &View,
         operation: &AlterViewOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match operation {
             AlterViewOperation::RenameTo { new_name } => {
                 self.rename_relation(relation, simple(new_name)).await
@@ -76,7 +76,7 @@ impl Ddl<'_> {
         view: &View,
         name: &str,
         operation: &AlterColumnOperation,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Some(at) = view.columns.iter().position(|column| column.name == name) else {
             return Err(alter::missing_column(name, &view.name));
         };
@@ -107,8 +107,8 @@ impl Ddl<'_> {
     pub(in crate::ddl) async fn change_options(
         &mut self,
         view: &View,
-        change: impl FnOnce(&mut View) -> Result<(), SqlError>,
-    ) -> Result<(), SqlError> {
+        change: impl FnOnce(&mut View) -> SqlResult<()>,
+    ) -> SqlResult<()> {
         let old = self.lock(view.oid).await?;
         let Descriptor::View(locked) = &old else {
             return Err(missing_relation(None, &view.name));
@@ -124,7 +124,7 @@ impl Ddl<'_> {
         view: &View,
         from: &str,
         to: String,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let old = self.lock(view.oid).await?;
         let Descriptor::View(locked) = &old else {
             return Err(missing_relation(None, &view.name));

@@ -17,10 +17,10 @@ use catalog::{Descriptor, Header, NameKind, View, ViewColumn};
 use query::bind::BoundView;
 use sqlparser::ast::{CreateTableOptions, CreateView};
 use std::sync::Arc;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn create_view(&mut self, create: &CreateView) -> Result<(), SqlError> {
+    pub(super) async fn create_view(&mut self, create: &CreateView) -> SqlResult<()> {
         let (query, bound) = self.bind_view(&create.query)?;
         let columns = columns_of(create, &bound)?;
 
@@ -66,7 +66,7 @@ impl Ddl<'_> {
         create: &CreateView,
         existing: Option<catalog::Relation>,
         mut view: View,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = view.name.clone();
 
         match existing {
@@ -98,10 +98,7 @@ impl Ddl<'_> {
 }
 
 /// The columns of a new view: those of its query, under the names that CREATE VIEW gives them.
-pub(super) fn columns_of(
-    create: &CreateView,
-    bound: &BoundView,
-) -> Result<Vec<ViewColumn>, SqlError> {
+pub(super) fn columns_of(create: &CreateView, bound: &BoundView) -> SqlResult<Vec<ViewColumn>> {
     let mut columns: Vec<ViewColumn> = bound
         .output
         .iter()
@@ -128,7 +125,7 @@ pub(super) fn columns_of(
 }
 
 /// Two columns of a query may have the same name, but not two of a view.
-fn check_names_differ(columns: &[ViewColumn]) -> Result<(), SqlError> {
+fn check_names_differ(columns: &[ViewColumn]) -> SqlResult<()> {
     for (at, column) in columns.iter().enumerate() {
         if columns[at + 1..].iter().any(|other| other.name == column.name) {
             return Err(SqlError::new(

@@ -4,15 +4,11 @@ use crate::ddl::Ddl;
 use crate::depend::{Address, Graph, RELATION};
 use catalog::{Descriptor, Oid, View};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// CREATE OR REPLACE VIEW for a view that is there.
-    pub(super) async fn replace_view(
-        &mut self,
-        found: &View,
-        mut view: View,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn replace_view(&mut self, found: &View, mut view: View) -> SqlResult<()> {
         self.view().need_owner(found.oid)?;
         check_replacement(found, &view)?;
         self.check_no_circle(found, &view)?;
@@ -41,7 +37,7 @@ impl Ddl<'_> {
     }
 
     /// A view must not read itself.
-    fn check_no_circle(&mut self, old: &View, new: &View) -> Result<(), SqlError> {
+    fn check_no_circle(&mut self, old: &View, new: &View) -> SqlResult<()> {
         // What a DROP of the view would take along is what reads it.
         let graph = Graph::new(&self.view().catalog);
         let readers = graph.dropped_with(&[Address::new(RELATION, old.oid)]).unwrap_or_default();
@@ -60,7 +56,7 @@ impl Ddl<'_> {
 }
 
 /// CREATE OR REPLACE VIEW may only add columns at the end.
-fn check_replacement(old: &View, new: &View) -> Result<(), SqlError> {
+fn check_replacement(old: &View, new: &View) -> SqlResult<()> {
     let wrong = |message: String| Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
     if new.columns.len() < old.columns.len() {
         return wrong("cannot drop columns from view".to_owned());

@@ -8,14 +8,11 @@ use query::bind::notes::{Meaning, spliced};
 use query::bind::{self, BindContext, BoundView, Command};
 use sqlparser::ast::{Query, Statement};
 use std::ops::Range;
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// Binds the query of a new view: its text as it is kept, and what its names stand for.
-    pub(in crate::ddl) fn bind_view(
-        &mut self,
-        query: &Query,
-    ) -> Result<(String, BoundView), SqlError> {
+    pub(in crate::ddl) fn bind_view(&mut self, query: &Query) -> SqlResult<(String, BoundView)> {
         if creates_table(&query.body) {
             return Err(SqlError::not_supported("views must not contain SELECT INTO"));
         }

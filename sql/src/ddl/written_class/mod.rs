@@ -15,13 +15,13 @@ use catalog::{CatalogSnapshot, Header, IndexMethod, NameKind, Object, Oid, Opera
 use sqlparser::ast::{CreateOperatorClass, DataType, DropBehavior, DropOperatorClass, ObjectName};
 use std::sync::Arc;
 use support::is_usual;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_operator_class(
         &mut self,
         create: &CreateOperatorClass,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let method = named_method(&fold(&create.using))?;
         let view = self.view();
         check_may_create(&view, create, method)?;
@@ -59,7 +59,7 @@ impl Ddl<'_> {
     pub(super) async fn drop_operator_classes(
         &mut self,
         drop: &DropOperatorClass,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let method = named_method(&fold(&drop.using))?;
         let mut named = Vec::new();
         for name in &drop.names {
@@ -90,7 +90,7 @@ impl Ddl<'_> {
         &mut self,
         method: IndexMethod,
         name: &ObjectName,
-    ) -> Result<Option<Arc<OperatorClass>>, SqlError> {
+    ) -> SqlResult<Option<Arc<OperatorClass>>> {
         let view = self.view();
         let names = parts(name);
         let (schemas, simple) = match names.as_slice() {
@@ -110,7 +110,7 @@ fn check_may_create(
     view: &SessionView,
     create: &CreateOperatorClass,
     method: IndexMethod,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // A class with errors could spoil indexes, so PostgreSQL asks for a superuser.
     if !view.is_superuser {
         let message = "must be superuser to create an operator class";
@@ -130,7 +130,7 @@ fn check_has_no_default(
     create: &CreateOperatorClass,
     method: IndexMethod,
     (input, name): (Oid, &str),
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     if let Some(default) = default_for(&view.catalog, method, input) {
         let ty = written_type(&create.for_type, input);
         let message = format!("could not make operator class \"{name}\" be default for type {ty}");

@@ -4,7 +4,7 @@ use crate::ddl::Ddl;
 use crate::session::names::parts;
 use catalog::{IndexMethod, Oid, OperatorClass};
 use sqlparser::ast::{DataType, OperatorClassItem};
-use types::{SqlError, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
     /// A support function of a class. `is_usual`: the operators of the class are those of the type.
@@ -13,7 +13,7 @@ impl Ddl<'_> {
         class: &mut OperatorClass,
         item: &OperatorClassItem,
         is_usual: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let (number, name, arguments) = match item {
             OperatorClassItem::Operator { .. } => return Ok(()),
             OperatorClassItem::Function {
@@ -46,7 +46,7 @@ impl Ddl<'_> {
         class: &OperatorClass,
         number: u64,
         arguments: &[DataType],
-    ) -> Result<Vec<Oid>, SqlError> {
+    ) -> SqlResult<Vec<Oid>> {
         let view = self.view();
         let types = arguments.iter().map(|ty| query::bind::data_type(ty, &*view).map(|ty| ty.oid));
 
@@ -67,7 +67,7 @@ impl Ddl<'_> {
         (function, returns): (Oid, Oid),
         arguments: usize,
         is_usual: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let invalid =
             |message: &str| Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
         if arguments != 2 {
@@ -103,7 +103,7 @@ impl Ddl<'_> {
 }
 
 /// Function 2 of hash takes a value and a seed.
-fn set_hash(class: &mut OperatorClass, function: Oid, returns: Oid) -> Result<(), SqlError> {
+fn set_hash(class: &mut OperatorClass, function: Oid, returns: Oid) -> SqlResult<()> {
     if returns != oid::INT8 {
         let message = "hash function 2 must return bigint";
         return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));

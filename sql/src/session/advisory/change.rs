@@ -7,13 +7,13 @@ use base::BoxFuture;
 use catalog::CatalogError;
 use std::sync::Arc;
 use txn::{Isolation, Txn};
-use types::SqlError;
+use types::SqlResult;
 
 /// Runs a change of the locks in a transaction of its own, again after conflicts.
 pub(super) async fn change<T>(
     engine: &Arc<Engine>,
     run: impl for<'t> Fn(&'t mut Txn) -> BoxFuture<'t, Result<T, CatalogError>>,
-) -> Result<T, SqlError> {
+) -> SqlResult<T> {
     loop {
         // The change does not belong to the session's transaction: others see it at once.
         let mut txn = engine.client().begin(Isolation::ReadCommitted, false);

@@ -7,14 +7,14 @@ use crate::session::shared::Shared;
 use catalog::FenceOwner;
 use catalog::advisory::{self, AdvisoryKey};
 use std::sync::Arc;
-use types::{Severity, SqlError, sqlstate};
+use types::{Severity, SqlError, SqlResult, sqlstate};
 
 /// Gives a lock back that was taken for the session; false, with a warning, when it was not.
 pub(crate) async fn unlock(
     shared: &Arc<Shared>,
     key: AdvisoryKey,
     is_shared: bool,
-) -> Result<bool, SqlError> {
+) -> SqlResult<bool> {
     let held = (key, is_shared);
     let is_last = {
         let mut locks = shared.transaction.advisory.lock();
@@ -50,7 +50,7 @@ pub(crate) async fn unlock(
 }
 
 /// Gives back all that was taken for the session.
-pub(crate) async fn unlock_all(shared: &Arc<Shared>) -> Result<(), SqlError> {
+pub(crate) async fn unlock_all(shared: &Arc<Shared>) -> SqlResult<()> {
     let gone = shared.transaction.advisory.lock().end(|count| count.by_session = 0);
     give_back(shared, gone).await
 }
@@ -67,13 +67,13 @@ pub(crate) async fn end_transaction(shared: &Arc<Shared>) {
 }
 
 /// Removes what an earlier life of this process has left.
-pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> Result<(), SqlError> {
+pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> SqlResult<()> {
     let now =
         FenceOwner { node: engine.node(), session: 0, process_started: engine.started_millis() };
     change(engine, |txn| Box::pin(advisory::forget_earlier_life(txn, now))).await
 }
 
-async fn give_back(shared: &Arc<Shared>, locks: Vec<Held>) -> Result<(), SqlError> {
+async fn give_back(shared: &Arc<Shared>, locks: Vec<Held>) -> SqlResult<()> {
     let owner = shared.fence_owner();
     for (key, is_shared) in locks {
         change(&shared.engine, |txn| Box::pin(advisory::release(txn, key, owner, is_shared)))

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use take::take;
-use types::SqlError;
+use types::SqlResult;
 
 /// Pauses between looks at a lock that others hold.
 const POLL_MIN: Duration = Duration::from_millis(2);
@@ -70,7 +70,7 @@ impl AdvisoryLocks {
 }
 
 /// Takes a lock; false when others hold it and they are not waited for.
-pub(crate) async fn lock(shared: &Arc<Shared>, request: Request) -> Result<bool, SqlError> {
+pub(crate) async fn lock(shared: &Arc<Shared>, request: Request) -> SqlResult<bool> {
     let held = (request.key, request.is_shared);
     let is_held = shared.transaction.advisory.lock().held.contains_key(&held);
     // A lock that the session has already is only counted.

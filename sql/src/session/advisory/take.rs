@@ -11,13 +11,13 @@ use catalog::FenceOwner;
 use catalog::advisory::{self, AdvisoryKey};
 use futures::future::select;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// After how many looks the holders are looked after.
 const ABANDONED_LOOKS: u32 = 40;
 
 /// Takes a lock that the session does not have yet.
-pub(super) async fn take(shared: &Arc<Shared>, request: Request) -> Result<bool, SqlError> {
+pub(super) async fn take(shared: &Arc<Shared>, request: Request) -> SqlResult<bool> {
     let Request { key, is_shared, waits, .. } = request;
     let (engine, owner) = (&shared.engine, shared.fence_owner());
     let until = shared.guc.lock().derived().lock_timeout.map(|limit| engine.clock().now() + limit);
@@ -70,7 +70,7 @@ async fn forget_abandoned(
     engine: &Arc<Engine>,
     key: AdvisoryKey,
     holders: &[FenceOwner],
-) -> Result<bool, SqlError> {
+) -> SqlResult<bool> {
     let mut any = false;
 
     // A session that is gone cannot give its locks back, so the one that waits for them removes

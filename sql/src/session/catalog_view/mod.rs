@@ -13,7 +13,7 @@ use query::bind::catalog_view::{
 };
 use relations::readable;
 use std::sync::Arc;
-use types::{RowType, SqlError};
+use types::{RowType, SqlError, SqlResult};
 
 impl CatalogView for SessionView {
     fn follows_rules(&self, firing: TriggerFiring) -> bool {
@@ -57,14 +57,14 @@ impl CatalogView for SessionView {
         self.relation_by_oid(self.catalog.object_with(row_type)?.header().oid)
     }
 
-    fn policies(&self, table: &Table, role: Option<Oid>) -> Result<Option<Vec<Policy>>, SqlError> {
+    fn policies(&self, table: &Table, role: Option<Oid>) -> SqlResult<Option<Vec<Policy>>> {
         if let Some(notes) = &self.notes {
             notes.policies(self.role, self.row_security);
         }
         self.policies_for(table, role.unwrap_or(self.role))
     }
 
-    fn check_schema(&self, name: &str) -> Result<(), SqlError> {
+    fn check_schema(&self, name: &str) -> SqlResult<()> {
         match self.schema_named(name) {
             Some(schema) if !self.is_superuser => self.need_of(schema.oid, right::USAGE),
             _ => Ok(()),

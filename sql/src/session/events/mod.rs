@@ -18,7 +18,7 @@ use commands::commands;
 use dropped::dropped;
 pub(crate) use kinds::{is_command, is_told};
 use std::sync::Arc;
-use types::{Array, Datum, Record, RowType, SqlError, oid, sqlstate};
+use types::{Array, Datum, Record, RowType, SqlError, SqlResult, oid, sqlstate};
 
 /// What functions can ask while an event trigger runs.
 #[derive(Default)]
@@ -41,7 +41,7 @@ pub(crate) async fn begin(
     shared: &Arc<Shared>,
     tx: &mut Transaction,
     tag: &str,
-) -> Result<Option<Watch>, SqlError> {
+) -> SqlResult<Option<Watch>> {
     // Commands such as SELECT have no event triggers, so they do without a view of the catalog.
     if !is_told(tag) {
         return Ok(None);
@@ -65,7 +65,7 @@ impl Watch {
         shared: &Arc<Shared>,
         tx: &mut Transaction,
         tag: &str,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let Watch { triggers, before } = self;
 
         // What the command has done is the difference between the catalogs before and after it.
@@ -110,7 +110,7 @@ async fn fire(
     tag: &str,
     happened: Happened,
     event: DdlEvent,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let happened = Arc::new(happened);
     for trigger in triggers.iter().filter(|trigger| trigger.event == event) {
         // A trigger may cause others by what it does.
@@ -125,7 +125,7 @@ async fn fire(
 }
 
 /// The answer to the functions that ask what has happened, as an array of records.
-pub(crate) fn told(shared: &Shared, function: &str) -> Option<Result<Datum, SqlError>> {
+pub(crate) fn told(shared: &Shared, function: &str) -> Option<SqlResult<Datum>> {
     let happened = shared.happened.lock().clone();
     let refuse = |what: &str| {
         let message = format!("{function}() can only be called in {what} event trigger function");

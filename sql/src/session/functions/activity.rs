@@ -5,13 +5,13 @@ use super::{int_arg, void};
 use crate::access::refused;
 use catalog::{Oid, PG_SIGNAL_BACKEND};
 use std::time::Duration;
-use types::{Datum, SqlError};
+use types::{Datum, SqlError, SqlResult};
 
 /// Longest sleep: a hundred years.
 const SLEEP_SECONDS_MAX: f64 = 3_155_760_000.0;
 
 /// `pg_sleep(seconds)`; a cancelled statement ends it.
-pub(super) async fn sleep(view: &SessionView, args: &[Datum]) -> Result<Datum, SqlError> {
+pub(super) async fn sleep(view: &SessionView, args: &[Datum]) -> SqlResult<Datum> {
     if let Some(Datum::Float8(seconds)) = args.first()
         && *seconds > 0.0
     {
@@ -22,11 +22,7 @@ pub(super) async fn sleep(view: &SessionView, args: &[Datum]) -> Result<Datum, S
 }
 
 /// `pg_cancel_backend`, `pg_terminate_backend`: sessions of this process only.
-pub(super) fn signal(
-    view: &SessionView,
-    args: &[Datum],
-    terminate: bool,
-) -> Result<Datum, SqlError> {
+pub(super) fn signal(view: &SessionView, args: &[Datum], terminate: bool) -> SqlResult<Datum> {
     let process = int_arg(args, 0)?;
     let sessions = view.shared.engine.sessions();
     let Some(session) = sessions.iter().find(|s| i64::from(s.process_id) == process) else {
@@ -48,7 +44,7 @@ pub(super) fn signal(
 }
 
 /// Only the role that has logged in, and members of `pg_signal_backend`, may interrupt a session.
-fn check_signal(view: &SessionView, role: Oid, terminate: bool) -> Result<(), SqlError> {
+fn check_signal(view: &SessionView, role: Oid, terminate: bool) -> SqlResult<()> {
     if view.is_superuser {
         return Ok(());
     }

@@ -8,15 +8,11 @@ use base::api::admin::TransferLeaderRequest;
 use base::{Key, NodeId, RangeId, layout};
 use catalog::layout::put_key_prefix;
 use txn::MoveError;
-use types::{Datum, Oid, SqlError, SqlType, sqlstate};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, sqlstate};
 
 /// `sharddb.split_table(table, value…)`: splits in front of one primary key, of which the first
 /// columns are given. Returns the new range, NULL when a range starts there already.
-pub(super) async fn split_table(
-    view: &SessionView,
-    table: Oid,
-    at: &[Datum],
-) -> Result<Datum, SqlError> {
+pub(super) async fn split_table(view: &SessionView, table: Oid, at: &[Datum]) -> SqlResult<Datum> {
     let table =
         view.catalog.table(table).cloned().ok_or_else(|| {
             SqlError::new(sqlstate::WRONG_OBJECT_TYPE, "only tables can be split")
@@ -49,7 +45,7 @@ pub(super) async fn split_table(
 }
 
 /// `sharddb.split_at_key(bytes)`: splits in front of an encoded key.
-pub(super) async fn split_at_key(view: &SessionView, args: &[Datum]) -> Result<Datum, SqlError> {
+pub(super) async fn split_at_key(view: &SessionView, args: &[Datum]) -> SqlResult<Datum> {
     match args.first() {
         Some(Datum::Bytea(key)) => split(view, &Key(key.clone())).await,
         _ => Err(SqlError::internal("a key is missing")),
@@ -57,7 +53,7 @@ pub(super) async fn split_at_key(view: &SessionView, args: &[Datum]) -> Result<D
 }
 
 /// `sharddb.move_range(range, [from,] to)`: replaces the replica on one node by one on another.
-pub(super) async fn move_range(view: &SessionView, args: &[Datum]) -> Result<Datum, SqlError> {
+pub(super) async fn move_range(view: &SessionView, args: &[Datum]) -> SqlResult<Datum> {
     let range = RangeId(id_arg(args, 0)?);
     let to = NodeId(id_arg(args, args.len() - 1)?);
     let from = if args.len() == 3 { Some(NodeId(id_arg(args, 1)?)) } else { None };
@@ -71,18 +67,18 @@ pub(super) async fn move_range(view: &SessionView, args: &[Datum]) -> Result<Dat
 }
 
 /// `sharddb.transfer_leader(range, node)`.
-pub(super) async fn transfer_leader(view: &SessionView, args: &[Datum]) -> Result<Datum, SqlError> {
+pub(super) async fn transfer_leader(view: &SessionView, args: &[Datum]) -> SqlResult<Datum> {
     let (range, target) = (RangeId(id_arg(args, 0)?), NodeId(id_arg(args, 1)?));
     admin(view, range, RangeOp::TransferLeader(TransferLeaderRequest { target })).await
 }
 
-async fn admin(view: &SessionView, range: RangeId, op: RangeOp) -> Result<Datum, SqlError> {
+async fn admin(view: &SessionView, range: RangeId, op: RangeOp) -> SqlResult<Datum> {
     let done = view.shared.engine.client().admin(range, op).await;
     done.map_err(|error| errors::from_kv(error, &view.catalog))?;
     Ok(void())
 }
 
-async fn split(view: &SessionView, key: &Key) -> Result<Datum, SqlError> {
+async fn split(view: &SessionView, key: &Key) -> SqlResult<Datum> {
     let split = view.shared.engine.client().split(key).await;
     let split = split.map_err(|error| errors::from_kv(error, &view.catalog))?;
     Ok(split.map_or(Datum::Null, |split| Datum::Int8(split.right.range.0 as i64)))

@@ -5,7 +5,7 @@ use super::super::view::SessionView;
 use super::id_arg;
 use base::api::stats::{StatsRequest, StoredCounts};
 use base::{KvError, NodeId, RangeId};
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// `sharddb.count_versions(range, node)`, `sharddb.count_intents(range, node)`: the node reads all
 /// that it has of the range.
@@ -13,7 +13,7 @@ pub(super) async fn count(
     view: &SessionView,
     args: &[Datum],
     which: impl Fn(&StoredCounts) -> u64,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     let (range, node) = (RangeId(id_arg(args, 0)?), NodeId(id_arg(args, 1)?));
 
     // The node reads all data of the range for this, so it has to be asked for.

@@ -4,14 +4,14 @@ use super::int_arg;
 use crate::session::advisory::{self, Request};
 use crate::session::view::SessionView;
 use catalog::advisory::AdvisoryKey;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Calls one of them; `None` for other names.
 pub(super) async fn call(
     view: &SessionView,
     name: &str,
     args: &[Datum],
-) -> Option<Result<Datum, SqlError>> {
+) -> Option<SqlResult<Datum>> {
     let what = name.strip_prefix("pg_")?;
     if what == "advisory_unlock_all" {
         return Some(advisory::unlock_all(&view.shared).await.map(|()| super::void()));
@@ -52,7 +52,7 @@ pub(super) async fn call(
 }
 
 /// One number of 64 bits, or two of 32.
-fn key(view: &SessionView, args: &[Datum]) -> Result<AdvisoryKey, SqlError> {
+fn key(view: &SessionView, args: &[Datum]) -> SqlResult<AdvisoryKey> {
     let first = int_arg(args, 0)?;
     let (is_pair, number) = match args.len() {
         1 => (false, first),

@@ -16,7 +16,7 @@ use super::view::SessionView;
 use crate::access::denied;
 use query::bind::catalog_view::HostFunction;
 use std::sync::{Arc, LazyLock};
-use types::{Datum, Oid, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// PostgreSQL's pseudo-type of functions that return nothing.
 const VOID: SqlType = SqlType::new(2278);
@@ -71,7 +71,7 @@ pub(crate) async fn call(
     view: &SessionView,
     function: &HostFunction,
     args: Vec<Datum>,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     if function.strict && args.iter().any(|arg| matches!(arg, Datum::Null)) {
         return Ok(Datum::Null);
     }
@@ -119,11 +119,11 @@ pub(crate) async fn call_rows(
     view: &SessionView,
     function: &HostFunction,
     args: Vec<Datum>,
-) -> Result<Vec<Vec<Datum>>, SqlError> {
+) -> SqlResult<Vec<Vec<Datum>>> {
     Ok(vec![vec![call(view, function, args).await?]])
 }
 
-pub(super) fn int_arg(args: &[Datum], at: usize) -> Result<i64, SqlError> {
+pub(super) fn int_arg(args: &[Datum], at: usize) -> SqlResult<i64> {
     match args.get(at) {
         Some(Datum::Int8(n)) => Ok(*n),
         Some(Datum::Int4(n)) => Ok(i64::from(*n)),
@@ -132,14 +132,14 @@ pub(super) fn int_arg(args: &[Datum], at: usize) -> Result<i64, SqlError> {
     }
 }
 
-pub(super) fn text_arg(args: &[Datum], at: usize) -> Result<&str, SqlError> {
+pub(super) fn text_arg(args: &[Datum], at: usize) -> SqlResult<&str> {
     match args.get(at) {
         Some(Datum::Text(text)) => Ok(text),
         _ => Err(SqlError::internal("a text argument is missing")),
     }
 }
 
-fn oid_arg(args: &[Datum], at: usize) -> Result<Oid, SqlError> {
+fn oid_arg(args: &[Datum], at: usize) -> SqlResult<Oid> {
     match args.get(at) {
         Some(Datum::Oid(oid)) => Ok(*oid),
         _ => Err(SqlError::internal("an object argument is missing")),
@@ -151,7 +151,7 @@ fn unknown(name: &str) -> SqlError {
 }
 
 /// An argument that numbers a node or a range.
-pub(super) fn id_arg(args: &[Datum], at: usize) -> Result<u64, SqlError> {
+pub(super) fn id_arg(args: &[Datum], at: usize) -> SqlResult<u64> {
     u64::try_from(int_arg(args, at)?)
         .map_err(|_| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "ids are not negative"))
 }

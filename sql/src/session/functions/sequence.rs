@@ -9,9 +9,9 @@ use catalog::acl::right;
 use catalog::{CatalogChanges, CatalogError, Descriptor, Sequence, changes, layout, store};
 use std::sync::Arc;
 use txn::Isolation;
-use types::{Datum, Oid, SqlError, sqlstate};
+use types::{Datum, Oid, SqlError, SqlResult, sqlstate};
 
-pub(crate) async fn nextval(view: &SessionView, oid: Oid) -> Result<Datum, SqlError> {
+pub(crate) async fn nextval(view: &SessionView, oid: Oid) -> SqlResult<Datum> {
     let sequence = find(view, oid)?;
     // Who may insert into a table may use its identity columns.
     if !sequence.owned_by.is_some_and(|column| column.is_identity) {
@@ -31,7 +31,7 @@ pub(crate) async fn nextval(view: &SessionView, oid: Oid) -> Result<Datum, SqlEr
     Ok(Datum::Int8(value))
 }
 
-pub(super) fn currval(view: &SessionView, oid: Oid) -> Result<Datum, SqlError> {
+pub(super) fn currval(view: &SessionView, oid: Oid) -> SqlResult<Datum> {
     let sequence = find(view, oid)?;
     view.need_of(oid, right::USAGE | right::SELECT)?;
     match view.shared.sequences.lock().current.get(&oid) {
@@ -43,7 +43,7 @@ pub(super) fn currval(view: &SessionView, oid: Oid) -> Result<Datum, SqlError> {
     }
 }
 
-pub(super) fn lastval(view: &SessionView) -> Result<Datum, SqlError> {
+pub(super) fn lastval(view: &SessionView) -> SqlResult<Datum> {
     let used = view.shared.sequences.lock();
     let last = used.last.filter(|oid| view.catalog.sequence(*oid).is_some());
     match last.and_then(|oid| used.current.get_key_value(&oid)) {
@@ -60,7 +60,7 @@ pub(super) async fn setval(
     oid: Oid,
     value: i64,
     is_called: bool,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     let sequence = find(view, oid)?;
     view.need_of(oid, right::UPDATE)?;
     check_writable(view, &sequence, "setval")?;
@@ -122,7 +122,7 @@ async fn renew(engine: &Engine, sequence: &Sequence) -> Result<(), CatalogError>
 pub(crate) async fn state(
     view: &SessionView,
     sequence: &Arc<Sequence>,
-) -> Result<Vec<Vec<Datum>>, SqlError> {
+) -> SqlResult<Vec<Vec<Datum>>> {
     let engine = &view.shared.engine;
 
     // The counter belongs to no transaction, so its newest value counts.
@@ -151,7 +151,7 @@ pub(crate) async fn state(
 }
 
 /// A read-only transaction changes no sequences but temporary ones.
-fn check_writable(view: &SessionView, sequence: &Sequence, function: &str) -> Result<(), SqlError> {
+fn check_writable(view: &SessionView, sequence: &Sequence, function: &str) -> SqlResult<()> {
     let is_read_only = view.shared.modes.lock().is_read_only;
     let temporary = view.schema_named("pg_temp").map(|schema| schema.oid);
     if is_read_only && temporary != Some(sequence.schema) {
@@ -160,7 +160,7 @@ fn check_writable(view: &SessionView, sequence: &Sequence, function: &str) -> Re
     Ok(())
 }
 
-fn find(view: &SessionView, oid: Oid) -> Result<Arc<Sequence>, SqlError> {
+fn find(view: &SessionView, oid: Oid) -> SqlResult<Arc<Sequence>> {
     if let Some(sequence) = view.catalog.sequence(oid) {
         return Ok(sequence.clone());
     }

@@ -5,7 +5,7 @@ use super::super::view::SessionView;
 use super::{text_arg, void};
 use base::codec::Blob;
 use base::meta_api::{GC_RETENTION_MS, MetaRequest};
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// The longest time that versions may be kept, in milliseconds: a year.
 const RETENTION_MS_MAX: u64 = 366 * 24 * 3600 * 1000;
@@ -20,7 +20,7 @@ struct Setting {
 const SETTINGS: &[Setting] = &[Setting { name: GC_RETENTION_MS, check: retention }];
 
 /// `sharddb.set_setting(name, value)`, for superusers; the value `default` removes the setting.
-pub(super) async fn set(view: &SessionView, args: &[Datum]) -> Result<Datum, SqlError> {
+pub(super) async fn set(view: &SessionView, args: &[Datum]) -> SqlResult<Datum> {
     let (name, value) = (text_arg(args, 0)?, text_arg(args, 1)?);
     if !view.is_superuser {
         let message = "must be superuser to change cluster settings";

@@ -2,10 +2,10 @@
 
 use super::parameter::{Context, parse_bool};
 use super::{parameter, values};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// The canonical value of a parameter that may be set to it.
-pub(crate) fn check(name: &str, value: &str) -> Result<String, SqlError> {
+pub(crate) fn check(name: &str, value: &str) -> SqlResult<String> {
     checked(&name.to_ascii_lowercase(), name, value)
 }
 
@@ -31,7 +31,7 @@ fn is_plain_name(name: &str) -> bool {
 /// Dumps of old versions switch it off. It is listed nowhere.
 pub(super) const WITH_OIDS: &str = "default_with_oids";
 
-pub(super) fn check_without_oids(value: Option<&str>) -> Result<(), SqlError> {
+pub(super) fn check_without_oids(value: Option<&str>) -> SqlResult<()> {
     match value.map_or(Some(false), parse_bool) {
         Some(false) => Ok(()),
         Some(true) => Err(SqlError::not_supported("tables declared WITH OIDS are not supported")),
@@ -42,7 +42,7 @@ pub(super) fn check_without_oids(value: Option<&str>) -> Result<(), SqlError> {
     }
 }
 
-pub(super) fn checked(key: &str, name: &str, value: &str) -> Result<String, SqlError> {
+pub(super) fn checked(key: &str, name: &str, value: &str) -> SqlResult<String> {
     changeable(key, name)?;
     match parameter(key) {
         Some(parameter) => values::check(parameter, parameter.canonical(value)?),
@@ -50,7 +50,7 @@ pub(super) fn checked(key: &str, name: &str, value: &str) -> Result<String, SqlE
     }
 }
 
-pub(super) fn changeable(key: &str, name: &str) -> Result<(), SqlError> {
+pub(super) fn changeable(key: &str, name: &str) -> SqlResult<()> {
     let Some(parameter) = parameter(key) else {
         // Names with a dot belong to applications.
         return match key.split_once('.') {

@@ -1,7 +1,7 @@
 //! Names of character sets, as `client_encoding` takes them.
 
 use ::functions::Charset;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// PostgreSQL's character sets with their spellings, reduced to lower-case letters and digits. The
 /// name itself, reduced, is a spelling too.
@@ -63,7 +63,7 @@ fn canonical(text: &str) -> Option<&'static str> {
 }
 
 /// A value of `client_encoding`. A few rare character sets cannot be converted, and are refused.
-pub(crate) fn check(text: &str) -> Option<Result<String, SqlError>> {
+pub(crate) fn check(text: &str) -> Option<SqlResult<String>> {
     let name = canonical(text)?;
     Some(match Charset::named(name).is_some_and(Charset::is_known) {
         true => Ok(name.to_owned()),

@@ -28,7 +28,7 @@ use catalog::Oid;
 use change::{WITH_OIDS, changeable, check_without_oids, checked, unrecognized};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 /// Values that differ from the defaults, by name in lower case.
 type Values = Arc<BTreeMap<String, String>>;
@@ -115,7 +115,7 @@ impl Guc {
     }
 
     /// What SHOW prints.
-    pub(crate) fn show(&self, name: &str) -> Result<String, SqlError> {
+    pub(crate) fn show(&self, name: &str) -> SqlResult<String> {
         let value = self.get(name).ok_or_else(|| unrecognized(name))?;
         Ok(parameter(name).map_or_else(|| value.to_owned(), |p| p.shown(value)))
     }
@@ -130,12 +130,7 @@ impl Guc {
     }
 
     /// SET. `value` `None` is DEFAULT. `is_local`: until the end of the transaction.
-    pub(crate) fn set(
-        &mut self,
-        name: &str,
-        value: Option<&str>,
-        is_local: bool,
-    ) -> Result<(), SqlError> {
+    pub(crate) fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> SqlResult<()> {
         // Parameters are found in any case of letters, but errors show the name as it was written.
         let key = name.to_ascii_lowercase();
         if key == WITH_OIDS {
@@ -177,7 +172,7 @@ impl Guc {
     }
 
     /// A parameter of the StartupMessage: RESET returns to it.
-    pub(crate) fn set_initial(&mut self, name: &str, value: &str) -> Result<(), SqlError> {
+    pub(crate) fn set_initial(&mut self, name: &str, value: &str) -> SqlResult<()> {
         let key = name.to_ascii_lowercase();
         let value = checked(&key, name, value)?;
         Arc::make_mut(&mut self.initial).insert(key.clone(), value.clone());

@@ -1,7 +1,7 @@
 //! What is known about one configuration parameter, and how its values are checked.
 
 use super::units::{parse_integer, shown_span, units};
-use types::{SqlError, brief_float, sqlstate};
+use types::{SqlError, SqlResult, brief_float, sqlstate};
 
 /// A configuration parameter.
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +61,7 @@ pub(super) const fn p(
 impl Parameter {
     /// Checks a value and brings it into canonical form: `on`/`off`, a number in the parameter's
     /// unit, a word of the enumeration.
-    pub(crate) fn canonical(&self, value: &str) -> Result<String, SqlError> {
+    pub(crate) fn canonical(&self, value: &str) -> SqlResult<String> {
         match self.kind {
             Kind::Bool => parse_bool(value)
                 .map(|on| if on { "on" } else { "off" }.to_owned())
@@ -159,7 +159,7 @@ impl Parameter {
         )
     }
 
-    fn word(&self, value: &str, words: &[&str]) -> Result<String, SqlError> {
+    fn word(&self, value: &str, words: &[&str]) -> SqlResult<String> {
         let found = words.iter().find(|word| word.eq_ignore_ascii_case(value));
         match found {
             Some(word) => Ok((*word).to_owned()),
@@ -173,7 +173,7 @@ impl Parameter {
         }
     }
 
-    fn integer(&self, value: &str, min: i64, max: i64, unit: &str) -> Result<String, SqlError> {
+    fn integer(&self, value: &str, min: i64, max: i64, unit: &str) -> SqlResult<String> {
         let number = parse_integer(value, unit).ok_or_else(|| self.without_unit(value, unit))?;
         if number < min || number > max {
             let unit = if unit.is_empty() { String::new() } else { format!(" {unit}") };
@@ -204,7 +204,7 @@ impl Parameter {
         }
     }
 
-    fn real(&self, value: &str, min: f64, max: f64, unit: &str) -> Result<String, SqlError> {
+    fn real(&self, value: &str, min: f64, max: f64, unit: &str) -> SqlResult<String> {
         let value = value.trim();
         let digits = value.trim_end_matches(|c: char| c.is_ascii_alphabetic());
         let suffix = &value[digits.len()..];

@@ -3,10 +3,10 @@
 use super::parameter::Parameter;
 use super::{encoding, extra};
 use crate::session::quote::quoted_name;
-use types::{DateOrder, DateStyle, IntervalStyle, SqlError, TimeZone};
+use types::{DateOrder, DateStyle, IntervalStyle, SqlResult, TimeZone};
 
 /// Checks of values that their type alone does not make.
-pub(super) fn check(parameter: &Parameter, value: String) -> Result<String, SqlError> {
+pub(super) fn check(parameter: &Parameter, value: String) -> SqlResult<String> {
     match parameter.name {
         // SHOW answers with the usual spelling of the zone, whatever SET was given.
         "TimeZone" => match TimeZone::parse(&value) {

@@ -6,9 +6,9 @@ use super::statement::{Cached, run_statement};
 use functions::Volatility;
 use query::bind::HostFunction;
 use std::sync::Arc;
-use types::{Datum, Oid, SqlError};
+use types::{Datum, Oid, SqlError, SqlResult};
 
-pub(super) async fn run(call: Call<'_>) -> Result<Vec<Vec<Datum>>, SqlError> {
+pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     let Call { shared, transaction, function, args } = call;
     let Some(states) = function.code.as_ref().and_then(|code| code.states.as_ref()) else {
         return Err(SqlError::internal(format!("{} is no aggregate", function.name)));

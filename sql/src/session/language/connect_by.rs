@@ -63,7 +63,7 @@ impl Tree {
 }
 
 /// The rows of a table that hang below one of them.
-pub(super) async fn connect_by(call: &mut Call<'_>, columns: &[SqlType]) -> Result<Rows, SqlError> {
+pub(super) async fn connect_by(call: &mut Call<'_>, columns: &[SqlType]) -> SqlResult<Rows> {
     let (tree, start) = Tree::of(call);
     check_columns(&tree, columns)?;
 
@@ -101,7 +101,7 @@ pub(super) async fn connect_by(call: &mut Call<'_>, columns: &[SqlType]) -> Resu
 }
 
 /// The keys of the rows right below one.
-async fn children(call: &mut Call<'_>, tree: &Tree, key: &str) -> Result<Vec<String>, SqlError> {
+async fn children(call: &mut Call<'_>, tree: &Tree, key: &str) -> SqlResult<Vec<String>> {
     let Tree { table, key: own, parent, order, .. } = tree;
     let order = order.as_ref().map_or_else(String::new, |order| format!(" ORDER BY {order}"));
 
@@ -116,7 +116,7 @@ async fn children(call: &mut Call<'_>, tree: &Tree, key: &str) -> Result<Vec<Str
     Ok(rows.iter().map(|row| text::to_string(&row[0], types[0], &settings)).collect())
 }
 
-fn check_columns(tree: &Tree, columns: &[SqlType]) -> Result<(), SqlError> {
+fn check_columns(tree: &Tree, columns: &[SqlType]) -> SqlResult<()> {
     let shows = [tree.delimiter.is_some(), tree.order.is_some()];
     let width = 3 + shows.iter().filter(|shown| **shown).count();
     let refuse = |detail: &str| Err(invalid(sqlstate::DATATYPE_MISMATCH, detail));

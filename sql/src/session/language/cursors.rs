@@ -17,7 +17,7 @@ use sqlparser::ast;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::Txn;
-use types::{Datum, Oid, SqlError};
+use types::{Datum, Oid, SqlError, SqlResult};
 
 /// Reads on in portals inside a statement.
 pub(in crate::session) struct InCode<'a> {
@@ -39,7 +39,7 @@ impl InCode<'_> {
         text: &str,
         types: &[Oid],
         params: &Arc<[Datum]>,
-    ) -> Result<Option<Fetched>, SqlError> {
+    ) -> SqlResult<Option<Fetched>> {
         match parsed.node() {
             Some(ast::Statement::Declare { stmts, .. }) => {
                 let mut outer = Statement::parsed(text.into(), parsed.clone(), types.to_vec());
@@ -62,7 +62,7 @@ impl InCode<'_> {
         outer: &Statement,
         declarations: &[ast::Declare],
         params: &Arc<[Datum]>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let view = current_view(self.shared, self.transaction);
         let settings = self.shared.settings();
 
@@ -84,7 +84,7 @@ impl InCode<'_> {
         &mut self,
         planned: &Arc<Planned>,
         params: &Arc<[Datum]>,
-    ) -> Result<VecDeque<Vec<Datum>>, SqlError> {
+    ) -> SqlResult<VecDeque<Vec<Datum>>> {
         let mut run = planned.start(params.clone(), self.shared.settings())?;
         let mut rows = VecDeque::new();
         while let Some(more) = query::next_rows(self.shared, self.transaction, &mut run).await? {
@@ -99,7 +99,7 @@ impl InCode<'_> {
         planned: &Arc<Planned>,
         params: &Arc<[Datum]>,
         declared: &Txn,
-    ) -> Result<VecDeque<Vec<Datum>>, SqlError> {
+    ) -> SqlResult<VecDeque<Vec<Datum>>> {
         let present = self.transaction.txn.look_back(declared);
         let rows = self.all_rows(planned, params).await;
         self.transaction.txn.look_ahead(present);
@@ -116,7 +116,7 @@ impl Advances for InCode<'_> {
         &'a mut self,
         portal: &'a Portal,
         snapshot: Option<Box<Txn>>,
-    ) -> BoxFuture<'a, Result<Box<Paused>, SqlError>> {
+    ) -> BoxFuture<'a, SqlResult<Box<Paused>>> {
         let (statement, params) = (&portal.statement, &portal.params);
         Box::pin(async move {
             if statement.class != Class::Plan {
@@ -150,10 +150,7 @@ impl Advances for InCode<'_> {
         })
     }
 
-    fn read(
-        &mut self,
-        mut reading: Box<job::Reading>,
-    ) -> BoxFuture<'_, Result<Option<Batch>, SqlError>> {
+    fn read(&mut self, mut reading: Box<job::Reading>) -> BoxFuture<'_, SqlResult<Option<Batch>>> {
         Box::pin(async move {
             let rows = query::read_on(&mut reading).await;
             self.transaction.txn.answer_for(&mut reading.reader);

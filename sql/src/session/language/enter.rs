@@ -8,7 +8,7 @@ use catalog::{CatalogSnapshot, Oid};
 use query::exec::{ExecError, Kv};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// How deep functions may call each other: about as deep as PostgreSQL's stack lets them.
 const DEPTH_MAX: usize = 1000;
@@ -103,7 +103,7 @@ impl Entry<'_> {
     }
 
     /// The role comes first: it decides which parameters the function may set.
-    fn apply_settings(&self, shared: &Shared) -> Result<(), SqlError> {
+    fn apply_settings(&self, shared: &Shared) -> SqlResult<()> {
         if let Some(owner) = self.owner {
             shared.guc.lock().act_for(owner);
         }

@@ -32,7 +32,7 @@ use functions::Volatility;
 use query::bind::HostFunction;
 use query::exec::{Deep, ExecError, Kv};
 use std::sync::Arc;
-use types::{Datum, Record, SqlError};
+use types::{Datum, Record, SqlError, SqlResult};
 
 /// A call while it runs.
 pub(super) struct Call<'a> {
@@ -43,7 +43,7 @@ pub(super) struct Call<'a> {
 }
 
 /// Runs a function to its end: its rows, or the one with its value.
-type Run = for<'a> fn(Call<'a>) -> BoxFuture<'a, Result<Vec<Vec<Datum>>, SqlError>>;
+type Run = for<'a> fn(Call<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
 
 /// The languages by the names that CREATE FUNCTION gives them.
 const LANGUAGES: &[(&str, Run)] = &[
@@ -81,7 +81,7 @@ pub(crate) fn check_body(
     view: &Arc<SessionView>,
     function: &catalog::Function,
     sql: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     match function.language.as_str() {
         "sql" => sql_check::check(view, function, sql),
         "plpgsql" => plpgsql::check(view, function, sql),

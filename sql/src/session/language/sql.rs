@@ -13,10 +13,10 @@ use catalog::{Dependency, Function};
 use grammar::{function_body, text_of_body};
 use query::bind::notes::Meaning;
 use query::bind::{BindContext, CatalogView, HostFunction, Uses, uses_of_statement};
-use types::{Datum, Settings, SqlError, SqlType};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 
 /// Runs a function's statements.
-pub(super) async fn run(mut call: Call<'_>) -> Result<Vec<Vec<Datum>>, SqlError> {
+pub(super) async fn run(mut call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     // Further calls in this transaction find the statements with their plans.
     let statements = Cached::of(&mut call)?;
     let mut rows = Vec::new();
@@ -84,7 +84,7 @@ pub(crate) fn uses_of_body(
     catalog: &dyn CatalogView,
     function: &Function,
     settings: &Settings,
-) -> Result<Vec<Uses>, SqlError> {
+) -> SqlResult<Vec<Uses>> {
     let names = function.inputs().map(|parameter| parameter.name.clone()).collect();
     let declared = HostFunction { names, ..host_function(view, function) };
     let args = function.argument_types();

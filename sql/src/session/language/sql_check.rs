@@ -13,14 +13,10 @@ use query::bind::{HostFunction, can_coerce};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
 use types::cast::CastContext;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Checks the body of a new function. `sql`: the statement that makes it, in which errors have their places.
-pub(super) fn check(
-    view: &Arc<SessionView>,
-    function: &Function,
-    sql: &str,
-) -> Result<(), SqlError> {
+pub(super) fn check(view: &Arc<SessionView>, function: &Function, sql: &str) -> SqlResult<()> {
     if matches!(function.returns, oid::TRIGGER | oid::EVENT_TRIGGER) {
         let returns = types::sql_name(function.returns);
         let message = format!("SQL functions cannot return type {returns}");
@@ -38,7 +34,7 @@ pub(super) fn check(
 }
 
 /// The statements can be planned, and the last one gives what the function says it returns.
-fn check_code(view: &Arc<SessionView>, function: &Function) -> Result<(), SqlError> {
+fn check_code(view: &Arc<SessionView>, function: &Function) -> SqlResult<()> {
     // Dumps turn this off: they make functions before the tables that their bodies name.
     let is_on = view.shared.guc.lock().get("check_function_bodies") != Some("off");
     let names = function.inputs().map(|parameter| parameter.name.clone()).collect();
@@ -64,7 +60,7 @@ fn check_statements(
     view: &Arc<SessionView>,
     function: &Function,
     declared: &HostFunction,
-) -> Result<Option<Arc<[Field]>>, SqlError> {
+) -> SqlResult<Option<Arc<[Field]>>> {
     let args = function.argument_types();
     let mut last = None;
 
@@ -95,7 +91,7 @@ fn check_result(
     function: &Function,
     declared: &HostFunction,
     last: Option<&[Field]>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // A function without a result may end with any statement.
     if function.returns == oid::VOID {
         return Ok(());
@@ -145,7 +141,7 @@ fn other_result(returns: &str, detail: &str) -> SqlError {
 
 /// Checks a call once more: the query that calls a function gives a plain RECORD its columns, and the tables of the
 /// function may have changed. `types`: those of the last statement's columns.
-pub(super) fn check_called(function: &HostFunction, types: &[SqlType]) -> Result<(), SqlError> {
+pub(super) fn check_called(function: &HostFunction, types: &[SqlType]) -> SqlResult<()> {
     // A row that comes as one value is looked at when it is there. The columns of a table may be those of before a
     // change that this transaction has made.
     let is_whole = matches!(types, [only] if is_row(*only));
@@ -164,7 +160,7 @@ fn check_row(
     wanted: &[(String, SqlType)],
     found: &[SqlType],
     mismatch: impl Fn(&str) -> SqlError,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // The columns of a plain RECORD are known in a call only.
     if wanted.is_empty() {
         return Ok(());

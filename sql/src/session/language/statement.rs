@@ -18,7 +18,7 @@ use query::plan::expr::{Expr, ExprKind};
 use rustc_hash::FxHashMap;
 use sqlparser::ast::Statement;
 use std::sync::Arc;
-use types::{Datum, Oid, Settings, SqlError, SqlType};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 
 /// What a transaction keeps of the functions that it has called.
 #[derive(Default)]
@@ -42,7 +42,7 @@ type Rows = (Vec<SqlType>, Vec<Vec<Datum>>);
 
 impl Cached {
     /// The body of the function that is called.
-    pub(super) fn of(call: &mut Call<'_>) -> Result<Arc<Cached>, SqlError> {
+    pub(super) fn of(call: &mut Call<'_>) -> SqlResult<Arc<Cached>> {
         // A polymorphic function has other plans for other types of arguments.
         let key = (call.function.oid, call.function.args.clone());
         let text = call.function.code.as_ref().map_or("", |code| &code.body);
@@ -59,7 +59,7 @@ impl Cached {
     }
 
     /// A text that is no function's body.
-    pub(super) fn read(text: &str) -> Result<Cached, SqlError> {
+    pub(super) fn read(text: &str) -> SqlResult<Cached> {
         let statements = function_body(text)?.into_iter().map(|s| (s, Mutex::new(None)));
         let statements: Vec<_> = statements.collect();
         if statements.is_empty() {
@@ -78,7 +78,7 @@ pub(super) async fn run_statement(
     call: &mut Call<'_>,
     cached: &Cached,
     at: usize,
-) -> Result<Rows, SqlError> {
+) -> SqlResult<Rows> {
     // Each statement of a VOLATILE function sees what others have committed before it.
     let is_fresh = call.function.volatility == Volatility::Volatile;
     call.transaction.txn.next_in_function(is_fresh);
@@ -113,7 +113,7 @@ fn plan(
     statement: &Statement,
     text: &str,
     known: &Mutex<Option<Arc<Planned>>>,
-) -> Result<Arc<Planned>, SqlError> {
+) -> SqlResult<Arc<Planned>> {
     let view = current_view(call.shared, call.transaction);
     let mut known = known.lock();
     if let Some(planned) = known.as_ref().and_then(|known| known.statement().for_view(&view)) {
@@ -170,7 +170,7 @@ pub(super) fn current_view(
     view
 }
 
-async fn run_plan(call: &mut Call<'_>, planned: &Arc<Planned>) -> Result<Rows, SqlError> {
+async fn run_plan(call: &mut Call<'_>, planned: &Arc<Planned>) -> SqlResult<Rows> {
     let mut run = planned.start(call.args.clone(), call.shared.settings())?;
     let mut rows = Vec::new();
     while let Some(more) = next_rows(call.shared, call.transaction, &mut run).await? {

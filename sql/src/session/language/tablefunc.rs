@@ -9,7 +9,7 @@ use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate, text};
 pub(super) type Rows = Vec<Vec<Datum>>;
 
 /// Runs a function; its body is the name of its code.
-pub(super) async fn run(mut call: Call<'_>) -> Result<Rows, SqlError> {
+pub(super) async fn run(mut call: Call<'_>) -> SqlResult<Rows> {
     let name = call.function.code.as_ref().map_or("", |code| &code.body).to_owned();
     let columns = columns(&call);
     match name.as_str() {
@@ -35,10 +35,7 @@ pub(super) fn argument(call: &Call<'_>, at: usize) -> String {
     }
 }
 
-pub(super) async fn query(
-    call: &mut Call<'_>,
-    sql: &str,
-) -> Result<(Vec<SqlType>, Rows), SqlError> {
+pub(super) async fn query(call: &mut Call<'_>, sql: &str) -> SqlResult<(Vec<SqlType>, Rows)> {
     let statements = Cached::read(sql)?;
     run_statement(call, &statements, 0).await
 }
@@ -85,7 +82,7 @@ fn value_columns<'c>(types: &[SqlType], columns: &'c [SqlType]) -> SqlResult<&'c
 }
 
 /// Each row begins with a name; the values of rows with one name stand side by side.
-async fn crosstab(call: &mut Call<'_>, columns: &[SqlType]) -> Result<Rows, SqlError> {
+async fn crosstab(call: &mut Call<'_>, columns: &[SqlType]) -> SqlResult<Rows> {
     let (types, rows) = query(call, &argument(call, 0)).await?;
 
     // PostgreSQL looks at the columns only if there are rows.
@@ -108,7 +105,7 @@ async fn crosstab(call: &mut Call<'_>, columns: &[SqlType]) -> Result<Rows, SqlE
 }
 
 /// The texts of the categories, which the second argument's query gives.
-async fn categories(call: &mut Call<'_>, settings: &Settings) -> Result<Vec<String>, SqlError> {
+async fn categories(call: &mut Call<'_>, settings: &Settings) -> SqlResult<Vec<String>> {
     let wrong = |message: &str| SqlError::new(sqlstate::SYNTAX_ERROR, message);
 
     let (types, rows) = query(call, &argument(call, 1)).await?;
@@ -160,7 +157,7 @@ fn hashed_row(
 }
 
 /// The same with a column for each value that a second query gives: a value goes where its category is.
-async fn crosstab_hash(call: &mut Call<'_>, columns: &[SqlType]) -> Result<Rows, SqlError> {
+async fn crosstab_hash(call: &mut Call<'_>, columns: &[SqlType]) -> SqlResult<Rows> {
     let settings = call.shared.settings();
     let categories = categories(call, &settings).await?;
 

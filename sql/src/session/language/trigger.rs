@@ -11,7 +11,7 @@ use catalog::{
 use query::exec::{ExecError, Firing, Kv, TransitionTables, TriggerEvent};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use types::{Datum, Record, SqlError, SqlType, sqlstate};
+use types::{Datum, Record, SqlError, SqlResult, SqlType, sqlstate};
 
 /// OIDs of the tables that a trigger names by REFERENCING; no object of the catalog has them.
 const OLD_TABLE: Oid = Oid::MAX - 1;
@@ -159,7 +159,7 @@ pub(crate) async fn fire_event(
     function: Oid,
     event: &str,
     tag: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // The transaction may have made or replaced the function itself.
     let catalog = make_view(shared, Some(tx)).catalog;
     let Some(function) = catalog.function(function).cloned() else {
@@ -191,7 +191,7 @@ pub(crate) async fn fire_event(
 }
 
 /// Leaves a row alone that an update would not change.
-fn suppress_redundant_update(firing: &Firing<'_>) -> Result<Option<Arc<Record>>, SqlError> {
+fn suppress_redundant_update(firing: &Firing<'_>) -> SqlResult<Option<Arc<Record>>> {
     let trigger = firing.trigger;
     let problem = match (&firing.old, &firing.new) {
         _ if firing.event != TriggerEvent::Update => "must be called on update",

@@ -13,7 +13,7 @@ use catalog::acl::right;
 use catalog::large_objects::{self as store, SIZE_MAX};
 use opened::small;
 use query::exec::{ExecError, Kv};
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// What `lo_open` is asked for.
 const WRITE: i64 = 0x2_0000;
@@ -65,7 +65,7 @@ struct Objects<'a> {
 }
 
 impl Objects<'_> {
-    async fn call(mut self, name: &str, args: &[Datum]) -> Result<Datum, SqlError> {
+    async fn call(mut self, name: &str, args: &[Datum]) -> SqlResult<Datum> {
         let number = |at: usize| int_arg(args, at);
 
         Ok(match name {
@@ -107,7 +107,7 @@ impl Objects<'_> {
         })
     }
 
-    async fn create_from(&mut self, args: &[Datum]) -> Result<Oid, SqlError> {
+    async fn create_from(&mut self, args: &[Datum]) -> SqlResult<Oid> {
         let oid = self.create(oid_arg(args)?).await?;
         self.put(oid, 0, bytes_arg(args, 1)?).await?;
         Ok(oid)
@@ -124,7 +124,7 @@ impl Objects<'_> {
     }
 
     /// `lo_get`: the bytes of an object that need not be open.
-    async fn get(&mut self, args: &[Datum]) -> Result<Vec<u8>, SqlError> {
+    async fn get(&mut self, args: &[Datum]) -> SqlResult<Vec<u8>> {
         // Without a place and a length, the whole object is read.
         let from = if args.len() > 1 { offset(int_arg(args, 1)?)? } else { 0 };
         let length = if args.len() > 2 { offset(int_arg(args, 2)?)? } else { READ_MAX };
@@ -137,7 +137,7 @@ impl Objects<'_> {
         self.read(oid, &object, from, length).await
     }
 
-    async fn truncate(&mut self, fd: i64, size: i64) -> Result<(), SqlError> {
+    async fn truncate(&mut self, fd: i64, size: i64) -> SqlResult<()> {
         let open = self.opened(fd)?;
         check_writable(fd, open)?;
         let size = offset(size)?;
@@ -148,7 +148,7 @@ impl Objects<'_> {
     }
 }
 
-fn check_writable(fd: i64, open: Open) -> Result<(), SqlError> {
+fn check_writable(fd: i64, open: Open) -> SqlResult<()> {
     if open.may_write {
         return Ok(());
     }
@@ -157,7 +157,7 @@ fn check_writable(fd: i64, open: Open) -> Result<(), SqlError> {
 }
 
 /// A place in an object.
-fn offset(value: i64) -> Result<u64, SqlError> {
+fn offset(value: i64) -> SqlResult<u64> {
     u64::try_from(value).ok().filter(|value| *value <= SIZE_MAX).ok_or_else(|| {
         let message = format!("invalid large object seek target: {value}");
         SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
@@ -169,14 +169,14 @@ pub(crate) fn missing(oid: Oid) -> SqlError {
     SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
 }
 
-fn oid_arg(args: &[Datum]) -> Result<Oid, SqlError> {
+fn oid_arg(args: &[Datum]) -> SqlResult<Oid> {
     match args.first() {
         Some(Datum::Oid(oid)) => Ok(*oid),
         _ => text_arg(args, 0).map(|_| 0),
     }
 }
 
-fn bytes_arg(args: &[Datum], at: usize) -> Result<&[u8], SqlError> {
+fn bytes_arg(args: &[Datum], at: usize) -> SqlResult<&[u8]> {
     match args.get(at) {
         Some(Datum::Bytea(bytes)) => Ok(bytes),
         _ => Err(SqlError::internal("an argument of bytes is missing")),

@@ -3,10 +3,10 @@
 use super::{Objects, Open, READ, WRITE, check_writable, offset};
 use catalog::Oid;
 use catalog::acl::right;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Objects<'_> {
-    pub(super) fn close(&self, fd: i64) -> Result<(), SqlError> {
+    pub(super) fn close(&self, fd: i64) -> SqlResult<()> {
         self.opened(fd)?;
 
         // The next `lo_open` may use the number again.
@@ -15,7 +15,7 @@ impl Objects<'_> {
     }
 
     /// Reads from where an open object stands, and moves it on.
-    pub(super) async fn read_on(&mut self, fd: i64, length: i64) -> Result<Vec<u8>, SqlError> {
+    pub(super) async fn read_on(&mut self, fd: i64, length: i64) -> SqlResult<Vec<u8>> {
         let mut open = self.opened(fd)?;
 
         // `lo_open` has checked the privileges.
@@ -30,7 +30,7 @@ impl Objects<'_> {
     }
 
     /// Writes where an open object stands, and moves it on.
-    pub(super) async fn write_on(&mut self, fd: i64, bytes: &[u8]) -> Result<i32, SqlError> {
+    pub(super) async fn write_on(&mut self, fd: i64, bytes: &[u8]) -> SqlResult<i32> {
         let mut open = self.opened(fd)?;
         check_writable(fd, open)?;
         self.put(open.oid, open.position, bytes).await?;
@@ -39,7 +39,7 @@ impl Objects<'_> {
         Ok(bytes.len() as i32)
     }
 
-    pub(super) async fn open(&mut self, oid: Oid, mode: i64) -> Result<i32, SqlError> {
+    pub(super) async fn open(&mut self, oid: Oid, mode: i64) -> SqlResult<i32> {
         let may_write = mode & WRITE != 0;
         if mode & (READ | WRITE) == 0 {
             let message = format!("invalid flags for opening a large object: {mode}");
@@ -60,7 +60,7 @@ impl Objects<'_> {
         Ok(fd as i32)
     }
 
-    pub(super) fn opened(&self, fd: i64) -> Result<Open, SqlError> {
+    pub(super) fn opened(&self, fd: i64) -> SqlResult<Open> {
         let all = self.view.shared.large_objects.lock();
         let open = usize::try_from(fd).ok().and_then(|fd| all.get(fd).copied().flatten());
         open.ok_or_else(|| {
@@ -75,7 +75,7 @@ impl Objects<'_> {
         }
     }
 
-    pub(super) async fn seek(&mut self, fd: i64, by: i64, whence: i64) -> Result<u64, SqlError> {
+    pub(super) async fn seek(&mut self, fd: i64, by: i64, whence: i64) -> SqlResult<u64> {
         let mut open = self.opened(fd)?;
 
         // The numbers are those of `lseek`: from the start, from here, from the end.
@@ -96,7 +96,7 @@ impl Objects<'_> {
 }
 
 /// A place for functions that answer it with 32 bits.
-pub(super) fn small(value: u64) -> Result<Datum, SqlError> {
+pub(super) fn small(value: u64) -> SqlResult<Datum> {
     i32::try_from(value).map(Datum::Int4).map_err(|_| {
         let message = "lo_lseek result out of range for large-object descriptor";
         SqlError::new(sqlstate::NUMERIC_VALUE_OUT_OF_RANGE, message)

@@ -6,18 +6,18 @@ use crate::session::errors;
 use catalog::acl::{AclKind, held};
 use catalog::large_objects::{self as store, Address, LargeObject, SIZE_MAX};
 use catalog::{CatalogError, Oid};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Objects<'_> {
     pub(super) fn address(&self, oid: Oid) -> Address {
         Address { database: self.view.shared.database, oid }
     }
 
-    pub(super) fn checked<T>(&self, result: Result<T, CatalogError>) -> Result<T, SqlError> {
+    pub(super) fn checked<T>(&self, result: Result<T, CatalogError>) -> SqlResult<T> {
         result.map_err(|error| errors::from_catalog(error, &self.view.catalog))
     }
 
-    pub(super) async fn create(&mut self, wanted: Oid) -> Result<Oid, SqlError> {
+    pub(super) async fn create(&mut self, wanted: Oid) -> SqlResult<Oid> {
         let oid = match wanted {
             0 => self.view.shared.engine.new_oid(&self.view.catalog).await?,
             wanted => wanted,
@@ -37,7 +37,7 @@ impl Objects<'_> {
         Ok(oid)
     }
 
-    pub(super) async fn unlink(&mut self, oid: Oid) -> Result<(), SqlError> {
+    pub(super) async fn unlink(&mut self, oid: Oid) -> SqlResult<()> {
         let object = self.locked(oid).await?;
         if !self.view.current().has(object.owner) {
             return Err(refused(format!("must be owner of large object {oid}")));
@@ -53,7 +53,7 @@ impl Objects<'_> {
     }
 
     /// The object, if the role has these privileges for it.
-    pub(super) async fn found(&mut self, oid: Oid, wanted: u32) -> Result<LargeObject, SqlError> {
+    pub(super) async fn found(&mut self, oid: Oid, wanted: u32) -> SqlResult<LargeObject> {
         let at = self.address(oid);
         let found = store::find(&mut self.transaction.txn, at).await;
         let object = self.checked(found)?.ok_or_else(|| missing(oid))?;
@@ -66,7 +66,7 @@ impl Objects<'_> {
         Err(refused(format!("permission denied for large object {oid}")))
     }
 
-    pub(super) async fn locked(&mut self, oid: Oid) -> Result<LargeObject, SqlError> {
+    pub(super) async fn locked(&mut self, oid: Oid) -> SqlResult<LargeObject> {
         let at = self.address(oid);
         let found = store::lock(&mut self.transaction.txn, at).await;
         self.checked(found)?.ok_or_else(|| missing(oid))
@@ -78,14 +78,14 @@ impl Objects<'_> {
         object: &LargeObject,
         from: u64,
         length: u64,
-    ) -> Result<Vec<u8>, SqlError> {
+    ) -> SqlResult<Vec<u8>> {
         let at = self.address(oid);
         let length = length.min(READ_MAX);
         let bytes = store::read(&mut self.transaction.txn, at, object, from, length).await;
         self.checked(bytes)
     }
 
-    pub(super) async fn put(&mut self, oid: Oid, from: u64, bytes: &[u8]) -> Result<(), SqlError> {
+    pub(super) async fn put(&mut self, oid: Oid, from: u64, bytes: &[u8]) -> SqlResult<()> {
         if from + bytes.len() as u64 > SIZE_MAX {
             let message = format!("invalid large object write request size: {}", bytes.len());
             return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));

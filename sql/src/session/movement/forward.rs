@@ -3,10 +3,10 @@
 use super::{Moved, Movement};
 use crate::session::paused::{Advances, Keeper, Skipper, advance};
 use crate::session::portal::Portal;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// How many rows are passed over, and how many are wanted behind them.
-fn ahead(movement: Movement, position: u64) -> Result<(u64, u64), SqlError> {
+fn ahead(movement: Movement, position: u64) -> SqlResult<(u64, u64)> {
     let next = position + 1;
     Ok(match movement {
         Movement::Forward(count) => (0, count),
@@ -27,7 +27,7 @@ pub(super) async fn move_forward<R: Advances>(
     portal: &mut Portal,
     movement: Movement,
     is_move: bool,
-) -> Result<Moved, SqlError> {
+) -> SqlResult<Moved> {
     let (skipped, wanted) = ahead(movement, portal.position)?;
 
     let (mut passed, mut count) = (0, 0);

@@ -3,7 +3,7 @@
 use crate::session::paused::{Advances, advance};
 use crate::session::portal::Portal;
 use query::exec::spill::KeptRows;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Rows that a cursor keeps that was not declared as SCROLL.
 const KEPT_MAX: u64 = 10_000;
@@ -13,7 +13,7 @@ pub(in crate::session) async fn read_until<R: Advances>(
     reader: &mut R,
     portal: &mut Portal,
     count: u64,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let known = portal.kept_count();
     if count <= known {
         return Ok(());
@@ -31,7 +31,7 @@ pub(super) async fn kept_rows(
     kept: &Option<KeptRows>,
     first: u64,
     last: u64,
-) -> Result<Vec<Vec<Datum>>, SqlError> {
+) -> SqlResult<Vec<Vec<Datum>>> {
     let Some(kept) = kept else { return Ok(Vec::new()) };
     let end = last.min(kept.count() as u64) as usize;
     let start = (first.max(1) - 1).min(end as u64) as usize;
@@ -52,7 +52,7 @@ impl Portal {
     }
 
     /// Puts the cursor on a row; behind the last one when there are not so many.
-    pub(super) async fn stand_on(&mut self, row: u64) -> Result<(), SqlError> {
+    pub(super) async fn stand_on(&mut self, row: u64) -> SqlResult<()> {
         self.position = row.min(self.kept_count() + 1);
         let here = match self.position {
             0 => Vec::new(),
@@ -62,7 +62,7 @@ impl Portal {
         Ok(())
     }
 
-    pub(super) async fn step_to(&mut self, row: u64) -> Result<Vec<Vec<Datum>>, SqlError> {
+    pub(super) async fn step_to(&mut self, row: u64) -> SqlResult<Vec<Vec<Datum>>> {
         self.stand_on(row).await?;
         if row == 0 { Ok(Vec::new()) } else { kept_rows(&self.kept, row, row).await }
     }

@@ -11,7 +11,7 @@ pub(super) use kept::read_until;
 pub(super) use move_cursor::move_cursor;
 
 use sqlparser::ast::{FetchDirection, ValueWithSpan};
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Where a cursor goes.
 #[derive(Clone, Copy)]
@@ -43,7 +43,7 @@ impl Movement {
         }
     }
 
-    pub(super) fn of(direction: &FetchDirection) -> Result<Movement, SqlError> {
+    pub(super) fn of(direction: &FetchDirection) -> SqlResult<Movement> {
         let signed = Movement::by;
         let count = |limit: &Option<ValueWithSpan>| limit.as_ref().map_or(Ok(1), number);
         Ok(match direction {
@@ -63,7 +63,7 @@ impl Movement {
     }
 }
 
-fn number(value: &ValueWithSpan) -> Result<i64, SqlError> {
+fn number(value: &ValueWithSpan) -> SqlResult<i64> {
     value.to_string().parse::<i64>().map_err(|_| {
         SqlError::new(sqlstate::SYNTAX_ERROR, format!("syntax error at or near \"{value}\""))
     })

@@ -5,7 +5,7 @@ use super::kept::{kept_rows, read_until};
 use super::{Moved, Movement};
 use crate::session::paused::Advances;
 use crate::session::portal::Portal;
-use types::SqlError;
+use types::SqlResult;
 
 /// Moves a cursor. `is_move`: the rows themselves are not wanted.
 pub(in crate::session) async fn move_cursor<R: Advances>(
@@ -13,7 +13,7 @@ pub(in crate::session) async fn move_cursor<R: Advances>(
     portal: &mut Portal,
     movement: Movement,
     is_move: bool,
-) -> Result<Moved, SqlError> {
+) -> SqlResult<Moved> {
     portal.forget_many();
 
     // Such a cursor can only move forward.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use types::SqlError;
+use types::SqlResult;
 
 /// How often a process with listeners looks into the queue without being told.
 pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -35,7 +35,7 @@ struct Listener {
 
 impl Listeners {
     /// Adds a session: it gets what is committed from now on.
-    pub(super) async fn add(&self, engine: &Arc<Engine>, shared: &Shared) -> Result<(), SqlError> {
+    pub(super) async fn add(&self, engine: &Arc<Engine>, shared: &Shared) -> SqlResult<()> {
         if self.sessions.lock().contains_key(&shared.session_id) {
             return Ok(());
         }

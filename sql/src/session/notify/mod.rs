@@ -27,7 +27,7 @@ use catalog::notifications::{self, Batch, Notification};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
 use txn::{Isolation, Txn};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A channel's name has fewer bytes, as all names have.
 const CHANNEL_BYTES: usize = 64;
@@ -72,7 +72,7 @@ impl Pending {
 }
 
 /// Carries out LISTEN, UNLISTEN or NOTIFY; the command tag. `None` for other statements.
-pub(crate) fn run(shared: &Shared, statement: &Statement) -> Option<Result<String, SqlError>> {
+pub(crate) fn run(shared: &Shared, statement: &Statement) -> Option<SqlResult<String>> {
     let (change, tag) = match statement {
         Statement::LISTEN { channel } => (Change::Listen(super::names::fold(channel)), "LISTEN"),
         // `UNLISTEN "*"` is about a channel with this name.
@@ -104,7 +104,7 @@ pub(crate) fn unlisten_all(shared: &Shared) {
 }
 
 /// Notifies, with the transaction.
-pub(crate) fn send(shared: &Shared, channel: &str, payload: &str) -> Result<(), SqlError> {
+pub(crate) fn send(shared: &Shared, channel: &str, payload: &str) -> SqlResult<()> {
     let problem = match (channel.len(), payload.len()) {
         (0, _) => "channel name cannot be empty",
         (CHANNEL_BYTES.., _) => "channel name too long",
@@ -128,7 +128,7 @@ pub(crate) fn send(shared: &Shared, channel: &str, payload: &str) -> Result<(), 
 pub(crate) async fn before_commit(
     shared: &Arc<Shared>,
     transaction: &mut Transaction,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let pending = shared.pending.lock().clone();
     if !pending.changes.is_empty() {
         let before = shared.inbox.channels.lock().clone();
@@ -191,7 +191,7 @@ fn set_channels(shared: &Shared, channels: Vec<String>) {
 }
 
 /// A read-only transaction may notify, but has no writes that could carry it.
-async fn send_alone(shared: &Arc<Shared>, pending: &Pending) -> Result<(), SqlError> {
+async fn send_alone(shared: &Arc<Shared>, pending: &Pending) -> SqlResult<()> {
     let mut txn = shared.engine.client().begin(Isolation::ReadCommitted, false);
     append(shared, &mut txn, pending).await?;
     let committed = txn.commit().await;
@@ -199,7 +199,7 @@ async fn send_alone(shared: &Arc<Shared>, pending: &Pending) -> Result<(), SqlEr
     Ok(())
 }
 
-async fn append(shared: &Arc<Shared>, txn: &mut Txn, pending: &Pending) -> Result<(), SqlError> {
+async fn append(shared: &Arc<Shared>, txn: &mut Txn, pending: &Pending) -> SqlResult<()> {
     let note = |(channel, payload): &(String, String)| Notification {
         process: shared.process_id,
         channel: channel.clone(),

@@ -3,13 +3,13 @@
 use super::value::setting_value;
 use crate::session::names;
 use sqlparser::ast::{self, Set, SetSessionAuthorizationParamKind};
-use types::SqlError;
+use types::SqlResult;
 
 /// The parameter that a statement sets, its value (`None`: the default), and whether it holds for the
 /// transaction only; `None` for statements that do something else.
 pub(crate) fn setting_of(
     statement: &ast::Statement,
-) -> Result<Option<(String, Option<String>, bool)>, SqlError> {
+) -> SqlResult<Option<(String, Option<String>, bool)>> {
     match statement {
         ast::Statement::Set(set) => assignment_of(set),
         ast::Statement::Reset(ast::ResetStatement {
@@ -19,7 +19,7 @@ pub(crate) fn setting_of(
     }
 }
 
-pub(super) fn assignment_of(set: &Set) -> Result<Option<(String, Option<String>, bool)>, SqlError> {
+pub(super) fn assignment_of(set: &Set) -> SqlResult<Option<(String, Option<String>, bool)>> {
     Ok(match set {
         Set::SingleAssignment { scope, variable, values, .. } => {
             // Parameters of extensions have two parts, as in `SET myapp.user = 'x'`.

@@ -13,10 +13,10 @@ use super::transaction::State;
 use super::{blocks, names};
 use assignment::assignment_of;
 use sqlparser::ast::{self, Set};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Session {
-    pub(super) fn set_command(&mut self, set: &Set) -> Result<String, SqlError> {
+    pub(super) fn set_command(&mut self, set: &Set) -> SqlResult<String> {
         if let Set::SetTransaction { modes, session, .. } = set {
             self.set_transaction(modes, *session)?;
             return Ok("SET".to_owned());
@@ -33,7 +33,7 @@ impl Session {
         name: &str,
         value: Option<&str>,
         is_local: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if self.set_of_transaction(name, value)? {
             return Ok(());
         }
@@ -57,7 +57,7 @@ impl Session {
         Ok(())
     }
 
-    pub(super) fn reset(&mut self, reset: &ast::Reset) -> Result<String, SqlError> {
+    pub(super) fn reset(&mut self, reset: &ast::Reset) -> SqlResult<String> {
         match reset {
             ast::Reset::ALL => self.reset_parameters(),
             ast::Reset::SessionAuthorization => {

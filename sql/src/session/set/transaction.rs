@@ -6,14 +6,14 @@ use crate::session::transaction::State;
 use crate::session::{blocks, guc};
 use grammar::node::is_deferrable;
 use sqlparser::ast::{self, TransactionMode};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Session {
     pub(super) fn set_transaction(
         &mut self,
         modes: &[TransactionMode],
         session: bool,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // SESSION CHARACTERISTICS are the defaults of later transactions.
         if session {
             for mode in modes {
@@ -39,7 +39,7 @@ impl Session {
         &mut self,
         name: &str,
         value: Option<&str>,
-    ) -> Result<bool, SqlError> {
+    ) -> SqlResult<bool> {
         match name.to_ascii_lowercase().as_str() {
             "transaction_isolation" => {
                 let mode = transaction_mode(value.unwrap_or("read committed"))?;
@@ -78,7 +78,7 @@ pub(crate) fn characteristic(mode: &TransactionMode) -> (&'static str, String) {
     }
 }
 
-fn transaction_mode(value: &str) -> Result<TransactionMode, SqlError> {
+fn transaction_mode(value: &str) -> SqlResult<TransactionMode> {
     use ast::TransactionIsolationLevel as Level;
     let level = match value.to_ascii_lowercase().as_str() {
         "serializable" => Level::Serializable,

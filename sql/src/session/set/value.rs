@@ -3,11 +3,11 @@
 use crate::session::{names, quote};
 use grammar::utility::function::has_names;
 use sqlparser::ast;
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// `SET TIME ZONE INTERVAL '-08:00'` as a zone's description, where the sign says how far UTC is
 /// ahead.
-fn interval_zone(text: &str) -> Result<String, SqlError> {
+fn interval_zone(text: &str) -> SqlResult<String> {
     let value = types::text::parse(SqlType::INTERVAL, text, &types::Settings::default())?;
     let Datum::Interval(span) = value else { return Err(SqlError::internal("no interval")) };
 
@@ -39,7 +39,7 @@ fn interval_zone(text: &str) -> Result<String, SqlError> {
 }
 
 /// The value of SET: words, numbers and strings, a list of them for list parameters.
-pub(super) fn setting_value(name: &str, values: &[ast::Expr]) -> Result<Option<String>, SqlError> {
+pub(super) fn setting_value(name: &str, values: &[ast::Expr]) -> SqlResult<Option<String>> {
     let is_path = name.eq_ignore_ascii_case("search_path");
     let is_list = has_names(name) || name.eq_ignore_ascii_case("datestyle");
 

@@ -14,7 +14,7 @@ use crate::session::view::SessionView;
 use catalog::{Statistics, StatisticsObject, Table, statistics};
 use column::Values;
 use std::sync::Arc;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 /// Most frequent values that are kept, and parts into which the others are cut, where no other number was
 /// said.
@@ -26,7 +26,7 @@ pub(super) async fn analyze(
     tx: &mut Transaction,
     view: &Arc<SessionView>,
     table: &Arc<Table>,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // A materialised view has no rows before its first REFRESH.
     if table.materialized.as_ref().is_some_and(|materialized| !materialized.is_populated) {
         return Ok(());
@@ -65,7 +65,7 @@ struct Part {
 
 /// The columns of a table, those behind indexes on expressions, and the expressions of its statistics
 /// objects.
-fn parts(view: &SessionView, table: &Table) -> Result<Vec<Part>, SqlError> {
+fn parts(view: &SessionView, table: &Table) -> SqlResult<Vec<Part>> {
     let mut parts = Vec::new();
     for column in table.columns.iter().filter(|column| !column.is_dropped) {
         // A hidden column holds the values of an index on an expression.

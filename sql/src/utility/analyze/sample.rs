@@ -12,7 +12,7 @@ use catalog::layout::{RowReader, row_span};
 use catalog::{Table, TableLock};
 use std::sync::Arc;
 use txn::{Txn, TxnScan};
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// About how many rows a query takes. Smaller tables are read as a whole.
 const SAMPLE_ROWS: u64 = 10_000;
@@ -25,7 +25,7 @@ pub(super) async fn look(
     table: &Arc<Table>,
     parts: &[Part],
     seen: &mut [Values],
-) -> Result<u64, SqlError> {
+) -> SqlResult<u64> {
     // A partitioned table has no rows of its own, and rows hold no values of other expressions than
     // those of indexes.
     let places = parts.iter().map(|part| table.position(part.column?));
@@ -76,7 +76,7 @@ async fn query_rows(
     table: &Table,
     parts: &[Part],
     seen: &mut [Values],
-) -> Result<u64, SqlError> {
+) -> SqlResult<u64> {
     // Tables that inherit from it have statistics of their own. A partitioned table has no other rows.
     let only = if table.is_partitioned() { "" } else { "ONLY " };
     let source = format!("{only}{}", view.display_name(table.oid));

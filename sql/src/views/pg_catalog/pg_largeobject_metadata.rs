@@ -9,7 +9,7 @@ use base::BoxFuture;
 use catalog::Oid;
 use catalog::large_objects::{self, LargeObject};
 use txn::Isolation;
-use types::SqlError;
+use types::SqlResult;
 
 source! {
     "pg_largeobject_metadata", Items::Later(objects), |found: (Oid, LargeObject), view| {
@@ -19,7 +19,7 @@ source! {
     }
 }
 
-fn objects(view: &SessionView) -> BoxFuture<'_, Result<Vec<(Oid, LargeObject)>, SqlError>> {
+fn objects(view: &SessionView) -> BoxFuture<'_, SqlResult<Vec<(Oid, LargeObject)>>> {
     Box::pin(async move {
         let mut txn = view.shared.engine.client().begin(Isolation::ReadCommitted, true);
         txn.begin_statement(true);

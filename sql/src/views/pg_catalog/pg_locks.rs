@@ -12,7 +12,7 @@ use crate::session::{SessionInfo, errors};
 use base::{BoxFuture, TxnId};
 use catalog::advisory::AdvisoryKey;
 use catalog::{Fence, Oid};
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// What is locked.
 enum Target {
@@ -82,7 +82,7 @@ impl Lock {
     }
 }
 
-fn locks(view: &SessionView) -> BoxFuture<'_, Result<Vec<Lock>, SqlError>> {
+fn locks(view: &SessionView) -> BoxFuture<'_, SqlResult<Vec<Lock>>> {
     Box::pin(async move {
         let mut out = Vec::new();
         for session in view.shared.engine.sessions() {
@@ -93,11 +93,7 @@ fn locks(view: &SessionView) -> BoxFuture<'_, Result<Vec<Lock>, SqlError>> {
 }
 
 /// Adds the locks of one session.
-async fn add(
-    view: &SessionView,
-    session: &SessionInfo,
-    out: &mut Vec<Lock>,
-) -> Result<(), SqlError> {
+async fn add(view: &SessionView, session: &SessionInfo, out: &mut Vec<Lock>) -> SqlResult<()> {
     let mut lock = |target, mode, is_granted| {
         let (session, database, pid) = (session.id, session.database, session.process_id);
         out.push(Lock { target, mode, is_granted, session, database, pid });

@@ -8,7 +8,7 @@ use crate::session::view::SessionView;
 use base::BoxFuture;
 use catalog::{Descriptor, Sequence};
 use std::sync::Arc;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// A sequence with the value that was drawn last, if one was.
 pub(super) struct Counted {
@@ -32,7 +32,7 @@ source! {
     }
 }
 
-fn counted(view: &SessionView) -> BoxFuture<'_, Result<Vec<Counted>, SqlError>> {
+fn counted(view: &SessionView) -> BoxFuture<'_, SqlResult<Vec<Counted>>> {
     Box::pin(async move {
         let mut out = Vec::new();
         for object in own::objects(view, None) {

@@ -6,7 +6,7 @@ use crate::session::errors;
 use crate::session::view::SessionView;
 use base::BoxFuture;
 use base::meta_api::{MetaRequest, MetaResponse, NodeStatus};
-use types::SqlError;
+use types::SqlResult;
 
 source! {
     "nodes", Items::Later(nodes), |found: NodeStatus, view| {
@@ -23,7 +23,7 @@ source! {
     }
 }
 
-fn nodes(view: &SessionView) -> BoxFuture<'_, Result<Vec<NodeStatus>, SqlError>> {
+fn nodes(view: &SessionView) -> BoxFuture<'_, SqlResult<Vec<NodeStatus>>> {
     Box::pin(async move {
         let answer = view.shared.engine.client().meta(MetaRequest::Nodes).await;
         match answer.map_err(|error| errors::from_kv(error, &view.catalog))? {

@@ -9,7 +9,7 @@ use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{BoxFuture, Key, ReplicaKind, layout};
 use catalog::Table;
 use std::sync::Arc;
-use types::{Datum, SqlError, oid};
+use types::{Datum, SqlResult, oid};
 
 source! {
     "ranges", Items::Later(ranges), |found: RangeStatus, view| {
@@ -34,7 +34,7 @@ source! {
     }
 }
 
-fn ranges(view: &SessionView) -> BoxFuture<'_, Result<Vec<RangeStatus>, SqlError>> {
+fn ranges(view: &SessionView) -> BoxFuture<'_, SqlResult<Vec<RangeStatus>>> {
     Box::pin(async move {
         let request = MetaRequest::Ranges { from: Key::MIN, limit: 0 };
         let answer = view.shared.engine.client().meta(request).await;

@@ -6,7 +6,7 @@ use crate::session::errors;
 use crate::session::view::SessionView;
 use base::BoxFuture;
 use base::meta_api::{MetaRequest, MetaResponse};
-use types::SqlError;
+use types::SqlResult;
 
 source! {
     "settings", Items::Later(settings), |setting: (String, String), view| {
@@ -15,7 +15,7 @@ source! {
     }
 }
 
-fn settings(view: &SessionView) -> BoxFuture<'_, Result<Vec<(String, String)>, SqlError>> {
+fn settings(view: &SessionView) -> BoxFuture<'_, SqlResult<Vec<(String, String)>>> {
     Box::pin(async move {
         let request = MetaRequest::GetSettings { prefix: String::new() };
         let answer = view.shared.engine.client().meta(request).await;

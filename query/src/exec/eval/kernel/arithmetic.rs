@@ -3,7 +3,7 @@
 use super::operand::{Decimal, Operand, same_scale};
 use functions::Operator;
 use functions::vector::{Decimals, Typed, Vector};
-use types::{Oid, SqlError, oid};
+use types::{Oid, SqlError, SqlResult, oid};
 
 /// Computes with integers; `None` when there is no loop for the operator.
 pub(super) fn integers(
@@ -11,7 +11,7 @@ pub(super) fn integers(
     a: &Operand<'_, i64>,
     b: &Operand<'_, i64>,
     rows: usize,
-) -> Result<Option<Vector>, SqlError> {
+) -> SqlResult<Option<Vector>> {
     let apply: fn(i64, i64) -> Option<i64> = match op.symbol {
         "+" => i64::checked_add,
         "-" => i64::checked_sub,
@@ -45,7 +45,7 @@ fn with_nulls(
     a: &Operand<'_, i64>,
     b: &Operand<'_, i64>,
     rows: usize,
-) -> Result<Option<Vector>, SqlError> {
+) -> SqlResult<Option<Vector>> {
     // A NULL on either side gives NULL.
     let pair = |row| a.get(row).zip(b.get(row));
     match returns {

@@ -4,7 +4,7 @@ use super::operand::Operand;
 use functions::like_matches;
 use functions::vector::{Strings, Typed, Vector};
 use std::cmp::Ordering;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Compares plain values; `None` when the symbol is no comparison's.
 pub(super) fn plain<T: Copy + Default>(
@@ -86,7 +86,7 @@ pub(super) fn like(
     a: &Vector,
     b: &Vector,
     rows: usize,
-) -> Result<Option<Typed<bool>>, SqlError> {
+) -> SqlResult<Option<Typed<bool>>> {
     let (Some(text), Some(pattern)) = (Texts::new(a), Texts::new(b)) else { return Ok(None) };
     let mut out = Typed::with_capacity(rows);
     for row in 0..rows {

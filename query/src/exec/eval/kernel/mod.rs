@@ -10,7 +10,7 @@ use functions::Operator;
 use functions::vector::{Typed, Vector};
 use operand::{dates, decimals, floats, int4s, ints, same_scale, times, timestamps};
 use types::compare::{cmp_float, trim_pad};
-use types::{SqlError, oid};
+use types::{SqlResult, oid};
 
 /// A comparison or arithmetic operator over all rows; `None` when there is no loop for these operands.
 pub(super) fn binary(
@@ -18,7 +18,7 @@ pub(super) fn binary(
     a: &Vector,
     b: &Vector,
     rows: usize,
-) -> Result<Option<Vector>, SqlError> {
+) -> SqlResult<Option<Vector>> {
     match (op.left, op.right) {
         // `~~` is LIKE.
         (oid::TEXT | oid::BPCHAR, oid::TEXT) if matches!(op.symbol, "~~" | "!~~") => {

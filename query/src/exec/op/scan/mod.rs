@@ -27,7 +27,7 @@ use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::TxnScan;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 pub(super) use by_key::RowKeys;
 
@@ -54,7 +54,7 @@ struct Work {
 }
 
 /// The keys of a scan without a left row.
-pub fn key_set(scan: &Scan, env: &Env<'_>) -> Result<KeySet, SqlError> {
+pub fn key_set(scan: &Scan, env: &Env<'_>) -> SqlResult<KeySet> {
     let none: &[Datum] = &[];
     resolve(&scan.keys, scan.table.storage_id, scan.index, none, env)
 }
@@ -75,7 +75,7 @@ impl ScanOp {
         scan: &Scan,
         partners: &[(usize, Arc<KeyFilter>)],
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         self.left = match &scan.limit {
             None => None,
             Some(limit) => bounds(limit, env)?.wanted(),

@@ -5,7 +5,7 @@ use crate::exec::eval::{Env, eval_row, is_true};
 use crate::exec::state::{MEMORY_MAX, out_of_memory};
 use functions::EvalContext;
 use functions::vector::Vector;
-use types::{Datum, SqlError, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 impl Partition<'_> {
     pub(super) fn aggregate(
@@ -13,7 +13,7 @@ impl Partition<'_> {
         function: &'static functions::Aggregate,
         out: &mut Vector,
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let types: Vec<SqlType> = self.call.args.iter().map(|a| a.ty).collect();
         let context = EvalContext::new(env.settings, env.functions).typed(&types, self.call.ty);
         if self.call.frame.exclude.is_some() {
@@ -58,7 +58,7 @@ impl Partition<'_> {
         context: &EvalContext<'_>,
         out: &mut Vector,
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let mut held = 0;
         for at in 0..self.count {
             env.go_on(at)?;
@@ -80,7 +80,7 @@ impl Partition<'_> {
         at: usize,
         context: &EvalContext<'_>,
         env: &Env<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let row = &self.row(at);
 
         // FILTER comes first, as the arguments may fail for the rows that it leaves out.
@@ -106,7 +106,7 @@ fn finish(
     state: &dyn functions::AggState,
     held: &mut usize,
     context: &EvalContext<'_>,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     // `array_agg(x) OVER (ORDER BY y)` gives each row a larger array than the one before. All of them
     // are held until the partition is complete.
     *held += state.memory();

@@ -4,11 +4,11 @@ use super::partition::Partition;
 use crate::exec::eval::{Env, eval_row};
 use crate::plan::rel::{Bound, FrameUnit};
 use grammar::node::Exclusion;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Partition<'_> {
     /// The rows of the frame that count: without what EXCLUDE leaves out, in up to three pieces.
-    pub(super) fn pieces(&self, at: usize, env: &Env<'_>) -> Result<Vec<(usize, usize)>, SqlError> {
+    pub(super) fn pieces(&self, at: usize, env: &Env<'_>) -> SqlResult<Vec<(usize, usize)>> {
         let (from, to) = self.frame(at, env)?;
         let (first_peer, last_peer) = self.peers[at];
 
@@ -29,7 +29,7 @@ impl Partition<'_> {
     }
 
     /// First row of the frame and the one behind its last.
-    pub(super) fn frame(&self, at: usize, env: &Env<'_>) -> Result<(usize, usize), SqlError> {
+    pub(super) fn frame(&self, at: usize, env: &Env<'_>) -> SqlResult<(usize, usize)> {
         let count = self.count;
         let start = match self.bound(at, &self.call.frame.start, true, env)? {
             Some(place) => place.clamp(0, count as i64) as usize,
@@ -51,7 +51,7 @@ impl Partition<'_> {
         bound: &Bound,
         is_start: bool,
         env: &Env<'_>,
-    ) -> Result<Option<i64>, SqlError> {
+    ) -> SqlResult<Option<i64>> {
         let (is_preceding, expr) = match bound {
             Bound::UnboundedPreceding | Bound::UnboundedFollowing => return Ok(None),
             Bound::CurrentRow => return Ok(Some(self.current(at, is_start))),
@@ -98,7 +98,7 @@ impl Partition<'_> {
 }
 
 /// How many rows or groups a frame reaches.
-fn offset_rows(offset: &Datum, is_start: bool) -> Result<i64, SqlError> {
+fn offset_rows(offset: &Datum, is_start: bool) -> SqlResult<i64> {
     match offset {
         Datum::Int8(n) if *n >= 0 => Ok(*n),
         _ => Err(SqlError::new(

@@ -7,7 +7,7 @@ use crate::exec::hash_key;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::physical::{SortSlot, WindowNode};
 use crate::plan::same::same_expr;
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 /// Both windows have the same partitions in the same order.
 pub(super) fn is_same_order(a: &WindowNode, b: &WindowNode) -> bool {
@@ -54,7 +54,7 @@ impl Order {
         call: &WindowNode,
         mut batch: Batch,
         env: &Env<'_>,
-    ) -> Result<Batch, SqlError> {
+    ) -> SqlResult<Batch> {
         for (expr, ..) in sort_keys(call) {
             // `ORDER BY a + b` needs a column for its values while the rows are sorted.
             if !matches!(expr.kind, ExprKind::Slot(_)) {

@@ -7,7 +7,7 @@ use crate::plan::physical::WindowNode;
 use crate::plan::rel::{Bound, FrameUnit, WindowFunction};
 use functions::vector::Vector;
 use std::ops::Range;
-use types::SqlError;
+use types::SqlResult;
 
 /// How a row differs from the one before it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub(super) fn compute(
     rows: &Batch,
     begins: &[Begins],
     env: &Env<'_>,
-) -> Result<Vector, SqlError> {
+) -> SqlResult<Vector> {
     let mut out = Vector::for_type(call.ty.oid, rows.rows);
     let mut from = 0;
     while from < rows.rows {
@@ -60,7 +60,7 @@ impl<'a> Partition<'a> {
         first: usize,
         begins: &[Begins],
         env: &Env<'_>,
-    ) -> Result<Self, SqlError> {
+    ) -> SqlResult<Self> {
         // Rows that are equal in ORDER BY are peers. RANGE and GROUPS take them into a frame
         // together.
         let (peers, groups) = peers(begins);
@@ -68,7 +68,7 @@ impl<'a> Partition<'a> {
         Ok(Partition { call, rows, first, count: begins.len(), peers, groups, range })
     }
 
-    fn run(&self, out: &mut Vector, env: &Env<'_>) -> Result<(), SqlError> {
+    fn run(&self, out: &mut Vector, env: &Env<'_>) -> SqlResult<()> {
         // An aggregate can keep its state from one row to the next.
         if let WindowFunction::Aggregate(function) = self.call.function {
             return self.aggregate(function, out, env);
@@ -112,7 +112,7 @@ fn range_keys(
     rows: &Batch,
     places: Range<usize>,
     env: &Env<'_>,
-) -> Result<Option<RangeKeys>, SqlError> {
+) -> SqlResult<Option<RangeKeys>> {
     let has_offset = |bound: &Bound| matches!(bound, Bound::Preceding(_) | Bound::Following(_));
     let frame = &call.frame;
 

@@ -3,10 +3,10 @@
 use super::partition::Partition;
 use crate::exec::eval::{Env, eval_row};
 use crate::plan::rel::WindowFunction;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Partition<'_> {
-    pub(super) fn value(&self, at: usize, env: &Env<'_>) -> Result<Datum, SqlError> {
+    pub(super) fn value(&self, at: usize, env: &Env<'_>) -> SqlResult<Datum> {
         let count = self.count;
         let (first_peer, last_peer) = self.peers[at];
 
@@ -39,7 +39,7 @@ impl Partition<'_> {
         })
     }
 
-    fn nth_value(&self, at: usize, env: &Env<'_>) -> Result<Datum, SqlError> {
+    fn nth_value(&self, at: usize, env: &Env<'_>) -> SqlResult<Datum> {
         let Datum::Int4(n) = self.arg(1, at, env)? else { return Ok(Datum::Null) };
         if n < 1 {
             return Err(SqlError::new(
@@ -54,7 +54,7 @@ impl Partition<'_> {
         }
     }
 
-    fn ntile(&self, at: usize, env: &Env<'_>) -> Result<Datum, SqlError> {
+    fn ntile(&self, at: usize, env: &Env<'_>) -> SqlResult<Datum> {
         let Datum::Int4(buckets) = self.arg(0, at, env)? else { return Ok(Datum::Null) };
         if buckets < 1 {
             return Err(SqlError::new(
@@ -75,7 +75,7 @@ impl Partition<'_> {
         Ok(Datum::Int4(bucket as i32 + 1))
     }
 
-    fn shifted(&self, at: usize, sign: i64, env: &Env<'_>) -> Result<Datum, SqlError> {
+    fn shifted(&self, at: usize, sign: i64, env: &Env<'_>) -> SqlResult<Datum> {
         // `lag(x)` looks at the row before.
         let offset = match self.call.args.len() {
             0 | 1 => 1,
@@ -93,7 +93,7 @@ impl Partition<'_> {
         self.arg(2, at, env)
     }
 
-    fn arg(&self, number: usize, at: usize, env: &Env<'_>) -> Result<Datum, SqlError> {
+    fn arg(&self, number: usize, at: usize, env: &Env<'_>) -> SqlResult<Datum> {
         match self.call.args.get(number) {
             Some(expr) => eval_row(expr, &self.row(at), env),
             None => Ok(Datum::Null),

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use catalog::layout;
 use std::collections::BTreeSet;
 use txn::TxnLocked;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// What becomes of a row.
 pub(super) enum Decision {
@@ -104,12 +104,12 @@ impl Arbiter<'_> {
     }
 
     /// The key of the row to which an index entry leads.
-    fn row_of(&self, entry: &Bytes) -> Result<Key, SqlError> {
+    fn row_of(&self, entry: &Bytes) -> SqlResult<Key> {
         layout::row_key(&self.plan.target.table, &self.reader.read(entry)?)
     }
 
     /// The keys that decide about a row, with the index of each.
-    pub(super) fn keys(&self, row: &[Datum], cx: &Cx<'_>) -> Result<Vec<(u16, Key)>, SqlError> {
+    pub(super) fn keys(&self, row: &[Datum], cx: &Cx<'_>) -> SqlResult<Vec<(u16, Key)>> {
         let table = &self.plan.target.table;
         let mut out = Vec::with_capacity(self.conflict.indexes.len());
         for &id in &self.conflict.indexes {

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use catalog::layout::RowReader;
 use decide::Decision;
 use std::collections::BTreeMap;
-use types::{Datum, SqlError};
+use types::{Datum, SqlResult};
 
 /// Decides for each row between insert, update and nothing.
 pub(super) struct Arbiter<'a> {
@@ -41,10 +41,7 @@ enum Held {
 }
 
 impl<'a> Arbiter<'a> {
-    pub(super) fn new(
-        plan: &'a Way<'a>,
-        conflict: &'a ConflictNode,
-    ) -> Result<Arbiter<'a>, SqlError> {
+    pub(super) fn new(plan: &'a Way<'a>, conflict: &'a ConflictNode) -> SqlResult<Arbiter<'a>> {
         let reader = RowReader::new(&plan.target.table)?;
         Ok(Arbiter {
             plan,

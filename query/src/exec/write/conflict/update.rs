@@ -11,7 +11,7 @@ use crate::exec::write::row::{check_policies, complete, is_member, know_entries}
 use crate::exec::write::triggers::{self, Doing};
 use crate::plan::expr::Expr;
 use base::Key;
-use types::{Datum, SqlError};
+use types::{Datum, SqlError, SqlResult};
 
 impl Arbiter<'_> {
     /// DO UPDATE of the row in the way, given by its key and its columns; `None` if it stays as it is.
@@ -64,7 +64,7 @@ impl Arbiter<'_> {
         Ok(Some(new))
     }
 
-    fn change_keys(&mut self, old: &[Datum], new: &[Datum], cx: &Cx<'_>) -> Result<(), SqlError> {
+    fn change_keys(&mut self, old: &[Datum], new: &[Datum], cx: &Cx<'_>) -> SqlResult<()> {
         for (_, key) in self.keys(old, cx)? {
             self.held.insert(key, Held::Free);
         }
@@ -83,7 +83,7 @@ impl Arbiter<'_> {
         assignments: &[(usize, Expr)],
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<Vec<Datum>>> {
-        let assigned = |env: &Env<'_>| -> Result<Vec<Datum>, SqlError> {
+        let assigned = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
             let mut new = old.to_vec();
             for (position, expr) in assignments {
                 new[*position] = eval_row(expr, both, env)?;

@@ -14,7 +14,7 @@ use catalog::layout::{self, RowReader};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use txn::TxnLocked;
-use types::{Datum, Settings, SqlError, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Notes what rows reference. Each comes with the row that it replaces, if there is one: a reference
 /// that stays as it was has nothing to answer for.
@@ -150,7 +150,7 @@ impl Settling<'_> {
         target: &WriteTarget,
         parent: &ParentKey,
         values: &[Datum],
-    ) -> Result<Key, SqlError> {
+    ) -> SqlResult<Key> {
         let now = |table: &Arc<Table>| self.host.table_now(table).unwrap_or_else(|| table.clone());
         parent_row_key(parent, &target.table, values, &self.settings, now)
     }

@@ -16,7 +16,7 @@ use catalog::descriptor::{Index, Table};
 use catalog::layout::{self, RowReader};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Notes rows that were written, unless they have the same key as the one that they replace.
 pub(super) fn note_rows<'r>(
@@ -61,7 +61,7 @@ impl Apart {
         table: &Table,
         indexes: &[u16],
         cx: &Cx<'_>,
-    ) -> Result<Vec<Apart>, SqlError> {
+    ) -> SqlResult<Vec<Apart>> {
         let found = indexes.iter().filter_map(|id| table.index(*id));
         let apart = |index: &Index| {
             let plan = cx.state.host.plan_exclusion(table, index)?;
@@ -191,7 +191,7 @@ fn key_columns(index: &Index) -> Vec<u32> {
 
 /// What all rows lock that could conflict with this one: they have the same values in the first columns that
 /// are compared by `=`. No entry lies there, as each has the key of its row at the end.
-fn meeting_place(table: &Table, index: &Index, values: &[Datum]) -> Result<Key, SqlError> {
+fn meeting_place(table: &Table, index: &Index, values: &[Datum]) -> SqlResult<Key> {
     let same = index.exclusion.iter().take_while(|operator| *operator == "=").count();
     let mut out = base::layout::index_prefix(table.storage_id, index.id);
     catalog::layout::put_key_prefix(table, &index.columns, &values[..same], &mut out)?;

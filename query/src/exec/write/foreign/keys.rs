@@ -5,7 +5,7 @@ use crate::plan::references::ParentKey;
 use base::{Key, layout};
 use catalog::descriptor::{ColumnId, IndexColumn, Table};
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlType, base_type, cast, compare};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, base_type, cast, compare};
 
 /// `(a, b)=(1, 2)`, for details of errors.
 pub(super) fn shown_values(
@@ -39,7 +39,7 @@ pub(super) fn parent_row_key(
     values: &[Datum],
     settings: &Settings,
     now: impl Fn(&Arc<Table>) -> Arc<Table>,
-) -> Result<Key, SqlError> {
+) -> SqlResult<Key> {
     let named = now(&parent.table);
     let columns = parent.key.columns.iter().zip(&parent.key.referenced_columns);
     let fit = |((from, to), value): ((&ColumnId, &ColumnId), &Datum)| {
@@ -57,7 +57,7 @@ pub(super) fn referenced_key(
     parent: &Table,
     referenced: &[ColumnId],
     values: &[Datum],
-) -> Result<Key, SqlError> {
+) -> SqlResult<Key> {
     // A foreign key may name the columns in another order than the index has them.
     let in_order = |columns: &[IndexColumn]| -> Option<Vec<Datum>> {
         let has = |referenced: &u32| columns.iter().any(|c| c.column == *referenced);

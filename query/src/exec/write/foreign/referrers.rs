@@ -12,7 +12,7 @@ use base::{Span, layout};
 use catalog::descriptor::{ColumnId, IndexColumn, Table};
 use rustc_hash::FxHashMap;
 use txn::TxnScan;
-use types::{Datum, Settings, SqlError};
+use types::{Datum, Settings, SqlResult};
 
 /// Keys that are looked up in an index with one request.
 const KEYS_AT_ONCE: usize = 16;
@@ -63,7 +63,7 @@ fn index_prefixes(
     table: &Table,
     columns: &[ColumnId],
     wanted: &[Wanted],
-) -> Result<Option<Vec<(usize, Span)>>, SqlError> {
+) -> SqlResult<Option<Vec<(usize, Span)>>> {
     let leads = |own: &[IndexColumn]| {
         own.len() >= columns.len() && own.iter().zip(columns).all(|(c, wanted)| c.column == *wanted)
     };
@@ -81,7 +81,7 @@ fn index_prefixes(
         catalog::layout::put_key_prefix(table, &own[..values.len()], values, &mut prefix)?;
         Ok((*at, Span::prefix(prefix.into())))
     };
-    wanted.iter().map(prefix).collect::<Result<_, SqlError>>().map(Some)
+    wanted.iter().map(prefix).collect::<SqlResult<_>>().map(Some)
 }
 
 async fn first_in_index(spans: &[(usize, Span)], txn: &mut dyn Kv) -> ExecResult<Option<usize>> {
@@ -161,7 +161,7 @@ async fn first_in_table(
 }
 
 /// Columns with what rows have that are older than the column.
-fn missing_values(table: &Table, columns: &[ColumnId]) -> Result<Vec<(ColumnId, Datum)>, SqlError> {
+fn missing_values(table: &Table, columns: &[ColumnId]) -> SqlResult<Vec<(ColumnId, Datum)>> {
     let settings = Settings::default();
     let missing = |id: &ColumnId| {
         let column = table.column(*id);

@@ -12,7 +12,7 @@ use catalog::descriptor::{Index, Table};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use txn::TxnScan;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Notes the keys of rows that were written. Each row comes with the one that it replaces, if there is one:
 /// a key that stays as it was has nothing to answer for.
@@ -87,7 +87,7 @@ impl Settling<'_> {
 }
 
 /// What the entries of a key begin with.
-fn prefix(table: &Table, index: &Index, values: &[Datum]) -> Result<Vec<u8>, SqlError> {
+fn prefix(table: &Table, index: &Index, values: &[Datum]) -> SqlResult<Vec<u8>> {
     let mut out = layout::index_prefix(table.storage_id, index.id);
     catalog::layout::put_key_prefix(table, &index.columns, values, &mut out)?;
     Ok(out)

@@ -16,7 +16,7 @@ use crate::plan::routes::PlaceInNamed;
 use base::Key;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// A row before and after.
 type Changed = (Vec<Datum>, Vec<Datum>);
@@ -95,7 +95,7 @@ impl Work {
     ) -> ExecResult<()> {
         match (action, matched) {
             (MergeAction::Insert(values), None) => {
-                let new = |env: &Env<'_>| -> Result<Vec<Datum>, SqlError> {
+                let new = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
                     values.iter().map(|value| eval_row(value, row, env)).collect()
                 };
                 let new = cx.evaluate(new).await?;
@@ -129,7 +129,7 @@ impl Work {
         // PostgreSQL has an error for this: `MERGE command cannot affect row a second time`.
         self.touch(&matched.key)?;
         let holder = holder(plan, matched.holder);
-        let assigned = |env: &Env<'_>| -> Result<Vec<Datum>, SqlError> {
+        let assigned = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
             let mut new = matched.old.clone();
             for (position, expr) in assignments {
                 // Partitions may have their columns in another order.
@@ -220,7 +220,7 @@ impl Work {
         Ok(())
     }
 
-    fn touch(&mut self, key: &Key) -> Result<(), SqlError> {
+    fn touch(&mut self, key: &Key) -> SqlResult<()> {
         if self.touched.insert(key.clone()) {
             return Ok(());
         }

@@ -8,7 +8,7 @@ use query::bind::kept_places::{self, Places};
 use query::bind::notes::{Meaning, spliced};
 use query::bind::{self, BindContext, CatalogView, FieldOf, RuleOf};
 use std::ops::Range;
-use types::{Settings, SqlError};
+use types::{Settings, SqlResult};
 
 impl Text<'_> {
     /// Whether the text reads the field, by its name or as one of all fields.
@@ -45,7 +45,7 @@ impl Text<'_> {
     pub(in crate::ddl::data_type) fn with_new_labels(
         &self,
         view: &SessionView,
-    ) -> Result<String, SqlError> {
+    ) -> SqlResult<String> {
         let edit = |(place, meaning)| match meaning {
             Meaning::Literal(value) => Some((place, quote::literal(&value))),
             _ => None,
@@ -54,7 +54,7 @@ impl Text<'_> {
         Ok(spliced(self.text, &edits))
     }
 
-    fn bound_places(&self, view: &SessionView) -> Result<Places, SqlError> {
+    fn bound_places(&self, view: &SessionView) -> SqlResult<Places> {
         // Names in queries mean what they meant when these were made.
         let path = match &self.over {
             Over::Query(query) => &query.search_path,

@@ -6,7 +6,7 @@ use crate::ddl::Ddl;
 use crate::ddl::grant::wanted::Wanted;
 use catalog::{BuiltInAcl, Descriptor, Oid, POSTGRES_ROLE};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// The lists of objects of the system lie with the database.
@@ -15,7 +15,7 @@ impl Ddl<'_> {
         (class, oid): (Oid, Oid),
         wanted: &Wanted,
         change: &Change,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let kind = built_in::kind(class);
         let privileges = if wanted.is_all { kind.all() } else { wanted.whole };
         let view = self.view();

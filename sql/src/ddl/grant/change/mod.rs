@@ -7,7 +7,7 @@ mod object;
 use super::invalid;
 use catalog::acl::{self, AclChange, AclError, EVERYBODY};
 use catalog::{AclItem, Oid};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// What a statement does to every list.
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ impl Change {
         owner: Oid,
         grantor: Oid,
         privileges: u32,
-    ) -> Result<Vec<AclItem>, SqlError> {
+    ) -> SqlResult<Vec<AclItem>> {
         let mut acl = acl.to_vec();
         for grantee in &self.grantees {
             if self.is_grant && self.grant_option && *grantee == EVERYBODY {

@@ -8,7 +8,7 @@ use crate::ddl::grant::wanted::Wanted;
 use crate::ddl::grant::{columns, invalid};
 use catalog::acl::{AclKind, RIGHTS};
 use catalog::{AclItem, Descriptor, TableKind};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(in crate::ddl::grant) async fn grant_on(
@@ -16,7 +16,7 @@ impl Ddl<'_> {
         target: Target,
         wanted: &Wanted,
         change: &Change,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let unchangeable =
             || SqlError::not_supported("privileges of built-in objects cannot be changed");
         let oid = match target {
@@ -63,7 +63,7 @@ impl Ddl<'_> {
         (kind, whole): (AclKind, u32),
         is_all: bool,
         change: &Change,
-    ) -> Result<Vec<AclItem>, SqlError> {
+    ) -> SqlResult<Vec<AclItem>> {
         let (acl, owner) = (acl_of(object), object.header().owner);
         let grantor = self.best_grantor(&acl, owner, whole);
         let holds_any = self.holds_any(object, &acl, kind);
@@ -74,7 +74,7 @@ impl Ddl<'_> {
     }
 
     /// The privileges for the object as a whole, as far as it has them. `all`: those that its kind has.
-    fn possible(&self, object: &Descriptor, all: u32, wanted: &Wanted) -> Result<u32, SqlError> {
+    fn possible(&self, object: &Descriptor, all: u32, wanted: &Wanted) -> SqlResult<u32> {
         if wanted.is_all {
             return Ok(all);
         }

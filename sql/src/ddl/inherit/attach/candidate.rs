@@ -4,7 +4,7 @@ use crate::ddl::Ddl;
 use catalog::{Relation, Table, TableKind};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Why a table that lasts as long as the session cannot stand together with one that stays.
 fn differs_in_duration(parent: &Table, child: &Table) -> Option<String> {
@@ -21,7 +21,7 @@ fn differs_in_duration(parent: &Table, child: &Table) -> Option<String> {
 }
 
 impl Ddl<'_> {
-    pub(super) fn attachable(&mut self, name: &ObjectName) -> Result<Arc<Table>, SqlError> {
+    pub(super) fn attachable(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
         match self.find(name)? {
             Relation::Table(child) if child.materialized.is_none() => Ok(child),
             other => {
@@ -38,7 +38,7 @@ impl Ddl<'_> {
         &mut self,
         parent: &Table,
         child: &Table,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let wrong = |message: String| Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
         if child.is_partition() {
             return wrong(format!("\"{}\" is already a partition", child.name));

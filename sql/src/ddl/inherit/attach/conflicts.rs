@@ -4,14 +4,14 @@ use crate::ddl::Ddl;
 use crate::ddl::attached::taken;
 use catalog::{Relation, Table, Trigger};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A trigger for rows that asks for transition tables keeps its table out of a family.
 pub(in crate::ddl::inherit) fn check_triggers(
     child: &Table,
     what: &str,
     place: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let has_tables = |trigger: &&Trigger| {
         trigger.is_for_rows && (trigger.old_table.is_some() || trigger.new_table.is_some())
     };
@@ -22,7 +22,7 @@ pub(in crate::ddl::inherit) fn check_triggers(
     Err(SqlError::not_supported(message).with_detail(detail))
 }
 
-pub(super) fn check_known_columns(parent: &Table, child: &Table) -> Result<(), SqlError> {
+pub(super) fn check_known_columns(parent: &Table, child: &Table) -> SqlResult<()> {
     let unknown = child.visible_columns().find(|own| parent.column_named(&own.name).is_none());
     if let Some(column) = unknown {
         let message = format!(
@@ -37,11 +37,7 @@ pub(super) fn check_known_columns(parent: &Table, child: &Table) -> Result<(), S
 
 impl Ddl<'_> {
     /// The rows of a partition would refer to the partition itself.
-    pub(super) fn check_not_referenced(
-        &mut self,
-        parent: &Table,
-        child: &Table,
-    ) -> Result<(), SqlError> {
+    pub(super) fn check_not_referenced(&mut self, parent: &Table, child: &Table) -> SqlResult<()> {
         if let Some(key) = parent.foreign_keys.iter().find(|key| key.references == child.oid) {
             let message = format!(
                 "cannot attach table \"{}\" as a partition because it is referenced by foreign key \"{}\"",
@@ -73,7 +69,7 @@ impl Ddl<'_> {
         &mut self,
         parent: &Arc<Table>,
         child: &Arc<Table>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for own in &child.triggers {
             let is_same = |trigger: &Trigger| trigger.is_for_rows && trigger.name == own.name;
             if parent.triggers.iter().any(is_same) || self.inherited(parent, &own.name).is_some() {

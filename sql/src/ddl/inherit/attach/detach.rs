@@ -5,7 +5,7 @@ use crate::ddl::Ddl;
 use catalog::{Oid, Table};
 use sqlparser::ast::{DetachPartitionMode, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// `ALTER TABLE parent DETACH PARTITION name`.
@@ -14,7 +14,7 @@ impl Ddl<'_> {
         parent: Oid,
         name: &ObjectName,
         mode: Option<&DetachPartitionMode>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let state = sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE;
         let parent = self.lock_table(parent).await?;
         check_partitioned(&parent)?;
@@ -54,7 +54,7 @@ impl Ddl<'_> {
         &mut self,
         parent: &Arc<Table>,
         child: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Other sessions may be writing rows to the table by way of its parent.
         self.fence(child).await?;
         let old = self.lock_table(child).await?;

@@ -12,9 +12,9 @@ use catalog::{Oid, Table};
 use conflicts::check_known_columns;
 use sqlparser::ast::{ForValues, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
-fn check_partitioned(table: &Table) -> Result<(), SqlError> {
+fn check_partitioned(table: &Table) -> SqlResult<()> {
     match table.is_partitioned() {
         true => Ok(()),
         false => {
@@ -31,7 +31,7 @@ impl Ddl<'_> {
         parent: Oid,
         name: &ObjectName,
         values: &ForValues,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let parent = self.lock_table(parent).await?;
         check_partitioned(&parent)?;
         let child = self.attachable(name)?;
@@ -60,7 +60,7 @@ impl Ddl<'_> {
     }
 
     /// The rows that a table has already lie within its bounds.
-    async fn check_rows_belong(&mut self, partition: &Arc<Table>) -> Result<(), SqlError> {
+    async fn check_rows_belong(&mut self, partition: &Arc<Table>) -> SqlResult<()> {
         let view = self.view();
         let Some(stored) = checked_condition(&view.catalog, partition) else { return Ok(()) };
         let condition = crate::views::describe::expression(&view, &stored, Some(partition), false);

@@ -4,7 +4,7 @@ use super::covers::check_covers_partition_key;
 use crate::ddl::Ddl;
 use catalog::{Index, Oid, Table};
 use std::sync::Arc;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn add_partition_index(
@@ -12,7 +12,7 @@ impl Ddl<'_> {
         parent: &Arc<Table>,
         index: &Index,
         child: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // Rows that are written during the build would be missing in the index.
         self.fence(child).await?;
         let old = self.lock_table(child).await?;

@@ -6,7 +6,7 @@ use crate::ddl::constraints::{IndexPlan, column_names};
 use catalog::{Index, Table};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// Gives a partition the primary key of its parent.
@@ -16,7 +16,7 @@ impl Ddl<'_> {
         mut table: Table,
         index: &Index,
         wanted: Counterpart,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let name = self.index_name(&table, None, &[], "pkey", &mut BTreeSet::new())?;
         self.add_primary_key(&mut table, name, wanted.columns, wanted.include).await?;
         table.indexes[0].parent = index.oid;
@@ -34,7 +34,7 @@ impl Ddl<'_> {
         mut table: Table,
         index: &Index,
         wanted: Counterpart,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The name is made as PostgreSQL makes it: `t_pkey`, `t_a_key` or `t_a_idx`.
         let names = column_names(&table, &wanted.columns, &wanted.include);
         let (label, names) = match (index.is_primary, index.is_constraint) {

@@ -2,7 +2,7 @@
 
 use crate::ddl::Ddl;
 use catalog::{ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
-use types::{SqlError, SqlType};
+use types::{SqlResult, SqlType};
 
 /// An index of a partitioned table over the columns of a partition.
 pub(in crate::ddl::inherit) struct Counterpart {
@@ -33,7 +33,7 @@ impl Ddl<'_> {
         table: &mut Table,
         parent: &Table,
         index: &Index,
-    ) -> Result<Counterpart, SqlError> {
+    ) -> SqlResult<Counterpart> {
         // The same column may have another number in the partition.
         let mut columns = Vec::with_capacity(index.columns.len());
         for key in &index.columns {

@@ -1,7 +1,7 @@
 //! Unique keys of a partitioned table hold its partition key.
 
 use catalog::{IndexColumn, Table};
-use types::SqlError;
+use types::{SqlError, SqlResult};
 
 /// Rows are unique within their partition. So a unique key of the whole table has to hold what tells the
 /// partition. `word`: PRIMARY KEY or UNIQUE.
@@ -9,7 +9,7 @@ pub(in crate::ddl) fn check_covers_partition_key(
     table: &Table,
     columns: &[IndexColumn],
     word: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     for part in table.partition_key.iter().flat_map(|key| &key.parts) {
         // An expression in the partition key has no column.
         let Some(column) = table.column(part.column) else {

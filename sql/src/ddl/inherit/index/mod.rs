@@ -13,7 +13,7 @@ use crate::ddl::Ddl;
 use base::BoxFuture;
 use catalog::{Oid, Table};
 use std::sync::Arc;
-use types::SqlError;
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// Gives a partition, and all below it, the indexes and foreign keys of the table above that it lacks. A new
@@ -23,7 +23,7 @@ impl Ddl<'_> {
         parent: &'a Arc<Table>,
         child: Oid,
         is_new: bool,
-    ) -> BoxFuture<'a, Result<(), SqlError>> {
+    ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
             for index in parent.indexes.iter().filter(|index| is_new || !index.lacks_partitions) {
                 // Each step changes the descriptor, so it is read again.
@@ -59,7 +59,7 @@ impl Ddl<'_> {
         before: &Table,
         after: &Table,
         child: Oid,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let is_gone = |oid: Oid| {
             before.indexes.iter().any(|index| index.oid == oid)
                 && !after.indexes.iter().any(|index| index.oid == oid)

@@ -9,11 +9,11 @@ use query::plan::rel::FunctionSource;
 use sqlparser::ast::{
     Expr, FunctionArg, FunctionArgExpr, FunctionArgumentList, FunctionArguments, Ident, Statement,
 };
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Interpreter<'_> {
     /// CALL: what the procedure writes to goes to the variables that are its arguments.
-    pub(super) async fn call(&mut self, sql: &Sql) -> Result<(), SqlError> {
+    pub(super) async fn call(&mut self, sql: &Sql) -> SqlResult<()> {
         // DO has no arguments to write to.
         let Parsed::Statement(statement) = &*sql.parsed else {
             return self.run_sql(sql, usize::MAX).await.map(drop);
@@ -45,7 +45,7 @@ impl Interpreter<'_> {
         sql: &Sql,
         arguments: &FunctionArguments,
         planned: &Planned,
-    ) -> Result<Vec<Option<Place>>, SqlError> {
+    ) -> SqlResult<Vec<Option<Place>>> {
         // The plan tells which of the procedures with this name is meant.
         let function = called(&planned.plan.root);
         let function = function.and_then(|oid| planned.view.catalog.function(oid));

@@ -7,10 +7,10 @@ use catalog::Function;
 use grammar::plpgsql::Misread;
 use query::bind::HostFunction;
 use std::sync::Arc;
-use types::{Severity, SqlError, SqlType, oid, sqlstate};
+use types::{Severity, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// PL/pgSQL knows few pseudo-types as arguments and results.
-fn check_types(function: &Function) -> Result<(), SqlError> {
+fn check_types(function: &Function) -> SqlResult<()> {
     for ty in function.inputs().map(|parameter| parameter.ty.oid) {
         if is_pseudo(ty) && !is_polymorphic(ty) && ty != oid::RECORD {
             let message = format!("PL/pgSQL functions cannot accept type {}", types::sql_name(ty));
@@ -34,7 +34,7 @@ pub(in crate::session::language) fn check(
     view: &Arc<SessionView>,
     function: &Function,
     sql: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let is_on = view.shared.guc.lock().get("check_function_bodies") != Some("off");
     check_types(function)?;
 

@@ -7,7 +7,7 @@ use catalog::{Function, FunctionKind};
 use grammar::plpgsql::{self, Given, Header, Misread, Returning, Types};
 use query::bind::{self, CatalogView, HostFunction};
 use std::sync::Arc;
-use types::{SqlError, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// The variable that says whether the last statement had rows.
 pub(super) const FOUND: &str = "found";
@@ -30,11 +30,11 @@ const TRIGGER_VARIABLES: &[(&str, SqlType)] = &[
 struct CatalogTypes<'a>(&'a SessionView);
 
 impl Types for CatalogTypes<'_> {
-    fn named(&self, text: &str) -> Result<SqlType, SqlError> {
+    fn named(&self, text: &str) -> SqlResult<SqlType> {
         bind::data_type(&grammar::parse_data_type(text)?, self.0)
     }
 
-    fn copied(&self, names: &[String], is_row: bool) -> Result<Option<SqlType>, SqlError> {
+    fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<SqlType>> {
         // `t.c%TYPE` is the type of a column, `t%ROWTYPE` that of a whole row.
         let (path, column) = match (names, is_row) {
             (path, true) => (path, None),
@@ -71,10 +71,7 @@ impl Types for CatalogTypes<'_> {
 }
 
 /// The type of a column by its name and that of its table.
-pub(crate) fn type_of_column(
-    view: &SessionView,
-    path: &[String],
-) -> Result<Option<SqlType>, SqlError> {
+pub(crate) fn type_of_column(view: &SessionView, path: &[String]) -> SqlResult<Option<SqlType>> {
     CatalogTypes(view).copied(path, false)
 }
 

@@ -5,7 +5,7 @@ use super::returns::Returned;
 use super::statement_name::name_of;
 use base::BoxFuture;
 use grammar::plpgsql::{Action, Block, Place, Sql, Step};
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Where the code goes on.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ impl Flow {
 }
 
 impl Interpreter<'_> {
-    pub(super) async fn block(&mut self, block: &Block) -> Result<Flow, SqlError> {
+    pub(super) async fn block(&mut self, block: &Block) -> SqlResult<Flow> {
         self.declare(&block.declared).await?;
         let flow = match &block.handlers {
             None => self.steps(&block.body).await?,
@@ -47,7 +47,7 @@ impl Interpreter<'_> {
     }
 
     /// Gives the variables of a block their first values.
-    async fn declare(&mut self, declared: &[usize]) -> Result<(), SqlError> {
+    async fn declare(&mut self, declared: &[usize]) -> SqlResult<()> {
         let program = self.program.clone();
         let (line, doing) = (self.line, self.doing);
         for number in declared {
@@ -74,10 +74,7 @@ impl Interpreter<'_> {
         Ok(())
     }
 
-    pub(super) fn steps<'s>(
-        &'s mut self,
-        steps: &'s [Step],
-    ) -> BoxFuture<'s, Result<Flow, SqlError>> {
+    pub(super) fn steps<'s>(&'s mut self, steps: &'s [Step]) -> BoxFuture<'s, SqlResult<Flow>> {
         Box::pin(async move {
             for step in steps {
                 // The context of errors tells where the code is.
@@ -92,7 +89,7 @@ impl Interpreter<'_> {
         })
     }
 
-    async fn step(&mut self, action: &Action) -> Result<Flow, SqlError> {
+    async fn step(&mut self, action: &Action) -> SqlResult<Flow> {
         match action {
             Action::Assign { place, steps, value } => {
                 let (new, from) = match steps.as_slice() {
@@ -132,7 +129,7 @@ impl Interpreter<'_> {
         Ok(Flow::Next)
     }
 
-    async fn further(&mut self, action: &Action) -> Result<Flow, SqlError> {
+    async fn further(&mut self, action: &Action) -> SqlResult<Flow> {
         match action {
             Action::Block(block) => return self.block(block).await,
             Action::Case { operand, arms, otherwise } => {
@@ -175,7 +172,7 @@ impl Interpreter<'_> {
         operand: Option<&(Sql, usize)>,
         arms: &[(Sql, Vec<Step>)],
         otherwise: Option<&[Step]>,
-    ) -> Result<Flow, SqlError> {
+    ) -> SqlResult<Flow> {
         if let Some((sql, variable)) = operand {
             // The conditions of the arms compare with this variable.
             let (value, ty) = self.value(sql).await?;
@@ -196,12 +193,7 @@ impl Interpreter<'_> {
     }
 
     /// Gives a variable, or a field of one, a new value.
-    pub(super) fn assign(
-        &mut self,
-        place: &Place,
-        value: Datum,
-        from: SqlType,
-    ) -> Result<(), SqlError> {
+    pub(super) fn assign(&mut self, place: &Place, value: Datum, from: SqlType) -> SqlResult<()> {
         self.frame.assign(&self.program.code, place, value, from, &self.settings)
     }
 }

@@ -13,7 +13,7 @@ use ::query::exec::spill::KeptRows;
 use grammar::Parsed;
 use grammar::plpgsql::{Direction, Opened, Place, Query, Sql, Step, Target};
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Interpreter<'_> {
     /// OPEN.
@@ -22,7 +22,7 @@ impl Interpreter<'_> {
         cursor: usize,
         opened: &Opened,
         scroll: Option<bool>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // The code may have named the cursor: `c := 'mine'`.
         let name = match self.frame.value(cursor) {
             Datum::Text(name) => Some(name.to_string()),
@@ -46,7 +46,7 @@ impl Interpreter<'_> {
         Ok(())
     }
 
-    fn check_not_open(&self, name: Option<&str>) -> Result<(), SqlError> {
+    fn check_not_open(&self, name: Option<&str>) -> SqlResult<()> {
         match name {
             Some(name) if self.shared.portals.contains(name) => {
                 let message = format!("cursor \"{name}\" already in use");
@@ -62,7 +62,7 @@ impl Interpreter<'_> {
         cursor: usize,
         opened: &Opened,
         scroll: Option<bool>,
-    ) -> Result<(Parsed, Rows, Option<bool>), SqlError> {
+    ) -> SqlResult<(Parsed, Rows, Option<bool>)> {
         let program = self.program.clone();
         Ok(match opened {
             Opened::Query(Query::Static(sql)) => {
@@ -142,7 +142,7 @@ impl Interpreter<'_> {
         &mut self,
         parameters: &[usize],
         arguments: Option<&Sql>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // A cursor without parameters is opened without a list.
         let Some(arguments) = arguments else { return Ok(()) };
 
@@ -157,7 +157,7 @@ impl Interpreter<'_> {
     }
 
     /// The cursor that a variable names, taken out of the session.
-    fn take_cursor(&self, cursor: usize) -> Result<(String, Portal), SqlError> {
+    fn take_cursor(&self, cursor: usize) -> SqlResult<(String, Portal)> {
         let Datum::Text(name) = self.frame.value(cursor) else {
             let name = &self.program.code.variables[cursor].name;
             let message = format!("cursor variable \"{name}\" is null");
@@ -176,7 +176,7 @@ impl Interpreter<'_> {
         cursor: usize,
         direction: &Direction,
         into: Option<&Target>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let movement = self.movement(direction).await?;
         let (name, mut portal) = self.take_cursor(cursor)?;
         let moved = move_cursor(&mut self.in_code(), &mut portal, movement, into.is_none()).await;
@@ -198,7 +198,7 @@ impl Interpreter<'_> {
         Ok(())
     }
 
-    async fn movement(&mut self, direction: &Direction) -> Result<Movement, SqlError> {
+    async fn movement(&mut self, direction: &Direction) -> SqlResult<Movement> {
         let (sql, make): (_, fn(i64) -> Movement) = match direction {
             Direction::Plain(direction) => return Movement::of(direction),
             Direction::Forward(sql) => (sql, Movement::by),
@@ -217,7 +217,7 @@ impl Interpreter<'_> {
     }
 
     /// CLOSE.
-    pub(super) fn close(&mut self, cursor: usize) -> Result<(), SqlError> {
+    pub(super) fn close(&mut self, cursor: usize) -> SqlResult<()> {
         self.take_cursor(cursor).map(drop)
     }
 
@@ -229,7 +229,7 @@ impl Interpreter<'_> {
         cursor: usize,
         arguments: Option<&Sql>,
         body: &[Step],
-    ) -> Result<Flow, SqlError> {
+    ) -> SqlResult<Flow> {
         let before = self.frame.value(cursor).clone();
         let program = self.program.clone();
         let Some(declared) = &program.code.variables[cursor].cursor else {

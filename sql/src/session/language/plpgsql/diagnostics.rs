@@ -2,7 +2,7 @@
 
 use super::Interpreter;
 use grammar::plpgsql::{Item, Place};
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Interpreter<'_> {
     /// Keeps how many rows a statement has read or written, and whether there were any.
@@ -20,7 +20,7 @@ impl Interpreter<'_> {
         &mut self,
         is_stacked: bool,
         items: &[(Place, Item)],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if is_stacked && self.handled.is_empty() {
             let message = "GET STACKED DIAGNOSTICS cannot be used outside an exception handler";
             let code = sqlstate::STACKED_DIAGNOSTICS_ACCESSED_WITHOUT_ACTIVE_HANDLER;

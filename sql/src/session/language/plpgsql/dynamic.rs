@@ -12,7 +12,7 @@ use grammar::Parsed;
 use grammar::plpgsql::{Into, Place, Sql};
 use sqlparser::ast::{ObjectNamePart, Statement};
 use std::sync::Arc;
-use types::{Datum, Oid, SqlError, SqlType, sqlstate};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Interpreter<'_> {
     /// EXECUTE.
@@ -21,7 +21,7 @@ impl Interpreter<'_> {
         text: &Sql,
         into: Option<&Into>,
         using: &[Sql],
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         // One row more than wanted tells that there are too many.
         let limit = into.map_or(usize::MAX, |into| 1 + usize::from(into.is_strict));
         let (text, types, params) = self.dynamic(text, using).await?;
@@ -47,7 +47,7 @@ impl Interpreter<'_> {
         &mut self,
         text: &Sql,
         using: &[Sql],
-    ) -> Result<(String, Vec<Oid>, Vec<Datum>), SqlError> {
+    ) -> SqlResult<(String, Vec<Oid>, Vec<Datum>)> {
         let Some(text) = self.text(text).await? else {
             let message = "query string argument of EXECUTE is null";
             return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
@@ -70,7 +70,7 @@ impl Interpreter<'_> {
         types: &[Oid],
         params: Vec<Datum>,
         limit: usize,
-    ) -> Result<Answer, SqlError> {
+    ) -> SqlResult<Answer> {
         let line = format!("SQL statement \"{text}\"");
         self.note_place(Some(Arc::from(line.as_str())));
         let notices = self.shared.notices.lock().len();
@@ -85,7 +85,7 @@ impl Interpreter<'_> {
         types: &[Oid],
         params: Arc<[Datum]>,
         limit: usize,
-    ) -> Result<Answer, SqlError> {
+    ) -> SqlResult<Answer> {
         // EXECUTE answers with the last statement of its text.
         let mut answer = Answer::default();
         for parsed in grammar::parse(text)? {
@@ -116,7 +116,7 @@ impl Interpreter<'_> {
         place: &Place,
         steps: &[ObjectNamePart],
         value: &Sql,
-    ) -> Result<(Datum, SqlType), SqlError> {
+    ) -> SqlResult<(Datum, SqlType)> {
         // The plan computes all of the array or row, with the new value in its place.
         let (prepared, params, planned) = self.prepared_by(value, |interpreter, view| {
             let Parsed::Statement(statement) = &*value.parsed else {
@@ -134,7 +134,7 @@ impl Interpreter<'_> {
 }
 
 /// Fails for what EXECUTE leaves to other statements.
-fn check_dynamic(parsed: &Parsed) -> Result<(), SqlError> {
+fn check_dynamic(parsed: &Parsed) -> SqlResult<()> {
     match parsed.node() {
         Some(statement) if classify(statement) == Class::Transaction => {
             Err(SqlError::not_supported("EXECUTE of transaction commands is not implemented"))

@@ -4,7 +4,7 @@ use super::Interpreter;
 use super::control::Flow;
 use super::rows::Rows;
 use grammar::plpgsql::{Place, Sql, Step, Target, is_row};
-use types::{Array, Datum, SqlError, SqlType, sqlstate};
+use types::{Array, Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Interpreter<'_> {
     pub(super) async fn elements(
@@ -14,7 +14,7 @@ impl Interpreter<'_> {
         slice: u32,
         array: &Sql,
         body: &[Step],
-    ) -> Result<Flow, SqlError> {
+    ) -> SqlResult<Flow> {
         let (value, ty) = self.value(array).await?;
         if matches!(value, Datum::Null) {
             let message = "FOREACH expression must not be null";
@@ -57,7 +57,7 @@ impl Interpreter<'_> {
     }
 
     /// Slices go to arrays, elements to other variables.
-    fn check_target(&self, target: &Target, slice: u32, dimensions: usize) -> Result<(), SqlError> {
+    fn check_target(&self, target: &Target, slice: u32, dimensions: usize) -> SqlResult<()> {
         if slice as usize > dimensions {
             let message =
                 format!("slice dimension ({slice}) is out of the valid range 0..{dimensions}");

@@ -8,15 +8,11 @@ use crate::session::transaction::Transaction;
 use futures::channel::oneshot;
 use std::sync::Arc;
 use txn::Isolation;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Interpreter<'_> {
     /// Ends the transaction, and begins the next one in its place.
-    pub(super) async fn end_transaction(
-        &mut self,
-        commits: bool,
-        chain: bool,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn end_transaction(&mut self, commits: bool, chain: bool) -> SqlResult<()> {
         let code = sqlstate::INVALID_TRANSACTION_TERMINATION;
         let refused = |code, message: &str| Err(SqlError::new(code, message));
 
@@ -84,11 +80,7 @@ impl Interpreter<'_> {
 }
 
 /// Ends a transaction. It comes to its end even if the statement is cancelled meanwhile.
-async fn complete(
-    shared: &Arc<Shared>,
-    old: Box<Transaction>,
-    commits: bool,
-) -> Result<(), SqlError> {
+async fn complete(shared: &Arc<Shared>, old: Box<Transaction>, commits: bool) -> SqlResult<()> {
     let (done, ended) = oneshot::channel();
     let own = shared.clone();
     shared.engine.clock().spawn(Box::pin(async move {

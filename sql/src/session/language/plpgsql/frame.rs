@@ -5,7 +5,7 @@ use super::row_value::{nulls, row_value, whole_row};
 use grammar::plpgsql::{Code, Place, Target, is_row};
 use std::sync::Arc;
 use types::cast::CastContext;
-use types::{Datum, RowType, Settings, SqlError, SqlType, cast, oid, sqlstate};
+use types::{Datum, RowType, Settings, SqlError, SqlResult, SqlType, cast, oid, sqlstate};
 
 /// A variable's type and value.
 #[derive(Clone)]
@@ -88,7 +88,7 @@ impl Frame {
         value: Datum,
         from: SqlType,
         settings: &Settings,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let variable = &code.variables[place.variable()];
         let slot = &mut self.slots[place.variable()];
         let Place::Field(_, name) = place else {
@@ -120,7 +120,7 @@ impl Frame {
         columns: &[(String, SqlType)],
         row: Option<Vec<Datum>>,
         settings: &Settings,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         match target {
             Target::Row(variable) => {
                 // A record gets the columns as its fields. A row type keeps its own fields.
@@ -149,7 +149,7 @@ fn assign_field(
     value: Datum,
     from: SqlType,
     settings: &Settings,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     // A row without a value is one of NULLs.
     let mut record = match std::mem::replace(&mut slot.value, Datum::Null) {
         Datum::Record(record) => record,
@@ -186,7 +186,7 @@ pub(super) fn converted(
     from: SqlType,
     to: SqlType,
     settings: &Settings,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     // A domain may refuse NULL, even one that comes from the same domain.
     let is_checked = matches!(value, Datum::Null) && types::domain_of(to.oid).is_some();
     if from.oid == to.oid && (to.typmod < 0 || from.typmod == to.typmod) && !is_checked {

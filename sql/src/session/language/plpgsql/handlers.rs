@@ -6,15 +6,11 @@ use crate::session::errors;
 use crate::session::transaction::Savepoint;
 use grammar::plpgsql::{Block, Handlers};
 use txn::Isolation;
-use types::{Datum, SqlError};
+use types::{Datum, SqlError, SqlResult};
 
 impl Interpreter<'_> {
     /// A block whose errors are handled: what it has done is undone first.
-    pub(super) async fn guarded(
-        &mut self,
-        block: &Block,
-        handlers: &Handlers,
-    ) -> Result<Flow, SqlError> {
+    pub(super) async fn guarded(&mut self, block: &Block, handlers: &Handlers) -> SqlResult<Flow> {
         // After an error, everything is undone that the block has done since here.
         let savepoint = Savepoint::set(self.shared, self.transaction, String::new(), 0);
         self.transaction.guards += 1;

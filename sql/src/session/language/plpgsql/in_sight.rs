@@ -5,7 +5,7 @@ use super::program::Used;
 use grammar::plpgsql::{Code, Conflict, Names, Place, is_row};
 use parking_lot::Mutex;
 use query::bind::{Variable, Variables};
-use types::{SqlError, oid};
+use types::{SqlResult, oid};
 
 /// In front of a variable's number; no name begins like this.
 const PLACE: &str = "\u{1}";
@@ -54,7 +54,7 @@ impl<'a> InSight<'a> {
 }
 
 impl Variables for InSight<'_> {
-    fn find(&self, names: &[String]) -> Result<Option<Variable>, SqlError> {
+    fn find(&self, names: &[String]) -> SqlResult<Option<Variable>> {
         // A place that the code assigns to is named by its number: see [`InSight::path_of`].
         let placed = names.first().and_then(|name| name.strip_prefix(PLACE)?.parse().ok());
         let found = placed.map(|number| (number, 1)).or_else(|| self.names.find(names));

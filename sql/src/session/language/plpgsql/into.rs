@@ -3,7 +3,7 @@
 use super::Interpreter;
 use super::run::Answer;
 use grammar::plpgsql::{Into, Sql, Target};
-use types::{Datum, Severity, SqlError, SqlType, sqlstate};
+use types::{Datum, Severity, SqlError, SqlResult, SqlType, sqlstate};
 
 /// What the rows for INTO come from.
 pub(super) enum Source<'a> {
@@ -14,11 +14,7 @@ pub(super) enum Source<'a> {
 
 impl Interpreter<'_> {
     /// Runs a statement of SQL.
-    pub(super) async fn statement(
-        &mut self,
-        sql: &Sql,
-        into: Option<&Into>,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn statement(&mut self, sql: &Sql, into: Option<&Into>) -> SqlResult<()> {
         // `plpgsql.extra_errors = 'too_many_rows'` makes a second row an error.
         let checks = self.shared.guc.lock().derived().extra_checks;
 
@@ -56,7 +52,7 @@ impl Interpreter<'_> {
         answer: Answer,
         into: &Into,
         source: &Source<'_>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         if answer.columns.is_none() {
             let message = "INTO used with a command that cannot return data";
             return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
@@ -67,12 +63,7 @@ impl Interpreter<'_> {
     }
 
     /// Whether there are as many rows as INTO wants.
-    fn check_count(
-        &mut self,
-        answer: &Answer,
-        into: &Into,
-        source: &Source<'_>,
-    ) -> Result<(), SqlError> {
+    fn check_count(&mut self, answer: &Answer, into: &Into, source: &Source<'_>) -> SqlResult<()> {
         // What writes gives one row at most, asked for or not.
         let is_in_code = matches!(source, Source::Code(_));
         let is_error = into.is_strict || (is_in_code && !answer.is_select);
@@ -110,7 +101,7 @@ impl Interpreter<'_> {
         target: &Target,
         columns: &[(String, SqlType)],
         row: Option<Vec<Datum>>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         let check = self.shared.guc.lock().derived().extra_checks.strict_multi_assignment;
 
         // PostgreSQL leaves out columns without a place, and sets places without a column to NULL.
@@ -134,7 +125,7 @@ impl Interpreter<'_> {
     }
 
     /// An error ends the statement; the rest goes to the client.
-    pub(super) fn tell(&mut self, mut notice: SqlError) -> Result<(), SqlError> {
+    pub(super) fn tell(&mut self, mut notice: SqlError) -> SqlResult<()> {
         if notice.severity == Severity::Error {
             return Err(notice);
         }

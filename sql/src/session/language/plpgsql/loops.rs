@@ -4,7 +4,7 @@ use super::Interpreter;
 use super::control::Flow;
 use super::rows::Rows;
 use grammar::plpgsql::{Query, Rounds, Sql, Step, Target};
-use types::{Datum, SqlError, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Rounds between two looks whether others should run first.
 const LOOK_EVERY: u64 = 64;
@@ -15,7 +15,7 @@ impl Interpreter<'_> {
         label: Option<&str>,
         rounds: &Rounds,
         body: &[Step],
-    ) -> Result<Flow, SqlError> {
+    ) -> SqlResult<Flow> {
         match rounds {
             Rounds::Forever => self.repeat(label, None, body).await,
             Rounds::While(condition) => self.repeat(label, Some(condition), body).await,
@@ -48,7 +48,7 @@ impl Interpreter<'_> {
     }
 
     /// Between two rounds: ends with the statement, and lets others run.
-    async fn pause(&mut self, round: u64) -> Result<(), SqlError> {
+    async fn pause(&mut self, round: u64) -> SqlResult<()> {
         if round.is_multiple_of(LOOK_EVERY) {
             self.check_interrupted()?;
             base::give_way(|| self.shared.is_turn_over()).await;
@@ -61,7 +61,7 @@ impl Interpreter<'_> {
         label: Option<&str>,
         condition: Option<&Sql>,
         body: &[Step],
-    ) -> Result<Flow, SqlError> {
+    ) -> SqlResult<Flow> {
         let place = (self.line, self.doing);
         for round in 1.. {
             self.pause(round).await?;
@@ -83,12 +83,7 @@ impl Interpreter<'_> {
     }
 
     /// First and last number of a loop, and its step.
-    async fn bounds(
-        &mut self,
-        first: &Sql,
-        last: &Sql,
-        step: Option<&Sql>,
-    ) -> Result<[i32; 3], SqlError> {
+    async fn bounds(&mut self, first: &Sql, last: &Sql, step: Option<&Sql>) -> SqlResult<[i32; 3]> {
         // Without BY the step is 1.
         let mut bounds = [0, 0, 1];
         let parts = [("lower bound", Some(first)), ("upper bound", Some(last)), ("BY value", step)];
@@ -115,7 +110,7 @@ impl Interpreter<'_> {
         is_reverse: bool,
         [first, last, step]: [i32; 3],
         body: &[Step],
-    ) -> Result<Flow, SqlError> {
+    ) -> SqlResult<Flow> {
         let (mut at, mut found) = (first, false);
         let mut flow = Flow::Next;
 
@@ -148,7 +143,7 @@ impl Interpreter<'_> {
         target: &Target,
         mut rows: Rows,
         body: &[Step],
-    ) -> Result<Flow, SqlError> {
+    ) -> SqlResult<Flow> {
         let (mut flow, mut found) = (Flow::Next, false);
         let place = (self.line, self.doing);
         for round in 1.. {

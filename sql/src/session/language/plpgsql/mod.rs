@@ -49,7 +49,7 @@ use functions::Volatility;
 use program::Program;
 use returns::Returned;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlType, oid};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid};
 
 /// A call while it runs.
 pub(super) struct Interpreter<'a> {
@@ -80,7 +80,7 @@ struct Wanted {
 }
 
 /// Runs a function.
-pub(super) async fn run(call: Call<'_>) -> Result<Vec<Vec<Datum>>, SqlError> {
+pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     let view = current_view(call.shared, call.transaction);
     let known = view.catalog.function(call.function.oid).cloned();
     let Some(function) = known.or_else(|| built_in::function(call.function)) else {
@@ -119,7 +119,7 @@ pub(crate) async fn run_block(
     transaction: &mut Transaction,
     code: &str,
     sql: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let view = current_view(shared, transaction);
 
     // DO needs the right to use the language.
@@ -172,7 +172,7 @@ impl<'a> Interpreter<'a> {
     }
 
     /// Runs the code from its first statement to its end; the value of RETURN, if it came to one.
-    async fn body(&mut self) -> Result<Option<Returned>, SqlError> {
+    async fn body(&mut self) -> SqlResult<Option<Returned>> {
         let program = self.program.clone();
 
         // CONTEXT lists the calls that are running.

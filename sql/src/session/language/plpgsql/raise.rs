@@ -2,11 +2,11 @@
 
 use super::Interpreter;
 use grammar::plpgsql::{Raise, RaiseOption, Sql, code_named};
-use types::{Severity, SqlError, SqlState, sqlstate};
+use types::{Severity, SqlError, SqlResult, SqlState, sqlstate};
 
 impl Interpreter<'_> {
     /// Ends with an error, or sends a message.
-    pub(super) async fn raise(&mut self, raise: &Raise) -> Result<(), SqlError> {
+    pub(super) async fn raise(&mut self, raise: &Raise) -> SqlResult<()> {
         // RAISE alone repeats the error that a handler has caught.
         let is_bare = raise.condition.is_none() && raise.format.is_none();
         if is_bare && raise.options.is_empty() {
@@ -57,7 +57,7 @@ impl Interpreter<'_> {
         error: &mut SqlError,
         code: &mut Option<SqlState>,
         message: &mut Option<String>,
-    ) -> Result<(), SqlError> {
+    ) -> SqlResult<()> {
         for (option, value) in options {
             let Some(text) = self.text(value).await? else {
                 let message = "RAISE statement option cannot be null";
@@ -90,7 +90,7 @@ impl Interpreter<'_> {
     }
 
     /// The format with an argument in place of each `%`; `%%` is one of them itself.
-    async fn message(&mut self, format: &str, arguments: &[Sql]) -> Result<String, SqlError> {
+    async fn message(&mut self, format: &str, arguments: &[Sql]) -> SqlResult<String> {
         let (mut out, mut arguments) = (String::new(), arguments.iter());
         let mut parts = format.split('%');
         out.push_str(parts.next().unwrap_or_default());
@@ -111,11 +111,7 @@ impl Interpreter<'_> {
         Ok(out)
     }
 
-    pub(super) async fn assert(
-        &mut self,
-        condition: &Sql,
-        message: Option<&Sql>,
-    ) -> Result<(), SqlError> {
+    pub(super) async fn assert(&mut self, condition: &Sql, message: Option<&Sql>) -> SqlResult<()> {
         // `plpgsql.check_asserts = off` turns off all ASSERT.
         if self.shared.guc.lock().get("plpgsql.check_asserts") == Some("off")
             || self.is_true(condition).await?

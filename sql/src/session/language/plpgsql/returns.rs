@@ -7,14 +7,14 @@ use super::run::{Answer, Columns};
 use grammar::plpgsql::{Query, Sql, is_row};
 use query::bind::HostFunction;
 use std::sync::Arc;
-use types::{Datum, Field, Record, RowType, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, Field, Record, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A value with its type, as RETURN gives it.
 pub(super) type Returned = (Datum, SqlType);
 
 impl Interpreter<'_> {
     /// The value of RETURN.
-    pub(super) async fn returned(&mut self, value: Option<&Sql>) -> Result<Returned, SqlError> {
+    pub(super) async fn returned(&mut self, value: Option<&Sql>) -> SqlResult<Returned> {
         let Some(sql) = value else { return Ok((Datum::Null, SqlType::UNKNOWN)) };
         let (value, from) = self.value(sql).await?;
         let wants_row = is_row(self.wanted.ty) && !matches!(value, Datum::Null);
@@ -25,7 +25,7 @@ impl Interpreter<'_> {
     }
 
     /// RETURN NEXT.
-    pub(super) async fn next_row(&mut self, value: Option<&Sql>) -> Result<(), SqlError> {
+    pub(super) async fn next_row(&mut self, value: Option<&Sql>) -> SqlResult<()> {
         // Without an expression the row is made of the OUT parameters.
         let Some(sql) = value else {
             let outputs = self.program.outputs.clone();
@@ -54,7 +54,7 @@ impl Interpreter<'_> {
     }
 
     /// RETURN QUERY.
-    pub(super) async fn returned_rows(&mut self, query: &Query) -> Result<(), SqlError> {
+    pub(super) async fn returned_rows(&mut self, query: &Query) -> SqlResult<()> {
         let (answer, shown) = match query {
             Query::Static(sql) => (self.run_sql(sql, usize::MAX).await?, sql.text.clone()),
             Query::Dynamic { text, using } => {
@@ -88,7 +88,7 @@ impl Interpreter<'_> {
         mut self,
         returned: Option<Returned>,
         function: &HostFunction,
-    ) -> Result<Vec<Vec<Datum>>, SqlError> {
+    ) -> SqlResult<Vec<Vec<Datum>>> {
         // RETURN NEXT and RETURN QUERY have gathered these rows.
         if function.returns_set {
             return Ok(self.rows);
@@ -122,7 +122,7 @@ impl Interpreter<'_> {
         Ok(vec![vec![value]])
     }
 
-    fn final_value(&self, value: Datum, from: SqlType) -> Result<Datum, SqlError> {
+    fn final_value(&self, value: Datum, from: SqlType) -> SqlResult<Datum> {
         let Datum::Record(record) = &value else {
             return converted(value, from, self.wanted.ty, &self.settings);
         };
@@ -147,7 +147,7 @@ impl Interpreter<'_> {
     }
 
     /// The values of the parameters that the code writes to.
-    fn outputs(&mut self, outputs: &[usize]) -> Result<Vec<Datum>, SqlError> {
+    fn outputs(&mut self, outputs: &[usize]) -> SqlResult<Vec<Datum>> {
         let slots = outputs.iter().map(|variable| self.frame.slots[*variable].clone());
         Ok(slots.map(|slot| slot.value).collect())
     }
@@ -167,7 +167,7 @@ fn check(
     found: &[(String, SqlType)],
     wanted: &[(String, SqlType)],
     message: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let mismatch =
         |detail: String| SqlError::new(sqlstate::DATATYPE_MISMATCH, message).with_detail(detail);
     if found.len() != wanted.len() {

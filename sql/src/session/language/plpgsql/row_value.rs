@@ -2,7 +2,7 @@
 
 use super::frame::converted;
 use std::sync::Arc;
-use types::{Datum, Field, Record, RowType, Settings, SqlError, SqlType, cast, oid};
+use types::{Datum, Field, Record, RowType, Settings, SqlError, SqlResult, SqlType, cast, oid};
 
 /// The columns of a query as a value for a variable that holds rows.
 pub(super) fn whole_row(
@@ -10,7 +10,7 @@ pub(super) fn whole_row(
     columns: &[(String, SqlType)],
     row: Option<Vec<Datum>>,
     settings: &Settings,
-) -> Result<(Datum, SqlType), SqlError> {
+) -> SqlResult<(Datum, SqlType)> {
     let base = types::base_type(ty);
 
     // A variable of type RECORD takes its fields from the columns.
@@ -54,7 +54,7 @@ pub(super) fn row_value(
     from: SqlType,
     to: SqlType,
     settings: &Settings,
-) -> Result<Datum, SqlError> {
+) -> SqlResult<Datum> {
     let Datum::Record(record) = value else {
         if matches!(value, Datum::Null) {
             // The domain may refuse NULL.

@@ -16,7 +16,7 @@ use grammar::plpgsql::Sql;
 use sqlparser::ast;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use types::{Datum, SqlError, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Rows that a query may give before it is read piece by piece.
 const ROWS_AT_ONCE: usize = 1000;
@@ -41,7 +41,7 @@ impl Rows {
 
 impl Interpreter<'_> {
     /// The rows of a query in the code.
-    pub(super) async fn start_rows(&mut self, sql: &Sql) -> Result<Rows, SqlError> {
+    pub(super) async fn start_rows(&mut self, sql: &Sql) -> SqlResult<Rows> {
         if let Parsed::Utility(..) = &*sql.parsed {
             return Err(not_a_query(sql));
         }
@@ -64,7 +64,7 @@ impl Interpreter<'_> {
         &mut self,
         text: &Sql,
         using: &[Sql],
-    ) -> Result<Rows, SqlError> {
+    ) -> SqlResult<Rows> {
         let (text, types, params) = self.dynamic(text, using).await?;
         let line = format!("SQL statement \"{text}\"");
         self.note_place(Some(line.as_str().into()));
@@ -79,7 +79,7 @@ impl Interpreter<'_> {
         &mut self,
         text: &str,
         types: &[types::Oid],
-    ) -> Result<(Parsed, Arc<Planned>), SqlError> {
+    ) -> SqlResult<(Parsed, Arc<Planned>)> {
         let mut parsed = grammar::parse(text)?;
         let (Some(parsed), None) = (parsed.pop(), parsed.pop()) else {
             let message = "cannot open multi-query plan as cursor";
@@ -102,7 +102,7 @@ impl Interpreter<'_> {
         &mut self,
         planned: &Arc<Planned>,
         params: Vec<Datum>,
-    ) -> Result<Rows, SqlError> {
+    ) -> SqlResult<Rows> {
         let columns = columns_of(planned).unwrap_or_default();
 
         // Writes and locks have to happen now, not when the code asks for the rows.
@@ -136,10 +136,7 @@ impl Interpreter<'_> {
         InCode { shared: self.shared, transaction: self.transaction }
     }
 
-    pub(super) async fn next_of(
-        &mut self,
-        rows: &mut Rows,
-    ) -> Result<Option<Vec<Datum>>, SqlError> {
+    pub(super) async fn next_of(&mut self, rows: &mut Rows) -> SqlResult<Option<Vec<Datum>>> {
         // A piece of the result can be empty though more rows follow.
         while rows.waiting.is_empty()
             && let Some(reading) = rows.reading.take()
@@ -159,7 +156,7 @@ impl Interpreter<'_> {
     }
 
     /// The rows of a cursor's query, with their keys if it can tell them.
-    pub(super) async fn start_cursor(&mut self, sql: &Sql) -> Result<Rows, SqlError> {
+    pub(super) async fn start_cursor(&mut self, sql: &Sql) -> SqlResult<Rows> {
         match self.with_keys(sql) {
             Some((prepared, planned, params, current)) => {
                 self.note_place(prepared.context.clone());

@@ -21,7 +21,7 @@ use sqlparser::ast::Statement;
 use std::sync::Arc;
 use std::time::Duration;
 use txn::Isolation;
-use types::{Datum, Oid, SqlError, SqlType};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType};
 
 /// How often a statement is run again after a conflict.
 const ATTEMPTS_MAX: u32 = 100;
@@ -45,7 +45,7 @@ pub(super) struct Answer {
 
 impl Interpreter<'_> {
     /// Runs a statement of the code. `limit`: of a query only so many rows are wanted.
-    pub(super) async fn run_sql(&mut self, sql: &Sql, limit: usize) -> Result<Answer, SqlError> {
+    pub(super) async fn run_sql(&mut self, sql: &Sql, limit: usize) -> SqlResult<Answer> {
         match &*sql.parsed {
             Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => {
                 let (prepared, params, planned) = self.prepared(sql)?;
@@ -79,7 +79,7 @@ impl Interpreter<'_> {
         planned: &Arc<Planned>,
         params: Vec<Datum>,
         limit: usize,
-    ) -> Result<Answer, SqlError> {
+    ) -> SqlResult<Answer> {
         self.note_place(prepared.context.clone());
         let answer = Box::pin(self.run_plan(planned, params.into(), limit)).await;
         answer.map_err(|error| in_prepared(error, prepared))
@@ -92,7 +92,7 @@ impl Interpreter<'_> {
         planned: &Arc<Planned>,
         params: Arc<[Datum]>,
         limit: usize,
-    ) -> Result<Answer, SqlError> {
+    ) -> SqlResult<Answer> {
         // Only writes and locks conflict with rows that others have changed.
         let may_conflict = planned.is_write() || planned.has_locks();
         let is_repeatable =
@@ -142,7 +142,7 @@ impl Interpreter<'_> {
         planned: &Arc<Planned>,
         params: Arc<[Datum]>,
         limit: usize,
-    ) -> Result<Answer, SqlError> {
+    ) -> SqlResult<Answer> {
         // A loop over short statements has to end when the client cancels it.
         self.check_interrupted()?;
         let mut run = planned.start(params, self.settings.clone())?;
@@ -172,7 +172,7 @@ impl Interpreter<'_> {
         text: &str,
         types: &[Oid],
         params: &Arc<[Datum]>,
-    ) -> Result<Answer, SqlError> {
+    ) -> SqlResult<Answer> {
         self.check_interrupted()?;
         self.transaction.txn.next_in_function(self.is_fresh);
         let code = Code { language: Language::PlPgSql, is_volatile: self.is_fresh };
@@ -198,7 +198,7 @@ impl Interpreter<'_> {
     }
 
     /// Fails once the statement should end.
-    pub(super) fn check_interrupted(&self) -> Result<(), SqlError> {
+    pub(super) fn check_interrupted(&self) -> SqlResult<()> {
         let clock = self.shared.engine.clock();
         self.shared.cancel.interrupted(&**clock).map_or(Ok(()), Err)
     }

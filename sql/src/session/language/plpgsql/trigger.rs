@@ -9,7 +9,7 @@ use catalog::{Function, TriggerTiming};
 use query::bind::{CatalogView, HostFunction};
 use query::exec::{Firing, TriggerEvent};
 use std::sync::Arc;
-use types::{Array, Datum, Record, SqlError, SqlType, oid, sqlstate};
+use types::{Array, Datum, Record, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Places of the variables: `found` comes first.
 const NEW: usize = 1;
@@ -21,7 +21,7 @@ pub(crate) async fn run_trigger(
     transaction: &mut Transaction,
     function: &Arc<Function>,
     firing: &Firing<'_>,
-) -> Result<Option<Arc<Record>>, SqlError> {
+) -> SqlResult<Option<Arc<Record>>> {
     let view = current_view(shared, transaction);
     let called = HostFunction::new("", &function.name, &[], SqlType::new(oid::TRIGGER));
     let program = shared.engine.programs().of(&view, &called, function, firing.relation);
@@ -107,7 +107,7 @@ pub(crate) async fn run_event(
     function: &Arc<Function>,
     event: &str,
     tag: &str,
-) -> Result<(), SqlError> {
+) -> SqlResult<()> {
     let view = current_view(shared, transaction);
     let called = HostFunction::new("", &function.name, &[], SqlType::new(oid::EVENT_TRIGGER));
     let program = shared.engine.programs().of(&view, &called, function, 0);
@@ -161,7 +161,7 @@ fn variables(firing: &Firing<'_>) -> [Datum; 10] {
 }
 
 /// A row that a trigger returns has the columns of its table.
-fn check(record: &Record, wanted: &Arc<types::RowType>) -> Result<(), SqlError> {
+fn check(record: &Record, wanted: &Arc<types::RowType>) -> SqlResult<()> {
     let found = &record.row_type;
 
     // Only the types count: the fields may have other names.

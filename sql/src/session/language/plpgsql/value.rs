@@ -11,11 +11,11 @@ use grammar::Parsed;
 use grammar::plpgsql::{Conflict, Sql, SqlKind};
 use query::exec::{is_calculated, is_simple, simple_row};
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlType, cast, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, cast, sqlstate};
 
 impl Interpreter<'_> {
     /// The value of an expression, and its type.
-    pub(super) async fn value(&mut self, sql: &Sql) -> Result<(Datum, SqlType), SqlError> {
+    pub(super) async fn value(&mut self, sql: &Sql) -> SqlResult<(Datum, SqlType)> {
         let (prepared, params, planned) = self.prepared(sql)?;
         self.value_of(&prepared, params, &planned, &sql.text).await
     }
@@ -27,7 +27,7 @@ impl Interpreter<'_> {
         params: Vec<Datum>,
         planned: &Arc<Planned>,
         text: &str,
-    ) -> Result<(Datum, SqlType), SqlError> {
+    ) -> SqlResult<(Datum, SqlType)> {
         let ty = match planned.fields.as_deref() {
             Some([field]) => field.ty,
             fields => {
@@ -58,13 +58,13 @@ impl Interpreter<'_> {
     }
 
     /// The value as another type; NULL stays.
-    pub(super) async fn value_as(&mut self, sql: &Sql, to: SqlType) -> Result<Datum, SqlError> {
+    pub(super) async fn value_as(&mut self, sql: &Sql, to: SqlType) -> SqlResult<Datum> {
         let (value, from) = self.value(sql).await?;
         converted(value, from, to, &self.settings)
     }
 
     /// The value as text; `None` for NULL.
-    pub(super) async fn text(&mut self, sql: &Sql) -> Result<Option<String>, SqlError> {
+    pub(super) async fn text(&mut self, sql: &Sql) -> SqlResult<Option<String>> {
         let (value, ty) = self.value(sql).await?;
         if matches!(value, Datum::Null) {
             return Ok(None);
@@ -77,7 +77,7 @@ impl Interpreter<'_> {
         }
     }
 
-    pub(super) async fn is_true(&mut self, sql: &Sql) -> Result<bool, SqlError> {
+    pub(super) async fn is_true(&mut self, sql: &Sql) -> SqlResult<bool> {
         Ok(matches!(self.value_as(sql, SqlType::BOOL).await?, Datum::Bool(true)))
     }
 
@@ -85,7 +85,7 @@ impl Interpreter<'_> {
     pub(super) fn prepared(
         &mut self,
         sql: &Sql,
-    ) -> Result<(Arc<Prepared>, Vec<Datum>, Arc<Planned>), SqlError> {
+    ) -> SqlResult<(Arc<Prepared>, Vec<Datum>, Arc<Planned>)> {
         self.prepared_by(sql, |interpreter, view| {
             let Parsed::Statement(statement) = &*sql.parsed else {
                 return Err(SqlError::internal("a statement without a plan"));
@@ -116,8 +116,8 @@ impl Interpreter<'_> {
         plan: impl FnOnce(
             &Self,
             &Arc<crate::session::view::SessionView>,
-        ) -> Result<(Planned, Vec<super::program::Used>), SqlError>,
-    ) -> Result<(Arc<Prepared>, Vec<Datum>, Arc<Planned>), SqlError> {
+        ) -> SqlResult<(Planned, Vec<super::program::Used>)>,
+    ) -> SqlResult<(Arc<Prepared>, Vec<Datum>, Arc<Planned>)> {
         let program = self.program.clone();
         let view = current_view(self.shared, self.transaction);
         let known = program.plans[sql.number].lock().clone();
