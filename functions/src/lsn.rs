@@ -3,7 +3,7 @@
 use super::native::numeric_of;
 use super::{EvalContext, Function, Operator};
 use types::oid::*;
-use types::{Datum, Numeric, Settings, SqlError, SqlResult, SqlType, lsn, sqlstate, text};
+use types::{Datum, Numeric, Settings, SqlError, SqlResult, SqlType, lsn, numeric, sqlstate, text};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -15,57 +15,60 @@ fn position(datum: &Datum) -> SqlResult<i128> {
     }
 }
 
-fn distance(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let bytes = position(&args[0])? - position(&args[1])?;
-    text::parse(SqlType::NUMERIC, &bytes.to_string(), context.settings)
+fn number(bytes: i128) -> SqlResult<Datum> {
+    text::parse(SqlType::NUMERIC, &bytes.to_string(), &Settings::default())
 }
 
-/// A number of bytes, rounded.
-fn bytes_of(value: &Numeric) -> SqlResult<i128> {
-    let rounded = Datum::Numeric(types::numeric::round(value, 0)?.into());
+fn distance(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    number(position(&args[0])? - position(&args[1])?)
+}
+
+/// The position that is nearest to a number.
+fn nearest(value: &Numeric) -> SqlResult<Datum> {
+    if !value.is_finite() {
+        let what = if value.is_nan() { "NaN" } else { "infinity" };
+        return Err(SqlError::not_supported(format!("cannot convert {what} to pg_lsn")));
+    }
+
+    // The number may be below 0 or need more than 64 bits.
+    let rounded = Datum::Numeric(numeric::round(value, 0)?.into());
     let shown = text::to_string(&rounded, SqlType::NUMERIC, &Settings::default());
-    shown.parse().map_err(|_| out_of_range())
+    let bits = shown.parse().map_err(|_| out_of_range())?;
+    Ok(Datum::Int8(lsn::from_bits(bits)))
 }
 
 fn out_of_range() -> SqlError {
     SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "pg_lsn out of range")
 }
 
-fn moved(from: &Datum, by: &Datum, verb: &str, sign: i128) -> SqlResult<Datum> {
+fn moved(from: &Datum, by: &Datum, is_forward: bool) -> SqlResult<Datum> {
     let by = numeric_of(by)?;
-    if matches!(by, Numeric::NaN) {
-        let preposition = if sign > 0 { "to" } else { "from" };
-        let message = format!("cannot {verb} NaN {preposition} pg_lsn");
-        return Err(SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, message));
+    if by.is_nan() {
+        let what = if is_forward { "add NaN to" } else { "subtract NaN from" };
+        return Err(SqlError::not_supported(format!("cannot {what} pg_lsn")));
     }
 
-    // The sum may be below 0 or need more than 64 bits.
-    let moved = position(from)?.checked_add(sign * bytes_of(by)?).ok_or_else(out_of_range)?;
-    let bits = u64::try_from(moved).map_err(|_| out_of_range())?;
-    Ok(Datum::Int8(lsn::from_bits(bits)))
+    // The result is rounded, not the distance: 16 - 1.5 is 15.
+    let from = number(position(from)?)?;
+    let step = if is_forward { numeric::add } else { numeric::sub };
+    nearest(&step(numeric_of(&from)?, by)?)
 }
 
 fn plus(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    moved(&args[0], &args[1], "add", 1)
+    moved(&args[0], &args[1], true)
 }
 
 fn turned_plus(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    moved(&args[1], &args[0], "add", 1)
+    moved(&args[1], &args[0], true)
 }
 
 fn minus(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    moved(&args[0], &args[1], "subtract", -1)
+    moved(&args[0], &args[1], false)
 }
 
 /// `pg_lsn(numeric)`.
 fn from_number(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let number = numeric_of(&args[0])?;
-    if matches!(number, Numeric::NaN) {
-        return Err(SqlError::not_supported("cannot convert NaN to pg_lsn"));
-    }
-    let bits = bytes_of(number).ok().and_then(|bytes| u64::try_from(bytes).ok());
-    let bits = bits.ok_or_else(out_of_range)?;
-    Ok(Datum::Int8(lsn::from_bits(bits)))
+    nearest(numeric_of(&args[0])?)
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

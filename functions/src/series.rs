@@ -37,16 +37,13 @@ fn numerics(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
         if value.is_finite() {
             return Ok(());
         }
-        Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            format!("{what} value cannot be {problem}"),
-        ))
+        Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, format!("{what} cannot be {problem}")))
     };
 
     let (first, last) = (numeric_of(&args[0])?.clone(), numeric_of(&args[1])?.clone());
     let step = args.get(2).map_or(Ok(Numeric::from(1)), |step| numeric_of(step).cloned())?;
-    refuse(&first, "start")?;
-    refuse(&last, "stop")?;
+    refuse(&first, "start value")?;
+    refuse(&last, "stop value")?;
     refuse(&step, "step size")?;
     if step.is_zero() {
         return Err(zero_step());

@@ -6,10 +6,11 @@
 
 use crate::postgres::{Recorded, Value, recorded};
 use crate::{Eval, EvalContext};
+use std::cmp::Ordering;
 use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::LazyLock;
-use types::{Datum, Oid, SqlResult, binary, compare, text};
+use types::{Datum, Oid, SqlResult, binary, compare, oid, text};
 
 fn output(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     let ty = context.arg_type(0, &args[0]);
@@ -33,13 +34,21 @@ fn compare_values(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum>
 }
 
 fn larger(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    let order = compare::cmp_as(context.arg_type(0, &args[0]).oid, &args[0], &args[1]);
-    Ok(args[usize::from(order.is_le())].clone())
+    Ok(extreme(args, context, Ordering::Greater))
 }
 
 fn smaller(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    let order = compare::cmp_as(context.arg_type(0, &args[0]).oid, &args[0], &args[1]);
-    Ok(args[usize::from(order.is_gt())].clone())
+    Ok(extreme(args, context, Ordering::Less))
+}
+
+/// The value that lies further in a direction.
+fn extreme(args: &[Datum], context: &EvalContext<'_>, direction: Ordering) -> Datum {
+    let type_oid = context.arg_type(0, &args[0]).oid;
+    let order = compare::cmp_as(type_oid, &args[0], &args[1]);
+
+    // Of equal values the second counts, but for `bpchar` the first: as in `min` and `max`.
+    let is_first = order == direction || order.is_eq() && type_oid == oid::BPCHAR;
+    args[usize::from(!is_first)].clone()
 }
 
 /// The code of the functions that play such a part, by their OIDs.

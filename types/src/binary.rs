@@ -5,7 +5,7 @@ use crate::extension::hstore;
 use crate::oid::{self, Oid};
 use crate::{
     Datum, Settings, Shape, SqlError, SqlResult, SqlType, array, bits, datetime, enums, geometry,
-    inet, json, jsonb, jsonpath, lsn, macaddr, numeric, range, record, sqlstate, string,
+    inet, json, jsonb, jsonpath, lsn, macaddr, numeric, range, record, snapshot, sqlstate, string,
     textsearch, typmod,
 };
 use bytes::Bytes;
@@ -64,6 +64,7 @@ fn decode_plain(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
 fn decode_special(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
     Ok(match ty.oid {
         oid::PG_LSN => Datum::Int8(lsn::from_bits(u64::from_be_bytes(fixed(input)?))),
+        oid::PG_SNAPSHOT | oid::TXID_SNAPSHOT => Datum::Text(snapshot::decode(input)?.into()),
         oid::HSTORE => Datum::Bytea(hstore::decode(input)?.into()),
         // The layout's own version comes first.
         oid::LTREE | oid::LQUERY | oid::LTXTQUERY => match input.split_first() {
@@ -184,6 +185,7 @@ fn encode_text(value: &str, type_oid: Oid, out: &mut Vec<u8>) {
             out.extend_from_slice(value.as_bytes());
         }
         oid::BIT | oid::VARBIT => bits::encode(value, out),
+        oid::PG_SNAPSHOT | oid::TXID_SNAPSHOT => snapshot::encode(value, out),
         _ => out.extend_from_slice(value.as_bytes()),
     }
 }

@@ -68,6 +68,28 @@ pub(crate) fn parse(input: &str) -> SqlResult<String> {
         .ok_or_else(|| SqlError::invalid_text("pg_snapshot", input))
 }
 
+/// The binary form: the number of running transactions, the two bounds, and then those transactions.
+pub(crate) fn encode(stored: &str, out: &mut Vec<u8>) {
+    let Some(Snapshot { lowest, next, running }) = Snapshot::parse(stored) else { return };
+    out.extend((running.len() as u32).to_be_bytes());
+    out.extend([lowest, next].iter().chain(&running).flat_map(|id| id.to_be_bytes()));
+}
+
+/// Reads the binary form, and returns the text that is stored.
+pub(crate) fn decode(input: &[u8]) -> SqlResult<String> {
+    let invalid = || SqlError::bad_binary("invalid external pg_snapshot data");
+    let (count, ids) = input.split_first_chunk().ok_or_else(invalid)?;
+    let ([lowest, next, running @ ..], []) = ids.as_chunks() else { return Err(invalid()) };
+    if running.len() != u32::from_be_bytes(*count) as usize {
+        return Err(invalid());
+    }
+
+    // The text form has the same rules for the order of the numbers.
+    let running = running.iter().copied().map(u64::from_be_bytes).collect();
+    let (lowest, next) = (u64::from_be_bytes(*lowest), u64::from_be_bytes(*next));
+    parse(&Snapshot { lowest, next, running }.to_string()).map_err(|_| invalid())
+}
+
 /// A transaction id as C's `strtoull` reads it: decimal, octal or hexadecimal, up to the first
 /// character that does not fit. PostgreSQL takes whatever that gives.
 pub(crate) fn parse_id(input: &str) -> u64 {

@@ -142,13 +142,13 @@ impl SubArrays {
 
         let array = array_of(value)?;
 
-        // An empty array has no dimensions, so the shape of the result would be unknown.
-        if array.values.is_empty() {
-            return Err(problem("cannot accumulate empty arrays"));
-        }
         // The result has one more dimension, so all arrays must have the same shape.
         if self.parts.first().is_some_and(|first| first.dimensions != array.dimensions) {
             return Err(problem("cannot accumulate arrays of different dimensionality"));
+        }
+        // An empty array has no dimensions, so the shape of the result would be unknown.
+        if array.values.is_empty() {
+            return Err(problem("cannot accumulate empty arrays"));
         }
 
         self.bytes += array.values.iter().map(weight).sum::<usize>();

@@ -18,11 +18,11 @@ impl AggState for Count {
     }
 
     fn update_all(&mut self, args: &[Arc<Vector>], rows: Range<usize>) -> SqlResult<bool> {
-        // `count(*)` has no argument, and most columns have no NULL.
-        self.0 += match args.first().map(|arg| &**arg) {
-            None => rows.len(),
-            Some(arg) if arg.is_never_null() => rows.len(),
-            Some(arg) => rows.filter(|at| !arg.is_null(*at)).count(),
+        // `count(*)` has no argument, and most columns have no NULL. `regr_count` has two arguments.
+        let is_complete = |at: &usize| args.iter().all(|arg| !arg.is_null(*at));
+        self.0 += match args.iter().all(|arg| arg.is_never_null()) {
+            true => rows.len(),
+            false => rows.filter(is_complete).count(),
         } as i64;
         Ok(true)
     }

@@ -9,6 +9,9 @@ use types::{Array, ArrayDimension, Datum, SqlError, SqlResult, sqlstate};
 
 /// `array_fill(value, lengths [, lower bounds])`.
 fn array_fill(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    if args[1..].iter().any(|arg| matches!(arg, Datum::Null)) {
+        return Err(null("dimension array or low bound array cannot be null"));
+    }
     let lengths = plain_numbers(&args[1])?;
 
     // Without lower bounds all subscripts begin at 1.
@@ -46,10 +49,6 @@ fn array_fill(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// The lengths or the lower bounds that `array_fill` gets.
 fn plain_numbers(datum: &Datum) -> SqlResult<Vec<i32>> {
-    let null = |message: &str| SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message);
-    if matches!(datum, Datum::Null) {
-        return Err(null("dimension array or low bound array cannot be null"));
-    }
     let array = array_of(datum)?;
 
     // The lengths are a plain list: `'{2,3}'`.
@@ -61,6 +60,10 @@ fn plain_numbers(datum: &Datum) -> SqlResult<Vec<i32>> {
         return Err(null("dimension values cannot be null"));
     }
     array.values.iter().map(int4_of).collect::<SqlResult<Vec<i32>>>()
+}
+
+fn null(message: &str) -> SqlError {
+    SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message)
 }
 
 /// How many values an array of these lengths has.

@@ -26,7 +26,9 @@ fn array_position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let array = one_dimensional(array, NO_SEARCH)?;
 
     // Places are subscripts, and these need not begin at 1.
-    let lower = array.dimensions.first().map_or(1, |d| d.lower_bound);
+    let Some(lower) = array.dimensions.first().map(|d| d.lower_bound) else {
+        return Ok(Datum::Null);
+    };
     let start = match args.get(2) {
         None => lower,
         Some(Datum::Null) => {

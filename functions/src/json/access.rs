@@ -57,6 +57,17 @@ impl<'a> Part<'a> {
         })
     }
 
+    /// The parts that one name of a path leads to. An object of `json` can have a key several times.
+    fn all_named(&self, name: &str) -> SqlResult<Vec<Part<'a>>> {
+        match self {
+            Part::Text(text) if !raw::is_array(text) => {
+                let members = raw::members(text)?.into_iter().filter(|(key, _)| key == name);
+                Ok(members.map(|(_, piece)| Part::Text(piece)).collect())
+            }
+            _ => Ok(self.step(Step::Either(name))?.into_iter().collect()),
+        }
+    }
+
     /// As json or jsonb.
     fn document(&self) -> Datum {
         match self {
@@ -121,16 +132,17 @@ fn finish(part: Option<Part<'_>>, as_text: bool) -> SqlResult<Datum> {
 }
 
 fn follow(document: &Datum, path: &[Option<&str>], as_text: bool) -> SqlResult<Datum> {
-    let mut part = Part::of(document)?;
+    let mut parts = vec![Part::of(document)?];
     for name in path {
         // A NULL in the path leads nowhere.
         let Some(name) = name else { return Ok(Datum::Null) };
-        match part.step(Step::Either(name))? {
-            Some(next) => part = next,
-            None => return Ok(Datum::Null),
+        for part in std::mem::take(&mut parts) {
+            parts.extend(part.all_named(name)?);
         }
     }
-    finish(Some(part), as_text)
+
+    // With repeated keys the path can lead to several places. The last one counts.
+    finish(parts.pop(), as_text)
 }
 
 fn get(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

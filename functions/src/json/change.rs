@@ -161,6 +161,7 @@ fn apply(
     change: Change<'_>,
     scalar_message: &str,
 ) -> SqlResult<Datum> {
+    check_names(path)?;
     let value = jsonb_of(document)?;
     if !matches!(value, Jsonb::Array(_) | Jsonb::Object(_)) {
         return Err(problem(scalar_message));
@@ -172,7 +173,6 @@ fn apply(
         Jsonb::Object(pairs) => pairs.is_empty(),
         _ => false,
     };
-    check_names(path)?;
     let only_changes = matches!(change, Change::Delete | Change::Set(_, false));
     let path = path_of(path)?;
 

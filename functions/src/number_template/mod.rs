@@ -7,7 +7,7 @@ mod special;
 use super::native::{Native, integer_of, numeric_of, text as text_result, text_of};
 use super::{EvalContext, Function};
 use print::print;
-use special::{roman, scientific};
+use special::{roman, scientific, scientific_float};
 use std::cell::RefCell;
 use std::rc::Rc;
 use types::oid::*;
@@ -149,12 +149,15 @@ fn float_to_char(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     };
 
     let mut template = (*Template::of(pattern)?).clone();
+    if template.exponent {
+        return text_result(scientific_float(value, &template));
+    }
     let exact = as_precise(value, digits, &mut template)?;
 
     // Unlike other numbers, floats without a Roman form never are an error. Zero has none either.
     let source = if template.roman && (!value.is_finite() || value.abs() >= 4000.0) {
         Numeric::from(0)
-    } else if template.exponent || template.roman || template.shift > 0 {
+    } else if template.roman || template.shift > 0 {
         numeric::parse(&format!("{value:e}")).unwrap_or(exact)
     } else {
         exact

@@ -88,6 +88,19 @@ pub(super) fn scientific(value: &Numeric, template: &Template) -> String {
     format!("{sign}{mantissa}e{direction}{:02}", exponent.abs())
 }
 
+/// The same for floats, which are rounded as C's `printf` does it: 9.999 becomes `1.00e+01`.
+pub(super) fn scientific_float(value: f64, template: &Template) -> String {
+    let shown = format!("{:.*e}", template.after, value.abs());
+
+    // NaN and the infinities have no exponent, and all look the same.
+    let Some((mantissa, exponent)) = shown.split_once('e') else {
+        return scientific(&Numeric::NaN, template);
+    };
+    let sign = if value.is_sign_negative() { '-' } else { ' ' };
+    let direction = if exponent.starts_with('-') { '-' } else { '+' };
+    format!("{sign}{mantissa}e{direction}{:0>2}", exponent.trim_start_matches('-'))
+}
+
 fn rounded(digits: &str, places: usize) -> String {
     // Only the digits that are shown and the one behind them matter. A mantissa that rounds up to 10
     // stays so, as PostgreSQL prints it.

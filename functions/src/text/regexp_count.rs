@@ -36,15 +36,16 @@ fn like(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn substr(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let start = positive("start", args.get(2).map_or(Ok(1), int4_of)?)?;
     let occurrence = positive("n", args.get(3).map_or(Ok(1), int4_of)?)?;
-    let flags = flags_at(args, 4)?;
-    if flags.global {
-        return Err(no_global("regexp_substr"));
-    }
 
     // 0 is the whole match, 1 the first group.
     let part = args.get(5).map_or(Ok(0), int4_of)?;
     if part < 0 {
         return Err(parameter_problem("subexpr", part));
+    }
+
+    let flags = flags_at(args, 4)?;
+    if flags.global {
+        return Err(no_global("regexp_substr"));
     }
 
     let regex = compile(text_of(&args[1])?, flags)?;
@@ -67,14 +68,14 @@ fn position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         return Err(parameter_problem("endoption", end));
     }
 
-    let flags = flags_at(args, 5)?;
-    if flags.global {
-        return Err(no_global("regexp_instr"));
-    }
-
     let part = args.get(6).map_or(Ok(0), int4_of)?;
     if part < 0 {
         return Err(parameter_problem("subexpr", part));
+    }
+
+    let flags = flags_at(args, 5)?;
+    if flags.global {
+        return Err(no_global("regexp_instr"));
     }
 
     let regex = compile(text_of(&args[1])?, flags)?;

@@ -87,8 +87,10 @@ impl Range {
         else {
             return if self.is_empty() { other.clone() } else { self.clone() };
         };
-        let low = if cmp_lower(low, other_low).is_le() { low } else { other_low };
-        let high = if cmp_upper(high, other_high).is_ge() { high } else { other_high };
+
+        // Equal bounds can look different, like `1.0` and `1.00`. PostgreSQL takes the second one.
+        let low = if cmp_lower(low, other_low).is_lt() { low } else { other_low };
+        let high = if cmp_upper(high, other_high).is_gt() { high } else { other_high };
         Range { type_oid: self.type_oid, bounds: Some((low.clone(), high.clone())) }
     }
 
