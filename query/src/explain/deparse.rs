@@ -97,26 +97,33 @@ fn joined(parts: &[Expr], word: &str, names: &Names<'_>) -> String {
     format!("({})", texts.join(word))
 }
 
+/// Conditions that all have to hold, from their texts.
+pub(super) fn conjunction(texts: &[String]) -> String {
+    match texts {
+        [one] => one.clone(),
+        many => format!("({})", many.join(" AND ")),
+    }
+}
+
 fn list(args: &[Expr], names: &Names<'_>) -> String {
     args.iter().map(|a| show(a, names)).collect::<Vec<_>>().join(", ")
 }
 
 /// PostgreSQL shows a list of constants as one array literal.
 fn array_of(items: &[Expr], names: &Names<'_>) -> String {
-    let plain: Option<Vec<String>> = items
-        .iter()
-        .map(|i| match &i.kind {
-            ExprKind::Const(Datum::Text(t)) => Some(t.to_string()),
-            ExprKind::Const(value) => {
-                Some(types::text::to_string(value, i.ty, &Settings::default()))
-            }
-            _ => None,
-        })
-        .collect();
+    let plain: Option<Vec<String>> = items.iter().map(element_text).collect();
     match (plain, items.first()) {
         (Some(texts), Some(first)) => format!("'{{{}}}'::{}[]", texts.join(","), first.ty),
         _ => format!("ARRAY[{}]", list(items, names)),
     }
+}
+
+/// A constant as it stands in an array literal.
+fn element_text(item: &Expr) -> Option<String> {
+    Some(match item.as_const()? {
+        Datum::Text(text) => text.to_string(),
+        value => types::text::to_string(value, item.ty, &Settings::default()),
+    })
 }
 
 fn constant(value: &Datum, expr: &Expr) -> String {

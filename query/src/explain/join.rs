@@ -1,7 +1,8 @@
 //! Joins as EXPLAIN shows them.
 
+use super::deparse::conjunction;
 use super::node::{Maker, PlanNode};
-use crate::plan::expr::ColId;
+use crate::plan::expr::{ColId, Expr};
 use crate::plan::physical::*;
 use crate::plan::rel::JoinKind;
 
@@ -10,21 +11,16 @@ impl Maker<'_> {
     pub(super) fn lookup_join(&self, node: &Node, join: &LookupJoin) -> PlanNode {
         let mut out = self.over(node, join_name("Nested Loop", join.kind), &[&join.left]);
         out.inputs.push(self.lookup_side(join));
-        if let Some(residual) = &join.residual {
-            let columns = self.both(&join.left, &join.right);
-            out.details.push(("Join Filter", self.show(residual, &columns)));
-        }
+        let columns = self.both(&join.left, &join.right);
+        out.details.extend(self.join_filter(join.residual.as_ref(), &columns));
         out
     }
 
     pub(super) fn nested_loop(&self, node: &Node, join: &NestedLoop) -> PlanNode {
         let mut out =
             self.over(node, join_name("Nested Loop", join.kind), &[&join.left, &join.right]);
-        if let Some(on) = &join.on {
-            let columns: Vec<ColId> =
-                join.left.columns.iter().chain(&join.right.columns).copied().collect();
-            out.details.push(("Join Filter", self.show(on, &columns)));
-        }
+        let columns = pair_columns(&join.left, &join.right);
+        out.details.extend(self.join_filter(join.on.as_ref(), &columns));
         out
     }
 
@@ -35,27 +31,9 @@ impl Maker<'_> {
         if join.kind == JoinKind::Inner {
             out.name = "Hash Join".to_owned();
         }
-        let pairs: Vec<String> = join
-            .left_keys
-            .iter()
-            .zip(&join.right_keys)
-            .map(|(a, b)| {
-                let a = self.show(a, &join.left.columns);
-                format!("({a} = {})", self.show(b, &join.right.columns))
-            })
-            .collect();
-
-        let text = match pairs.as_slice() {
-            [one] => one.clone(),
-            many => format!("({})", many.join(" AND ")),
-        };
-        out.details.push(("Hash Cond", text));
-
-        if let Some(residual) = &join.residual {
-            let columns: Vec<ColId> =
-                join.left.columns.iter().chain(&join.right.columns).copied().collect();
-            out.details.push(("Join Filter", self.show(residual, &columns)));
-        }
+        out.details.push(("Hash Cond", self.hash_condition(join)));
+        let columns = pair_columns(&join.left, &join.right);
+        out.details.extend(self.join_filter(join.residual.as_ref(), &columns));
 
         // PostgreSQL shows the hash table as a node of its own.
         let mut hash = self.over(&join.right, "Hash", &[&join.right]);
@@ -64,10 +42,29 @@ impl Maker<'_> {
         out
     }
 
+    /// The equalities of the keys.
+    fn hash_condition(&self, join: &HashJoin) -> String {
+        let left = self.show_each(&join.left_keys, &join.left.columns);
+        let right = self.show_each(&join.right_keys, &join.right.columns);
+        let pairs: Vec<String> =
+            left.iter().zip(&right).map(|(a, b)| format!("({a} = {b})")).collect();
+        conjunction(&pairs)
+    }
+
+    /// The line for a condition on pairs of rows, if there is one.
+    fn join_filter(&self, on: Option<&Expr>, columns: &[ColId]) -> Option<(&'static str, String)> {
+        on.map(|on| ("Join Filter", self.show(on, columns)))
+    }
+
     fn both(&self, left: &Node, right: &Scan) -> Vec<ColId> {
         let emitted = right.emit.iter().filter_map(|s| right.columns.get(*s)).map(|c| c.column);
         left.columns.iter().copied().chain(emitted).collect()
     }
+}
+
+/// The columns that a condition on pairs of rows sees.
+fn pair_columns(left: &Node, right: &Node) -> Vec<ColId> {
+    left.columns.iter().chain(&right.columns).copied().collect()
 }
 
 fn join_name(base: &str, kind: JoinKind) -> String {

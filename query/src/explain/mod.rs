@@ -51,14 +51,15 @@ pub async fn run(execution: &mut Execution, txn: &mut dyn Kv) -> ExecResult<Batc
 
 /// `r1 (n1), r2 (n3)`.
 fn shown_ranges(ranges: &[(RangeId, NodeId)]) -> String {
-    let texts: Vec<String> = ranges
-        .iter()
-        .map(|(range, node)| match node.0 {
-            0 => range.to_string(),
-            _ => format!("{range} ({node})"),
-        })
-        .collect();
-    texts.join(", ")
+    ranges.iter().map(|(range, node)| shown_range(*range, *node)).collect::<Vec<_>>().join(", ")
+}
+
+/// A range, with its node if that is known.
+fn shown_range(range: RangeId, node: NodeId) -> String {
+    match node.0 {
+        0 => range.to_string(),
+        _ => format!("{range} ({node})"),
+    }
 }
 
 /// PostgreSQL's words for how rows were sorted: the method, where they were, and their kilobytes.

@@ -1,12 +1,14 @@
 //! A plan as EXPLAIN sees it: names, details, numbers, inputs.
 
 use super::deparse::{Names, show};
+use super::scan::bare;
 use crate::exec::{Host, NodeStats, State};
 use crate::plan::Plan;
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::physical::*;
 use crate::plan::rel::SetOpKind;
 use base::{NodeId, RangeId, Span};
+use types::SqlType;
 
 /// An operator.
 pub(super) struct PlanNode {
@@ -86,20 +88,17 @@ impl Maker<'_> {
         show(expr, &Names { slots, column: &|id| self.column(id) })
     }
 
+    pub(super) fn show_each(&self, exprs: &[Expr], columns: &[ColId]) -> Vec<String> {
+        exprs.iter().map(|expr| self.show(expr, columns)).collect()
+    }
+
+    /// What ANALYZE has counted for the operator with this number.
+    pub(super) fn stats(&self, id: usize) -> Option<NodeStats> {
+        self.state.stats.as_ref()?.get(id).copied()
+    }
+
     pub(super) fn plain(&self, node: &Node, name: impl Into<String>) -> PlanNode {
-        PlanNode {
-            name: name.into(),
-            properties: Vec::new(),
-            suffix: String::new(),
-            details: Vec::new(),
-            rows: node.rows,
-            width: width(node),
-            stats: self.state.stats.as_ref().and_then(|s| s.get(node.id)).copied(),
-            label: None,
-            inputs: Vec::new(),
-            spans: None,
-            ranges: Vec::new(),
-        }
+        PlanNode { rows: node.rows, width: width(node), stats: self.stats(node.id), ..bare(name) }
     }
 
     /// A node that reads rows of what has this name.
@@ -225,11 +224,13 @@ fn set_op_name(kind: SetOpKind, all: bool) -> &'static str {
 
 /// Average bytes of a row, by the types' sizes.
 fn width(node: &Node) -> usize {
-    node.types
-        .iter()
-        .map(|t| match types::type_by_oid(t.oid).map(|i| i.len) {
-            Some(len) if len > 0 => len as usize,
-            _ => 32,
-        })
-        .sum()
+    node.types.iter().copied().map(type_width).sum()
+}
+
+/// The size of a type, or a guess if its values differ in length.
+fn type_width(ty: SqlType) -> usize {
+    match types::type_by_oid(ty.oid).map(|info| info.len) {
+        Some(len) if len > 0 => len as usize,
+        _ => 32,
+    }
 }

@@ -7,7 +7,7 @@ use crate::plan::physical::*;
 
 impl Maker<'_> {
     pub(super) fn aggregate(&self, node: &Node, aggregate: &AggregateNode) -> PlanNode {
-        let strategy = if aggregate.groups.is_empty() { "Aggregate" } else { "HashAggregate" };
+        let strategy = strategy(&aggregate.groups);
         let name =
             if aggregate.merges { format!("Finalize {strategy}") } else { strategy.to_owned() };
         let mut out = self.over(node, name, &[&aggregate.input]);
@@ -37,7 +37,7 @@ impl Maker<'_> {
         groups: &[Expr],
         columns: &[ColId],
     ) -> Option<(&'static str, String)> {
-        let shown: Vec<String> = groups.iter().map(|group| self.show(group, columns)).collect();
+        let shown = self.show_each(groups, columns);
         (!shown.is_empty()).then(|| ("Group Key", shown.join(", ")))
     }
 
@@ -72,6 +72,11 @@ impl Maker<'_> {
         };
         keys.iter().map(shown).collect::<Vec<_>>().join(", ")
     }
+}
+
+/// PostgreSQL's name for an aggregation with these groups.
+pub(super) fn strategy(groups: &[Expr]) -> &'static str {
+    if groups.is_empty() { "Aggregate" } else { "HashAggregate" }
 }
 
 pub(super) fn direction(desc: bool, nulls_first: bool) -> &'static str {

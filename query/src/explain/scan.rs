@@ -1,7 +1,8 @@
 //! Scans as EXPLAIN sees them, and what shards do with the rows.
 
+use super::deparse::conjunction;
 use super::node::{Maker, PlanNode};
-use super::order::direction;
+use super::order::{direction, strategy};
 use crate::exec::{KeySet, key_set};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::physical::*;
@@ -20,8 +21,7 @@ impl Maker<'_> {
         };
 
         if let Some(partial) = &scan.partial {
-            let strategy = if partial.groups.is_empty() { "Aggregate" } else { "HashAggregate" };
-            out = over(format!("Partial {strategy}"), out);
+            out = over(format!("Partial {}", strategy(&partial.groups)), out);
             out.details.extend(self.group_key(&partial.groups, &slots(scan)));
         } else if let Some(top) = &scan.top {
             let columns = slots(scan);
@@ -55,20 +55,14 @@ impl Maker<'_> {
             Ok(KeySet::Points(keys)) => keys.into_iter().map(Span::point).collect(),
             Ok(KeySet::Spans(spans)) => spans,
             // Parameters of a correlated subquery are not known here.
-            Err(_) => vec![base::layout::index_span(scan.table.storage_id, scan.index)],
+            Err(_) => whole_index(scan, scan.index),
         });
         out
     }
 
     fn scan_details(&self, scan: &Scan, out: &mut PlanNode) {
         let columns = slots(scan);
-        let joined = |parts: &[Expr]| {
-            let texts: Vec<String> = parts.iter().map(|p| self.show(p, &columns)).collect();
-            match texts.as_slice() {
-                [one] => one.clone(),
-                many => format!("({})", many.join(" AND ")),
-            }
-        };
+        let joined = |parts: &[Expr]| conjunction(&self.show_each(parts, &columns));
 
         // A GIN index may find too many rows, so the conditions are checked again.
         if let Some(search) = &scan.search {
@@ -123,17 +117,14 @@ impl Maker<'_> {
         }
 
         let shown: Vec<String> = conditions.iter().map(|part| self.show(part, &[])).collect();
-        let condition = match shown.as_slice() {
-            [one] => one.clone(),
-            many => format!("({})", many.join(" AND ")),
-        };
+        let condition = conjunction(&shown);
         let node = |id: &u16| {
             let index = scan.table.index(*id).map_or("", |index| &index.name);
             let mut out = bare("Bitmap Index Scan");
             out.properties.push(("Index Name", index.to_owned()));
             out.suffix = format!(" on {index}");
             out.details.push(("Index Cond", condition.clone()));
-            out.spans = Some(vec![base::layout::index_span(scan.table.storage_id, *id)]);
+            out.spans = Some(whole_index(scan, *id));
             out
         };
         joined("BitmapAnd", indexes.iter().map(node).collect())
@@ -142,18 +133,12 @@ impl Maker<'_> {
     pub(super) fn lookup_side(&self, join: &LookupJoin) -> PlanNode {
         let scan = &join.right;
         let mut out = PlanNode {
-            name: scan_name(scan).to_owned(),
-            properties: Vec::new(),
             suffix: scan_suffix(scan),
-            details: Vec::new(),
-            rows: 1.0,
             width: join.right_types.len() * 8,
-            stats: self.state.stats.as_ref().and_then(|s| s.get(join.right_id)).copied(),
-            label: None,
-            inputs: Vec::new(),
+            stats: self.stats(join.right_id),
             // The keys come from the left rows, so any part of the index may be read.
-            spans: Some(vec![base::layout::index_span(scan.table.storage_id, scan.index)]),
-            ranges: Vec::new(),
+            spans: Some(whole_index(scan, scan.index)),
+            ..bare(scan_name(scan))
         };
         self.scan_details(scan, &mut out);
         out
@@ -171,9 +156,9 @@ fn joined(name: &str, mut nodes: Vec<PlanNode>) -> PlanNode {
 }
 
 /// A node that stands for no operator of its own.
-fn bare(name: &str) -> PlanNode {
+pub(super) fn bare(name: impl Into<String>) -> PlanNode {
     PlanNode {
-        name: name.to_owned(),
+        name: name.into(),
         properties: Vec::new(),
         suffix: String::new(),
         details: Vec::new(),
@@ -185,6 +170,11 @@ fn bare(name: &str) -> PlanNode {
         spans: None,
         ranges: Vec::new(),
     }
+}
+
+/// The spans of a scan that may read any part of an index.
+fn whole_index(scan: &Scan, index: u16) -> Vec<Span> {
+    vec![base::layout::index_span(scan.table.storage_id, index)]
 }
 
 /// The columns that a scan's own expressions see.

@@ -10,7 +10,7 @@
 
 use super::cte_reads::{Reads, levels};
 use crate::bind::ColumnMeta;
-use crate::plan::expr::{Callee, Expr, ExprKind};
+use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::{Cte, FunctionSource, Rel};
 use functions::Volatility;
 use std::collections::BTreeMap;
@@ -22,9 +22,7 @@ const LEVELS_MAX: usize = 1000;
 pub(super) fn inline(mut rel: Rel, metas: &[ColumnMeta]) -> Rel {
     each_rel(&mut rel, &mut |rel| {
         if let Rel::With { ctes, body } = rel {
-            let ctes = std::mem::take(ctes);
-            let body = std::mem::replace(body.as_mut(), Rel::Unit);
-            *rel = inline_here(ctes, body, metas);
+            *rel = inline_here(std::mem::take(ctes), body.take(), metas);
         }
     });
     rel
@@ -91,24 +89,26 @@ fn replace(rel: &mut Rel, moved: &mut BTreeMap<usize, Cte>, metas: &[ColumnMeta]
 /// Nothing in it writes, locks, calls into the session or is volatile.
 pub fn is_pure(rel: &Rel) -> bool {
     let mut pure = !rel.writes();
-    rel.visit(&mut |r| {
-        pure &= !match r {
-            // FOR UPDATE has an effect: other transactions have to wait.
-            Rel::Lock { .. } => true,
-            Rel::Function(scan) => is_changing(&scan.source),
-            Rel::ProjectSet { calls, .. } => calls.iter().any(|(_, source, _)| is_changing(source)),
-            _ => false,
-        };
-    });
+    rel.visit(&mut |r| pure &= !has_effect(r));
     rel.visit_exprs(&mut |e| pure &= !is_volatile(e));
     pure
+}
+
+/// Whether an operator itself locks rows, or calls a volatile function for its rows.
+fn has_effect(rel: &Rel) -> bool {
+    match rel {
+        // FOR UPDATE has an effect: other transactions have to wait.
+        Rel::Lock { .. } => true,
+        Rel::Function(scan) => is_changing(&scan.source),
+        Rel::ProjectSet { calls, .. } => calls.iter().any(|(_, source, _)| is_changing(source)),
+        _ => false,
+    }
 }
 
 /// A call whose result changes or that has effects.
 pub fn is_volatile(expr: &Expr) -> bool {
     match &expr.kind {
-        ExprKind::Call(Callee::Function(f), _) => f.volatility == Volatility::Volatile,
-        ExprKind::Call(Callee::Operator(o), _) => o.volatility == Volatility::Volatile,
+        ExprKind::Call(callee, _) => callee.volatility() == Volatility::Volatile,
         ExprKind::Host(function, _) => function.volatility == Volatility::Volatile,
         ExprKind::Awaited { once: false, .. } => true,
         _ => false,
@@ -134,10 +134,5 @@ pub fn each_rel(rel: &mut Rel, f: &mut dyn FnMut(&mut Rel)) {
 }
 
 fn each_rel_in(expr: &mut Expr, f: &mut dyn FnMut(&mut Rel)) {
-    crate::plan::walk::deep(|| {
-        expr.children_mut(&mut |child| each_rel_in(child, f));
-        if let ExprKind::Subquery(sub) = &mut expr.kind {
-            each_rel(&mut sub.rel, f);
-        }
-    });
+    expr.subqueries_mut(&mut |sub| each_rel(&mut sub.rel, f));
 }

@@ -49,8 +49,7 @@ fn of_column(rel: &Rel, column: ColId) -> Option<f64> {
 
 /// The same for a column of a stored table.
 pub(super) fn of_stored(get: &Get, column: ColId) -> Option<f64> {
-    let (_, position) = get.columns.iter().find(|(id, _)| *id == column)?;
-    let wanted = get.table.columns[*position].id;
+    let wanted = get.table_column(column)?.id;
 
     // In a unique column every row has another value.
     if is_unique(&get.table, wanted) {

@@ -101,13 +101,7 @@ fn filtered(input: &Rel, predicate: &Expr) -> f64 {
 
     // Statistics tell how the values are spread. Without them, fixed shares have to do.
     let fraction = match input {
-        Rel::Get(get) if get.rows().is_some() => {
-            let parts = match &predicate.kind {
-                ExprKind::And(parts) => parts.as_slice(),
-                _ => std::slice::from_ref(predicate),
-            };
-            share_of_rows(get, parts)
-        }
+        Rel::Get(get) if get.rows().is_some() => share_of_rows(get, predicate.and_parts()),
         _ => selectivity(predicate),
     };
     whole_rows(estimate(input) * fraction)
@@ -131,23 +125,19 @@ fn pins_all(
     columns: &[(ColId, usize)],
     predicate: &Expr,
 ) -> bool {
-    let parts: Vec<&Expr> = match &predicate.kind {
-        ExprKind::And(parts) => parts.iter().collect(),
-        _ => vec![predicate],
-    };
+    let parts = predicate.and_parts();
 
     // A column of the key without an equality leaves several rows.
     key.iter().all(|key| {
         let column = columns.iter().find(|(_, p)| table.columns[*p].id == key.column);
-        column.is_some_and(|(id, _)| {
-            parts.iter().any(|p| match &p.kind {
-                ExprKind::Call(Callee::Operator(o), args) if o.symbol == "=" => {
-                    args.iter().any(|a| matches!(a.kind, ExprKind::Column(c, _) if c == *id))
-                }
-                _ => false,
-            })
-        })
+        column.is_some_and(|(id, _)| parts.iter().any(|part| equates(part, *id)))
     })
+}
+
+/// True for `column = …` and `… = column`.
+fn equates(condition: &Expr, column: ColId) -> bool {
+    let is_column = |operand: &Expr| operand.as_column() == Some(column);
+    condition.as_equality().is_some_and(|(a, b)| is_column(a) || is_column(b))
 }
 
 /// The fraction of rows that a condition lets pass.

@@ -63,10 +63,7 @@ fn push_inner(rel: Rel, mut predicates: Vec<Expr>) -> Rel {
         Rel::With { ctes, body } => push_with(ctes, *body, predicates),
         // For example, a condition below a LIMIT would let other rows pass.
         mut other => {
-            other.inputs_mut(&mut |input| {
-                let taken = std::mem::replace(input, Rel::Unit);
-                *input = push(taken, Vec::new());
-            });
+            other.inputs_mut(&mut |input| *input = push(input.take(), Vec::new()));
             other.filter(Expr::and(predicates))
         }
     }
@@ -79,8 +76,7 @@ fn push_aggregate(mut aggregation: Aggregation, predicates: Vec<Expr>) -> Rel {
     let (down, up) = split_below(predicates, &aggregation.groups, |p, groups| {
         plain && uses_only(p, groups) && can_substitute(p, groups)
     });
-    let input = std::mem::replace(aggregation.input.as_mut(), Rel::Unit);
-    *aggregation.input = push(input, down);
+    *aggregation.input = push(aggregation.input.take(), down);
     Rel::Aggregate(aggregation).filter(Expr::and(up))
 }
 
@@ -94,27 +90,23 @@ fn push_distinct(input: Rel, on: Vec<ColId>, predicates: Vec<Expr>) -> Rel {
     // `DISTINCT ON (a)` keeps one row for each `a`. A condition on `b` below it could make
     // that another row.
     let (down, up) =
-        split(predicates, |p| !is_changing(p) && p.columns().iter().all(|c| on.contains(c)));
+        split(predicates, |p| !p.has_volatile() && p.columns().iter().all(|c| on.contains(c)));
     let distinct = Rel::Distinct { input: Box::new(push(input, down)), on };
     distinct.filter(Expr::and(up))
 }
 
 fn push_window(input: Rel, calls: Vec<WindowCall>, predicates: Vec<Expr>) -> Rel {
     let (down, up) = split(predicates, |p| {
-        !is_changing(p) && !p.has_subquery() && is_of_whole_partitions(p, &calls)
+        !p.has_volatile() && !p.has_subquery() && is_of_whole_partitions(p, &calls)
     });
     let window = Rel::Window { input: Box::new(push(input, down)), calls };
     window.filter(Expr::and(up))
 }
 
-fn push_with(ctes: Vec<Cte>, body: Rel, predicates: Vec<Expr>) -> Rel {
-    let ctes = ctes
-        .into_iter()
-        .map(|mut cte| {
-            cte.rel = push(cte.rel, Vec::new());
-            cte
-        })
-        .collect();
+fn push_with(mut ctes: Vec<Cte>, body: Rel, predicates: Vec<Expr>) -> Rel {
+    for cte in &mut ctes {
+        cte.rel = push(cte.rel.take(), Vec::new());
+    }
     Rel::With { ctes, body: Box::new(push(body, predicates)) }
 }
 
@@ -137,13 +129,8 @@ fn split_below(
 /// It keeps or drops a partition as a whole, of all window functions: what they compute for the rows
 /// that stay is the same.
 fn is_of_whole_partitions(predicate: &Expr, calls: &[WindowCall]) -> bool {
-    let is_partitioned_by = |column: &ColId| {
-        calls.iter().all(|call| {
-            call.partition
-                .iter()
-                .any(|e| matches!(e.kind, ExprKind::Column(id, _) if id == *column))
-        })
-    };
+    let is_partitioned_by =
+        |column: &ColId| calls.iter().all(|call| call.is_partitioned_by(*column));
     let columns = predicate.columns();
     !columns.is_empty() && columns.iter().all(is_partitioned_by)
 }
@@ -155,21 +142,16 @@ fn uses_only(predicate: &Expr, map: &BTreeMap<ColId, &Expr>) -> bool {
 
 /// May the columns of a condition be replaced by what computes them?
 fn can_substitute(predicate: &Expr, map: &BTreeMap<ColId, &Expr>) -> bool {
-    let is_plain = |e: &Expr| !e.has_subquery() && !is_changing(e);
+    let is_plain = |e: &Expr| !e.has_subquery() && !e.has_volatile();
     let columns = predicate.columns();
     is_plain(predicate)
         && columns.iter().all(|c| map.get(c).is_none_or(|e| is_plain(e)))
         && stays_small(predicate, &|id| map.get(&id).copied())
 }
 
-/// It may give another value for every row: how often it is evaluated shows in the result.
-fn is_changing(predicate: &Expr) -> bool {
-    predicate.any(&|e| super::cte::is_volatile(e))
-}
-
-fn push_set(op: SetOp, predicates: Vec<Expr>) -> Rel {
+fn push_set(mut op: SetOp, predicates: Vec<Expr>) -> Rel {
     let (down, up) = split(predicates, |p| {
-        let is_plain = !p.has_subquery() && !is_changing(p) && !p.columns().is_empty();
+        let is_plain = !p.has_subquery() && !p.has_volatile() && !p.columns().is_empty();
         is_plain && op.kind != SetOpKind::Except
     });
     let side = |columns: &[ColId]| -> Vec<Expr> {
@@ -191,16 +173,9 @@ fn push_set(op: SetOp, predicates: Vec<Expr>) -> Rel {
     };
 
     let (left_down, right_down) = (side(&op.left_columns), side(&op.right_columns));
-    let SetOp { kind, all, columns, left, left_columns, right, right_columns } = op;
-    Rel::SetOp(SetOp {
-        kind,
-        all,
-        columns,
-        left: Box::new(push(*left, left_down)),
-        left_columns,
-        right: Box::new(push(*right, right_down)),
-        right_columns,
-    })
+    *op.left = push(op.left.take(), left_down);
+    *op.right = push(op.right.take(), right_down);
+
     // All other conditions stay above the set operation.
-    .filter(Expr::and(up))
+    Rel::SetOp(op).filter(Expr::and(up))
 }

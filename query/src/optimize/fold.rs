@@ -100,11 +100,7 @@ pub(super) fn all_const(args: &[Expr]) -> bool {
 
 /// Calls whose result depends on their arguments alone.
 pub fn is_immutable(callee: &Callee) -> bool {
-    let volatility = match callee {
-        Callee::Function(f) => f.volatility,
-        Callee::Operator(o) => o.volatility,
-    };
-    volatility == Volatility::Immutable
+    callee.volatility() == Volatility::Immutable
 }
 
 /// Casts whose result depends on no setting and no name. The digits of a float as text are a setting.
@@ -171,10 +167,9 @@ fn one_of(parts: &[Expr]) -> Option<Expr> {
 
 /// The parts of `column = constant`.
 fn equality(expr: &Expr) -> Option<(Expr, &'static Operator, Expr)> {
-    let ExprKind::Call(Callee::Operator(op), args) = &expr.kind else { return None };
-    let [column, value] = &args[..] else { return None };
+    let (op, column, value) = expr.as_binary()?;
     let is_one = op.symbol == "=" && matches!(column.kind, ExprKind::Column(..)) && is_const(value);
-    is_one.then(|| (column.clone(), *op, value.clone()))
+    is_one.then(|| (column.clone(), op, value.clone()))
 }
 
 fn fold_and(parts: Vec<Expr>) -> Expr {

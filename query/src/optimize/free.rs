@@ -113,13 +113,7 @@ fn free_aggregate(sub: &Subquery, rows: f64, ty: SqlType) -> Option<Expr> {
 
 /// An expression over a single aggregate, which alone is looked up.
 fn free_value(sub: &Subquery, source: &Rel, value: &Expr, rows: f64) -> Option<Expr> {
-    let mut read = Vec::new();
-    value.visit(&mut |e| {
-        if let ExprKind::Column(id, _) = e.kind {
-            read.push((id, e.ty));
-        }
-    });
-    let [(id, ty)] = read[..] else { return None };
+    let [(id, ty)] = value.typed_columns()[..] else { return None };
 
     let mut plain = sub.clone();
     let exprs = vec![(id, Expr::column(id, ty))];
@@ -195,13 +189,14 @@ fn read_rows(rel: &Rel) -> f64 {
 
 /// `outer value = inner value`.
 fn is_equality(part: &Expr, outer: &BTreeSet<ColId>) -> bool {
-    let ExprKind::Call(Callee::Operator(op), args) = &part.kind else { return false };
-    let [a, b] = args.as_slice() else { return false };
-    let (a, b) = (a.columns(), b.columns());
-    let apart = |x: &BTreeSet<ColId>, y: &BTreeSet<ColId>| {
-        !x.is_empty() && x.is_subset(outer) && !y.is_empty() && y.is_disjoint(outer)
-    };
-    op.symbol == "=" && (apart(&a, &b) || apart(&b, &a))
+    let apart = |a: &Expr, b: &Expr| a.reads_only(outer) && reads_only_others(b, outer);
+    part.as_equality().is_some_and(|(a, b)| apart(a, b) || apart(b, a))
+}
+
+/// True when an expression reads some columns, but none of these.
+fn reads_only_others(expr: &Expr, columns: &BTreeSet<ColId>) -> bool {
+    let used = expr.columns();
+    !used.is_empty() && used.is_disjoint(columns)
 }
 
 /// The column in `column = outer value`.

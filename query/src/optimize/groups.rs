@@ -1,7 +1,6 @@
 //! How many groups GROUP BY and DISTINCT make. PostgreSQL's rules: columns of one table are expected to go
 //! together, those of several tables to have nothing to do with each other.
 
-use super::cte::is_volatile;
 use super::estimate::{estimate, table_rows};
 use super::selectivity::{Object, Variable};
 use crate::plan::expr::{ColId, Expr, ExprKind};
@@ -39,7 +38,7 @@ pub(super) fn groups(input: &Rel, rows: f64, by: impl Iterator<Item = Expr>) -> 
         }
 
         // A volatile expression may have another value for each row.
-        if group.any(&is_volatile) {
+        if group.has_volatile() {
             return Some(rows);
         }
 
@@ -48,7 +47,7 @@ pub(super) fn groups(input: &Rel, rows: f64, by: impl Iterator<Item = Expr>) -> 
             add(&mut sources[at], group, distinct);
             continue;
         }
-        for (column, ty) in columns(&group) {
+        for (column, ty) in group.typed_columns() {
             let column = Expr::column(column, ty);
             let (at, distinct) = known(&sources, &column)?;
             add(&mut sources[at], column, distinct);
@@ -118,30 +117,14 @@ fn resolve(rel: &Rel, expr: &mut Expr) {
 /// The table of a column or an expression, and how many different values it has there, if that is known.
 fn known(sources: &[Source<'_>], expr: &Expr) -> Option<(usize, f64)> {
     let used = expr.columns();
-    let has_all = |source: &Source<'_>| {
-        used.iter().all(|used| source.get.columns.iter().any(|(own, _)| own == used))
-    };
+    let has_all = |source: &Source<'_>| used.iter().all(|id| source.get.has_column(*id));
     let at = sources.iter().position(has_all).filter(|_| !used.is_empty())?;
     let variable = Variable::of(sources[at].get, expr);
     variable.is_known().then(|| (at, variable.distinct()))
 }
 
 fn type_of(sources: &[Source<'_>], column: ColId) -> Option<SqlType> {
-    let place = |source: &Source<'_>| {
-        let (_, at) = source.get.columns.iter().find(|(own, _)| *own == column)?;
-        Some(source.get.table.columns[*at].ty)
-    };
-    sources.iter().find_map(place)
-}
-
-fn columns(expr: &Expr) -> Vec<(ColId, SqlType)> {
-    let mut out = Vec::new();
-    expr.visit(&mut |part| {
-        if let ExprKind::Column(id, _) = part.kind {
-            out.push((id, part.ty));
-        }
-    });
-    out
+    sources.iter().find_map(|source| source.get.table_column(column)).map(|found| found.ty)
 }
 
 fn add(source: &mut Source<'_>, expr: Expr, distinct: f64) {
@@ -175,11 +158,8 @@ impl Source<'_> {
 
     /// Takes out what a statistics object knows together; how many combinations of values there are.
     fn take_together(&mut self, objects: &[Object<'_>]) -> Option<f64> {
-        let get = self.get;
-        let part = |object: &Object<'_>, expr: &Expr| object.part(get, expr);
         let matched = |object: &Object<'_>| {
-            let parts = self.grouped.iter().filter_map(|(expr, _)| part(object, expr));
-            let parts: Vec<usize> = parts.collect();
+            let parts = self.grouped_parts(object);
             let expressions = parts.iter().filter(|at| **at >= object.known.columns.len()).count();
             (expressions, parts.len() - expressions)
         };
@@ -194,13 +174,18 @@ impl Source<'_> {
         }
         let (object, _) = best?;
 
-        let parts = self.grouped.iter().filter_map(|(expr, _)| part(object, expr));
-        let mut parts: Vec<u16> = parts.map(|at| at as u16).collect();
+        let mut parts: Vec<u16> =
+            self.grouped_parts(object).into_iter().map(|at| at as u16).collect();
         parts.sort_unstable();
 
         // The object must know the number for exactly these parts.
         let found = object.known.distinct.iter().find(|known| known.parts == parts)?.count;
-        self.grouped.retain(|(expr, _)| part(object, expr).is_none());
+        self.grouped.retain(|(expr, _)| object.part(self.get, expr).is_none());
         Some(found as f64)
+    }
+
+    /// The parts of a statistics object that are grouped by.
+    fn grouped_parts(&self, object: &Object<'_>) -> Vec<usize> {
+        self.grouped.iter().filter_map(|(expr, _)| object.part(self.get, expr)).collect()
     }
 }

@@ -15,8 +15,8 @@ pub(super) fn push_join(
     lateral: bool,
     predicates: Vec<Expr>,
 ) -> Rel {
-    let left_columns: BTreeSet<ColId> = left.columns().into_iter().collect();
-    let right_columns: BTreeSet<ColId> = right.columns().into_iter().collect();
+    let left_columns = left.column_set();
+    let right_columns = right.column_set();
     // An outer join whose padded rows no condition lets pass is an inner one.
     let kind = narrowed(kind, &left_columns, &right_columns, &predicates);
 

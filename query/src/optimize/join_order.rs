@@ -35,8 +35,7 @@ struct Edge {
 /// The order in which inputs are joined under these conditions, by their numbers.
 pub(super) fn join_order(inputs: &[Rel], conditions: &[Expr]) -> Vec<usize> {
     let rows: Vec<f64> = inputs.iter().map(estimate).collect();
-    let columns: Vec<BTreeSet<ColId>> =
-        inputs.iter().map(|input| input.columns().into_iter().collect()).collect();
+    let columns: Vec<BTreeSet<ColId>> = inputs.iter().map(Rel::column_set).collect();
 
     let edge = |condition: &Expr| {
         let used = condition.columns();

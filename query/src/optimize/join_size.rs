@@ -3,7 +3,7 @@
 use super::distinct::distinct_values;
 use super::estimate::selectivity;
 use super::ors::restriction;
-use crate::plan::expr::{Callee, ColId, Expr, ExprKind};
+use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use std::collections::BTreeSet;
 
@@ -14,18 +14,11 @@ pub(super) type Side<'a> = (&'a Rel, f64);
 ///
 /// Of several equalities only the most selective one counts: mostly they are the columns of one key.
 pub(super) fn share_of_pairs(left: Side<'_>, right: Side<'_>, on: &Expr) -> f64 {
-    let parts = match &on.kind {
-        ExprKind::And(parts) => parts.as_slice(),
-        _ => std::slice::from_ref(on),
-    };
     let (mut equal, mut others) = (1.0f64, 1.0f64);
-    for part in parts {
+    for part in on.and_parts() {
         match share_of_equal(left, right, part) {
             Some(share) => equal = equal.min(share),
-            None => {
-                let columns = |side: &Rel| side.columns().into_iter().collect::<BTreeSet<ColId>>();
-                others *= share_of_other(part, &[columns(left.0), columns(right.0)]);
-            }
+            None => others *= share_of_other(part, &[left.0.column_set(), right.0.column_set()]),
         }
     }
     equal * others
@@ -36,13 +29,7 @@ pub(super) fn share_of_pairs(left: Side<'_>, right: Side<'_>, on: &Expr) -> f64 
 ///
 /// `(a.n = 'x' AND b.n = 'y') OR (a.n = 'y' AND b.n = 'x')`: half of the pairs whose `n` are x and y.
 pub(super) fn share_of_other(part: &Expr, inputs: &[BTreeSet<ColId>]) -> f64 {
-    let known = inputs.iter().filter_map(|columns| {
-        let is_own = |part: &Expr| {
-            let used = part.columns();
-            !used.is_empty() && used.is_subset(columns)
-        };
-        restriction(part, &is_own)
-    });
+    let known = inputs.iter().filter_map(|own| restriction(part, &|arm| arm.reads_only(own)));
     let known: f64 = known.map(|restriction| selectivity(&restriction)).product();
     (selectivity(part) / known.max(f64::MIN_POSITIVE)).min(1.0)
 }
@@ -50,9 +37,8 @@ pub(super) fn share_of_other(part: &Expr, inputs: &[BTreeSet<ColId>]) -> f64 {
 /// The same for `left value = right value`; `None` for other conditions. Each value of the side with
 /// fewer different ones is expected to be on the other side, too.
 pub(super) fn share_of_equal(left: Side<'_>, right: Side<'_>, part: &Expr) -> Option<f64> {
-    let ExprKind::Call(Callee::Operator(op), args) = &part.kind else { return None };
-    let [a, b] = args.as_slice() else { return None };
-    if op.symbol != "=" || a.columns().is_empty() || b.columns().is_empty() {
+    let (a, b) = part.as_equality()?;
+    if a.columns().is_empty() || b.columns().is_empty() {
         return None;
     }
 

@@ -32,19 +32,12 @@ pub(super) fn reorder(rel: Rel) -> Rel {
             let inner = joined(leaves, conditions);
 
             // The left joins follow in the order in which they were written.
-            outer.into_iter().rev().fold(inner, |left, (right, on)| Rel::Join {
-                kind: JoinKind::Left,
-                left: Box::new(left),
-                right: Box::new(reorder(right)),
-                on,
-                lateral: false,
+            outer.into_iter().rev().fold(inner, |left, (right, on)| {
+                Rel::plain_join(JoinKind::Left, left, reorder(right), on)
             })
         }
         mut other => {
-            other.inputs_mut(&mut |input| {
-                let taken = std::mem::replace(input, Rel::Unit);
-                *input = reorder(taken);
-            });
+            other.inputs_mut(&mut |input| *input = reorder(input.take()));
             other
         }
     })
@@ -79,7 +72,7 @@ fn take_outer(leaves: &mut Vec<Rel>, conditions: &mut Vec<Expr>) -> Vec<(Rel, Ex
     let mut outer = Vec::new();
     let mut at = 0;
     while at < leaves.len() {
-        match std::mem::replace(&mut leaves[at], Rel::Unit) {
+        match leaves[at].take() {
             Rel::Join { kind: JoinKind::Left, left, right, on, lateral: false }
                 if !is_asked_for(&right, conditions) && is_pure(&on) =>
             {
@@ -100,13 +93,13 @@ fn take_outer(leaves: &mut Vec<Rel>, conditions: &mut Vec<Expr>) -> Vec<(Rel, Ex
 }
 
 fn is_asked_for(rel: &Rel, conditions: &[Expr]) -> bool {
-    let own: BTreeSet<ColId> = rel.columns().into_iter().collect();
+    let own = rel.column_set();
     conditions.iter().any(|condition| !condition.columns().is_disjoint(&own))
 }
 
 /// It neither waits for anything nor gives another value each time.
 fn is_pure(condition: &Expr) -> bool {
-    !condition.waits() && !condition.any(&|expr| super::cte::is_volatile(expr))
+    !condition.waits() && !condition.has_volatile()
 }
 
 /// Joins the inputs one after the other, with every condition as soon as it can be asked.
@@ -121,7 +114,7 @@ fn joined(inputs: Vec<Rel>, conditions: Vec<Expr>) -> Rel {
     let mut ordered = order.into_iter().filter_map(|at| inputs[at].take());
     let Some(mut rel) = ordered.next() else { return Rel::Unit };
 
-    let mut columns: BTreeSet<ColId> = rel.columns().into_iter().collect();
+    let mut columns = rel.column_set();
     for right in ordered {
         columns.extend(right.columns());
         // Columns of the queries around this one are always known.
@@ -130,13 +123,7 @@ fn joined(inputs: Vec<Rel>, conditions: Vec<Expr>) -> Rel {
         let (now, later): (Vec<_>, Vec<_>) = conditions.into_iter().partition(can_be_asked);
         conditions = later;
 
-        rel = Rel::Join {
-            kind: JoinKind::Inner,
-            left: Box::new(rel),
-            right: Box::new(right),
-            on: Expr::and(now),
-            lateral: false,
-        };
+        rel = Rel::plain_join(JoinKind::Inner, rel, right, Expr::and(now));
     }
 
     // With a single input there is no join that could ask the first ones.

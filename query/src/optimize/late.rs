@@ -9,11 +9,10 @@
 //!
 //! It does not hold for an expression that is sorted by.
 
-use super::cte::is_volatile;
 use crate::plan::expr::{ColId, Expr};
+use crate::plan::parts::read_by;
 use crate::plan::rel::{Rel, SortKey};
 use crate::plan::walk::deep;
-use std::collections::BTreeSet;
 
 /// Moves such expressions above sorts throughout a plan.
 pub(super) fn compute(rel: Rel) -> Rel {
@@ -36,7 +35,7 @@ pub(super) fn compute(rel: Rel) -> Rel {
             other => other,
         };
 
-        rel.inputs_mut(&mut |input| *input = compute(std::mem::replace(input, Rel::Unit)));
+        rel.inputs_mut(&mut |input| *input = compute(input.take()));
         rel
     })
 }
@@ -51,10 +50,9 @@ fn sort(input: Rel, keys: Vec<SortKey>, is_limited: bool) -> (Rel, Option<Output
     };
 
     // What the rows are sorted by is needed before the sort.
-    let mut used = BTreeSet::new();
-    keys.iter().for_each(|key| key.expr.free_columns(&mut used));
+    let used = read_by(keys.iter().map(|key| &key.expr));
     let is_late = |(column, expr): &(ColId, Expr)| {
-        !used.contains(column) && (expr.any(&|e| is_volatile(e)) || (is_limited && expr.waits()))
+        !used.contains(column) && (expr.has_volatile() || (is_limited && expr.waits()))
     };
     if !exprs.iter().any(is_late) {
         return (Rel::Sort { input: Box::new(Rel::Project { input, exprs }), keys }, None);

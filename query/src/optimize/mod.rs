@@ -34,7 +34,7 @@ pub use selectivity::{share_of_restrictions, share_of_rows};
 pub use unnest::untied;
 
 use crate::bind::{CatalogView, ColumnMeta};
-use crate::plan::expr::{Expr, ExprKind};
+use crate::plan::expr::Expr;
 use crate::plan::rel::Rel;
 use crate::plan::walk::deep;
 use types::{Settings, SqlResult};
@@ -89,10 +89,5 @@ fn settle_expressions(rel: &mut Rel) {
 }
 
 fn settle_subqueries(expr: &mut Expr) {
-    deep(|| {
-        expr.children_mut(&mut settle_subqueries);
-        if let ExprKind::Subquery(sub) = &mut expr.kind {
-            sub.rel = settle(std::mem::replace(&mut sub.rel, Rel::Unit));
-        }
-    });
+    expr.subqueries_mut(&mut |sub| sub.rel = settle(sub.rel.take()));
 }

@@ -37,8 +37,7 @@ pub(super) fn narrowed(
 pub(super) fn narrow(rel: Rel, conditions: &[Expr]) -> Rel {
     deep(|| match rel {
         Rel::Join { kind, left, right, on, lateral } => {
-            let columns = |side: &Rel| side.columns().into_iter().collect::<BTreeSet<ColId>>();
-            let kind = narrowed(kind, &columns(&left), &columns(&right), conditions);
+            let kind = narrowed(kind, &left.column_set(), &right.column_set(), conditions);
 
             // A side that is padded also gives rows that the conditions do not see.
             let is_whole = |side: JoinKind| kind == JoinKind::Inner || kind == side;

@@ -7,7 +7,7 @@
 //!
 //! It does not hold for `b.x IS NULL`, nor for `b.x > ALL (array)`, which is true without elements.
 
-use crate::plan::expr::{Callee, ColId, Expr, ExprKind};
+use crate::plan::expr::{ColId, Expr, ExprKind};
 use std::collections::BTreeSet;
 
 /// True when the condition is not true whenever all of these columns are NULL.
@@ -29,13 +29,8 @@ fn null_in_null_out(expr: &Expr, columns: &BTreeSet<ColId>) -> bool {
     match &expr.kind {
         ExprKind::Column(id, _) => columns.contains(id),
         ExprKind::Call(callee, args) => {
-            let strict = match callee {
-                Callee::Function(f) => f.strict,
-                Callee::Operator(o) => o.strict,
-            };
-
             // A strict function returns NULL as soon as one argument is NULL.
-            strict && args.iter().any(|a| null_in_null_out(a, columns))
+            callee.is_strict() && args.iter().any(|a| null_in_null_out(a, columns))
         }
         ExprKind::Cast { arg, .. } | ExprKind::Not(arg) => null_in_null_out(arg, columns),
         ExprKind::InList { arg, .. } => null_in_null_out(arg, columns),

@@ -17,7 +17,7 @@
 //! Neither holds for a condition that gives another value each time (`random() < 0.5`), nor for one
 //! that waits for something: it would be asked more often than it was written.
 
-use super::cte::{each_rel, is_volatile};
+use super::cte::each_rel;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::Rel;
 use crate::plan::same::same_expr;
@@ -91,5 +91,5 @@ fn any_of(arms: Vec<Vec<Expr>>) -> Expr {
 }
 
 fn can_move(part: &Expr) -> bool {
-    !part.waits() && !part.any(&|e| is_volatile(e))
+    !part.waits() && !part.has_volatile()
 }

@@ -22,7 +22,7 @@ use types::{Datum, SqlType};
 /// Unnests throughout a plan.
 pub(super) fn unnest(mut rel: Rel) -> Rel {
     deep(|| {
-        rel.inputs_mut(&mut |input| *input = unnest(std::mem::replace(input, Rel::Unit)));
+        rel.inputs_mut(&mut |input| *input = unnest(input.take()));
         rel.own_exprs_mut(&mut unnest_inside);
 
         match rel {
@@ -59,8 +59,8 @@ pub(super) fn unnest(mut rel: Rel) -> Rel {
 /// A join with a subquery that names columns of its left side (LATERAL). Conditions that do so move into
 /// the join's, and it is a plain one if nothing else does.
 pub fn untied(kind: JoinKind, left: Box<Rel>, right: Box<Rel>, on: Expr) -> Rel {
-    let given: BTreeSet<ColId> = left.columns().into_iter().collect();
-    let outer: BTreeSet<ColId> = right.free_columns().intersection(&given).copied().collect();
+    let given = left.column_set();
+    let outer = outer_columns(&right, &given);
     let mut conditions = vec![on];
     let plain = pull(Rel::clone(&right), &outer, &mut conditions);
     let is_tied = !plain.free_columns().is_disjoint(&given);
@@ -74,21 +74,21 @@ pub fn untied(kind: JoinKind, left: Box<Rel>, right: Box<Rel>, on: Expr) -> Rel 
     Rel::Join { kind, left, right: Box::new(plain), on: Expr::and(conditions), lateral: false }
 }
 
+/// Those of the `given` columns of the other side that a plan reads.
+fn outer_columns(rel: &Rel, given: &BTreeSet<ColId>) -> BTreeSet<ColId> {
+    rel.free_columns().intersection(given).copied().collect()
+}
+
 /// Unnests within the subqueries of an expression.
 fn unnest_inside(expr: &mut Expr) {
-    deep(|| {
-        expr.children_mut(&mut unnest_inside);
-        if let ExprKind::Subquery(sub) = &mut expr.kind {
-            sub.rel = unnest(std::mem::replace(&mut sub.rel, Rel::Unit));
-        }
-    });
+    expr.subqueries_mut(&mut |sub| sub.rel = unnest(sub.rel.take()));
 }
 
 fn unnest_filter(input: Rel, predicate: Expr) -> Rel {
     let mut rel = input;
     let mut rest = Vec::new();
     let mut joins = Vec::new();
-    let given: BTreeSet<ColId> = rel.columns().into_iter().collect();
+    let given = rel.column_set();
     for part in predicate.into_conjuncts() {
         match semi_join(part, &given) {
             Ok(join) => joins.push(join),
@@ -100,8 +100,7 @@ fn unnest_filter(input: Rel, predicate: Expr) -> Rel {
     let (plain, mut waiting): (Vec<_>, Vec<_>) = rest.into_iter().partition(|p| !p.waits());
     rel = rel.filter(Expr::and(plain));
     for SemiJoin { kind, right, on } in joins {
-        let (left, right) = (Box::new(rel), Box::new(right));
-        rel = Rel::Join { kind, left, right, on, lateral: false };
+        rel = Rel::plain_join(kind, rel, right, on);
     }
     if !waiting.is_empty() {
         let rows = estimate(&rel);
@@ -124,7 +123,7 @@ fn join_subquery(kind: JoinKind, sub: &Subquery, given: &BTreeSet<ColId>) -> Opt
         SubqueryKind::Any(test) => (sub.rel.clone(), Expr::clone(test)),
         _ => (without_output(sub.rel.clone()), Expr::bool(true)),
     };
-    let outer: BTreeSet<ColId> = rel.free_columns().intersection(given).copied().collect();
+    let outer = outer_columns(&rel, given);
     // What is volatile runs only for the rows that belong to the outer one.
     if !outer.is_empty() && !is_pure(&rel) {
         return None;
@@ -191,35 +190,33 @@ pub(super) fn without_output(rel: Rel) -> Rel {
 /// Pulls conditions that use outer columns out of a subquery, as far down as filters, projections
 /// and inner joins go. The columns that they use stay in sight.
 pub(super) fn pull(rel: Rel, outer: &BTreeSet<ColId>, pulled: &mut Vec<Expr>) -> Rel {
-    let is_tied = |e: &Expr| e.columns().iter().any(|c| outer.contains(c));
-
     match rel {
         Rel::Filter { input, predicate } => {
-            let (tied, own): (Vec<_>, Vec<_>) =
-                predicate.into_conjuncts().into_iter().partition(is_tied);
-            pulled.extend(tied);
-            let input = pull(*input, outer, pulled);
-            input.filter(Expr::and(own))
+            let own = pull_tied(predicate, outer, pulled);
+            pull(*input, outer, pulled).filter(own)
         }
-        Rel::Project { input, exprs } if !exprs.iter().any(|(_, e)| is_tied(e)) => {
+        Rel::Project { input, exprs }
+            if exprs.iter().all(|(_, e)| e.columns().is_disjoint(outer)) =>
+        {
             pull_project(*input, exprs, outer, pulled)
         }
         Rel::Join { kind: JoinKind::Inner, left, right, on, lateral: false } => {
-            let (tied, own): (Vec<_>, Vec<_>) = on.into_conjuncts().into_iter().partition(is_tied);
-            pulled.extend(tied);
+            let own = pull_tied(on, outer, pulled);
             let left = pull(*left, outer, pulled);
             let right = pull(*right, outer, pulled);
-            Rel::Join {
-                kind: JoinKind::Inner,
-                left: Box::new(left),
-                right: Box::new(right),
-                on: Expr::and(own),
-                lateral: false,
-            }
+            Rel::plain_join(JoinKind::Inner, left, right, own)
         }
         // For example, a condition cannot leave an outer join, whose NULLs depend on it.
         other => other,
     }
+}
+
+/// Moves the parts of a condition that use outer columns to `pulled`, and returns the rest.
+fn pull_tied(condition: Expr, outer: &BTreeSet<ColId>, pulled: &mut Vec<Expr>) -> Expr {
+    let is_own = |part: &Expr| part.columns().is_disjoint(outer);
+    let (own, tied): (Vec<_>, Vec<_>) = condition.into_conjuncts().into_iter().partition(is_own);
+    pulled.extend(tied);
+    Expr::and(own)
 }
 
 fn pull_project(
@@ -245,11 +242,6 @@ fn pull_project(
 }
 
 fn type_of(expr: &Expr, column: ColId) -> SqlType {
-    let mut found = SqlType::UNKNOWN;
-    expr.visit(&mut |e| {
-        if matches!(e.kind, ExprKind::Column(id, _) if id == column) {
-            found = e.ty;
-        }
-    });
-    found
+    let found = expr.typed_columns().into_iter().rfind(|(id, _)| *id == column);
+    found.map_or(SqlType::UNKNOWN, |(_, ty)| ty)
 }

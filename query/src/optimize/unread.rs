@@ -14,9 +14,8 @@
 //! SELECT o.id FROM o LEFT JOIN c ON c.id = o.c         SELECT o.id FROM o
 //! ```
 
-use super::cte::is_volatile;
 use super::unnest::without_output;
-use crate::plan::expr::{Callee, ColId, Expr, ExprKind, SubqueryKind};
+use crate::plan::expr::{ColId, Expr, SubqueryKind};
 use crate::plan::rel::{Get, JoinKind, Rel};
 use crate::plan::walk::deep;
 use catalog::descriptor::IndexColumn;
@@ -24,7 +23,7 @@ use std::collections::BTreeSet;
 
 /// Takes them out of a query, all columns of which are read.
 pub(super) fn take_out(rel: &mut Rel) {
-    let read = rel.columns().into_iter().collect();
+    let read = rel.column_set();
     take_out_of(rel, &read);
 }
 
@@ -34,11 +33,10 @@ fn take_out_of(rel: &mut Rel, read: &BTreeSet<ColId>) {
             && !right.columns().iter().any(|column| read.contains(column))
             && finds_one(right, on)
         {
-            *rel = std::mem::replace(left.as_mut(), Rel::Unit);
+            *rel = left.take();
         }
 
-        let is_kept =
-            |(column, expr): &(ColId, Expr)| read.contains(column) || expr.any(&|e| is_volatile(e));
+        let is_kept = |(column, expr): &(ColId, Expr)| read.contains(column) || expr.has_volatile();
         match rel {
             Rel::Project { exprs, .. } | Rel::Extend { exprs, .. } => exprs.retain(is_kept),
             _ => {}
@@ -94,42 +92,28 @@ fn finds_one(rel: &Rel, condition: &Expr) -> bool {
         .iter()
         .filter(|index| index.is_unique && index.predicate.is_none() && index.is_readable());
     get.lock.is_none()
-        && !condition.any(&|e| is_volatile(e))
+        && !condition.has_volatile()
         && (is_named(&get.table.key) || unique.any(|index| is_named(&index.columns)))
 }
 
 /// The columns of a table that a condition wants to be equal to something of the other side.
 fn equated_columns(get: &Get, condition: &Expr) -> Vec<u32> {
-    let own: BTreeSet<ColId> = get.columns.iter().map(|(column, _)| *column).collect();
-    let parts = match &condition.kind {
-        ExprKind::And(parts) => parts.as_slice(),
-        _ => std::slice::from_ref(condition),
-    };
+    let own = get.own_columns();
 
-    // The positions of columns that equal a value of the other side.
-    let position = |column: &Expr, value: &Expr| match column.kind {
-        ExprKind::Column(id, _) if value.columns().is_disjoint(&own) => {
-            get.columns.iter().find(|(own, _)| *own == id).map(|(_, position)| *position)
-        }
-        _ => None,
+    // Only columns count that equal a value of the other side.
+    let named = |column: &Expr, value: &Expr| {
+        let id = column.as_column().filter(|_| value.columns().is_disjoint(&own))?;
+        Some(get.table_column(id)?.id)
     };
-    let named = parts.iter().filter_map(|part| match &part.kind {
-        ExprKind::Call(Callee::Operator(op), args) if op.symbol == "=" => match args.as_slice() {
-            [a, b] => position(a, b).or_else(|| position(b, a)),
-            _ => None,
-        },
-        _ => None,
-    });
-    named.map(|position| get.table.columns[position].id).collect()
+    let equalities = condition.and_parts().iter().filter_map(Expr::as_equality);
+    equalities.filter_map(|(a, b)| named(a, b).or_else(|| named(b, a))).collect()
 }
 
 fn take_out_of_subqueries(expr: &mut Expr) {
-    deep(|| {
-        expr.children_mut(&mut take_out_of_subqueries);
-        let ExprKind::Subquery(sub) = &mut expr.kind else { return };
+    expr.subqueries_mut(&mut |sub| {
         // Only the existence of rows counts.
         if matches!(sub.kind, SubqueryKind::Exists) {
-            sub.rel = without_output(std::mem::replace(&mut sub.rel, Rel::Unit));
+            sub.rel = without_output(sub.rel.take());
             take_out_of(&mut sub.rel, &BTreeSet::new());
         } else {
             take_out(&mut sub.rel);

@@ -2,7 +2,7 @@
 
 use catalog::{BoundKind, BoundValue, PartitionBound, PartitionKey, PartitionStrategy};
 use std::cmp::Ordering;
-use types::{Datum, Settings, SqlResult, SqlType, compare};
+use types::{Datum, Oid, Settings, SqlResult, SqlType, compare};
 
 /// What a partition holds, with values in place of their texts.
 #[derive(Clone, Debug)]
@@ -61,7 +61,7 @@ impl Bound {
         match (self, other) {
             (Bound::Default, Bound::Default) => true,
             (Bound::List { values, has_null }, Bound::List { values: others, has_null: other }) => {
-                let ty = key.parts.first().map_or(0, |part| part.ty.oid);
+                let ty = first_type(key);
                 let is_there = |value: &Datum| others.iter().any(|o| compare::eq_as(ty, o, value));
                 (*has_null && *other) || values.iter().any(is_there)
             }
@@ -101,6 +101,26 @@ pub enum Edge {
     Value(Datum),
     /// MAXVALUE: higher than any value.
     Max,
+}
+
+impl Edge {
+    /// The value, unless it is MINVALUE or MAXVALUE.
+    pub(super) fn into_value(self) -> Option<Datum> {
+        match self {
+            Edge::Value(value) => Some(value),
+            Edge::Min | Edge::Max => None,
+        }
+    }
+}
+
+/// The type of the first part of a key: the values of LIST partitions have it.
+pub(super) fn first_type(key: &PartitionKey) -> Oid {
+    key.parts.first().map_or(0, |part| part.ty.oid)
+}
+
+/// Whether a HASH partition holds rows with this hash.
+pub(super) fn holds_hash(modulus: u32, remainder: u32, hash: u64) -> bool {
+    hash % u64::from(modulus).max(1) == u64::from(remainder)
 }
 
 pub(super) fn compare_edges(a: &[Edge], b: &[Edge], key: &PartitionKey) -> Ordering {

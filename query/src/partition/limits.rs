@@ -1,5 +1,6 @@
 //! Which conditions no row of a partition satisfies.
 
+use super::bound::holds_hash;
 use super::{Bound, Edge};
 use catalog::{PartitionBound, PartitionKey};
 use functions::{KeyHash, partition_hash};
@@ -24,14 +25,11 @@ impl Limits {
             Bound::List { has_null: true, .. } => return Ok(None),
             Bound::List { values, has_null: false } => Allowed::Values(values),
             Bound::Range { from, to } => {
-                let value = |edge: Option<Edge>| match edge {
-                    Some(Edge::Value(value)) => Some(value),
-                    _ => None,
-                };
+                let first_value = |edges: Vec<Edge>| edges.into_iter().next()?.into_value();
                 // (1, 5) to (3, 7) holds rows whose first column is 3.
                 let is_included = key.parts.len() > 1;
-                let high = value(to.into_iter().next()).map(|high| (high, is_included));
-                Allowed::Range(value(from.into_iter().next()), high)
+                let high = first_value(to).map(|high| (high, is_included));
+                Allowed::Range(first_value(from), high)
             }
             Bound::Hash { modulus, remainder } if key.parts.len() == 1 => {
                 Allowed::Hash(modulus, remainder)
@@ -72,7 +70,7 @@ impl Limits {
             }
             (Allowed::Hash(modulus, remainder), "=") => {
                 let hash = partition_hash([KeyHash::Of(value.clone(), self.ty)]);
-                hash.map_or(true, |hash| hash % u64::from(*modulus).max(1) == u64::from(*remainder))
+                hash.map_or(true, |hash| holds_hash(*modulus, *remainder, hash))
             }
             // Hashes do not follow the order of the values, so `<` excludes no partition.
             (Allowed::Hash(..), _) => true,

@@ -7,8 +7,8 @@
 mod bound;
 mod limits;
 
-use bound::compare_edges;
-use catalog::{PartitionKey, PartitionStrategy, Table};
+use bound::{compare_edges, first_type, holds_hash};
+use catalog::{PartitionKey, PartitionKeyPart, PartitionStrategy, Table};
 use functions::{KeyHash, partition_hash};
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -59,7 +59,7 @@ impl Partitions {
         // Both lists are searched by halves.
         let key = &out.key;
         out.ranges.sort_by(|(a, _, _), (b, _, _)| compare_edges(a, b, key));
-        let ty = key.parts.first().map_or(0, |part| part.ty.oid);
+        let ty = first_type(key);
         out.values.sort_by(|(a, _), (b, _)| compare::cmp_as(ty, a, b));
         Ok(Some(out))
     }
@@ -80,20 +80,7 @@ impl Partitions {
         let found = match self.key.strategy {
             PartitionStrategy::Range => self.find_range(key),
             PartitionStrategy::List => self.find_value(key),
-            PartitionStrategy::Hash => {
-                let parts = key.iter().cloned().zip(&self.key.parts);
-                let parts = parts.map(|(value, part)| match (part.hash, value) {
-                    (0, value) => KeyHash::Of(value, part.ty),
-                    // The function of a user has hashed it already.
-                    (_, Datum::Int8(hash)) => KeyHash::Known(hash as u64),
-                    _ => KeyHash::Of(Datum::Null, part.ty),
-                });
-                let hash = partition_hash(parts)?;
-                let holds = |(modulus, remainder, _): &&(u32, u32, usize)| {
-                    hash % u64::from(*modulus).max(1) == u64::from(*remainder)
-                };
-                return Ok(self.hashed.iter().find(holds).map(|(_, _, place)| *place));
-            }
+            PartitionStrategy::Hash => return self.find_hash(key),
         };
         Ok(found.or(self.default))
     }
@@ -116,16 +103,34 @@ impl Partitions {
         if matches!(wanted, Datum::Null) {
             return self.of_null;
         }
-        let ty = self.key.parts.first().map_or(0, |part| part.ty.oid);
+        let ty = first_type(&self.key);
         let found = self.values.binary_search_by(|(value, _)| compare::cmp_as(ty, value, wanted));
         found.ok().map(|at| self.values[at].1)
+    }
+
+    fn find_hash(&self, key: &[Datum]) -> SqlResult<Option<usize>> {
+        let parts = key.iter().cloned().zip(&self.key.parts);
+        let hash = partition_hash(parts.map(|(value, part)| key_hash(value, part)))?;
+        let mut hashed = self.hashed.iter();
+        let found = hashed.find(|(modulus, remainder, _)| holds_hash(*modulus, *remainder, hash));
+        Ok(found.map(|(_, _, place)| *place))
+    }
+}
+
+/// What a value adds to the hash of its key.
+fn key_hash(value: Datum, part: &PartitionKeyPart) -> KeyHash {
+    match (part.hash, value) {
+        (0, value) => KeyHash::Of(value, part.ty),
+        // The function of a user has hashed it already.
+        (_, Datum::Int8(hash)) => KeyHash::Known(hash as u64),
+        _ => KeyHash::Of(Datum::Null, part.ty),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use catalog::{BoundKind, BoundValue, PartitionBound, PartitionKeyPart};
+    use catalog::{BoundKind, BoundValue, PartitionBound};
     use types::SqlType;
 
     fn key(strategy: PartitionStrategy, parts: usize) -> PartitionKey {

@@ -2,7 +2,7 @@
 //! those into slots of an operator's input.
 
 use crate::bind::catalog_view::HostFunction;
-use functions::{Function, Operator};
+use functions::{Function, Operator, Volatility};
 use std::sync::Arc;
 use types::{Datum, RowType, SqlType};
 
@@ -255,6 +255,22 @@ impl Callee {
         match self {
             Callee::Function(f) => f.name,
             Callee::Operator(o) => o.symbol,
+        }
+    }
+
+    /// What the result depends on besides the arguments.
+    pub fn volatility(&self) -> Volatility {
+        match self {
+            Callee::Function(f) => f.volatility,
+            Callee::Operator(o) => o.volatility,
+        }
+    }
+
+    /// True when the result is NULL as soon as one argument is NULL.
+    pub fn is_strict(&self) -> bool {
+        match self {
+            Callee::Function(f) => f.strict,
+            Callee::Operator(o) => o.strict,
         }
     }
 }

@@ -3,6 +3,7 @@
 mod backward;
 pub mod expr;
 mod lower;
+pub mod parts;
 pub mod physical;
 pub mod references;
 pub mod rel;

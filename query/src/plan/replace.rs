@@ -12,9 +12,7 @@ pub const NODES_MAX: usize = 10_000;
 /// Puts what computes columns in their place.
 pub fn replace<'m>(expr: &mut Expr, made: &dyn Fn(ColId) -> Option<&'m Expr>) {
     expr.rewrite(&mut |part| {
-        if let ExprKind::Column(id, _) = part.kind
-            && let Some(with) = made(id)
-        {
+        if let Some(with) = part.as_column().and_then(made) {
             *part = with.clone();
         }
     });

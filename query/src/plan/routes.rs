@@ -66,12 +66,7 @@ pub struct PlaceInNamed {
 
 impl PlaceInNamed {
     pub fn new(table: &Table, named: &Table) -> PlaceInNamed {
-        // Columns belong together by their names, as a partition may have them in another order.
-        let there = |column: &Column| {
-            let is_same = |other: &Column| other.is_visible() && other.name == column.name;
-            named.columns.iter().position(is_same).filter(|_| column.is_visible())
-        };
-        let positions = table.columns.iter().map(there).collect();
+        let positions = table.columns.iter().map(|column| position_in(named, column)).collect();
         PlaceInNamed { positions, width: named.columns.len() }
     }
 
@@ -91,6 +86,13 @@ impl PlaceInNamed {
         let value = |position: &Option<usize>| position.map_or(Datum::Null, |at| row[at].clone());
         self.positions.iter().map(value).collect()
     }
+}
+
+/// Where the named table has a column of another table.
+fn position_in(named: &Table, column: &Column) -> Option<usize> {
+    // Columns belong together by their names, as a partition may have them in another order.
+    let is_same = |other: &Column| other.is_visible() && other.name == column.name;
+    named.columns.iter().position(is_same).filter(|_| column.is_visible())
 }
 
 /// [`Routes`] of a physical plan.

@@ -34,11 +34,7 @@ pub fn same_expr(a: &Expr, b: &Expr) -> bool {
         (K::Case { whens: x, otherwise: e }, K::Case { whens: y, otherwise: f }) => {
             x.len() == y.len()
                 && x.iter().zip(y).all(|(p, q)| same_expr(&p.0, &q.0) && same_expr(&p.1, &q.1))
-                && match (e, f) {
-                    (Some(e), Some(f)) => same_expr(e, f),
-                    (None, None) => true,
-                    _ => false,
-                }
+                && same_optional(e.as_deref(), f.as_deref())
         }
         (K::Subscript(x, i), K::Subscript(y, j)) => same_expr(x, y) && all_same(i, j),
         (K::Field(x, i), K::Field(y, j)) => i == j && same_expr(x, y),
@@ -81,6 +77,14 @@ fn same_test(a: &ExprKind, b: &ExprKind) -> bool {
 
 fn all_same(a: &[Expr], b: &[Expr]) -> bool {
     a.len() == b.len() && a.iter().zip(b).all(|(x, y)| same_expr(x, y))
+}
+
+fn same_optional(a: Option<&Expr>, b: Option<&Expr>) -> bool {
+    match (a, b) {
+        (Some(a), Some(b)) => same_expr(a, b),
+        (None, None) => true,
+        _ => false,
+    }
 }
 
 fn same_callee(a: &Callee, b: &Callee) -> bool {

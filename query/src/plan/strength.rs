@@ -9,13 +9,14 @@ use catalog::descriptor::IndexColumn;
 pub fn update_strength(table: &Table, assigned: &[usize]) -> LockStrength {
     let is_assigned =
         |key: &IndexColumn| assigned.iter().any(|at| table.columns[*at].id == key.column);
+    let changes_key = referable_columns(table).any(is_assigned);
+    if changes_key { LockStrength::Exclusive } else { LockStrength::NoKeyExclusive }
+}
 
+/// The columns of all keys that a foreign key may refer to.
+fn referable_columns(table: &Table) -> impl Iterator<Item = &IndexColumn> {
     // A foreign key may refer to the primary key or to one of these.
     let indexes =
         table.secondary_indexes().filter(|index| index.is_unique && index.predicate.is_none());
-    let mut keys = table.key.iter().chain(indexes.flat_map(|index| &index.columns));
-    match keys.any(is_assigned) {
-        true => LockStrength::Exclusive,
-        false => LockStrength::NoKeyExclusive,
-    }
+    table.key.iter().chain(indexes.flat_map(|index| &index.columns))
 }

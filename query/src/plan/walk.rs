@@ -1,6 +1,6 @@
 //! Walks over expressions and plans: visiting, rewriting, free columns.
 
-use super::expr::{Callee, ColId, Expr, ExprKind, SubqueryKind};
+use super::expr::{Callee, ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use functions::Function;
 use functions::postgres::cast_calls;
 use std::collections::BTreeSet;
@@ -158,10 +158,7 @@ impl Expr {
     /// The same, but not for subqueries that depend on no row: they run once.
     pub fn waits_for_each_row(&self) -> bool {
         self.any(&|e| match &e.kind {
-            ExprKind::Subquery(sub) => {
-                let is_value = matches!(sub.kind, SubqueryKind::Scalar | SubqueryKind::Exists);
-                !is_value || !sub.rel.free_columns().is_empty()
-            }
+            ExprKind::Subquery(sub) => !is_same_for_all_rows(sub),
             // A function of the session may give another value for each row.
             ExprKind::Host(..) => true,
             _ => false,
@@ -172,28 +169,37 @@ impl Expr {
     /// a list is compared with half of it.
     pub fn price(&self) -> usize {
         let mut sum = 0;
-        self.visit(&mut |e| {
-            sum += match &e.kind {
-                ExprKind::Call(Callee::Function(function), _) => price_of(function),
-                // `current_date` is a single call in PostgreSQL.
-                ExprKind::Cast { arg, .. } if is_now(arg) => 0,
-                ExprKind::Cast { arg, .. } => cast_calls(arg.ty, e.ty),
-                ExprKind::Call(..)
-                | ExprKind::Distinct { .. }
-                | ExprKind::NullIf(..)
-                | ExprKind::Extreme(..) => 1,
-                ExprKind::InList { list, .. } => list.len().div_ceil(2),
-                // PostgreSQL expects ten elements in an array that it does not know.
-                ExprKind::AnyAll { .. } => 5,
-                _ => 0,
-            }
-        });
+        self.visit(&mut |e| sum += own_price(e));
         sum
     }
 
     /// True when a subquery is inside.
     pub fn has_subquery(&self) -> bool {
         self.any(&|e| matches!(e.kind, ExprKind::Subquery(_)))
+    }
+}
+
+/// True for a subquery that gives one value, which depends on no row around it.
+fn is_same_for_all_rows(sub: &Subquery) -> bool {
+    let is_value = matches!(sub.kind, SubqueryKind::Scalar | SubqueryKind::Exists);
+    is_value && sub.rel.free_columns().is_empty()
+}
+
+/// The price of one node, without its operands.
+fn own_price(expr: &Expr) -> usize {
+    match &expr.kind {
+        ExprKind::Call(Callee::Function(function), _) => price_of(function),
+        // `current_date` is a single call in PostgreSQL.
+        ExprKind::Cast { arg, .. } if is_now(arg) => 0,
+        ExprKind::Cast { arg, .. } => cast_calls(arg.ty, expr.ty),
+        ExprKind::Call(..)
+        | ExprKind::Distinct { .. }
+        | ExprKind::NullIf(..)
+        | ExprKind::Extreme(..) => 1,
+        ExprKind::InList { list, .. } => list.len().div_ceil(2),
+        // PostgreSQL expects ten elements in an array that it does not know.
+        ExprKind::AnyAll { .. } => 5,
+        _ => 0,
     }
 }
 

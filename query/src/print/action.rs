@@ -69,7 +69,7 @@ impl Printer<'_> {
         }
     }
 
-    fn given_value(&mut self, value: &Expr, is_default: bool) {
+    pub(super) fn given_value(&mut self, value: &Expr, is_default: bool) {
         match value.kind {
             _ if is_default => self.out.push_str("DEFAULT"),
             ExprKind::Column(id, _) => self.column(id, true),
@@ -146,7 +146,7 @@ impl Printer<'_> {
         self.leave_level();
     }
 
-    fn condition(&mut self, filter: Option<&Expr>) {
+    pub(super) fn condition(&mut self, filter: Option<&Expr>) {
         if let Some(filter) = filter {
             self.clause(" WHERE ", 1);
             self.expr(filter, false);

@@ -30,8 +30,7 @@ impl Printer<'_> {
             }
             args if self.in_words(name, args) => {}
             args => {
-                let name = quoted(name);
-                self.out.push_str(&name);
+                self.identifier(name);
                 self.arguments(args);
             }
         }
@@ -108,9 +107,9 @@ impl Printer<'_> {
         self.call(&function.name, args);
     }
 
-    fn arguments(&mut self, args: &[Expr]) {
+    pub(super) fn arguments(&mut self, args: &[Expr]) {
         self.out.push('(');
-        self.list(args, |printer, arg| printer.expr(arg, true));
+        self.exprs(args);
         self.out.push(')');
     }
 
@@ -141,8 +140,7 @@ impl Printer<'_> {
     }
 
     fn aggregate_called(&mut self, name: &str, call: &AggregateCall, is_ordered_set: bool) {
-        let name = quoted(name);
-        self.out.push_str(&name);
+        self.identifier(name);
         self.out.push('(');
         if call.distinct {
             self.out.push_str("DISTINCT ");
@@ -160,7 +158,7 @@ impl Printer<'_> {
         if call.args.is_empty() && call.function.name == "count" {
             self.out.push('*');
         }
-        self.list(direct, |printer, arg| printer.expr(arg, true));
+        self.exprs(direct);
 
         if !call.order.is_empty() {
             self.out.push_str(if is_ordered_set {

@@ -3,7 +3,7 @@
 //! order, so that the texts are equal.
 
 use super::Printer;
-use super::names::free;
+use super::names::{free, take_free};
 use super::tree::{Form, FromItem, Join, JoinAlias, Reference, Source};
 use crate::plan::expr::ColId;
 use rustc_hash::FxHashMap;
@@ -49,10 +49,14 @@ impl Printer<'_> {
 
     fn has_lone_column(&self, item: &FromItem) -> bool {
         let FromItem::Join(join) = item else { return false };
-        let is_lone = |id: ColId| matches!(self.written.forms.get(&id), Some(Form::Merged(_)));
-        (join.alias.is_none() && join.using.iter().any(|using| is_lone(using.column)))
+        (join.alias.is_none() && join.using.iter().any(|using| self.is_lone(using.column)))
             || self.has_lone_column(&join.left)
             || self.has_lone_column(&join.right)
+    }
+
+    /// True for a column of USING that belongs to neither table.
+    fn is_lone(&self, column: ColId) -> bool {
+        matches!(self.written.forms.get(&column), Some(Form::Merged(_)))
     }
 
     fn name_item_columns(&mut self, item: &FromItem, merged: &mut Merged) -> Vec<Column> {
@@ -68,7 +72,7 @@ impl Printer<'_> {
         let own = own_columns(reference);
 
         // A column that USING does not merge may not have the name of a merged one.
-        let first = reference.columns.first().map(|(id, _)| *id);
+        let first = reference.first_column();
         let around = first.and_then(|first| merged.around.get(&first));
         let given = own.iter().filter_map(|column| merged.given.get(&column.id));
         let mut taken: Vec<String> = given.chain(around.into_iter().flatten()).cloned().collect();
@@ -80,9 +84,7 @@ impl Printer<'_> {
                 Some(name) => name.clone(),
                 None => {
                     let wanted = wanted(column.id).map_or(&column.name, |(_, name)| name);
-                    let name = free(wanted, |name| taken.iter().any(|taken| taken == name));
-                    taken.push(name.clone());
-                    name
+                    take_free(wanted, &mut taken)
                 }
             };
             is_changed |= name != column.name;
@@ -113,7 +115,7 @@ impl Printer<'_> {
             let name = merged.given.get(&using.column).unwrap_or(&using.name).clone();
 
             // FULL JOIN USING makes a column that belongs to neither table.
-            if matches!(self.written.forms.get(&using.column), Some(Form::Merged(_))) {
+            if self.is_lone(using.column) {
                 self.columns.insert(using.column, (None, name.clone()));
             }
             out.push(Column { id: using.column, name, is_new: false });
@@ -159,9 +161,7 @@ impl Printer<'_> {
                     Some(place) => &alias.columns[place].1,
                     None => &inside[at].name,
                 };
-                let name = free(wanted, |name| taken.iter().any(|taken| taken == name));
-                taken.push(name.clone());
-                column.name = name;
+                column.name = take_free(wanted, &mut taken);
             }
         }
 
@@ -209,8 +209,8 @@ fn name_merged(item: &FromItem, around: &[String], merged: &mut Merged) {
     let join = match item {
         FromItem::Join(join) => join,
         FromItem::Reference(reference) => {
-            if let Some((first, _)) = reference.columns.first() {
-                merged.around.insert(*first, around.to_vec());
+            if let Some(first) = reference.first_column() {
+                merged.around.insert(first, around.to_vec());
             }
             return;
         }

@@ -1,6 +1,7 @@
 //! Rows, arrays, their elements and fields.
 
 use super::Printer;
+use super::expr::plain_column;
 use crate::plan::expr::{Expr, ExprKind};
 use functions::quote_identifier as quoted;
 use types::{SqlType, oid};
@@ -21,7 +22,7 @@ impl Printer<'_> {
 
     pub(super) fn array(&mut self, items: &[Expr], ty: SqlType) {
         self.out.push_str("ARRAY[");
-        self.list(items, |printer, item| printer.expr(item, true));
+        self.exprs(items);
         self.out.push(']');
 
         // An empty array has no elements that tell its type.
@@ -42,32 +43,15 @@ impl Printer<'_> {
 
     /// What subscripts follow: all but names need parentheses.
     pub(super) fn subscripted(&mut self, value: &Expr) {
-        let is_name = match &value.kind {
-            ExprKind::Column(id, _) => !self.written.forms.contains_key(id),
-            ExprKind::Field(..) => true,
-            _ => false,
-        };
-        match is_name {
-            true => self.expr(value, true),
-            false => {
-                self.out.push('(');
-                self.expr(value, true);
-                self.out.push(')');
-            }
-        }
+        let is_name = plain_column(value, &self.written.forms).is_some()
+            || matches!(value.kind, ExprKind::Field(..));
+        self.in_parentheses_if(!is_name, |printer| printer.expr(value, true));
     }
 
     pub(super) fn field(&mut self, value: &Expr, at: usize) {
         // `a.b` would be read as a column of table `a`, so the field of a column needs `(a).b`.
         let is_open = matches!(value.kind, ExprKind::Subscript(..) | ExprKind::Field(..));
-        match is_open {
-            true => self.expr(value, true),
-            false => {
-                self.out.push('(');
-                self.expr(value, true);
-                self.out.push(')');
-            }
-        }
+        self.in_parentheses_if(!is_open, |printer| printer.expr(value, true));
 
         let ty = types::base_type(value.ty);
 

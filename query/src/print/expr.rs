@@ -16,27 +16,20 @@ impl Printer<'_> {
         crate::plan::walk::deep(|| self.expr_inner(expr, implicit));
     }
 
+    /// Writes expressions with commas between them, and with all their conversions.
+    pub(super) fn exprs(&mut self, exprs: &[Expr]) {
+        self.list(exprs, |printer, expr| printer.expr(expr, true));
+    }
+
     /// The same inside another expression.
     pub(super) fn inside(&mut self, expr: &Expr, implicit: bool, parent: Parent<'_>) {
-        match self.style.is_pretty && !self.is_simple(expr, parent) {
-            true => {
-                self.out.push('(');
-                self.expr(expr, implicit);
-                self.out.push(')');
-            }
-            false => self.expr(expr, implicit),
-        }
+        let is_enclosed = self.style.is_pretty && !self.is_simple(expr, parent);
+        self.in_parentheses_if(is_enclosed, |printer| printer.expr(expr, implicit));
     }
 
     /// Parentheses that only the full form has.
     pub(super) fn enclosed(&mut self, write: impl FnOnce(&mut Self)) {
-        if !self.style.is_pretty {
-            self.out.push('(');
-        }
-        write(self);
-        if !self.style.is_pretty {
-            self.out.push(')');
-        }
+        self.in_parentheses_if(!self.style.is_pretty, write);
     }
 
     fn expr_inner(&mut self, expr: &Expr, implicit: bool) {
@@ -111,10 +104,7 @@ impl Printer<'_> {
                 let name = format!("{}.{}", quoted(table), quoted(column));
                 self.out.push_str(&name);
             }
-            Some((_, column)) => {
-                let name = quoted(column);
-                self.out.push_str(&name);
-            }
+            Some((_, column)) => self.out.push_str(&quoted(column)),
             None => self.out.push('?'),
         }
     }
@@ -163,11 +153,9 @@ impl Printer<'_> {
     }
 
     /// What looks like a call and is none.
-    fn words(&mut self, word: &str, args: &[Expr]) {
+    pub(super) fn words(&mut self, word: &str, args: &[Expr]) {
         self.out.push_str(word);
-        self.out.push('(');
-        self.list(args, |printer, arg| printer.expr(arg, true));
-        self.out.push(')');
+        self.arguments(args);
     }
 }
 

@@ -15,11 +15,7 @@ impl Printer<'_> {
                 self.window_call(call, name, window.as_deref(), *frame);
             }
             Form::Set(function, args) => self.call(function.name(), args),
-            Form::Grouping(args) => {
-                self.out.push_str("GROUPING(");
-                self.list(args, |printer, arg| printer.expr(arg, true));
-                self.out.push(')');
-            }
+            Form::Grouping(args) => self.words("GROUPING", args),
             // For example `a AT TIME ZONE b`, which is a call in the plan.
             Form::Special(special, args) => self.special(*special, args),
             Form::Word(word) => self.out.push_str(word),
@@ -35,18 +31,15 @@ impl Printer<'_> {
             // `(a, b) < (c, d)`, which the plan compares column by column.
             Form::Rows { symbol, left, right } => {
                 self.out.push('(');
-                self.row(left);
+                self.words("ROW", left);
                 self.out.push_str(&format!(" {symbol} "));
-                self.row(right);
+                self.words("ROW", right);
                 self.out.push(')');
             }
             // A column of USING that has the values of one side.
             Form::Same(column) => self.column(*column, is_output),
             // A column of USING that belongs to neither side, for example in a FULL JOIN.
-            Form::Merged(name) => {
-                let name = quoted(name);
-                self.out.push_str(&name);
-            }
+            Form::Merged(name) => self.identifier(name),
             // The whole row of a table, as in `SELECT t FROM t`.
             Form::Row(member, ty) => self.whole_row(*member, *ty, is_output),
         }
@@ -58,12 +51,6 @@ impl Printer<'_> {
             printer.operand(arg);
             printer.out.push_str(&format!(" COLLATE {collation}"));
         });
-    }
-
-    fn row(&mut self, items: &[Expr]) {
-        self.out.push_str("ROW(");
-        self.list(items, |printer, item| printer.expr(item, true));
-        self.out.push(')');
     }
 
     /// `t.*`; as an output it needs its type, or it would stand for all columns one by one.
@@ -117,7 +104,7 @@ impl Printer<'_> {
             (Special::Substring, [string, from, rest @ ..]) => {
                 self.cut_out("SUBSTRING(", string, &[(" FROM ", from)], rest);
             }
-            (_, args) => self.list(args, |printer, arg| printer.expr(arg, true)),
+            (_, args) => self.exprs(args),
         }
     }
 
@@ -174,12 +161,11 @@ impl Printer<'_> {
             _ => false,
         };
 
-        if is_call || self.style.is_pretty {
-            self.out.push('(');
-            self.expr(expr, true);
-            self.out.push(')');
-        } else {
-            self.expr(expr, true);
-        }
+        self.in_parentheses_if(is_call || self.style.is_pretty, |printer| printer.expr(expr, true));
+    }
+
+    /// Several such items, with commas between them.
+    pub(super) fn sorted_by_each(&mut self, exprs: &[Expr]) {
+        self.list(exprs, |printer, expr| printer.sorted_by(expr));
     }
 }

@@ -5,6 +5,7 @@ use super::simple::Parent;
 use super::tree::{Form, FromItem, Reference, RowSource, Sample, Source};
 use crate::plan::expr::{Callee, Expr, ExprKind};
 use functions::quote_identifier as quoted;
+use std::slice::from_ref;
 use types::{Oid, SqlType};
 
 const ORDINALITY: &str = " WITH ORDINALITY";
@@ -43,8 +44,7 @@ impl Printer<'_> {
         match &reference.source {
             Source::Relation(oid, _) => return self.relation(reference, *oid, &name),
             Source::Cte(cte) => {
-                let shown = quoted(cte);
-                self.out.push_str(&shown);
+                self.identifier(cte);
                 is_named |= self.lists_columns(reference) || name != *cte;
             }
             Source::Query { query, is_lateral } => {
@@ -96,19 +96,14 @@ impl Printer<'_> {
     }
 
     fn lists_columns(&self, reference: &Reference) -> bool {
-        let first = reference.columns.first();
-        let list = first.and_then(|(first, _)| self.lists.get(first));
+        let list = reference.first_column().and_then(|first| self.lists.get(&first));
         list.is_some_and(|list| !list.is_empty())
     }
 
     fn function(&mut self, calls: &[Expr], has_ordinality: bool) {
         match calls {
             [call] => self.called_in_from(call),
-            calls => {
-                self.out.push_str("UNNEST(");
-                self.list(calls, |printer, call| printer.expr(call, true));
-                self.out.push(')');
-            }
+            calls => self.words("UNNEST", calls),
         }
         if has_ordinality {
             self.out.push_str(ORDINALITY);
@@ -144,11 +139,9 @@ impl Printer<'_> {
         self.list(functions, |printer, function| {
             match function.calls.as_slice() {
                 [call] => printer.called_in_from(call),
-                arrays => printer.list(arrays, |printer, array| {
-                    printer.out.push_str("unnest(");
-                    printer.expr(array, true);
-                    printer.out.push(')');
-                }),
+                arrays => {
+                    printer.list(arrays, |printer, array| printer.words("unnest", from_ref(array)));
+                }
             }
             if !function.definitions.is_empty() {
                 printer.out.push_str(" AS ");
@@ -199,8 +192,8 @@ impl Printer<'_> {
 
     /// The names behind a table reference, where they are needed.
     fn column_names(&mut self, reference: &Reference) {
-        if let Some((first, _)) = reference.columns.first()
-            && let Some(names) = self.lists.get(first).cloned()
+        if let Some(first) = reference.first_column()
+            && let Some(names) = self.lists.get(&first).cloned()
         {
             self.names(&names);
         }
@@ -211,11 +204,8 @@ impl Printer<'_> {
         if names.is_empty() {
             return;
         }
-        self.out.push('(');
-        self.list(names, |printer, name| {
-            let name = quoted(name);
-            printer.out.push_str(&name);
+        self.in_parentheses(|printer| {
+            printer.list(names, |printer, name| printer.identifier(name))
         });
-        self.out.push(')');
     }
 }

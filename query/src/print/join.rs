@@ -67,8 +67,7 @@ impl Printer<'_> {
         if !join.using.is_empty() {
             self.out.push_str(" USING (");
             self.list(&join.using, |printer, using| {
-                let name = quoted(&printer.own_name(using.left));
-                printer.out.push_str(&name);
+                printer.identifier(&printer.own_name(using.left));
             });
             self.out.push(')');
 

@@ -1,6 +1,7 @@
 //! Lines and indentation.
 
 use super::Printer;
+use functions::quote_identifier;
 
 /// What the clauses of a query are indented by.
 pub(super) const CLAUSE: usize = 8;
@@ -73,5 +74,22 @@ impl Printer<'_> {
             }
             write(self, item);
         }
+    }
+
+    /// Writes a name, in quotes if it needs them.
+    pub(super) fn identifier(&mut self, name: &str) {
+        self.out.push_str(&quote_identifier(name));
+    }
+
+    /// Puts what `write` adds into parentheses.
+    pub(super) fn in_parentheses(&mut self, write: impl FnOnce(&mut Self)) {
+        self.out.push('(');
+        write(self);
+        self.out.push(')');
+    }
+
+    /// The same, but the parentheses are left out where they are not needed.
+    pub(super) fn in_parentheses_if(&mut self, is_needed: bool, write: impl FnOnce(&mut Self)) {
+        if is_needed { self.in_parentheses(write) } else { write(self) }
     }
 }

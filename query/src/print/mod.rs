@@ -97,6 +97,14 @@ impl<'a> Printer<'a> {
             is_flat: false,
         }
     }
+
+    /// A printer that has the rows `old` and `new` in sight.
+    fn for_rule(columns: RowColumns, written: &'a Written, style: &'a Style<'a>) -> Self {
+        let mut printer = Printer::new(written, style);
+        printer.columns = columns.into_iter().collect();
+        printer.used.push(vec!["old".to_owned(), "new".to_owned()]);
+        printer
+    }
 }
 
 /// An expression over the columns of one table, which stand without qualifier but in subqueries.
@@ -152,9 +160,7 @@ pub(crate) fn rule_condition(
     written: &Written,
     style: &Style<'_>,
 ) -> String {
-    let mut printer = Printer::new(written, style);
-    printer.columns = columns.into_iter().collect();
-    printer.used.push(vec!["old".to_owned(), "new".to_owned()]);
+    let mut printer = Printer::for_rule(columns, written, style);
     if let tree::Body::Select(select) = &query.body
         && let Some(filter) = &select.filter
     {
@@ -170,9 +176,7 @@ pub(crate) fn rule_action(
     written: &Written,
     style: &Style<'_>,
 ) -> String {
-    let mut printer = Printer::new(written, style);
-    printer.columns = columns.into_iter().collect();
-    printer.used.push(vec!["old".to_owned(), "new".to_owned()]);
+    let mut printer = Printer::for_rule(columns, written, style);
     printer.action(action);
     printer.out
 }

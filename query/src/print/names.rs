@@ -26,8 +26,8 @@ impl Printer<'_> {
         match item {
             FromItem::Reference(reference) => {
                 let name = self.free_name(&reference.name);
-                if let Some((first, _)) = reference.columns.first() {
-                    self.references.insert(*first, name);
+                if let Some(first) = reference.first_column() {
+                    self.references.insert(first, name);
                 }
             }
             FromItem::Join(join) => {
@@ -80,7 +80,7 @@ impl Printer<'_> {
 
     /// The name that a reference has got.
     pub(super) fn name_of(&self, reference: &Reference) -> String {
-        let given = reference.columns.first().and_then(|(id, _)| self.references.get(id));
+        let given = reference.first_column().and_then(|id| self.references.get(&id));
         given.unwrap_or(&reference.name).clone()
     }
 }
@@ -90,4 +90,11 @@ pub(super) fn free(wanted: &str, is_taken: impl Fn(&str) -> bool) -> String {
     let numbered = (1..).map(|number| format!("{wanted}_{number}"));
     let mut names = std::iter::once(wanted.to_owned()).chain(numbered);
     names.find(|name| !is_taken(name)).unwrap_or_else(|| wanted.to_owned())
+}
+
+/// The first free name, which then counts as taken.
+pub(super) fn take_free(wanted: &str, taken: &mut Vec<String>) -> String {
+    let name = free(wanted, |name| taken.iter().any(|taken| taken == name));
+    taken.push(name.clone());
+    name
 }

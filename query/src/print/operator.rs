@@ -79,7 +79,7 @@ impl Printer<'_> {
         self.enclosed(|printer| {
             printer.inside(arg, true, Parent::Other);
             printer.out.push_str(&format!(" {symbol} {word} (ARRAY["));
-            printer.list(list, |printer, item| printer.expr(item, true));
+            printer.exprs(list);
             printer.out.push_str("])");
         });
     }

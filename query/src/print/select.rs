@@ -76,7 +76,7 @@ impl Printer<'_> {
             Distinct::Yes => self.out.push_str(" DISTINCT"),
             Distinct::On(exprs) => {
                 self.out.push_str(" DISTINCT ON (");
-                self.list(exprs, |printer, expr| printer.sorted_by(expr));
+                self.sorted_by_each(exprs);
                 self.out.push(')');
             }
         }
@@ -84,10 +84,7 @@ impl Printer<'_> {
         self.outputs(select, names, shows_names);
         self.from(&select.from);
 
-        if let Some(filter) = &select.filter {
-            self.clause(" WHERE ", 1);
-            self.expr(filter, false);
-        }
+        self.condition(select.filter.as_ref());
         if !select.groups.is_empty() {
             self.clause(" GROUP BY ", 1);
             self.list(&select.groups, |printer, group| printer.group(group));
@@ -108,11 +105,7 @@ impl Printer<'_> {
                 self.out.push_str(words);
                 self.list(sets, |printer, set| match set.as_slice() {
                     [one] if !is_plain => printer.sorted_by(one),
-                    set => {
-                        printer.out.push('(');
-                        printer.list(set, |printer, expr| printer.sorted_by(expr));
-                        printer.out.push(')');
-                    }
+                    set => printer.in_parentheses(|printer| printer.sorted_by_each(set)),
                 });
                 self.out.push(')');
             }
@@ -203,10 +196,7 @@ impl Printer<'_> {
                 if at > 0 {
                     printer.out.push(',');
                 }
-                match value.kind {
-                    ExprKind::Column(id, _) => printer.column(id, true),
-                    _ => printer.expr(value, false),
-                }
+                printer.given_value(value, false);
             }
             printer.out.push(')');
         });

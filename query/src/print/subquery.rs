@@ -73,9 +73,7 @@ impl Printer<'_> {
             // A comparison of rows is kept as it was written.
             ExprKind::Column(id, _) => match self.written.forms.get(id) {
                 Some(Form::Rows { symbol, left, .. }) => {
-                    self.out.push('(');
-                    self.list(left, |printer, item| printer.expr(item, true));
-                    self.out.push(')');
+                    self.arguments(left);
                     symbol.clone()
                 }
                 _ => "=".to_owned(),

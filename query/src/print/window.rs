@@ -3,7 +3,6 @@
 use super::Printer;
 use super::tree::FrameForm;
 use crate::plan::rel::{Bound, FrameUnit, SortKey, WindowCall};
-use functions::quote_identifier as quoted;
 use grammar::node::Exclusion;
 
 impl Printer<'_> {
@@ -15,23 +14,19 @@ impl Printer<'_> {
         window: Option<&str>,
         frame: FrameForm,
     ) {
-        let quoted_name = quoted(name);
-        self.out.push_str(&quoted_name);
+        self.identifier(name);
         self.out.push('(');
 
         // Only `count(*)` comes without arguments.
         if call.args.is_empty() && name == "count" {
             self.out.push('*');
         }
-        self.list(&call.args, |printer, arg| printer.expr(arg, true));
+        self.exprs(&call.args);
         self.filter(call.filter.as_ref());
         self.out.push_str(") OVER ");
 
         match window {
-            Some(window) => {
-                let window = quoted(window);
-                self.out.push_str(&window);
-            }
+            Some(window) => self.identifier(window),
             None => self.window(call, frame),
         }
     }
@@ -45,7 +40,7 @@ impl Printer<'_> {
         if !call.partition.is_empty() {
             parts.push(self.apart(|printer| {
                 printer.out.push_str("PARTITION BY ");
-                printer.list(&call.partition, |printer, expr| printer.sorted_by(expr));
+                printer.sorted_by_each(&call.partition);
             }));
         }
 

@@ -3,7 +3,6 @@
 use super::Printer;
 use super::layout::CLAUSE;
 use super::tree::{Behind, Cte, Query};
-use functions::quote_identifier as quoted;
 
 impl Printer<'_> {
     pub(super) fn ctes(&mut self, query: &Query) {
@@ -19,16 +18,8 @@ impl Printer<'_> {
     }
 
     fn cte(&mut self, cte: &Cte) {
-        let name = quoted(&cte.name);
-        self.out.push_str(&name);
-        if !cte.columns.is_empty() {
-            self.out.push('(');
-            self.list(&cte.columns, |printer, column| {
-                let column = quoted(column);
-                printer.out.push_str(&column);
-            });
-            self.out.push(')');
-        }
+        self.identifier(&cte.name);
+        self.names(&cte.columns);
 
         self.out.push_str(match cte.is_materialized {
             None => " AS (",

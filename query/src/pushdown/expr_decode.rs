@@ -5,7 +5,7 @@ use super::expr_codec::{
     IS_BOOL, IS_NULL, NOT, NULL_IF, OPERATOR, OR, ROW, SLOT, SUBSCRIPT,
 };
 use super::parts_codec::{
-    take_byte, take_count, take_exprs, take_optional, take_signature, take_type,
+    take_byte, take_exprs, take_flag, take_list, take_optional, take_signature, take_type,
 };
 use crate::plan::expr::{Callee, Expr, ExprKind};
 use base::codec::CodecError;
@@ -102,17 +102,8 @@ fn take_test(tag: u8, rest: &mut &[u8]) -> Result<ExprKind, CodecError> {
 }
 
 fn take_case(rest: &mut &[u8]) -> Result<ExprKind, CodecError> {
-    let count = take_count(rest)?;
-    // A damaged length must not reserve much memory.
-    let mut whens = Vec::with_capacity(count.min(1024));
-    for _ in 0..count {
-        whens.push((get_expr(rest)?, get_expr(rest)?));
-    }
+    let whens = take_list(rest, |rest| Ok((get_expr(rest)?, get_expr(rest)?)))?;
     Ok(ExprKind::Case { whens, otherwise: take_optional(rest)?.map(Box::new) })
-}
-
-fn take_flag(rest: &mut &[u8]) -> Result<bool, CodecError> {
-    Ok(take_byte(rest)? != 0)
 }
 
 fn take_boxed(rest: &mut &[u8]) -> Result<Box<Expr>, CodecError> {

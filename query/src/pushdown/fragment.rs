@@ -2,7 +2,9 @@
 
 use super::KeyFilter;
 use super::output_codec::{put_output, take_output};
-use super::parts_codec::{put_optional, put_type, take_byte, take_count, take_optional, take_type};
+use super::parts_codec::{
+    put_optional, put_type, take_byte, take_flag, take_list, take_optional, take_slot, take_type,
+};
 use crate::exec::batch::add_slots;
 use crate::plan::expr::{Expr, ExprKind};
 use base::codec::CodecError;
@@ -145,15 +147,8 @@ impl Fragment {
 
     /// Reads what follows the definitions of types.
     fn take(rest: &mut &[u8]) -> Result<Fragment, CodecError> {
-        let count = take_count(rest)?;
-        // A damaged length must not reserve much memory.
-        let mut columns = Vec::with_capacity(count.min(1024));
-        for _ in 0..count {
-            let id = take_varint(rest)? as u32;
-            columns.push((id, take_type(rest)?, take_value(rest)?));
-        }
-
-        let with_key = take_byte(rest)? != 0;
+        let columns = take_list(rest, take_column)?;
+        let with_key = take_flag(rest)?;
         let filter = take_optional(rest)?;
         let limit = take_varint(rest)?;
 
@@ -166,19 +161,18 @@ impl Fragment {
     }
 }
 
+/// The id and the type of a column, and what rows without it have.
+fn take_column(rest: &mut &[u8]) -> Result<(u32, SqlType, Datum), CodecError> {
+    Ok((take_varint(rest)? as u32, take_type(rest)?, take_value(rest)?))
+}
+
 /// The keys that joins want, for slots below `width`; a node that knows none sends nothing.
 fn take_partners(
     rest: &mut &[u8],
     width: usize,
 ) -> Result<Vec<(usize, Arc<KeyFilter>)>, CodecError> {
-    let count = if rest.is_empty() { 0 } else { take_count(rest)? };
-    let mut partners = Vec::with_capacity(count.min(1024));
-    for _ in 0..count {
-        let slot = take_varint(rest)? as usize;
-        if slot >= width {
-            return Err(CodecError("fragment: slot out of range"));
-        }
-        partners.push((slot, Arc::new(KeyFilter::take(rest)?)));
+    if rest.is_empty() {
+        return Ok(Vec::new());
     }
-    Ok(partners)
+    take_list(rest, |rest| Ok((take_slot(rest, width)?, Arc::new(KeyFilter::take(rest)?))))
 }

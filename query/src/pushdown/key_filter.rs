@@ -1,5 +1,6 @@
 //! Sets of integers in few bits, which tell shards the rows that a join would leave out anyway.
 
+use super::parts_codec::take_flag;
 use base::codec::CodecError;
 use functions::vector::Vector;
 use std::sync::Arc;
@@ -112,7 +113,7 @@ impl KeyFilter {
     /// Reads what [`KeyFilter::put`] wrote.
     pub(super) fn take(rest: &mut &[u8]) -> Result<KeyFilter, CodecError> {
         let (least, most) = (unzigzag(take_varint(rest)?), unzigzag(take_varint(rest)?));
-        let is_exact = super::parts_codec::take_byte(rest)? != 0;
+        let is_exact = take_flag(rest)?;
         let (words, more) = take_sized(rest)?.as_chunks::<8>();
 
         // The place of a number is cut to the number of bits, which must be a power of two for it.

@@ -4,12 +4,13 @@ use super::expr_codec::put_expr;
 use super::expr_decode::get_expr;
 use super::fragment::{Output, PartialCall};
 use super::parts_codec::{
-    put_exprs, put_optional, put_signature, put_type, take_byte, take_count, take_exprs,
-    take_optional, take_signature, take_type,
+    put_exprs, put_optional, put_signature, put_type, take_byte, take_exprs, take_flag, take_list,
+    take_optional, take_signature, take_slot, take_type,
 };
+use crate::plan::expr::Expr;
 use base::codec::CodecError;
 use functions::{self, Aggregate};
-use types::tuple::{put_varint, take_varint};
+use types::tuple::put_varint;
 
 const EMIT: u8 = 0;
 const PARTIAL: u8 = 1;
@@ -21,28 +22,11 @@ pub(super) fn take_output(rest: &mut &[u8], width: usize) -> Result<Output, Code
         EMIT => Output::Emit(take_slots(rest, width)?),
         TOP => {
             let emit = take_slots(rest, width)?;
-            let count = take_count(rest)?;
-            // A damaged length must not reserve much memory.
-            let mut keys = Vec::with_capacity(count.min(1024));
-            for _ in 0..count {
-                let key = get_expr(rest)?;
-                keys.push((key, take_byte(rest)? != 0, take_byte(rest)? != 0));
-            }
-            Output::Top { emit, keys }
+            Output::Top { emit, keys: take_list(rest, take_sort_key)? }
         }
         PARTIAL => {
             let groups = take_exprs(rest)?;
-            let count = take_count(rest)?;
-            let mut calls = Vec::with_capacity(count.min(1024));
-            for _ in 0..count {
-                calls.push(PartialCall {
-                    function: take_aggregate(rest)?,
-                    args: take_exprs(rest)?,
-                    filter: take_optional(rest)?,
-                    ty: take_type(rest)?,
-                });
-            }
-            Output::Partial { groups, calls }
+            Output::Partial { groups, calls: take_list(rest, take_call)? }
         }
         _ => return Err(CodecError("fragment: kind of output")),
     })
@@ -86,18 +70,21 @@ fn put_slots(out: &mut Vec<u8>, slots: &[usize]) {
 
 /// Slots below `width`.
 fn take_slots(rest: &mut &[u8], width: usize) -> Result<Vec<usize>, CodecError> {
-    let count = take_count(rest)?;
-    let mut slots = Vec::with_capacity(count.min(1024));
-    for _ in 0..count {
-        let slot = take_varint(rest)? as usize;
+    take_list(rest, |rest| take_slot(rest, width))
+}
 
-        // A damaged slot must end in an error, and not in a panic when a row is read.
-        if slot >= width {
-            return Err(CodecError("fragment: slot out of range"));
-        }
-        slots.push(slot);
-    }
-    Ok(slots)
+/// An expression, whether it is descending, and whether NULLs come first.
+fn take_sort_key(rest: &mut &[u8]) -> Result<(Expr, bool, bool), CodecError> {
+    Ok((get_expr(rest)?, take_flag(rest)?, take_flag(rest)?))
+}
+
+fn take_call(rest: &mut &[u8]) -> Result<PartialCall, CodecError> {
+    Ok(PartialCall {
+        function: take_aggregate(rest)?,
+        args: take_exprs(rest)?,
+        filter: take_optional(rest)?,
+        ty: take_type(rest)?,
+    })
 }
 
 fn take_aggregate(rest: &mut &[u8]) -> Result<&'static Aggregate, CodecError> {

@@ -13,10 +13,36 @@ pub(super) fn take_byte(rest: &mut &[u8]) -> Result<u8, CodecError> {
     Ok(first)
 }
 
+pub(super) fn take_flag(rest: &mut &[u8]) -> Result<bool, CodecError> {
+    Ok(take_byte(rest)? != 0)
+}
+
 /// A length; never more than there are bytes left.
 pub(super) fn take_count(rest: &mut &[u8]) -> Result<usize, CodecError> {
     let count = take_varint(rest)? as usize;
     if count > rest.len() { Err(CodecError("fragment: length")) } else { Ok(count) }
+}
+
+/// A length, and so many items.
+pub(super) fn take_list<T>(
+    rest: &mut &[u8],
+    mut take_item: impl FnMut(&mut &[u8]) -> Result<T, CodecError>,
+) -> Result<Vec<T>, CodecError> {
+    let count = take_count(rest)?;
+    // A damaged length must not reserve much memory.
+    let mut items = Vec::with_capacity(count.min(1024));
+    for _ in 0..count {
+        items.push(take_item(rest)?);
+    }
+    Ok(items)
+}
+
+/// A slot below `width`.
+pub(super) fn take_slot(rest: &mut &[u8], width: usize) -> Result<usize, CodecError> {
+    let slot = take_varint(rest)? as usize;
+
+    // A damaged slot must end in an error, and not in a panic when a row is read.
+    if slot < width { Ok(slot) } else { Err(CodecError("fragment: slot out of range")) }
 }
 
 pub(super) fn put_type(out: &mut Vec<u8>, ty: SqlType) {
@@ -59,11 +85,7 @@ pub(super) fn put_signature(out: &mut Vec<u8>, name: &str, args: &[Oid]) {
 }
 
 pub(super) fn take_signature(rest: &mut &[u8]) -> Result<(String, Vec<u32>), CodecError> {
-    let name = std::str::from_utf8(take_sized(rest)?)
-        .map_err(|_| CodecError("fragment: name"))?
-        .to_owned();
-    let count = take_count(rest)?;
-    let args =
-        (0..count).map(|_| take_varint(rest).map(|a| a as u32)).collect::<Result<Vec<_>, _>>()?;
-    Ok((name, args))
+    let name = std::str::from_utf8(take_sized(rest)?).map_err(|_| CodecError("fragment: name"))?;
+    let args = take_list(rest, |rest| Ok(take_varint(rest)? as u32))?;
+    Ok((name.to_owned(), args))
 }

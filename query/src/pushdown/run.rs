@@ -38,7 +38,7 @@ impl Pushdown for FragmentHost {
     }
 }
 
-fn damaged(error: CodecError) -> KvError {
+pub(super) fn damaged(error: CodecError) -> KvError {
     KvError::Fatal(error.to_string())
 }
 

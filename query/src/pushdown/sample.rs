@@ -5,8 +5,9 @@
 //! falls. So what shards take of several stretches is together a sample of them all.
 
 use super::parts_codec::take_byte;
+use super::run::damaged;
 use base::codec::CodecError;
-use base::{FragmentRun, KvError, KvResult, RowFlow};
+use base::{FragmentRun, KvResult, RowFlow};
 use bytes::Bytes;
 use types::tuple::{put_sized, put_varint, take_sized, take_varint};
 
@@ -47,7 +48,7 @@ impl Sample {
 
     /// Adds what a shard has answered.
     pub fn add(&mut self, output: &[u8]) -> KvResult<()> {
-        let other = Sample::decode(output).map_err(|error| KvError::Fatal(error.to_string()))?;
+        let other = Sample::decode(output).map_err(damaged)?;
         self.rows += other.rows;
         self.limit = self.limit.min(other.limit);
         other.taken.into_iter().for_each(|(hash, value)| self.take(hash, &value));
@@ -65,7 +66,7 @@ impl Sample {
         let mut rest = fragment.strip_prefix(&[KIND])?;
         Some(match take_varint(&mut rest) {
             Ok(limit) => Ok(Box::new(Sample { limit, ..Sample::default() })),
-            Err(error) => Err(KvError::Fatal(error.to_string())),
+            Err(error) => Err(damaged(error)),
         })
     }
 

@@ -173,14 +173,7 @@ fn take_typed<T: Copy + Default, const N: usize>(
 
     // A damaged number of rows must end in an error, and not in an overflow.
     let bytes = take(rest, rows.saturating_mul(N))?;
-    let values = bytes
-        .chunks_exact(N)
-        .map(|chunk| {
-            let mut array = [0u8; N];
-            array.copy_from_slice(chunk);
-            value(array)
-        })
-        .collect();
+    let values = bytes.as_chunks::<N>().0.iter().copied().map(value).collect();
     Ok(Typed { values, nulls })
 }
 

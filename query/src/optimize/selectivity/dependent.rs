@@ -1,7 +1,7 @@
 //! Equalities on columns of which one decides on the other: `city = 'Rome' AND country = 'Italy'`.
 
-use super::Estimator;
 use super::joint::Object;
+use super::{Estimator, pending};
 use crate::plan::expr::{Callee, Expr, ExprKind};
 use crate::plan::same::same_expr;
 
@@ -11,6 +11,14 @@ struct Dependency {
     parts: Vec<usize>,
     /// The share of rows that go along with it.
     degree: f64,
+}
+
+impl Dependency {
+    /// The number of columns decides first, then the share of rows.
+    fn is_as_strong_as(&self, other: &Dependency) -> bool {
+        let (own, others) = (self.parts.len(), other.parts.len());
+        own > others || own == others && self.degree >= other.degree
+    }
 }
 
 impl Estimator<'_> {
@@ -38,7 +46,7 @@ impl Estimator<'_> {
             let own: Vec<usize> = own.map(|(at, _)| at).collect();
             let conditions: Vec<&Expr> = own.iter().map(|at| parts[*at]).collect();
             own.iter().for_each(|at| done[*at] = true);
-            shares[place] = Estimator { is_joint: false, ..self }.all(&conditions);
+            shares[place] = self.independent().all(&conditions);
         }
 
         together(&chosen, shares)
@@ -60,7 +68,7 @@ impl Estimator<'_> {
 
         let mut compared: Vec<&Expr> = Vec::new();
         let mut places: Vec<Option<usize>> = vec![None; parts.len()];
-        for (at, part) in parts.iter().enumerate().filter(|(at, _)| !done[*at]) {
+        for (at, part) in pending(parts, done) {
             let Some(operand) = self.equated(part).filter(|operand| is_known(operand)) else {
                 continue;
             };
@@ -130,11 +138,7 @@ fn strongest(found: &[Dependency], compared: usize) -> Vec<&Dependency> {
     loop {
         let mut best: Option<&Dependency> = None;
         for dependency in found.iter().filter(|d| d.parts.iter().all(|at| left[*at])) {
-            let is_better = best.is_none_or(|best| {
-                let (more, known) = (dependency.parts.len(), best.parts.len());
-                more > known || more == known && dependency.degree >= best.degree
-            });
-            if is_better {
+            if best.is_none_or(|best| dependency.is_as_strong_as(best)) {
                 best = Some(dependency);
             }
         }

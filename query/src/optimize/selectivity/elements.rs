@@ -1,6 +1,6 @@
 //! Comparisons with the elements of a list or an array.
 
-use super::Estimator;
+use super::{Estimator, either};
 use crate::plan::expr::{Expr, ExprKind};
 use types::Datum;
 
@@ -36,7 +36,7 @@ impl Estimator<'_> {
             let own = variable.compared(symbol, value).unwrap_or(0.01);
             match is_all {
                 true => (share, apart) = (share * own, apart + own - 1.0),
-                false => (share, apart) = (share + own - share * own, apart + own),
+                false => (share, apart) = (either(share, own), apart + own),
             }
         }
 

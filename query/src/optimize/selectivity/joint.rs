@@ -1,15 +1,15 @@
 //! Conditions on several columns by the frequent combinations of their values.
 
-use super::Estimator;
+use super::spread::value_of_key;
+use super::{Estimator, either, pending};
 use crate::exec::eval::{Env, eval_scalar};
 use crate::plan::column_of;
 use crate::plan::expr::{Callee, Expr, ExprKind};
 use crate::plan::rel::Get;
 use crate::plan::same::same_expr;
-use base::codec::KeyReader;
 use catalog::{CommonTuple, JointStatistics};
 use std::collections::BTreeSet;
-use types::{Datum, Direction, Settings, SqlType};
+use types::{Datum, Settings, SqlType};
 
 /// What a statistics object knows, with its parts as this table reference names them.
 pub(in crate::optimize) struct Object<'a> {
@@ -50,8 +50,7 @@ impl<'a> Object<'a> {
 
     /// Which of the parts an expression is.
     pub(in crate::optimize) fn part(&self, get: &Get, expr: &Expr) -> Option<usize> {
-        let place = |id| get.columns.iter().find(|(own, _)| *own == id).map(|(_, at)| *at);
-        let column = column_of(expr).and_then(place);
+        let column = column_of(expr).and_then(|id| get.position(id));
         self.parts.iter().position(|part| match part {
             PartOf::Column(at) => column == Some(*at),
             PartOf::Expression(known) => same_expr(known, expr),
@@ -75,8 +74,18 @@ impl Reads {
 }
 
 impl<'a> Estimator<'a> {
-    pub(super) fn has_joint(self) -> bool {
+    fn has_joint(self) -> bool {
         self.get.statistics.as_ref().is_some_and(|known| !known.joint.is_empty())
+    }
+
+    /// Whether something is known of several columns together, and may be used.
+    pub(super) fn uses_joint(self) -> bool {
+        self.is_joint && self.has_joint()
+    }
+
+    /// An estimator that takes the columns as independent.
+    pub(super) fn independent(self) -> Estimator<'a> {
+        Estimator { is_joint: false, ..self }
     }
 
     /// The share of rows for the conditions that statistics objects cover. They are marked as `done`.
@@ -88,12 +97,12 @@ impl<'a> Estimator<'a> {
             let tuples = Tuples::of(object, self.get);
             if is_or {
                 let own = self.any_of(&tuples, parts, &covered);
-                share = share + own - share * own;
+                share = either(share, own);
             } else {
                 let own: Vec<&Expr> = covered.iter().map(|(at, _)| parts[*at]).collect();
 
                 // This share takes the columns as independent. `combined` corrects it.
-                let simple = Estimator { is_joint: false, ..self }.all(&own);
+                let simple = self.independent().all(&own);
                 let found = tuples.list.iter().filter(|t| own.iter().all(|p| tuples.passes(p, t)));
                 share *= tuples.combined(simple, found);
             }
@@ -112,7 +121,7 @@ impl<'a> Estimator<'a> {
         for object in objects.iter().filter(|object| !object.known.common.is_empty()) {
             let mut used = BTreeSet::new();
             let mut covered = Vec::new();
-            for (at, part) in parts.iter().enumerate().filter(|(at, _)| !done[*at]) {
+            for (at, part) in pending(parts, done) {
                 let mut reads = Reads::default();
                 if self.reads(object, part, &mut reads) && !reads.parts.is_empty() {
                     covered.push((at, reads.is_simple()));
@@ -175,7 +184,7 @@ impl<'a> Estimator<'a> {
         let (mut simple_before, mut share): (f64, f64) = (0.0, 0.0);
         for (at, is_simple) in covered {
             // These shares take the columns as independent. `combined` corrects them.
-            let simple = Estimator { is_joint: false, ..self }.one(parts[*at]);
+            let simple = self.independent().one(parts[*at]);
             let simple_both = simple_before * simple;
             simple_before = (simple_before + simple - simple_both).clamp(0.0, 1.0);
 
@@ -229,10 +238,7 @@ impl<'o> Tuples<'o> {
         let types: Vec<SqlType> = object.parts.iter().map(ty).collect();
         let seen = f64::from(object.known.seen.max(1));
         let tuple = |common: &CommonTuple| {
-            // ANALYZE keeps values in the form of index keys.
-            let read = |(key, ty): (&Vec<u8>, &SqlType)| {
-                types::key::read(*ty, Direction::Asc, &mut KeyReader::new(key)).ok()
-            };
+            let read = |(key, ty): (&Vec<u8>, &SqlType)| value_of_key(key, *ty);
             Some(Tuple {
                 values: common.keys.iter().zip(&types).map(read).collect::<Option<_>>()?,
                 share: f64::from(common.rows) / seen,

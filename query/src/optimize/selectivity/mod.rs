@@ -17,7 +17,7 @@ pub use restricted::share_of_restrictions;
 pub(super) use variable::Variable;
 
 use super::estimate::selectivity;
-use crate::plan::expr::{Callee, ColId, Expr, ExprKind, turned};
+use crate::plan::expr::{Callee, Expr, ExprKind, turned};
 use crate::plan::rel::Get;
 use crate::plan::same::same_expr;
 use types::{Datum, SqlType};
@@ -62,14 +62,14 @@ impl<'a> Estimator<'a> {
         }
         let mut done = vec![false; parts.len()];
         let mut share = 1.0;
-        if self.is_joint && self.has_joint() {
+        if self.uses_joint() {
             share =
                 self.by_common(parts, &mut done, false) * self.by_dependencies(parts, &mut done);
         }
 
         // Both bounds of a column belong together: most rows above the lower one are above the upper one.
         let mut ranges: Vec<Range<'_>> = Vec::new();
-        for (part, _) in parts.iter().zip(&done).filter(|(_, done)| !**done) {
+        for (_, part) in pending(parts, &done) {
             let own = self.one(part);
             let bound = self.comparison(part).filter(|c| c.symbol.starts_with(['<', '>']));
             let Some(bound) = bound.filter(|c| c.symbol != "<>") else {
@@ -115,17 +115,8 @@ impl<'a> Estimator<'a> {
     /// The share of rows for which any condition is true.
     fn any(self, parts: &[&Expr]) -> f64 {
         let mut done = vec![false; parts.len()];
-        let mut share = 0.0;
-        if self.is_joint && self.has_joint() {
-            share = self.by_common(parts, &mut done, true);
-        }
-        for (part, _) in parts.iter().zip(&done).filter(|(_, done)| !**done) {
-            let own = self.one(part);
-
-            // Of independent conditions, as many rows satisfy both as the product says.
-            share = share + own - share * own;
-        }
-        share
+        let common = if self.uses_joint() { self.by_common(parts, &mut done, true) } else { 0.0 };
+        pending(parts, &done).map(|(_, part)| self.one(part)).fold(common, either)
     }
 
     /// The share of rows for which a condition is true.
@@ -149,16 +140,16 @@ impl<'a> Estimator<'a> {
             }
             ExprKind::InList { arg, list, negated, .. } => {
                 let symbol = if *negated { "<>" } else { "=" };
-                let values = list.iter().map(known);
+                let values = list.iter().map(Expr::as_const);
                 self.elements(arg, symbol, *negated, list.len(), values)
             }
             ExprKind::AnyAll { op, arg, array, all } => self.any_all(arg, op.symbol, array, *all),
             ExprKind::Distinct { args, negated, .. } if self.is_own(&args[0]) => {
-                let equal = self.compared(&args[0], "=", known(&args[1]), args[1].ty);
+                let equal = self.compared(&args[0], "=", args[1].as_const(), args[1].ty);
                 if *negated { equal } else { 1.0 - equal }
             }
             ExprKind::Call(Callee::Operator(_), _) => match self.comparison(part) {
-                Some(c) => self.compared(c.operand, c.symbol, known(c.value), c.value.ty),
+                Some(c) => self.compared(c.operand, c.symbol, c.value.as_const(), c.value.ty),
                 None => selectivity(part),
             },
             _ if part.ty == SqlType::BOOL && self.variable(part).known.is_some() => {
@@ -203,13 +194,11 @@ impl<'a> Estimator<'a> {
 
     /// True for what is computed from the table's columns.
     fn is_own(self, expr: &Expr) -> bool {
-        let is_column = |id: ColId| self.get.columns.iter().any(|(own, _)| *own == id);
-        expr.any(&|part| matches!(part.kind, ExprKind::Column(id, _) if is_column(id)))
+        expr.any(&|part| part.as_column().is_some_and(|id| self.get.has_column(id)))
     }
 
     fn comparison<'e>(self, part: &'e Expr) -> Option<Comparison<'e>> {
-        let ExprKind::Call(Callee::Operator(op), args) = &part.kind else { return None };
-        let [a, b] = args.as_slice() else { return None };
+        let (op, a, b) = part.as_binary()?;
         match (self.is_own(a), self.is_own(b)) {
             (true, false) => Some(Comparison { operand: a, symbol: op.symbol, value: b }),
             (false, true) => {
@@ -221,9 +210,13 @@ impl<'a> Estimator<'a> {
     }
 }
 
-fn known(value: &Expr) -> Option<&Datum> {
-    match &value.kind {
-        ExprKind::Const(value) => Some(value),
-        _ => None,
-    }
+/// The conditions that are not done yet, with their places.
+fn pending<'e>(parts: &[&'e Expr], done: &[bool]) -> impl Iterator<Item = (usize, &'e Expr)> {
+    parts.iter().copied().enumerate().filter(|(at, _)| !done[*at])
+}
+
+/// The share of rows that satisfy at least one of two conditions with these shares.
+fn either(a: f64, b: f64) -> f64 {
+    // Of independent conditions, as many rows satisfy both as the product says.
+    a + b - a * b
 }

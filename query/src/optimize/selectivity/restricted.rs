@@ -1,7 +1,7 @@
 //! The share of rows by what is asked of single columns.
 
+use super::Variable;
 use super::elements::{LISTED_MAX, USUAL_ELEMENTS};
-use super::{Variable, known};
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::Get;
 use crate::plan::{Restriction, Test};
@@ -23,7 +23,7 @@ pub fn share_of_restrictions<'r>(
         let variable = Variable::at(get, restriction.position);
         let mut bound = |symbol: &str, value: &Expr| {
             let range = ranges.entry(restriction.position).or_insert((1.0, 1.0));
-            match known(value).filter(|_| variable.known.is_some()) {
+            match value.as_const().filter(|_| variable.known.is_some()) {
                 Some(value) => {
                     let part = variable.compared(symbol, Some(value)).unwrap_or(unknown_bound);
                     let side = if symbol == ">=" { &mut range.0 } else { &mut range.1 };
@@ -36,7 +36,8 @@ pub fn share_of_restrictions<'r>(
             Test::Low(value, _) => bound(">=", value),
             Test::High(value, _) => bound("<=", value),
             Test::Equal(values) => {
-                let shares = values.iter().take(LISTED_MAX).map(|v| variable.equal_to(known(v)));
+                let shares =
+                    values.iter().take(LISTED_MAX).map(|v| variable.equal_to(v.as_const()));
                 share *= shares.sum::<f64>().min(1.0);
             }
             Test::EqualAny(array) => {

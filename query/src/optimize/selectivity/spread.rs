@@ -43,8 +43,7 @@ pub(super) fn part_below(
 
 /// How far a value lies on the way from one bound to the next.
 fn between(low: &[u8], value: &Datum, high: &[u8], ty: SqlType) -> Option<f64> {
-    let read = |key: &[u8]| types::key::read(ty, Direction::Asc, &mut KeyReader::new(key)).ok();
-    let (low, high) = (read(low)?, read(high)?);
+    let (low, high) = (value_of_key(low, ty)?, value_of_key(high, ty)?);
     let (low, value, high) = match (&low, value, &high) {
         (Datum::Text(low), Datum::Text(value), Datum::Text(high)) => {
             strings(low.as_bytes(), value.as_bytes(), high.as_bytes())
@@ -58,6 +57,12 @@ fn between(low: &[u8], value: &Datum, high: &[u8], ty: SqlType) -> Option<f64> {
         (_, value, high) if value >= high => 1.0,
         (low, value, high) => Some((value - low) / (high - low)).filter(|p| p.is_finite())?,
     })
+}
+
+/// Reads a value that ANALYZE has kept.
+pub(super) fn value_of_key(key: &[u8], ty: SqlType) -> Option<Datum> {
+    // ANALYZE keeps values in the form of index keys.
+    types::key::read(ty, Direction::Asc, &mut KeyReader::new(key)).ok()
 }
 
 fn number(value: &Datum) -> Option<f64> {

@@ -36,10 +36,8 @@ pub(in crate::optimize) struct Variable<'a> {
 
 impl<'a> Variable<'a> {
     pub(in crate::optimize) fn of(get: &'a Get, expr: &Expr) -> Variable<'a> {
-        let column = column_of(expr);
-        let place = column.and_then(|id| get.columns.iter().find(|(own, _)| *own == id));
-        if let Some((_, position)) = place {
-            return Variable::at(get, *position);
+        if let Some(position) = column_of(expr).and_then(|id| get.position(id)) {
+            return Variable::at(get, position);
         }
         let rows = table_rows(get.rows());
         Variable {
@@ -100,6 +98,11 @@ impl<'a> Variable<'a> {
         })
     }
 
+    /// The share of rows that have any of the frequent values.
+    fn share_of_all_common(&self) -> f64 {
+        self.common().map(|(_, share)| share).sum()
+    }
+
     /// The share of rows for `variable op value`, where the value may not be known yet. `None`: the operator
     /// says nothing of the order of values.
     pub(super) fn compared(&self, symbol: &str, value: Option<&Datum>) -> Option<f64> {
@@ -139,7 +142,7 @@ impl<'a> Variable<'a> {
         }
 
         // The rows without a frequent value are spread evenly over the other values.
-        let common: f64 = self.common().map(|(_, share)| share).sum();
+        let common = self.share_of_all_common();
         let others = (self.distinct() - self.common().count() as f64).max(1.0);
         let share = (present - common).clamp(0.0, 1.0) / others;
         self.common().last().map_or(share, |(_, least)| share.min(least))
@@ -160,7 +163,7 @@ impl<'a> Variable<'a> {
             order => order.is_gt() == is_above,
         };
         let matching: f64 = self.common().filter(|(c, _)| passes(c)).map(|(_, share)| share).sum();
-        let common: f64 = self.common().map(|(_, share)| share).sum();
+        let common = self.share_of_all_common();
 
         // A NULL is neither above nor below a value.
         let rest = 1.0 - self.nulls() - common;

@@ -17,6 +17,13 @@ pub(super) struct Access {
     pub(super) covering: bool,
 }
 
+impl Access {
+    /// The way by the row's key, which leads to all columns.
+    pub(super) fn by_primary(found: Match) -> Access {
+        Access { index: PRIMARY_INDEX, found, covering: true }
+    }
+}
+
 /// Chooses between the row's key and the secondary indexes.
 pub(super) fn choose(
     get: &Get,
@@ -25,10 +32,9 @@ pub(super) fn choose(
     wanted: &BTreeSet<u32>,
 ) -> Access {
     if let Some(found) = by_row_key(get, parts, own) {
-        return Access { index: PRIMARY_INDEX, found, covering: true };
+        return Access::by_primary(found);
     }
-    let at = |id: ColId| get.columns.iter().find(|(c, _)| *c == id).map(|(_, p)| *p);
-    let restrictions = restrictions(parts, own, &at, &get.table);
+    let restrictions = restrictions(parts, own, &|id| get.position(id), &get.table);
     best(get, &restrictions, wanted, &|columns, unique| {
         match_index(&get.table, get.rows(), columns, unique, &restrictions)
     })
@@ -44,14 +50,14 @@ pub(super) fn best(
 ) -> Access {
     let table = &get.table;
     let found = matches(&table.key, true);
-    let mut chosen = Access { index: PRIMARY_INDEX, found, covering: true };
+    let mut chosen = Access::by_primary(found);
 
     // With a value for the whole key, no index can be better.
     if chosen.found.spec.unique {
         return chosen;
     }
 
-    let partial: Vec<u16> = get.predicates.iter().map(|(index, _)| *index).collect();
+    let partial = get.partial_indexes();
     for index in usable(table, &partial) {
         let found = matches(&index.columns, index.is_unique);
 
@@ -95,8 +101,8 @@ fn cost(get: &Get, restrictions: &[Restriction], access: &Access) -> f64 {
     let mut rows = table_rows(get.rows()) * share_of_restrictions(get, used, EXPECTED_PART);
 
     // A partial index has only the rows that satisfy its predicate.
-    let partial = get.predicates.iter().find(|(index, _)| *index == access.index);
-    if let Some((_, predicate)) = partial {
+    let partial = get.predicate(access.index);
+    if let Some(predicate) = partial {
         rows *= share_of_rows(get, from_ref(predicate));
     }
 

@@ -2,10 +2,10 @@
 
 use super::push::push_aggregate;
 use super::{Lower, Needed};
-use crate::optimize::is_volatile;
 use crate::plan::expr::{ColId, Expr, ExprKind};
+use crate::plan::parts::read_by;
 use crate::plan::physical::*;
-use crate::plan::rel::{AggregateCall, Aggregation, Bound, Rel, SortKey, WindowCall};
+use crate::plan::rel::{AggregateCall, Aggregation, Bound, Frame, Rel, SortKey, WindowCall};
 use types::SqlResult;
 
 impl Lower<'_> {
@@ -19,16 +19,11 @@ impl Lower<'_> {
 
         // Results that nothing reads are not computed, and so cannot fail.
         calls.retain(|(column, call)| {
-            let keys = call.order.iter().map(|k| &k.expr);
-            let mut exprs = call.args.iter().chain(&call.filter).chain(keys);
-            needed.contains(column) || exprs.any(|e| e.any(&|e| is_volatile(e)))
+            needed.contains(column) || call.exprs().any(Expr::has_volatile)
         });
         calls.iter_mut().for_each(|(_, call)| guard_args(call));
         let own = groups.iter_mut().map(|(_, e)| e);
-        let of_calls = calls.iter_mut().flat_map(|(_, call)| {
-            let keys = call.order.iter_mut().map(|k| &mut k.expr);
-            call.args.iter_mut().chain(keys).chain(&mut call.filter)
-        });
+        let of_calls = calls.iter_mut().flat_map(|(_, call)| call.exprs_mut());
 
         // Subqueries among the arguments run before the rows are grouped.
         let input = self.wait_below(*input, own.chain(of_calls));
@@ -68,7 +63,7 @@ impl Lower<'_> {
             args: self.exprs(call.args, layout)?,
             distinct: call.distinct,
             order: self.order_exprs(call.order, layout)?,
-            filter: call.filter.map(|f| self.expr(f, layout)).transpose()?,
+            filter: self.optional_expr(call.filter, layout)?,
             ty: call.ty,
         })
     }
@@ -91,9 +86,7 @@ impl Lower<'_> {
         // As with aggregates, a result that nothing reads is not computed, unless its call is
         // volatile.
         calls.retain(|call| {
-            let keys = call.order.iter().map(|k| &k.expr);
-            let mut exprs = call.args.iter().chain(&call.partition).chain(&call.filter).chain(keys);
-            needed.contains(&call.column) || exprs.any(|e| e.any(&|e| is_volatile(e)))
+            needed.contains(&call.column) || call.operands().any(Expr::has_volatile)
         });
         if calls.is_empty() {
             return self.rel(input, needed);
@@ -128,10 +121,10 @@ impl Lower<'_> {
         Ok(WindowNode {
             function: call.function,
             args: self.exprs(call.args, layout)?,
-            filter: call.filter.map(|f| self.expr(f, layout)).transpose()?,
+            filter: self.optional_expr(call.filter, layout)?,
             partition: self.exprs(call.partition, layout)?,
             order: self.order_exprs(call.order, layout)?,
-            frame: crate::plan::rel::Frame {
+            frame: Frame {
                 exclude: call.frame.exclude,
                 unit: call.frame.unit,
                 start: self.bound(call.frame.start, layout)?,
@@ -153,10 +146,7 @@ impl Lower<'_> {
 /// The expressions of a call.
 fn exprs_of(call: &mut WindowCall) -> impl Iterator<Item = &mut Expr> {
     let bounds = [&mut call.frame.start, &mut call.frame.end];
-    let offsets = bounds.into_iter().filter_map(|bound| match bound {
-        Bound::Preceding(offset) | Bound::Following(offset) => Some(offset),
-        _ => None,
-    });
+    let offsets = bounds.into_iter().filter_map(Bound::offset_mut);
     let keys = call.order.iter_mut().map(|k| &mut k.expr);
     let exprs = call.args.iter_mut().chain(&mut call.partition).chain(&mut call.filter);
     exprs.chain(keys).chain(offsets)
@@ -164,25 +154,14 @@ fn exprs_of(call: &mut WindowCall) -> impl Iterator<Item = &mut Expr> {
 
 /// The columns that groups and aggregates read.
 fn read_by_groups(groups: &[(ColId, Expr)], calls: &[(ColId, AggregateCall)]) -> Needed {
-    let mut columns = Needed::new();
-    groups.iter().for_each(|(_, e)| e.free_columns(&mut columns));
-    for (_, call) in calls {
-        call.args.iter().chain(&call.filter).for_each(|e| e.free_columns(&mut columns));
-        call.order.iter().for_each(|k| k.expr.free_columns(&mut columns));
-    }
-    columns
+    let of_calls = calls.iter().flat_map(|(_, call)| call.exprs());
+    read_by(groups.iter().map(|(_, group)| group).chain(of_calls))
 }
 
 /// Adds the columns that a call reads.
 fn note_read(call: &WindowCall, columns: &mut Needed) {
-    let exprs = call.args.iter().chain(&call.partition).chain(&call.filter);
-    exprs.for_each(|e| e.free_columns(columns));
-    call.order.iter().for_each(|k| k.expr.free_columns(columns));
-    for bound in [&call.frame.start, &call.frame.end] {
-        if let Bound::Preceding(offset) | Bound::Following(offset) = bound {
-            offset.free_columns(columns);
-        }
-    }
+    let offsets = [&call.frame.start, &call.frame.end].into_iter().filter_map(Bound::offset);
+    call.operands().chain(offsets).for_each(|e| e.free_columns(columns));
 }
 
 /// Arguments are computed only for rows that pass the FILTER, also where they are computed ahead.

@@ -33,6 +33,15 @@ impl Lower<'_> {
         exprs.into_iter().map(|e| self.expr(e, layout)).collect()
     }
 
+    /// Lowers one that may be missing.
+    pub(super) fn optional_expr(
+        &mut self,
+        expr: Option<Expr>,
+        layout: &[ColId],
+    ) -> SqlResult<Option<Expr>> {
+        expr.map(|e| self.expr(e, layout)).transpose()
+    }
+
     pub(super) fn lower_in_place(&mut self, expr: &mut Expr, layout: &[ColId]) -> SqlResult<()> {
         crate::plan::walk::deep(|| {
             if let ExprKind::Column(id, _) = expr.kind {
@@ -68,8 +77,13 @@ impl Lower<'_> {
             Arc::make_mut(&mut function).volatility = Volatility::Volatile;
         }
         self.is_read_only = false;
-        self.awaited.push(Awaited::Call(function));
-        ExprKind::Awaited { at: self.awaited.len() - 1, args, once: false }
+        ExprKind::Awaited { at: self.add_awaited(Awaited::Call(function)), args, once: false }
+    }
+
+    /// Adds something that expressions wait for, and returns its number.
+    pub(super) fn add_awaited(&mut self, awaited: Awaited) -> usize {
+        self.awaited.push(awaited);
+        self.awaited.len() - 1
     }
 
     /// A column of the layout, or of the row around a correlated subquery.

@@ -1,6 +1,8 @@
 //! WHERE and other conditions on rows.
 
+use super::needed::with_read;
 use super::{Lower, Needed};
+use crate::bind::catalog_view::HostFunction;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::{Get, Rel};
@@ -29,8 +31,7 @@ impl Lower<'_> {
             return self.filtered_scan(get, parts, needed, rows);
         }
 
-        let mut below = needed.clone();
-        parts.iter().for_each(|part| part.free_columns(&mut below));
+        let below = with_read(needed, &parts);
         let input = match input {
             Rel::Rows(host) => self.host_rows(host, &parts, &below, rows)?,
             input => self.rel(input, &below)?,
@@ -55,9 +56,7 @@ impl Lower<'_> {
 
         // The table is small and would be read anew each time.
         if let Some((kept, tied)) = self.split_tied(&get, &parts, needed) {
-            let mut below = needed.clone();
-            tied.iter().for_each(|part| part.free_columns(&mut below));
-            let input = self.rel(kept, &below)?;
+            let input = self.rel(kept, &with_read(needed, &tied))?;
             return self.filter_node(input, tied, rows);
         }
 
@@ -65,13 +64,11 @@ impl Lower<'_> {
         // called above it.
         let is_target = get.row_key.is_some();
         let (seeing, rest): (Vec<Expr>, Vec<Expr>) =
-            parts.into_iter().partition(|part| is_target && part.any(&|e| sees_writes(e)));
+            parts.into_iter().partition(|part| is_target && part.any(&sees_writes));
         if seeing.is_empty() {
             return self.scan(get, rest, needed);
         }
-        let mut below = needed.clone();
-        seeing.iter().for_each(|part| part.free_columns(&mut below));
-        let scan = self.scan(get, rest, &below)?;
+        let scan = self.scan(get, rest, &with_read(needed, &seeing))?;
         self.filter_node(scan, seeing, rows)
     }
 
@@ -85,8 +82,10 @@ impl Lower<'_> {
 
 /// True for a call of a function that may look at what the statement has written.
 fn sees_writes(expr: &Expr) -> bool {
-    match &expr.kind {
-        ExprKind::Host(call, _) => call.code.is_some() && call.volatility == Volatility::Volatile,
-        _ => false,
-    }
+    matches!(&expr.kind, ExprKind::Host(function, _) if may_see_writes(function))
+}
+
+/// True for a volatile function of a user: it may look at what the statement has written.
+pub(super) fn may_see_writes(function: &HostFunction) -> bool {
+    function.code.is_some() && function.volatility == Volatility::Volatile
 }

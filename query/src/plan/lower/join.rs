@@ -1,6 +1,7 @@
 //! Joins: by hash, by key lookup, or by nested loop.
 
 use super::join_sides::Sides;
+use super::needed::with_read;
 use super::rows::{is_told_keys, made_for_each};
 use super::search::searched_for_each;
 use super::{Lower, Needed};
@@ -41,14 +42,14 @@ impl Lower<'_> {
 
         let sides = Sides::new(&left, &right);
         // With an index for the join's condition, the right side need not be read as a whole.
-        if matches!(kind, JoinKind::Inner | JoinKind::Left | JoinKind::Semi | JoinKind::Anti)
+        if kind.starts_from_left_rows()
             && let Some((get, filters, access)) = self.lookup_access(&left, &right, &parts, needed)
         {
             let parts = (filters, parts);
             return self.lookup(kind, left, get, parts, access, needed, rows);
         }
 
-        if matches!(kind, JoinKind::Inner | JoinKind::Left | JoinKind::Semi | JoinKind::Anti)
+        if kind.starts_from_left_rows()
             && !self.is_told(&right, &parts, &sides)
             && let Some(right) = made_for_each(&left, &right, &parts)
         {
@@ -56,8 +57,7 @@ impl Lower<'_> {
         }
 
         // `a.x = b.y` can be hashed. All other conditions are checked on the pairs.
-        let (keys, residual): (Vec<_>, Vec<_>) =
-            parts.into_iter().partition(|p| sides.is_equality(p));
+        let (keys, residual) = sides.split_equalities(parts);
 
         self.join_by((keys, residual), kind, left, right, needed, rows)
     }
@@ -101,7 +101,7 @@ impl Lower<'_> {
     ) -> SqlResult<Node> {
         // A hash table needs an equality for its key.
         if keys.is_empty() {
-            if matches!(kind, JoinKind::Inner | JoinKind::Left | JoinKind::Semi | JoinKind::Anti)
+            if kind.starts_from_left_rows()
                 && let Some(right) = searched_for_each(self, &right, &residual)
             {
                 return self.lateral(kind, left, right, Expr::bool(true), needed, rows);
@@ -131,8 +131,7 @@ impl Lower<'_> {
         // is evaluated several times.
         let sides = Sides::new(&left, &right);
         if waiting.iter().all(may_begin_again) && parts.iter().any(|p| sides.is_equality(p)) {
-            let (keys, residual): (Vec<_>, Vec<_>) =
-                parts.into_iter().partition(|p| sides.is_equality(p));
+            let (keys, residual) = sides.split_equalities(parts);
             let residual = residual.into_iter().chain(waiting).collect();
             return self.hash(kind, *left, *right, keys, residual, needed, rows);
         }
@@ -189,11 +188,9 @@ impl Lower<'_> {
 /// The right side of a join without the columns that nothing reads; `None` if it has none of these.
 fn without_unread(right: &Rel, on: &Expr, needed: &Needed) -> Option<Rel> {
     let Rel::Project { input, exprs } = right else { return None };
-    let mut read = needed.clone();
-    on.free_columns(&mut read);
+    let read = with_read(needed, [on]);
 
-    let is_read =
-        |(column, expr): &&(ColId, Expr)| read.contains(column) || expr.any(&|e| is_volatile(e));
+    let is_read = |(column, expr): &&(ColId, Expr)| read.contains(column) || expr.has_volatile();
     let kept: Vec<(ColId, Expr)> = exprs.iter().filter(is_read).cloned().collect();
     (kept.len() < exprs.len()).then(|| Rel::Project { input: input.clone(), exprs: kept })
 }

@@ -4,6 +4,7 @@ use super::join_sides::{Sides, joined_columns, output_columns};
 use super::rows::is_named;
 use super::{Lower, Needed};
 use crate::plan::expr::{ColId, Expr, ExprKind};
+use crate::plan::parts::read_by;
 use crate::plan::physical::*;
 use crate::plan::rel::{JoinKind, Rel};
 use types::SqlResult;
@@ -21,8 +22,7 @@ impl Lower<'_> {
         rows: f64,
     ) -> SqlResult<Node> {
         let (sides, is_left_named) = (Sides::new(&left, &right), is_named(&left));
-        let mut used = Needed::new();
-        keys.iter().chain(&residual).for_each(|p| p.free_columns(&mut used));
+        let used = read_by(keys.iter().chain(&residual));
         let mut left = self.rel_side(left, needed, &used)?;
         let mut right = self.rel_side(right, needed, &used)?;
 

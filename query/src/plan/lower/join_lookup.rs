@@ -8,9 +8,9 @@ use super::scan::wanted_columns;
 use super::{Lower, Needed};
 use crate::optimize::estimate;
 use crate::plan::expr::{ColId, Expr};
+use crate::plan::parts::{conjuncts_of, read_by};
 use crate::plan::physical::*;
 use crate::plan::rel::{Get, JoinKind, Rel};
-use std::collections::BTreeSet;
 use types::SqlResult;
 
 /// Rows that are read and hashed in the time that it takes to fetch one by its key.
@@ -32,13 +32,12 @@ impl Lower<'_> {
         needed: &Needed,
         rows: f64,
     ) -> SqlResult<Node> {
-        let own: BTreeSet<ColId> = get.columns.iter().map(|(c, _)| *c).collect();
+        let own = get.own_columns();
         // Keys were matched over filters and join conditions together: split them again.
         let count = filters.len();
         let used_on: Vec<usize> =
             access.found.used.iter().filter(|&&i| i >= count).map(|i| i - count).collect();
-        let mut used = Needed::new();
-        on.iter().for_each(|p| p.free_columns(&mut used));
+        let used = read_by(&on);
 
         let left = self.rel_side(left, needed, &used)?;
         let mut scan_parts = filters;
@@ -66,8 +65,7 @@ impl Lower<'_> {
         let right_types = right_columns.iter().map(|c| self.ty(*c)).collect();
 
         // The right side is no node of its own, but EXPLAIN counts its rows apart.
-        self.node_count += 1;
-        let right_id = self.node_count - 1;
+        let right_id = self.new_node_id();
         let join = LookupJoin { kind, left, right, right_types, residual, right_id };
         Ok(self.node(Op::LookupJoin(Box::new(join)), columns, rows))
     }
@@ -89,12 +87,11 @@ impl Lower<'_> {
         }
 
         let mut get = get.clone();
-        let own: BTreeSet<ColId> = get.columns.iter().map(|(c, _)| *c).collect();
+        let own = get.own_columns();
         let mut parts = filters.clone();
         parts.extend(on.iter().cloned());
         self.keep_usable(&mut get, &parts);
-        let at = |id: ColId| get.columns.iter().find(|(c, _)| *c == id).map(|(_, p)| *p);
-        let found = restrictions(&parts, &own, &at, &get.table);
+        let found = restrictions(&parts, &own, &|id| get.position(id), &get.table);
 
         let uses_on = |used: &[usize]| used.iter().any(|&i| i >= filters.len());
 
@@ -129,11 +126,7 @@ fn needed_of_scan(
 ) -> Needed {
     // The scan gives what is needed above, and what the other conditions read.
     let mut right_needed: Needed = own.iter().copied().filter(|c| needed.contains(c)).collect();
-    residual.iter().for_each(|p| {
-        let mut columns = Needed::new();
-        p.free_columns(&mut columns);
-        right_needed.extend(columns.intersection(own));
-    });
+    right_needed.extend(read_by(residual).intersection(own));
     right_needed.extend(row_key.filter(|k| needed.contains(k) || used.contains(k)));
     right_needed
 }
@@ -150,17 +143,10 @@ fn is_cheap(lookups: f64, access: &Access, table: Option<u64>) -> bool {
 
 /// A stored table and the conditions on it; `None` for anything else.
 fn filtered_table(rel: &Rel) -> Option<(&Get, Vec<Expr>)> {
-    Some(match rel {
-        Rel::Get(get) => (get, Vec::new()),
-        Rel::Filter { input, predicate } => match input.as_ref() {
-            Rel::Get(get) => {
-                // As in a filter: what is cheap comes first.
-                let mut parts = predicate.clone().into_conjuncts();
-                parts.sort_by_cached_key(Expr::price);
-                (get, parts)
-            }
-            _ => return None,
-        },
-        _ => return None,
-    })
+    let (Rel::Get(get), filter) = rel.below_filter() else { return None };
+
+    // As in a filter: what is cheap comes first.
+    let mut parts = conjuncts_of(filter);
+    parts.sort_by_cached_key(Expr::price);
+    Some((get, parts))
 }

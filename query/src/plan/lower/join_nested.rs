@@ -2,7 +2,7 @@
 
 use super::join_sides::{joined_columns, output_columns};
 use super::{Lower, Needed};
-use crate::plan::expr::Expr;
+use crate::plan::expr::{ColId, Expr};
 use crate::plan::physical::*;
 use crate::plan::rel::{JoinKind, Rel};
 use types::SqlResult;
@@ -17,15 +17,13 @@ impl Lower<'_> {
         needed: &Needed,
         rows: f64,
     ) -> SqlResult<Node> {
-        let mut used = Needed::new();
-        on.free_columns(&mut used);
+        let used = on.columns();
         let left = self.rel_side(left, needed, &used)?;
         let right = self.rel_side(right, needed, &used)?;
         let both = joined_columns(&left, &right);
         self.input_rows = left.rows * right.rows;
 
-        // Without a condition, all pairs belong to the result.
-        let on = if on.is_true_const() { None } else { Some(self.expr(on, &both)?) };
+        let on = self.pair_condition(on, &both)?;
         let columns = output_columns(kind, &left, both);
         let join = NestedLoop { kind, left, right, on, params: Vec::new(), lateral: false };
         Ok(self.node(Op::NestedLoop(Box::new(join)), columns, rows))
@@ -54,9 +52,15 @@ impl Lower<'_> {
         // Operators above this join do not see these values.
         self.outer = saved;
         let both = joined_columns(&left, &right);
-        let on = if on.is_true_const() { None } else { Some(self.expr(on, &both)?) };
+        let on = self.pair_condition(on, &both)?;
         let columns = output_columns(kind, &left, both);
         let join = NestedLoop { kind, left, right, on, params, lateral: true };
         Ok(self.node(Op::NestedLoop(Box::new(join)), columns, rows))
+    }
+
+    /// Lowers the condition that pairs of rows have to satisfy, if there is one.
+    fn pair_condition(&mut self, on: Expr, layout: &[ColId]) -> SqlResult<Option<Expr>> {
+        // Without a condition, all pairs belong to the result.
+        if on.is_true_const() { Ok(None) } else { self.expr(on, layout).map(Some) }
     }
 }

@@ -1,6 +1,7 @@
 //! Which side of a join a condition reads.
 
-use crate::plan::expr::{Callee, ColId, Expr, ExprKind};
+use super::restrictions::is_integer;
+use crate::plan::expr::{ColId, Expr};
 use crate::plan::physical::*;
 use crate::plan::rel::{JoinKind, Rel};
 use functions::Operator;
@@ -15,10 +16,7 @@ pub(super) struct Sides {
 
 impl Sides {
     pub(super) fn new(left: &Rel, right: &Rel) -> Sides {
-        Sides {
-            left: left.columns().into_iter().collect(),
-            right: right.columns().into_iter().collect(),
-        }
+        Sides { left: left.column_set(), right: right.column_set() }
     }
 
     pub(super) fn is_left(&self, expr: &Expr) -> bool {
@@ -31,20 +29,22 @@ impl Sides {
 
     /// `left expression = right expression` that a hash table can decide.
     pub(super) fn is_equality(&self, part: &Expr) -> bool {
-        let ExprKind::Call(Callee::Operator(op), args) = &part.kind else { return false };
-        let [a, b] = args.as_slice() else { return false };
+        let Some((op, a, b)) = part.as_binary() else { return false };
         let apart = (self.is_left(a) && !self.is_right(a) && self.is_right(b) && !self.is_left(b))
             || (self.is_right(a) && !self.is_left(a) && self.is_left(b) && !self.is_right(b));
         op.symbol == "=" && apart && is_hashable(op)
+    }
+
+    /// The conditions that a hash table can decide, and all others.
+    pub(super) fn split_equalities(&self, parts: Vec<Expr>) -> (Vec<Expr>, Vec<Expr>) {
+        parts.into_iter().partition(|part| self.is_equality(part))
     }
 }
 
 /// Equal values have equal hashes: operands of one type, or integers. `<>` asks the same of its
 /// equality.
 pub(super) fn is_hashable(op: &Operator) -> bool {
-    use types::oid::{INT2, INT4, INT8};
-    let integer = |t| matches!(t, INT2 | INT4 | INT8);
-    let is_one = op.left == op.right || (integer(op.left) && integer(op.right));
+    let is_one = op.left == op.right || (is_integer(op.left) && is_integer(op.right));
 
     // Two boxes are equal when their areas are, and such types cannot be hashed.
     is_one && functions::operator("=", op.left, op.right).is_some_and(is_hashable_operator)

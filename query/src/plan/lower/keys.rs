@@ -6,7 +6,7 @@ use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::physical::{KeyColumn, KeyRange, KeySpec};
 use base::codec::Direction;
 use catalog::descriptor::{IndexColumn, Table};
-use types::{Datum, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// What the restrictions mean for one index.
 pub(super) struct Match {
@@ -19,11 +19,7 @@ pub(super) struct Match {
 impl Match {
     /// How good it is: unique keys first, then more equal columns, then a range.
     pub(super) fn score(&self) -> (bool, usize, usize) {
-        let bounds = self
-            .spec
-            .range
-            .as_ref()
-            .map_or(0, |r| usize::from(!r.low.is_empty()) + usize::from(!r.high.is_empty()));
+        let bounds = self.spec.range.as_ref().map_or(0, KeyRange::bounded_ends);
         (self.spec.unique, self.spec.equal.len(), bounds)
     }
 }
@@ -48,10 +44,7 @@ pub(super) fn match_index(
 ) -> Match {
     let mut spec = KeySpec::default();
     let mut used = Vec::new();
-    let points_max = match rows {
-        None => POINTS_OF_UNKNOWN,
-        Some(rows) => POINTS_MAX.max((rows / ROWS_PER_POINT) as usize),
-    };
+    let points_max = points_max(rows);
 
     let mut points = 1usize;
 
@@ -81,6 +74,14 @@ pub(super) fn match_index(
     // Only a key with all its columns names a single row.
     spec.unique = unique && spec.equal.len() == columns.len();
     Match { spec, used }
+}
+
+/// How many keys may be listed for a table with so many rows.
+fn points_max(rows: Option<u64>) -> usize {
+    match rows {
+        None => POINTS_OF_UNKNOWN,
+        Some(rows) => POINTS_MAX.max((rows / ROWS_PER_POINT) as usize),
+    }
 }
 
 /// The condition that gives a column its values: its number, the values, whether they are one array,
@@ -124,22 +125,18 @@ fn range(
         }
         used.push(restriction.part);
     }
-    (!out.low.is_empty() || !out.high.is_empty()).then_some(out)
+    (out.bounded_ends() > 0).then_some(out)
 }
 
 impl Lower<'_> {
     /// Lowers the expressions of keys over a layout (that of the left side of a lookup join, or
     /// nothing).
-    pub(super) fn lower_keys(
-        &mut self,
-        mut spec: KeySpec,
-        layout: &[ColId],
-    ) -> Result<KeySpec, types::SqlError> {
+    pub(super) fn lower_keys(&mut self, mut spec: KeySpec, layout: &[ColId]) -> SqlResult<KeySpec> {
         for column in &mut spec.equal {
             let values = std::mem::take(&mut column.values);
             column.values = self.exprs(values, layout)?;
         }
-        spec.row = spec.row.map(|row| self.expr(row, layout)).transpose()?;
+        spec.row = self.optional_expr(spec.row, layout)?;
 
         if let Some(range) = &mut spec.range {
             for bounds in [&mut range.low, &mut range.high] {

@@ -16,7 +16,6 @@ use crate::optimize::{estimate, is_pure, is_silent, table_rows};
 use crate::plan::expr::Expr;
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::{Get, Rel};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -116,7 +115,7 @@ impl Lower<'_> {
     fn has_tied_key(&self, get: &Get, parts: &[Expr], needed: &Needed) -> bool {
         let mut get = get.clone();
         self.keep_usable(&mut get, parts);
-        let own = get.columns.iter().map(|(column, _)| *column).collect();
+        let own = get.own_columns();
         let access = choose(&get, parts, &own, &wanted_columns(&get, parts, needed));
         access.found.used.iter().any(|at| is_tied(&parts[*at], &get))
     }
@@ -124,7 +123,5 @@ impl Lower<'_> {
 
 /// Whether a condition on a table depends on more than its row.
 fn is_tied(part: &Expr, get: &Get) -> bool {
-    let mut used = BTreeSet::new();
-    part.free_columns(&mut used);
-    part.waits() || used.iter().any(|column| !get.columns.iter().any(|(own, _)| own == column))
+    part.waits() || part.columns().iter().any(|column| !get.has_column(*column))
 }

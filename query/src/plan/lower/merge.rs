@@ -50,7 +50,7 @@ impl Lower<'_> {
     }
 
     fn merge_step(&mut self, when: MergeWhen, layout: &[ColId]) -> SqlResult<MergeStep> {
-        let condition = when.condition.map(|e| self.expr(e, layout)).transpose()?;
+        let condition = self.optional_expr(when.condition, layout)?;
         let action = match when.action {
             MergeAction::Update(assignments) => {
                 MergeAction::Update(self.with_exprs(assignments, layout)?)

@@ -13,6 +13,7 @@ mod join_sides;
 mod keys;
 mod materialize;
 mod merge;
+mod needed;
 mod order;
 mod outside;
 mod project;
@@ -39,7 +40,6 @@ use super::rel::Rel;
 use super::routes::{Routes, RoutesNode};
 use crate::bind::{Bound, CatalogView, ColumnMeta, Command, add_column};
 use crate::optimize::{Optimizer, estimate};
-use functions::Volatility;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use types::{Settings, SqlError, SqlResult, SqlType};
@@ -99,17 +99,16 @@ pub fn plan(bound: Bound, planner: &Planner<'_>) -> SqlResult<Plan> {
 
 /// Names of columns, qualified where several tables may have one of the name.
 fn names(columns: &[ColumnMeta]) -> Vec<String> {
-    let mut relations: Vec<&str> = columns.iter().map(|c| c.relation.as_str()).collect();
-    relations.retain(|r| !r.is_empty());
-    relations.sort_unstable();
-    relations.dedup();
+    let relations = columns.iter().map(|column| column.relation.as_str());
+    let relations: BTreeSet<&str> = relations.filter(|name| !name.is_empty()).collect();
+    columns.iter().map(|column| shown_name(column, relations.len() > 1)).collect()
+}
 
-    let several = relations.len() > 1;
-    let shown = |c: &ColumnMeta| match several && !c.relation.is_empty() {
-        true => format!("{}.{}", c.relation, c.name),
-        false => c.name.clone(),
-    };
-    columns.iter().map(shown).collect()
+fn shown_name(column: &ColumnMeta, is_qualified: bool) -> String {
+    match is_qualified && !column.relation.is_empty() {
+        true => format!("{}.{}", column.relation, column.name),
+        false => column.name.clone(),
+    }
 }
 
 pub(super) struct Lower<'a> {
@@ -172,7 +171,7 @@ impl Lower<'_> {
     /// Functions of users may look for what the statement has written so far.
     fn is_row_by_row(&self) -> bool {
         let calls = |awaited: &Awaited| match awaited {
-            Awaited::Call(call) => call.code.is_some() && call.volatility == Volatility::Volatile,
+            Awaited::Call(call) => filter::may_see_writes(call),
             Awaited::Query(_) => false,
         };
         self.writes > 0 && self.awaited.iter().any(calls)
@@ -188,8 +187,12 @@ impl Lower<'_> {
 
     fn node(&mut self, op: Op, columns: Vec<ColId>, rows: f64) -> Node {
         let types = columns.iter().map(|c| self.ty(*c)).collect();
+        Node { id: self.new_node_id(), op, types, columns, rows }
+    }
+
+    fn new_node_id(&mut self) -> usize {
         self.node_count += 1;
-        Node { id: self.node_count - 1, op, types, columns, rows }
+        self.node_count - 1
     }
 
     fn ty(&self, column: ColId) -> SqlType {

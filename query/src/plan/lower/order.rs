@@ -1,5 +1,6 @@
 //! ORDER BY, DISTINCT and LIMIT.
 
+use super::needed::with_read;
 use super::push::{push_distinct, push_limit, push_top};
 use super::scan_order::use_order;
 use super::{Lower, Needed, place};
@@ -17,8 +18,7 @@ impl Lower<'_> {
         needed: &Needed,
         rows: f64,
     ) -> SqlResult<Node> {
-        let mut below = needed.clone();
-        keys.iter().for_each(|k| k.expr.free_columns(&mut below));
+        let below = with_read(needed, keys.iter().map(|key| &key.expr));
         let mut node = self.rel(input, &below)?;
 
         // An index in this order saves the sort.
@@ -40,19 +40,7 @@ impl Lower<'_> {
     }
 
     fn sort_slots(&self, keys: &[SortKey], layout: &[ColId]) -> SqlResult<Vec<SortSlot>> {
-        keys.iter()
-            .map(|key| match key.expr.kind {
-                ExprKind::Column(id, _) => place(layout, id)
-                    .map(|slot| SortSlot {
-                        slot,
-                        desc: key.desc,
-                        nulls_first: key.nulls_first,
-                        ty: key.expr.ty,
-                    })
-                    .ok_or_else(|| SqlError::internal("sort column is not in the input")),
-                _ => Err(SqlError::internal("sort key is not a column")),
-            })
-            .collect()
+        keys.iter().map(|key| sort_slot(key, layout)).collect()
     }
 
     /// One row for each combination of these columns.
@@ -87,8 +75,8 @@ impl Lower<'_> {
         needed: &Needed,
         rows: f64,
     ) -> SqlResult<Node> {
-        let limit = limit.map(|l| self.expr(l, &[])).transpose()?;
-        let offset = offset.map(|o| self.expr(o, &[])).transpose()?;
+        let limit = self.optional_expr(limit, &[])?;
+        let offset = self.optional_expr(offset, &[])?;
         let bounds = LimitExprs { limit, offset };
 
         let mut input = input;
@@ -102,8 +90,7 @@ impl Lower<'_> {
             (input, Some(mut keys)) => {
                 // DISTINCT ON sorts by more than ORDER BY names.
                 keys.truncate(ties);
-                let mut below = needed.clone();
-                keys.iter().for_each(|k| k.expr.free_columns(&mut below));
+                let below = with_read(needed, keys.iter().map(|key| &key.expr));
                 let node = self.rel(input, &below)?;
                 let slots = self.sort_slots(&keys, &node.columns)?;
                 Ok(self.limited(node, bounds, Some(slots), rows))
@@ -139,6 +126,14 @@ impl Lower<'_> {
     }
 }
 
+/// A sort key as a slot of the input.
+fn sort_slot(key: &SortKey, layout: &[ColId]) -> SqlResult<SortSlot> {
+    let id = key.expr.as_column().ok_or_else(|| SqlError::internal("sort key is not a column"))?;
+    let slot =
+        place(layout, id).ok_or_else(|| SqlError::internal("sort column is not in the input"))?;
+    Ok(SortSlot { slot, desc: key.desc, nulls_first: key.nulls_first, ty: key.expr.ty })
+}
+
 /// The keys of the sort below. Projections in between hand on the columns of these keys.
 fn sorted_by(rel: &mut Rel) -> Option<Vec<SortKey>> {
     match rel {
@@ -170,10 +165,7 @@ pub(super) fn is_grouped(input: &Rel, on: &[ColId]) -> bool {
     // What is volatile is computed above the sort.
     let input = if let Rel::Project { input, .. } = input { input } else { input };
     let Rel::Sort { keys, .. } = input else { return false };
-    let sorted = keys.iter().map_while(|key| match key.expr.kind {
-        ExprKind::Column(id, _) => Some(id).filter(|id| on.contains(id)),
-        _ => None,
-    });
+    let sorted = keys.iter().map_while(|key| key.expr.as_column().filter(|id| on.contains(id)));
     let sorted: Vec<ColId> = sorted.collect();
     on.iter().all(|id| sorted.contains(id))
 }

@@ -19,8 +19,8 @@ impl Lower<'_> {
                 else {
                     return false;
                 };
-                let is_one = op.left == op.right && op.left == limits.ty().oid;
-                is_one && !values.values.iter().any(|value| limits.allows("=", value))
+                compares_own_type(op, &limits)
+                    && !values.values.iter().any(|value| limits.allows("=", value))
             }
             ExprKind::InList { eq, arg, list, negated: false } => {
                 let Some(limits) = self.limits(arg) else { return false };
@@ -29,7 +29,7 @@ impl Lower<'_> {
                     // The value of a parameter is not known yet.
                     _ => true,
                 };
-                eq.left == eq.right && eq.left == limits.ty().oid && !list.iter().any(may_be)
+                compares_own_type(eq, &limits) && !list.iter().any(may_be)
             }
             // An OR is impossible only if all its parts are, an AND if one of them is.
             ExprKind::Or(parts) => parts.iter().all(|part| self.is_never_true(part)),
@@ -40,10 +40,7 @@ impl Lower<'_> {
 
     /// The limits of a column whose table is a partition.
     fn limits(&self, expr: &Expr) -> Option<Arc<Limits>> {
-        match expr.kind {
-            ExprKind::Column(id, _) => self.columns[id.0 as usize].limits.clone(),
-            _ => None,
-        }
+        self.columns[expr.as_column()?.0 as usize].limits.clone()
     }
 
     /// True for a comparison that no value within the limits of a column satisfies.
@@ -56,7 +53,11 @@ impl Lower<'_> {
         };
         let ExprKind::Const(value) = &value.kind else { return false };
 
-        // The limits and the value can be compared only if both have the column's type.
-        op.left == op.right && op.left == limits.ty().oid && !limits.allows(symbol, value)
+        compares_own_type(op, &limits) && !limits.allows(symbol, value)
     }
+}
+
+fn compares_own_type(op: &Operator, limits: &Limits) -> bool {
+    // The limits and the value can be compared only if both have the column's type.
+    op.left == op.right && op.left == limits.ty().oid
 }

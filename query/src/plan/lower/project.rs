@@ -1,10 +1,10 @@
 //! Computed columns, and the order of columns.
 
-use super::{Lower, Needed};
-use crate::plan::expr::{ColId, Expr, ExprKind};
+use super::{Lower, Needed, place};
+use crate::plan::expr::{ColId, Expr};
+use crate::plan::parts::read_by;
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::Rel;
-use std::collections::BTreeSet;
 use types::SqlResult;
 
 impl Lower<'_> {
@@ -17,13 +17,10 @@ impl Lower<'_> {
         rows: f64,
     ) -> SqlResult<Node> {
         // A volatile expression is computed even if nothing reads it.
-        let exprs: Vec<(ColId, Expr)> = exprs
-            .into_iter()
-            .filter(|(c, e)| needed.contains(c) || e.any(&|e| crate::optimize::is_volatile(e)))
-            .collect();
+        let exprs: Vec<(ColId, Expr)> =
+            exprs.into_iter().filter(|(c, e)| needed.contains(c) || e.has_volatile()).collect();
 
-        let mut below = BTreeSet::new();
-        exprs.iter().for_each(|(_, e)| e.free_columns(&mut below));
+        let below = read_by(exprs.iter().map(|(_, e)| e));
         let mut input = self.rel(input, &below)?;
         let columns: Vec<ColId> = exprs.iter().map(|(c, _)| *c).collect();
         // Plain columns only: rename instead of computing.
@@ -56,6 +53,12 @@ impl Lower<'_> {
         self.project(input, all, needed, rows)
     }
 
+    /// Lowers a plan so that it gives exactly these columns, in this order.
+    pub(super) fn rel_arranged(&mut self, rel: Rel, wanted: &[ColId]) -> SqlResult<Node> {
+        let node = self.rel(rel, &wanted.iter().copied().collect())?;
+        Ok(self.arrange(node, wanted))
+    }
+
     /// Brings a node's output into this order; nothing to do when it already is.
     pub(super) fn arrange(&mut self, node: Node, wanted: &[ColId]) -> Node {
         if node.columns == wanted {
@@ -66,10 +69,8 @@ impl Lower<'_> {
         if let Op::Scan(scan) = &mut node.op
             && scan.partial.is_none()
         {
-            let places: Option<Vec<usize>> = wanted
-                .iter()
-                .map(|w| node.columns.iter().position(|c| c == w).map(|i| scan.emit[i]))
-                .collect();
+            let places: Option<Vec<usize>> =
+                wanted.iter().map(|w| place(&node.columns, *w).map(|i| scan.emit[i])).collect();
             if let Some(emit) = places {
                 scan.emit = emit;
                 node.types = wanted.iter().map(|c| self.ty(*c)).collect();
@@ -82,7 +83,7 @@ impl Lower<'_> {
         let slots = wanted
             .iter()
             .map(|w| {
-                let at = node.columns.iter().position(|c| c == w).unwrap_or(0);
+                let at = place(&node.columns, *w).unwrap_or(0);
                 Expr::slot(at, self.ty(*w))
             })
             .collect();
@@ -93,11 +94,5 @@ impl Lower<'_> {
 
 /// The columns that the expressions are, if all of them are plain ones.
 fn renamed(exprs: &[(ColId, Expr)], layout: &[ColId]) -> Option<Vec<ColId>> {
-    exprs
-        .iter()
-        .map(|(_, e)| match e.kind {
-            ExprKind::Column(id, _) if layout.contains(&id) => Some(id),
-            _ => None,
-        })
-        .collect()
+    exprs.iter().map(|(_, e)| e.as_column().filter(|id| layout.contains(id))).collect()
 }

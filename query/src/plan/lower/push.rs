@@ -2,7 +2,6 @@
 //! of it looks through projections, down to the scan.
 
 use super::pushable::is_pushable;
-use crate::optimize::is_volatile;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::physical::*;
 use crate::plan::replace::{NODES_MAX, nodes_of};
@@ -29,7 +28,7 @@ pub(super) fn push_limit(node: &mut Node, bounds: &LimitExprs) {
 /// A limit that comes to the same number in every run.
 fn is_fixed(bounds: &LimitExprs) -> bool {
     let mut parts = bounds.limit.iter().chain(&bounds.offset);
-    bounds.limit.is_some() && !parts.any(|part| part.any(&|e| is_volatile(e)))
+    bounds.limit.is_some() && !parts.any(Expr::has_volatile)
 }
 
 /// Tells the scan below that only the first rows in an order are needed.
@@ -139,12 +138,8 @@ fn push_groups(node: &mut Node, groups: Vec<Expr>, calls: Vec<AggregateSlot>) ->
 /// Groups that hold the whole key of a row are never met twice.
 fn can_repeat(scan: &Scan, groups: &[Expr]) -> bool {
     // Groups of single rows would only add work on the shards.
-    let is_grouped = |id: u32| {
-        groups.iter().any(|group| match group.kind {
-            ExprKind::Slot(slot) => scan.columns.get(slot).is_some_and(|column| column.id == id),
-            _ => false,
-        })
-    };
+    let grouped = || groups.iter().filter_map(|group| scan.columns.get(group.as_slot()?));
+    let is_grouped = |id: u32| grouped().any(|column| column.id == id);
     !scan.table.key.iter().all(|key| is_grouped(key.column))
 }
 
@@ -200,12 +195,7 @@ fn stays_small(exprs: &[Expr], made: &[Expr]) -> bool {
     let sizes: Vec<usize> = made.iter().map(nodes_of).collect();
     let mut nodes = 0;
     for expr in exprs {
-        expr.visit(&mut |part| {
-            nodes += match part.kind {
-                ExprKind::Slot(at) => sizes[at],
-                _ => 1,
-            };
-        });
+        expr.visit(&mut |part| nodes += part.as_slot().map_or(1, |at| sizes[at]));
     }
     nodes <= NODES_MAX || sizes.iter().all(|size| *size == 1)
 }

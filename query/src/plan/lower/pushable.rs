@@ -59,8 +59,7 @@ fn may_be_known(expr: &Expr) -> bool {
         ExprKind::Const(_) | ExprKind::Param(_) | ExprKind::Outer(_) | ExprKind::Cast { .. } => {
             true
         }
-        ExprKind::Call(Callee::Function(f), _) => f.volatility != Volatility::Volatile,
-        ExprKind::Call(Callee::Operator(o), _) => o.volatility != Volatility::Volatile,
+        ExprKind::Call(callee, _) => callee.volatility() != Volatility::Volatile,
         _ => false,
     }
 }

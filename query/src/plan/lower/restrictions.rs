@@ -59,19 +59,18 @@ pub(super) fn by_row_key(get: &Get, parts: &[Expr], own: &BTreeSet<ColId>) -> Op
             ExprKind::Cast { arg, .. } => arg,
             _ => expr,
         };
-        matches!(column.kind, ExprKind::Column(id, _) if id == row_key)
+        column.as_column() == Some(row_key)
     };
 
     // A volatile expression may have another value for each row.
     let is_known = |expr: &Expr| {
         let used = expr.columns();
         let is_free = used.is_disjoint(own) && !used.contains(&row_key);
-        is_free && !expr.any(&|e| crate::optimize::is_volatile(e))
+        is_free && !expr.has_volatile()
     };
 
     parts.iter().enumerate().find_map(|(part, expr)| {
-        let ExprKind::Call(Callee::Operator(op), args) = &expr.kind else { return None };
-        let [a, b] = args.as_slice() else { return None };
+        let (op, a, b) = expr.as_binary()?;
         let wanted = match (is_key(a), is_key(b)) {
             (true, false) => b,
             (false, true) => a,
@@ -118,8 +117,8 @@ fn restriction(expr: &Expr, own: &BTreeSet<ColId>) -> Option<(ColId, Test)> {
 }
 
 /// Whether an expression has one value for all rows of the table with these columns.
-fn is_known(expr: &Expr, own: &BTreeSet<ColId>) -> bool {
-    expr.columns().is_disjoint(own) && !expr.any(&|e| crate::optimize::is_volatile(e))
+pub(super) fn is_known(expr: &Expr, own: &BTreeSet<ColId>) -> bool {
+    expr.columns().is_disjoint(own) && !expr.has_volatile()
 }
 
 /// A comparison of a column with something that is known before the scan.
@@ -175,6 +174,11 @@ fn is_string(ty: Oid) -> bool {
     matches!(ty, oid::TEXT | oid::VARCHAR | oid::NAME)
 }
 
+/// Integers of any width.
+pub(super) fn is_integer(ty: Oid) -> bool {
+    matches!(ty, oid::INT2 | oid::INT4 | oid::INT8)
+}
+
 /// The one string that a regular expression matches, if it is as simple as `^(people)$`: so psql asks
 /// for a relation by name.
 fn literal_pattern(pattern: &Expr) -> Option<Expr> {
@@ -200,9 +204,8 @@ fn fits(column: SqlType, test: &Test) -> bool {
 /// The same type, integers of different width, or strings without padding.
 pub(crate) fn key_compatible(column: Oid, value: Oid) -> bool {
     let (column, value) = (types::base_oid(column), types::base_oid(value));
-    let integer = |t| matches!(t, oid::INT2 | oid::INT4 | oid::INT8);
     column == value
-        || (integer(column) && integer(value))
+        || (is_integer(column) && is_integer(value))
         || (is_string(column) && is_string(value))
         || (matches!(column, oid::OID | oid::REGCLASS) && matches!(value, oid::OID | oid::REGCLASS))
 }

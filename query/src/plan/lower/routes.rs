@@ -79,7 +79,7 @@ impl Lower<'_> {
             let here = here.ok_or_else(|| SqlError::internal("a partition lacks a column"))?;
             assignments.push((here, self.expr(value.clone(), &layout)?));
         }
-        let filter = update.filter.clone().map(|f| self.expr(f, &layout)).transpose()?;
+        let filter = self.optional_expr(update.filter.clone(), &layout)?;
         let old_policies = self.policies(update.old_policies.clone(), &old)?;
         let new_policies = self.policies(update.new_policies.clone(), &new)?;
         let update = Some((assignments, filter));

@@ -1,19 +1,20 @@
 //! SELECT … FOR UPDATE.
 
-use super::{Lower, Needed, place};
+use super::write::key_slot;
+use super::{Lower, Needed};
 use crate::plan::expr::ColId;
 use crate::plan::physical::*;
-use crate::plan::rel::RowLock;
+use crate::plan::rel::{Rel, RowLock};
 use catalog::descriptor::Table;
 use std::sync::Arc;
-use types::{SqlError, SqlResult};
+use types::SqlResult;
 
 impl Lower<'_> {
     /// SELECT … FOR UPDATE. Where nothing stands between the locks and the one table, the scan locks
     /// by itself: it can check its condition again on the newest version of a row.
     pub(super) fn lock(
         &mut self,
-        input: crate::plan::rel::Rel,
+        input: Rel,
         targets: Vec<(Arc<Table>, ColId)>,
         lock: RowLock,
         needed: &Needed,
@@ -32,8 +33,7 @@ impl Lower<'_> {
 
         // `FOR UPDATE OF a, b` has an operator for each table.
         for (_, key) in targets {
-            let slot = place(&node.columns, key)
-                .ok_or_else(|| SqlError::internal("row key is not in the input"))?;
+            let slot = key_slot(&node, key)?;
             let columns = node.columns.clone();
             let op = Op::Lock { input: Box::new(node), key: slot, lock, limit: None };
             node = self.node(op, columns, rows);
@@ -43,8 +43,7 @@ impl Lower<'_> {
 }
 
 /// Marks the scan under projections and filters as locking; false when it is not that simple.
-fn lock_in_scan(rel: &mut crate::plan::rel::Rel, lock: RowLock) -> bool {
-    use crate::plan::rel::Rel;
+pub(super) fn lock_in_scan(rel: &mut Rel, lock: RowLock) -> bool {
     match rel {
         Rel::Get(get) => {
             get.lock = Some(lock);

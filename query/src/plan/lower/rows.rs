@@ -1,11 +1,13 @@
 //! Rows that the session makes up. Virtual tables have indexes like stored ones: a condition on the
 //! columns of one says which rows are made at all. All conditions are checked on the rows as well.
 
+use super::needed::only_needed;
 use super::restrictions::{equalities, restrictions};
 use super::{Lower, Needed};
 use crate::bind::Relation;
 use crate::optimize::estimate;
-use crate::plan::expr::{ColId, Expr, ExprKind};
+use crate::plan::expr::{ColId, Expr};
+use crate::plan::parts::conjuncts_of;
 use crate::plan::physical::{KeyColumn, Node, Op};
 use crate::plan::rel::{HostRows, JoinKind, Rel};
 use crate::plan::walk::deep;
@@ -31,10 +33,7 @@ impl Lower<'_> {
             key.values = self.exprs(values, &[])?;
         }
 
-        let kept: Vec<(ColId, usize)> =
-            host.columns.into_iter().filter(|(column, _)| needed.contains(column)).collect();
-        let columns = kept.iter().map(|(column, _)| *column).collect();
-        let places = kept.iter().map(|(_, place)| *place).collect();
+        let (columns, places) = only_needed(host.columns, needed);
         let HostRows { relation, alias, rows: all, .. } = host;
         let op = Op::HostRows { relation, alias, columns: places, equal, all };
         Ok(self.node(op, columns, rows))
@@ -63,20 +62,14 @@ fn leads_index(host: &HostRows, place: usize) -> bool {
 
 /// Rows of the session, and the condition on them.
 fn host_and_filter(rel: &Rel) -> Option<(&HostRows, Option<&Expr>)> {
-    match rel {
-        Rel::Rows(host) => Some((host, None)),
-        Rel::Filter { input, predicate } => match &**input {
-            Rel::Rows(host) => Some((host, Some(predicate))),
-            _ => None,
-        },
-        _ => None,
-    }
+    let (Rel::Rows(host), filter) = rel.below_filter() else { return None };
+    Some((host, filter))
 }
 
 /// Whether a plan is about objects of the catalog that its conditions name: then it has few rows.
 pub(super) fn is_named(rel: &Rel) -> bool {
     if let Some((host, filter)) = host_and_filter(rel) {
-        let conditions = filter.map(|filter| filter.clone().into_conjuncts()).unwrap_or_default();
+        let conditions = conjuncts_of(filter);
         return is_found_by(host, &keys(host, &conditions));
     }
 
@@ -108,7 +101,7 @@ pub(super) fn is_told_keys<'e>(right: &Rel, mut keys: impl Iterator<Item = &'e E
     keys.any(|key| {
         let mut is_found = false;
         key.children(&mut |arg| {
-            is_found |= matches!(arg.kind, ExprKind::Column(id, _) if is_key(id));
+            is_found |= arg.as_column().is_some_and(is_key);
         });
         is_found
     })
@@ -118,7 +111,7 @@ pub(super) fn is_told_keys<'e>(right: &Rel, mut keys: impl Iterator<Item = &'e E
 /// row of the left side.
 pub(super) fn made_for_each(left: &Rel, right: &Rel, on: &[Expr]) -> Option<Rel> {
     let (host, filter) = host_and_filter(right)?;
-    let own = filter.map(|filter| filter.clone().into_conjuncts()).unwrap_or_default();
+    let own = conjuncts_of(filter);
     let all: Vec<Expr> = own.iter().chain(on).cloned().collect();
 
     // The join's conditions have to add something.

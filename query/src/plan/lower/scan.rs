@@ -2,13 +2,16 @@
 //! rows come.
 
 use super::access::{Access, choose};
+use super::needed::with_read;
 use super::pushable::is_pushable;
 use super::{Lower, Needed, place, search};
 use crate::optimize::{fold_expr, follows, is_silent, share_of_rows, table_rows, whole_rows};
 use crate::plan::expr::{ColId, Expr};
+use crate::plan::parts::read_by;
 use crate::plan::physical::*;
 use crate::plan::rel::Get;
 use base::layout::PRIMARY_INDEX;
+use catalog::descriptor::Column;
 use std::collections::BTreeSet;
 use std::slice::from_ref;
 use types::{Datum, SqlResult};
@@ -22,7 +25,7 @@ impl Lower<'_> {
         needed: &Needed,
     ) -> SqlResult<Node> {
         self.keep_usable(&mut get, &parts);
-        let own: BTreeSet<ColId> = get.columns.iter().map(|(c, _)| *c).collect();
+        let own = get.own_columns();
         let wanted = wanted_columns(&get, &parts, needed);
         let mut access = choose(&get, &parts, &own, &wanted);
         let mut search = None;
@@ -111,16 +114,11 @@ impl Lower<'_> {
             }
             let column = &get.table.columns[*position];
 
-            // Rows that are older than the column do not have it.
-            let missing = match &column.missing {
-                None => Datum::Null,
-                Some(text) => types::text::parse(column.ty, text, &types::Settings::default())?,
-            };
             out.push(ScanColumn {
                 position: *position,
                 id: column.id,
                 ty: column.ty,
-                missing,
+                missing: missing_value(column)?,
                 column: *id,
             });
         }
@@ -151,15 +149,18 @@ impl Lower<'_> {
     }
 }
 
-/// The columns that conditions read.
-fn read_by<'e>(parts: impl Iterator<Item = &'e Expr>) -> BTreeSet<ColId> {
-    let mut columns = BTreeSet::new();
-    parts.for_each(|part| part.free_columns(&mut columns));
-    columns
+/// The value of a column in stored rows that do not have it.
+fn missing_value(column: &Column) -> SqlResult<Datum> {
+    // Rows that are older than the column do not have it.
+    match &column.missing {
+        None => Ok(Datum::Null),
+        Some(text) => types::text::parse(column.ty, text, &types::Settings::default()),
+    }
 }
 
 /// A scan that gives no columns yet.
 fn bare_scan(get: Get, index: u16, covering: bool, keys: KeySpec) -> Scan {
+    let partial_indexes = get.partial_indexes();
     Scan {
         table: get.table,
         alias: get.alias,
@@ -182,16 +183,15 @@ fn bare_scan(get: Get, index: u16, covering: bool, keys: KeySpec) -> Scan {
         top: None,
         lock: get.lock,
         search: None,
-        partial_indexes: get.predicates.iter().map(|(index, _)| *index).collect(),
+        partial_indexes,
     }
 }
 
 /// The conditions that the keys of a scan stand for, and those that are left to check.
 fn split_by_access(get: &Get, parts: Vec<Expr>, access: &Access) -> (Vec<Expr>, Vec<Expr>) {
     // What is true of all rows in a partial index need not be looked at, unless the row may change.
-    let is_of_index = |id: u16| id == access.index && get.lock.is_none();
-    let partial = get.predicates.iter().find(|(id, _)| is_of_index(*id));
-    let is_known = |part: &Expr| partial.is_some_and(|(_, holds)| follows(part, from_ref(holds)));
+    let partial = get.predicate(access.index).filter(|_| get.lock.is_none());
+    let is_known = |part: &Expr| partial.is_some_and(|holds| follows(part, from_ref(holds)));
 
     let (mut condition, mut rest) = (Vec::new(), Vec::new());
     for (i, part) in parts.into_iter().enumerate() {
@@ -206,8 +206,7 @@ fn split_by_access(get: &Get, parts: Vec<Expr>, access: &Access) -> (Vec<Expr>, 
 
 /// Columns that the scan has to give or to look at.
 pub(super) fn wanted_columns(get: &Get, parts: &[Expr], needed: &Needed) -> BTreeSet<u32> {
-    let mut used = needed.clone();
-    parts.iter().for_each(|p| p.free_columns(&mut used));
+    let used = with_read(needed, parts);
     let own = get.columns.iter().filter(|(c, _)| used.contains(c));
     own.map(|(_, p)| get.table.columns[*p].id).collect()
 }

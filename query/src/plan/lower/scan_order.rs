@@ -106,7 +106,7 @@ fn ordering(
     let mut reverse: Option<bool> = None;
     for (i, column) in columns.iter().enumerate() {
         let Some((id, desc, nulls_first)) = wanted.peek() else { break };
-        let single = keys.equal.get(i).is_some_and(|k| k.values.len() == 1 && !k.is_array);
+        let single = keys.equal.get(i).is_some_and(KeyColumn::has_one_value);
 
         // A column with a single value does not change the order, so it may be missing in ORDER BY.
         if *id != column.column {

@@ -6,9 +6,9 @@ use super::keys::{Match, ROWS_PER_POINT};
 use super::search_test::Finder;
 use crate::optimize::{share_of_rows, table_rows};
 use crate::plan::expr::{ColId, Expr};
+use crate::plan::parts::conjuncts_of;
 use crate::plan::physical::{IndexSearch, KeySpec, SearchFor, SearchTest};
 use crate::plan::rel::{Get, Rel};
-use base::layout::PRIMARY_INDEX;
 use catalog::descriptor::Index;
 use std::collections::BTreeSet;
 use types::SqlResult;
@@ -34,9 +34,7 @@ pub(super) fn find(
     own: &BTreeSet<ColId>,
     other: &Access,
 ) -> Option<Found> {
-    let has_all = |index: &Index| {
-        index.predicate.is_none() || get.predicates.iter().any(|(id, _)| *id == index.id)
-    };
+    let has_all = |index: &Index| index.predicate.is_none() || get.predicate(index.id).is_some();
     let is_usable = |index: &&Index| index.has_search_keys && index.is_readable() && has_all(index);
     let indexes: Vec<&Index> = get.table.indexes.iter().filter(is_usable).collect();
 
@@ -60,8 +58,7 @@ pub(super) fn find(
 
 /// The way over the whole table, which a search makes shorter.
 pub(super) fn whole_table() -> Access {
-    let found = Match { spec: KeySpec::default(), used: Vec::new() };
-    Access { index: PRIMARY_INDEX, found, covering: true }
+    Access::by_primary(Match { spec: KeySpec::default(), used: Vec::new() })
 }
 
 /// A search takes as long as the comparison with so many rows.
@@ -70,21 +67,15 @@ const ROWS_PER_SEARCH: f64 = 100.0;
 /// The right side of a join with the join's conditions on it, when an index finds its rows for each row
 /// of the left side. The alternative is to compare all pairs.
 pub(super) fn searched_for_each(lower: &Lower<'_>, right: &Rel, on: &[Expr]) -> Option<Rel> {
-    let (get, mut parts) = match right {
-        Rel::Get(get) => (get, Vec::new()),
-        Rel::Filter { input, predicate } => match &**input {
-            Rel::Get(get) => (get, predicate.clone().into_conjuncts()),
-            _ => return None,
-        },
-        _ => return None,
-    };
+    let (Rel::Get(get), filter) = right.below_filter() else { return None };
+    let mut parts = conjuncts_of(filter);
 
     // A small table is compared as fast.
     if get.lock.is_some() || table_rows(get.rows()) < ROWS_PER_SEARCH {
         return None;
     }
 
-    let own: BTreeSet<ColId> = get.columns.iter().map(|(column, _)| *column).collect();
+    let own = get.own_columns();
     parts.extend(on.iter().cloned());
     let mut get = get.clone();
     lower.keep_usable(&mut get, &parts);

@@ -1,7 +1,6 @@
 //! Which tests of a condition an index can find rows for, and how many rows these are.
 
-use super::restrictions::column_of;
-use crate::optimize::is_volatile;
+use super::restrictions::{column_of, is_known};
 use crate::plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use crate::plan::physical::{SearchFor, SearchTest};
 use crate::plan::rel::Get;
@@ -32,8 +31,7 @@ impl Finder<'_> {
             }
             // Functions of users that are strict become such an expression.
             ExprKind::Case { whens, otherwise: Some(otherwise) } => {
-                let is_null = |value: &Expr| matches!(value.kind, ExprKind::Const(Datum::Null));
-                let only_otherwise = whens.iter().all(|(_, value)| is_null(value));
+                let only_otherwise = whens.iter().all(|(_, value)| value.is_null_const());
                 if only_otherwise { self.test(otherwise) } else { None }
             }
             ExprKind::AnyAll { op, arg, array, all: false } => {
@@ -87,18 +85,14 @@ impl Finder<'_> {
         operands: Vec<Expr>,
     ) -> Option<SearchFor> {
         let id = searched(column).filter(|id| self.own.contains(id))?;
-        let (_, position) = self.get.columns.iter().find(|(own, _)| *own == id)?;
-        let known = |operand: &Expr| {
-            operand.columns().is_disjoint(self.own) && !operand.any(&|e| is_volatile(e))
-        };
+        let column = self.get.table_column(id)?.id;
 
         // The search runs before the scan, so its operands must be known by then.
-        if !operands.iter().all(known) {
+        if !operands.iter().all(|operand| is_known(operand, self.own)) {
             return None;
         }
 
         let table = &self.get.table;
-        let column = table.columns[*position].id;
         let place = |index: &&Index| {
             let places = index.columns.iter().enumerate().filter(|(_, own)| own.column == column);
             let mut places = places.map(|(place, _)| (place, class(table, index, place)));
@@ -141,11 +135,7 @@ fn listed(array: &Expr) -> Option<Vec<Expr>> {
 
 /// The values of constants that are not NULL.
 fn constants(operands: &[Expr]) -> Option<Vec<Datum>> {
-    let value = |operand: &Expr| match &operand.kind {
-        ExprKind::Const(Datum::Null) => None,
-        ExprKind::Const(value) => Some(value.clone()),
-        _ => None,
-    };
+    let value = |operand: &Expr| operand.as_const().filter(|_| !operand.is_null_const()).cloned();
     operands.iter().map(value).collect()
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Lower, Needed};
 use crate::plan::physical::{Node, Op};
-use crate::plan::rel::{Recursive, SetOp, SetOpKind};
+use crate::plan::rel::{Recursive, SetOp};
 use types::SqlResult;
 
 /// How often the step of WITH RECURSIVE is expected to run.
@@ -10,17 +10,17 @@ const ROUNDS: f64 = 10.0;
 
 impl Lower<'_> {
     pub(super) fn set_op(&mut self, mut op: SetOp, needed: &Needed, rows: f64) -> SqlResult<Node> {
+        let is_union_all = op.is_union_all();
+
         // UNION ALL compares no rows, so it can do without columns that nothing reads.
-        if op.kind == SetOpKind::Union && op.all {
+        if is_union_all {
             keep_needed(&mut op, needed);
         }
 
         // The columns of both sides belong together by their places.
-        let left = self.rel(*op.left, &op.left_columns.iter().copied().collect())?;
-        let left = self.arrange(left, &op.left_columns);
-        let right = self.rel(*op.right, &op.right_columns.iter().copied().collect())?;
-        let right = self.arrange(right, &op.right_columns);
-        let lowered = if op.kind == SetOpKind::Union && op.all {
+        let left = self.rel_arranged(*op.left, &op.left_columns)?;
+        let right = self.rel_arranged(*op.right, &op.right_columns)?;
+        let lowered = if is_union_all {
             let mut inputs = flat_append(left, right);
             if inputs.len() == 1 {
                 // The other side has no rows at all.
@@ -38,15 +38,11 @@ impl Lower<'_> {
 
     /// WITH RECURSIVE: a start, and a step that runs over the rows of the last round.
     pub(super) fn recursive(&mut self, recursive: Recursive, rows: f64) -> SqlResult<Node> {
-        let base_needed = recursive.base_columns.iter().copied().collect();
-        let base = self.rel(recursive.base, &base_needed)?;
-
         // Rows of both parts go into the same columns, so these need the same order.
-        let base = self.arrange(base, &recursive.base_columns);
-
-        let step_needed = recursive.step_columns.iter().copied().collect();
-        let step = self.for_each(ROUNDS, |lower| lower.rel(recursive.step, &step_needed))?;
-        let step = self.arrange(step, &recursive.step_columns);
+        let base = self.rel_arranged(recursive.base, &recursive.base_columns)?;
+        let step = self.for_each(ROUNDS, |lower| {
+            lower.rel_arranged(recursive.step, &recursive.step_columns)
+        })?;
 
         let op = Op::Recursive {
             cte: recursive.cte,
@@ -76,10 +72,7 @@ fn flat_append(left: Node, right: Node) -> Vec<Node> {
 fn keep_needed(op: &mut SetOp, needed: &Needed) {
     let is_needed: Vec<bool> = op.columns.iter().map(|column| needed.contains(column)).collect();
     for columns in [&mut op.columns, &mut op.left_columns, &mut op.right_columns] {
-        let mut at = 0;
-        columns.retain(|_| {
-            at += 1;
-            is_needed[at - 1]
-        });
+        let mut stays = is_needed.iter();
+        columns.retain(|_| stays.next() == Some(&true));
     }
 }

@@ -23,7 +23,7 @@ impl Lower<'_> {
             // A step that writes returns no rows unless it is the one that is shown.
             let all: Needed = match step.writes() {
                 true => Needed::new(),
-                false => step.columns().into_iter().collect(),
+                false => step.column_set(),
             };
             let needed = if shown == Some(at) { needed } else { &all };
             let node = self.rel(step, needed)?;

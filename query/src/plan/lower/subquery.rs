@@ -3,7 +3,7 @@
 use super::join_sides::is_hashable;
 use super::{Lower, Needed};
 use crate::optimize::{is_pure, is_volatile};
-use crate::plan::expr::{Callee, ColId, Expr, ExprKind, Subquery, SubqueryKind};
+use crate::plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use crate::plan::physical::{Awaited, Node, SubPlan, SubPlanKind, Test};
 use crate::plan::rel::Rel;
 use std::collections::BTreeSet;
@@ -39,8 +39,8 @@ impl Lower<'_> {
         }
 
         // Without outer columns a subquery runs once, even if it is volatile.
-        let is_volatile = !free.is_empty() && !is_pure(&rel)
-            || args.iter().any(|(_, arg)| arg.any(&|e| is_volatile(e)));
+        let is_volatile =
+            !free.is_empty() && !is_pure(&rel) || args.iter().any(|(_, arg)| arg.has_volatile());
 
         // Its own plan, in which those columns are values handed in.
         let reads = read_ctes(&rel);
@@ -53,8 +53,7 @@ impl Lower<'_> {
         let is_scalar = matches!(kind, SubqueryKind::Scalar);
         let kind = self.sub_plan_kind(kind, ty, args.len(), &both)?;
         let plan = SubPlan { node, kind, params, is_volatile, reads };
-        self.awaited.push(Awaited::Query(Box::new(plan)));
-        let at = self.awaited.len() - 1;
+        let at = self.add_awaited(Awaited::Query(Box::new(plan)));
 
         // Copies of the expression can use the same plan.
         if is_scalar {
@@ -162,18 +161,14 @@ impl Lower<'_> {
     fn test(&mut self, test: Expr, symbol: &str, args: usize, both: &[ColId]) -> SqlResult<Test> {
         let is_argument = |e: &Expr| e.columns().iter().all(|c| both[..args].contains(c));
         let is_column = |e: &Expr| e.columns().iter().all(|c| both[args..].contains(c));
-        let pair = |part: &Expr| match &part.kind {
-            ExprKind::Call(Callee::Operator(op), operands)
-                if op.symbol == symbol && is_hashable(op) =>
-            {
-                let [a, b] = operands.as_slice() else { return None };
-                match (is_argument(a) && is_column(b), is_argument(b) && is_column(a)) {
-                    (true, _) => Some((a.clone(), b.clone())),
-                    (_, true) => Some((b.clone(), a.clone())),
-                    _ => None,
-                }
+        let pair = |part: &Expr| {
+            let (_, a, b) =
+                part.as_binary().filter(|(op, ..)| op.symbol == symbol && is_hashable(op))?;
+            match (is_argument(a) && is_column(b), is_argument(b) && is_column(a)) {
+                (true, _) => Some((a.clone(), b.clone())),
+                (_, true) => Some((b.clone(), a.clone())),
+                _ => None,
             }
-            _ => None,
         };
 
         let pairs: Vec<(Expr, Expr)> = match &test.kind {

@@ -1,5 +1,6 @@
 //! WITH queries that are computed once.
 
+use super::needed::only_needed;
 use super::{Lower, Needed};
 use crate::plan::expr::ColId;
 use crate::plan::physical::{CteNode, Node, Op};
@@ -38,8 +39,7 @@ impl Lower<'_> {
 
         // The other queries of the statement must not see what it writes.
         self.writes_aside |= writes;
-        let node = self.rel(cte.rel, &cte.columns.iter().copied().collect())?;
-        let node = Arc::new(self.arrange(node, &cte.columns));
+        let node = Arc::new(self.rel_arranged(cte.rel, &cte.columns)?);
         Ok(CteNode { cte: cte.cte, name: cte.name, node, writes })
     }
 
@@ -53,9 +53,7 @@ impl Lower<'_> {
         rows: f64,
     ) -> Node {
         // The WITH query may have columns that this reference does not read.
-        let kept: Vec<_> = columns.into_iter().filter(|(c, _)| needed.contains(c)).collect();
-        let ids = kept.iter().map(|(c, _)| *c).collect();
-        let columns = kept.iter().map(|(_, p)| *p).collect();
+        let (ids, columns) = only_needed(columns, needed);
         self.node(Op::CteScan { cte, name, columns }, ids, rows)
     }
 }

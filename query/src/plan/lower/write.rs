@@ -1,7 +1,9 @@
 //! INSERT, UPDATE, DELETE.
 
+use super::row_lock::lock_in_scan;
 use super::{Lower, Needed, place};
 use crate::plan::expr::ColId;
+use crate::plan::parts::read_by;
 use crate::plan::physical::*;
 use crate::plan::rel::{Conflict, Delete, Insert, Rel, RowLock, SpreadWrite, Triggers, Update};
 use crate::plan::strength::update_strength;
@@ -20,9 +22,7 @@ impl Lower<'_> {
         self.is_read_only = false;
         let Insert { target, input, values, conflict, routes, replaced, placed } = insert;
 
-        let mut needed = Needed::new();
-        values.iter().for_each(|v| v.free_columns(&mut needed));
-        let input = self.rel(input, &needed)?;
+        let input = self.rel(input, &read_by(&values))?;
         let values = self.exprs(values, &input.columns)?;
 
         let conflict = match conflict {
@@ -60,7 +60,7 @@ impl Lower<'_> {
                 let mut layout = update.old.clone();
                 layout.extend(&update.excluded);
                 let assignments = self.with_exprs(update.assignments, &layout)?;
-                let filter = update.filter.map(|f| self.expr(f, &layout)).transpose()?;
+                let filter = self.optional_expr(update.filter, &layout)?;
                 Some((assignments, filter))
             }
         };
@@ -158,7 +158,7 @@ impl Lower<'_> {
     ) -> SqlResult<TargetTriggers> {
         let mut list = Vec::with_capacity(triggers.list.len());
         for (trigger, condition) in triggers.list {
-            let condition = condition.map(|e| self.expr(e, &triggers.columns)).transpose()?;
+            let condition = self.optional_expr(condition, &triggers.columns)?;
             list.push((trigger, condition));
         }
 
@@ -193,19 +193,7 @@ pub(super) fn key_slot(input: &Node, key: ColId) -> SqlResult<usize> {
 /// changed meanwhile. Anything more complicated locks afterwards.
 fn lock_input(input: &mut Rel, strength: LockStrength) -> bool {
     let lock = RowLock { strength, wait: LockWait::Block };
-    match input {
-        Rel::Get(get) => {
-            get.lock = Some(lock);
-            true
-        }
-        Rel::Filter { input, predicate } => match input.as_mut() {
-            Rel::Get(get) if !predicate.waits() => {
-                get.lock = Some(lock);
-                true
-            }
-            _ => false,
-        },
-        // For example, a join may leave out rows that its scans would have locked.
-        _ => false,
-    }
+
+    // For example, a join may leave out rows that its scans would have locked.
+    matches!(input, Rel::Get(_) | Rel::Filter { .. }) && lock_in_scan(input, lock)
 }

@@ -65,8 +65,7 @@ impl Scan {
             // Most of those that it looks at may not pass.
             (false, None) => rows <= if self.filter.is_some() { 10.0 } else { 100.0 },
         };
-        let mut values = self.keys.equal.iter().flat_map(|column| &column.values);
-        is_few && values.any(|value| value.any(&|e| matches!(e.kind, ExprKind::Outer(_))))
+        is_few && self.keys.reads_outer_row()
     }
 }
 
@@ -102,7 +101,7 @@ pub struct KeySpec {
 impl KeySpec {
     /// At most one key, known before anything is read.
     pub fn is_point(&self) -> bool {
-        self.unique && self.equal.iter().all(|c| c.values.len() == 1 && !c.is_array)
+        self.unique && self.equal.iter().all(KeyColumn::has_one_value)
     }
 
     /// Keys are listed one by one.
@@ -113,6 +112,12 @@ impl KeySpec {
     /// No restriction at all.
     pub fn is_full(&self) -> bool {
         self.equal.is_empty() && self.range.is_none() && self.row.is_none()
+    }
+
+    /// Whether a key column has to equal a value of the rows around the plan.
+    fn reads_outer_row(&self) -> bool {
+        let mut values = self.equal.iter().flat_map(|column| &column.values);
+        values.any(|value| value.any(&|e| matches!(e.kind, ExprKind::Outer(_))))
     }
 }
 
@@ -128,6 +133,13 @@ pub struct KeyColumn {
     pub is_array: bool,
 }
 
+impl KeyColumn {
+    /// True when the column has to equal a single value.
+    pub fn has_one_value(&self) -> bool {
+        self.values.len() == 1 && !self.is_array
+    }
+}
+
 /// Bounds on a key column.
 #[derive(Clone, Debug)]
 pub struct KeyRange {
@@ -137,6 +149,13 @@ pub struct KeyRange {
     pub low: Vec<(Expr, bool)>,
     /// Upper bounds.
     pub high: Vec<(Expr, bool)>,
+}
+
+impl KeyRange {
+    /// How many of its two ends have a bound.
+    pub fn bounded_ends(&self) -> usize {
+        usize::from(!self.low.is_empty()) + usize::from(!self.high.is_empty())
+    }
 }
 
 /// The first rows in an order.

@@ -48,6 +48,20 @@ pub struct AggregateCall {
     pub ty: SqlType,
 }
 
+impl AggregateCall {
+    /// Its arguments, sort keys and filter.
+    pub fn exprs(&self) -> impl Iterator<Item = &Expr> {
+        let keys = self.order.iter().map(|key| &key.expr);
+        self.args.iter().chain(keys).chain(&self.filter)
+    }
+
+    /// The same, to be changed.
+    pub fn exprs_mut(&mut self) -> impl Iterator<Item = &mut Expr> {
+        let keys = self.order.iter_mut().map(|key| &mut key.expr);
+        self.args.iter_mut().chain(keys).chain(&mut self.filter)
+    }
+}
+
 /// A window function.
 #[derive(Clone, Debug)]
 pub struct WindowCall {
@@ -67,6 +81,19 @@ pub struct WindowCall {
     pub frame: Frame,
     /// Its result.
     pub ty: SqlType,
+}
+
+impl WindowCall {
+    /// Its expressions, except for the offsets of the frame.
+    pub fn operands(&self) -> impl Iterator<Item = &Expr> {
+        let keys = self.order.iter().map(|key| &key.expr);
+        self.args.iter().chain(&self.partition).chain(&self.filter).chain(keys)
+    }
+
+    /// Whether PARTITION BY names this column as it is.
+    pub fn is_partitioned_by(&self, column: ColId) -> bool {
+        self.partition.iter().any(|expr| expr.as_column() == Some(column))
+    }
 }
 
 /// What a window call computes.
@@ -116,4 +143,22 @@ pub enum Bound {
     CurrentRow,
     Following(Expr),
     UnboundedFollowing,
+}
+
+impl Bound {
+    /// The `5` of `5 PRECEDING` or `5 FOLLOWING`.
+    pub fn offset(&self) -> Option<&Expr> {
+        match self {
+            Bound::Preceding(offset) | Bound::Following(offset) => Some(offset),
+            _ => None,
+        }
+    }
+
+    /// The same, to be changed.
+    pub fn offset_mut(&mut self) -> Option<&mut Expr> {
+        match self {
+            Bound::Preceding(offset) | Bound::Following(offset) => Some(offset),
+            _ => None,
+        }
+    }
 }

@@ -10,6 +10,7 @@ mod write;
 use super::expr::{ColId, Expr};
 use crate::bind::OutputColumn;
 use catalog::descriptor::Table;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub use group::{AggregateCall, Aggregation, Bound, Frame, FrameUnit, WindowCall, WindowFunction};
@@ -102,6 +103,14 @@ pub enum JoinKind {
     Anti,
 }
 
+impl JoinKind {
+    /// Whether the join can find the right rows for one left row after the other: it returns no right
+    /// row that has no partner.
+    pub fn starts_from_left_rows(self) -> bool {
+        matches!(self, JoinKind::Inner | JoinKind::Left | JoinKind::Semi | JoinKind::Anti)
+    }
+}
+
 /// A sort key.
 #[derive(Clone, Debug)]
 pub struct SortKey {
@@ -157,12 +166,35 @@ impl Rel {
         }
     }
 
+    /// Output columns, without their order.
+    pub fn column_set(&self) -> BTreeSet<ColId> {
+        self.columns().into_iter().collect()
+    }
+
+    /// Takes the plan out, and leaves [`Rel::Unit`] in its place.
+    pub fn take(&mut self) -> Rel {
+        std::mem::replace(self, Rel::Unit)
+    }
+
+    /// A join whose right side reads no columns of the left one.
+    pub fn plain_join(kind: JoinKind, left: Rel, right: Rel, on: Expr) -> Rel {
+        Rel::Join { kind, left: Box::new(left), right: Box::new(right), on, lateral: false }
+    }
+
     /// A filter, unless the condition is TRUE.
     pub fn filter(self, predicate: Expr) -> Rel {
         if predicate.is_true_const() {
             return self;
         }
         Rel::Filter { input: Box::new(self), predicate }
+    }
+
+    /// The input and the condition of a filter. Any other plan comes back without a condition.
+    pub fn below_filter(&self) -> (&Rel, Option<&Expr>) {
+        match self {
+            Rel::Filter { input, predicate } => (input, Some(predicate)),
+            _ => (self, None),
+        }
     }
 }
 

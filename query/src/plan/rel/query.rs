@@ -19,6 +19,13 @@ pub struct SetOp {
     pub right_columns: Vec<ColId>,
 }
 
+impl SetOp {
+    /// True for UNION ALL, which compares no rows.
+    pub fn is_union_all(&self) -> bool {
+        self.kind == SetOpKind::Union && self.all
+    }
+}
+
 /// Which set operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SetOpKind {

@@ -4,8 +4,9 @@ use crate::bind::catalog_view::{HostFunction, Relation};
 use crate::plan::expr::{ColId, Expr};
 use base::api::lock::{LockStrength, LockWait};
 use catalog::Statistics;
-use catalog::descriptor::Table;
+use catalog::descriptor::{Column, Table};
 use functions::Function;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::RowType;
 
@@ -34,6 +35,36 @@ impl Get {
     /// How many rows the table has, if ANALYZE has counted them.
     pub fn rows(&self) -> Option<u64> {
         self.statistics.as_ref().map(|statistics| statistics.rows)
+    }
+
+    /// Its columns, without the row's key.
+    pub fn own_columns(&self) -> BTreeSet<ColId> {
+        self.columns.iter().map(|(column, _)| *column).collect()
+    }
+
+    /// Whether a column is one of the table's; the row's key is not.
+    pub fn has_column(&self, column: ColId) -> bool {
+        self.position(column).is_some()
+    }
+
+    /// Where a column stands in the table's descriptor.
+    pub fn position(&self, column: ColId) -> Option<usize> {
+        self.columns.iter().find(|(own, _)| *own == column).map(|(_, position)| *position)
+    }
+
+    /// What the table's descriptor says of a column.
+    pub fn table_column(&self, column: ColId) -> Option<&Column> {
+        self.position(column).map(|position| &self.table.columns[position])
+    }
+
+    /// The numbers of the partial indexes that it has predicates for.
+    pub fn partial_indexes(&self) -> Vec<u16> {
+        self.predicates.iter().map(|(index, _)| *index).collect()
+    }
+
+    /// What is true of the rows in a partial index.
+    pub fn predicate(&self, index: u16) -> Option<&Expr> {
+        self.predicates.iter().find(|(id, _)| *id == index).map(|(_, predicate)| predicate)
     }
 }
 

@@ -28,6 +28,13 @@ pub(crate) struct Reference {
     pub(crate) is_only: bool,
 }
 
+impl Reference {
+    /// Its first column, by which the printer knows the reference.
+    pub(crate) fn first_column(&self) -> Option<ColId> {
+        self.columns.first().map(|(id, _)| *id)
+    }
+}
+
 /// TABLESAMPLE.
 #[derive(Clone, Debug)]
 pub(crate) struct Sample {
