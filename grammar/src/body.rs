@@ -37,7 +37,7 @@ pub fn text_of_body(body: &str) -> (String, isize) {
     if let Some(value) = behind(body, "return") {
         return (format!("{RETURNED}{value}"), start(value) - RETURNED.len() as isize);
     }
-    match behind(body, "begin").and_then(|rest| behind(rest, "atomic")) {
+    match atomic_block(body) {
         Some(block) => (block.to_owned(), start(block)),
         None => (body.to_owned(), 0),
     }
@@ -68,13 +68,16 @@ fn returned(parsed: Parsed) -> SqlResult<(Parsed, bool)> {
 
 /// The statements of a text or a block.
 fn statements(text: &str) -> SqlResult<Vec<Parsed>> {
-    if let Some(block) = behind(text, "begin").and_then(|rest| behind(rest, "atomic")) {
-        // The block's own END is no statement.
-        let end = block.trim_end().len().saturating_sub("end".len());
-        parse_stored(block.get(..end).unwrap_or_default())
-    } else {
-        parse_stored(text)
-    }
+    let Some(block) = atomic_block(text) else { return parse_stored(text) };
+
+    // The block's own END is no statement.
+    let end = block.trim_end().len().saturating_sub("end".len());
+    parse_stored(block.get(..end).unwrap_or_default())
+}
+
+/// What follows BEGIN ATOMIC, if a body begins so.
+fn atomic_block(body: &str) -> Option<&str> {
+    behind(behind(body, "begin")?, "atomic")
 }
 
 /// What follows a word at the beginning of a text.

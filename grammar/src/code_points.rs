@@ -1,5 +1,6 @@
 //! Text that is made of characters and of their numbers.
 
+use std::string::FromUtf8Error;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Text made of characters and of their numbers. Two numbers may make one character, as in UTF-16.
@@ -44,11 +45,7 @@ impl Numbers {
         if self.bytes.contains(&0) {
             return Err(invalid_bytes(&[0]));
         }
-        String::from_utf8(self.bytes).map_err(|error| {
-            // PostgreSQL shows the bytes from the first wrong one on.
-            let at = error.utf8_error().valid_up_to();
-            invalid_bytes(&error.as_bytes()[at..])
-        })
+        String::from_utf8(self.bytes).map_err(|error| not_utf8(&error))
     }
 }
 
@@ -61,6 +58,12 @@ pub(super) fn hex(text: &str, length: usize) -> Option<u32> {
 
 pub(super) fn wrong(message: &str) -> SqlError {
     SqlError::new(sqlstate::SYNTAX_ERROR, message)
+}
+
+fn not_utf8(error: &FromUtf8Error) -> SqlError {
+    // PostgreSQL shows the bytes from the first wrong one on.
+    let at = error.utf8_error().valid_up_to();
+    invalid_bytes(&error.as_bytes()[at..])
 }
 
 fn invalid_bytes(bytes: &[u8]) -> SqlError {

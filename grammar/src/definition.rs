@@ -51,12 +51,11 @@ fn behind_as(tokens: &[TokenWithSpan]) -> Option<&[TokenWithSpan]> {
     let text = &tokens[start..];
 
     // The ending belongs to the statement: the text parses as a query only without it.
-    let ends = |words: &&&[&str]| {
-        let at = text.len().checked_sub(words.len());
-        at.is_some_and(|at| {
-            text[at..].iter().zip(words.iter()).all(|(t, word)| is_word(&t.token, word))
-        })
-    };
-    let ending = ENDINGS.iter().find(ends).map_or(0, |words| words.len());
+    let ending = ENDINGS.iter().find(|words| ends_with(text, words)).map_or(0, |words| words.len());
     Some(&text[..text.len() - ending]).filter(|text| !text.is_empty())
+}
+
+fn ends_with(tokens: &[TokenWithSpan], words: &[&str]) -> bool {
+    let Some(at) = tokens.len().checked_sub(words.len()) else { return false };
+    tokens[at..].iter().zip(words).all(|(token, word)| is_word(&token.token, word))
 }

@@ -3,9 +3,9 @@
 
 use crate::code_points::{Numbers, hex, wrong};
 use crate::locate::Locator;
+use crate::tokens::{are_adjacent, is_blank, quoted_name};
 use crate::words::is_word;
-use sqlparser::keywords::Keyword;
-use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Word};
+use sqlparser::tokenizer::{Span, Token, TokenWithSpan};
 use types::{SqlError, SqlResult};
 
 /// Makes one token of the pieces in which `U&'…'` and `U&"…"` arrive.
@@ -31,10 +31,7 @@ pub(crate) fn join(
         let (first, text) = (&tokens[at], &tokens[at + 2]);
 
         // Errors about an escape tell the place where `U&` begins.
-        let place = |error: SqlError| match locator.position(first.span.start) {
-            Some(position) => error.with_position(position),
-            None => error,
-        };
+        let place = |error: SqlError| locator.placed(error, first.span.start);
         at += 3;
 
         // Errors show the text of a token, so the new one covers all of its pieces.
@@ -57,12 +54,7 @@ pub(crate) fn join(
 /// The token that stands for all pieces.
 fn joined(text: &Token, escape: char) -> SqlResult<Token> {
     Ok(match text {
-        Token::Word(word) => Token::Word(Word {
-            value: decoded(&word.value, escape)?,
-            quote_style: Some('"'),
-            // In quotes a word is never a keyword: `U&"select"` is a name.
-            keyword: Keyword::NoKeyword,
-        }),
+        Token::Word(word) => quoted_name(decoded(&word.value, escape)?),
         Token::SingleQuotedString(text) => Token::UnicodeStringLiteral(decoded(text, escape)?),
         other => other.clone(),
     })
@@ -81,35 +73,38 @@ fn begins_here(tokens: &[TokenWithSpan]) -> bool {
     is_text
         && ampersand.token == Token::Ampersand
         && is_word(&first.token, "u")
-        && first.span.end == ampersand.span.start
-        && ampersand.span.end == text.span.start
+        && are_adjacent(first, ampersand)
+        && are_adjacent(ampersand, text)
 }
 
 /// The character that UESCAPE names, and the place behind it.
 fn escape_behind(tokens: &[TokenWithSpan], at: usize) -> SqlResult<Option<(char, usize)>> {
     // UESCAPE may stand on the next line.
-    let next = |from: usize| {
-        let found = tokens[from.min(tokens.len())..].iter();
-        let blanks = found.take_while(|token| crate::tokens::is_blank(&token.token)).count();
-        from + blanks
-    };
-    let word = next(at);
+    let word = behind_blanks(tokens, at);
     if !tokens.get(word).is_some_and(|token| is_word(&token.token, "uescape")) {
         return Ok(None);
     }
 
-    let text = next(word + 1);
+    let text = behind_blanks(tokens, word + 1);
     let Some(Token::SingleQuotedString(escape)) = tokens.get(text).map(|token| &token.token) else {
         return Err(wrong("UESCAPE must be followed by a simple string literal"));
     };
     let mut chars = escape.chars();
     match (chars.next(), chars.next()) {
-        // Digits, blanks, `+` and quotes have a meaning of their own in such strings.
-        (Some(c), None) if !(c.is_ascii_hexdigit() || c.is_whitespace() || "+'\"".contains(c)) => {
-            Ok(Some((c, text + 1)))
-        }
+        (Some(c), None) if may_escape(c) => Ok(Some((c, text + 1))),
         _ => Err(wrong("invalid Unicode escape character")),
     }
+}
+
+/// The first place from this one on that has no blank or comment.
+fn behind_blanks(tokens: &[TokenWithSpan], from: usize) -> usize {
+    from + tokens.iter().skip(from).take_while(|token| is_blank(&token.token)).count()
+}
+
+/// Whether UESCAPE may name this character.
+fn may_escape(c: char) -> bool {
+    // Digits, blanks, `+` and quotes have a meaning of their own in such strings.
+    !(c.is_ascii_hexdigit() || c.is_whitespace() || "+'\"".contains(c))
 }
 
 fn decoded(text: &str, escape: char) -> SqlResult<String> {
@@ -129,13 +124,14 @@ fn decoded(text: &str, escape: char) -> SqlResult<String> {
                 Some(behind) => (behind, 6),
                 None => (rest, 4),
             };
-            let digits = hex(behind, length).ok_or_else(|| {
-                wrong("invalid Unicode escape")
-                    .with_hint("Unicode escapes must be \\XXXX or \\+XXXXXX.")
-            })?;
+            let digits = hex(behind, length).ok_or_else(invalid_escape)?;
             numbers.number(digits)?;
             rest = &behind[length..];
         }
     }
     numbers.end()
+}
+
+fn invalid_escape() -> SqlError {
+    wrong("invalid Unicode escape").with_hint("Unicode escapes must be \\XXXX or \\+XXXXXX.")
 }

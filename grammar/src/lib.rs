@@ -23,9 +23,12 @@ mod escapes;
 mod expr;
 pub mod keywords;
 mod locate;
+mod lookahead;
 pub mod node;
 mod numbers;
 mod operators;
+mod parts;
+mod phrases;
 mod plain_strings;
 pub mod plpgsql;
 mod query;
@@ -117,20 +120,9 @@ pub fn parse_statement(sql: &str) -> SqlResult<Statement> {
 /// Parses the name of a type alone: `numeric(10, 2)`.
 pub fn parse_data_type(sql: &str) -> SqlResult<DataType> {
     let locator = Locator::new(sql);
-    let mut tokens = tokenize(sql, &locator)?;
-    tokens.retain(|token| !tokens::is_blank(&token.token));
+    let tokens = tokens::without_blanks(tokenize(sql, &locator)?);
     depth::check(&tokens)?;
-
-    // The parser gets a copy: an error looks up its place in these tokens.
-    let mut parser = parser_over(tokens.clone());
-    let ty = parser.parse_data_type();
-    let ty = ty.map_err(|error| syntax_error(&locator, &tokens, &error))?;
-
-    // A type is all that may stand there: `int, text` is an error.
-    match parser.peek_token_ref() {
-        token if token.token == Token::EOF => Ok(ty),
-        token => Err(locate::near(&locator, token)),
-    }
+    parse_whole(&locator, &tokens, Parser::parse_data_type)
 }
 
 /// Parses a scalar expression alone, as the catalog keeps it: a column's default, a check
@@ -139,16 +131,25 @@ pub fn parse_expression(sql: &str) -> SqlResult<Expr> {
     let locator = Locator::new(sql);
 
     // The catalog names columns by number, as in `[c:3]`. The grammar needs one identifier for each.
-    let mut tokens = reference::fold(tokenize(sql, &locator)?);
-    tokens.retain(|token| !tokens::is_blank(&token.token));
+    let tokens = tokens::without_blanks(reference::fold(tokenize(sql, &locator)?));
     depth::check(&tokens)?;
+    parse_whole(&locator, &operators::cut(tokens), Parser::parse_expr)
+}
 
-    let tokens = operators::cut(tokens);
-    let mut parser = parser_over(tokens.clone());
-    let expr = parser.parse_expr().map_err(|error| syntax_error(&locator, &tokens, &error))?;
+/// Reads a part of a statement that has to take all of these tokens.
+fn parse_whole<T>(
+    locator: &Locator<'_>,
+    tokens: &[TokenWithSpan],
+    read: impl FnOnce(&mut Parser<'static>) -> words::Parsed<T>,
+) -> SqlResult<T> {
+    // The parser gets a copy: an error looks up its place in these tokens.
+    let mut parser = parser_over(tokens.to_vec());
+    let part = read(&mut parser).map_err(|error| syntax_error(locator, tokens, &error))?;
+
+    // The part is all that may stand there: for a type, `int, text` is an error.
     match parser.peek_token_ref() {
-        token if token.token == Token::EOF => Ok(expr),
-        token => Err(locate::near(&locator, token)),
+        token if token.token == Token::EOF => Ok(part),
+        token => Err(locate::near(locator, token)),
     }
 }
 

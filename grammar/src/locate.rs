@@ -42,7 +42,7 @@ impl<'a> Locator<'a> {
 
         // The block in which it begins, then byte by byte.
         let block = self.blocks.partition_point(|before| *before <= char).saturating_sub(1);
-        let before = self.blocks.get(block).copied().unwrap_or_default();
+        let before = self.before_block(block);
         let bytes = self.sql.as_bytes().iter().enumerate().skip(block * BLOCK_BYTES);
         let mut begins = bytes.filter(|(_, byte)| begins_char(**byte)).map(|(at, _)| at);
         begins.nth(char - before).unwrap_or(self.sql.len())
@@ -56,9 +56,29 @@ impl<'a> Locator<'a> {
     /// PostgreSQL's position of a byte offset.
     pub fn position_of_byte(&self, byte: usize) -> u32 {
         let block = (byte / BLOCK_BYTES).min(self.blocks.len().saturating_sub(1));
-        let before = self.blocks.get(block).copied().unwrap_or_default();
+        let before = self.before_block(block);
         let since = &self.sql.as_bytes()[block * BLOCK_BYTES..byte];
         (before + since.iter().filter(|byte| begins_char(**byte)).count()) as u32 + 1
+    }
+
+    /// Gives an error the position of a location, unless that is made up.
+    pub(crate) fn placed(&self, error: SqlError, at: Location) -> SqlError {
+        match self.position(at) {
+            Some(position) => error.with_position(position),
+            None => error,
+        }
+    }
+
+    /// The text of a token.
+    fn written(&self, token: &TokenWithSpan) -> &str {
+        let from = self.byte(token.span.start);
+        let to = self.byte(token.span.end).max(from);
+        &self.sql[from..to]
+    }
+
+    /// Number of characters that begin in front of a block.
+    fn before_block(&self, block: usize) -> usize {
+        self.blocks.get(block).copied().unwrap_or_default()
     }
 
     /// Number of characters in front of a location's line.
@@ -76,6 +96,11 @@ fn begins_char(byte: u8) -> bool {
     byte & 0xc0 != 0x80
 }
 
+/// Number of characters in front of a byte, for a text that has no [`Locator`].
+pub(crate) fn chars_before(text: &str, byte: usize) -> u32 {
+    text[..byte].chars().count() as u32
+}
+
 /// `syntax error at or near "token"`.
 pub(super) fn near(locator: &Locator<'_>, token: &TokenWithSpan) -> SqlError {
     if token.token == Token::EOF {
@@ -83,15 +108,8 @@ pub(super) fn near(locator: &Locator<'_>, token: &TokenWithSpan) -> SqlError {
     }
 
     // PostgreSQL shows the token as the user wrote it, not as the tokenizer keeps it.
-    let from = locator.byte(token.span.start);
-    let to = locator.byte(token.span.end).max(from);
-    let text = &locator.sql[from..to];
-    let error =
-        SqlError::new(sqlstate::SYNTAX_ERROR, format!("syntax error at or near \"{text}\""));
-    match locator.position(token.span.start) {
-        Some(position) => error.with_position(position),
-        None => error,
-    }
+    let message = format!("syntax error at or near \"{}\"", locator.written(token));
+    locator.placed(SqlError::new(sqlstate::SYNTAX_ERROR, message), token.span.start)
 }
 
 /// The message for a statement that ends too early.

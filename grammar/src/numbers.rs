@@ -10,20 +10,8 @@ pub(crate) fn check(locator: &Locator<'_>, tokens: &[TokenWithSpan]) -> SqlResul
     for (at, token) in tokens.iter().enumerate() {
         let text = match &token.token {
             Token::Number(text, is_long) => {
-                // The tokenizer makes a word of the letters behind a number, and drops an `L`.
-                let next = tokens.get(at + 1).map(|next| &next.token);
-                let behind = match next {
-                    // A name in quotes may stand right behind a number: `SELECT 1"a"`.
-                    Some(Token::Word(word)) if word.quote_style.is_none() => word.value.as_str(),
-                    _ if *is_long => "L",
-                    _ => "",
-                };
-                // In `1e+a` the sign still belongs to what should be an exponent.
-                let sign = match (behind, tokens.get(at + 2).map(|next| &next.token)) {
-                    ("e" | "E", Some(Token::Plus)) => "+",
-                    ("e" | "E", Some(Token::Minus)) => "-",
-                    _ => "",
-                };
+                let behind = letters_behind(tokens.get(at + 1), *is_long);
+                let sign = exponent_sign(behind, tokens.get(at + 2));
                 let text = format!("{text}{behind}{sign}");
                 junk(&text, number_length(&text)).map(|near| ("numeric literal", near.to_owned()))
             }
@@ -36,13 +24,31 @@ pub(crate) fn check(locator: &Locator<'_>, tokens: &[TokenWithSpan]) -> SqlResul
         let Some((what, near)) = text else { continue };
         let message = format!("trailing junk after {what} at or near \"{near}\"");
         let error = SqlError::new(sqlstate::SYNTAX_ERROR, message);
-        return Err(match locator.position(token.span.start) {
-            Some(position) => error.with_position(position),
-            None => error,
-        });
+        return Err(locator.placed(error, token.span.start));
     }
 
     Ok(())
+}
+
+/// The letters right behind a number, from the token that follows it.
+fn letters_behind(next: Option<&TokenWithSpan>, is_long: bool) -> &str {
+    // The tokenizer makes a word of the letters behind a number, and drops an `L`.
+    match next.map(|next| &next.token) {
+        // A name in quotes may stand right behind a number: `SELECT 1"a"`.
+        Some(Token::Word(word)) if word.quote_style.is_none() => &word.value,
+        _ if is_long => "L",
+        _ => "",
+    }
+}
+
+/// The sign behind these letters if they begin an exponent.
+fn exponent_sign(letters: &str, next: Option<&TokenWithSpan>) -> &'static str {
+    // In `1e+a` the sign still belongs to what should be an exponent.
+    match (letters, next.map(|next| &next.token)) {
+        ("e" | "E", Some(Token::Plus)) => "+",
+        ("e" | "E", Some(Token::Minus)) => "-",
+        _ => "",
+    }
 }
 
 /// The text with the name that follows a number of this length in it, if there is one.

@@ -2,6 +2,7 @@
 //! long it gets; only a sign at its end may begin the next operand: `a*-b` has two, `a||-b` one.
 
 use crate::expr::precedence::is_operator;
+use crate::tokens::are_adjacent;
 use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan};
 
 /// Characters that no operator of the SQL standard has.
@@ -56,7 +57,7 @@ pub(crate) fn cut(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
             continue;
         }
         // A blank ends an operator.
-        if run.last().is_some_and(|last| last.span.end != token.span.start) {
+        if run.last().is_some_and(|last| !are_adjacent(last, &token)) {
             flush(&mut run, &mut out);
         }
         run.push(token);
@@ -72,7 +73,7 @@ fn needs_cut(tokens: &[TokenWithSpan], at: usize) -> bool {
         Token::CustomBinaryOperator(text) => text.ends_with(['+', '-']),
         operator if is_operator(operator) => tokens
             .get(at + 1)
-            .is_some_and(|next| is_operator(&next.token) && next.span.start == token.span.end),
+            .is_some_and(|next| is_operator(&next.token) && are_adjacent(token, next)),
         _ => false,
     }
 }

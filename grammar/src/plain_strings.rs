@@ -1,5 +1,6 @@
 //! Texts of sessions with `standard_conforming_strings = off`, in which `'…'` has escapes like `E'…'`.
 
+use crate::locate::chars_before;
 use crate::plpgsql::lexer::{Kind, Token, tokens_with_escapes};
 use std::borrow::Cow;
 use types::{SqlError, SqlResult};
@@ -56,14 +57,14 @@ fn check(sql: &str, tokens: &[Token]) -> SqlResult<()> {
         return Ok(());
     }
 
-    let position = sql[..letter.start].chars().count() as u32 + 1;
-    let error = SqlError::not_supported("unsafe use of string constant with Unicode escapes");
-    Err(error
-        .with_detail(
-            "String constants with Unicode escapes cannot be used when \
-             standard_conforming_strings is off.",
-        )
-        .with_position(position))
+    Err(unsafe_unicode_escapes().with_position(chars_before(sql, letter.start) + 1))
+}
+
+fn unsafe_unicode_escapes() -> SqlError {
+    SqlError::not_supported("unsafe use of string constant with Unicode escapes").with_detail(
+        "String constants with Unicode escapes cannot be used when \
+         standard_conforming_strings is off.",
+    )
 }
 
 #[cfg(test)]

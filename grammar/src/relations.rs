@@ -3,6 +3,7 @@
 //! WITH RECURSIVE asks this: its queries may name later ones, and one that names itself is
 //! recursive.
 
+use crate::parts::folded;
 use sqlparser::ast::{
     Delete, FromTable, Ident, ObjectName, Statement, TableFactor, Visit, Visitor,
 };
@@ -62,13 +63,6 @@ fn plain(name: &ObjectName) -> Option<&Ident> {
     match name.0.as_slice() {
         [part] => part.as_ident(),
         _ => None,
-    }
-}
-
-fn folded(name: &Ident) -> String {
-    match name.quote_style {
-        Some(_) => name.value.clone(),
-        None => name.value.to_lowercase(),
     }
 }
 

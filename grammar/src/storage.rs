@@ -26,9 +26,7 @@ pub(crate) fn operation(
     column: Option<Ident>,
     value: Option<Ident>,
 ) -> AlterTableOperation {
-    let values = value.into_iter().collect();
-    let property = NamedParenthesizedList { key: Ident::new(what), name: column, values };
-    let table_properties = vec![SqlOption::NamedParenthesizedList(property)];
+    let table_properties = vec![property(what, column, value)];
     AlterTableOperation::SetTblProperties { table_properties }
 }
 
@@ -38,11 +36,16 @@ pub(crate) fn column_options(
     is_set: bool,
     options: Vec<SqlOption>,
 ) -> AlterTableOperation {
-    let key = Ident::new(if is_set { "set" } else { "reset" });
-    let property = NamedParenthesizedList { key, name: Some(column), values: Vec::new() };
-    let mut table_properties = vec![SqlOption::NamedParenthesizedList(property)];
+    let what = if is_set { "set" } else { "reset" };
+    let mut table_properties = vec![property(what, Some(column), None)];
     table_properties.extend(options);
     AlterTableOperation::SetTblProperties { table_properties }
+}
+
+/// The property that tells which operation it is.
+fn property(what: &str, column: Option<Ident>, value: Option<Ident>) -> SqlOption {
+    let (key, values) = (Ident::new(what), value.into_iter().collect());
+    SqlOption::NamedParenthesizedList(NamedParenthesizedList { key, name: column, values })
 }
 
 /// What the properties of an operation stand for; `None` for others.

@@ -92,12 +92,7 @@ fn shorten(token: &mut Token) {
 pub fn cut_names(sql: &str) -> Vec<(String, String)> {
     // Hardly any text has such a name, and then it need not be read again. Many have long words in their strings: every
     // second piece between quotes is one.
-    let is_long = |part: &str| part.len() > NAME_BYTES_MAX;
-    let has_long = |text: &str| {
-        let mut words = text.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '$');
-        words.any(is_long) || text.split('"').skip(1).step_by(2).any(is_long)
-    };
-    if !sql.split('\'').step_by(2).any(has_long) {
+    if !sql.split('\'').step_by(2).any(may_have_long_name) {
         return Vec::new();
     }
 
@@ -115,6 +110,13 @@ pub fn cut_names(sql: &str) -> Vec<(String, String)> {
         }
     };
     tokens.into_iter().filter_map(cut).collect()
+}
+
+/// Whether a text without strings has a long word, or a long piece in double quotes.
+fn may_have_long_name(text: &str) -> bool {
+    let is_long = |part: &str| part.len() > NAME_BYTES_MAX;
+    let mut words = text.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '$');
+    words.any(is_long) || text.split('"').skip(1).step_by(2).any(is_long)
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! Work on the token stream before the grammar sees it: cutting statements apart.
 
 use crate::words::is_word;
-use sqlparser::tokenizer::{Token, TokenWithSpan};
+use sqlparser::keywords::Keyword;
+use sqlparser::tokenizer::{Token, TokenWithSpan, Word};
 
 /// The tokens of one statement and the semicolon behind it.
 pub(super) type Cut = (Vec<TokenWithSpan>, Option<TokenWithSpan>);
@@ -48,4 +49,20 @@ pub(super) fn statements(tokens: Vec<TokenWithSpan>) -> Vec<Cut> {
 
 pub(super) fn is_blank(token: &Token) -> bool {
     matches!(token, Token::Whitespace(_))
+}
+
+pub(super) fn without_blanks(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    tokens.retain(|token| !is_blank(&token.token));
+    tokens
+}
+
+/// Whether the second token begins right where the first one ends.
+pub(super) fn are_adjacent(first: &TokenWithSpan, second: &TokenWithSpan) -> bool {
+    first.span.end == second.span.start
+}
+
+/// The token of a name in quotes.
+pub(super) fn quoted_name(value: String) -> Token {
+    // In quotes a word is never a keyword: `"select"` is a name.
+    Token::Word(Word { value, quote_style: Some('"'), keyword: Keyword::NoKeyword })
 }

@@ -37,6 +37,8 @@ pub(crate) trait Words {
     fn name(&mut self) -> Parsed<Ident>;
     /// A name with its schema.
     fn qualified_name(&mut self) -> Parsed<ObjectName>;
+    /// The same, of which the first word was taken.
+    fn rest_of_name(&mut self, first: Ident) -> Parsed<ObjectName>;
     /// `r ON t`: a rule, a policy or a trigger has its name beside those of other tables.
     fn name_on_table(&mut self) -> Parsed<(Ident, ObjectName)>;
     /// `(a, b)`.
@@ -101,20 +103,18 @@ impl Words for Parser<'_> {
     }
 
     fn name(&mut self) -> Parsed<Ident> {
-        match name_of(self.token_at(self.index()), &[Category::U, Category::C]) {
-            Some(name) => {
-                self.advance_token();
-                Ok(name)
-            }
-            None => self.unexpected(),
-        }
+        take_name(self, &[Category::U, Category::C])
     }
 
     fn qualified_name(&mut self) -> Parsed<ObjectName> {
-        let mut names = vec![self.name()?];
-        while *self.ahead(0) == Token::Period {
+        let first = self.name()?;
+        self.rest_of_name(first)
+    }
+
+    fn rest_of_name(&mut self, first: Ident) -> Parsed<ObjectName> {
+        let mut names = vec![first];
+        while self.consume_token(&Token::Period) {
             // Behind a period any word is a name, reserved or not.
-            self.advance_token();
             names.push(self.label()?);
         }
         Ok(ObjectName::from(names))
@@ -131,14 +131,7 @@ impl Words for Parser<'_> {
     }
 
     fn label(&mut self) -> Parsed<Ident> {
-        let all = &[Category::U, Category::C, Category::T, Category::R];
-        match name_of(self.token_at(self.index()), all) {
-            Some(name) => {
-                self.advance_token();
-                Ok(name)
-            }
-            None => self.unexpected(),
-        }
+        take_name(self, &[Category::U, Category::C, Category::T, Category::R])
     }
 
     fn bare_label(&mut self) -> Option<Ident> {
@@ -198,6 +191,14 @@ pub(crate) fn culprit(at: usize) -> usize {
 pub(crate) fn is_word(token: &Token, word: &str) -> bool {
     matches!(token, Token::Word(found)
         if found.quote_style.is_none() && found.value.eq_ignore_ascii_case(word))
+}
+
+/// Takes a word of one of these categories; something else is an error.
+fn take_name(parser: &mut Parser<'_>, categories: &[Category]) -> Parsed<Ident> {
+    let next = parser.token_at(parser.index());
+    let Some(name) = name_of(next, categories) else { return parser.unexpected() };
+    parser.advance_token();
+    Ok(name)
 }
 
 fn name_of(token: &TokenWithSpan, categories: &[Category]) -> Option<Ident> {

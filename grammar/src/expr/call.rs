@@ -105,19 +105,12 @@ fn argument(parser: &mut Parser<'_>) -> Parsed<FunctionArg> {
         Token::Assignment => Some(FunctionArgOperator::Assignment),
         _ => None,
     };
-    let value = |parser: &mut Parser<'_>| {
-        Ok(match prefix::last_argument(parser)? {
-            // `row_to_json(t.*)` passes the whole row.
-            Expr::QualifiedWildcard(table, _) => FunctionArgExpr::QualifiedWildcard(table),
-            value => FunctionArgExpr::Expr(value),
-        })
-    };
 
     match operator {
         Some(operator) => {
             let name = parser.label()?;
             parser.advance_token();
-            let arg = match value(parser)? {
+            let arg = match argument_value(parser)? {
                 FunctionArgExpr::Expr(array) if is_variadic => {
                     FunctionArgExpr::Expr(node::variadic(array))
                 }
@@ -125,6 +118,14 @@ fn argument(parser: &mut Parser<'_>) -> Parsed<FunctionArg> {
             };
             Ok(FunctionArg::Named { name, arg, operator })
         }
-        None => value(parser).map(FunctionArg::Unnamed),
+        None => argument_value(parser).map(FunctionArg::Unnamed),
     }
+}
+
+fn argument_value(parser: &mut Parser<'_>) -> Parsed<FunctionArgExpr> {
+    Ok(match prefix::last_argument(parser)? {
+        // `row_to_json(t.*)` passes the whole row.
+        Expr::QualifiedWildcard(table, _) => FunctionArgExpr::QualifiedWildcard(table),
+        value => FunctionArgExpr::Expr(value),
+    })
 }

@@ -3,6 +3,7 @@
 use super::operator::{binary_operator, qualified_operator};
 use super::precedence;
 use super::predicate::{is_predicate, member};
+use crate::lookahead::Lookahead;
 use crate::query;
 use crate::words::{Parsed, Words, is_word};
 use sqlparser::ast::{BinaryOperator, Expr};
@@ -125,7 +126,7 @@ fn is_comparison(expr: &Expr) -> bool {
 
 fn is_quantifier(parser: &Parser<'_>, places: usize) -> bool {
     *parser.ahead(places + 1) == Token::LParen
-        && ["any", "some", "all"].iter().any(|word| parser.is_ahead(places, word))
+        && parser.is_any_ahead(places, &["any", "some", "all"])
 }
 
 /// An operator's right side: a value, or ANY, SOME, ALL of an array or query.
@@ -138,16 +139,25 @@ fn operation(
     let left = Box::new(left.clone());
 
     // `a = ANY (array)`, `a > ALL (SELECT b FROM t)`
-    let quantifier = parser.take_one(&[("any", false), ("some", false), ("all", true)]);
-    if let Some(is_all) = quantifier {
-        let right = Box::new(quantified(parser)?);
-        return Ok(match is_all {
-            true => Expr::AllOp { left, compare_op: op, right },
-            false => Expr::AnyOp { left, compare_op: op, right, is_some: false },
-        });
+    if let Some(is_all) = take_quantifier(parser) {
+        return Ok(any_or_all(left, op, quantified(parser)?, is_all));
     }
     let right = Box::new(parser.parse_subexpr(precedence)?);
     Ok(Expr::BinaryOp { left, op, right })
+}
+
+/// ALL is true; ANY and SOME are false.
+pub(super) fn take_quantifier(parser: &mut Parser<'_>) -> Option<bool> {
+    parser.take_one(&[("any", false), ("some", false), ("all", true)])
+}
+
+/// `left op ALL (right)`, or the same with ANY.
+pub(super) fn any_or_all(left: Box<Expr>, op: BinaryOperator, right: Expr, is_all: bool) -> Expr {
+    let right = Box::new(right);
+    match is_all {
+        true => Expr::AllOp { left, compare_op: op, right },
+        false => Expr::AnyOp { left, compare_op: op, right, is_some: false },
+    }
 }
 
 /// The array or query behind ANY, SOME or ALL.

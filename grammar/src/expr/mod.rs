@@ -36,13 +36,38 @@ pub(crate) fn sort_key(parser: &mut Parser<'_>) -> Parsed<OrderByExpr> {
         // `ORDER BY a USING >` sorts by an operator.
         Some(sorted_by(operator::operator_name(parser)?))
     } else {
-        parser.take_one(&[("asc", true), ("desc", false)]).map(|ascending| match ascending {
-            true => OrderBySort::Asc,
-            false => OrderBySort::Desc,
-        })
+        take_direction(parser)
     };
-    let nulls_first = parser.take_one(&[("nulls first", true), ("nulls last", false)]);
+    let nulls_first = take_nulls_first(parser);
     Ok(OrderByExpr { expr, options: OrderByOptions { sort, nulls_first }, with_fill: None })
+}
+
+/// ASC or DESC.
+pub(crate) fn take_direction(parser: &mut Parser<'_>) -> Option<OrderBySort> {
+    let is_ascending = parser.take_one(&[("asc", true), ("desc", false)])?;
+    Some(if is_ascending { OrderBySort::Asc } else { OrderBySort::Desc })
+}
+
+/// NULLS FIRST is true, NULLS LAST is false.
+pub(crate) fn take_nulls_first(parser: &mut Parser<'_>) -> Option<bool> {
+    parser.take_one(&[("nulls first", true), ("nulls last", false)])
+}
+
+/// What an index is about: a column, a call, or an expression in parentheses.
+pub(crate) fn indexed(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    // The index is about the expression. The parentheses only tell where it ends.
+    Ok(match parser.parse_prefix()? {
+        Expr::Nested(inner) => *inner,
+        other => other,
+    })
+}
+
+/// The value of an option: any word, or an expression.
+pub(crate) fn option_value(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    match parser.ahead(0) {
+        Token::Word(_) => parser.label().map(Expr::Identifier),
+        _ => parser.parse_expr(),
+    }
 }
 
 /// `[i]`, `[from:to]` behind the opening bracket: the bounds, and whether there was a colon.

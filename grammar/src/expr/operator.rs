@@ -1,6 +1,7 @@
 //! Operators by their symbols and names.
 
 use super::precedence::is_operator;
+use crate::parts::folded;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{BinaryOperator, Ident, ObjectName};
 use sqlparser::keywords::Keyword;
@@ -56,18 +57,11 @@ pub(super) fn qualified_operator(parser: &mut Parser<'_>) -> Parsed<Vec<String>>
 
         // The schema comes first, then the symbol: `pg_catalog.+`.
         while let Token::Word(_) = parser.ahead(0) {
-            let schema = parser.label()?;
-            parts.push(match schema.quote_style {
-                Some(_) => schema.value,
-                None => schema.value.to_lowercase(),
-            });
+            parts.push(folded(&parser.label()?));
             parser.expect_token(&Token::Period)?;
         }
 
-        if !is_operator(parser.ahead(0)) {
-            return parser.unexpected();
-        }
-        parts.push(parser.next_token().token.to_string());
+        parts.push(symbol(parser)?);
         Ok(parts)
     })
 }
@@ -76,8 +70,15 @@ pub(super) fn qualified_operator(parser: &mut Parser<'_>) -> Parsed<Vec<String>>
 pub(crate) fn operator_name(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
     let parts = match parser.is_ahead(0, "operator") {
         true => qualified_operator(parser)?,
-        false if is_operator(parser.ahead(0)) => vec![parser.next_token().token.to_string()],
-        false => return parser.unexpected(),
+        false => vec![symbol(parser)?],
     };
     Ok(ObjectName::from(parts.into_iter().map(Ident::new).collect::<Vec<_>>()))
+}
+
+/// Takes the symbol of an operator; something else is an error.
+fn symbol(parser: &mut Parser<'_>) -> Parsed<String> {
+    if !is_operator(parser.ahead(0)) {
+        return parser.unexpected();
+    }
+    Ok(parser.next_token().token.to_string())
 }

@@ -58,14 +58,19 @@ pub(crate) fn of_next(parser: &Parser<'_>) -> u8 {
 }
 
 fn is_negated_like(parser: &Parser<'_>) -> bool {
-    let word = match parser.ahead(1) {
-        Token::Word(word) if word.quote_style.is_none() => word.keyword,
-        _ => return false,
-    };
     matches!(
-        word,
+        keyword_of(parser.ahead(1)),
         Keyword::IN | Keyword::BETWEEN | Keyword::LIKE | Keyword::ILIKE | Keyword::SIMILAR
     )
+}
+
+/// The keyword that a token is; `NoKeyword` for names and for all that is no word.
+pub(super) fn keyword_of(token: &Token) -> Keyword {
+    match token {
+        // A word in quotes is always a name: `"null"` may be a column.
+        Token::Word(word) if word.quote_style.is_none() => word.keyword,
+        _ => Keyword::NoKeyword,
+    }
 }
 
 /// Whether a token is an operator: made of the characters that operators are made of.

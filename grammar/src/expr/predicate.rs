@@ -1,13 +1,14 @@
 //! IS, IN, LIKE and BETWEEN.
 
-use super::infix::quantified;
+use super::infix::{any_or_all, quantified, take_quantifier};
 use super::precedence;
 use super::special;
+use super::text::{NORMAL_FORMS, form_argument};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use crate::{node, query};
-use sqlparser::ast::{BinaryOperator, Expr, Ident, InTarget, UnaryOperator, Value};
+use sqlparser::ast::{BinaryOperator, Expr, Ident, InTarget, UnaryOperator};
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Span;
 
 /// `IS [NOT] …`
 pub(super) fn is_predicate(parser: &mut Parser<'_>, left: Box<Expr>) -> Parsed<Expr> {
@@ -37,13 +38,11 @@ pub(super) fn is_predicate(parser: &mut Parser<'_>, left: Box<Expr>) -> Parsed<E
     }
 
     // `IS NFC NORMALIZED`; NFC goes without saying.
-    let forms = [("nfc", "NFC"), ("nfd", "NFD"), ("nfkc", "NFKC"), ("nfkd", "NFKD")];
-    let form = Value::SingleQuotedString(parser.take_one(&forms).unwrap_or("NFC").to_owned());
+    let form = parser.take_one(NORMAL_FORMS).unwrap_or("NFC");
     parser.need("normalized")?;
 
     // The function of this name does the same, so the tree needs no node for it.
-    let form = Expr::Value(form.with_span(Span::empty()));
-    let test = special::call_of(Ident::new("is_normalized"), vec![*left, form]);
+    let test = special::call_of(Ident::new("is_normalized"), vec![*left, form_argument(form)]);
     Ok(match negated {
         true => Expr::UnaryOp { op: UnaryOperator::Not, expr: Box::new(test) },
         false => test,
@@ -75,23 +74,16 @@ pub(super) fn member(parser: &mut Parser<'_>, left: Box<Expr>, negated: bool) ->
 
 /// LIKE and ILIKE, also with ANY and ALL.
 fn like(parser: &mut Parser<'_>, left: Box<Expr>, negated: bool) -> Parsed<Expr> {
-    let Some(ignores_case) = parser.take_one(&[("like", false), ("ilike", true)]) else {
-        return parser.unexpected();
-    };
+    let ignores_case = parser.need_one(&[("like", false), ("ilike", true)])?;
     // `~~` is LIKE and `~~*` is ILIKE: before ANY and ALL the tree has a place for operators only.
-    let quantifier = parser.take_one(&[("any", false), ("some", false), ("all", true)]);
-    if let Some(is_all) = quantifier {
+    if let Some(is_all) = take_quantifier(parser) {
         let compare_op = match (ignores_case, negated) {
             (false, false) => BinaryOperator::PGLikeMatch,
             (false, true) => BinaryOperator::PGNotLikeMatch,
             (true, false) => BinaryOperator::PGILikeMatch,
             (true, true) => BinaryOperator::PGNotILikeMatch,
         };
-        let right = Box::new(quantified(parser)?);
-        return Ok(match is_all {
-            true => Expr::AllOp { left, compare_op, right },
-            false => Expr::AnyOp { left, compare_op, right, is_some: false },
-        });
+        return Ok(any_or_all(left, compare_op, quantified(parser)?, is_all));
     }
 
     let pattern = Box::new(parser.parse_subexpr(precedence::LIKE)?);

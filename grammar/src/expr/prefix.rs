@@ -89,16 +89,7 @@ fn indirection(parser: &mut Parser<'_>, root: Expr) -> Parsed<Expr> {
 
     loop {
         if parser.consume_token(&Token::Period) {
-            let field = match parser.ahead(0) {
-                Token::Mul => {
-                    // The star counts as a field: `node::is_star` tells it from others.
-                    let star = Ident::with_span(parser.token_at(parser.index()).span, "*");
-                    parser.advance_token();
-                    star
-                }
-                _ => parser.label()?,
-            };
-            chain.push(AccessExpr::Dot(Expr::Identifier(field)));
+            chain.push(AccessExpr::Dot(Expr::Identifier(field(parser)?)));
         } else if parser.consume_token(&Token::LBracket) {
             chain.push(AccessExpr::Subscript(subscript(parser)?));
         } else if chain.is_empty() {
@@ -106,6 +97,15 @@ fn indirection(parser: &mut Parser<'_>, root: Expr) -> Parsed<Expr> {
         } else {
             return Ok(Expr::CompoundFieldAccess { root: Box::new(root), access_chain: chain });
         }
+    }
+}
+
+/// What stands behind the period: a name or a star.
+fn field(parser: &mut Parser<'_>) -> Parsed<Ident> {
+    match parser.ahead(0) {
+        // The star counts as a field: `node::is_star` tells it from others.
+        Token::Mul => Ok(Ident::with_span(parser.next_token().span, "*")),
+        _ => parser.label(),
     }
 }
 

@@ -3,12 +3,12 @@
 use super::text::{
     collation_for, is_plain_call, normalize, overlay, plain_call, position, substring,
 };
+use crate::lookahead::Lookahead;
+use crate::parts::plain_argument;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use crate::{node, query};
-use sqlparser::ast::{
-    Array, CastKind, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident,
-    ObjectName,
-};
+use sqlparser::ast::{Array, CastKind, Expr, Function, FunctionArguments, Ident, ObjectName};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
@@ -20,7 +20,7 @@ pub(super) fn read(
     is_call: bool,
 ) -> Parsed<Option<Expr>> {
     if is_call && lacks_arguments(parser) {
-        (0..2).for_each(|_| parser.advance_token());
+        parser.skip(2);
         return parser.unexpected();
     }
 
@@ -61,7 +61,7 @@ pub(super) fn read(
 /// Other functions may have no arguments, but these are part of the grammar.
 fn lacks_arguments(parser: &Parser<'_>) -> bool {
     let with_arguments = ["coalesce", "greatest", "least"];
-    *parser.ahead(2) == Token::RParen && with_arguments.iter().any(|word| parser.is_ahead(0, word))
+    *parser.ahead(2) == Token::RParen && parser.is_any_ahead(0, &with_arguments)
 }
 
 /// Reads what stands behind the keyword.
@@ -94,9 +94,9 @@ const BARE: &[&str] = &[
 
 /// Whether a construct comes next that FROM takes like a call, and that is written unlike one.
 pub(crate) fn is_in_from(parser: &Parser<'_>) -> bool {
-    let is_any = |words: &[&str]| words.iter().any(|word| parser.is_ahead(0, word));
+    let is_any = |words: &[&str]| parser.is_any_ahead(0, words);
     if *parser.ahead(1) != Token::LParen {
-        return is_any(BARE) || parser.is_ahead(0, "collation") && parser.is_ahead(1, "for");
+        return is_any(BARE) || parser.are_ahead(0, "collation for");
     }
 
     // `current_schema()` and `substring(a, 2)` are plain calls.
@@ -132,7 +132,7 @@ fn function(name: Ident, args: FunctionArguments) -> Function {
 
 /// A call with these arguments.
 pub(super) fn call_of(name: Ident, args: Vec<Expr>) -> Expr {
-    let args = args.into_iter().map(|arg| FunctionArg::Unnamed(FunctionArgExpr::Expr(arg)));
+    let args = args.into_iter().map(plain_argument);
     Expr::Function(function(name, node::plain_list(args.collect())))
 }
 

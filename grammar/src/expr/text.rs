@@ -2,17 +2,19 @@
 
 use super::call;
 use super::special::call_of;
+use crate::lookahead::Lookahead;
+use crate::parts::value_expr;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Expr, Ident, ObjectName, Value};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::{Span, Token};
+use sqlparser::tokenizer::Token;
 
 /// Reads the first argument of a construct that may as well be a plain call; `None` behind it if it
 /// is one. The parser then stands where it began.
 fn first_argument(parser: &mut Parser<'_>) -> Parsed<Option<(Ident, Expr)>> {
-    let is_plain = is_plain_call(parser);
-    if is_plain {
+    if is_plain_call(parser) {
         return Ok(None);
     }
     let name = parser.label()?;
@@ -126,23 +128,24 @@ pub(super) fn normalize(parser: &mut Parser<'_>) -> Parsed<Expr> {
 
         // Without a form it is NFC.
         if parser.consume_token(&Token::Comma) {
-            let form = parser.take_one(&[
-                ("nfc", "NFC"),
-                ("nfd", "NFD"),
-                ("nfkc", "NFKC"),
-                ("nfkd", "NFKD"),
-            ]);
-            let Some(form) = form else { return parser.unexpected() };
-            let form = Value::SingleQuotedString(form.to_owned()).with_span(Span::empty());
-            args.push(Expr::Value(form));
+            args.push(form_argument(parser.need_one(NORMAL_FORMS)?));
         }
         Ok(call_of(name, args))
     })
 }
 
+/// The normal forms of Unicode: each word, and the text that functions take for it.
+pub(super) const NORMAL_FORMS: &[(&str, &str)] =
+    &[("nfc", "NFC"), ("nfd", "NFD"), ("nfkc", "NFKC"), ("nfkd", "NFKD")];
+
+/// A normal form as the argument of a function.
+pub(super) fn form_argument(form: &str) -> Expr {
+    value_expr(Value::SingleQuotedString(form.to_owned()))
+}
+
 /// `COLLATION FOR (text)`.
 pub(super) fn collation_for(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    let span = parser.token_at(parser.index()).span;
+    let span = parser.next_span();
     parser.need("collation for")?;
     let text = parser.parenthesized(Parser::parse_expr)?;
     Ok(call_of(Ident::with_span(span, "pg_collation_for"), vec![text]))

@@ -1,7 +1,9 @@
 //! Windows: `(PARTITION BY … ORDER BY … ROWS BETWEEN … AND … EXCLUDE TIES)`.
 
 use super::sort_key;
+use crate::lookahead::Lookahead;
 use crate::node::{self, Exclusion};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
     NamedWindowDefinition, NamedWindowExpr, WindowFrame, WindowFrameBound, WindowFrameUnits,
@@ -23,8 +25,7 @@ pub(super) fn spec(parser: &mut Parser<'_>) -> Parsed<WindowSpec> {
     // A window may continue another one, whose name comes first. These words begin a clause even
     // though they could be names.
     let begins_clause = ["partition", "order", "range", "rows", "groups"];
-    let has_base = *parser.ahead(0) != Token::RParen
-        && !begins_clause.iter().any(|word| parser.is_ahead(0, word));
+    let has_base = *parser.ahead(0) != Token::RParen && !parser.is_any_ahead(0, &begins_clause);
     let window_name = if has_base { Some(parser.name()?) } else { None };
 
     let partition_by = match parser.take("partition by") {
@@ -71,10 +72,9 @@ fn bound(parser: &mut Parser<'_>) -> Parsed<WindowFrameBound> {
         true => None,
         false => Some(Box::new(parser.parse_expr()?)),
     };
-    match parser.take_one(&[("preceding", true), ("following", false)]) {
-        Some(true) => Ok(WindowFrameBound::Preceding(offset)),
-        Some(false) => Ok(WindowFrameBound::Following(offset)),
-        None => parser.unexpected(),
+    match parser.need_one(&[("preceding", true), ("following", false)])? {
+        true => Ok(WindowFrameBound::Preceding(offset)),
+        false => Ok(WindowFrameBound::Following(offset)),
     }
 }
 
@@ -82,12 +82,11 @@ fn exclusion(parser: &mut Parser<'_>) -> Parsed<Option<Exclusion>> {
     if !parser.take("exclude") {
         return Ok(None);
     }
-    let found = parser.take_one(&[
+    parser.need_one(&[
         ("current row", Some(Exclusion::CurrentRow)),
         ("group", Some(Exclusion::Group)),
         ("ties", Some(Exclusion::Ties)),
         // This is the default.
         ("no others", None),
-    ]);
-    found.map_or_else(|| parser.unexpected(), Ok)
+    ])
 }

@@ -1,8 +1,9 @@
 //! Operands that begin with a word: names, calls, constants with their type, NOT.
 
-use super::precedence::{self, is_string};
+use super::precedence::{self, is_string, keyword_of};
 use super::{call, special};
 use crate::keywords::{Category, category};
+use crate::lookahead::Lookahead;
 use crate::query;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
@@ -14,8 +15,7 @@ use sqlparser::tokenizer::Token;
 pub(super) fn word(parser: &mut Parser<'_>) -> Parsed<Option<Expr>> {
     let Token::Word(word) = parser.ahead(0) else { return parser.unexpected() };
 
-    // A word in quotes is always a name: `"null"` may be a column.
-    let keyword = if word.quote_style.is_none() { word.keyword } else { Keyword::NoKeyword };
+    let keyword = keyword_of(parser.ahead(0));
     let category = category(word);
     let is_call = *parser.ahead(1) == Token::LParen;
 
@@ -114,8 +114,7 @@ fn begins_constant(parser: &Parser<'_>) -> bool {
     let begins = ["with", "without", "varying", "character", "char", "year", "month", "day"];
     *next == Token::LParen
         || is_string(next)
-        || begins.iter().any(|word| parser.is_ahead(1, word))
-            && (2..8).any(|places| is_string(parser.ahead(places)))
+        || parser.is_any_ahead(1, &begins) && (2..8).any(|places| is_string(parser.ahead(places)))
 }
 
 fn not(parser: &mut Parser<'_>) -> Parsed<Expr> {
@@ -139,7 +138,7 @@ fn has_length(parser: &Parser<'_>) -> bool {
 /// A column, a call, or a constant of a type: `a`, `t.a`, `t.*`, `f(…)`, `date '…'`.
 fn named(parser: &mut Parser<'_>) -> Parsed<Expr> {
     // A string right behind a name is a constant of that type: `date '2024-01-01'`.
-    let is_double = parser.is_ahead(0, "double") && parser.is_ahead(1, "precision");
+    let is_double = parser.are_ahead(0, "double precision");
     if is_double || is_string(parser.ahead(1)) || has_length(parser) {
         let data_type = parser.parse_data_type()?;
         return constant(parser, data_type);

@@ -1,9 +1,9 @@
 //! Calls: functions of ROWS FROM, and EXECUTE in place of a query.
 
+use crate::parts::{argument_expr, ident_or_empty, plain_argument};
 use sqlparser::ast::{
-    DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentList,
-    FunctionArguments, Ident, ObjectName, ObjectNamePart, Query, SetExpr, StructField,
-    TableAliasColumnDef, TableFactor,
+    DataType, Expr, Function, FunctionArg, FunctionArgumentList, FunctionArguments, Ident,
+    ObjectName, ObjectNamePart, Query, SetExpr, StructField, TableAliasColumnDef, TableFactor,
 };
 
 /// The name of the function that stands in FROM for constructs with a grammar of their own, as CAST is. Its
@@ -53,31 +53,33 @@ pub(crate) fn row_source(
     columns: Vec<TableAliasColumnDef>,
 ) -> FunctionArg {
     let call = Expr::Function(call_of(name, plain_list(args)));
-    let field = |column: TableAliasColumnDef| {
-        let field_type = column.data_type.unwrap_or(DataType::Unspecified);
-        StructField { field_name: Some(column.name), field_type, options: None }
-    };
-    let fields = columns.into_iter().map(field).collect();
-    FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Struct { values: vec![call], fields }))
+    let fields = columns.into_iter().map(field_of).collect();
+    plain_argument(Expr::Struct { values: vec![call], fields })
+}
+
+fn field_of(column: TableAliasColumnDef) -> StructField {
+    let field_type = column.data_type.unwrap_or(DataType::Unspecified);
+    StructField { field_name: Some(column.name), field_type, options: None }
+}
+
+fn column_of(field: &StructField) -> TableAliasColumnDef {
+    let name = ident_or_empty(field.field_name.as_ref());
+    TableAliasColumnDef { name, data_type: Some(field.field_type.clone()) }
 }
 
 /// The functions of ROWS FROM, from the arguments of the function that is called [`ROWS_FROM`].
 pub fn row_sources(args: &[FunctionArg]) -> Vec<RowSource<'_>> {
+    args.iter().filter_map(row_source_in).collect()
+}
+
+fn row_source_in(arg: &FunctionArg) -> Option<RowSource<'_>> {
+    let Expr::Struct { values, fields } = argument_expr(arg)? else { return None };
+    let Expr::Function(call) = values.first()? else { return None };
+    let FunctionArguments::List(list) = &call.args else { return None };
+
     // `f() AS (a int)` defines columns, which are kept as fields of a struct.
-    let column = |field: &StructField| TableAliasColumnDef {
-        name: field.field_name.clone().unwrap_or_else(|| Ident::new("")),
-        data_type: Some(field.field_type.clone()),
-    };
-    let source = |arg| match arg {
-        &FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Struct { ref values, ref fields })) => {
-            let Some(Expr::Function(call)) = values.first() else { return None };
-            let FunctionArguments::List(list) = &call.args else { return None };
-            let columns = fields.iter().map(column).collect();
-            Some(RowSource { name: &call.name, args: &list.args, columns })
-        }
-        _ => None,
-    };
-    args.iter().filter_map(source).collect()
+    let columns = fields.iter().map(column_of).collect();
+    Some(RowSource { name: &call.name, args: &list.args, columns })
 }
 
 /// `EXECUTE name (…)` in place of a query: the statement and its arguments.
@@ -90,10 +92,7 @@ pub fn executed(query: &Query) -> Option<(&Ident, Vec<&Expr>)> {
     else {
         return None;
     };
-    let args = args.iter().filter_map(|arg| match arg {
-        FunctionArg::Unnamed(FunctionArgExpr::Expr(arg)) => Some(arg),
-        _ => None,
-    });
+    let args = args.iter().filter_map(argument_expr);
 
     // The word has a blank but no quotes, so no call of a user looks like this.
     (word.quote_style.is_none() && word.value == EXECUTE).then(|| (name, args.collect()))

@@ -1,5 +1,6 @@
 //! Operator classes and collations where the tree has no place for them.
 
+use crate::parts::last_ident;
 use sqlparser::ast::{Expr, Ident, ObjectName, ObjectNamePart};
 
 /// In front of an operator class where the tree has a place for a collation only.
@@ -7,31 +8,34 @@ const CLASS: &str = "operator class";
 
 /// An element of a partition key with its operator class: `a int4_ops`.
 pub(crate) fn with_class(expr: Expr, class: Option<ObjectName>) -> Expr {
-    let Some(mut collation) = class else { return expr };
-    collation.0.insert(0, ObjectNamePart::Identifier(Ident::new(CLASS)));
-    Expr::Collate { expr: Box::new(expr), collation }
+    let Some(class) = class else { return expr };
+    marked_collate(expr, CLASS, class)
+}
+
+/// `expr COLLATE mark.name`: the mark tells what the name stands for.
+fn marked_collate(expr: Expr, mark: &str, mut name: ObjectName) -> Expr {
+    name.0.insert(0, ObjectNamePart::Identifier(Ident::new(mark)));
+    Expr::Collate { expr: Box::new(expr), collation: name }
 }
 
 /// The same apart: the element, and the name of its operator class.
 pub fn class_of(expr: &Expr) -> (&Expr, Option<&Ident>) {
     match expr {
-        Expr::Collate { expr: inner, collation }
-            if collation.0[0].as_ident().is_some_and(|ident| ident.value == CLASS) =>
-        {
-            (inner.as_ref(), collation.0.last().and_then(|part| part.as_ident()))
-        }
+        Expr::Collate { expr, collation } if is_class(collation) => (expr, last_ident(collation)),
         _ => (expr, None),
     }
+}
+
+fn is_class(collation: &ObjectName) -> bool {
+    collation.0[0].as_ident().is_some_and(|mark| mark.value == CLASS)
 }
 
 /// In front of a collation that stands with a type, where the tree has a place for USING only.
 const OF_TYPE: &str = "type";
 
 /// `TYPE text COLLATE "C" USING …`: the collation and the expression together.
-pub(crate) fn with_collation(using: Option<Expr>, mut collation: ObjectName) -> Expr {
-    collation.0.insert(0, ObjectNamePart::Identifier(Ident::new(OF_TYPE)));
-    let expr = Box::new(using.unwrap_or(Expr::Tuple(Vec::new())));
-    Expr::Collate { expr, collation }
+pub(crate) fn with_collation(using: Option<Expr>, collation: ObjectName) -> Expr {
+    marked_collate(using.unwrap_or(Expr::Tuple(Vec::new())), OF_TYPE, collation)
 }
 
 /// The same apart: USING of ALTER COLUMN … TYPE, and the collation of the type.

@@ -1,48 +1,42 @@
 //! Options of indexes, and of keys that have one.
 
+use super::{name_expr, qualified_name_in};
+use crate::parts::{name_of_word, word_expr};
 use sqlparser::ast::{
-    BinaryOperator, CreateIndex, Expr, Ident, IndexOption, ObjectName, ObjectType, SqlOption,
-    Statement,
+    BinaryOperator, CreateIndex, Expr, IndexOption, ObjectType, SqlOption, Statement,
 };
 
 /// `WITH (fillfactor = 50)` of CREATE INDEX.
 pub fn storage_options(create: &CreateIndex) -> Vec<SqlOption> {
+    create.with.iter().filter_map(option_in_comparison).collect()
+}
+
+fn option_in_comparison(expr: &Expr) -> Option<SqlOption> {
     // `index_options` keeps each option as a comparison: `fillfactor = 50`.
-    let option = |option: &Expr| match option {
-        Expr::BinaryOp { left, op: BinaryOperator::Eq, right } => match left.as_ref() {
-            Expr::CompoundIdentifier(names) => {
-                let key = ObjectName::from(names.clone());
-                Some(SqlOption::KeyValue { key, value: right.as_ref().clone() })
-            }
-            _ => None,
-        },
-        _ => None,
-    };
-    create.with.iter().filter_map(option).collect()
+    let Expr::BinaryOp { left, op: BinaryOperator::Eq, right } = expr else { return None };
+    Some(SqlOption::KeyValue { key: qualified_name_in(left)?, value: right.as_ref().clone() })
 }
 
 pub(crate) fn index_options(options: Vec<SqlOption>) -> Vec<Expr> {
     // The tree has a place for expressions only, so an option becomes a comparison.
-    let option = |option| match option {
-        SqlOption::KeyValue { key, value } => {
-            let names = key.0.iter().filter_map(|part| part.as_ident().cloned()).collect();
-            let left = Box::new(Expr::CompoundIdentifier(names));
-            Some(Expr::BinaryOp { left, op: BinaryOperator::Eq, right: Box::new(value) })
-        }
-        _ => None,
-    };
-    options.into_iter().filter_map(option).collect()
+    options.into_iter().filter_map(comparison_of).collect()
+}
+
+fn comparison_of(option: SqlOption) -> Option<Expr> {
+    let SqlOption::KeyValue { key, value } = option else { return None };
+    let (left, right) = (Box::new(name_expr(&key)), Box::new(value));
+    Some(Expr::BinaryOp { left, op: BinaryOperator::Eq, right })
 }
 
 /// The same of PRIMARY KEY and UNIQUE.
 pub fn storage_options_of_key(options: &[IndexOption]) -> Vec<SqlOption> {
-    let option = |option: &IndexOption| {
-        let IndexOption::Comment(text) = option else { return None };
-        let (key, value) = text.split_once('=')?;
-        let key = ObjectName::from(vec![Ident::new(key)]);
-        Some(SqlOption::KeyValue { key, value: Expr::Identifier(Ident::new(value)) })
-    };
-    options.iter().filter_map(option).collect()
+    options.iter().filter_map(option_in_comment).collect()
+}
+
+fn option_in_comment(option: &IndexOption) -> Option<SqlOption> {
+    let IndexOption::Comment(text) = option else { return None };
+    let (key, value) = text.split_once('=')?;
+    Some(SqlOption::KeyValue { key: name_of_word(key), value: word_expr(value) })
 }
 
 /// The tree has a place for comments only.

@@ -1,6 +1,7 @@
 //! What ON CONFLICT takes an index by, and OVERRIDING in an INSERT of MERGE.
 
 use super::{name_in, prefixed};
+use crate::parts::word_expr;
 use sqlparser::ast::{ConflictTarget, Expr, Ident, InsertOverriding, MergeInsertExpr};
 
 /// What ON CONFLICT takes an index by: `(a, lower(b)) WHERE condition`.
@@ -22,22 +23,18 @@ const ELEMENTS: &str = "INDEX";
 /// Expressions that ON CONFLICT takes an index by, where not all of them are columns, and the
 /// index's condition.
 pub fn arbiter_elements(predicate: Option<&Expr>) -> Option<(&[Expr], Option<&Expr>)> {
-    let Some(Expr::Prefixed { prefix, value }) = predicate else { return None };
-    match value.as_ref() {
-        Expr::Tuple(parts) if prefix.value == ELEMENTS => match parts.as_slice() {
-            [Expr::Tuple(elements), rest @ ..] => Some((elements, rest.first())),
-            _ => None,
-        },
-        _ => None,
-    }
+    let Expr::Prefixed { prefix, value } = predicate? else { return None };
+    let Expr::Tuple(parts) = value.as_ref() else { return None };
+    let [Expr::Tuple(elements), rest @ ..] = parts.as_slice() else { return None };
+    (prefix.value == ELEMENTS).then_some((elements, rest.first()))
 }
 
 /// OVERRIDING in an INSERT of MERGE.
 pub(crate) fn overriding(overriding: InsertOverriding) -> Expr {
-    Expr::Identifier(Ident::new(match overriding {
+    word_expr(match overriding {
         InsertOverriding::System => SYSTEM,
         InsertOverriding::User => "USER",
-    }))
+    })
 }
 
 const SYSTEM: &str = "SYSTEM";

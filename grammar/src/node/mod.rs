@@ -13,8 +13,10 @@ mod target;
 mod window;
 mod with;
 
+use crate::parts::idents_of;
 use sqlparser::ast::{
-    Expr, Ident, Statement, TransactionIsolationLevel, TransactionMode, TransactionModifier,
+    Expr, FunctionArg, Ident, ObjectName, ObjectNamePart, ObjectNamePartFunction, Statement,
+    TransactionIsolationLevel, TransactionMode, TransactionModifier,
 };
 
 pub use call::{CAST, ROWS_FROM, RowSource, executed, row_sources};
@@ -100,6 +102,22 @@ fn name_in(expr: &Expr) -> Option<Ident> {
         Expr::Identifier(name) => Some(name.clone()),
         _ => None,
     }
+}
+
+/// A part of a name that is a call. PostgreSQL has no such names, so other things are kept in them.
+fn call_part(name: &str, args: Vec<FunctionArg>) -> ObjectNamePart {
+    ObjectNamePart::Function(ObjectNamePartFunction { name: Ident::new(name), args })
+}
+
+/// A name with its schema, where the tree has a place for an expression only.
+fn name_expr(name: &ObjectName) -> Expr {
+    Expr::CompoundIdentifier(idents_of(name))
+}
+
+/// The name in such an expression.
+fn qualified_name_in(expr: &Expr) -> Option<ObjectName> {
+    let Expr::CompoundIdentifier(names) = expr else { return None };
+    Some(ObjectName::from(names.clone()))
 }
 
 /// PREPARE TRANSACTION: a COMMIT whose second phase comes by another statement.

@@ -1,8 +1,9 @@
 //! Parts of CREATE TABLE: LIKE, OF, names of sequences, and what ON DELETE SET NULL sets.
 
+use super::{call_part, name_expr, qualified_name_in};
+use crate::parts::{argument_expr, folded, last_ident, plain_argument, word_expr};
 use sqlparser::ast::{
-    CreateTable, Expr, ForeignKeyConstraint, FunctionArg, FunctionArgExpr, Ident, ObjectName,
-    ObjectNamePart, ObjectNamePartFunction, SequenceOptions,
+    CreateTable, Expr, ForeignKeyConstraint, Ident, ObjectName, ObjectNamePart, SequenceOptions,
 };
 
 /// LIKE in CREATE TABLE.
@@ -18,7 +19,12 @@ pub struct Like<'a> {
 
 /// Every LIKE of a CREATE TABLE, in their order.
 pub fn likes(create: &CreateTable) -> Vec<Like<'_>> {
-    create.clone.iter().flat_map(|names| &names.0).filter_map(like_in).collect()
+    kept_parts(create).filter_map(like_in).collect()
+}
+
+/// Where LIKE and OF are kept: in the name behind CLONE, a clause of another database.
+fn kept_parts(create: &CreateTable) -> impl Iterator<Item = &ObjectNamePart> {
+    create.clone.iter().flat_map(|names| &names.0)
 }
 
 fn like_in(part: &ObjectNamePart) -> Option<Like<'_>> {
@@ -26,44 +32,33 @@ fn like_in(part: &ObjectNamePart) -> Option<Like<'_>> {
 
     // The first argument is the relation that LIKE names; the words behind INCLUDING follow it.
     let (source, words) = like.args.split_first()?;
-    let FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::CompoundIdentifier(source))) = source
-    else {
-        return None;
-    };
-    let words = words.iter().filter_map(|word| match word {
-        FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Identifier(word))) => {
-            Some(word.value.as_str())
-        }
+    let source = qualified_name_in(argument_expr(source)?)?;
+    let words = words.iter().filter_map(|word| match argument_expr(word)? {
+        Expr::Identifier(word) => Some(word.value.as_str()),
         _ => None,
     });
     Some(Like {
         // The name of the function is a number: it tells how many columns stand in front of LIKE.
         before: like.name.value.parse().ok()?,
-        source: ObjectName::from(source.clone()),
+        source,
         included: words.collect(),
     })
 }
 
 pub(crate) fn add_like(create: &mut CreateTable, source: &ObjectName, included: Vec<&str>) {
-    let source = source.0.iter().filter_map(|part| part.as_ident().cloned()).collect();
-    let words = included.into_iter().map(|word| Expr::Identifier(Ident::new(word)));
-    let args = std::iter::once(Expr::CompoundIdentifier(source)).chain(words);
-    let args = args.map(|arg| FunctionArg::Unnamed(FunctionArgExpr::Expr(arg))).collect();
-    let name = Ident::new(create.columns.len().to_string());
-    let part = ObjectNamePart::Function(ObjectNamePartFunction { name, args });
+    let words = included.into_iter().map(word_expr);
+    let args = std::iter::once(name_expr(source)).chain(words).map(plain_argument).collect();
+    let part = call_part(&create.columns.len().to_string(), args);
     create.clone.get_or_insert_with(|| ObjectName(Vec::new())).0.push(part);
 }
 
 /// The type of a typed table: `CREATE TABLE t OF type`.
 pub fn row_type(create: &CreateTable) -> Option<ObjectName> {
     // LIKE and OF are kept at the same place, so the name of the function tells which one it is.
-    create.clone.iter().flat_map(|names| &names.0).find_map(|part| match part {
-        ObjectNamePart::Function(of) if of.name.value == OF => match of.args.first()? {
-            FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::CompoundIdentifier(name))) => {
-                Some(ObjectName::from(name.clone()))
-            }
-            _ => None,
-        },
+    kept_parts(create).find_map(|part| match part {
+        ObjectNamePart::Function(of) if of.name.value == OF => {
+            qualified_name_in(argument_expr(of.args.first()?)?)
+        }
         _ => None,
     })
 }
@@ -71,10 +66,8 @@ pub fn row_type(create: &CreateTable) -> Option<ObjectName> {
 const OF: &str = "OF";
 
 pub(crate) fn set_row_type(create: &mut CreateTable, name: &ObjectName) {
-    let name = name.0.iter().filter_map(|part| part.as_ident().cloned()).collect();
-    let name = FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::CompoundIdentifier(name)));
-    let part = ObjectNamePartFunction { name: Ident::new(OF), args: vec![name] };
-    create.clone = Some(ObjectName(vec![ObjectNamePart::Function(part)]));
+    let part = call_part(OF, vec![plain_argument(name_expr(name))]);
+    create.clone = Some(ObjectName(vec![part]));
 }
 
 /// `SEQUENCE NAME s` among the options of an identity column, whose sequence has no other owner.
@@ -85,7 +78,7 @@ pub(crate) fn sequence_called(name: ObjectName) -> SequenceOptions {
 /// The name that the sequence of an identity column is given.
 pub fn sequence_name(options: &[SequenceOptions]) -> Option<&Ident> {
     options.iter().find_map(|option| match option {
-        SequenceOptions::OwnedBy(Some(name)) => name.0.last()?.as_ident(),
+        SequenceOptions::OwnedBy(Some(name)) => last_ident(name),
         _ => None,
     })
 }
@@ -96,11 +89,7 @@ const SEPARATOR: char = '\0';
 /// Columns of `ON DELETE SET NULL (a, b)`. The tree has no place for them, and PostgreSQL's foreign
 /// keys have no indexes with names.
 pub(crate) fn set_on_delete(key: &mut ForeignKeyConstraint, columns: &[Ident]) {
-    let name = |column: &Ident| match column.quote_style {
-        Some(_) => column.value.clone(),
-        None => column.value.to_lowercase(),
-    };
-    let names: Vec<String> = columns.iter().map(name).collect();
+    let names: Vec<String> = columns.iter().map(folded).collect();
     key.index_name = Some(Ident::new(names.join(&SEPARATOR.to_string())));
 }
 

@@ -1,8 +1,8 @@
 //! Steps into a column that INSERT or UPDATE writes to, kept as parts of its name.
 
-use sqlparser::ast::{
-    Expr, FunctionArg, FunctionArgExpr, Ident, ObjectName, ObjectNamePart, ObjectNamePartFunction,
-};
+use super::call_part;
+use crate::parts::argument_expr;
+use sqlparser::ast::{Expr, FunctionArg, FunctionArgExpr, Ident, ObjectName, ObjectNamePart};
 
 /// A step into a column that INSERT or UPDATE writes to.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,8 +22,7 @@ fn step(name: &str, bounds: Vec<Option<Expr>>) -> ObjectNamePart {
     let arg = |bound: Option<Expr>| {
         FunctionArg::Unnamed(bound.map_or(FunctionArgExpr::Wildcard, FunctionArgExpr::Expr))
     };
-    let args = bounds.into_iter().map(arg).collect();
-    ObjectNamePart::Function(ObjectNamePartFunction { name: Ident::new(name), args })
+    call_part(name, bounds.into_iter().map(arg).collect())
 }
 
 pub(crate) fn index_step(index: Expr) -> ObjectNamePart {
@@ -41,10 +40,7 @@ pub fn target(name: &ObjectName) -> Option<(&Ident, Vec<Step<'_>>)> {
         ObjectNamePart::Identifier(field) => Some(Step::Field(field)),
         // A step in brackets is kept as a function, and its bounds are the arguments.
         ObjectNamePart::Function(step) => {
-            let bound = |at: usize| match step.args.get(at) {
-                Some(FunctionArg::Unnamed(FunctionArgExpr::Expr(bound))) => Some(bound),
-                _ => None,
-            };
+            let bound = |at: usize| step.args.get(at).and_then(argument_expr);
             match step.name.value.as_str() {
                 INDEX => Some(Step::Index(bound(0)?)),
                 // Either bound of a slice may be missing: `a[:2]`.

@@ -1,6 +1,7 @@
 //! What a window frame leaves out, kept behind PARTITION BY, and GROUP BY DISTINCT.
 
 use super::prefixed;
+use crate::parts::word_expr;
 use sqlparser::ast::{Expr, GroupByWithModifier, Ident, WindowSpec};
 
 /// Rows of a window frame that are left out.
@@ -24,7 +25,7 @@ const EXCLUDE: &str = "EXCLUDE";
 pub(crate) fn exclude(spec: &mut WindowSpec, exclusion: Exclusion) {
     let name = EXCLUSIONS.iter().find(|(_, known)| *known == exclusion);
     let name = name.map_or("", |(name, _)| *name);
-    spec.partition_by.push(prefixed(Ident::new(EXCLUDE), Expr::Identifier(Ident::new(name))));
+    spec.partition_by.push(prefixed(Ident::new(EXCLUDE), word_expr(name)));
 }
 
 /// PARTITION BY of a window, and what its frame leaves out.

@@ -46,11 +46,9 @@ fn field(key: &str, value: Expr) -> DictionaryField {
 }
 
 pub(crate) fn add_search(query: &mut Query, search: &Search) {
-    let value = Expr::Dictionary(vec![
-        field(if search.depth_first { "DEPTH" } else { "BREADTH" }, names(&search.by)),
-        field("SET", Expr::Identifier(search.column.clone())),
-    ]);
-    query.settings.get_or_insert_default().push(Setting { key: Ident::new(SEARCH), value });
+    let order = field(if search.depth_first { "DEPTH" } else { "BREADTH" }, names(&search.by));
+    let column = field("SET", Expr::Identifier(search.column.clone()));
+    add_clause(query, SEARCH, vec![order, column]);
 }
 
 pub(crate) fn add_cycle(query: &mut Query, cycle: &Cycle) {
@@ -64,44 +62,45 @@ pub(crate) fn add_cycle(query: &mut Query, cycle: &Cycle) {
     if let Some((to, default)) = &cycle.values {
         fields.extend([field("TO", to.clone()), field("DEFAULT", default.clone())]);
     }
-    let value = Expr::Dictionary(fields);
-    query.settings.get_or_insert_default().push(Setting { key: Ident::new(CYCLE), value });
+    add_clause(query, CYCLE, fields);
+}
+
+fn add_clause(query: &mut Query, name: &str, fields: Vec<DictionaryField>) {
+    let setting = Setting { key: Ident::new(name), value: Expr::Dictionary(fields) };
+    query.settings.get_or_insert_default().push(setting);
 }
 
 /// SEARCH and CYCLE of a WITH query.
 pub fn search_and_cycle(query: &Query) -> (Option<Search>, Option<Cycle>) {
-    let clause = |wanted: &str| {
-        // SETTINGS is a clause of another database, so only these two clauses are kept there.
-        let all = query.settings.as_deref().unwrap_or_default();
-        all.iter().find(|setting| setting.key.value == wanted).and_then(|setting| {
-            match &setting.value {
-                Expr::Dictionary(fields) => Some(fields.as_slice()),
-                _ => None,
-            }
-        })
-    };
-    let name = |expr: &Expr| name_in(expr).unwrap_or_else(|| Ident::new(""));
-
     // The fields stand in the order in which `add_search` and `add_cycle` write them.
-    let search = clause(SEARCH).and_then(|fields| match fields {
-        [by, column] => Some(Search {
-            depth_first: by.key.value == "DEPTH",
-            by: names_in(&by.value),
-            column: name(&column.value),
-        }),
-        _ => None,
-    });
-    let cycle = clause(CYCLE).and_then(|fields| match fields {
-        [columns, mark, path, values @ ..] => Some(Cycle {
-            columns: names_in(&columns.value),
-            mark: name(&mark.value),
-            path: name(&path.value),
-            values: match values {
-                [to, default] => Some((to.value.as_ref().clone(), default.value.as_ref().clone())),
-                _ => None,
-            },
-        }),
-        _ => None,
-    });
+    let search = clause_fields(query, SEARCH).and_then(search_in);
+    let cycle = clause_fields(query, CYCLE).and_then(cycle_in);
     (search, cycle)
+}
+
+fn clause_fields<'q>(query: &'q Query, name: &str) -> Option<&'q [DictionaryField]> {
+    // SETTINGS is a clause of another database, so only these two clauses are kept there.
+    let setting = query.settings.iter().flatten().find(|setting| setting.key.value == name)?;
+    let Expr::Dictionary(fields) = &setting.value else { return None };
+    Some(fields)
+}
+
+fn search_in(fields: &[DictionaryField]) -> Option<Search> {
+    let [by, column] = fields else { return None };
+    let depth_first = by.key.value == "DEPTH";
+    Some(Search { depth_first, by: names_in(&by.value), column: column_in(column) })
+}
+
+fn cycle_in(fields: &[DictionaryField]) -> Option<Cycle> {
+    let [columns, mark, path, values @ ..] = fields else { return None };
+    let values = match values {
+        [to, default] => Some((to.value.as_ref().clone(), default.value.as_ref().clone())),
+        _ => None,
+    };
+    let columns = names_in(&columns.value);
+    Some(Cycle { columns, mark: column_in(mark), values, path: column_in(path) })
+}
+
+fn column_in(field: &DictionaryField) -> Ident {
+    name_in(&field.value).unwrap_or_else(|| Ident::new(""))
 }

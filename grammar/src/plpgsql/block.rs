@@ -41,10 +41,7 @@ impl Reader<'_> {
         // There is at least one handler.
         while list.is_empty() || self.is_next(&["when"]) {
             self.need("when")?;
-            let mut conditions = vec![self.condition()?];
-            while self.take("or") {
-                conditions.push(self.condition()?);
-            }
+            let conditions = self.separated("or", Self::condition)?;
             self.need("then")?;
             list.push(Handler { conditions, body: self.steps(&["when", "end"])? });
         }
@@ -95,8 +92,7 @@ impl Reader<'_> {
 
     /// Whether a name is next that gets a value: words such as `exception` may be names.
     fn starts_assignment(&self) -> bool {
-        self.names.find(&self.path_ahead()).is_some()
-            && ["=", ":=", "["].iter().any(|sign| self.is_ahead(1, sign))
+        self.is_variable_next() && ["=", ":=", "["].iter().any(|sign| self.is_ahead(1, sign))
     }
 
     fn step(&mut self) -> SqlResult<Action> {

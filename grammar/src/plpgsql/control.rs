@@ -27,17 +27,7 @@ impl Reader<'_> {
     pub(super) fn case(&mut self) -> SqlResult<Action> {
         // The operand is kept in a variable that only this CASE knows.
         let around = self.names.clone();
-        let operand = match self.is_next(&["when"]) {
-            true => None,
-            false => {
-                let line = self.line();
-                let value = self.expression(&["when"], "WHEN")?;
-                // Its type is that of the value.
-                let name = format!("__Case__Variable_{}__", self.variables.len());
-                let variable = Variable::new(name, line, SqlType::UNKNOWN);
-                Some((value, self.declare(variable)))
-            }
-        };
+        let operand = if self.is_next(&["when"]) { None } else { Some(self.case_operand()?) };
 
         let mut arms = Vec::new();
 
@@ -59,6 +49,16 @@ impl Reader<'_> {
         Ok(Action::Case { operand, arms, otherwise })
     }
 
+    /// The value behind CASE, and the variable that is declared for it.
+    fn case_operand(&mut self) -> SqlResult<(Sql, usize)> {
+        let line = self.line();
+        let value = self.expression(&["when"], "WHEN")?;
+
+        // Its type is that of the value.
+        let name = format!("__Case__Variable_{}__", self.variables.len());
+        Ok((value, self.declare(Variable::new(name, line, SqlType::UNKNOWN))))
+    }
+
     /// `WHEN 1, 2` as `operand IN (1, 2)`.
     fn comparison(&mut self, operand: usize) -> SqlResult<Sql> {
         let bytes = self.until(&["then"], "THEN", "expression")?;
@@ -77,15 +77,10 @@ impl Reader<'_> {
 
     /// `EXIT [label] [WHEN condition]`, of which the word was taken; CONTINUE alike.
     pub(super) fn leave(&mut self, is_continue: bool) -> SqlResult<Action> {
-        let (word_at, label_at) = (self.start_before(), self.token(0).start);
+        let (word_at, label_at) = (self.start_before(), self.start());
         let label = if self.is_next(&["when", ";"]) { None } else { Some(self.word()?) };
-        let when = match self.take("when") {
-            true => Some(self.last_expression()?),
-            false => {
-                self.need(";")?;
-                None
-            }
-        };
+        let has_condition = self.take("when");
+        let when = self.last_expression_if(has_condition)?;
 
         // EXIT may also leave a block that has a label; CONTINUE needs a loop.
         let problem = self.leave_problem(label.as_deref(), is_continue);

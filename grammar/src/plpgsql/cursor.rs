@@ -4,7 +4,7 @@ use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Action, Direction, Opened, Query, Sql, SqlKind};
 use sqlparser::ast::FetchDirection;
-use types::{SqlError, SqlResult, oid, sqlstate};
+use types::{SqlError, SqlResult, oid};
 
 impl Reader<'_> {
     /// OPEN, of which the word was taken.
@@ -18,7 +18,7 @@ impl Reader<'_> {
             return Ok(Action::Open { cursor, opened, scroll: None });
         }
 
-        let scroll = self.take_one(&[("no scroll", false), ("scroll", true)]);
+        let scroll = self.take_scroll();
         if !self.take("for") {
             return Err(self.near("syntax error, expected \"FOR\""));
         }
@@ -26,27 +26,16 @@ impl Reader<'_> {
         // `OPEN c FOR EXECUTE 'SELECT …' USING a` has the query's text at run time only.
         let query = match self.take("execute") {
             false => Query::Static(self.sql_statement()?),
-            true => {
-                let text = self.expression(&["using", ";"], "USING or ;")?;
-                let using = match self.take("using") {
-                    true => self.expressions(&[";"], ", or ;")?,
-                    false => Vec::new(),
-                };
-                self.need(";")?;
-                Query::Dynamic { text, using }
-            }
+            true => self.dynamic_query("USING or ;")?,
         };
         Ok(Action::Open { cursor, opened: Opened::Query(query), scroll })
     }
 
     /// A variable of type refcursor.
     fn cursor_variable(&mut self) -> SqlResult<usize> {
-        let (start, path) = (self.token(0).start, self.path_ahead());
-        let Some((number, used)) = self.names.find(&path) else {
-            return Err(self.unknown_variable(&path));
-        };
-        // The names, and the periods between them.
-        self.at += 2 * path.len() - 1;
+        let (start, path) = (self.start(), self.path_ahead());
+        let (number, used) = self.known_variable(&path)?;
+        self.skip_names(path.len());
         let variable = &self.variables[number];
 
         // A field of a record or an element of an array cannot be a cursor.
@@ -57,7 +46,7 @@ impl Reader<'_> {
         } else {
             return Ok(number);
         };
-        Err(self.place(SqlError::new(sqlstate::DATATYPE_MISMATCH, problem), start))
+        Err(self.mismatch_at(start, problem))
     }
 
     /// The arguments of a cursor that has a query, as a query with a column for each of them.
@@ -75,7 +64,7 @@ impl Reader<'_> {
         let mut values: Vec<Option<String>> = vec![None; wanted.len()];
         let mut has_names = false;
         for count in 1..=wanted.len() {
-            let at = self.token(0).start;
+            let at = self.start();
             let place = self.argument_place(&name, &wanted, count, &mut has_names)?;
 
             if values[place].is_some() {
@@ -106,7 +95,7 @@ impl Reader<'_> {
     /// What follows a value: a comma, unless it is the last one.
     fn argument_end(&mut self, cursor: &str, is_last: bool) -> SqlResult<()> {
         // Errors stand at the comma or the parenthesis, as PostgreSQL has them.
-        let end = self.token(0).start;
+        let end = self.start();
         let more = self.take(",");
         if is_last && more {
             let message = format!("too many arguments for cursor \"{cursor}\"");
@@ -121,7 +110,7 @@ impl Reader<'_> {
 
     /// Takes the parenthesis in front of arguments, which stands there if the cursor has some.
     fn begins_arguments(&mut self, cursor: &str, is_wanted: bool) -> SqlResult<bool> {
-        let start = self.token(0).start;
+        let start = self.start();
         match (is_wanted, self.is_next(&["("])) {
             (false, false) => Ok(false),
             (false, true) => {
@@ -145,7 +134,7 @@ impl Reader<'_> {
         count: usize,
         has_names: &mut bool,
     ) -> SqlResult<usize> {
-        let at = self.token(0).start;
+        let at = self.start();
         Ok(match self.kind(0) {
             // `OPEN c (b := 2)` names the parameter; values without names go by their order.
             Kind::Word { text, .. } if self.is_ahead(1, ":=") => {
@@ -190,8 +179,7 @@ impl Reader<'_> {
         }
 
         // Without a direction it is the next row: the cursor follows at once.
-        let is_plain = self.take("from") || self.take("in");
-        if is_plain || self.names.find(&self.path_ahead()).is_some() {
+        if self.take_from() || self.is_variable_next() {
             return Ok((fixed(FetchDirection::Next), false));
         }
 
@@ -200,13 +188,13 @@ impl Reader<'_> {
         } else if self.take("relative") {
             (Direction::Relative, false)
         } else if self.take("backward") {
-            if self.take("from") || self.take("in") {
+            if self.take_from() {
                 return Ok((fixed(FetchDirection::Prior), false));
             }
             (Direction::Backward, true)
         } else {
             // A number alone goes forward: `FETCH 5 FROM c`.
-            if self.take("forward") && (self.take("from") || self.take("in")) {
+            if self.take("forward") && self.take_from() {
                 return Ok((fixed(FetchDirection::Next), false));
             }
             (Direction::Forward, true)
@@ -249,10 +237,15 @@ impl Reader<'_> {
     }
 
     fn from(&mut self) -> SqlResult<()> {
-        match self.take("from") || self.take("in") {
+        match self.take_from() {
             true => Ok(()),
             false => Err(self.near("expected FROM or IN")),
         }
+    }
+
+    /// FROM and IN mean the same in front of a cursor.
+    fn take_from(&mut self) -> bool {
+        self.take("from") || self.take("in")
     }
 
     /// CLOSE, of which the word was taken.

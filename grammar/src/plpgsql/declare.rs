@@ -1,7 +1,9 @@
 //! DECLARE: variables, other names of variables, and cursors.
 
+use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Cursor, Variable};
+use crate::locate::chars_before;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What may stand behind a type.
@@ -17,7 +19,7 @@ impl Reader<'_> {
             while !self.is_next(&["begin", "declare"]) {
                 if self.is_next(&["<<"]) {
                     let message = "block label must be placed before DECLARE, not after";
-                    return Err(self.error_at(self.token(0).start, message));
+                    return Err(self.error_here(message));
                 }
                 declared.extend(self.declaration()?);
             }
@@ -39,7 +41,7 @@ impl Reader<'_> {
             return self.alias(&name).map(|()| None);
         }
 
-        let scroll = self.take_one(&[("no scroll", false), ("scroll", true)]);
+        let scroll = self.take_scroll();
         if self.take("cursor") {
             return self.cursor(name, line, scroll).map(Some);
         }
@@ -51,15 +53,10 @@ impl Reader<'_> {
             self.collation(ty)?;
         }
 
-        let null_at = self.token(0).start;
+        let null_at = self.start();
         let is_not_null = self.take("not null");
-        let value = match self.take_assignment() || self.take("default") {
-            true => Some(self.last_expression()?),
-            false => {
-                self.need(";")?;
-                None
-            }
-        };
+        let has_value = self.take_assignment() || self.take("default");
+        let value = self.last_expression_if(has_value)?;
 
         // A variable without a value begins as NULL.
         if is_not_null && value.is_none() {
@@ -76,7 +73,7 @@ impl Reader<'_> {
     /// Remembers the name that was taken last if a variable in sight has it.
     fn note_shadowing(&mut self, name: &str) {
         if self.names.find(&[name.to_owned()]).is_some() {
-            let place = self.text[..self.start_before()].chars().count() as u32 + 1;
+            let place = chars_before(self.text, self.start_before()) + 1;
             self.shadowing.push((name.to_owned(), place));
         }
     }
@@ -90,9 +87,9 @@ impl Reader<'_> {
         else {
             let message = format!("variable \"{}\" does not exist", path.join("."));
             let error = SqlError::new(sqlstate::UNDEFINED_OBJECT, message);
-            return Err(self.place(error, self.token(0).start));
+            return Err(self.place(error, self.start()));
         };
-        self.at += 2 * used - 1;
+        self.skip_names(used);
         self.names = self.names.with_variable(name, number);
         self.need(";")
     }
@@ -104,17 +101,7 @@ impl Reader<'_> {
         self.names = around.with_label(Some(&name), false);
         let mut parameters = Vec::new();
         if self.take("(") {
-            loop {
-                let line = self.line();
-                let parameter = self.word()?;
-                self.note_shadowing(&parameter);
-                let ty = self.declared_type(&[",", ")"])?;
-                check_type(&parameter, ty)?;
-                parameters.push(self.declare(Variable::new(parameter, line, ty)));
-                if !self.take(",") {
-                    break;
-                }
-            }
+            parameters = self.separated(",", Self::cursor_parameter)?;
             self.need(")")?;
         }
 
@@ -130,13 +117,22 @@ impl Reader<'_> {
         Ok(self.declare(Variable { cursor, ..Variable::new(name, line, ty) }))
     }
 
+    /// Declares a parameter of a cursor: `a int`.
+    fn cursor_parameter(&mut self) -> SqlResult<usize> {
+        let (line, name) = (self.line(), self.word()?);
+        self.note_shadowing(&name);
+        let ty = self.declared_type(&[",", ")"])?;
+        check_type(&name, ty)?;
+        Ok(self.declare(Variable::new(name, line, ty)))
+    }
+
     /// A type as declarations write it.
     fn declared_type(&mut self, ends: &[&str]) -> SqlResult<SqlType> {
-        let (start, first, path) = (self.token(0).start, self.at, self.path_ahead());
+        let (start, first, path) = (self.start(), self.at, self.path_ahead());
 
         // `t.a%TYPE`, `t%ROWTYPE`
         if !path.is_empty() {
-            self.at += 2 * path.len() - 1;
+            self.skip_names(path.len());
             let copied = self.take_one(&[("% type", false), ("% rowtype", true)]);
             if let Some(is_row) = copied {
                 // Variables hide tables and columns of the same name.
@@ -162,7 +158,7 @@ impl Reader<'_> {
         let text = &self.text[start..self.last_end()];
         self.types.named(text).map_err(|mut error| {
             // The error tells a place in the type; here it has to be one in the code.
-            let before = self.text[..start].chars().count() as u32;
+            let before = chars_before(self.text, start);
             error.position = Some(before + error.position.unwrap_or(1));
             error
         })
@@ -176,14 +172,14 @@ impl Reader<'_> {
                 break;
             }
             match self.kind(0) {
-                super::lexer::Kind::End if depth > 0 => {
+                Kind::End if depth > 0 => {
                     return Err(self.near("mismatched parentheses"));
                 }
-                super::lexer::Kind::End => {
+                Kind::End => {
                     return Err(self.near("incomplete data type declaration"));
                 }
-                super::lexer::Kind::Sign("(" | "[") => depth += 1,
-                super::lexer::Kind::Sign(")" | "]") => depth = depth.saturating_sub(1),
+                Kind::Sign("(" | "[") => depth += 1,
+                Kind::Sign(")" | "]") => depth = depth.saturating_sub(1),
                 _ => {}
             }
             self.at += 1;
@@ -203,16 +199,14 @@ impl Reader<'_> {
     }
 
     fn collation(&mut self, ty: SqlType) -> SqlResult<()> {
-        let start = self.token(0).start;
+        let start = self.start();
         let name = self.path_ahead();
-        self.at += (2 * name.len()).saturating_sub(1);
+        self.skip_names(name.len());
 
         // Only types of strings have a collation.
-        let is_collatable =
-            types::type_by_oid(types::base_oid(ty.oid)).is_some_and(|info| info.category == 'S');
-        if !is_collatable {
+        if !has_category(types::base_oid(ty.oid), 'S') {
             let message = format!("collations are not supported by type {ty}");
-            return Err(self.place(SqlError::new(sqlstate::DATATYPE_MISMATCH, message), start));
+            return Err(self.mismatch_at(start, message));
         }
 
         match name.last().map(String::as_str) {
@@ -234,12 +228,14 @@ fn lacks_default(name: &str) -> SqlError {
 
 /// A variable holds values; of the pseudo-types only `record` has some.
 fn check_type(name: &str, ty: SqlType) -> SqlResult<()> {
-    let is_pseudo = types::type_by_oid(ty.oid).is_some_and(|info| info.category == 'P');
-    match (is_pseudo && ty.oid != oid::RECORD) || ty.oid == oid::UNKNOWN {
-        true => {
-            let message = format!("variable \"{name}\" has pseudo-type {ty}");
-            Err(SqlError::not_supported(message))
-        }
-        false => Ok(()),
+    let is_pseudo = has_category(ty.oid, 'P');
+    if (is_pseudo && ty.oid != oid::RECORD) || ty.oid == oid::UNKNOWN {
+        return Err(SqlError::not_supported(format!("variable \"{name}\" has pseudo-type {ty}")));
     }
+    Ok(())
+}
+
+/// Whether a type has this letter in `pg_type.typcategory`.
+fn has_category(oid: u32, category: char) -> bool {
+    types::type_by_oid(oid).is_some_and(|info| info.category == category)
 }

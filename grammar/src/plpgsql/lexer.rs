@@ -134,7 +134,7 @@ impl Lexer<'_> {
             ('$', Some('0'..='9')) => {
                 // `$1` is the first parameter of the function, and counts as a name.
                 self.at += 1;
-                let digits = self.take_while(|c| c.is_ascii_digit());
+                let digits = self.take_digits();
                 Ok(Kind::Word { text: format!("${digits}"), is_quoted: false })
             }
             ('$', _) => self.dollar_string(),
@@ -162,13 +162,17 @@ impl Lexer<'_> {
         text
     }
 
+    fn take_digits(&mut self) -> String {
+        self.take_while(|c| c.is_ascii_digit())
+    }
+
     /// A number; two periods behind it are a range: `1..10`.
     fn number(&mut self) -> Kind {
-        self.take_while(|c| c.is_ascii_digit());
+        self.take_digits();
         // `1..10` is a range between two numbers.
         if self.rest().starts_with('.') && !self.rest().starts_with("..") {
             self.at += 1;
-            self.take_while(|c| c.is_ascii_digit());
+            self.take_digits();
         }
 
         let rest = self.rest().as_bytes();
@@ -177,7 +181,7 @@ impl Lexer<'_> {
             let sign = usize::from(matches!(rest.get(1), Some(b'+' | b'-')));
             if rest.get(1 + sign).is_some_and(u8::is_ascii_digit) {
                 self.at += 1 + sign;
-                self.take_while(|c| c.is_ascii_digit());
+                self.take_digits();
             }
         }
         Kind::Number

@@ -1,6 +1,7 @@
 //! Loops.
 
 use super::lexer::Kind;
+use super::pieces::tokens_of_names;
 use super::reader::Reader;
 use super::tree::{Action, Query, Rounds, Target, Variable};
 use crate::plpgsql::Place;
@@ -47,9 +48,9 @@ impl Reader<'_> {
     }
 
     fn loop_variable(&mut self) -> SqlResult<LoopVariable> {
-        let (start, line, path) = (self.token(0).start, self.line(), self.path_ahead());
+        let (start, line, path) = (self.start(), self.line(), self.path_ahead());
         let is_known = self.names.find(&path).is_some();
-        let is_list = self.is_ahead((2 * path.len()).saturating_sub(1), ",");
+        let is_list = self.is_ahead(tokens_of_names(path.len()), ",");
         let name = path.join(".");
 
         // The loop can declare one variable with a plain name; all others must exist.
@@ -59,7 +60,7 @@ impl Reader<'_> {
         let known = match is_known {
             // A constant is fine for the name of a new variable.
             true if !is_list && self.is_constant(&path) => {
-                self.at += 2 * path.len() - 1;
+                self.skip_names(path.len());
                 None
             }
             true => Some(self.target()?),
@@ -83,10 +84,7 @@ impl Reader<'_> {
         if self.take("execute") {
             // `FOR r IN EXECUTE 'SELECT …' USING a LOOP`
             let text = self.expression(&["using", "loop"], "LOOP or USING")?;
-            let using = match self.take("using") {
-                true => self.expressions(&["loop"], ", or LOOP")?,
-                false => Vec::new(),
-            };
+            let using = self.using_values(&["loop"], ", or LOOP")?;
             let target = self.row_target(variable, sqlstate::DATATYPE_MISMATCH)?;
             return Ok(Rounds::Rows { target, query: Query::Dynamic { text, using } });
         }
@@ -94,7 +92,7 @@ impl Reader<'_> {
             return self.cursor_rounds(variable, cursor);
         }
 
-        let reverse_at = self.token(0).start;
+        let reverse_at = self.start();
         let is_reverse = self.take("reverse");
         // The first part is read before it is known what it is: only `..` tells numbers from a
         // query.
@@ -161,8 +159,8 @@ impl Reader<'_> {
 
     /// `FOR row IN cursor(…)`
     fn cursor_rounds(&mut self, variable: LoopVariable, cursor: usize) -> SqlResult<Rounds> {
-        let start = self.token(0).start;
-        self.at += 2 * self.path_ahead().len() - 1;
+        let start = self.start();
+        self.skip_names(self.path_ahead().len());
         if variable.is_list {
             let message = "cursor FOR loop must have only one target variable";
             return Err(self.error_at(variable.start, message));
@@ -192,8 +190,7 @@ impl Reader<'_> {
 
         // `FOREACH row SLICE 1 IN ARRAY matrix`
         if self.take("slice") {
-            let token = self.token(0);
-            let number = self.text[token.start..token.end].parse().ok();
+            let number = self.next_text().parse().ok();
             slice = number.filter(|_| *self.kind(0) == Kind::Number).ok_or(self.unexpected())?;
             self.at += 1;
         }

@@ -17,6 +17,7 @@ mod errors;
 pub(crate) mod lexer;
 mod loops;
 mod names;
+mod pieces;
 mod plain;
 mod raise;
 mod reader;

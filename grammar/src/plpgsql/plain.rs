@@ -1,6 +1,7 @@
 //! Assignments, and statements that run SQL.
 
 use super::lexer::Kind;
+use super::pieces::tokens_of_names;
 use super::reader::Reader;
 use super::tree::{Action, Into, Item, Place, Query};
 use std::ops::Range;
@@ -31,12 +32,12 @@ impl Reader<'_> {
         let path = self.path_ahead();
 
         // There is a period between two names, and the sign follows the last one.
-        let behind = (2 * path.len()).saturating_sub(1);
+        let behind = tokens_of_names(path.len());
         let is_target = ["=", ":=", "[", "."].iter().any(|sign| self.is_ahead(behind, sign));
         if path.is_empty() || !is_target {
             return Ok(None);
         }
-        let start = self.token(0).start;
+        let start = self.start();
         let place = self.place_ahead()?;
 
         // The way into the value: `[1].x`.
@@ -107,12 +108,9 @@ impl Reader<'_> {
 
     /// `[AND [NO] CHAIN];`
     fn chain(&mut self) -> SqlResult<bool> {
-        let chain = self.take("and chain");
-        if !chain {
-            self.take("and no chain");
-        }
+        let chain = self.take_one(&[("and chain", true), ("and no chain", false)]);
         self.need(";")?;
-        Ok(chain)
+        Ok(chain.unwrap_or(false))
     }
 
     fn perform(&mut self) -> SqlResult<Action> {
@@ -126,11 +124,9 @@ impl Reader<'_> {
 
     /// A statement of SQL, with INTO anywhere in it.
     fn run(&mut self) -> SqlResult<Action> {
-        let (start, mut depth, mut begun) = (self.token(0).start, 0usize, 0usize);
+        let (start, mut depth, mut begun) = (self.start(), 0usize, 0usize);
         // The body of a routine in SQL has semicolons of its own.
-        let replaces = if self.is_ahead(1, "or") { 2 } else { 0 };
-        let is_routine = self.is_ahead(0, "create")
-            && ["function", "procedure"].iter().any(|word| self.is_ahead(1 + replaces, word));
+        let is_routine = self.creates_routine();
         // IMPORT FOREIGN SCHEMA has an INTO of its own.
         let takes_into = !self.is_ahead(0, "import");
 
@@ -158,10 +154,10 @@ impl Reader<'_> {
             if into.is_some() {
                 return Err(self.near("INTO specified more than once"));
             }
-            let from = self.token(0).start;
+            let from = self.start();
             self.at += 1;
             into = Some(self.into()?);
-            cut = from..self.token(0).start;
+            cut = from..self.start();
         }
 
         let text = self.without_into(start, into.is_some().then_some(cut));
@@ -169,6 +165,13 @@ impl Reader<'_> {
         self.need(";")?;
         let sql = self.parsed_statement(text.trim_end().to_owned(), start)?;
         Ok(Action::Run { sql, into })
+    }
+
+    /// Whether `CREATE [OR REPLACE] FUNCTION` or PROCEDURE is next.
+    fn creates_routine(&self) -> bool {
+        let kind = if self.is_ahead(1, "or") { 3 } else { 1 };
+        self.is_ahead(0, "create")
+            && ["function", "procedure"].iter().any(|word| self.is_ahead(kind, word))
     }
 
     /// The text of a statement. Blanks keep the places of what stands behind INTO.
@@ -201,16 +204,10 @@ impl Reader<'_> {
 
     /// A query, or EXECUTE of one, up to its semicolon.
     pub(super) fn query(&mut self) -> SqlResult<Query> {
-        if !self.take("execute") {
-            return self.sql_statement().map(Query::Static);
+        match self.take("execute") {
+            true => self.dynamic_query("; or USING"),
+            false => self.sql_statement().map(Query::Static),
         }
-        let text = self.expression(&["using", ";"], "; or USING")?;
-        let using = match self.take("using") {
-            true => self.expressions(&[";"], ", or ;")?,
-            false => Vec::new(),
-        };
-        self.need(";")?;
-        Ok(Query::Dynamic { text, using })
     }
 
     /// GET DIAGNOSTICS, of which GET was taken.
@@ -220,28 +217,19 @@ impl Reader<'_> {
         // CURRENT is the default: it is about the last statement.
         let is_stacked = !self.take("current") && self.take("stacked");
         self.need("diagnostics")?;
-        let mut items = Vec::new();
-        loop {
-            items.push(self.diagnostics_item(start, is_stacked)?);
-            if !self.take(",") {
-                break;
-            }
-        }
-
+        let items = self.separated(",", |reader| reader.diagnostics_item(start, is_stacked))?;
         self.need(";")?;
         Ok(Action::Diagnostics { is_stacked, items })
     }
 
     /// `a = ROW_COUNT`
     fn diagnostics_item(&mut self, start: usize, is_stacked: bool) -> SqlResult<(Place, Item)> {
-        let (target_at, path) = (self.token(0).start, self.path_ahead());
+        let (target_at, path) = (self.start(), self.path_ahead());
         let place = self.place_ahead()?;
 
         // An item is one value, which neither a record nor an element of an array can take.
-        let is_row = matches!(place, Place::Variable(number) if self.variables[number].is_row());
-        if is_row || self.is_next(&["["]) {
-            let message = format!("\"{}\" is not a scalar variable", path.join("."));
-            return Err(self.error_at(target_at, message));
+        if self.is_whole_row(&place) || self.is_next(&["["]) {
+            return Err(self.not_scalar(target_at, &path));
         }
 
         if !self.take_assignment() {

@@ -208,7 +208,7 @@ impl<'a> Reader<'a> {
 
     /// The label that may stand behind the END of a block.
     pub(super) fn end_label(&mut self, label: Option<&str>) -> SqlResult<()> {
-        let start = self.token(0).start;
+        let start = self.start();
 
         // The label may be missing here.
         if matches!(self.kind(0), Kind::End | Kind::Sign(";")) {
@@ -216,17 +216,10 @@ impl<'a> Reader<'a> {
         }
 
         let end = self.word()?;
-        match label {
-            Some(label) if label == end => Ok(()),
-            Some(label) => Err(self.error_at(
-                start,
-                format!("end label \"{end}\" differs from block's label \"{label}\""),
-            )),
-            None => {
-                Err(self
-                    .error_at(start, format!("end label \"{end}\" specified for unlabeled block")))
-            }
+        if label != Some(end.as_str()) {
+            return Err(self.error_at(start, wrong_end_label(&end, label)));
         }
+        Ok(())
     }
 
     /// Adds a variable that is known from here on.
@@ -240,6 +233,14 @@ impl<'a> Reader<'a> {
     pub(super) fn add(&mut self, variable: Variable) -> usize {
         self.variables.push(variable);
         self.variables.len() - 1
+    }
+}
+
+/// The message for a label behind END that is not the one of its block.
+fn wrong_end_label(end: &str, label: Option<&str>) -> String {
+    match label {
+        Some(label) => format!("end label \"{end}\" differs from block's label \"{label}\""),
+        None => format!("end label \"{end}\" specified for unlabeled block"),
     }
 }
 

@@ -45,8 +45,7 @@ impl Reader<'_> {
 
             if !returns_set {
                 let message = format!("cannot use {name} in a non-SETOF function");
-                let error = SqlError::new(sqlstate::DATATYPE_MISMATCH, message);
-                return Err(self.place(error, start));
+                return Err(self.mismatch_at(start, message));
             }
             self.at += 1;
 
@@ -72,7 +71,7 @@ impl Reader<'_> {
     fn nothing_more(&mut self, code: SqlState, problem: String) -> SqlResult<()> {
         match self.take(";") {
             true => Ok(()),
-            false => Err(self.place(SqlError::new(code, problem), self.token(0).start)),
+            false => Err(self.place(SqlError::new(code, problem), self.start())),
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Into, Place, Sql, SqlKind, Target};
+use crate::locate::chars_before;
 use crate::{Parsed, parse};
 use std::ops::Range;
 use types::{SqlError, SqlResult, sqlstate};
@@ -28,11 +29,7 @@ impl Reader<'_> {
     /// `a, b` up to one of these words or signs.
     pub(super) fn expressions(&mut self, ends: &[&str], missing: &str) -> SqlResult<Vec<Sql>> {
         let ends: Vec<&str> = [","].iter().chain(ends).copied().collect();
-        let mut out = vec![self.expression(&ends, missing)?];
-        while self.take(",") {
-            out.push(self.expression(&ends, missing)?);
-        }
-        Ok(out)
+        self.separated(",", |reader| reader.expression(&ends, missing))
     }
 
     /// A statement up to its semicolon, which goes.
@@ -49,7 +46,7 @@ impl Reader<'_> {
         missing: &str,
         what: &str,
     ) -> SqlResult<Range<usize>> {
-        let (start, first, mut depth) = (self.token(0).start, self.at, 0usize);
+        let (start, first, mut depth) = (self.start(), self.at, 0usize);
         loop {
             if depth == 0 && self.is_next(ends) {
                 break;
@@ -69,7 +66,7 @@ impl Reader<'_> {
                 Kind::End => return Err(self.near("syntax error")),
                 Kind::Sign(";") => {
                     let message = format!("missing \"{missing}\" at end of SQL {what}");
-                    return Err(self.error_at(self.token(0).start, message));
+                    return Err(self.error_here(message));
                 }
                 _ => {}
             }
@@ -116,7 +113,7 @@ impl Reader<'_> {
     fn parse(&self, text: &str, start: usize, added: usize) -> SqlResult<Parsed> {
         let mut parsed = parse(text).map_err(|mut error| {
             // The error tells a place in this piece of SQL, but users count from the beginning of the code.
-            let before = self.text[..start].chars().count() as u32;
+            let before = chars_before(self.text, start);
             let position = error.position.map_or(1, |at| at.saturating_sub(added as u32).max(1));
             error.position = Some(before + position);
             error
@@ -143,25 +140,20 @@ impl Reader<'_> {
     pub(super) fn target(&mut self) -> SqlResult<Target> {
         let place = self.place_ahead()?;
         // A record takes the whole row, so it stands alone.
-        if let Place::Variable(number) = place
-            && self.variables[number].is_row()
-        {
+        if self.is_whole_row(&place) {
             if self.is_next(&[","]) {
                 let message = "record variable cannot be part of multiple-item INTO list";
-                return Err(self.error_at(self.token(0).start, message));
+                return Err(self.error_here(message));
             }
-            return Ok(Target::Row(number));
+            return Ok(Target::Row(place.variable()));
         }
 
         let mut places = vec![place];
         while self.take(",") {
-            let (start, path) = (self.token(0).start, self.path_ahead());
+            let (start, path) = (self.start(), self.path_ahead());
             let place = self.place_ahead()?;
-            if let Place::Variable(number) = place
-                && self.variables[number].is_row()
-            {
-                let message = format!("\"{}\" is not a scalar variable", path.join("."));
-                return Err(self.error_at(start, message));
+            if self.is_whole_row(&place) {
+                return Err(self.not_scalar(start, &path));
             }
             places.push(place);
         }
@@ -170,10 +162,8 @@ impl Reader<'_> {
 
     /// A variable, or a field of one, that may change.
     pub(super) fn place_ahead(&mut self) -> SqlResult<Place> {
-        let (start, path) = (self.token(0).start, self.path_ahead());
-        let Some((number, used)) = self.names.find(&path) else {
-            return Err(self.unknown_variable(&path));
-        };
+        let (start, path) = (self.start(), self.path_ahead());
+        let (number, used) = self.known_variable(&path)?;
 
         // A name may be one variable, or a record and its field.
         let variable = &self.variables[number];
@@ -188,8 +178,7 @@ impl Reader<'_> {
         if !is_field && path.len() > used {
             return Err(self.unknown_variable(&path));
         }
-        let taken = used + usize::from(is_field);
-        self.at += 2 * taken - 1;
+        self.skip_names(used + usize::from(is_field));
         Ok(match is_field {
             true => Place::Field(number, path[used].clone()),
             false => Place::Variable(number),
@@ -198,12 +187,9 @@ impl Reader<'_> {
 
     /// Says that names are no variable; other things are plain syntax errors.
     pub(super) fn unknown_variable(&self, path: &[String]) -> SqlError {
-        match path {
-            [] => self.unexpected(),
-            path => {
-                let message = format!("\"{}\" is not a known variable", path.join("."));
-                self.error_at(self.token(0).start, message)
-            }
+        if path.is_empty() {
+            return self.unexpected();
         }
+        self.error_here(format!("\"{}\" is not a known variable", path.join(".")))
     }
 }

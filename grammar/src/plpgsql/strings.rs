@@ -2,19 +2,17 @@
 
 use super::lexer::{Kind, Lexer};
 use crate::escape_string::escaped_body;
+use crate::locate::chars_before;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Lexer<'_> {
     /// `E'…'`, with the escapes of SQL. `body`: where the text behind the first quote begins.
     pub(super) fn escaped_string(&mut self, body: usize) -> SqlResult<Kind> {
-        let start = self.at;
-        match escaped_body(self.text, body)? {
-            Some((value, body)) => {
-                self.at = body.end + 1;
-                Ok(Kind::Text(value))
-            }
-            None => Err(self.unterminated("unterminated quoted string", start)),
-        }
+        let Some((value, body)) = escaped_body(self.text, body)? else {
+            return Err(self.unterminated("unterminated quoted string", self.at));
+        };
+        self.at = body.end + 1;
+        Ok(Kind::Text(value))
     }
 
     pub(super) fn string(&mut self) -> SqlResult<Kind> {
@@ -85,7 +83,7 @@ impl Lexer<'_> {
 
     pub(super) fn unterminated(&self, message: &str, start: usize) -> SqlError {
         let message = format!("{message} at or near \"{}\"", &self.text[start..]);
-        let position = self.text[..start].chars().count() as u32 + 1;
+        let position = chars_before(self.text, start) + 1;
         SqlError::new(sqlstate::SYNTAX_ERROR, message).with_position(position)
     }
 }

@@ -3,6 +3,9 @@
 use super::STACK_BYTES;
 use super::function::{column_definition, function, is_function, rows_from};
 use crate::depth::TREE_MAX;
+use crate::lookahead::Lookahead;
+use crate::parts::untyped_column;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use crate::{DEPTH_MAX, query};
 use sqlparser::ast::{
@@ -135,8 +138,7 @@ fn item(parser: &mut Parser<'_>) -> Parsed<TableFactor> {
     }
 
     // A table may be called `rows`, so the parenthesis decides.
-    if parser.is_ahead(0, "rows") && parser.is_ahead(1, "from") && *parser.ahead(2) == Token::LParen
-    {
+    if parser.are_ahead(0, "rows from") && *parser.ahead(2) == Token::LParen {
         return rows_from(parser, lateral);
     }
     if is_function(parser) {
@@ -220,17 +222,14 @@ pub(crate) fn alias(parser: &mut Parser<'_>) -> Parsed<Option<TableAlias>> {
         Err(_) => return Ok(None),
     };
 
-    let columns = match parser.ahead(0) {
-        Token::LParen => parser.parenthesized(|parser| {
-            parser.list(|parser| match parser.ahead(1) {
-                Token::Comma | Token::RParen => {
-                    Ok(TableAliasColumnDef { name: parser.name()?, data_type: None })
-                }
-                // Functions that return records have their columns defined here.
-                _ => column_definition(parser),
-            })
-        })?,
-        _ => Vec::new(),
-    };
+    let columns = parser.optional_list(alias_column)?;
     Ok(Some(TableAlias { explicit, name, columns, at: None }))
+}
+
+fn alias_column(parser: &mut Parser<'_>) -> Parsed<TableAliasColumnDef> {
+    match parser.ahead(1) {
+        Token::Comma | Token::RParen => parser.name().map(untyped_column),
+        // Functions that return records have their columns defined here.
+        _ => column_definition(parser),
+    }
 }

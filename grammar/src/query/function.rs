@@ -2,10 +2,13 @@
 
 use super::from::alias;
 use crate::expr::{arguments, prefix, special};
+use crate::lookahead::Lookahead;
 use crate::node::{self, CAST, ROWS_FROM};
+use crate::parts::{ident_or_empty, last_ident, plain_argument};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
-    FunctionArg, FunctionArgExpr, Ident, ObjectName, TableAlias, TableAliasColumnDef, TableFactor,
+    FunctionArg, Ident, ObjectName, TableAlias, TableAliasColumnDef, TableFactor,
 };
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
@@ -13,11 +16,7 @@ use sqlparser::tokenizer::Token;
 /// Whether a call comes next: a name, with a schema or not, and a parenthesis.
 pub(super) fn is_function(parser: &Parser<'_>) -> bool {
     // The function may have a schema: `s.f(1)`.
-    let mut places = 1;
-    while *parser.ahead(places) == Token::Period {
-        places += 2;
-    }
-    *parser.ahead(places) == Token::LParen && !parser.is_ahead(0, "only")
+    *parser.ahead(parser.end_of_name(0)) == Token::LParen && !parser.is_ahead(0, "only")
         || special::is_in_from(parser)
 }
 
@@ -30,41 +29,27 @@ pub(super) fn function(parser: &mut Parser<'_>, lateral: bool) -> Parsed<TableFa
 }
 
 fn call(parser: &mut Parser<'_>) -> Parsed<(ObjectName, Vec<FunctionArg>)> {
-    let span = parser.token_at(parser.index()).span;
+    let span = parser.next_span();
 
     // `SELECT * FROM CAST('a' AS text)` takes the value as a table of one row.
     if special::is_in_from(parser) {
-        let value = FunctionArgExpr::Expr(special::in_from(parser)?);
+        let value = special::in_from(parser)?;
         let name = ObjectName::from(vec![Ident::with_span(span, CAST)]);
-        return Ok((name, vec![FunctionArg::Unnamed(value)]));
+        return Ok((name, vec![plain_argument(value)]));
     }
 
     let is_name = prefix::is_function(parser) || *parser.ahead(1) == Token::LParen;
     let first = if is_name { parser.label()? } else { parser.name()? };
-    let mut names = vec![first];
-    while parser.consume_token(&Token::Period) {
-        names.push(parser.label()?);
-    }
+    let name = parser.rest_of_name(first)?;
     let args = parser.parenthesized(arguments)?.args;
-    Ok((ObjectName::from(names), args))
+    Ok((name, args))
 }
 
 /// `ROWS FROM (f(…) [AS (a int, …)], …) [WITH ORDINALITY] [alias]`.
 pub(super) fn rows_from(parser: &mut Parser<'_>, lateral: bool) -> Parsed<TableFactor> {
-    let span = parser.token_at(parser.index()).span;
+    let span = parser.next_span();
     parser.need("rows from")?;
-    let args = parser.parenthesized(|parser| {
-        parser.list(|parser| {
-            let (name, args) = call(parser)?;
-
-            // A function that returns records needs its columns here: `f() AS (a int)`.
-            let columns = match parser.take("as") {
-                true => parser.parenthesized(|parser| parser.list(column_definition))?,
-                false => Vec::new(),
-            };
-            Ok(node::row_source(name, args, columns))
-        })
-    })?;
+    let args = parser.parenthesized_list(row_source)?;
 
     // WITH ORDINALITY adds a column that numbers the rows.
     let with_ordinality = parser.take("with ordinality");
@@ -73,14 +58,22 @@ pub(super) fn rows_from(parser: &mut Parser<'_>, lateral: bool) -> Parsed<TableF
     Ok(TableFactor::Function { lateral, name, args, with_ordinality, alias })
 }
 
+/// One function of ROWS FROM.
+fn row_source(parser: &mut Parser<'_>) -> Parsed<FunctionArg> {
+    let (name, args) = call(parser)?;
+
+    // A function that returns records needs its columns here: `f() AS (a int)`.
+    let columns = parser.clause("as", |parser| parser.parenthesized_list(column_definition))?;
+    Ok(node::row_source(name, args, columns.unwrap_or_default()))
+}
+
 /// The alias of a function, which may define its columns: `AS t (a int, b text)`, `AS (a int)`.
 fn function_alias(parser: &mut Parser<'_>, function: &ObjectName) -> Parsed<Option<TableAlias>> {
     if parser.is_ahead(0, "as") && *parser.ahead(1) == Token::LParen {
         parser.advance_token();
-        let columns = parser.parenthesized(|parser| parser.list(column_definition))?;
+        let columns = parser.parenthesized_list(column_definition)?;
         // Without an alias the rows are called like the function.
-        let name = function.0.last().and_then(|part| part.as_ident()).cloned();
-        let name = name.unwrap_or_else(|| Ident::new(""));
+        let name = ident_or_empty(last_ident(function));
         return Ok(Some(TableAlias { explicit: true, name, columns, at: None }));
     }
     alias(parser)
@@ -89,8 +82,6 @@ fn function_alias(parser: &mut Parser<'_>, function: &ObjectName) -> Parsed<Opti
 pub(super) fn column_definition(parser: &mut Parser<'_>) -> Parsed<TableAliasColumnDef> {
     let name = parser.name()?;
     let data_type = Some(parser.parse_data_type()?);
-    if parser.take("collate") {
-        parser.qualified_name()?;
-    }
+    parser.skip_collation()?;
     Ok(TableAliasColumnDef { name, data_type })
 }

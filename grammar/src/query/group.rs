@@ -1,5 +1,6 @@
 //! GROUP BY with grouping sets, which may hold others.
 
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Expr, GroupByExpr};
 use sqlparser::parser::Parser;
@@ -30,16 +31,15 @@ fn item(parser: &mut Parser<'_>) -> Parsed<Expr> {
     // ROLLUP and CUBE are not reserved: without a parenthesis they are columns.
     let is_call = *parser.ahead(1) == Token::LParen;
     if is_call && parser.take("rollup") {
-        return parser.parenthesized(|parser| parser.list(columns)).map(Expr::Rollup);
+        return parser.parenthesized_list(columns).map(Expr::Rollup);
     }
     if is_call && parser.take("cube") {
-        return parser.parenthesized(|parser| parser.list(columns)).map(Expr::Cube);
+        return parser.parenthesized_list(columns).map(Expr::Cube);
     }
 
     // `()` groups by nothing: all rows are one group.
     if *parser.ahead(0) == Token::LParen && *parser.ahead(1) == Token::RParen {
-        parser.advance_token();
-        parser.advance_token();
+        parser.skip(2);
         return Ok(Expr::Tuple(Vec::new()));
     }
     parser.parse_expr()

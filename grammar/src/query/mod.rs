@@ -12,11 +12,13 @@ pub(crate) use from::{alias, joined, relation, table_references};
 pub use sample::Sample;
 pub(crate) use select::targets;
 
+use crate::lookahead::Lookahead;
 use crate::words::{Parsed, Words};
 use crate::write;
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{
-    Ident, Parens, Query, SetExpr, SetOperator, SetQuantifier, Statement, TableFactor, Values, With,
+    Expr, Ident, Parens, Query, SetExpr, SetOperator, SetQuantifier, Statement, TableFactor,
+    Values, With,
 };
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
@@ -29,7 +31,7 @@ const STACK_BYTES: (usize, usize) = (256 << 10, 2 << 20);
 pub(crate) fn is_next(parser: &Parser<'_>) -> bool {
     let depth = (0..).take_while(|places| *parser.ahead(*places) == Token::LParen).count();
     let begins = ["select", "values", "with", "table"];
-    if depth == 0 || !begins.iter().any(|word| parser.is_ahead(depth, word)) {
+    if depth == 0 || !parser.is_any_ahead(depth, &begins) {
         return false;
     }
 
@@ -61,7 +63,7 @@ pub(crate) fn is_next(parser: &Parser<'_>) -> bool {
 /// Whether a query in parentheses may be followed by what stands here, as part of a larger query.
 fn continues_query(parser: &Parser<'_>, places: usize) -> bool {
     let words = ["union", "intersect", "except", "order", "limit", "offset", "fetch", "for"];
-    *parser.ahead(places) == Token::RParen || words.iter().any(|word| parser.is_ahead(places, word))
+    *parser.ahead(places) == Token::RParen || parser.is_any_ahead(places, &words)
 }
 
 /// A query with all its clauses.
@@ -173,13 +175,16 @@ fn operand(parser: &mut Parser<'_>) -> Parsed<SetExpr> {
 
 /// Rows behind VALUES.
 pub(crate) fn values(parser: &mut Parser<'_>) -> Parsed<Values> {
-    let rows = parser.list(|parser| {
-        let opening_token = AttachedToken(parser.expect_token(&Token::LParen)?);
-        let content = parser.list(Parser::parse_expr)?;
-        let closing_token = AttachedToken(parser.expect_token(&Token::RParen)?);
-        Ok(Parens { opening_token, content, closing_token })
-    })?;
+    let rows = parser.list(row)?;
     Ok(Values { explicit_row: false, value_keyword: false, rows })
+}
+
+/// `(1, 'a')`. The tree keeps both parentheses.
+fn row(parser: &mut Parser<'_>) -> Parsed<Parens<Vec<Expr>>> {
+    let opening_token = AttachedToken(parser.expect_token(&Token::LParen)?);
+    let content = parser.list(Parser::parse_expr)?;
+    let closing_token = AttachedToken(parser.expect_token(&Token::RParen)?);
+    Ok(Parens { opening_token, content, closing_token })
 }
 
 /// `TABLE t` is `SELECT * FROM t`.

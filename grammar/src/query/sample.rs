@@ -1,10 +1,12 @@
 //! `TABLESAMPLE method (argument, …) [REPEATABLE (seed)]`.
 
 use crate::node;
+use crate::parts::{argument_expr, plain_argument};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
-    Expr, FunctionArg, FunctionArgExpr, FunctionArguments, ObjectName, TableSample,
-    TableSampleKind, TableSampleModifier, TableSampleQuantity,
+    Expr, FunctionArguments, ObjectName, TableSample, TableSampleKind, TableSampleModifier,
+    TableSampleQuantity,
 };
 use sqlparser::parser::Parser;
 
@@ -21,12 +23,9 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<TableSampleKind>> {
         return Ok(None);
     }
     let method = parser.qualified_name()?;
-    let arguments = parser.parenthesized(|parser| parser.list(Parser::parse_expr))?;
-    let arguments = arguments.into_iter().map(|a| FunctionArg::Unnamed(FunctionArgExpr::Expr(a)));
-    let seed = match parser.take("repeatable") {
-        true => Some(parser.parenthesized(Parser::parse_expr)?),
-        false => None,
-    };
+    let arguments = parser.parenthesized_list(Parser::parse_expr)?;
+    let arguments = arguments.into_iter().map(plain_argument);
+    let seed = parser.clause("repeatable", |parser| parser.parenthesized(Parser::parse_expr))?;
 
     // The tree knows two methods, and seeds that are constants. So the method is a call in place of the
     // percentage, and the seed stands in a clause that PostgreSQL does not have.
@@ -49,11 +48,7 @@ impl<'a> Sample<'a> {
             sample;
         let Expr::Function(call) = &sample.quantity.as_ref()?.value else { return None };
         let FunctionArguments::List(list) = &call.args else { return None };
-        let arguments = list.args.iter().filter_map(|argument| match argument {
-            FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Some(expr),
-            _ => None,
-        });
-        let arguments = arguments.collect();
+        let arguments = list.args.iter().filter_map(argument_expr).collect();
         Some(Sample { method: &call.name, arguments, seed: sample.offset.as_ref() })
     }
 }

@@ -2,6 +2,9 @@
 
 use super::{from, group};
 use crate::expr::named_window;
+use crate::lookahead::Lookahead;
+use crate::parts::idents_of;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{
@@ -12,18 +15,18 @@ use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Select> {
-    let select_token = AttachedToken(parser.token_at(parser.index()).clone());
+    let select_token = parser.next_attached();
     parser.need("select")?;
     let distinct = distinct(parser)?;
     // `SELECT FROM t` returns rows without columns.
     let projection = if is_end_of_targets(parser) { Vec::new() } else { targets(parser)? };
 
     // `SELECT a INTO new FROM t` creates a table.
-    let into = if parser.take("into") { Some(into(parser)?) } else { None };
+    let into = parser.clause("into", into)?;
     let from = if parser.take("from") { from::table_references(parser)? } else { Vec::new() };
-    let selection = if parser.take("where") { Some(parser.parse_expr()?) } else { None };
+    let selection = parser.clause("where", Parser::parse_expr)?;
     let group_by = if parser.take("group by") { group::read(parser)? } else { no_groups() };
-    let having = if parser.take("having") { Some(parser.parse_expr()?) } else { None };
+    let having = parser.clause("having", Parser::parse_expr)?;
     let named_window = if parser.take("window") { parser.list(named_window)? } else { Vec::new() };
 
     Ok(Select {
@@ -100,7 +103,7 @@ fn distinct(parser: &mut Parser<'_>) -> Parsed<Option<Distinct>> {
 
     // `DISTINCT ON (a)` keeps one row for each value of `a`.
     match parser.take("on") {
-        true => Ok(Some(Distinct::On(parser.parenthesized(|p| p.list(Parser::parse_expr))?))),
+        true => Ok(Some(Distinct::On(parser.parenthesized_list(Parser::parse_expr)?))),
         false => Ok(Some(Distinct::Distinct)),
     }
 }
@@ -126,7 +129,7 @@ fn is_end_of_targets(parser: &Parser<'_>) -> bool {
     ];
 
     matches!(parser.ahead(0), Token::EOF | Token::RParen | Token::SemiColon)
-        || next.iter().any(|word| parser.is_ahead(0, word))
+        || parser.is_any_ahead(0, &next)
 }
 
 /// Output columns, of SELECT and of RETURNING.
@@ -160,13 +163,10 @@ fn target(parser: &mut Parser<'_>) -> Parsed<SelectItem> {
 
 /// `INTO [TEMPORARY] [TABLE] name`.
 fn into(parser: &mut Parser<'_>) -> Parsed<SelectInto> {
-    // PostgreSQL ignores these two words.
-    let _ = parser.take_one(&[("local", ()), ("global", ())]);
-    let temporary = parser.take_one(&[("temporary", ()), ("temp", ())]).is_some();
+    let temporary = parser.take_temporary();
     let unlogged = parser.take("unlogged");
     let table = parser.take("table");
-    let name = parser.qualified_name()?;
-    let mut names: Vec<_> = name.0.iter().filter_map(|part| part.as_ident().cloned()).collect();
+    let mut names = idents_of(&parser.qualified_name()?);
     let target = match names.len() {
         1 => Expr::Identifier(names.remove(0)),
         _ => Expr::CompoundIdentifier(names),

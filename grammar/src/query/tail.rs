@@ -1,14 +1,15 @@
 //! What stands behind the body of a query: ORDER BY, LIMIT, OFFSET, FETCH FIRST, FOR UPDATE.
 
 use crate::expr::sort_key;
+use crate::parts::value_expr;
+use crate::phrases::Phrases;
 use crate::row_lock::RowLock;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
-    Expr, Fetch, LimitClause, LockClause, NonBlock, Offset, OffsetRows, OrderBy, OrderByKind,
-    Query, Value,
+    Fetch, LimitClause, LockClause, NonBlock, Offset, OffsetRows, OrderBy, OrderByKind, Query,
+    Value,
 };
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Span;
 
 /// Reads the clauses that there are.
 pub(super) fn read(parser: &mut Parser<'_>, query: &mut Query) -> Parsed<()> {
@@ -46,24 +47,18 @@ pub(super) fn read(parser: &mut Parser<'_>, query: &mut Query) -> Parsed<()> {
 
 /// `FIRST n ROWS ONLY`, `NEXT ROW WITH TIES`.
 fn fetch(parser: &mut Parser<'_>) -> Parsed<Fetch> {
-    if parser.take_one(&[("first", ()), ("next", ())]).is_none() {
-        return parser.unexpected();
-    }
+    parser.need_any(&["first", "next"])?;
 
     // `FETCH FIRST ROW ONLY` without a number is one row.
     let is_bare = parser.is_ahead(0, "row") || parser.is_ahead(0, "rows");
     let quantity = match is_bare {
-        true => Expr::Value(Value::Number("1".to_owned(), false).with_span(Span::empty())),
+        true => value_expr(Value::Number("1".to_owned(), false)),
         // An expression needs parentheses here.
         false => parser.parse_prefix()?,
     };
-    if parser.take_one(&[("row", ()), ("rows", ())]).is_none() {
-        return parser.unexpected();
-    }
-    match parser.take_one(&[("only", false), ("with ties", true)]) {
-        Some(with_ties) => Ok(Fetch { with_ties, percent: false, quantity: Some(quantity) }),
-        None => parser.unexpected(),
-    }
+    parser.need_any(&["row", "rows"])?;
+    let with_ties = parser.need_one(&[("only", false), ("with ties", true)])?;
+    Ok(Fetch { with_ties, percent: false, quantity: Some(quantity) })
 }
 
 /// `UPDATE OF a, b NOWAIT`. Each table gets a clause of its own.
@@ -72,14 +67,12 @@ fn lock(parser: &mut Parser<'_>, locks: &mut Vec<LockClause>) -> Parsed<()> {
     if parser.take("read only") {
         return Ok(());
     }
-    let strength = parser.take_one(&[
+    let strength = parser.need_one(&[
         ("update", RowLock::Update),
         ("no key update", RowLock::NoKeyUpdate),
         ("share", RowLock::Share),
         ("key share", RowLock::KeyShare),
-    ]);
-
-    let Some(strength) = strength else { return parser.unexpected() };
+    ])?;
     let tables = if parser.take("of") { parser.list(Words::qualified_name)? } else { Vec::new() };
 
     // At a locked row NOWAIT fails, and SKIP LOCKED goes on to the next one.

@@ -1,16 +1,19 @@
 //! WITH, and what recursive queries may have behind them: SEARCH and CYCLE.
 
+use crate::lookahead::Lookahead;
 use crate::node::{self, Cycle, Search};
+use crate::parts::untyped_column;
+use crate::phrases::Phrases;
 use crate::query;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::ast::{Cte, CteAsMaterialized, Expr, TableAlias, TableAliasColumnDef, With};
+use sqlparser::ast::{Cte, CteAsMaterialized, Expr, TableAlias, With};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// The WITH clause.
 pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<With> {
-    let with_token = AttachedToken(parser.token_at(parser.index()).clone());
+    let with_token = parser.next_attached();
     parser.need("with")?;
     let recursive = parser.take("recursive");
     Ok(With { with_token, recursive, cte_tables: parser.list(common_table)? })
@@ -18,14 +21,10 @@ pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<With> {
 
 fn common_table(parser: &mut Parser<'_>) -> Parsed<Cte> {
     let name = parser.name()?;
-    let columns = match parser.ahead(0) {
-        Token::LParen => parser.name_list()?,
-        _ => Vec::new(),
-    };
+    let columns = parser.optional_list(Words::name)?;
 
     // The columns have names only: their types come from the query.
-    let column = |name| TableAliasColumnDef { name, data_type: None };
-    let columns = columns.into_iter().map(column).collect();
+    let columns = columns.into_iter().map(untyped_column).collect();
 
     parser.need("as")?;
 
@@ -40,46 +39,39 @@ fn common_table(parser: &mut Parser<'_>) -> Parsed<Cte> {
     let closing_paren_token = AttachedToken(parser.expect_token(&Token::RParen)?);
 
     // The tree has no place for these clauses: they are kept with the query.
-    if let Some(search) = search(parser)? {
+    if let Some(search) = parser.clause("search", search)? {
         node::add_search(&mut query, &search);
     }
-    if let Some(cycle) = cycle(parser)? {
+    if let Some(cycle) = parser.clause("cycle", cycle)? {
         node::add_cycle(&mut query, &cycle);
     }
     let alias = TableAlias { explicit: false, name, columns, at: None };
     Ok(Cte { alias, query, from: None, materialized, closing_paren_token })
 }
 
-/// `SEARCH DEPTH FIRST BY a, b SET order`.
-fn search(parser: &mut Parser<'_>) -> Parsed<Option<Search>> {
-    if !parser.take("search") {
-        return Ok(None);
-    }
-    let order = parser.take_one(&[("depth first", true), ("breadth first", false)]);
-    let Some(depth_first) = order else { return parser.unexpected() };
+/// `DEPTH FIRST BY a, b SET order` behind SEARCH.
+fn search(parser: &mut Parser<'_>) -> Parsed<Search> {
+    let depth_first = parser.need_one(&[("depth first", true), ("breadth first", false)])?;
     parser.need("by")?;
     let by = parser.list(Words::name)?;
     parser.need("set")?;
-    Ok(Some(Search { depth_first, by, column: parser.name()? }))
+    Ok(Search { depth_first, by, column: parser.name()? })
 }
 
-/// `CYCLE a, b SET is_cycle [TO value DEFAULT value] USING path`.
-fn cycle(parser: &mut Parser<'_>) -> Parsed<Option<Cycle>> {
-    if !parser.take("cycle") {
-        return Ok(None);
-    }
+/// `a, b SET is_cycle [TO value DEFAULT value] USING path` behind CYCLE.
+fn cycle(parser: &mut Parser<'_>) -> Parsed<Cycle> {
     let columns = parser.list(Words::name)?;
     parser.need("set")?;
     let mark = parser.name()?;
-    // PostgreSQL takes constants only.
-    let values = if parser.take("to") {
-        let to: Expr = parser.parse_prefix()?;
-        parser.need("default")?;
-        Some((to, parser.parse_prefix()?))
-    } else {
-        None
-    };
-
+    let values = parser.clause("to", mark_values)?;
     parser.need("using")?;
-    Ok(Some(Cycle { columns, mark, values, path: parser.name()? }))
+    Ok(Cycle { columns, mark, values, path: parser.name()? })
+}
+
+/// `value DEFAULT value`: the mark of a row that comes again, and that of the others.
+fn mark_values(parser: &mut Parser<'_>) -> Parsed<(Expr, Expr)> {
+    // PostgreSQL takes constants only.
+    let to = parser.parse_prefix()?;
+    parser.need("default")?;
+    Ok((to, parser.parse_prefix()?))
 }

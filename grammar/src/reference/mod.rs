@@ -10,9 +10,9 @@
 
 use crate::Locator;
 use crate::dialect::Postgres;
+use crate::tokens::quoted_name;
 use sqlparser::ast::Ident;
-use sqlparser::keywords::Keyword;
-use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Tokenizer, Whitespace, Word};
+use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Tokenizer, Whitespace};
 use std::str::FromStr;
 
 /// Begins the identifiers that references become: no identifier of a user has this character.
@@ -140,8 +140,7 @@ fn is_relation(behind: &[TokenWithSpan]) -> bool {
 /// ([c:1] > 0)  with 1 -> 3  is  ([c:3] > 0)
 /// ```
 pub fn renumbered(stored: &str, number: impl Fn(i16) -> Option<i16>) -> Option<String> {
-    let mut tokenizer = Tokenizer::new(&Postgres, stored).with_unescape(false);
-    let tokens = tokenizer.tokenize_with_location().ok()?;
+    let tokens = tokens_as_written(stored)?;
     let locator = Locator::new(stored);
     let mut out = String::with_capacity(stored.len());
     let mut copied = 0;
@@ -161,8 +160,7 @@ pub fn renumbered(stored: &str, number: impl Fn(i16) -> Option<i16>) -> Option<S
 /// A stored text for people to read: `named` tells what stands in place of a reference to a function or type, by
 /// its OID and the name of that time.
 pub fn with_names(stored: &str, named: impl Fn(u32, &str) -> String) -> String {
-    let mut tokenizer = Tokenizer::new(&Postgres, stored).with_unescape(false);
-    let tokens = tokenizer.tokenize_with_location().unwrap_or_default();
+    let tokens = tokens_as_written(stored).unwrap_or_default();
     let locator = Locator::new(stored);
     let mut out = String::with_capacity(stored.len());
     let mut copied = 0;
@@ -177,6 +175,11 @@ pub fn with_names(stored: &str, named: impl Fn(u32, &str) -> String) -> String {
     }
     out.push_str(&stored[copied..]);
     out
+}
+
+/// The tokens of a stored text with their places; strings keep their escapes.
+fn tokens_as_written(stored: &str) -> Option<Vec<TokenWithSpan>> {
+    Tokenizer::new(&Postgres, stored).with_unescape(false).tokenize_with_location().ok()
 }
 
 /// The operator that the next tokens list: `[o:16395]`.
@@ -227,10 +230,9 @@ pub(crate) fn fold(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
         }
         match reference(rest) {
             Some((value, length)) => {
-                // In quotes the identifier keeps its letters as they are.
-                let word = Word { value, quote_style: Some('"'), keyword: Keyword::NoKeyword };
                 let span = Span::new(first.span.start, rest[length - 1].span.end);
-                out.push(TokenWithSpan { token: Token::Word(word), span });
+                // In quotes the identifier keeps its letters as they are.
+                out.push(TokenWithSpan { token: quoted_name(value), span });
                 rest = &rest[length..];
             }
             None => {

@@ -1,7 +1,9 @@
 //! ALTER TABLE. `sqlparser` reads most operations; those here are further ones.
 
 use super::constraint;
+use crate::lookahead::Lookahead;
 use crate::node;
+use crate::phrases::Phrases;
 use crate::storage;
 use crate::utility::sequence_option;
 use crate::words::{Parsed, Words};
@@ -15,8 +17,8 @@ use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     // ALTER TABLE ALL IN TABLESPACE is another statement.
-    let is_all = parser.is_ahead(2, "all") && parser.is_ahead(3, "in");
-    if is_all || !(parser.is_ahead(0, "alter") && parser.is_ahead(1, "table")) {
+    let is_all = parser.are_ahead(2, "all in");
+    if is_all || !parser.are_ahead(0, "alter table") {
         return Ok(None);
     }
     let mut alter = head(parser)?;
@@ -50,12 +52,8 @@ pub(crate) fn operation(parser: &mut Parser<'_>) -> Parsed<AlterTableOperation> 
         return Ok(operation);
     }
 
-    // COLUMN may be missing: `ALTER a ADD GENERATED …`.
-    let at = if parser.is_ahead(1, "column") { 3 } else { 2 };
-    if parser.is_ahead(0, "alter")
-        && parser.is_ahead(at, "add")
-        && parser.is_ahead(at + 1, "generated")
-    {
+    let at = behind_column(parser);
+    if parser.is_ahead(0, "alter") && parser.are_ahead(at, "add generated") {
         return identity(parser);
     }
 
@@ -81,23 +79,27 @@ pub(crate) fn operation(parser: &mut Parser<'_>) -> Parsed<AlterTableOperation> 
     Ok(operation)
 }
 
+/// The place behind `ALTER COLUMN a`, if that is next.
+fn behind_column(parser: &Parser<'_>) -> usize {
+    // COLUMN may be missing: `ALTER a ADD GENERATED …`, `ALTER a SET STORAGE plain`.
+    if parser.is_ahead(1, "column") { 3 } else { 2 }
+}
+
 /// Whether `TYPE` or `SET DATA TYPE` stands so many places ahead.
 fn is_type(parser: &Parser<'_>, at: usize) -> bool {
-    let is_long = parser.is_ahead(at, "set") && parser.is_ahead(at + 1, "data");
+    let is_long = parser.are_ahead(at, "set data");
     parser.is_ahead(if is_long { at + 2 } else { at }, "type")
 }
 
 /// `ALTER a TYPE text COLLATE "C" USING b || 'x'`
 fn new_type(parser: &mut Parser<'_>) -> Parsed<AlterTableOperation> {
-    parser.need("alter")?;
-    parser.take("column");
-    let column_name = parser.name()?;
+    let column_name = parser.altered_column()?;
     let had_set = parser.take("set data");
     parser.need("type")?;
 
     let data_type = parser.parse_data_type()?;
-    let collation = if parser.take("collate") { Some(parser.qualified_name()?) } else { None };
-    let mut using = if parser.take("using") { Some(parser.parse_expr()?) } else { None };
+    let collation = parser.clause("collate", Words::qualified_name)?;
+    let mut using = parser.clause("using", Parser::parse_expr)?;
 
     // The tree has no place for a collation, so it is kept with the expression.
     if let Some(collation) = collation {
@@ -109,9 +111,7 @@ fn new_type(parser: &mut Parser<'_>) -> Parsed<AlterTableOperation> {
 
 /// `ALTER a ADD GENERATED ALWAYS AS IDENTITY (SEQUENCE NAME s START WITH 5)`
 fn identity(parser: &mut Parser<'_>) -> Parsed<AlterTableOperation> {
-    parser.need("alter")?;
-    parser.take("column");
-    let column_name = parser.name()?;
+    let column_name = parser.altered_column()?;
     parser.need("add generated")?;
 
     // An INSERT may give a value of its own for BY DEFAULT, but not for ALWAYS.
@@ -171,8 +171,7 @@ fn places(parser: &mut Parser<'_>) -> Parsed<Option<AlterTableOperation>> {
         return Ok(None);
     }
 
-    // COLUMN may be missing: `ALTER a SET STORAGE plain`.
-    let at = if parser.is_ahead(1, "column") { 3 } else { 2 };
+    let at = behind_column(parser);
     let is_set = parser.is_ahead(at, "set");
     let words = ["statistics", "storage", "compression"];
     let word = words.into_iter().find(|word| is_set && parser.is_ahead(at + 1, word));
@@ -182,9 +181,7 @@ fn places(parser: &mut Parser<'_>) -> Parsed<Option<AlterTableOperation>> {
         return Ok(None);
     }
 
-    parser.need("alter")?;
-    parser.take("column");
-    let column = parser.name()?;
+    let column = parser.altered_column()?;
 
     // This is SET or RESET.
     parser.advance_token();
@@ -206,7 +203,7 @@ fn places(parser: &mut Parser<'_>) -> Parsed<Option<AlterTableOperation>> {
 
 /// A number with its sign.
 fn number(parser: &mut Parser<'_>) -> Parsed<String> {
-    let sign = if parser.consume_token(&Token::Minus) { "-" } else { "" };
+    let sign = parser.take_minus();
     let number = parser.parse_literal_uint()?;
     Ok(format!("{sign}{number}"))
 }

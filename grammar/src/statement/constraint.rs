@@ -2,7 +2,9 @@
 //! rows they hold.
 
 use super::{foreign_key, view::options};
+use crate::lookahead::Lookahead;
 use crate::node;
+use crate::phrases::Phrases;
 use crate::utility::Checked;
 use crate::words::{Parsed, Words, is_word};
 use sqlparser::ast::{
@@ -109,14 +111,14 @@ fn step_back(parser: &mut Parser<'_>) {
 pub(super) fn is_key(parser: &Parser<'_>, places: usize) -> bool {
     // `CONSTRAINT name` may stand in front.
     let at = if parser.is_ahead(places, "constraint") { places + 2 } else { places };
-    let is_primary = parser.is_ahead(at, "primary") && parser.is_ahead(at + 1, "key");
+    let is_primary = parser.are_ahead(at, "primary key");
     let behind = if is_primary { at + 2 } else { at + 1 };
     (is_primary || parser.is_ahead(at, "unique")) && !parser.is_ahead(behind, "using")
 }
 
 /// `[CONSTRAINT name] UNIQUE (a, b) INCLUDE (c) WITH (fillfactor = 70) USING INDEX TABLESPACE place`
 fn key(parser: &mut Parser<'_>) -> Parsed<TableConstraint> {
-    let name = if parser.take("constraint") { Some(parser.name()?) } else { None };
+    let name = parser.clause("constraint", Words::name)?;
     let is_primary = parser.take("primary key");
     let nulls_distinct = match is_primary {
         true => NullsDistinctOption::None,

@@ -1,6 +1,7 @@
 //! COPY with its options in the new spelling and the old.
 
 use super::copy_option::{add, character, old_option, option, text};
+use crate::phrases::Phrases;
 use crate::query;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{CopyOption, CopyPayload, CopySource, CopyTarget, Ident, Statement};
@@ -18,12 +19,10 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     }
 
     let source = source(parser)?;
-    let Some(to) = parser.take_one(&[("to", true), ("from", false)]) else {
-        return parser.unexpected();
-    };
+    let to = parser.need_one(&[("to", true), ("from", false)])?;
     let target = target(parser, to)?;
 
-    if parser.take_one(&[("using delimiters", ()), ("delimiters", ())]).is_some() {
+    if parser.take_any(&["using delimiters", "delimiters"]) {
         options.push(CopyOption::Delimiter(character(&text(parser)?)));
     }
     parser.take("with");
@@ -49,12 +48,10 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 fn read_options(parser: &mut Parser<'_>, options: &mut Vec<CopyOption>) -> Parsed<()> {
     // `WITH (FORMAT csv, HEADER)` is the new spelling, `WITH CSV HEADER` the old one.
     if *parser.ahead(0) == Token::LParen {
-        parser.parenthesized(|parser| {
-            parser.list(|parser| {
-                let at = parser.index();
-                let option = option(parser)?;
-                add(parser, options, option, at)
-            })
+        parser.parenthesized_list(|parser| {
+            let at = parser.index();
+            let option = option(parser)?;
+            add(parser, options, option, at)
         })?;
     } else {
         let mut at = parser.index();
@@ -74,20 +71,16 @@ pub fn copy_condition(payload: &Option<CopyPayload>) -> Option<&str> {
 
 fn source(parser: &mut Parser<'_>) -> Parsed<CopySource> {
     // A query has parentheses around it, a table has none.
-    if *parser.ahead(0) != Token::LParen {
-        let table_name = parser.qualified_name()?;
-        let columns = match parser.ahead(0) {
-            Token::LParen => parser.name_list()?,
-            _ => Vec::new(),
-        };
-        return Ok(CopySource::Table { table_name, columns });
+    if *parser.ahead(0) == Token::LParen {
+        // `COPY (DELETE FROM t RETURNING a) TO STDOUT`
+        return parser.parenthesized(query::read_or_write).map(CopySource::Query);
     }
-    // `COPY (DELETE FROM t RETURNING a) TO STDOUT`
-    parser.parenthesized(query::read_or_write).map(CopySource::Query)
+    let table_name = parser.qualified_name()?;
+    Ok(CopySource::Table { table_name, columns: parser.optional_list(Words::name)? })
 }
 
 fn target(parser: &mut Parser<'_>, to: bool) -> Parsed<CopyTarget> {
-    if parser.take_one(&[("stdin", ()), ("stdout", ())]).is_some() {
+    if parser.take_any(&["stdin", "stdout"]) {
         return Ok(if to { CopyTarget::Stdout } else { CopyTarget::Stdin });
     }
     if parser.take("program") {

@@ -1,9 +1,13 @@
 //! Options of COPY, in the new spelling and the old.
 
+use crate::lookahead::Lookahead;
+use crate::parts::folded;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{CopyOption, Ident, Value};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
+use std::mem::{Discriminant, discriminant};
 
 pub(super) fn text(parser: &mut Parser<'_>) -> Parsed<String> {
     match parser.ahead(0) {
@@ -33,15 +37,20 @@ pub(super) fn add(
     option: CopyOption,
     at: usize,
 ) -> Parsed<()> {
-    let kind = |option: &CopyOption| match is_header_match(option) {
-        true => std::mem::discriminant(&CopyOption::Header(true)),
-        false => std::mem::discriminant(option),
-    };
     if options.iter().any(|other| kind(other) == kind(&option)) {
         return parser.refuse(at, "conflicting or redundant options");
     }
     options.push(option);
     Ok(())
+}
+
+/// Which option it is, whatever its value.
+fn kind(option: &CopyOption) -> Discriminant<CopyOption> {
+    match is_header_match(option) {
+        // The tree keeps HEADER MATCH as a format, but it conflicts with HEADER.
+        true => discriminant(&CopyOption::Header(true)),
+        false => discriminant(option),
+    }
 }
 
 /// `HEADER`, `FORMAT csv`, `FORCE_QUOTE (a, b)`.
@@ -85,17 +94,9 @@ pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<CopyOption> {
 fn argument(parser: &mut Parser<'_>) -> Parsed<String> {
     match parser.ahead(0) {
         Token::Word(_) => parser.label().map(|word| folded(&word)),
-        Token::Number(digits, _) => {
-            let digits = digits.clone();
-            parser.advance_token();
-            Ok(digits)
-        }
+        Token::Number(..) => parser.digits_behind(""),
         _ => text(parser),
     }
-}
-
-fn folded(name: &Ident) -> String {
-    if name.quote_style.is_some() { name.value.clone() } else { name.value.to_lowercase() }
 }
 
 /// HEADER MATCH: the header has to name the columns. The tree has no place for it but a format that
@@ -132,7 +133,7 @@ fn text_option(
 
 /// True without a word.
 fn switch(parser: &mut Parser<'_>) -> Parsed<bool> {
-    if matches!(parser.ahead(0), Token::Comma | Token::RParen) {
+    if parser.is_end_of_item() {
         return Ok(true);
     }
 
@@ -167,11 +168,6 @@ fn columns(parser: &mut Parser<'_>) -> Parsed<Vec<Ident>> {
 
 /// `CSV HEADER FORCE QUOTE a, b`.
 pub(super) fn old_option(parser: &mut Parser<'_>) -> Parsed<Option<CopyOption>> {
-    // The older spelling has no parentheses around the columns.
-    let bare_columns = |parser: &mut Parser<'_>| match parser.consume_token(&Token::Mul) {
-        true => Ok(vec![Ident::new("*")]),
-        false => parser.list(Words::name),
-    };
     let option = if parser.take("binary") {
         CopyOption::Format(Ident::new("binary"))
     } else if parser.take("csv") {
@@ -196,4 +192,13 @@ pub(super) fn old_option(parser: &mut Parser<'_>) -> Parsed<Option<CopyOption>> 
         });
     };
     Ok(Some(option))
+}
+
+/// `a, b`, or `*` for all columns.
+fn bare_columns(parser: &mut Parser<'_>) -> Parsed<Vec<Ident>> {
+    // The older spelling has no parentheses around the columns.
+    match parser.consume_token(&Token::Mul) {
+        true => Ok(vec![Ident::new("*")]),
+        false => parser.list(Words::name),
+    }
 }

@@ -1,11 +1,13 @@
 //! CREATE TABLE … AS query.
 
 use super::create_table::{behind_name, head, storage};
+use crate::lookahead::Lookahead;
+use crate::parts::plain_argument;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use crate::{node, query};
 use sqlparser::ast::{
-    ColumnDef, DataType, FunctionArg, FunctionArgExpr, Ident, ObjectName, Query, Statement,
-    TableFactor, WithData,
+    ColumnDef, DataType, Ident, ObjectName, Query, Statement, TableFactor, WithData,
 };
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
@@ -32,7 +34,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     });
 
     // WITH NO DATA creates the table without the rows of the query.
-    let with_data = parser.take_one(&[("with data", true), ("with no data", false)]);
+    let with_data = parser.take_with_data();
     create.with_data = with_data.map(|data| WithData { data, statistics: None });
     Ok(Some(Statement::CreateTable(create)))
 }
@@ -41,11 +43,8 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 fn executed(parser: &mut Parser<'_>) -> Parsed<Query> {
     // The tree has no EXECUTE in place of a query, so it becomes a call in FROM.
     let name = ObjectName::from(vec![Ident::new(node::EXECUTE), parser.name()?]);
-    let args = match parser.ahead(0) {
-        Token::LParen => parser.parenthesized(|parser| parser.list(Parser::parse_expr))?,
-        _ => Vec::new(),
-    };
-    let args = args.into_iter().map(|arg| FunctionArg::Unnamed(FunctionArgExpr::Expr(arg)));
+    let args = parser.optional_list(Parser::parse_expr)?;
+    let args = args.into_iter().map(plain_argument);
     let relation = TableFactor::Function {
         lateral: false,
         name,
@@ -73,5 +72,5 @@ fn is_next(parser: &Parser<'_>) -> bool {
 
     // Options stand between the name and AS; nothing of a plain table does so without columns.
     let options = ["as", "using", "with", "on", "tablespace"];
-    options.iter().any(|word| parser.is_ahead(places, word))
+    parser.is_any_ahead(places, &options)
 }

@@ -4,13 +4,13 @@
 use super::index::element;
 use super::table_element::{elements, typed_elements};
 use super::view::options;
+use crate::lookahead::Lookahead;
 use crate::node;
+use crate::parts::plain_argument;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::helpers::stmt_create_table::CreateTableBuilder;
-use sqlparser::ast::{
-    CreateTable, CreateTableOptions, Expr, FunctionArg, FunctionArgExpr, ObjectName, OnCommit,
-    Statement,
-};
+use sqlparser::ast::{CreateTable, CreateTableOptions, Expr, ObjectName, OnCommit, Statement};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
@@ -34,7 +34,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     }
 
     if parser.take("inherits") {
-        create.inherits = Some(parser.parenthesized(|parser| parser.list(Words::qualified_name))?);
+        create.inherits = Some(parser.parenthesized_list(Words::qualified_name)?);
     }
     if parser.take("partition by") {
         create.partition_by = Some(Box::new(partition_key(parser)?));
@@ -52,31 +52,25 @@ pub(super) fn behind_name(parser: &Parser<'_>) -> Option<usize> {
 
     // Any of these words may stand in front of TABLE: `CREATE LOCAL TEMP TABLE`.
     let words = ["temp", "temporary", "local", "global", "unlogged"];
-    let is_option = |places: &usize| words.iter().any(|word| parser.is_ahead(*places, word));
+    let is_option = |places: &usize| parser.is_any_ahead(*places, &words);
     let mut places = 1 + (1..).take_while(is_option).count();
     if !parser.is_ahead(places, "table") {
         return None;
     }
     places += 1;
-    if parser.is_ahead(places, "if") && parser.is_ahead(places + 1, "not") {
+    if parser.are_ahead(places, "if not") {
         // IF NOT EXISTS has three words.
         places += 3;
     }
 
     // The name may have a schema.
-    while *parser.ahead(places + 1) == Token::Period {
-        places += 2;
-    }
-    Some(places + 1)
+    Some(parser.end_of_name(places))
 }
 
 /// `CREATE TEMP TABLE IF NOT EXISTS name`.
 pub(super) fn head(parser: &mut Parser<'_>) -> Parsed<CreateTable> {
     parser.need("create")?;
-
-    // PostgreSQL ignores these two words.
-    let _ = parser.take_one(&[("local", ()), ("global", ())]);
-    let temporary = parser.take_one(&[("temp", ()), ("temporary", ())]).is_some();
+    let temporary = parser.take_temporary();
     let unlogged = parser.take("unlogged");
     parser.need("table")?;
     let if_not_exists = parser.take("if not exists");
@@ -96,16 +90,7 @@ pub(super) fn storage(parser: &mut Parser<'_>, create: &mut CreateTable) -> Pars
         parser.take("without oids");
     }
 
-    let on_commit = parser.take_one(&[
-        ("on commit drop", 0),
-        ("on commit delete rows", 1),
-        ("on commit preserve rows", 2),
-    ]);
-    create.on_commit = on_commit.map(|what| match what {
-        0 => OnCommit::Drop,
-        1 => OnCommit::DeleteRows,
-        _ => OnCommit::PreserveRows,
-    });
+    create.on_commit = on_commit(parser);
 
     if parser.take("tablespace") {
         parser.name()?;
@@ -113,14 +98,19 @@ pub(super) fn storage(parser: &mut Parser<'_>, create: &mut CreateTable) -> Pars
     Ok(())
 }
 
+fn on_commit(parser: &mut Parser<'_>) -> Option<OnCommit> {
+    parser.take_one(&[
+        ("on commit drop", OnCommit::Drop),
+        ("on commit delete rows", OnCommit::DeleteRows),
+        ("on commit preserve rows", OnCommit::PreserveRows),
+    ])
+}
+
 /// `RANGE (a, lower(b))`, as a call.
 fn partition_key(parser: &mut Parser<'_>) -> Parsed<Expr> {
     let strategy = parser.name()?;
-    let keys = parser.parenthesized(|parser| parser.list(element))?;
-    let argument = |key: sqlparser::ast::IndexColumn| {
-        let expr = node::with_class(key.column.expr, key.operator_class);
-        FunctionArg::Unnamed(FunctionArgExpr::Expr(expr))
-    };
-    let keys = node::plain_list(keys.into_iter().map(argument).collect());
+    let keys = parser.parenthesized_list(element)?;
+    let keys = keys.into_iter().map(|key| node::with_class(key.column.expr, key.operator_class));
+    let keys = node::plain_list(keys.map(plain_argument).collect());
     Ok(Expr::Function(node::call_of(ObjectName::from(vec![strategy]), keys)))
 }

@@ -1,5 +1,7 @@
 //! DECLARE, FETCH and MOVE.
 
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::query;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
@@ -7,7 +9,6 @@ use sqlparser::ast::{
     ValueWithSpan,
 };
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     if parser.take("declare") {
@@ -21,7 +22,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     let direction = direction(parser)?;
 
     // Both words mean the same here, and both may be missing.
-    let _ = parser.take_one(&[("from", ()), ("in", ())]);
+    parser.take_any(&["from", "in"]);
     let name = parser.name()?;
     let position = match position {
         Position::Fetch => FetchPosition::From,
@@ -89,7 +90,7 @@ fn options(parser: &mut Parser<'_>) -> (Option<bool>, Option<bool>, Option<bool>
 
 fn direction(parser: &mut Parser<'_>) -> Parsed<FetchDirection> {
     // One word alone is the cursor, whatever it is called.
-    if matches!(parser.ahead(1), Token::EOF | Token::SemiColon) {
+    if parser.is_end_ahead(1) {
         return Ok(FetchDirection::Next);
     }
 
@@ -114,32 +115,23 @@ fn direction(parser: &mut Parser<'_>) -> Parsed<FetchDirection> {
     }
 
     // A number may be missing: FORWARD alone is the next row.
-    let limit = |parser: &mut Parser<'_>| match is_number(parser) {
-        true => number(parser).map(Some),
-        false => Ok(None),
-    };
     if parser.take("forward") {
-        return Ok(FetchDirection::Forward { limit: limit(parser)? });
+        return Ok(FetchDirection::Forward { limit: optional_number(parser)? });
     }
     if parser.take("backward") {
-        return Ok(FetchDirection::Backward { limit: limit(parser)? });
+        return Ok(FetchDirection::Backward { limit: optional_number(parser)? });
     }
-    Ok(limit(parser)?.map_or(FetchDirection::Next, |limit| FetchDirection::Count { limit }))
+    let count = optional_number(parser)?;
+    Ok(count.map_or(FetchDirection::Next, |limit| FetchDirection::Count { limit }))
 }
 
-fn is_number(parser: &Parser<'_>) -> bool {
-    matches!(parser.ahead(0), Token::Number(..) | Token::Minus | Token::Plus)
+fn optional_number(parser: &mut Parser<'_>) -> Parsed<Option<ValueWithSpan>> {
+    if parser.is_number_next() { number(parser).map(Some) } else { Ok(None) }
 }
 
 /// An integer with its sign.
 fn number(parser: &mut Parser<'_>) -> Parsed<ValueWithSpan> {
-    let is_negative = parser.consume_token(&Token::Minus);
-    if !is_negative {
-        let _ = parser.consume_token(&Token::Plus);
-    }
-    let token = parser.token_at(parser.index()).clone();
-    let Token::Number(digits, _) = token.token else { return parser.unexpected() };
-    parser.advance_token();
-    let sign = if is_negative { "-" } else { "" };
-    Ok(Value::Number(format!("{sign}{digits}"), false).with_span(token.span))
+    let sign = parser.take_sign();
+    let span = parser.next_span();
+    Ok(Value::Number(parser.digits_behind(sign)?, false).with_span(span))
 }

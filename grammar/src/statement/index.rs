@@ -1,11 +1,14 @@
 //! CREATE INDEX and what is done to indexes.
 
 use super::view::options;
+use crate::expr::{indexed, take_direction, take_nulls_first};
+use crate::lookahead::Lookahead;
 use crate::node;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
     CreateIndex, Expr, IndexColumn, IndexType, ObjectName, ObjectType, OrderByExpr, OrderByOptions,
-    OrderBySort, Statement,
+    Statement,
 };
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
@@ -47,9 +50,9 @@ fn create(parser: &mut Parser<'_>, unique: bool) -> Parsed<Statement> {
     parser.need("on")?;
     let is_only = parser.take("only");
     let table_name = parser.qualified_name()?;
-    let using = if parser.take("using") { Some(method(parser)?) } else { None };
+    let using = parser.clause("using", method)?;
 
-    let columns = parser.parenthesized(|parser| parser.list(element))?;
+    let columns = parser.parenthesized_list(element)?;
 
     // These columns are kept in the index, but it is not searched by them.
     let include = match parser.take("include") {
@@ -65,7 +68,7 @@ fn create(parser: &mut Parser<'_>, unique: bool) -> Parsed<Statement> {
         parser.name()?;
     }
 
-    let predicate = if parser.take("where") { Some(parser.parse_expr()?) } else { None };
+    let predicate = parser.clause("where", Parser::parse_expr)?;
     Ok(Statement::CreateIndex(CreateIndex {
         name,
         table_name,
@@ -100,18 +103,14 @@ fn method(parser: &mut Parser<'_>) -> Parsed<IndexType> {
 
 /// A column, a call, or an expression in parentheses, with collation, operator class and order.
 pub(super) fn element(parser: &mut Parser<'_>) -> Parsed<IndexColumn> {
-    // The index is about the expression. The parentheses only tell where it ends.
-    let mut expr = match parser.parse_prefix()? {
-        Expr::Nested(inner) => *inner,
-        other => other,
-    };
+    let mut expr = indexed(parser)?;
     if parser.take("collate") {
         expr = Expr::Collate { expr: Box::new(expr), collation: parser.qualified_name()? };
     }
 
     // A word behind the expression is an operator class, unless it begins the order.
     let order = ["asc", "desc", "nulls"];
-    let is_order = order.iter().any(|word| parser.is_ahead(0, word));
+    let is_order = parser.is_any_ahead(0, &order);
     let mut operator_class: Option<ObjectName> = None;
     if matches!(parser.ahead(0), Token::Word(_)) && !is_order {
         operator_class = Some(parser.qualified_name()?);
@@ -121,12 +120,8 @@ pub(super) fn element(parser: &mut Parser<'_>) -> Parsed<IndexColumn> {
         }
     }
 
-    let sort =
-        parser.take_one(&[("asc", true), ("desc", false)]).map(|ascending| match ascending {
-            true => OrderBySort::Asc,
-            false => OrderBySort::Desc,
-        });
-    let nulls_first = parser.take_one(&[("nulls first", true), ("nulls last", false)]);
+    let sort = take_direction(parser);
+    let nulls_first = take_nulls_first(parser);
     let options = OrderByOptions { sort, nulls_first };
     Ok(IndexColumn { column: OrderByExpr { expr, options, with_fill: None }, operator_class })
 }

@@ -25,6 +25,8 @@ pub(crate) use operator::qualified as qualified_operator;
 pub(crate) use table_element::column_option;
 pub(crate) use view::options;
 
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use crate::{query, write};
 use sqlparser::ast::Statement;
@@ -69,10 +71,7 @@ fn prepare(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
         return Ok(None);
     }
     let name = parser.name()?;
-    let data_types = match parser.ahead(0) {
-        Token::LParen => parser.parenthesized(|parser| parser.list(Parser::parse_data_type))?,
-        _ => Vec::new(),
-    };
+    let data_types = parser.optional_list(Parser::parse_data_type)?;
     parser.need("as")?;
 
     // Only queries and statements that write have parameters.
@@ -99,8 +98,7 @@ pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 
     // `(SELECT 1) UNION (SELECT 2)` begins with a parenthesis.
     let begins_query = ["select", "with", "values", "table"];
-    if *parser.ahead(0) == Token::LParen || begins_query.iter().any(|word| parser.is_ahead(0, word))
-    {
+    if *parser.ahead(0) == Token::LParen || parser.is_any_ahead(0, &begins_query) {
         return query::read_or_write(parser).map(|query| Some(Statement::Query(query)));
     }
 

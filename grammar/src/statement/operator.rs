@@ -1,6 +1,9 @@
 //! CREATE and DROP OPERATOR.
 
 use crate::expr::operator::operator_name;
+use crate::parts::{folded, idents_of};
+use crate::phrases::Phrases;
+use crate::utility::operator_with_operands;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
     CreateOperator, DropBehavior, DropOperator, DropOperatorSignature, ObjectName, OperatorOption,
@@ -28,7 +31,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
         right_arg: None,
         options: Vec::new(),
     };
-    parser.parenthesized(|parser| parser.list(|parser| attribute(parser, &mut create)))?;
+    parser.parenthesized_list(|parser| attribute(parser, &mut create))?;
     Ok(Some(Statement::CreateOperator(create)))
 }
 
@@ -42,13 +45,8 @@ fn drop(parser: &mut Parser<'_>) -> Parsed<Statement> {
 }
 
 fn signature(parser: &mut Parser<'_>) -> Parsed<DropOperatorSignature> {
-    let name = qualified(parser)?;
-    parser.parenthesized(|parser| {
-        let left_type = if parser.take("none") { None } else { Some(parser.parse_data_type()?) };
-        parser.expect_token(&Token::Comma)?;
-        let right_type = parser.parse_data_type()?;
-        Ok(DropOperatorSignature { name, left_type, right_type })
-    })
+    let (name, left_type, right_type) = operator_with_operands(parser)?;
+    Ok(DropOperatorSignature { name, left_type, right_type })
 }
 
 /// A symbol with its schema in front.
@@ -59,17 +57,13 @@ pub(crate) fn qualified(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
         parser.expect_token(&Token::Period)?;
     }
     let symbol = operator_name(parser)?;
-    parts.extend(symbol.0.iter().filter_map(|part| part.as_ident().cloned()));
+    parts.extend(idents_of(&symbol));
     Ok(ObjectName::from(parts))
 }
 
 /// `name = value` or a name alone. PostgreSQL goes on past names that it does not know.
 fn attribute(parser: &mut Parser<'_>, create: &mut CreateOperator) -> Parsed<()> {
-    let name = parser.label()?;
-    let name = match name.quote_style {
-        Some(_) => name.value,
-        None => name.value.to_lowercase(),
-    };
+    let name = folded(&parser.label()?);
     if !parser.consume_token(&Token::Eq) {
         // These two may stand alone: `(leftarg = a, HASHES)`.
         match name.as_str() {
@@ -99,13 +93,7 @@ fn attribute(parser: &mut Parser<'_>, create: &mut CreateOperator) -> Parsed<()>
 
 /// `HASHES = true`, and `HASHES` alone means the same.
 fn switched(parser: &mut Parser<'_>, name: &str) -> Option<OperatorOption> {
-    let is_on = !parser.take("false");
-    if is_on {
-        let _ = parser.take("true");
-    }
-    let option = match name {
-        "hashes" => OperatorOption::Hashes,
-        _ => OperatorOption::Merges,
-    };
+    let is_on = parser.take_one(&[("false", false), ("true", true)]).unwrap_or(true);
+    let option = if name == "hashes" { OperatorOption::Hashes } else { OperatorOption::Merges };
     is_on.then_some(option)
 }

@@ -1,17 +1,20 @@
 //! SET and RESET of settings.
 
+use crate::lookahead::Lookahead;
+use crate::parts::{name_of_word, value_expr, word_expr};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
-    ContextModifier, Expr, Ident, ObjectName, Reset, ResetStatement, Set,
-    SetSessionAuthorizationParam, SetSessionAuthorizationParamKind, Statement, Value,
+    ContextModifier, Expr, Ident, Reset, ResetStatement, Set, SetSessionAuthorizationParam,
+    SetSessionAuthorizationParamKind, Statement, Value,
 };
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::{Span, Token};
+use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     if parser.take("reset time zone") {
         // TIME ZONE is another way to write the setting `timezone`.
-        let reset = Reset::ConfigurationParameter(ObjectName::from(vec![Ident::new("timezone")]));
+        let reset = Reset::ConfigurationParameter(name_of_word("timezone"));
         return Ok(Some(Statement::Reset(ResetStatement { reset })));
     }
     if !parser.take("set") {
@@ -31,7 +34,7 @@ fn setting(parser: &mut Parser<'_>, scope: Option<ContextModifier>) -> Parsed<Se
     if parser.take("time zone") {
         // LOCAL goes back to the default.
         let value = match parser.take("local") {
-            true => Expr::Identifier(Ident::new("default")),
+            true => word_expr("default"),
             false => time_zone(parser)?,
         };
         return Ok(Set::SetTimeZone { local, value });
@@ -39,7 +42,7 @@ fn setting(parser: &mut Parser<'_>, scope: Option<ContextModifier>) -> Parsed<Se
 
     // `SET NAMES 'UTF8'` sets the encoding of the client.
     if parser.take("names") {
-        if matches!(parser.ahead(0), Token::EOF | Token::SemiColon) || parser.take("default") {
+        if parser.is_end_ahead(0) || parser.take("default") {
             return Ok(Set::SetNamesDefault {});
         }
         return Ok(Set::SetNames { charset_name: word_or_text(parser)?, collation_name: None });
@@ -67,7 +70,7 @@ fn setting(parser: &mut Parser<'_>, scope: Option<ContextModifier>) -> Parsed<Se
 
     // `SET SCHEMA 'a'` sets a search path of one schema.
     if parser.take("schema") {
-        let variable = ObjectName::from(vec![Ident::new("search_path")]);
+        let variable = name_of_word("search_path");
         let values = vec![value(parser)?];
         return Ok(Set::SingleAssignment { scope, hivevar: false, variable, values });
     }
@@ -78,10 +81,7 @@ fn setting(parser: &mut Parser<'_>, scope: Option<ContextModifier>) -> Parsed<Se
 /// `a = 1`, `a TO 1`.
 fn assignment(parser: &mut Parser<'_>, scope: Option<ContextModifier>) -> Parsed<Set> {
     // Settings of extensions have a period in their name: `SET my.color = red`.
-    let mut names = vec![parser.name()?];
-    while parser.consume_token(&Token::Period) {
-        names.push(parser.label()?);
-    }
+    let variable = parser.qualified_name()?;
     if !parser.consume_token(&Token::Eq) {
         parser.need("to")?;
     }
@@ -89,7 +89,7 @@ fn assignment(parser: &mut Parser<'_>, scope: Option<ContextModifier>) -> Parsed
         true => vec![Expr::Identifier(parser.label()?)],
         false => parser.list(value)?,
     };
-    Ok(Set::SingleAssignment { scope, hivevar: false, variable: ObjectName::from(names), values })
+    Ok(Set::SingleAssignment { scope, hivevar: false, variable, values })
 }
 
 /// A word, a string or a number with its sign.
@@ -98,19 +98,10 @@ fn value(parser: &mut Parser<'_>) -> Parsed<Expr> {
         // A word needs no quotes: `SET a TO on`.
         return parser.label().map(Expr::Identifier);
     }
-    let sign = if parser.consume_token(&Token::Minus) {
-        "-"
-    } else {
-        let _ = parser.consume_token(&Token::Plus);
-        ""
-    };
+    let sign = parser.take_sign();
 
     match parser.ahead(0) {
-        Token::Number(digits, _) => {
-            let number = Value::Number(format!("{sign}{digits}"), false);
-            parser.advance_token();
-            Ok(Expr::Value(number.with_span(Span::empty())))
-        }
+        Token::Number(..) => Ok(value_expr(Value::Number(parser.digits_behind(sign)?, false))),
         // Only a number can have a sign.
         Token::SingleQuotedString(_) | Token::EscapedStringLiteral(_) if sign.is_empty() => {
             parser.parse_value().map(Expr::Value)
@@ -128,12 +119,9 @@ fn time_zone(parser: &mut Parser<'_>) -> Parsed<Expr> {
 }
 
 fn word_or_text(parser: &mut Parser<'_>) -> Parsed<Ident> {
-    let token = parser.token_at(parser.index()).clone();
-    match token.token {
-        Token::SingleQuotedString(text) => {
-            parser.advance_token();
-            Ok(Ident::with_quote_and_span('"', token.span, text))
-        }
-        _ => parser.label(),
+    let span = parser.next_span();
+    match parser.take_quoted() {
+        Some(text) => Ok(Ident::with_quote_and_span('"', span, text)),
+        None => parser.label(),
     }
 }

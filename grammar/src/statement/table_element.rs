@@ -3,6 +3,7 @@
 use super::alter_table::identity_options;
 use super::constraint;
 use crate::node;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
     BinaryOperator, ColumnDef, ColumnOption, ColumnOptionDef, CreateTable, DataType, Expr,
@@ -100,7 +101,7 @@ pub(super) fn typed_elements(parser: &mut Parser<'_>, create: &mut CreateTable) 
 
         let mut options = Vec::new();
         loop {
-            let name = if parser.take("constraint") { Some(parser.name()?) } else { None };
+            let name = parser.clause("constraint", Words::name)?;
             match parser.parse_optional_column_option()? {
                 Some(option) => options.push(ColumnOptionDef { name, option }),
                 // CONSTRAINT and a name need an option behind them.

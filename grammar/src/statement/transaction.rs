@@ -1,6 +1,8 @@
 //! BEGIN, START TRANSACTION and SET TRANSACTION with their modes.
 
+use crate::lookahead::Lookahead;
 use crate::node;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
     BeginTransactionKind, Set, Statement, TransactionAccessMode, TransactionIsolationLevel,
@@ -12,7 +14,7 @@ use sqlparser::tokenizer::Token;
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     if parser.take("begin") {
         // `BEGIN`, `BEGIN WORK` and `BEGIN TRANSACTION` mean the same.
-        let _ = parser.take_one(&[("work", ()), ("transaction", ())]);
+        parser.take_any(&["work", "transaction"]);
         return start(parser, true).map(Some);
     }
     if parser.take("start transaction") {
@@ -31,8 +33,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 
     // SESSION CHARACTERISTICS are for later transactions, the others for the current one.
     let is_session = parser.take("set session characteristics as transaction");
-    let is_local = !is_session
-        && parser.take_one(&[("set transaction", ()), ("set local transaction", ())]).is_some();
+    let is_local = !is_session && parser.take_any(&["set transaction", "set local transaction"]);
     if is_session || is_local {
         let modes = modes(parser)?;
         let set = Set::SetTransaction { modes, snapshot: None, session: is_session };
@@ -66,13 +67,12 @@ fn modes(parser: &mut Parser<'_>) -> Parsed<Vec<TransactionMode>> {
     loop {
         if parser.take("isolation level") {
             // PostgreSQL has these four names, but treats READ UNCOMMITTED like READ COMMITTED.
-            let level = parser.take_one(&[
+            let level = parser.need_one(&[
                 ("read uncommitted", TransactionIsolationLevel::ReadUncommitted),
                 ("read committed", TransactionIsolationLevel::ReadCommitted),
                 ("repeatable read", TransactionIsolationLevel::RepeatableRead),
                 ("serializable", TransactionIsolationLevel::Serializable),
-            ]);
-            let Some(level) = level else { return parser.unexpected() };
+            ])?;
             modes.push(TransactionMode::IsolationLevel(level));
         } else if parser.take("read only") {
             modes.push(TransactionMode::AccessMode(TransactionAccessMode::ReadOnly));
@@ -84,7 +84,7 @@ fn modes(parser: &mut Parser<'_>) -> Parsed<Vec<TransactionMode>> {
             return parser.unexpected();
         }
         let _ = parser.consume_token(&Token::Comma);
-        if matches!(parser.ahead(0), Token::EOF | Token::SemiColon) {
+        if parser.is_end_ahead(0) {
             return Ok(modes);
         }
     }

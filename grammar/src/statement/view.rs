@@ -1,14 +1,20 @@
 //! CREATE VIEW and CREATE MATERIALIZED VIEW.
 
+use crate::expr::option_value;
+use crate::lookahead::Lookahead;
+use crate::parts::{
+    ident_or_empty, last_ident, name_of_word, untyped_column, value_expr, word_expr,
+};
+use crate::phrases::Phrases;
 use crate::query;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{
     CreateTableOptions, CreateView, Cte, Expr, Ident, ObjectName, Query, SqlOption, Statement,
-    TableAlias, TableAliasColumnDef, Value, ViewColumnDef, With,
+    TableAlias, Value, ViewColumnDef, With,
 };
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::{Span, Token};
+use sqlparser::tokenizer::Token;
 
 /// Looks for CREATE … VIEW without taking a word. Answers whether the view is materialized.
 fn kind_ahead(parser: &mut Parser<'_>) -> Parsed<Option<bool>> {
@@ -17,23 +23,23 @@ fn kind_ahead(parser: &mut Parser<'_>) -> Parsed<Option<bool>> {
     }
 
     // PostgreSQL reads this, but has no such views.
-    if parser.is_ahead(1, "unlogged") && parser.is_ahead(2, "materialized") {
+    if parser.are_ahead(1, "unlogged materialized") {
         return parser.not_supported("materialized views cannot be unlogged");
     }
 
     let words = ["or", "replace", "temp", "temporary", "local", "global", "recursive"];
-    let is_option = |places: &usize| words.iter().any(|word| parser.is_ahead(*places, word));
+    let is_option = |places: &usize| parser.is_any_ahead(*places, &words);
     let kind = 1 + (1..).take_while(is_option).count();
     if parser.is_ahead(kind, "view") {
         return Ok(Some(false));
     }
-    if !parser.is_ahead(kind, "materialized") || !parser.is_ahead(kind + 1, "view") {
+    if !parser.are_ahead(kind, "materialized view") {
         return Ok(None);
     }
 
     // None of these words may stand in front of MATERIALIZED.
     if kind > 1 {
-        (0..kind).for_each(|_| parser.advance_token());
+        parser.skip(kind);
         return parser.unexpected();
     }
     Ok(Some(true))
@@ -98,8 +104,8 @@ fn columns(parser: &mut Parser<'_>, is_recursive: bool) -> Parsed<Vec<Ident>> {
 
 fn is_temporary(parser: &mut Parser<'_>) -> Parsed<bool> {
     // PostgreSQL ignores these two words.
-    let has_place = parser.take_one(&[("local", ()), ("global", ())]).is_some();
-    let temporary = parser.take_one(&[("temp", ()), ("temporary", ())]).is_some();
+    let has_place = parser.take_any(&["local", "global"]);
+    let temporary = parser.take_any(&["temp", "temporary"]);
     if has_place && !temporary {
         return parser.unexpected();
     }
@@ -132,29 +138,23 @@ fn plain(name: ObjectName, query: Box<Query>) -> CreateView {
 
 /// `(security_barrier, check_option = local)`.
 pub(crate) fn options(parser: &mut Parser<'_>) -> Parsed<Vec<SqlOption>> {
-    parser.parenthesized(|parser| {
-        parser.list(|parser| {
-            // A name may have a period: `toast.autovacuum_enabled`.
-            let mut names = vec![parser.label()?];
-            while parser.consume_token(&Token::Period) {
-                names.push(parser.label()?);
-            }
-            let key = ObjectName::from(names);
-            // An option without a value is switched on.
-            if !parser.consume_token(&Token::Eq) {
-                return Ok(SqlOption::KeyValue { key, value: word("true") });
-            }
-            let value = match parser.ahead(0) {
-                Token::Word(_) => Expr::Identifier(parser.label()?),
-                _ => parser.parse_expr()?,
-            };
-            Ok(SqlOption::KeyValue { key, value })
-        })
-    })
+    parser.parenthesized_list(option)
 }
 
-fn word(word: &str) -> Expr {
-    Expr::Identifier(Ident::new(word))
+fn option(parser: &mut Parser<'_>) -> Parsed<SqlOption> {
+    // A name may have a period: `toast.autovacuum_enabled`.
+    let first = parser.label()?;
+    let key = parser.rest_of_name(first)?;
+
+    // An option without a value is switched on.
+    let has_value = parser.consume_token(&Token::Eq);
+    let value = if has_value { option_value(parser)? } else { word_expr("true") };
+    Ok(SqlOption::KeyValue { key, value })
+}
+
+/// An option that stands for a clause without a place in the tree.
+fn clause_option(name: &str, value: Expr) -> SqlOption {
+    SqlOption::KeyValue { key: name_of_word(name), value }
 }
 
 /// `WITH [CASCADED | LOCAL] CHECK OPTION` is the option `check_option`.
@@ -165,35 +165,25 @@ fn check_option(parser: &mut Parser<'_>) -> Parsed<Vec<SqlOption>> {
         ("with cascaded check option", "cascaded"),
         ("with local check option", "local"),
     ]);
-    let option = |level| {
-        let key = ObjectName::from(vec![Ident::new("check_option")]);
-        SqlOption::KeyValue { key, value: word(level) }
-    };
+    let option = |level| clause_option("check_option", word_expr(level));
     Ok(level.map(option).into_iter().collect())
 }
 
 /// `WITH NO DATA` is kept as the option `with_data`.
 fn with_data(parser: &mut Parser<'_>) -> Vec<SqlOption> {
-    let has_data = parser.take_one(&[("with data", true), ("with no data", false)]);
-    let option = |has_data| {
-        let value = Value::Boolean(has_data).with_span(Span::empty());
-        let key = ObjectName::from(vec![Ident::new("with_data")]);
-        SqlOption::KeyValue { key, value: Expr::Value(value) }
-    };
-    has_data.map(option).into_iter().collect()
+    let option = |has_data| clause_option("with_data", value_expr(Value::Boolean(has_data)));
+    parser.take_with_data().map(option).into_iter().collect()
 }
 
 /// `CREATE RECURSIVE VIEW v (a) AS query` is
 /// `CREATE VIEW v AS WITH RECURSIVE v (a) AS (query) SELECT a FROM v`.
 fn recursive(name: &ObjectName, columns: &[Ident], query: Box<Query>) -> Box<Query> {
     // The query names the view without its schema.
-    let own = name.0.last().and_then(|part| part.as_ident()).cloned();
-    let own = own.unwrap_or_else(|| Ident::new(""));
-    let column = |name: &Ident| TableAliasColumnDef { name: name.clone(), data_type: None };
+    let own = ident_or_empty(last_ident(name));
     let alias = TableAlias {
         explicit: false,
         name: own.clone(),
-        columns: columns.iter().map(column).collect(),
+        columns: columns.iter().cloned().map(untyped_column).collect(),
         at: None,
     };
     let cte = Cte {

@@ -2,9 +2,9 @@
 //! it the object is missing.
 
 use super::Utility;
+use crate::lookahead::Lookahead;
 use crate::words::{Parsed, Words};
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 /// Kinds of objects in DROP, longer names first.
 const KINDS: &[&str] = &[
@@ -27,17 +27,15 @@ const KINDS: &[&str] = &[
 ];
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    let stands =
-        |kind: &&&str| kind.split(' ').zip(1..).all(|(word, places)| parser.is_ahead(places, word));
     if !parser.is_ahead(0, "drop") {
         return Ok(None);
     }
 
-    let Some(kind) = KINDS.iter().find(stands) else { return Ok(None) };
+    let Some(kind) = KINDS.iter().find(|kind| parser.are_ahead(1, kind)) else { return Ok(None) };
     parser.advance_token();
     parser.need(kind)?;
     let if_exists = parser.take("if exists");
-    if matches!(parser.ahead(0), Token::EOF | Token::SemiColon) {
+    if parser.is_end_ahead(0) {
         return parser.unexpected();
     }
 
@@ -48,7 +46,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 fn object_name(parser: &mut Parser<'_>) -> String {
     // What names the object differs from kind to kind: it is shown as it was written.
     let mut name = String::new();
-    while !matches!(parser.ahead(0), Token::EOF | Token::SemiColon) {
+    while !parser.is_end_ahead(0) {
         let token = parser.ahead(0).to_string();
 
         // There are no blanks around these signs: `a.b`, `f(int, text)`.

@@ -2,6 +2,7 @@
 
 use super::Utility;
 use super::function::{Parameter, parameter};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{DataType, Ident, ObjectName};
 use sqlparser::parser::Parser;
@@ -56,7 +57,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         parser.expect_token(&Token::RParen)?;
     }
 
-    let options = parser.parenthesized(|parser| parser.list(option))?;
+    let options = parser.parenthesized_list(option)?;
     let create = CreateAggregate { or_replace, name, arguments, ordered, options };
     Ok(Some(Utility::CreateAggregate(Box::new(create))))
 }

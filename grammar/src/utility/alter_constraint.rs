@@ -2,25 +2,18 @@
 
 use super::Utility;
 use super::checked::Checked;
+use super::pieces::{altered_object, alters_table_with};
 use crate::words::{Parsed, Words};
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     // Only the table's name stands between ALTER TABLE and ALTER CONSTRAINT.
-    let is_name = |places: &usize| matches!(parser.ahead(*places), Token::Word(_) | Token::Period);
-    let changes = |places: usize| {
-        parser.is_ahead(places, "alter") && parser.is_ahead(places + 1, "constraint")
-    };
-    let is_alter = parser.is_ahead(0, "alter") && parser.is_ahead(1, "table");
-    if !is_alter || !(3..).take_while(is_name).any(changes) {
+    if !alters_table_with(parser, 3, "alter constraint") {
         return Ok(None);
     }
 
     parser.need("alter table")?;
-    let if_exists = parser.take("if exists");
-    parser.take("only");
-    let table = parser.qualified_name()?;
+    let (if_exists, table) = altered_object(parser)?;
     parser.need("alter constraint")?;
     let constraint = parser.name()?;
 

@@ -1,6 +1,7 @@
 //! CREATE CAST and DROP CAST.
 
 use super::Utility;
+use super::domain::cascade;
 use super::function::{FunctionName, function_name};
 use crate::words::{Parsed, Words};
 use sqlparser::ast::DataType;
@@ -58,11 +59,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     }
     let if_exists = parser.take("if exists");
     let types = cast_types(parser)?;
-    let cascade = parser.take("cascade");
-    if !cascade {
-        // RESTRICT is the default.
-        parser.take("restrict");
-    }
+    let cascade = cascade(parser);
     Ok(Some(Utility::DropCast { types, if_exists, cascade }))
 }
 

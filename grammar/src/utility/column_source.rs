@@ -2,11 +2,12 @@
 //! changes of the table.
 
 use super::{Utility, restart, sequence_option};
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::statement::{alter_table_head, alter_table_operation};
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{AlterTableOperation, Ident, SequenceOptions};
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 /// One change of an ALTER TABLE.
 #[derive(Clone, Debug, PartialEq)]
@@ -45,10 +46,8 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
 /// Whether one of the changes of an ALTER TABLE is about the source of a column.
 fn is_next(parser: &Parser<'_>) -> bool {
-    let is_end = |at: &usize| matches!(parser.ahead(*at), Token::EOF | Token::SemiColon);
-    parser.is_ahead(0, "alter")
-        && parser.is_ahead(1, "table")
-        && (3..).take_while(|at| !is_end(at)).any(|at| alters_source(parser, at))
+    let mut places = (3..).take_while(|at| !parser.is_end_ahead(*at));
+    parser.are_ahead(0, "alter table") && places.any(|at| alters_source(parser, at))
 }
 
 /// Whether `ALTER COLUMN a DROP IDENTITY` or the like stands so many places ahead.
@@ -66,7 +65,7 @@ fn alters_source(parser: &Parser<'_>, at: usize) -> bool {
         "owned",
     ];
 
-    let is = |at: usize, words: &[&str]| words.iter().any(|word| parser.is_ahead(at, word));
+    let is = |at: usize, words: &[&str]| parser.is_any_ahead(at, words);
     // COLUMN may be missing.
     let name = if is(at + 1, &["column"]) { at + 2 } else { at + 1 };
     parser.is_ahead(at, "alter")
@@ -80,9 +79,7 @@ fn change(parser: &mut Parser<'_>) -> Parsed<TableChange> {
     if !alters_source(parser, 0) {
         return alter_table_operation(parser).map(TableChange::Plain);
     }
-    parser.need("alter")?;
-    parser.take("column");
-    let column = parser.name()?;
+    let column = parser.altered_column()?;
 
     let change = if parser.take("drop identity") {
         SourceChange::DropIdentity { if_exists: parser.take("if exists") }
@@ -102,10 +99,7 @@ fn alter_identity(parser: &mut Parser<'_>) -> Parsed<SourceChange> {
         if let Some(value) = restart(parser)? {
             restarts = Some(value);
         } else if parser.take("set generated") {
-            always = parser.take_one(&[("always", true), ("by default", false)]);
-            if always.is_none() {
-                return parser.unexpected();
-            }
+            always = Some(parser.need_one(&[("always", true), ("by default", false)])?);
         } else if parser.take("set") {
             options.push(sequence_option(parser)?);
         } else {

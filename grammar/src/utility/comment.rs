@@ -4,6 +4,7 @@ use super::Utility;
 use super::cast::{CastTypes, cast_types};
 use super::function::{RoutineKind, function_name};
 use super::grant_target::large_object;
+use super::pieces::text_of;
 use crate::statement::qualified_operator;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{DataType, Ident, ObjectName, Value};
@@ -80,7 +81,7 @@ fn commented(parser: &mut Parser<'_>) -> Parsed<Option<Commented>> {
 }
 
 /// `+ (integer, integer)`: the name of an operator with its left and right operand.
-pub(super) fn operator_with_operands(
+pub(crate) fn operator_with_operands(
     parser: &mut Parser<'_>,
 ) -> Parsed<(ObjectName, Option<DataType>, DataType)> {
     let name = qualified_operator(parser)?;
@@ -98,9 +99,7 @@ pub(super) fn operator_with_operands(
 pub(super) fn text(parser: &mut Parser<'_>) -> Parsed<Option<String>> {
     parser.need("is")?;
     match parser.parse_value()?.value {
-        Value::SingleQuotedString(text) | Value::EscapedStringLiteral(text) => Ok(Some(text)),
-        Value::DollarQuotedString(text) => Ok(Some(text.value)),
         Value::Null => Ok(None),
-        _ => parser.unexpected(),
+        constant => text_of(parser, constant).map(Some),
     }
 }

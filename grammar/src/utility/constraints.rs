@@ -1,6 +1,7 @@
 //! SET CONSTRAINTS.
 
 use super::Utility;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::parser::Parser;
 
@@ -9,8 +10,6 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         return Ok(None);
     }
     let names = if parser.take("all") { Vec::new() } else { parser.list(Words::qualified_name)? };
-    match parser.take_one(&[("deferred", true), ("immediate", false)]) {
-        Some(deferred) => Ok(Some(Utility::SetConstraints { names, deferred })),
-        None => parser.unexpected(),
-    }
+    let deferred = parser.need_one(&[("deferred", true), ("immediate", false)])?;
+    Ok(Some(Utility::SetConstraints { names, deferred }))
 }

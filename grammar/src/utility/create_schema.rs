@@ -3,6 +3,8 @@
 
 use super::Utility;
 use super::role::role_name;
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::Statement;
 use sqlparser::parser::Parser;
@@ -19,11 +21,10 @@ pub enum SchemaElement {
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     // More has to follow the name: `sqlparser` reads CREATE SCHEMA with a name alone.
-    let says_more = |places: usize| {
-        ["authorization", "create", "grant"].iter().any(|word| parser.is_ahead(places, word))
-    };
+    let says_more =
+        |places: usize| parser.is_any_ahead(places, &["authorization", "create", "grant"]);
     let is_name = |places: &usize| matches!(parser.ahead(*places), Token::Word(_));
-    let is_schema = parser.is_ahead(0, "create") && parser.is_ahead(1, "schema");
+    let is_schema = parser.are_ahead(0, "create schema");
     if !is_schema || !(2..).take_while(is_name).any(says_more) {
         return Ok(None);
     }
@@ -33,7 +34,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
     // Without a name the schema is called like its owner.
     let name = if parser.is_ahead(0, "authorization") { None } else { Some(parser.name()?) };
-    let owner = if parser.take("authorization") { Some(role_name(parser)?) } else { None };
+    let owner = parser.clause("authorization", role_name)?;
 
     let mut elements = Vec::new();
 

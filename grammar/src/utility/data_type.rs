@@ -3,6 +3,8 @@
 
 use super::domain::cascade;
 use super::{Utility, aggregate};
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{DataType, Ident};
 use sqlparser::parser::Parser;
@@ -19,13 +21,13 @@ pub enum TypeChange {
 }
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    // Behind the name, which may have a schema, stand the options of a base type.
-    let behind = if *parser.ahead(3) == Token::Period { 5 } else { 3 };
-    let is_base = parser.is_ahead(0, "create") && parser.is_ahead(1, "type");
+    // Behind the name stand the options of a base type.
+    let behind = behind_type_name(parser);
+    let is_base = parser.are_ahead(0, "create type");
     if is_base && *parser.ahead(behind) == Token::LParen {
         parser.need("create type")?;
         let name = parser.qualified_name()?;
-        let options = parser.parenthesized(|parser| parser.list(aggregate::option))?;
+        let options = parser.parenthesized_list(aggregate::option)?;
         return Ok(Some(Utility::CreateBaseType { name, options }));
     }
     if !is_next(parser) {
@@ -45,12 +47,17 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 }
 
 fn is_next(parser: &Parser<'_>) -> bool {
-    if !(parser.is_ahead(0, "alter") && parser.is_ahead(1, "type")) {
+    if !parser.are_ahead(0, "alter type") {
         return false;
     }
-    // Behind the name, which may have a schema.
-    let behind = if *parser.ahead(3) == Token::Period { 5 } else { 3 };
+    let behind = behind_type_name(parser);
     parser.is_ahead(behind + 1, "attribute") || parser.is_ahead(behind, "set")
+}
+
+/// The place behind `CREATE TYPE name` or `ALTER TYPE name`.
+fn behind_type_name(parser: &Parser<'_>) -> usize {
+    // The name may have a schema.
+    if *parser.ahead(3) == Token::Period { 5 } else { 3 }
 }
 
 fn change(parser: &mut Parser<'_>) -> Parsed<TypeChange> {
@@ -79,8 +86,6 @@ fn change(parser: &mut Parser<'_>) -> Parsed<TypeChange> {
 
 fn data_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
     let data_type = parser.parse_data_type()?;
-    if parser.take("collate") {
-        parser.qualified_name()?;
-    }
+    parser.skip_collation()?;
     Ok(data_type)
 }

@@ -1,8 +1,9 @@
 //! CREATE, ALTER and DROP DATABASE.
 
 use super::Utility;
+use crate::parts::folded;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::Ident;
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
@@ -26,7 +27,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     // FORCE is the only option there is.
     let force = *parser.ahead(0) == Token::LParen;
     if force {
-        parser.parenthesized(|parser| parser.list(|parser| parser.need("force")))?;
+        parser.parenthesized_list(|parser| parser.need("force"))?;
     }
     Ok(Some(Utility::DropDatabase { name, if_exists, force }))
 }
@@ -57,7 +58,7 @@ fn value(parser: &mut Parser<'_>) -> Parsed<Option<String>> {
     if parser.take("default") {
         return Ok(None);
     }
-    let sign = if parser.consume_token(&Token::Minus) { "-" } else { "" };
+    let sign = parser.take_minus();
     let value = match parser.ahead(0) {
         Token::SingleQuotedString(text) => text.clone(),
         Token::Number(text, _) => format!("{sign}{text}"),
@@ -65,13 +66,6 @@ fn value(parser: &mut Parser<'_>) -> Parsed<Option<String>> {
     };
     parser.advance_token();
     Ok(Some(value))
-}
-
-fn folded(word: &Ident) -> String {
-    match word.quote_style {
-        Some(_) => word.value.clone(),
-        None => word.value.to_lowercase(),
-    }
 }
 
 fn alter(parser: &mut Parser<'_>) -> Parsed<Utility> {

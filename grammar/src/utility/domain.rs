@@ -1,6 +1,7 @@
 //! CREATE, ALTER and DROP DOMAIN.
 
 use super::{Checked, Utility};
+use crate::phrases::Phrases;
 use crate::statement::marks;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{DataType, Expr, Ident, ObjectName};
@@ -73,9 +74,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         let name = parser.qualified_name()?;
         parser.take("as");
         let base = parser.parse_data_type()?;
-        if parser.take("collate") {
-            parser.qualified_name()?;
-        }
+        parser.skip_collation()?;
 
         let mut parts = Vec::new();
 
@@ -96,8 +95,9 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     Ok(Some(Utility::Domain(command)))
 }
 
-/// CASCADE or RESTRICT, which is the default.
+/// CASCADE is true, RESTRICT is false.
 pub(super) fn cascade(parser: &mut Parser<'_>) -> bool {
+    // RESTRICT is the default.
     parser.take_one(&[("cascade", true), ("restrict", false)]).unwrap_or(false)
 }
 
@@ -121,7 +121,7 @@ fn of_tables(parser: &mut Parser<'_>) -> Option<&'static str> {
 }
 
 fn part(parser: &mut Parser<'_>) -> Parsed<Option<DomainPart>> {
-    let name = if parser.take("constraint") { Some(parser.name()?) } else { None };
+    let name = parser.clause("constraint", Words::name)?;
     if parser.take("not null") {
         return Ok(Some(DomainPart::NotNull));
     }
@@ -197,7 +197,7 @@ fn change(parser: &mut Parser<'_>) -> Parsed<DomainChange> {
 
 fn addition(parser: &mut Parser<'_>) -> Parsed<DomainChange> {
     // The name may be missing: `ADD CHECK (VALUE > 0)`.
-    let name = if parser.take("constraint") { Some(parser.name()?) } else { None };
+    let name = parser.clause("constraint", Words::name)?;
     if let Some(what) = of_tables(parser) {
         return Ok(DomainChange::AddOfTables(what));
     }

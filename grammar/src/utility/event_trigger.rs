@@ -1,8 +1,11 @@
 //! CREATE, ALTER and DROP EVENT TRIGGER.
 
 use super::Utility;
+use super::domain::cascade;
 use super::firing::Firing;
+use super::pieces::executed_function;
 use super::role::{RoleName, role_name};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Ident, ObjectName, Value};
 use sqlparser::parser::Parser;
@@ -61,11 +64,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     } else if parser.take("drop event trigger") {
         let if_exists = parser.take("if exists");
         let names = parser.list(Words::name)?;
-        let cascade = parser.take("cascade");
-        if !cascade {
-            // RESTRICT is the default.
-            parser.take("restrict");
-        }
+        let cascade = cascade(parser);
         EventTriggerCommand::Drop { names, if_exists, cascade }
     } else if parser.take("comment on event trigger") {
         let name = parser.name()?;
@@ -85,29 +84,25 @@ fn create(parser: &mut Parser<'_>) -> Parsed<EventTriggerCommand> {
     // `WHEN TAG IN ('CREATE TABLE', 'DROP TABLE')`
     let mut filters = Vec::new();
     if parser.take("when") {
-        loop {
-            let variable = parser.name()?;
-            parser.need("in")?;
-            let values = parser.parenthesized(|parser| parser.list(tag))?;
-            filters.push((variable, values));
-            if !parser.take("and") {
-                break;
-            }
+        filters.push(filter(parser)?);
+        while parser.take("and") {
+            filters.push(filter(parser)?);
         }
     }
 
-    parser.need("execute")?;
-
-    // PROCEDURE is the older word.
-    if !parser.take("function") {
-        parser.need("procedure")?;
-    }
-    let function = parser.qualified_name()?;
+    let function = executed_function(parser)?;
 
     // The function of an event trigger takes no arguments.
     parser.expect_token(&Token::LParen)?;
     parser.expect_token(&Token::RParen)?;
     Ok(EventTriggerCommand::Create { name, event, filters, function })
+}
+
+/// A variable with the values that it may have.
+fn filter(parser: &mut Parser<'_>) -> Parsed<(Ident, Vec<String>)> {
+    let variable = parser.name()?;
+    parser.need("in")?;
+    Ok((variable, parser.parenthesized_list(tag)?))
 }
 
 fn tag(parser: &mut Parser<'_>) -> Parsed<String> {
@@ -127,14 +122,11 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<EventTriggerCommand> {
     }
 
     // REPLICA and ALWAYS are for sessions that apply the changes of another server.
-    let firing = parser.take_one(&[
+    let firing = parser.need_one(&[
         ("enable replica", Firing::Replica),
         ("enable always", Firing::Always),
         ("enable", Firing::Enable),
         ("disable", Firing::Disable),
-    ]);
-    match firing {
-        Some(firing) => Ok(EventTriggerCommand::Fire { name, firing }),
-        None => parser.unexpected(),
-    }
+    ])?;
+    Ok(EventTriggerCommand::Fire { name, firing })
 }

@@ -1,10 +1,10 @@
 //! ALTER EXTENSION.
 
 use super::Utility;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::Ident;
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 /// What ALTER EXTENSION changes.
 #[derive(Clone, Debug, PartialEq)]
@@ -34,10 +34,8 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
 /// `'1.1'`, or a word.
 fn release(parser: &mut Parser<'_>) -> Parsed<String> {
-    let Token::SingleQuotedString(text) = parser.ahead(0) else {
-        return parser.name().map(|word| word.value);
-    };
-    let text = text.clone();
-    parser.advance_token();
-    Ok(text)
+    match parser.take_quoted() {
+        Some(text) => Ok(text),
+        None => parser.name().map(|word| word.value),
+    }
 }

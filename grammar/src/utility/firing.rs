@@ -1,6 +1,9 @@
 //! `ALTER TABLE … ENABLE TRIGGER` and `DISABLE TRIGGER`.
 
 use super::Utility;
+use super::pieces::altered_object;
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::Ident;
 use sqlparser::parser::Parser;
@@ -25,13 +28,14 @@ pub enum Firing {
 
 /// `ALTER TABLE t {ENABLE [REPLICA | ALWAYS] | DISABLE} TRIGGER {name | ALL | USER}`
 pub(super) fn firing(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    if !parser.is_ahead(0, "alter") || !parser.is_ahead(1, "table") {
+    if !parser.are_ahead(0, "alter table") {
         return Ok(None);
     }
     // In front of the verb there are IF EXISTS, ONLY and the name of the table.
-    let is_end = |places: &usize| matches!(parser.ahead(*places), Token::EOF | Token::SemiColon);
     let verb = |at: &usize| parser.is_ahead(*at, "enable") || parser.is_ahead(*at, "disable");
-    let Some(at) = (2..9).take_while(|at| !is_end(at)).find(verb) else { return Ok(None) };
+    let Some(at) = (2..9).take_while(|at| !parser.is_end_ahead(*at)).find(verb) else {
+        return Ok(None);
+    };
     let extra =
         usize::from(parser.is_ahead(at + 1, "replica") || parser.is_ahead(at + 1, "always"));
     if !parser.is_ahead(at + 1 + extra, "trigger") {
@@ -44,9 +48,7 @@ pub(super) fn firing(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
 fn only_firing(parser: &mut Parser<'_>) -> Parsed<Utility> {
     parser.need("alter table")?;
-    let if_exists = parser.take("if exists");
-    parser.take("only");
-    let table = parser.qualified_name()?;
+    let (if_exists, table) = altered_object(parser)?;
 
     // `t *` means the same as `t`.
     let _ = parser.consume_token(&Token::Mul);
@@ -54,14 +56,12 @@ fn only_firing(parser: &mut Parser<'_>) -> Parsed<Utility> {
     let mut changes = Vec::new();
     loop {
         // REPLICA and ALWAYS are for sessions that apply the changes of another server.
-        let Some(firing) = parser.take_one(&[
+        let firing = parser.need_one(&[
             ("enable trigger", Firing::Enable),
             ("disable trigger", Firing::Disable),
             ("enable replica trigger", Firing::Replica),
             ("enable always trigger", Firing::Always),
-        ]) else {
-            return parser.unexpected();
-        };
+        ])?;
 
         // ALL has the triggers of foreign keys too, USER has not.
         let choice = if parser.take("all") {

@@ -5,6 +5,7 @@ use super::domain::cascade;
 use super::function::RoutineKind;
 use super::grant_target::{MANY, rest, target};
 use super::role::{RoleCommand, RoleName, role_name};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::Ident;
 use sqlparser::parser::Parser;
@@ -55,13 +56,13 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         }
     }
 
-    let Some(is_grant) = parser.take_one(&verbs) else { return parser.unexpected() };
+    let is_grant = parser.need_one(&verbs)?;
 
     // GRANT has this option behind the roles: WITH GRANT OPTION.
     let grant_option = !is_grant && parser.take("grant option for");
     let privileges = privileges(parser)?;
     parser.need("on")?;
-    let Some(kind) = parser.take_one(MANY) else { return parser.unexpected() };
+    let kind = parser.need_one(MANY)?;
     let on = GrantTarget::Future { kind, owners, schemas };
     rest(parser, is_grant, grant_option, privileges, on).map(|grant| Some(Utility::Grant(grant)))
 }
@@ -122,33 +123,26 @@ fn privileges(parser: &mut Parser<'_>) -> Parsed<Privileges> {
     if is_all {
         parser.need("all")?;
         parser.take("privileges");
-        return columns(parser).map(Privileges::All);
+        return parser.optional_list(Words::name).map(Privileges::All);
     }
 
-    // A privilege may be for some columns only: `SELECT (a, b)`.
-    let named = parser.list(|parser| {
-        // This is the only privilege of two words.
-        let name = match parser.take("alter system") {
-            true => Ident::new("alter system"),
-            false => parser.label()?,
-        };
-        Ok((name, columns(parser)?))
-    })?;
-    Ok(Privileges::Some(named))
+    parser.list(privilege).map(Privileges::Some)
 }
 
-fn columns(parser: &mut Parser<'_>) -> Parsed<Vec<Ident>> {
-    match parser.ahead(0) {
-        Token::LParen => parser.name_list(),
-        _ => Ok(Vec::new()),
-    }
+/// The name of a privilege, and its columns.
+fn privilege(parser: &mut Parser<'_>) -> Parsed<(Ident, Vec<Ident>)> {
+    // This is the only privilege of two words.
+    let name = match parser.take("alter system") {
+        true => Ident::new("alter system"),
+        false => parser.label()?,
+    };
+
+    // A privilege may be for some columns only: `SELECT (a, b)`.
+    Ok((name, parser.optional_list(Words::name)?))
 }
 
 pub(super) fn granted_by(parser: &mut Parser<'_>) -> Parsed<Option<RoleName>> {
-    match parser.take("granted by") {
-        true => role_name(parser).map(Some),
-        false => Ok(None),
-    }
+    parser.clause("granted by", role_name)
 }
 
 impl Grant {

@@ -4,6 +4,7 @@ use super::domain::cascade;
 use super::function::{FunctionName, function_name};
 use super::grant::{Grant, Privileges, granted_by};
 use super::role::{RoleName, role_name};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Ident, ObjectName};
 use sqlparser::parser::Parser;
@@ -79,7 +80,7 @@ pub(super) fn target(parser: &mut Parser<'_>) -> Parsed<GrantTarget> {
     // `GRANT SELECT ON ALL TABLES IN SCHEMA s`
     if parser.is_ahead(0, "all") && parser.is_ahead(2, "in") {
         parser.need("all")?;
-        let Some(kind) = parser.take_one(MANY) else { return parser.unexpected() };
+        let kind = parser.need_one(MANY)?;
         parser.need("in schema")?;
         return Ok(GrantTarget::AllIn(kind, parser.list(Words::name)?));
     }

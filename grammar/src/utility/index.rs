@@ -1,11 +1,12 @@
 //! ALTER INDEX.
 
 use super::Utility;
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::statement::options;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Ident, SqlOption};
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 /// What ALTER INDEX does.
 #[derive(Clone, Debug, PartialEq)]
@@ -26,7 +27,7 @@ pub enum IndexChange {
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     // ALTER INDEX ALL IN TABLESPACE is another statement.
-    let is_all = parser.is_ahead(2, "all") && parser.is_ahead(3, "in");
+    let is_all = parser.are_ahead(2, "all in");
     if is_all || !parser.take("alter index") {
         return Ok(None);
     }
@@ -57,7 +58,7 @@ fn setting(parser: &mut Parser<'_>) -> Parsed<IndexChange> {
         // Expressions have no name, so the columns of an index are given by number.
         let column = parser.parse_literal_uint()?;
         parser.need("set statistics")?;
-        let sign = if parser.consume_token(&Token::Minus) { -1 } else { 1 };
+        let sign = parser.take_sign_factor();
         let target = i64::try_from(parser.parse_literal_uint()?).unwrap_or(i64::MAX);
         let column = i64::try_from(column).unwrap_or(i64::MAX);
         return Ok(IndexChange::Statistics { column, target: sign * target });

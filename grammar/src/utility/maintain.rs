@@ -1,6 +1,8 @@
 //! VACUUM and ANALYZE.
 
 use super::Utility;
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Ident, ObjectName};
 use sqlparser::parser::Parser;
@@ -14,7 +16,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let mut skips_locked = false;
     if *parser.ahead(0) == Token::LParen {
         let mut options = Options::default();
-        parser.parenthesized(|parser| parser.list(|p| option(p, vacuum, &mut options)))?;
+        parser.parenthesized_list(|p| option(p, vacuum, &mut options))?;
         if let Some(refused) = options.refused() {
             return parser.not_supported(refused);
         }
@@ -92,9 +94,7 @@ fn option(parser: &mut Parser<'_>, is_vacuum: bool, options: &mut Options) -> Pa
     }
 
     // The value of the option, if it has one, was only looked at so far.
-    if !matches!(parser.ahead(0), Token::Comma | Token::RParen) {
-        parser.advance_token();
-    }
+    parser.skip_option_value();
     Ok(())
 }
 
@@ -102,7 +102,7 @@ fn option(parser: &mut Parser<'_>, is_vacuum: bool, options: &mut Options) -> Pa
 fn is_parallel(parser: &Parser<'_>, at: usize, number: Option<u32>) -> Parsed<bool> {
     match number {
         Some(workers @ 0..=1024) => Ok(workers > 0),
-        None if matches!(parser.ahead(0), Token::Comma | Token::RParen) => {
+        None if parser.is_end_of_item() => {
             let message = "parallel option requires a value between 0 and 1024";
             parser.refuse(at, message)
         }
@@ -132,7 +132,5 @@ fn is_known(name: &str, is_vacuum: bool) -> bool {
 /// A table, and its columns if there is a list of them.
 fn table(parser: &mut Parser<'_>) -> Parsed<(ObjectName, Vec<Ident>)> {
     let name = parser.qualified_name()?;
-    let has_columns = *parser.ahead(0) == Token::LParen;
-    let columns = if has_columns { parser.name_list()? } else { Vec::new() };
-    Ok((name, columns))
+    Ok((name, parser.optional_list(Words::name)?))
 }

@@ -1,6 +1,9 @@
 //! Statements that ask for something the server does by itself, or has no use for.
 
 use super::Utility;
+use crate::lookahead::Lookahead;
+use crate::parts::last_ident;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
@@ -15,11 +18,11 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
     // VERBOSE as a word or in parentheses; more is said there only of newer versions.
     if *parser.ahead(0) == Token::LParen {
-        parser.parenthesized(|parser| parser.list(|parser| parser.label()))?;
+        parser.parenthesized_list(|parser| parser.label())?;
     } else {
         parser.take("verbose");
     }
-    if matches!(parser.ahead(0), Token::EOF | Token::SemiColon) {
+    if parser.is_end_ahead(0) {
         return Ok(Some(Utility::Cluster { table: None, index: None }));
     }
 
@@ -28,7 +31,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         Some(true) => (first, Some(parser.name()?)),
         // The old form has the index in front.
         Some(false) => {
-            let index = first.0.last().and_then(|part| part.as_ident()).cloned();
+            let index = last_ident(&first).cloned();
             (parser.qualified_name()?, index)
         }
         None => (first, None),

@@ -2,7 +2,9 @@
 
 use super::Utility;
 use super::domain::cascade;
+use super::pieces::condition_behind;
 use super::role::{RoleName, role_name};
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Expr, Ident, ObjectName};
 use sqlparser::parser::Parser;
@@ -67,8 +69,8 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         let (name, table) = parser.name_on_table()?;
 
         // `AS RESTRICTIVE`: rows have to pass this policy besides the others.
-        let kind = if parser.take("as") { Some(parser.label()?) } else { None };
-        let command = if parser.take("for") { Some(parser.label()?) } else { None };
+        let kind = parser.clause("as", Words::label)?;
+        let command = parser.clause("for", Words::label)?;
         PolicyCommand::Create { name, table, kind, command, parts: parts(parser)? }
     } else if parser.take("alter policy") {
         let (name, table) = parser.name_on_table()?;
@@ -91,11 +93,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 }
 
 fn parts(parser: &mut Parser<'_>) -> Parsed<PolicyParts> {
-    let roles = if parser.take("to") { Some(parser.list(role_name)?) } else { None };
-    let condition = |parser: &mut Parser<'_>, words: &str| match parser.take(words) {
-        true => parser.parenthesized(|parser| parser.parse_expr()).map(Some),
-        false => Ok(None),
-    };
-    let using = condition(parser, "using")?;
-    Ok(PolicyParts { roles, using, check: condition(parser, "with check")? })
+    let roles = parser.clause("to", |parser| parser.list(role_name))?;
+    let using = condition_behind(parser, "using")?;
+    Ok(PolicyParts { roles, using, check: condition_behind(parser, "with check")? })
 }

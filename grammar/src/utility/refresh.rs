@@ -1,6 +1,7 @@
 //! REFRESH MATERIALIZED VIEW.
 
 use super::Utility;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::parser::Parser;
 
@@ -10,6 +11,6 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     }
     let is_concurrent = parser.take("concurrently");
     let name = parser.qualified_name()?;
-    let with_data = parser.take_one(&[("with data", true), ("with no data", false)]);
+    let with_data = parser.take_with_data();
     Ok(Some(Utility::Refresh { name, is_concurrent, with_data: with_data.unwrap_or(true) }))
 }

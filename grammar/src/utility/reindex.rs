@@ -1,6 +1,7 @@
 //! REINDEX.
 
 use super::Utility;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Ident, ObjectName};
 use sqlparser::parser::Parser;
@@ -59,7 +60,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     }
     let (mut is_concurrent, mut unknown) = (false, None);
     if *parser.ahead(0) == Token::LParen {
-        for (name, is_on) in parser.parenthesized(|parser| parser.list(option))? {
+        for (name, is_on) in parser.parenthesized_list(option)? {
             match name.value.to_ascii_lowercase().as_str() {
                 "concurrently" => is_concurrent = is_on,
                 // These options have no effect here.
@@ -70,14 +71,13 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         }
     }
 
-    let of = parser.take_one(&[
+    let of = parser.need_one(&[
         ("index", ReindexOf::Index),
         ("table", ReindexOf::Table),
         ("schema", ReindexOf::Schema),
         ("database", ReindexOf::Database),
         ("system", ReindexOf::System),
-    ]);
-    let Some(of) = of else { return parser.unexpected() };
+    ])?;
 
     // `REINDEX TABLE CONCURRENTLY t` needs no parentheses.
     is_concurrent |= parser.take("concurrently");
@@ -94,8 +94,6 @@ fn option(parser: &mut Parser<'_>) -> Parsed<(Ident, bool)> {
     });
 
     // The value was only looked at so far.
-    if !matches!(parser.ahead(0), Token::Comma | Token::RParen) {
-        parser.advance_token();
-    }
+    parser.skip_option_value();
     Ok((name, !is_off))
 }

@@ -2,6 +2,8 @@
 
 use super::Utility;
 use super::domain::cascade;
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Expr, Ident, ObjectName, Statement};
 use sqlparser::parser::Parser;
@@ -92,10 +94,10 @@ fn create(parser: &mut Parser<'_>, or_replace: bool) -> Parsed<RuleCommand> {
         ("update", Event::Update),
         ("delete", Event::Delete),
     ];
-    let Some(event) = parser.take_one(&events) else { return parser.unexpected() };
+    let event = parser.need_one(&events)?;
     parser.need("to")?;
     let table = parser.qualified_name()?;
-    let condition = if parser.take("where") { Some(parser.parse_expr()?) } else { None };
+    let condition = parser.clause("where", Parser::parse_expr)?;
     parser.need("do")?;
 
     // INSTEAD replaces the command, ALSO adds to it.
@@ -143,12 +145,12 @@ fn several(parser: &mut Parser<'_>) -> Parsed<Vec<RuleAction>> {
 fn action(parser: &mut Parser<'_>) -> Parsed<RuleAction> {
     let verbs = ["select", "insert", "update", "delete", "values", "with", "notify", "table"];
     let is_query = *parser.ahead(0) == Token::LParen;
-    if !is_query && !verbs.iter().any(|verb| parser.is_ahead(0, verb)) {
+    if !is_query && !parser.is_any_ahead(0, &verbs) {
         return parser.unexpected();
     }
 
     // The catalog keeps the text of the action, so its ends are needed.
-    let from = parser.token_at(parser.index()).span.start;
+    let from = parser.next_span().start;
     let statement = parser.parse_statement()?;
     let to = parser.token_at(parser.index().saturating_sub(1)).span.end;
     Ok(RuleAction { statement, from, to })

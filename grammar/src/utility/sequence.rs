@@ -1,10 +1,13 @@
 //! ALTER SEQUENCE.
 
 use super::Utility;
+use crate::lookahead::Lookahead;
+use crate::parts::value_expr;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Expr, SequenceOptions, Value};
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::{Span, Token};
+use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if !parser.take("alter sequence") {
@@ -22,12 +25,12 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         return Ok(Some(Utility::SetSchema { tag, name, if_exists, schema }));
     }
     // All sequences are kept alike.
-    if parser.take_one(&[("set logged", ()), ("set unlogged", ())]).is_some() {
+    if parser.take_any(&["set logged", "set unlogged"]) {
         return Ok(Some(Utility::Nothing("ALTER SEQUENCE")));
     }
 
     let (mut options, mut restart) = (Vec::new(), None);
-    while !matches!(parser.ahead(0), Token::EOF | Token::SemiColon) {
+    while !parser.is_end_ahead(0) {
         // CREATE SEQUENCE has no RESTART, so it is no option like the others.
         match self::restart(parser)? {
             Some(value) => restart = Some(value),
@@ -39,14 +42,10 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
 /// `RESTART WITH 5` if it is next; the value is not always there.
 pub(crate) fn restart(parser: &mut Parser<'_>) -> Parsed<Option<Option<i64>>> {
-    if !parser.take("restart") {
-        return Ok(None);
-    }
-    parser.take("with");
-    match parser.ahead(0) {
-        Token::Number(..) | Token::Minus | Token::Plus => integer(parser).map(|at| Some(Some(at))),
-        _ => Ok(Some(None)),
-    }
+    parser.clause("restart", |parser| {
+        parser.take("with");
+        if parser.is_number_next() { integer(parser).map(Some) } else { Ok(None) }
+    })
 }
 
 /// An option that CREATE SEQUENCE has, too.
@@ -95,16 +94,12 @@ pub(crate) fn option(parser: &mut Parser<'_>) -> Parsed<SequenceOptions> {
 
 fn number(parser: &mut Parser<'_>) -> Parsed<Expr> {
     let text = integer(parser)?.to_string();
-    Ok(Expr::Value(Value::Number(text, false).with_span(Span::empty())))
+    Ok(value_expr(Value::Number(text, false)))
 }
 
 fn integer(parser: &mut Parser<'_>) -> Parsed<i64> {
-    let is_negative = parser.consume_token(&Token::Minus);
-    if !is_negative {
-        let _ = parser.consume_token(&Token::Plus);
-    }
+    let sign = parser.take_sign();
     let Token::Number(digits, _) = parser.ahead(0) else { return parser.unexpected() };
-    let sign = if is_negative { "-" } else { "" };
     let Ok(number) = format!("{sign}{digits}").parse() else { return parser.unexpected() };
     parser.advance_token();
     Ok(number)

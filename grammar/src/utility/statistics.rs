@@ -2,6 +2,8 @@
 
 use super::Utility;
 use super::role::{RoleName, role_name};
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Expr, Ident, ObjectName};
 use sqlparser::parser::Parser;
@@ -44,7 +46,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let if_exists = parser.take("if exists");
     let names = parser.list(Words::qualified_name)?;
     // Nothing can depend on them.
-    let _ = parser.take_one(&[("cascade", ()), ("restrict", ())]);
+    parser.take_any(&["cascade", "restrict"]);
     Ok(Some(Utility::DropStatistics { names, if_exists }))
 }
 
@@ -53,10 +55,7 @@ fn create(parser: &mut Parser<'_>) -> Parsed<CreateStatistics> {
     let name = parser.qualified_name()?;
 
     // Without a list PostgreSQL makes all kinds: `(ndistinct, dependencies, mcv)`.
-    let kinds = match parser.ahead(0) {
-        Token::LParen => parser.name_list()?,
-        _ => Vec::new(),
-    };
+    let kinds = parser.optional_list(Words::name)?;
 
     parser.need("on")?;
     let elements = parser.list(element)?;
@@ -79,7 +78,7 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<Utility> {
         parser.need("set statistics")?;
 
         // The target -1 goes back to the default.
-        let sign = if parser.consume_token(&Token::Minus) { -1 } else { 1 };
+        let sign = parser.take_sign_factor();
         StatisticsChange::Target(sign * parser.parse_literal_uint()? as i64)
     };
     Ok(Utility::AlterStatistics { name, if_exists, change })
@@ -102,14 +101,11 @@ fn element(parser: &mut Parser<'_>) -> Parsed<Expr> {
 
 /// The name of a relation. What else FROM may have is skipped: it is refused later.
 fn relation(parser: &mut Parser<'_>) -> Parsed<Option<ObjectName>> {
-    let is_end = |parser: &Parser<'_>| matches!(parser.ahead(0), Token::EOF | Token::SemiColon);
     let is_name = *parser.ahead(0) != Token::LParen;
     let name = if is_name { Some(parser.qualified_name()?) } else { None };
-    if name.is_some() && is_end(parser) {
+    if name.is_some() && parser.is_end_ahead(0) {
         return Ok(name);
     }
-    while !is_end(parser) {
-        parser.advance_token();
-    }
+    parser.skip_to_end();
     Ok(None)
 }

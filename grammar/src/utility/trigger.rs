@@ -2,7 +2,10 @@
 
 use super::Utility;
 use super::comment::text;
+use super::domain::cascade;
 use super::firing::firing;
+use super::pieces::{condition_behind, executed_function};
+use crate::phrases::Phrases;
 use crate::statement::marks;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Expr, Ident, ObjectName};
@@ -66,7 +69,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let at = 1 + replaces + usize::from(is_constraint);
     if parser.is_ahead(0, "create") && parser.is_ahead(at, "trigger") {
         let or_replace = replaces > 0;
-        (0..=at).for_each(|_| parser.advance_token());
+        parser.skip(at + 1);
         let create = create(parser, or_replace, is_constraint)?;
         return Ok(Some(Utility::CreateTrigger(Box::new(create))));
     }
@@ -95,10 +98,7 @@ fn removal(parser: &mut Parser<'_>) -> Parsed<Utility> {
 
     // Triggers of two tables may have the same name, so the table belongs to it.
     let (name, table) = parser.name_on_table()?;
-    let cascade = parser.take("cascade");
-    if !cascade {
-        parser.take("restrict");
-    }
+    let cascade = cascade(parser);
     Ok(Utility::DropTrigger { if_exists, name, table, cascade })
 }
 
@@ -106,7 +106,7 @@ fn create(parser: &mut Parser<'_>, or_replace: bool, is_constraint: bool) -> Par
     let name = parser.name()?;
     let timings =
         [("before", Timing::Before), ("after", Timing::After), ("instead of", Timing::InsteadOf)];
-    let Some(timing) = parser.take_one(&timings) else { return parser.unexpected() };
+    let timing = parser.need_one(&timings)?;
 
     let mut events = vec![event(parser)?];
     while parser.take("or") {
@@ -125,7 +125,9 @@ fn create(parser: &mut Parser<'_>, or_replace: bool, is_constraint: bool) -> Par
 
     let tables = transition_tables(parser)?;
     let is_for_rows = for_rows(parser)?;
-    let condition = condition(parser)?;
+
+    // `WHEN (OLD.a IS DISTINCT FROM NEW.a)` spares the call for all other rows.
+    let condition = condition_behind(parser, "when")?;
     let (function, arguments) = call(parser)?;
 
     Ok(CreateTrigger {
@@ -152,9 +154,7 @@ fn transition_tables(parser: &mut Parser<'_>) -> Parsed<Vec<TransitionTable>> {
     // `REFERENCING NEW TABLE AS added` lets the function read all new rows as a table.
     if parser.take("referencing") {
         while let Some(is_new) = parser.take_one(&[("old", false), ("new", true)]) {
-            let Some(is_row) = parser.take_one(&[("table", false), ("row", true)]) else {
-                return parser.unexpected();
-            };
+            let is_row = parser.need_one(&[("table", false), ("row", true)])?;
             parser.take("as");
             tables.push(TransitionTable { is_new, is_row, name: parser.name()? });
         }
@@ -164,33 +164,16 @@ fn transition_tables(parser: &mut Parser<'_>) -> Parsed<Vec<TransitionTable>> {
 
 fn for_rows(parser: &mut Parser<'_>) -> Parsed<bool> {
     // Without FOR EACH it runs once for a statement.
-    let mut is_for_rows = false;
-    if parser.take("for") {
-        parser.take("each");
-        let Some(found) = parser.take_one(&[("row", true), ("statement", false)]) else {
-            return parser.unexpected();
-        };
-        is_for_rows = found;
+    if !parser.take("for") {
+        return Ok(false);
     }
-    Ok(is_for_rows)
-}
-
-/// `WHEN (OLD.a IS DISTINCT FROM NEW.a)` spares the call for all other rows.
-fn condition(parser: &mut Parser<'_>) -> Parsed<Option<Expr>> {
-    match parser.take("when") {
-        true => parser.parenthesized(|parser| parser.parse_expr()).map(Some),
-        false => Ok(None),
-    }
+    parser.take("each");
+    parser.need_one(&[("row", true), ("statement", false)])
 }
 
 /// `EXECUTE FUNCTION f(a, b)`.
 fn call(parser: &mut Parser<'_>) -> Parsed<(ObjectName, Vec<String>)> {
-    parser.need("execute")?;
-    // PROCEDURE is the older word.
-    if !parser.take("function") {
-        parser.need("procedure")?;
-    }
-    let function = parser.qualified_name()?;
+    let function = executed_function(parser)?;
     let arguments = parser.parenthesized(|parser| match parser.ahead(0) {
         Token::RParen => Ok(Vec::new()),
         _ => parser.list(argument),

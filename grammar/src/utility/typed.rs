@@ -1,12 +1,13 @@
 //! `ALTER TABLE t OF type` and `ALTER TABLE t NOT OF`.
 
 use super::Utility;
+use super::pieces::altered_object;
+use crate::lookahead::Lookahead;
 use crate::words::{Parsed, Words};
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    if !parser.is_ahead(0, "alter") || !parser.is_ahead(1, "table") {
+    if !parser.are_ahead(0, "alter table") {
         return Ok(None);
     }
 
@@ -15,18 +16,13 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if parser.is_ahead(places, "only") {
         places += 1;
     }
-    while *parser.ahead(places + 1) == Token::Period {
-        places += 2;
-    }
-    let is_not = parser.is_ahead(places + 1, "not");
-    if !parser.is_ahead(places + 1 + usize::from(is_not), "of") {
+    let behind = parser.end_of_name(places);
+    if !parser.is_ahead(behind, "of") && !parser.are_ahead(behind, "not of") {
         return Ok(None);
     }
 
     parser.need("alter table")?;
-    let if_exists = parser.take("if exists");
-    parser.take("only");
-    let table = parser.qualified_name()?;
+    let (if_exists, table) = altered_object(parser)?;
 
     // `NOT OF` makes it a table without a type.
     let of = match parser.take("not of") {

@@ -2,9 +2,10 @@
 //! syntax by their first words; what else they say is not looked at.
 
 use super::Utility;
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 /// Kinds of objects behind CREATE, ALTER and DROP.
 const KINDS: &[&str] = &[
@@ -58,25 +59,25 @@ const COMMANDS: &[&str] = &[
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let Some(command) = command(parser) else { return Ok(None) };
-    while !matches!(parser.ahead(0), Token::EOF | Token::SemiColon) {
-        parser.advance_token();
-    }
+    parser.skip_to_end();
     Ok(Some(Utility::Unsupported(command)))
 }
 
 fn command(parser: &Parser<'_>) -> Option<String> {
-    let stands = |words: &str, at: usize| {
-        words.split(' ').enumerate().all(|(places, word)| parser.is_ahead(at + places, word))
-    };
-    let verb = ["CREATE", "ALTER", "DROP"].into_iter().find(|verb| stands(verb, 0));
-    let kind = verb.and_then(|_| KINDS.iter().find(|kind| stands(kind, 1)));
+    let verb = ["CREATE", "ALTER", "DROP"].into_iter().find(|verb| parser.is_ahead(0, verb));
+    let kind = verb.and_then(|_| KINDS.iter().find(|kind| parser.are_ahead(1, kind)));
     if let (Some(verb), Some(kind)) = (verb, kind) {
         return Some(format!("{verb} {kind}"));
     }
 
-    let commented = COMMENTED.iter().find(|kind| stands("COMMENT ON", 0) && stands(kind, 2));
+    let commented = COMMENTED
+        .iter()
+        .find(|kind| parser.are_ahead(0, "COMMENT ON") && parser.are_ahead(2, kind));
     if let Some(kind) = commented {
         return Some(format!("COMMENT ON {kind}"));
     }
-    COMMANDS.iter().find(|command| stands(command, 0)).map(|command| (*command).to_owned())
+    COMMANDS
+        .iter()
+        .find(|command| parser.are_ahead(0, command))
+        .map(|command| (*command).to_owned())
 }

@@ -1,6 +1,7 @@
 //! Columns that values go to, with the steps into them: `a`, `a[1]`, `a[1:2]`, `a.x`.
 
 use crate::node;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Assignment, AssignmentTarget, ObjectName, ObjectNamePart};
 use sqlparser::parser::Parser;
@@ -30,7 +31,7 @@ pub(super) fn target(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
 pub(super) fn assignments(parser: &mut Parser<'_>) -> Parsed<Vec<Assignment>> {
     parser.list(|parser| {
         let target = match parser.ahead(0) {
-            Token::LParen => AssignmentTarget::Tuple(parser.parenthesized(|p| p.list(target))?),
+            Token::LParen => AssignmentTarget::Tuple(parser.parenthesized_list(target)?),
             _ => AssignmentTarget::ColumnName(target(parser)?),
         };
         parser.expect_token(&Token::Eq)?;

@@ -1,7 +1,9 @@
 //! `ON CONFLICT (a) WHERE … DO UPDATE SET …`.
 
 use super::assign::assignments;
+use crate::expr::indexed;
 use crate::node;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{ConflictTarget, DoUpdate, Expr, OnConflict, OnConflictAction};
 use sqlparser::parser::Parser;
@@ -12,8 +14,8 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<OnConflict> {
     let conflict_target = if parser.take("on constraint") {
         Some(ConflictTarget::OnConstraint(parser.qualified_name()?))
     } else if *parser.ahead(0) == Token::LParen {
-        let elements = parser.parenthesized(|parser| parser.list(element))?;
-        let predicate = if parser.take("where") { Some(parser.parse_expr()?) } else { None };
+        let elements = parser.parenthesized_list(element)?;
+        let predicate = parser.clause("where", Parser::parse_expr)?;
         Some(node::arbiter(elements, predicate))
     } else {
         // Without a target DO NOTHING is about conflicts with any index.
@@ -28,21 +30,16 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<OnConflict> {
     let assignments = assignments(parser)?;
 
     // A row for which the condition is not true stays as it is.
-    let selection = if parser.take("where") { Some(parser.parse_expr()?) } else { None };
+    let selection = parser.clause("where", Parser::parse_expr)?;
     let action = OnConflictAction::DoUpdate(DoUpdate { assignments, selection });
     Ok(OnConflict { conflict_target, action })
 }
 
 /// A column, a call, or an expression in parentheses, with collation and operator class.
 fn element(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    let element = match parser.parse_prefix()? {
-        Expr::Nested(inner) => *inner,
-        other => other,
-    };
+    let element = indexed(parser)?;
     // The index is found by its columns and expressions alone.
-    if parser.take("collate") {
-        parser.qualified_name()?;
-    }
+    parser.skip_collation()?;
     if matches!(parser.ahead(0), Token::Word(_)) {
         parser.qualified_name()?;
     }

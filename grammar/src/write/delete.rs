@@ -1,6 +1,7 @@
 //! DELETE.
 
 use super::{returning, update};
+use crate::phrases::Phrases;
 use crate::query;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
@@ -13,7 +14,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Delete> {
     let from = FromTable::WithFromKeyword(vec![update::target(parser)?]);
 
     // `DELETE FROM t USING u WHERE t.a = u.a` reads other tables for its condition.
-    let using = if parser.take("using") { Some(query::table_references(parser)?) } else { None };
+    let using = parser.clause("using", query::table_references)?;
     let selection = update::condition(parser)?;
     let returning = returning(parser)?;
 

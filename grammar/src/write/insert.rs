@@ -1,12 +1,11 @@
 //! INSERT.
 
-use super::{assign, conflict, returning};
+use super::{assign, conflict, overriding, returning};
+use crate::phrases::Phrases;
 use crate::query;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::ast::{
-    Insert, InsertOverriding, OnInsert, Query, TableAliasWithoutColumns, TableObject,
-};
+use sqlparser::ast::{Insert, OnInsert, Query, TableAliasWithoutColumns, TableObject};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
@@ -24,21 +23,15 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Insert> {
     // The parenthesis may also belong to the query: `INSERT INTO t (SELECT 1)`.
     let has_columns = *parser.ahead(0) == Token::LParen && !query::is_next(parser);
     let columns = match has_columns {
-        true => parser.parenthesized(|parser| parser.list(assign::target))?,
+        true => parser.parenthesized_list(assign::target)?,
         false => Vec::new(),
     };
 
     // This is about identity columns: `GENERATED ALWAYS` takes no value of a user without it.
-    let overriding = parser.take_one(&[
-        ("overriding system value", InsertOverriding::System),
-        ("overriding user value", InsertOverriding::User),
-    ]);
+    let overriding = overriding(parser);
 
     let source = source(parser)?;
-    let on = match parser.take("on conflict") {
-        true => Some(OnInsert::OnConflict(conflict::read(parser)?)),
-        false => None,
-    };
+    let on = parser.clause("on conflict", conflict::read)?.map(OnInsert::OnConflict);
 
     let returning = returning(parser)?;
 

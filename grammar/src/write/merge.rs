@@ -1,15 +1,16 @@
 //! MERGE.
 
-use super::{assign, update};
+use super::{assign, overriding, update};
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use crate::{node, query};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{
-    InsertOverriding, Merge, MergeAction, MergeClause, MergeClauseKind, MergeInsertExpr,
-    MergeInsertKind, MergeUpdateExpr, MergeUpdateKind, TableFactor,
+    Merge, MergeAction, MergeClause, MergeClauseKind, MergeInsertExpr, MergeInsertKind,
+    MergeUpdateExpr, MergeUpdateKind, TableFactor,
 };
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Merge> {
     let merge_token = AttachedToken(parser.next_token());
@@ -53,16 +54,15 @@ fn clause(parser: &mut Parser<'_>) -> Parsed<MergeClause> {
     // PostgreSQL 15 has no `NOT MATCHED BY SOURCE`.
     let kinds =
         [("not matched", MergeClauseKind::NotMatched), ("matched", MergeClauseKind::Matched)];
-    let clause_kind = kinds.iter().find(|(words, _)| parser.take(words));
-    let Some((_, clause_kind)) = clause_kind else { return parser.unexpected() };
-    let predicate = if parser.take("and") { Some(parser.parse_expr()?) } else { None };
+    let clause_kind = parser.need_one(&kinds)?;
+    let predicate = parser.clause("and", Parser::parse_expr)?;
     parser.need("then")?;
-    let action = action(parser, clause_kind)?;
-    Ok(MergeClause { when_token, clause_kind: *clause_kind, predicate, action })
+    let action = action(parser, &clause_kind)?;
+    Ok(MergeClause { when_token, clause_kind, predicate, action })
 }
 
 fn action(parser: &mut Parser<'_>, kind: &MergeClauseKind) -> Parsed<MergeAction> {
-    let token = AttachedToken(parser.token_at(parser.index()).clone());
+    let token = parser.next_attached();
     if parser.take("do nothing") {
         return Ok(MergeAction::DoNothing { do_token: token.clone(), nothing_token: token });
     }
@@ -87,16 +87,10 @@ fn action(parser: &mut Parser<'_>, kind: &MergeClauseKind) -> Parsed<MergeAction
 
 /// `[(columns)] [OVERRIDING …] VALUES (…)` or `DEFAULT VALUES`.
 fn insert(parser: &mut Parser<'_>, insert_token: AttachedToken) -> Parsed<MergeAction> {
-    let columns = match parser.ahead(0) {
-        Token::LParen => parser.parenthesized(|parser| parser.list(assign::target))?,
-        _ => Vec::new(),
-    };
-    let overriding = parser.take_one(&[
-        ("overriding system value", InsertOverriding::System),
-        ("overriding user value", InsertOverriding::User),
-    ]);
+    let columns = parser.optional_list(assign::target)?;
+    let overriding = overriding(parser);
 
-    let kind_token = AttachedToken(parser.token_at(parser.index()).clone());
+    let kind_token = parser.next_attached();
     let kind = if parser.take("default values") {
         // All columns get their defaults.
         MergeInsertKind::Row

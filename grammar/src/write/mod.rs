@@ -7,12 +7,12 @@ mod insert;
 mod merge;
 mod update;
 
-use crate::tokens::is_blank;
+use crate::Locator;
+use crate::phrases::Phrases;
+use crate::tokens::without_blanks;
 use crate::words::{Parsed, Words};
-use crate::{Locator, locate};
-use sqlparser::ast::{ObjectNamePart, SelectItem, Statement};
+use sqlparser::ast::{InsertOverriding, ObjectNamePart, SelectItem, Statement};
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 use types::SqlResult;
 
 /// Reads such a statement if one is next. WITH in front of it belongs to the caller.
@@ -36,20 +36,19 @@ pub(crate) fn steps(text: &str) -> SqlResult<Vec<ObjectNamePart>> {
     // The grammar reads steps behind a column only, so they get one, which is skipped at the end.
     let text = format!("target{text}");
     let locator = Locator::new(&text);
-    let mut tokens = crate::tokenize(&text, &locator)?;
-    tokens.retain(|token| !is_blank(&token.token));
-    let mut parser = crate::parser_over(tokens.clone());
-    let target = assign::target(&mut parser)
-        .map_err(|error| crate::syntax_error(&locator, &tokens, &error))?;
-    match parser.peek_token_ref() {
-        token if token.token == Token::EOF => Ok(target.0.into_iter().skip(1).collect()),
-        token => Err(locate::near(&locator, token)),
-    }
+    let tokens = without_blanks(crate::tokenize(&text, &locator)?);
+    let target = crate::parse_whole(&locator, &tokens, assign::target)?;
+    Ok(target.0.into_iter().skip(1).collect())
 }
 
 fn returning(parser: &mut Parser<'_>) -> Parsed<Option<Vec<SelectItem>>> {
-    match parser.take("returning") {
-        true => crate::query::targets(parser).map(Some),
-        false => Ok(None),
-    }
+    parser.clause("returning", crate::query::targets)
+}
+
+/// OVERRIDING of an INSERT, also of one in MERGE.
+fn overriding(parser: &mut Parser<'_>) -> Option<InsertOverriding> {
+    parser.take_one(&[
+        ("overriding system value", InsertOverriding::System),
+        ("overriding user value", InsertOverriding::User),
+    ])
 }

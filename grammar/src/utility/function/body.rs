@@ -1,10 +1,11 @@
 //! The body of a function, as a string or as statements.
 
 use super::Body;
+use crate::lookahead::Lookahead;
 use crate::words::{Parsed, Words, is_word};
 use sqlparser::ast::Ident;
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
+use sqlparser::tokenizer::{Span, Token};
 
 pub(super) fn read_body(parser: &mut Parser<'_>) -> Parsed<Option<Body>> {
     if parser.take("as") {
@@ -17,10 +18,10 @@ pub(super) fn read_body(parser: &mut Parser<'_>) -> Parsed<Option<Body>> {
     }
 
     // `RETURN a + 1`
-    let start = parser.token_at(parser.index()).span;
+    let start = parser.next_span();
     if parser.take("return") {
         parser.parse_expr()?;
-        return Ok(Some(Body::Sql(start.union(&parser.get_current_token().span))));
+        return Ok(Some(body_since(parser, start)));
     }
     if !parser.take("begin atomic") {
         return Ok(None);
@@ -37,7 +38,12 @@ pub(super) fn read_body(parser: &mut Parser<'_>) -> Parsed<Option<Body>> {
         }
         parser.advance_token();
     }
-    Ok(Some(Body::Sql(start.union(&parser.get_current_token().span))))
+    Ok(Some(body_since(parser, start)))
+}
+
+/// The body from `start` up to the token that was taken last.
+fn body_since(parser: &Parser<'_>, start: Span) -> Body {
+    Body::Sql(start.union(&parser.get_current_token().span))
 }
 
 fn string(parser: &mut Parser<'_>) -> Parsed<String> {

@@ -5,6 +5,8 @@ mod options;
 mod parameters;
 
 use super::Utility;
+use super::domain::cascade;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use body::read_body;
 use options::next_option;
@@ -172,7 +174,7 @@ fn create(parser: &mut Parser<'_>, or_replace: bool) -> Parsed<CreateFunction> {
     let mut returns = None;
     if parser.take("returns table") {
         // The columns count as parameters.
-        parameters.extend(parser.parenthesized(|parser| parser.list(table_column))?);
+        parameters.extend(parser.parenthesized_list(table_column)?);
     } else if parser.take("returns") {
         // `RETURNS SETOF int` gives any number of rows.
         let set = parser.take("setof");
@@ -205,18 +207,15 @@ fn create(parser: &mut Parser<'_>, or_replace: bool) -> Parsed<CreateFunction> {
 }
 
 fn drop(parser: &mut Parser<'_>) -> Parsed<Utility> {
-    let Some(kind) = parser.take_one(KINDS) else { return parser.unexpected() };
+    let kind = parser.need_one(KINDS)?;
     let if_exists = parser.take("if exists");
     let functions = parser.list(function_name)?;
-    let cascade = parser.take("cascade");
-    if !cascade {
-        parser.take("restrict");
-    }
+    let cascade = cascade(parser);
     Ok(Utility::DropFunction { kind, if_exists, functions, cascade })
 }
 
 fn alter(parser: &mut Parser<'_>) -> Parsed<Utility> {
-    let Some(kind) = parser.take_one(KINDS) else { return parser.unexpected() };
+    let kind = parser.need_one(KINDS)?;
     let function = function_name(parser)?;
     let change = if parser.take("rename to") {
         FunctionChange::Rename(parser.name()?)

@@ -3,7 +3,8 @@
 use super::FunctionOption;
 use super::body::language;
 use super::parameters::parameter_name;
-use crate::keywords::is_reserved;
+use crate::keywords::quoted;
+use crate::phrases::Phrases;
 use crate::words::{OWN_WORDS, Parsed, Words};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
@@ -110,7 +111,7 @@ fn set(parser: &mut Parser<'_>) -> Parsed<FunctionOption> {
 
     let has_names = has_names(&name.to_string());
     let values = parser.list(|parser| {
-        let sign = if parser.consume_token(&Token::Minus) { "-" } else { "" };
+        let sign = parser.take_minus();
         let value = match parser.ahead(0) {
             Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text) if has_names => {
                 quoted(text)
@@ -143,18 +144,7 @@ pub fn has_names(parameter: &str) -> bool {
     LISTS_OF_NAMES.iter().any(|known| parameter.eq_ignore_ascii_case(known))
 }
 
-/// A name as SQL writes it.
-fn quoted(name: &str) -> String {
-    let is_plain = name.starts_with(|c: char| c.is_ascii_lowercase() || c == '_')
-        && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')
-        && !is_reserved(name);
-    if is_plain { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
-}
-
 fn number(parser: &mut Parser<'_>) -> Parsed<String> {
-    let sign = if parser.consume_token(&Token::Minus) { "-" } else { "" };
-    let Token::Number(number, _) = parser.ahead(0) else { return parser.unexpected() };
-    let number = format!("{sign}{number}");
-    parser.advance_token();
-    Ok(number)
+    let sign = parser.take_minus();
+    parser.digits_behind(sign)
 }

@@ -1,8 +1,9 @@
 //! Parameters of functions, and types of what they take and give.
 
 use super::{Mode, Parameter};
+use crate::parts::name_of_word;
 use crate::words::{Parsed, Words, is_word};
-use sqlparser::ast::{DataType, Ident, ObjectName, TypeModifier};
+use sqlparser::ast::{DataType, ObjectName, TypeModifier};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
@@ -69,7 +70,7 @@ fn mode(parser: &mut Parser<'_>) -> Option<Mode> {
 
 pub(super) fn parameter_name(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
     match parser.take("time zone") {
-        true => Ok(ObjectName::from(vec![Ident::new("timezone")])),
+        true => Ok(name_of_word("timezone")),
         false => parser.qualified_name(),
     }
 }
@@ -103,11 +104,7 @@ pub(super) fn data_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
 
 /// The column whose type is meant.
 pub fn column_of(ty: &DataType) -> Option<&ObjectName> {
-    match ty {
-        DataType::Custom(column, modifiers) => match modifiers.as_slice() {
-            [TypeModifier::String(what)] if what == OF_COLUMN => Some(column),
-            _ => None,
-        },
-        _ => None,
-    }
+    let DataType::Custom(column, modifiers) = ty else { return None };
+    let [TypeModifier::String(what)] = modifiers.as_slice() else { return None };
+    (what == OF_COLUMN).then_some(column)
 }

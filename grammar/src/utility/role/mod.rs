@@ -9,11 +9,12 @@ pub use owner::Owned;
 use super::Utility;
 use super::domain::cascade;
 use super::function::{FunctionOption, option};
+use crate::parts::folded;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use options::options;
 use sqlparser::ast::Ident;
 use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 /// A role as a statement names it.
 #[derive(Clone, Debug, PartialEq)]
@@ -122,10 +123,9 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         RoleCommand::Create { name, can_login, options: options(parser)? }
     } else if parser.take("alter group") {
         alter_group(parser)?
-    } else if parser.take_one(&[("alter user", ()), ("alter role", ())]).is_some() {
+    } else if parser.take_any(&["alter user", "alter role"]) {
         alter(parser)?
-    } else if parser.take_one(&[("drop user", ()), ("drop role", ()), ("drop group", ())]).is_some()
-    {
+    } else if parser.take_any(&["drop user", "drop role", "drop group"]) {
         let if_exists = parser.take("if exists");
         RoleCommand::Drop { names: parser.list(role_name)?, if_exists }
     } else if parser.take("reassign owned by") {
@@ -152,7 +152,7 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<RoleCommand> {
         return Ok(RoleCommand::Rename { name, to: role_name(parser)? });
     }
 
-    let database = if parser.take("in database") { Some(parser.name()?) } else { None };
+    let database = parser.clause("in database", Words::name)?;
     if parser.is_ahead(0, "set") || parser.is_ahead(0, "reset") {
         let Some(change) = option(parser)? else { return parser.unexpected() };
         return Ok(RoleCommand::Configure { name, database, change });
@@ -169,29 +169,20 @@ fn alter_group(parser: &mut Parser<'_>) -> Parsed<RoleCommand> {
     if parser.take("rename to") {
         return Ok(RoleCommand::Rename { name, to: role_name(parser)? });
     }
-    let is_drop = parser.take_one(&[("add user", false), ("drop user", true)]);
-    let Some(is_drop) = is_drop else { return parser.unexpected() };
+    let is_drop = parser.need_one(&[("add user", false), ("drop user", true)])?;
     Ok(RoleCommand::ChangeMembers { name, members: parser.list(role_name)?, is_drop })
 }
 
 /// A role, or one of the words that stand for some.
 pub(super) fn role_name(parser: &mut Parser<'_>) -> Parsed<RoleName> {
-    if parser.take_one(&[("current_user", ()), ("current_role", ())]).is_some() {
+    if parser.take_any(&["current_user", "current_role"]) {
         return Ok(RoleName::Current);
     }
     if parser.take("session_user") {
         return Ok(RoleName::Session);
     }
     let name = parser.name()?;
-    let folded = match name.quote_style {
-        Some(_) => name.value.clone(),
-        None => name.value.to_lowercase(),
-    };
-    // PostgreSQL takes the word for everybody with and without quotes.
-    Ok(if folded == "public" { RoleName::Public(name) } else { RoleName::Named(name) })
-}
 
-/// True at the end of a statement.
-fn is_end(parser: &Parser<'_>) -> bool {
-    matches!(parser.ahead(0), Token::EOF | Token::SemiColon)
+    // PostgreSQL takes the word for everybody with and without quotes.
+    Ok(if folded(&name) == "public" { RoleName::Public(name) } else { RoleName::Named(name) })
 }

@@ -1,8 +1,10 @@
 //! What CREATE ROLE and ALTER ROLE say of a role.
 
-use super::{RoleName, is_end, role_name};
+use super::{RoleName, role_name};
+use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
+use crate::utility::pieces::text_of;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::Value;
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
@@ -33,7 +35,7 @@ pub enum RoleOption {
 /// All options up to the end of the statement.
 pub(super) fn options(parser: &mut Parser<'_>) -> Parsed<Vec<RoleOption>> {
     let mut options = Vec::new();
-    while !is_end(parser) {
+    while !parser.is_end_ahead(0) {
         options.push(option(parser)?);
     }
     Ok(options)
@@ -100,15 +102,12 @@ fn string(parser: &mut Parser<'_>) -> Parsed<String> {
         | Token::DollarQuotedString(_) => {}
         _ => return parser.unexpected(),
     }
-    match parser.parse_value()?.value {
-        Value::SingleQuotedString(text) | Value::EscapedStringLiteral(text) => Ok(text),
-        Value::DollarQuotedString(text) => Ok(text.value),
-        _ => parser.unexpected(),
-    }
+    let constant = parser.parse_value()?.value;
+    text_of(parser, constant)
 }
 
 fn integer(parser: &mut Parser<'_>) -> Parsed<i64> {
-    let sign = if parser.consume_token(&Token::Minus) { -1 } else { 1 };
+    let sign = parser.take_sign_factor();
     let Token::Number(digits, _) = parser.ahead(0) else { return parser.unexpected() };
     let Ok(number) = digits.parse::<i64>() else { return parser.unexpected() };
     parser.advance_token();

@@ -1,8 +1,10 @@
 //! ALTER … OWNER TO, where it is all that a statement asks for.
 
-use super::{RoleCommand, is_end, role_name};
+use super::{RoleCommand, role_name};
+use crate::lookahead::Lookahead;
 use crate::utility::comment::operator_with_operands;
 use crate::utility::function::{FunctionName, RoutineKind, function_name};
+use crate::utility::pieces::altered_object;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{DataType, ObjectName, ObjectType};
 use sqlparser::parser::Parser;
@@ -62,9 +64,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<RoleCommand>> {
         return Ok(None);
     }
     let what = if let Some((kind, tag)) = parser.take_one(OBJECTS) {
-        let if_exists = parser.take("if exists");
-        parser.take("only");
-        let name = parser.qualified_name()?;
+        let (if_exists, name) = altered_object(parser)?;
 
         // `t *` means the same as `t`.
         let _ = parser.consume_token(&Token::Mul);
@@ -80,7 +80,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<RoleCommand>> {
 
     parser.need("owner to")?;
     let to = role_name(parser)?;
-    if !is_end(parser) {
+    if !parser.is_end_ahead(0) {
         return parser.unexpected();
     }
     Ok(Some(RoleCommand::SetOwner { what, to }))
@@ -90,17 +90,14 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<RoleCommand>> {
 fn is_next(parser: &Parser<'_>) -> bool {
     // What may stand in front of the name, then the name with its schema.
     let mut at = if parser.is_ahead(1, "materialized") { 3 } else { 2 };
-    if parser.is_ahead(at, "if") && parser.is_ahead(at + 1, "exists") {
+    if parser.are_ahead(at, "if exists") {
         at += 2;
     }
     if parser.is_ahead(at, "only") {
         at += 1;
     }
 
-    at += 1;
-    while *parser.ahead(at) == Token::Period {
-        at += 2;
-    }
+    at = parser.end_of_name(at);
 
     // The types of a function's parameters.
     let mut open = 0;
@@ -115,5 +112,5 @@ fn is_next(parser: &Parser<'_>) -> bool {
         }
         at += 1;
     }
-    parser.is_ahead(at, "owner") && parser.is_ahead(at + 1, "to")
+    parser.are_ahead(at, "owner to")
 }

@@ -1,0 +1,152 @@
+//! Small pieces that many statements have: choices of words, optional clauses, lists, signs.
+
+use crate::lookahead::Lookahead;
+use crate::words::{Parsed, Words};
+use sqlparser::ast::Ident;
+use sqlparser::parser::Parser;
+use sqlparser::tokenizer::Token;
+
+/// Pieces of a statement, on top of [`Words`].
+pub(crate) trait Phrases {
+    /// Takes one of these words, which mean the same, if it is next.
+    fn take_any(&mut self, choices: &[&str]) -> bool;
+    /// The same; something else is an error.
+    fn need_any(&mut self, choices: &[&str]) -> Parsed<()>;
+    /// Takes one of these words and answers what it means; something else is an error.
+    fn need_one<T: Copy>(&mut self, choices: &[(&str, T)]) -> Parsed<T>;
+    /// What stands behind these words, if they are next.
+    fn clause<T>(
+        &mut self,
+        words: &str,
+        read: impl FnOnce(&mut Self) -> Parsed<T>,
+    ) -> Parsed<Option<T>>;
+    /// Items between commas, in parentheses.
+    fn parenthesized_list<T>(&mut self, item: impl FnMut(&mut Self) -> Parsed<T>)
+    -> Parsed<Vec<T>>;
+    /// The same; without a parenthesis there are no items.
+    fn optional_list<T>(&mut self, item: impl FnMut(&mut Self) -> Parsed<T>) -> Parsed<Vec<T>>;
+    /// `WITH DATA` is true, `WITH NO DATA` is false.
+    fn take_with_data(&mut self) -> Option<bool>;
+    /// Takes `[LOCAL | GLOBAL] [TEMPORARY]` and answers whether the table is temporary.
+    fn take_temporary(&mut self) -> bool;
+    /// Takes `ALTER [COLUMN] a` and answers the name.
+    fn altered_column(&mut self) -> Parsed<Ident>;
+    /// Takes a string in plain quotes if one is next.
+    fn take_quoted(&mut self) -> Option<String>;
+    /// Takes a minus if it is next, and answers the text to put in front of the digits.
+    fn take_minus(&mut self) -> &'static str;
+    /// The same where a plus may stand too.
+    fn take_sign(&mut self) -> &'static str;
+    /// Takes a minus if it is next, and answers the factor for the number: -1 or 1.
+    fn take_sign_factor(&mut self) -> i64;
+    /// Takes a number and answers its text behind this sign.
+    fn digits_behind(&mut self, sign: &str) -> Parsed<String>;
+    /// Goes past so many tokens.
+    fn skip(&mut self, count: usize);
+    /// Goes past `COLLATE name` where the collation has no effect.
+    fn skip_collation(&mut self) -> Parsed<()>;
+    /// Goes past the value of an option in parentheses, if it has one.
+    fn skip_option_value(&mut self);
+    /// Goes past the rest of the statement.
+    fn skip_to_end(&mut self);
+}
+
+impl Phrases for Parser<'_> {
+    fn take_any(&mut self, choices: &[&str]) -> bool {
+        choices.iter().any(|words| self.take(words))
+    }
+
+    fn need_any(&mut self, choices: &[&str]) -> Parsed<()> {
+        if self.take_any(choices) { Ok(()) } else { self.unexpected() }
+    }
+
+    fn need_one<T: Copy>(&mut self, choices: &[(&str, T)]) -> Parsed<T> {
+        self.take_one(choices).map_or_else(|| self.unexpected(), Ok)
+    }
+
+    fn clause<T>(
+        &mut self,
+        words: &str,
+        read: impl FnOnce(&mut Self) -> Parsed<T>,
+    ) -> Parsed<Option<T>> {
+        if self.take(words) { read(self).map(Some) } else { Ok(None) }
+    }
+
+    fn parenthesized_list<T>(
+        &mut self,
+        item: impl FnMut(&mut Self) -> Parsed<T>,
+    ) -> Parsed<Vec<T>> {
+        self.parenthesized(|parser| parser.list(item))
+    }
+
+    fn optional_list<T>(&mut self, item: impl FnMut(&mut Self) -> Parsed<T>) -> Parsed<Vec<T>> {
+        match self.ahead(0) {
+            Token::LParen => self.parenthesized_list(item),
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    fn take_with_data(&mut self) -> Option<bool> {
+        self.take_one(&[("with data", true), ("with no data", false)])
+    }
+
+    fn take_temporary(&mut self) -> bool {
+        // PostgreSQL ignores these two words.
+        self.take_any(&["local", "global"]);
+        self.take_any(&["temp", "temporary"])
+    }
+
+    fn altered_column(&mut self) -> Parsed<Ident> {
+        self.need("alter")?;
+        self.take("column");
+        self.name()
+    }
+
+    fn take_quoted(&mut self) -> Option<String> {
+        let Token::SingleQuotedString(text) = self.ahead(0) else { return None };
+        let text = text.clone();
+        self.advance_token();
+        Some(text)
+    }
+
+    fn take_minus(&mut self) -> &'static str {
+        if self.consume_token(&Token::Minus) { "-" } else { "" }
+    }
+
+    fn take_sign(&mut self) -> &'static str {
+        // A plus changes nothing, and no minus may follow it.
+        if self.consume_token(&Token::Plus) { "" } else { self.take_minus() }
+    }
+
+    fn take_sign_factor(&mut self) -> i64 {
+        if self.consume_token(&Token::Minus) { -1 } else { 1 }
+    }
+
+    fn digits_behind(&mut self, sign: &str) -> Parsed<String> {
+        let Token::Number(digits, _) = self.ahead(0) else { return self.unexpected() };
+        let number = format!("{sign}{digits}");
+        self.advance_token();
+        Ok(number)
+    }
+
+    fn skip(&mut self, count: usize) {
+        (0..count).for_each(|_| self.advance_token());
+    }
+
+    fn skip_collation(&mut self) -> Parsed<()> {
+        self.clause("collate", Words::qualified_name)?;
+        Ok(())
+    }
+
+    fn skip_option_value(&mut self) {
+        if !self.is_end_of_item() {
+            self.advance_token();
+        }
+    }
+
+    fn skip_to_end(&mut self) {
+        while !self.is_end_ahead(0) {
+            self.advance_token();
+        }
+    }
+}
