@@ -1,9 +1,11 @@
 //! Functions about access control lists.
 
+use super::catalog::ask;
+use super::errors::invalid_parameter;
 use super::{EvalContext, Function, SetRows};
 use types::aclitem::{self, AclItem, RIGHTS};
 use types::oid::*;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult};
 
 const EXPLODED: &[(&str, u32)] =
     &[("grantor", OID), ("grantee", OID), ("privilege_type", TEXT), ("is_grantable", BOOL)];
@@ -13,10 +15,7 @@ pub(super) const SETS: &[Function] =
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("acldefault", &[CHAR, OID], ACLITEM_ARRAY, |args, context| {
-        match context.env.catalog_function("acldefault", args) {
-            Some(answer) => answer,
-            None => Err(SqlError::not_supported("acldefault cannot be answered here")),
-        }
+        ask("acldefault", args, context)
     })
     .stable(),
     Function::new("makeaclitem", &[OID, OID, TEXT, BOOL], ACLITEM, make).stable(),
@@ -76,10 +75,8 @@ fn make(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     // One text may name several privileges: `'SELECT, INSERT'`.
     let mut privileges = 0;
     for name in names.split(',') {
-        privileges |= aclitem::right_named(name.trim()).ok_or_else(|| {
-            let message = format!("unrecognized privilege type: \"{}\"", name.trim());
-            SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-        })?;
+        privileges |=
+            aclitem::right_named(name.trim()).ok_or_else(|| unknown_privilege(name.trim()))?;
     }
 
     let role = |at: usize| match &args[at] {
@@ -103,15 +100,20 @@ fn make(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(Datum::Text(item.to_string().into()))
 }
 
+fn unknown_privilege(name: &str) -> SqlError {
+    invalid_parameter(format!("unrecognized privilege type: \"{name}\""))
+}
+
 /// Has one of the items all that another one has?
 fn contains(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     let Datum::Text(text) = &args[1] else { return Ok(Datum::Null) };
     let wanted = aclitem::parse(text)?;
-    let holds = |item: &AclItem| {
-        // A grant by another role is another item, even if it gives the same.
-        (&item.grantee, &item.grantor) == (&wanted.grantee, &wanted.grantor)
-            && item.privileges & wanted.privileges == wanted.privileges
-            && item.grant_options & wanted.grant_options == wanted.grant_options
-    };
-    Ok(Datum::Bool(items(&args[0])?.iter().any(holds)))
+    Ok(Datum::Bool(items(&args[0])?.iter().any(|item| grants_all_of(item, &wanted))))
+}
+
+fn grants_all_of(item: &AclItem, wanted: &AclItem) -> bool {
+    // A grant by another role is another item, even if it gives the same.
+    (&item.grantee, &item.grantor) == (&wanted.grantee, &wanted.grantor)
+        && item.privileges & wanted.privileges == wanted.privileges
+        && item.grant_options & wanted.grant_options == wanted.grant_options
 }

@@ -1,11 +1,13 @@
 //! Assignments to elements and slices of arrays: `SET a[1] = …`, `SET a[1:2] = …`.
 
-use super::native::{array_of, int4_of};
+use super::array::wide_bounds;
+use super::errors::{null_not_allowed, subscript_problem, wrong_dimensions};
+use super::native::{array_of, has_null, int4_of};
 use super::{EvalContext, Function};
 use std::sync::Arc;
 use types::array::{check_bound, check_size};
 use types::oid::{ANYARRAY, ANYELEMENT, FLOAT8, INT4, POINT};
-use types::{Array, ArrayDimension, Datum, SqlError, SqlResult, sqlstate};
+use types::{Array, ArrayDimension, Datum, SqlError, SqlResult};
 
 /// `array[i, …] = value`: the array, the value and a subscript for each dimension.
 pub static ARRAY_ASSIGN: Function =
@@ -21,12 +23,11 @@ pub static ARRAY_ASSIGN_SLICE: Function =
         .null_aware();
 
 fn out_of_range() -> SqlError {
-    SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, "array subscript out of range")
+    subscript_problem("array subscript out of range")
 }
 
 fn null_subscript() -> SqlError {
-    let message = "array subscript in assignment must not be null";
-    SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message)
+    null_not_allowed("array subscript in assignment must not be null")
 }
 
 fn subscripts(args: &[Datum]) -> SqlResult<Vec<i32>> {
@@ -80,8 +81,7 @@ fn assign(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     }
 
     if array.dimensions.len() != at.len() {
-        let message = "wrong number of array subscripts";
-        return Err(SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message));
+        return Err(wrong_dimensions());
     }
 
     // Only arrays of one dimension can grow.
@@ -107,8 +107,7 @@ fn assign(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 /// Makes an array of one dimension reach from one place to another; NULLs fill it up.
 fn stretch(array: &mut Array, first: i64, last: i64) -> SqlResult<()> {
     let dimension = array.dimensions[0];
-    let lower = i64::from(dimension.lower_bound);
-    let upper = lower + i64::from(dimension.length) - 1;
+    let (lower, upper) = wide_bounds(dimension);
     let (before, behind) = ((lower - first).max(0), (last - upper).max(0));
     if before == 0 && behind == 0 {
         // All places are there already.
@@ -127,7 +126,7 @@ fn stretch(array: &mut Array, first: i64, last: i64) -> SqlResult<()> {
 }
 
 fn assign_slice(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    if args[2..].iter().any(|bound| matches!(bound, Datum::Null)) {
+    if has_null(&args[2..]) {
         return Err(null_subscript());
     }
     // Nothing comes of NULL in place of new values.
@@ -140,7 +139,7 @@ fn assign_slice(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 
     let wanted = wanted_places(&array, bounds)?;
     if !array.dimensions.is_empty() && array.dimensions.len() < bounds.len() / 2 {
-        return Err(problem("wrong number of array subscripts"));
+        return Err(wrong_dimensions());
     }
 
     // The size of the slice is checked before its places are allocated.
@@ -150,7 +149,7 @@ fn assign_slice(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 
     // Values that are too many are ignored.
     if new.values.len() < size {
-        return Err(problem("source array too small"));
+        return Err(subscript_problem("source array too small"));
     }
 
     if array.dimensions.is_empty() {
@@ -178,31 +177,26 @@ fn wanted_places(array: &Array, bounds: &[Datum]) -> SqlResult<Vec<(i64, i64)>> 
     let mut wanted = Vec::with_capacity(count);
 
     for at in 0..count {
-        let known = array.dimensions.get(at).map(|dimension| {
-            let first = i64::from(dimension.lower_bound);
-            (first, first + i64::from(dimension.length) - 1)
-        });
+        let known = array.dimensions.get(at).copied().map(wide_bounds);
         let bound = |number: usize, known: Option<i64>| match bounds.get(2 * at + number) {
             // A boolean stands for a bound that is not written: `a[:2]`.
-            None | Some(Datum::Bool(_)) => known.ok_or_else(|| {
-                problem("array slice subscript must provide both boundaries").with_detail(
-                    "When assigning to a slice of an empty array value, slice boundaries must be \
-                     fully specified.",
-                )
-            }),
+            None | Some(Datum::Bool(_)) => known.ok_or_else(missing_bound),
             Some(bound) => int4_of(bound).map(i64::from),
         };
         let pair = (bound(0, known.map(|k| k.0))?, bound(1, known.map(|k| k.1))?);
         if pair.0 > pair.1 {
-            return Err(problem("upper bound cannot be less than lower bound"));
+            return Err(subscript_problem("upper bound cannot be less than lower bound"));
         }
         wanted.push(pair);
     }
     Ok(wanted)
 }
 
-fn problem(message: &str) -> SqlError {
-    SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message)
+fn missing_bound() -> SqlError {
+    subscript_problem("array slice subscript must provide both boundaries").with_detail(
+        "When assigning to a slice of an empty array value, slice boundaries must be fully \
+         specified.",
+    )
 }
 
 /// Writes the wanted places of the first dimension, and within each those of the others.
@@ -217,9 +211,9 @@ fn put_slice(
         values.iter_mut().zip(new).for_each(|(value, new)| *value = new.clone());
         return Ok(());
     };
-    let lower = i64::from(dimension.lower_bound);
+    let (lower, upper) = wide_bounds(*dimension);
 
-    if *first < lower || *last >= lower + i64::from(dimension.length) {
+    if *first < lower || *last > upper {
         return Err(out_of_range());
     }
 

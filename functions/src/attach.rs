@@ -4,6 +4,10 @@
 
 use super::postgres::{Proc, ProcKind, procs, recorded};
 use super::registry::{declared_aggregates, declared_functions, declared_operators};
+use super::signatures::{
+    OperatorSignature, functions_by_signature, operator_signature, operators_by_signature,
+    proc_signature, signature,
+};
 use super::{Aggregate, Body, Eval, EvalContext, Function, Operator, support};
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
@@ -20,20 +24,22 @@ struct OperatorRow {
     code: Oid,
 }
 
-/// Name, arguments, and whether the last one may be repeated.
-type Signature<'a> = (&'a str, &'a [Oid], bool);
+impl OperatorRow {
+    fn signature(&self) -> OperatorSignature {
+        (self.symbol, self.left, self.right)
+    }
+}
 
 /// All functions.
 pub(super) fn functions() -> Vec<Function> {
-    let mut declared: HashMap<Signature<'_>, &Function> =
-        declared_functions().map(|function| (signature(function), function)).collect();
+    let mut declared = functions_by_signature();
     let code = OtherCode::new();
 
     let functions = procs().iter().filter(|proc| proc.kind == ProcKind::Function);
     let mut out: Vec<Function> = functions
         .map(|proc| {
             // Code that was declared for just this function goes before all other.
-            let function = match declared.remove(&(proc.name, &proc.args[..], proc.variadic != 0)) {
+            let function = match declared.remove(&proc_signature(proc)) {
                 Some(function) => *function,
                 None => Function { body: code.of(proc), ..plain(proc) },
             };
@@ -47,8 +53,12 @@ pub(super) fn functions() -> Vec<Function> {
     out
 }
 
-fn signature(function: &Function) -> Signature<'static> {
-    (function.name, function.args, function.variadic)
+/// The code of a function, if that is here and returns a single value.
+fn scalar(function: &Function) -> Option<Eval> {
+    match function.body {
+        Body::Scalar(eval) => Some(eval),
+        _ => None,
+    }
 }
 
 /// A function as its row describes it, without code.
@@ -83,17 +93,12 @@ struct OtherCode {
 
 impl OtherCode {
     fn new() -> OtherCode {
-        let scalar = |function: &Function| match function.body {
-            Body::Scalar(eval) => Some(eval),
-            _ => None,
-        };
-        let declared: HashMap<Signature<'_>, &Function> =
-            declared_functions().map(|function| (signature(function), function)).collect();
+        let declared = functions_by_signature();
         let operators = code_of_operators();
 
         // Several functions may share code in C: `length` and `char_length` are both `textlen`.
         let twins = procs().iter().filter_map(|proc| {
-            let function = declared.get(&(proc.name, &proc.args[..], proc.variadic != 0));
+            let function = declared.get(&proc_signature(proc));
             let operator = || operators.get(&proc.oid).and_then(|operator| operator.eval);
             let eval = function.and_then(|function| scalar(function)).or_else(operator)?;
             // An unescaped field is a part of the recorded text and lives as long as the process.
@@ -191,35 +196,27 @@ fn operator_rows() -> Vec<OperatorRow> {
 
 /// The declared operators by the OIDs of their functions.
 fn code_of_operators() -> HashMap<Oid, Operator> {
-    let declared: HashMap<(&str, Oid, Oid), &Operator> =
-        declared_operators().map(|op| ((op.symbol, op.left, op.right), op)).collect();
-    let found = |row: OperatorRow| {
-        // An operator without declared code is left out.
-        let operator = declared.get(&(row.symbol, row.left, row.right))?;
-        Some((row.code, **operator))
-    };
+    let declared = operators_by_signature();
+    // An operator without declared code is left out.
+    let found = |row: OperatorRow| declared.get(&row.signature()).map(|op| (row.code, **op));
     operator_rows().into_iter().filter_map(found).collect()
 }
 
 /// All operators. Those that are not declared take the code of their functions.
 pub(super) fn operators(functions: &'static [Function]) -> Vec<Operator> {
-    let mut declared: HashMap<(&str, Oid, Oid), &Operator> =
-        declared_operators().map(|op| ((op.symbol, op.left, op.right), op)).collect();
+    let mut declared = operators_by_signature();
     let by_oid: HashMap<Oid, &Function> = functions.iter().map(|f| (f.oid(), f)).collect();
 
     let mut out = Vec::new();
     for row in operator_rows() {
         // Code of the operator itself goes before that of its function.
-        if let Some(operator) = declared.remove(&(row.symbol, row.left, row.right)) {
+        if let Some(operator) = declared.remove(&row.signature()) {
             out.push(Operator { oid: row.oid, ..*operator });
             continue;
         }
         let Some(function) = by_oid.get(&row.code) else { continue };
         // An operator without code stays known, so that its name means the same as in PostgreSQL.
-        let eval = match function.body {
-            Body::Scalar(eval) => Some(eval),
-            _ => None,
-        };
+        let eval = scalar(function);
         out.push(Operator {
             symbol: row.symbol,
             left: row.left,
@@ -233,8 +230,7 @@ pub(super) fn operators(functions: &'static [Function]) -> Vec<Operator> {
     }
 
     // What is left is not in PostgreSQL.
-    let own =
-        declared_operators().filter(|op| declared.contains_key(&(op.symbol, op.left, op.right)));
+    let own = declared_operators().filter(|op| declared.contains_key(&operator_signature(op)));
     out.extend(own.copied());
     out
 }

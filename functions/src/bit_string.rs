@@ -1,5 +1,6 @@
 //! Functions and operators of `bit` and `bit varying`, whose digits are kept as text.
 
+use super::errors::{invalid_parameter, negative_length, subscript_problem};
 use super::native::{int4_of, text as digits_result, text_of};
 use super::{EvalContext, Function, Operator};
 use types::oid::*;
@@ -81,8 +82,7 @@ fn count(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 /// The digits from a place (1 is the first) on, as many as wanted.
 fn part(digits: &str, from: i64, length: Option<i64>) -> SqlResult<&str> {
     if length.is_some_and(|length| length < 0) {
-        let message = "negative substring length not allowed";
-        return Err(SqlError::new(sqlstate::SUBSTRING_ERROR, message));
+        return Err(negative_length());
     }
     let end = length.map_or(digits.len() as i64, |length| from - 1 + length);
 
@@ -101,8 +101,7 @@ fn overlay(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let from = i64::from(int4_of(&args[2])?);
     let length = args.get(3).map_or(Ok(new.len() as i32), int4_of)?;
     if from <= 0 {
-        let message = "negative substring length not allowed";
-        return Err(SqlError::new(sqlstate::SUBSTRING_ERROR, message));
+        return Err(negative_length());
     }
 
     let before = part(digits, 1, Some(from - 1))?;
@@ -120,8 +119,7 @@ fn position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn place(digits: &str, at: i32) -> SqlResult<usize> {
     usize::try_from(at).ok().filter(|at| *at < digits.len()).ok_or_else(|| {
         let last = digits.len() as i64 - 1;
-        let message = format!("bit index {at} out of valid range (0..{last})");
-        SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message)
+        subscript_problem(format!("bit index {at} out of valid range (0..{last})"))
     })
 }
 
@@ -135,11 +133,17 @@ fn set_bit(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     // The first digit has the number 0 here, unlike in `substring`.
     let (digits, new) = (text_of(&args[0])?, int4_of(&args[2])?);
     let at = place(digits, int4_of(&args[1])?)?;
-    if !matches!(new, 0 | 1) {
-        let message = "new bit must be 0 or 1";
-        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+    let digit = u8::from(new_bit(new)?);
+    digits_result(format!("{}{digit}{}", &digits[..at], &digits[at + 1..]))
+}
+
+/// Whether `set_bit` is asked to set a bit, not to clear it.
+pub(super) fn new_bit(number: i32) -> SqlResult<bool> {
+    match number {
+        0 => Ok(false),
+        1 => Ok(true),
+        _ => Err(invalid_parameter("new bit must be 0 or 1")),
     }
-    digits_result(format!("{}{new}{}", &digits[..at], &digits[at + 1..]))
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

@@ -1,10 +1,12 @@
 //! Functions about the catalog: declared here, answered by the session, which has the catalog.
 
+use super::set_rows::one_column;
 use super::{EvalContext, Function, SetRows};
 use types::oid::*;
 use types::{Datum, SqlError, SqlResult};
 
-fn ask(name: &str, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
+/// The session's answer to a call of the function of this name.
+pub(super) fn ask(name: &str, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     match context.env.catalog_function(name, args) {
         Some(answer) => answer,
         None => Err(SqlError::not_supported(format!("{name} cannot be answered here"))),
@@ -21,26 +23,27 @@ fn numbers(name: &str, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<V
 /// `pg_partition_ancestors(regclass)`: a partition and the tables above it.
 fn ancestors(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
     let found = numbers("pg_partition_ancestors", args, context)?;
-    Ok(Box::new(found.into_iter().map(|oid| Ok(vec![Datum::Oid(oid as u32)]))))
+    one_column(found.into_iter().map(|oid| Datum::Oid(oid as u32)))
 }
 
 /// `pg_partition_tree(regclass)`: a table and all below it; each row comes as four numbers.
 fn tree(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
     let found = numbers("pg_partition_tree", args, context)?;
-    let row = |row: &[i64]| {
-        // The answer has numbers only, so 0 stands for a table without a parent.
-        let parent = if row[1] == 0 { Datum::Null } else { Datum::Oid(row[1] as u32) };
-        let is_leaf = Datum::Bool(row[2] != 0);
-        Ok(vec![Datum::Oid(row[0] as u32), parent, is_leaf, Datum::Int4(row[3] as i32)])
-    };
-    let rows: Vec<SqlResult<Vec<Datum>>> = found.chunks_exact(4).map(row).collect();
+    let rows: Vec<_> = found.chunks_exact(4).map(tree_row).map(Ok).collect();
     Ok(Box::new(rows.into_iter()))
+}
+
+fn tree_row(numbers: &[i64]) -> Vec<Datum> {
+    // The answer has numbers only, so 0 stands for a table without a parent.
+    let parent = if numbers[1] == 0 { Datum::Null } else { Datum::Oid(numbers[1] as u32) };
+    let is_leaf = Datum::Bool(numbers[2] != 0);
+    vec![Datum::Oid(numbers[0] as u32), parent, is_leaf, Datum::Int4(numbers[3] as i32)]
 }
 
 /// `pg_tablespace_databases(oid)`: the databases with something in a tablespace.
 fn databases(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
     let found = numbers("pg_tablespace_databases", args, context)?;
-    Ok(Box::new(found.into_iter().map(|oid| Ok(vec![Datum::Oid(oid as u32)]))))
+    one_column(found.into_iter().map(|oid| Datum::Oid(oid as u32)))
 }
 
 pub(super) const SETS: &[Function] = &[

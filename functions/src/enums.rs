@@ -1,9 +1,9 @@
 //! Functions of enums. Their arguments only tell the type; values may be NULL.
 
+use super::native::plain_array;
 use super::{EvalContext, Function};
-use std::sync::Arc;
 use types::oid::{ANYARRAY, ANYENUM};
-use types::{Array, Datum, EnumLabel, Oid, SqlError, SqlResult, labels_of, sqlstate};
+use types::{Datum, EnumLabel, Oid, SqlError, SqlResult, labels_of, sqlstate};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -15,9 +15,7 @@ fn labels(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<(Oid, &'static 
         let type_oid = types::base_oid(context.arg_type(at, arg).oid);
         labels_of(type_oid).map(|labels| (type_oid, labels))
     });
-    typed.ok_or_else(|| {
-        SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, "could not determine actual enum type")
-    })
+    typed.ok_or_else(|| SqlError::not_supported("could not determine actual enum type"))
 }
 
 fn value(label: &EnumLabel) -> Datum {
@@ -37,11 +35,12 @@ fn end(args: Args<'_>, context: Context<'_, '_>, is_last: bool) -> SqlResult<Dat
     {
         found = next();
     }
-    found.map(value).ok_or_else(|| {
-        let name = types::format_type(type_oid, -1);
-        let message = format!("enum {name} contains no values");
-        SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-    })
+    found.map(value).ok_or_else(|| no_values(type_oid))
+}
+
+fn no_values(type_oid: Oid) -> SqlError {
+    let message = format!("enum {} contains no values", types::format_type(type_oid, -1));
+    SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
 }
 
 fn first(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
@@ -56,19 +55,20 @@ fn last(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 fn range(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let (type_oid, labels) = labels(args, context)?;
     let bounds = if args.len() == 2 { args } else { &[Datum::Null, Datum::Null] };
-    let is_within = |label: &&EnumLabel| {
-        // The keys sort in the order of the labels.
-        let above = |low: &Datum| !matches!(low, Datum::Bytea(low) if **low > *label.key);
-        let below = |high: &Datum| !matches!(high, Datum::Bytea(high) if **high < *label.key);
-        above(&bounds[0]) && below(&bounds[1])
-    };
     let mut values = Vec::with_capacity(labels.len());
-    for label in labels.iter().filter(is_within) {
+    for label in labels.iter().filter(|label| is_between(label, &bounds[0], &bounds[1])) {
         if types::is_usable(type_oid, label, context.settings)? {
             values.push(value(label));
         }
     }
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(type_oid, values))))
+    Ok(plain_array(type_oid, values))
+}
+
+fn is_between(label: &EnumLabel, low: &Datum, high: &Datum) -> bool {
+    // The keys sort in the order of the labels.
+    let is_below = matches!(low, Datum::Bytea(low) if **low > *label.key);
+    let is_above = matches!(high, Datum::Bytea(high) if **high < *label.key);
+    !is_below && !is_above
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

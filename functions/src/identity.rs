@@ -1,22 +1,25 @@
 //! Functions that name and describe objects, and those that event triggers ask what has happened. The session
 //! answers with records.
 
+use super::catalog::ask;
+use super::set_rows::no_rows;
 use super::{EvalContext, Function, SetRows};
 use types::oid::*;
-use types::{Datum, Oid, SqlError, SqlResult};
+use types::{Datum, Oid, SqlResult};
 
 fn rows(name: &str, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
-    let answer = context.env.catalog_function(name, args).unwrap_or_else(|| {
-        Err(SqlError::not_supported(format!("{name} cannot be answered here")))
-    })?;
-    let Datum::Array(rows) = answer else { return Ok(Box::new(std::iter::empty())) };
+    let answer = ask(name, args, context)?;
+    let Datum::Array(rows) = answer else { return no_rows() };
 
+    Ok(Box::new(rows.values.iter().map(columns_of).map(Ok).collect::<Vec<_>>().into_iter()))
+}
+
+fn columns_of(row: &Datum) -> Vec<Datum> {
     // A function with one column answers plain values, others answer records.
-    let values = |row: &Datum| match row {
-        Datum::Record(record) => Ok(record.values.clone()),
-        other => Ok(vec![other.clone()]),
-    };
-    Ok(Box::new(rows.values.iter().map(values).collect::<Vec<_>>().into_iter()))
+    match row {
+        Datum::Record(record) => record.values.clone(),
+        other => vec![other.clone()],
+    }
 }
 
 const IDENTITY: &[(&str, Oid)] =

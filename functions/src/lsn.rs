@@ -1,5 +1,6 @@
 //! Arithmetic of `pg_lsn`: positions in a log, and the bytes between them.
 
+use super::errors::invalid_parameter;
 use super::native::numeric_of;
 use super::{EvalContext, Function, Operator};
 use types::oid::*;
@@ -38,7 +39,7 @@ fn nearest(value: &Numeric) -> SqlResult<Datum> {
 }
 
 fn out_of_range() -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "pg_lsn out of range")
+    invalid_parameter("pg_lsn out of range")
 }
 
 fn moved(from: &Datum, by: &Datum, is_forward: bool) -> SqlResult<Datum> {

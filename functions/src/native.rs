@@ -4,7 +4,7 @@ use super::text::too_long;
 use bytes::Bytes;
 use std::sync::Arc;
 use types::text::BYTES_MAX;
-use types::{Array, Datum, Interval, Jsonb, Numeric, SqlError, SqlResult, jsonb};
+use types::{Array, Datum, Interval, Jsonb, Numeric, Oid, Record, SqlError, SqlResult, jsonb};
 
 /// A plain value in a datum and back.
 pub(super) trait Native: Sized {
@@ -60,6 +60,22 @@ pub(super) fn text_of(datum: &Datum) -> SqlResult<&str> {
     }
 }
 
+/// The text of a text argument that may be NULL.
+pub(super) fn optional_text(datum: &Datum) -> SqlResult<Option<&str>> {
+    if matches!(datum, Datum::Null) { Ok(None) } else { text_of(datum).map(Some) }
+}
+
+/// The texts of an array, `None` for those that are NULL.
+pub(super) fn texts(datum: &Datum) -> SqlResult<Vec<Option<&str>>> {
+    array_of(datum)?.values.iter().map(optional_text).collect()
+}
+
+/// The texts of an array without its NULLs.
+pub(super) fn present_texts(datum: &Datum) -> SqlResult<Vec<&str>> {
+    let present = array_of(datum)?.values.iter().filter(|value| !matches!(value, Datum::Null));
+    present.map(text_of).collect()
+}
+
 /// The numeric of a numeric argument.
 pub(super) fn numeric_of(datum: &Datum) -> SqlResult<&Numeric> {
     match datum {
@@ -102,6 +118,20 @@ pub(super) fn integer_of(datum: &Datum) -> SqlResult<i64> {
     }
 }
 
+/// Either float type.
+pub(super) fn float_of(datum: &Datum) -> SqlResult<f64> {
+    match datum {
+        Datum::Float4(value) => Ok(f64::from(*value)),
+        Datum::Float8(value) => Ok(*value),
+        other => Err(mismatch("float", other)),
+    }
+}
+
+/// Whether one of the values is NULL.
+pub(super) fn has_null(values: &[Datum]) -> bool {
+    values.iter().any(|value| matches!(value, Datum::Null))
+}
+
 /// An int4 argument.
 pub(super) fn int4_of(datum: &Datum) -> SqlResult<i32> {
     i32::get(datum)
@@ -118,6 +148,18 @@ pub(super) fn text(value: impl AsRef<str> + Into<Arc<str>>) -> SqlResult<Datum> 
 /// A numeric result.
 pub(super) fn numeric(value: Numeric) -> SqlResult<Datum> {
     Ok(Datum::Numeric(Arc::new(value)))
+}
+
+/// An array of one dimension, with subscripts from 1.
+pub(super) fn plain_array(element_oid: Oid, values: Vec<Datum>) -> Datum {
+    Datum::Array(Arc::new(Array::one_dimensional(element_oid, values)))
+}
+
+/// A record whose fields are all NULL; `None` for a type that has no fields.
+pub(super) fn record_of_nulls(type_oid: Oid) -> Option<Arc<Record>> {
+    let row_type = types::fields_of(type_oid)?;
+    let values = vec![Datum::Null; row_type.fields.len()];
+    Some(Arc::new(Record { row_type: row_type.clone(), values }))
 }
 
 /// A jsonb result.

@@ -1,5 +1,6 @@
 //! Masks and arithmetic of internet addresses.
 
+use super::errors::invalid_parameter;
 use super::native::{Native, int4_of, text as text_result};
 use super::network::inet_of;
 use super::{EvalContext, Function, Operator};
@@ -12,10 +13,6 @@ type Context<'a, 'b> = &'a EvalContext<'b>;
 
 fn put(inet: Inet) -> SqlResult<Datum> {
     Ok(Datum::Bytea(inet.to_bytes().into()))
-}
-
-fn problem(message: impl Into<String>) -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
 fn number(address: IpAddr) -> u128 {
@@ -60,20 +57,21 @@ fn net_mask(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 /// The address and its prefix; bytes that the prefix does not reach are left out of networks.
 fn abbreviate_network(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let inet = inet_of(&args[0])?;
-    let shown = inet.show(true);
-    let IpAddr::V4(address) = inet.address else {
-        // The zeros behind the network are left out, but not those in it. At least two groups are shown.
-        let groups = usize::from(inet.bits.div_ceil(16)).max(2);
-        let is_whole = |(network, _): &(&str, &str)| network.split(':').count() >= groups;
-        let short = shown.split_once("::/").filter(is_whole);
-        let short = short.map(|(network, bits)| format!("{network}/{bits}"));
-        return text_result(short.unwrap_or(shown));
-    };
+    let IpAddr::V4(address) = inet.address else { return text_result(abbreviated_ipv6(inet)) };
 
     // At least one byte is shown, even for `0.0.0.0/0`.
     let bytes = usize::from(inet.bits.div_ceil(8)).max(1);
     let octets: Vec<String> = address.octets()[..bytes].iter().map(u8::to_string).collect();
     text_result(format!("{}/{}", octets.join("."), inet.bits))
+}
+
+fn abbreviated_ipv6(inet: Inet) -> String {
+    let shown = inet.show(true);
+
+    // The zeros behind the network are left out, but not those in it. At least two groups are shown.
+    let groups = usize::from(inet.bits.div_ceil(16)).max(2);
+    let short = shown.split_once("::/").filter(|(network, _)| network.split(':').count() >= groups);
+    short.map(|(network, bits)| format!("{network}/{bits}")).unwrap_or(shown)
 }
 
 fn abbreviate(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -93,7 +91,7 @@ fn is_same_family(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn merge(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (a, b) = (inet_of(&args[0])?, inet_of(&args[1])?);
     if a.address.is_ipv4() != b.address.is_ipv4() {
-        return Err(problem("cannot merge addresses from different families"));
+        return Err(invalid_parameter("cannot merge addresses from different families"));
     }
     let differing = number(a.address) ^ number(b.address);
 
@@ -110,7 +108,7 @@ fn with_length(args: Args<'_>, network: bool) -> SqlResult<Datum> {
     // -1 stands for the whole address.
     let bits = if length == -1 { i32::from(inet.bits_max()) } else { length };
     if !(0..=i32::from(inet.bits_max())).contains(&bits) {
-        return Err(problem(format!("invalid mask length: {length}")));
+        return Err(invalid_parameter(format!("invalid mask length: {length}")));
     }
     let inet = Inet { bits: bits as u8, ..inet };
     put(if network { inet.network() } else { inet })
@@ -131,12 +129,18 @@ fn not(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// Both addresses bit by bit; the longer prefix stays.
 fn combine(args: Args<'_>, word: &str, with: fn(u128, u128) -> u128) -> SqlResult<Datum> {
-    let (a, b) = (inet_of(&args[0])?, inet_of(&args[1])?);
-    if a.address.is_ipv4() != b.address.is_ipv4() {
-        return Err(problem(format!("cannot {word} inet values of different sizes")));
-    }
+    let (a, b) = operands(args, word)?;
     let bits = a.bits.max(b.bits);
     put(Inet { bits, ..like(a, with(number(a.address), number(b.address))) })
+}
+
+/// The two addresses of an operator, which must be of one family. `verb` is for the message.
+fn operands(args: Args<'_>, verb: &str) -> SqlResult<(Inet, Inet)> {
+    let (a, b) = (inet_of(&args[0])?, inet_of(&args[1])?);
+    if a.address.is_ipv4() != b.address.is_ipv4() {
+        return Err(invalid_parameter(format!("cannot {verb} inet values of different sizes")));
+    }
+    Ok((a, b))
 }
 
 fn and(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -172,10 +176,7 @@ fn minus(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn distance(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (a, b) = (inet_of(&args[0])?, inet_of(&args[1])?);
-    if a.address.is_ipv4() != b.address.is_ipv4() {
-        return Err(problem("cannot subtract inet values of different sizes"));
-    }
+    let (a, b) = operands(args, "subtract")?;
     let (a, b) = (number(a.address), number(b.address));
     let size = i64::try_from(a.abs_diff(b)).map_err(|_| out_of_range())?;
     Ok(Datum::Int8(if a < b { -size } else { size }))

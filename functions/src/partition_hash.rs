@@ -3,10 +3,11 @@
 //! It decides where rows are kept, so it never changes. It is PostgreSQL's own: the same row lies in the partition of
 //! the same remainder there and here.
 
+use super::errors::invalid_parameter;
 use crate::hash::hash_value;
 use crate::{EvalContext, Function};
 use std::sync::Arc;
-use types::{Array, Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Array, Datum, SqlError, SqlResult, SqlType, oid};
 
 /// PostgreSQL's seed for partitions.
 pub const SEED: u64 = 0x7A5B_2236_7996_DCFD;
@@ -72,7 +73,7 @@ fn satisfies(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 }
 
 fn invalid<T>(message: String) -> SqlResult<T> {
-    Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message))
+    Err(invalid_parameter(message))
 }
 
 fn check_remainder(modulus: i32, remainder: i32) -> SqlResult<()> {

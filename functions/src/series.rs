@@ -1,13 +1,14 @@
 //! `generate_series`.
 
+use super::errors::invalid_parameter;
 use super::native::{Native, integer_of, numeric_of};
 use super::{EvalContext, Function, SetRows};
 use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Interval, Numeric, Settings, SqlError, SqlResult, datetime, numeric, sqlstate};
+use types::{Datum, Interval, Numeric, Settings, SqlError, SqlResult, datetime, numeric};
 
 fn zero_step() -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "step size cannot equal zero")
+    invalid_parameter("step size cannot equal zero")
 }
 
 /// Integers from the first to the last; ends quietly where the type ends.
@@ -31,20 +32,13 @@ fn integers(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
 }
 
 fn numerics(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
-    // A series to infinity would have no end.
-    let refuse = |value: &Numeric, what: &str| {
-        let problem = if value.is_nan() { "NaN" } else { "infinity" };
-        if value.is_finite() {
-            return Ok(());
-        }
-        Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, format!("{what} cannot be {problem}")))
-    };
-
     let (first, last) = (numeric_of(&args[0])?.clone(), numeric_of(&args[1])?.clone());
     let step = args.get(2).map_or(Ok(Numeric::from(1)), |step| numeric_of(step).cloned())?;
-    refuse(&first, "start value")?;
-    refuse(&last, "stop value")?;
-    refuse(&step, "step size")?;
+
+    // A series to infinity would have no end.
+    check_finite(&first, "start value")?;
+    check_finite(&last, "stop value")?;
+    check_finite(&step, "step size")?;
     if step.is_zero() {
         return Err(zero_step());
     }
@@ -60,6 +54,14 @@ fn numerics(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
         next = numeric::add(&value, &step).ok();
         Some(Ok(vec![Datum::Numeric(Arc::new(value))]))
     })))
+}
+
+fn check_finite(value: &Numeric, what: &str) -> SqlResult<()> {
+    if value.is_finite() {
+        return Ok(());
+    }
+    let problem = if value.is_nan() { "NaN" } else { "infinity" };
+    Err(invalid_parameter(format!("{what} cannot be {problem}")))
 }
 
 /// Moments; the settings decide what a day is when they have a zone.

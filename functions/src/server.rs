@@ -1,11 +1,11 @@
 //! Functions about parts of a PostgreSQL server that a cluster does not have: standbys, partitions,
 //! triggers, collations with versions. They answer what PostgreSQL answers where there are none.
 
-use super::native::{text as text_result, text_of};
+use super::native::{plain_array, text as text_result, text_of};
+use super::set_rows::{no_rows, one_column};
 use super::{EvalContext, Function, SetRows};
-use std::sync::Arc;
 use types::oid::*;
-use types::{Array, Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -23,7 +23,7 @@ fn no_number(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn no_numbers(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(INT4, Vec::new()))))
+    Ok(plain_array(INT4, Vec::new()))
 }
 
 /// There is no log that standbys read; what asks for its end gets a number that grows with time.
@@ -39,17 +39,16 @@ fn not_in_recovery(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// `pg_options_to_table(text[])`: `{a=1,b}` as rows of names and values.
 fn options(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
-    let Datum::Array(array) = &args[0] else { return Ok(Box::new(std::iter::empty())) };
-    let options: Vec<Datum> = array.values.clone();
-    Ok(Box::new(options.into_iter().map(|option| {
-        let text = text_of(&option)?;
+    let Datum::Array(array) = &args[0] else { return no_rows() };
+    Ok(Box::new(array.values.clone().into_iter().map(name_and_value)))
+}
 
-        // Only the first `=` separates: a value may have others.
-        Ok(match text.split_once('=') {
-            Some((name, value)) => vec![Datum::Text(name.into()), Datum::Text(value.into())],
-            None => vec![option, Datum::Null],
-        })
-    })))
+fn name_and_value(option: Datum) -> SqlResult<Vec<Datum>> {
+    // Only the first `=` separates: a value may have others.
+    Ok(match text_of(&option)?.split_once('=') {
+        Some((name, value)) => vec![Datum::Text(name.into()), Datum::Text(value.into())],
+        None => vec![option, Datum::Null],
+    })
 }
 
 fn all_settings(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
@@ -59,18 +58,18 @@ fn all_settings(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
 /// The view adds which version is installed.
 fn extensions(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
     let rows = context.env.view_rows("pg_available_extensions").into_iter();
-    Ok(Box::new(rows.map(|mut row| {
-        row.remove(2);
-        Ok(row)
-    })))
+    Ok(Box::new(rows.map(without_installed).map(Ok)))
 }
 
 fn extension_versions(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
     let rows = context.env.view_rows("pg_available_extension_versions").into_iter();
-    Ok(Box::new(rows.map(|mut row| {
-        row.remove(2);
-        Ok(row)
-    })))
+    Ok(Box::new(rows.map(without_installed).map(Ok)))
+}
+
+/// A row of a view of extensions without the column that tells what is installed.
+fn without_installed(mut row: Vec<Datum>) -> Vec<Datum> {
+    row.remove(2);
+    row
 }
 
 /// What an access method of indexes can do: names as PostgreSQL asks for them.
@@ -113,7 +112,7 @@ fn no_share(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn listening_channels(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
     let channels = context.env.listening_channels().into_iter();
-    Ok(Box::new(channels.map(|channel| Ok(vec![Datum::Text(channel.into())]))))
+    one_column(channels.map(|channel| Datum::Text(channel.into())))
 }
 
 /// `value COLLATE "C"`, where a statement asks for collations: the value itself. The second argument is the OID of

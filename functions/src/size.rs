@@ -1,10 +1,11 @@
 //! Numbers of bytes: `pg_size_bytes` reads `1.5 GB`, `pg_size_pretty` writes it, and
 //! `pg_column_size` tells how many a value takes in PostgreSQL.
 
-use crate::native::{integer_of, numeric_of, text as text_result, text_of};
+use crate::errors::invalid_parameter;
+use crate::native::{has_null, integer_of, numeric_of, text as text_result, text_of};
 use crate::{EvalContext, Function};
 use types::oid::*;
-use types::{Datum, Numeric, SqlError, SqlResult, SqlType, numeric, sqlstate, text};
+use types::{Datum, Numeric, SqlError, SqlResult, SqlType, numeric, text};
 
 const UNITS: &[(&str, u32)] =
     &[("bytes", 0), ("b", 0), ("kb", 10), ("mb", 20), ("gb", 30), ("tb", 40), ("pb", 50)];
@@ -24,31 +25,31 @@ fn number_end(text: &str, may_have_point: bool) -> usize {
 
 fn size_bytes(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     let input = text_of(&args[0])?;
-    let invalid = || {
-        let message = format!("invalid size: \"{input}\"");
-        SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-    };
     let trimmed = input.trim();
 
     let (number, unit) = trimmed.split_at(length_of_number(trimmed));
     if !number.contains(|c: char| c.is_ascii_digit()) {
-        return Err(invalid());
+        return Err(invalid_size(input));
     }
 
     let unit = unit.trim();
     let shift = match UNITS.iter().find(|(name, _)| unit.eq_ignore_ascii_case(name)) {
         Some((_, shift)) => *shift,
         None if unit.is_empty() => 0,
-        None => {
-            return Err(invalid()
-                .with_detail(format!("Invalid size unit: \"{unit}\"."))
-                .with_hint(
-                    "Valid units are \"bytes\", \"kB\", \"MB\", \"GB\", \"TB\", and \"PB\".",
-                ));
-        }
+        None => return Err(invalid_unit(input, unit)),
     };
 
     product(number, 1i64 << shift, context)
+}
+
+fn invalid_size(input: &str) -> SqlError {
+    invalid_parameter(format!("invalid size: \"{input}\""))
+}
+
+fn invalid_unit(input: &str, unit: &str) -> SqlError {
+    invalid_size(input)
+        .with_detail(format!("Invalid size unit: \"{unit}\"."))
+        .with_hint("Valid units are \"bytes\", \"kB\", \"MB\", \"GB\", \"TB\", and \"PB\".")
 }
 
 fn length_of_number(trimmed: &str) -> usize {
@@ -160,18 +161,14 @@ fn size_of(value: &Datum, ty: SqlType, context: &EvalContext<'_>) -> usize {
             HEADER + encoded.len() - 6
         }
         Datum::Array(array) => {
-            let has_nulls = array.values.iter().any(|value| matches!(value, Datum::Null));
-
-            // A bit for each element says whether it is NULL. Without NULLs there are no bits.
-            let nulls = if has_nulls { array.values.len().div_ceil(8) } else { 0 };
+            let nulls = null_bitmap_size(&array.values);
             let head = 16 + 8 * array.dimensions.len();
-            let head = if has_nulls { (head + nulls).next_multiple_of(8) } else { head };
+            let head = if nulls > 0 { (head + nulls).next_multiple_of(8) } else { head };
             let element = SqlType::new(array.element_oid);
             laid_out(head, array.values.iter().map(|value| (value, element)), true, context)
         }
         Datum::Record(record) => {
-            let has_nulls = record.values.iter().any(|value| matches!(value, Datum::Null));
-            let nulls = if has_nulls { record.values.len().div_ceil(8) } else { 0 };
+            let nulls = null_bitmap_size(&record.values);
             let fields = record.fields().map(|(field, value)| (value, field.ty));
 
             // A row begins with 23 bytes, and its fields begin at a multiple of 8.
@@ -179,6 +176,11 @@ fn size_of(value: &Datum, ty: SqlType, context: &EvalContext<'_>) -> usize {
         }
         other => HEADER + text::to_string(other, ty, context.settings).len(),
     }
+}
+
+fn null_bitmap_size(values: &[Datum]) -> usize {
+    // A bit for each value says whether it is NULL. Without NULLs there are no bits.
+    if has_null(values) { values.len().div_ceil(8) } else { 0 }
 }
 
 /// Where the last of some values ends that are written one after the other, each at a place that

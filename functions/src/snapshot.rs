@@ -1,6 +1,7 @@
 //! Functions of `pg_snapshot`, and of `txid_snapshot`, its older name.
 
 use super::native::text_of;
+use super::set_rows::one_column;
 use super::{EvalContext, Function, SetRows};
 use types::oid::*;
 use types::{Datum, Snapshot, SqlError, SqlResult};
@@ -27,7 +28,7 @@ fn next(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn running(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
     let running = snapshot_of(&args[0])?.running;
-    Ok(Box::new(running.into_iter().map(|transaction| Ok(vec![id(transaction)]))))
+    one_column(running.into_iter().map(id))
 }
 
 fn sees(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

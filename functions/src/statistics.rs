@@ -1,9 +1,10 @@
 //! `pg_mcv_list_items`: the frequent combinations of values that ANALYZE has kept for a statistics object.
 
+use super::native::plain_array;
+use super::set_rows::no_rows;
 use super::{EvalContext, Function, SetRows};
-use std::sync::Arc;
 use types::oid::*;
-use types::{Array, Datum, SqlResult};
+use types::{Datum, SqlResult};
 
 /// A frequent combination of values, which are given as texts.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -63,18 +64,16 @@ fn take<'a, const N: usize>(bytes: &mut &'a [u8]) -> Option<&'a [u8; N]> {
 }
 
 fn items(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
-    let [Datum::Bytea(bytes)] = args else { return Ok(Box::new(std::iter::empty())) };
+    let [Datum::Bytea(bytes)] = args else { return no_rows() };
     let items = read(bytes).unwrap_or_default().into_iter().enumerate();
     let row = |(at, item): (usize, Item)| {
-        let list =
-            |element, values| Datum::Array(Arc::new(Array::one_dimensional(element, values)));
         let nulls = item.values.iter().map(|value| Datum::Bool(value.is_none())).collect();
         let text = |value: Option<String>| value.map_or(Datum::Null, |v| Datum::Text(v.into()));
         Ok(vec![
             // The numbers of the items begin at 0.
             Datum::Int4(at as i32),
-            list(TEXT, item.values.into_iter().map(text).collect()),
-            list(BOOL, nulls),
+            plain_array(TEXT, item.values.into_iter().map(text).collect()),
+            plain_array(BOOL, nulls),
             Datum::Float8(item.share),
             Datum::Float8(item.expected),
         ])

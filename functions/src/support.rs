@@ -28,8 +28,13 @@ fn send(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(Datum::Bytea(out.into()))
 }
 
+/// The order of the two arguments, as their type defines it.
+fn order_of(args: &[Datum], context: &EvalContext<'_>) -> Ordering {
+    compare::cmp_as(context.arg_type(0, &args[0]).oid, &args[0], &args[1])
+}
+
 fn compare_values(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    let order = compare::cmp_as(context.arg_type(0, &args[0]).oid, &args[0], &args[1]);
+    let order = order_of(args, context);
     Ok(Datum::Int4(order as i32))
 }
 
@@ -44,7 +49,7 @@ fn smaller(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 /// The value that lies further in a direction.
 fn extreme(args: &[Datum], context: &EvalContext<'_>, direction: Ordering) -> Datum {
     let type_oid = context.arg_type(0, &args[0]).oid;
-    let order = compare::cmp_as(type_oid, &args[0], &args[1]);
+    let order = order_of(args, context);
 
     // Of equal values the second counts, but for `bpchar` the first: as in `min` and `max`.
     let is_first = order == direction || order.is_eq() && type_oid == oid::BPCHAR;

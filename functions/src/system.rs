@@ -1,12 +1,12 @@
 //! Functions about the session and the server, and about other values.
 
-use super::native::{Native, int4_of, mismatch, text as text_result, text_of};
+use super::errors::null_not_allowed;
+use super::native::{Native, int4_of, mismatch, plain_array, text as text_result, text_of};
 use super::{EvalContext, Function};
 use std::hash::Hasher;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use types::oid::*;
-use types::{Array, Datum, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -45,7 +45,7 @@ fn current_schema(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 fn current_schemas(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let schemas = context.env.search_path(bool::get(&args[0])?);
     let names = schemas.into_iter().map(|name| Datum::Text(name.into())).collect();
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(NAME, names))))
+    Ok(plain_array(NAME, names))
 }
 
 fn backend_pid(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
@@ -68,7 +68,7 @@ fn current_setting(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum>
 
 fn set_config(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     if matches!(args[0], Datum::Null) {
-        return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, "SET requires parameter name"));
+        return Err(null_not_allowed("SET requires parameter name"));
     }
     let value = if matches!(args[1], Datum::Null) { "" } else { text_of(&args[1])? };
     let local = matches!(args[2], Datum::Bool(true));

@@ -1,11 +1,12 @@
 //! `string_agg` and `array_agg`.
 
 use super::{gathering, start};
-use crate::native::{array_of, bytes_of, text_of};
+use crate::errors::{null_not_allowed, subscript_problem};
+use crate::native::{array_of, bytes_of, plain_array, text_of};
 use crate::{AggState, Aggregate, EvalContext};
 use std::sync::Arc;
 use types::oid::*;
-use types::{Array, ArrayDimension, Datum, SqlError, SqlResult, sqlstate, tuple};
+use types::{Array, ArrayDimension, Datum, SqlResult, tuple};
 
 /// What `string_agg` joins: texts or strings of bytes.
 trait Joinable: Default + Send {
@@ -109,7 +110,7 @@ impl AggState for Elements {
         }
         let element_oid = types::element_of(context.return_type.oid)
             .unwrap_or_else(|| element_type(&self.values));
-        Ok(Datum::Array(Arc::new(Array::one_dimensional(element_oid, self.values.clone()))))
+        Ok(plain_array(element_oid, self.values.clone()))
     }
 
     fn memory(&self) -> usize {
@@ -132,23 +133,19 @@ struct SubArrays {
 
 impl SubArrays {
     fn add(&mut self, value: &Datum) -> SqlResult<()> {
-        let problem = |message| SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message);
         if matches!(value, Datum::Null) {
-            return Err(SqlError::new(
-                sqlstate::NULL_VALUE_NOT_ALLOWED,
-                "cannot accumulate null arrays",
-            ));
+            return Err(null_not_allowed("cannot accumulate null arrays"));
         }
 
         let array = array_of(value)?;
 
         // The result has one more dimension, so all arrays must have the same shape.
         if self.parts.first().is_some_and(|first| first.dimensions != array.dimensions) {
-            return Err(problem("cannot accumulate arrays of different dimensionality"));
+            return Err(subscript_problem("cannot accumulate arrays of different dimensionality"));
         }
         // An empty array has no dimensions, so the shape of the result would be unknown.
         if array.values.is_empty() {
-            return Err(problem("cannot accumulate empty arrays"));
+            return Err(subscript_problem("cannot accumulate empty arrays"));
         }
 
         self.bytes += array.values.iter().map(weight).sum::<usize>();

@@ -28,17 +28,27 @@ impl AggState for Count {
     }
 
     fn merge(&mut self, mut encoded: &[u8]) -> SqlResult<()> {
-        self.0 += tuple::unzigzag(tuple::take_varint(&mut encoded)?);
+        self.0 += take_count(&mut encoded)?;
         Ok(())
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
-        tuple::put_varint(out, tuple::zigzag(self.0));
+        put_count(out, self.0);
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
         Ok(Datum::Int8(self.0))
     }
+}
+
+/// Appends a number of rows to an encoded state.
+pub(super) fn put_count(out: &mut Vec<u8>, count: i64) {
+    tuple::put_varint(out, tuple::zigzag(count));
+}
+
+/// Reads what [`put_count`] wrote.
+pub(super) fn take_count(encoded: &mut &[u8]) -> SqlResult<i64> {
+    Ok(tuple::unzigzag(tuple::take_varint(encoded)?))
 }
 
 pub(super) const AGGREGATES: &[Aggregate] = &[

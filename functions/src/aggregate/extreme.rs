@@ -15,19 +15,18 @@ struct Extreme<const LARGEST: bool, const TYPE: Oid>(Option<Datum>);
 
 impl<const LARGEST: bool, const TYPE: Oid> Extreme<LARGEST, TYPE> {
     fn offer(&mut self, value: &Datum) {
-        let better = match &self.0 {
-            None => true,
-            Some(best) => {
-                let order = compare::cmp_as(TYPE, value, best);
-                // Equal values can look different, like `1.0` and `1.00`. PostgreSQL shows the
-                // last of them, but for `bpchar` the first.
-                let is_tie = order == Ordering::Equal && TYPE != BPCHAR;
-                is_tie || order == if LARGEST { Ordering::Greater } else { Ordering::Less }
-            }
-        };
-        if better {
+        if self.0.as_ref().is_none_or(|best| Self::replaces(value, best)) {
             self.0 = Some(value.clone());
         }
+    }
+
+    /// Whether a new value takes the place of the best one so far.
+    fn replaces(value: &Datum, best: &Datum) -> bool {
+        let order = compare::cmp_as(TYPE, value, best);
+        // Equal values can look different, like `1.0` and `1.00`. PostgreSQL shows the last of
+        // them, but for `bpchar` the first.
+        let is_tie = order == Ordering::Equal && TYPE != BPCHAR;
+        is_tie || order == if LARGEST { Ordering::Greater } else { Ordering::Less }
     }
 }
 

@@ -1,12 +1,13 @@
 //! `sum` and `avg` of floats.
 
-use crate::arithmetic::float_problem;
-use crate::native::{Native, mismatch};
+use super::count::{put_count, take_count};
+use crate::arithmetic::check_overflow;
+use crate::native::{Native, float_of};
 use crate::vector::Vector;
 use crate::{AggState, EvalContext};
 use std::ops::Range;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, tuple};
+use types::{Datum, SqlError, SqlResult};
 
 /// Sum of doubles.
 #[derive(Default)]
@@ -15,10 +16,8 @@ pub(super) struct FloatSum(Option<f64>);
 impl FloatSum {
     fn add(&mut self, value: f64) -> SqlResult<()> {
         let sum = self.0.map_or(value, |sum| sum + value);
-        if sum.is_infinite() && value.is_finite() && self.0.is_none_or(f64::is_finite) {
-            return Err(float_problem("overflow"));
-        }
-        self.0 = Some(sum);
+        let inputs_finite = value.is_finite() && self.0.is_none_or(f64::is_finite);
+        self.0 = Some(check_overflow(sum, inputs_finite)?);
         Ok(())
     }
 }
@@ -60,10 +59,8 @@ pub(super) struct RealSum(Option<f32>);
 impl RealSum {
     fn add(&mut self, value: f32) -> SqlResult<()> {
         let sum = self.0.map_or(value, |sum| sum + value);
-        if sum.is_infinite() && value.is_finite() && self.0.is_none_or(f32::is_finite) {
-            return Err(float_problem("overflow"));
-        }
-        self.0 = Some(sum);
+        let inputs_finite = value.is_finite() && self.0.is_none_or(f32::is_finite);
+        self.0 = Some(check_overflow(sum, inputs_finite)?);
         Ok(())
     }
 }
@@ -100,32 +97,23 @@ pub(super) struct FloatAverage {
 
 impl AggState for FloatAverage {
     fn update(&mut self, args: &[Datum], _: &EvalContext<'_>) -> SqlResult<()> {
-        let value = match &args[0] {
-            Datum::Float4(value) => f64::from(*value),
-            Datum::Float8(value) => *value,
-            other => return Err(mismatch("float", other)),
-        };
-
-        let sum = self.sum + value;
+        let value = float_of(&args[0])?;
 
         // An infinite sum is right only if one of the values was infinite.
-        if sum.is_infinite() && value.is_finite() && self.sum.is_finite() {
-            return Err(float_problem("overflow"));
-        }
-        self.sum = sum;
+        self.sum = check_overflow(self.sum + value, value.is_finite() && self.sum.is_finite())?;
         self.count += 1;
         Ok(())
     }
 
     fn merge(&mut self, mut encoded: &[u8]) -> SqlResult<()> {
-        self.count += tuple::unzigzag(tuple::take_varint(&mut encoded)?);
+        self.count += take_count(&mut encoded)?;
         let bytes = encoded.try_into().map_err(|_| SqlError::internal("state of avg"))?;
         self.sum += f64::from_le_bytes(bytes);
         Ok(())
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
-        tuple::put_varint(out, tuple::zigzag(self.count));
+        put_count(out, self.count);
         out.extend_from_slice(&self.sum.to_le_bytes());
     }
 

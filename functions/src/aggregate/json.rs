@@ -1,12 +1,13 @@
 //! `json_agg`, `json_object_agg` and their jsonb siblings.
 
 use super::{gathering, start};
-use crate::json::{key_text, to_jsonb_value, write_json};
+use crate::errors::invalid_parameter;
+use crate::json::{jsonb_at, key_at, write_json};
 use crate::native::{jsonb as jsonb_result, text as text_result};
 use crate::{AggState, Aggregate, EvalContext};
 use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult, jsonb, sqlstate};
+use types::{Datum, Jsonb, SqlResult, jsonb};
 
 /// Bytes that a value takes, roughly.
 fn weight(value: &Jsonb) -> usize {
@@ -20,6 +21,15 @@ fn weight(value: &Jsonb) -> usize {
         _ => 0,
     };
     size_of::<Jsonb>() + inner
+}
+
+/// The key of the member that a row adds to an object.
+fn member_key(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Arc<str>> {
+    // The aggregates have a message of their own for this.
+    if matches!(args[0], Datum::Null) {
+        return Err(invalid_parameter("field name must not be null"));
+    }
+    key_at(args, 0, context)
 }
 
 /// The type of an argument and its settings are known at every row: the value is converted at once.
@@ -58,8 +68,7 @@ struct JsonbArray {
 
 impl AggState for JsonbArray {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
-        let ty = context.arg_type(0, &args[0]);
-        let value = to_jsonb_value(&args[0], ty, context.settings)?;
+        let value = jsonb_at(args, 0, context)?;
         self.bytes += weight(&value);
         self.elements.push(value);
         Ok(())
@@ -82,16 +91,10 @@ struct JsonObject(String);
 
 impl AggState for JsonObject {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
-        if matches!(args[0], Datum::Null) {
-            return Err(SqlError::new(
-                sqlstate::INVALID_PARAMETER_VALUE,
-                "field name must not be null",
-            ));
-        }
+        let key = member_key(args, context)?;
 
         // PostgreSQL writes these blanks: `{ "a" : 1, "b" : 2 }`.
         self.0.push_str(if self.0.is_empty() { "{ " } else { ", " });
-        let key = key_text(&args[0], context.arg_type(0, &args[0]), context.settings, 0)?;
         jsonb::escape(&key, &mut self.0);
         self.0.push_str(" : ");
         write_json(&args[1], context.arg_type(1, &args[1]), context.settings, &mut self.0)
@@ -117,16 +120,9 @@ struct JsonbObject {
 
 impl AggState for JsonbObject {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
-        if matches!(args[0], Datum::Null) {
-            return Err(SqlError::new(
-                sqlstate::INVALID_PARAMETER_VALUE,
-                "field name must not be null",
-            ));
-        }
-
         // The key becomes a text, whatever its type is.
-        let key = key_text(&args[0], context.arg_type(0, &args[0]), context.settings, 0)?;
-        let value = to_jsonb_value(&args[1], context.arg_type(1, &args[1]), context.settings)?;
+        let key = member_key(args, context)?;
+        let value = jsonb_at(args, 1, context)?;
         self.bytes += size_of::<Arc<str>>() + key.len() + weight(&value);
         self.members.push((key, value));
         Ok(())

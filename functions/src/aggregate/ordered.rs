@@ -3,7 +3,7 @@
 
 use super::collect::weight;
 use super::{gathering, start};
-use crate::native::{Native, array_of, mismatch};
+use crate::native::{Native, mismatch};
 use crate::{AggState, Aggregate, EvalContext};
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -88,11 +88,7 @@ impl<Q: Question> AggState for Percentile<Q> {
             _ if self.values.is_empty() => Ok(Datum::Null),
             Some(Datum::Array(fractions)) => {
                 // A fraction for each place of the result, which has the same shape.
-                let values = array_of(&Datum::Array(fractions.clone()))?
-                    .values
-                    .iter()
-                    .map(find)
-                    .collect::<SqlResult<Vec<_>>>()?;
+                let values = fractions.values.iter().map(find).collect::<SqlResult<Vec<_>>>()?;
 
                 // The declared type knows the elements, also where all of them are NULL.
                 let element = types::element_of(context.return_type.oid).unwrap_or(FLOAT8);

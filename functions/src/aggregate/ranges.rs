@@ -2,6 +2,7 @@
 
 use super::collect::weight;
 use super::{gathering, start};
+use crate::range::common_ranges;
 use crate::{AggState, Aggregate, EvalContext};
 use types::oid::*;
 use types::range::{from_ranges, ranges_of};
@@ -53,9 +54,7 @@ impl AggState for Intersection {
             (None, first) => first.clone(),
             (Some(Datum::Range(a)), Datum::Range(b)) => Datum::Range(a.intersect(b).into()),
             (Some(a), b) => {
-                // Two multiranges share what any range of one shares with any range of the other.
-                let (a, b) = (ranges_of(a), ranges_of(b));
-                let both = a.iter().flat_map(|a| b.iter().map(|b| a.intersect(b))).collect();
+                let both = common_ranges(a, b);
                 from_ranges(types::range_of(context.return_type.oid).unwrap_or(0), both)
             }
         };

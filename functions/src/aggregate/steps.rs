@@ -2,12 +2,12 @@
 //! users are made of them.
 
 use super::regression::Pairs;
+use super::sum::average;
 use super::variance::Deviation;
-use crate::native::{Native, array_of, integer_of};
+use crate::native::{Native, array_of, integer_of, plain_array};
 use crate::{EvalContext, Function};
-use std::sync::Arc;
 use types::oid::*;
-use types::{Array, Datum, Numeric, SqlError, SqlResult, numeric};
+use types::{Datum, Numeric, SqlError, SqlResult};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -23,7 +23,7 @@ fn floats<const N: usize>(name: &str, state: &Datum) -> SqlResult<[f64; N]> {
 
 fn put(values: &[f64]) -> SqlResult<Datum> {
     let values = values.iter().copied().map(Datum::Float8).collect();
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(FLOAT8, values))))
+    Ok(plain_array(FLOAT8, values))
 }
 
 fn deviation(name: &str, state: &Datum) -> SqlResult<Deviation> {
@@ -91,7 +91,7 @@ fn integer_state(state: &Datum) -> SqlResult<[i64; 2]> {
 fn integer_average_step(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let [count, sum] = integer_state(&args[0])?;
     let state = vec![Datum::Int8(count + 1), Datum::Int8(sum.wrapping_add(integer_of(&args[1])?))];
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(INT8, state))))
+    Ok(plain_array(INT8, state))
 }
 
 fn integer_average(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -99,8 +99,7 @@ fn integer_average(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     if count == 0 {
         return Ok(Datum::Null);
     }
-    let average = numeric::div(&Numeric::from(sum), &Numeric::from(count))?;
-    Ok(Datum::Numeric(Arc::new(average)))
+    average(&Numeric::from(sum), count)
 }
 
 /// `int4_sum(bigint, integer)`: NULLs do not count.

@@ -1,5 +1,6 @@
 //! `sum` and `avg`.
 
+use super::count::{put_count, take_count};
 use super::float_sum::{FloatAverage, FloatSum, RealSum};
 use super::{splittable, start};
 use crate::native::{Native, integer_of, numeric_of};
@@ -98,14 +99,14 @@ impl Total for Integers {
     }
 
     fn merge(&mut self, mut encoded: &[u8]) -> SqlResult<()> {
-        self.count += tuple::unzigzag(tuple::take_varint(&mut encoded)?);
+        self.count += take_count(&mut encoded)?;
         let bytes = encoded.try_into().map_err(|_| SqlError::internal("state of sum"))?;
         self.sum += i128::from_le_bytes(bytes);
         Ok(())
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
-        tuple::put_varint(out, tuple::zigzag(self.count));
+        put_count(out, self.count);
         out.extend_from_slice(&self.sum.to_le_bytes());
     }
 }
@@ -129,7 +130,7 @@ state!(MoneySum(Integers), |state| {
 state!(BigSum(Integers), |state| Ok(Datum::Numeric(Arc::new(state.numeric()))));
 state!(IntegerAverage(Integers), |state| average(&state.numeric(), state.count));
 
-fn average(sum: &Numeric, count: i64) -> SqlResult<Datum> {
+pub(super) fn average(sum: &Numeric, count: i64) -> SqlResult<Datum> {
     Ok(Datum::Numeric(Arc::new(math::div(sum, &Numeric::from(count))?)))
 }
 
@@ -162,6 +163,15 @@ impl Numerics {
         };
         Ok(())
     }
+
+    /// Adds the sum of so many values.
+    fn add_total(&mut self, sum: &Numeric, count: i64) -> SqlResult<()> {
+        self.add(sum)?;
+
+        // `add` has counted the whole sum as one value.
+        self.count += count - 1;
+        Ok(())
+    }
 }
 
 impl Total for Numerics {
@@ -178,28 +188,22 @@ impl Total for Numerics {
         let Vector::Decimal(column) = &**arg else { return Ok(false) };
         let (sum, count) = total(&column.values, rows);
         if count > 0 {
-            self.add(&Numeric::from_parts(sum, u16::from(column.scale)))?;
-
-            // `add` has counted the whole sum as one value.
-            self.count += count - 1;
+            self.add_total(&Numeric::from_parts(sum, u16::from(column.scale)), count)?;
         }
         Ok(true)
     }
 
     fn merge(&mut self, mut encoded: &[u8]) -> SqlResult<()> {
-        let count = tuple::unzigzag(tuple::take_varint(&mut encoded)?);
+        let count = take_count(&mut encoded)?;
         if count > 0 {
             let sum = tuple::take_value(&mut encoded)?;
-            self.add(numeric_of(&sum)?)?;
-
-            // `add` has counted the whole sum as one value.
-            self.count += count - 1;
+            self.add_total(numeric_of(&sum)?, count)?;
         }
         Ok(())
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
-        tuple::put_varint(out, tuple::zigzag(self.count));
+        put_count(out, self.count);
         if self.count > 0 {
             tuple::put_value(out, &Datum::Numeric(Arc::new(self.sum.clone())));
         }
@@ -234,13 +238,13 @@ impl Total for Intervals {
     }
 
     fn merge(&mut self, mut encoded: &[u8]) -> SqlResult<()> {
-        let count = tuple::unzigzag(tuple::take_varint(&mut encoded)?);
+        let count = take_count(&mut encoded)?;
         let sum = Interval::get(&tuple::take_value(&mut encoded)?)?;
         self.add(sum, count)
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
-        tuple::put_varint(out, tuple::zigzag(self.count));
+        put_count(out, self.count);
         tuple::put_value(out, &Datum::Interval(self.sum));
     }
 }

@@ -1,8 +1,9 @@
 //! `variance`, `stddev` and their kin.
 
+use super::count::{put_count, take_count};
 use super::{splittable, start};
-use crate::arithmetic::float_problem;
-use crate::native::{integer_of, mismatch, numeric_of};
+use crate::arithmetic::{check_overflow, float_problem};
+use crate::native::{float_of, integer_of, numeric_of};
 use crate::{AggState, Aggregate, EvalContext};
 use std::sync::Arc;
 use types::oid::*;
@@ -41,7 +42,7 @@ impl<const SAMPLE: bool, const ROOT: bool> AggState for ExactState<SAMPLE, ROOT>
 
     fn merge(&mut self, mut encoded: &[u8]) -> SqlResult<()> {
         let state = &mut self.0;
-        state.count += tuple::unzigzag(tuple::take_varint(&mut encoded)?);
+        state.count += take_count(&mut encoded)?;
         let sum = tuple::take_value(&mut encoded)?;
         let squares = tuple::take_value(&mut encoded)?;
         state.sum = math::add(&state.sum, numeric_of(&sum)?)?;
@@ -50,7 +51,7 @@ impl<const SAMPLE: bool, const ROOT: bool> AggState for ExactState<SAMPLE, ROOT>
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
-        tuple::put_varint(out, tuple::zigzag(self.0.count));
+        put_count(out, self.0.count);
         tuple::put_value(out, &Datum::Numeric(Arc::new(self.0.sum.clone())));
         tuple::put_value(out, &Datum::Numeric(Arc::new(self.0.squares.clone())));
     }
@@ -141,11 +142,7 @@ impl Deviation {
 /// The sum of two parts of an aggregate and of what lies between them. Only parts that are finite can
 /// overflow.
 pub(super) fn merged(one: f64, other: f64, between: f64) -> SqlResult<f64> {
-    let sum = one + other + between;
-    match sum.is_infinite() && !one.is_infinite() && !other.is_infinite() {
-        true => Err(float_problem("overflow")),
-        false => Ok(sum),
-    }
+    check_overflow(one + other + between, !one.is_infinite() && !other.is_infinite())
 }
 
 #[derive(Default)]
@@ -153,11 +150,7 @@ struct FloatState<const SAMPLE: bool, const ROOT: bool>(Deviation);
 
 impl<const SAMPLE: bool, const ROOT: bool> AggState for FloatState<SAMPLE, ROOT> {
     fn update(&mut self, args: &[Datum], _: &EvalContext<'_>) -> SqlResult<()> {
-        match &args[0] {
-            Datum::Float4(value) => self.0.add(f64::from(*value)),
-            Datum::Float8(value) => self.0.add(*value),
-            other => Err(mismatch("float", other)),
-        }
+        self.0.add(float_of(&args[0])?)
     }
 
     fn merge(&mut self, encoded: &[u8]) -> SqlResult<()> {

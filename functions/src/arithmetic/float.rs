@@ -9,8 +9,24 @@ pub(crate) fn float_problem(what: &str) -> SqlError {
     SqlError::new(sqlstate::NUMERIC_VALUE_OUT_OF_RANGE, format!("value out of range: {what}"))
 }
 
+/// Refuses an infinite result of finite inputs.
+pub(crate) fn check_overflow<T: Copy + Into<f64>>(result: T, inputs_finite: bool) -> SqlResult<T> {
+    if result.into().is_infinite() && inputs_finite {
+        return Err(float_problem("overflow"));
+    }
+    Ok(result)
+}
+
+/// Refuses a result of 0 where the exact result is not 0.
+pub(crate) fn check_underflow<T: Copy + Into<f64>>(result: T, is_nonzero: bool) -> SqlResult<T> {
+    if result.into() == 0.0 && is_nonzero {
+        return Err(float_problem("underflow"));
+    }
+    Ok(result)
+}
+
 /// A float type.
-pub(super) trait Float: Native + Copy {
+pub(super) trait Float: Native + Copy + Into<f64> {
     fn wide(self) -> f64;
     /// Rounds to the type and refuses what overflows.
     fn narrow(value: f64, inputs_finite: bool) -> SqlResult<Self>;
@@ -21,11 +37,7 @@ impl Float for f64 {
         self
     }
     fn narrow(value: f64, inputs_finite: bool) -> SqlResult<f64> {
-        if value.is_infinite() && inputs_finite {
-            Err(float_problem("overflow"))
-        } else {
-            Ok(value)
-        }
+        check_overflow(value, inputs_finite)
     }
 }
 
@@ -34,11 +46,7 @@ impl Float for f32 {
         f64::from(self)
     }
     fn narrow(value: f64, inputs_finite: bool) -> SqlResult<f32> {
-        let narrow = value as f32;
-        if narrow.is_infinite() && inputs_finite {
-            return Err(float_problem("overflow"));
-        }
-        Ok(narrow)
+        check_overflow(value as f32, inputs_finite)
     }
 }
 
@@ -68,10 +76,7 @@ pub(super) fn float_mul<L: Float, R: Float, O: Float>(
 ) -> SqlResult<Datum> {
     let (a, b) = floats::<L, R>(args)?;
     let product = O::narrow(a * b, a.is_finite() && b.is_finite())?;
-    if product.wide() == 0.0 && a != 0.0 && b != 0.0 {
-        return Err(float_problem("underflow"));
-    }
-    Ok(product.put())
+    check_underflow(product, a != 0.0 && b != 0.0).map(O::put)
 }
 
 pub(super) fn float_div<L: Float, R: Float, O: Float>(
@@ -86,10 +91,7 @@ pub(super) fn float_div<L: Float, R: Float, O: Float>(
     let quotient = O::narrow(a / b, a.is_finite())?;
 
     // Only a quotient too small for the type becomes 0 here: 1 / Infinity is rightly 0.
-    if quotient.wide() == 0.0 && a != 0.0 && !b.is_infinite() {
-        return Err(float_problem("underflow"));
-    }
-    Ok(quotient.put())
+    check_underflow(quotient, a != 0.0 && !b.is_infinite()).map(O::put)
 }
 
 pub(super) fn float_neg<T: Float>(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

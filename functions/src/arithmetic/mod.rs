@@ -2,7 +2,7 @@
 
 mod float;
 
-pub(super) use float::float_problem;
+pub(super) use float::{check_overflow, check_underflow, float_problem};
 
 use super::native::Native;
 use super::{EvalContext, Operator};

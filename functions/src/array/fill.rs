@@ -1,8 +1,9 @@
 //! Makes arrays of a given size: `array_fill` and `trim_array`.
 
-use super::{Args, Context, element_oid, result, subscript_problem};
+use super::{Args, Context, element_oid, empty_result, result};
 use crate::Function;
-use crate::native::{array_of, int4_of};
+use crate::errors::{null_not_allowed, wrong_dimensions};
+use crate::native::{array_of, has_null, int4_of};
 use types::array::{check_bound, check_size};
 use types::oid::*;
 use types::{Array, ArrayDimension, Datum, SqlError, SqlResult, sqlstate};
@@ -10,7 +11,7 @@ use types::{Array, ArrayDimension, Datum, SqlError, SqlResult, sqlstate};
 /// `array_fill(value, lengths [, lower bounds])`.
 fn array_fill(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     if args[1..].iter().any(|arg| matches!(arg, Datum::Null)) {
-        return Err(null("dimension array or low bound array cannot be null"));
+        return Err(null_not_allowed("dimension array or low bound array cannot be null"));
     }
     let lengths = plain_numbers(&args[1])?;
 
@@ -22,7 +23,7 @@ fn array_fill(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 
     // Each dimension has its own first subscript.
     if bounds.len() != lengths.len() {
-        return Err(subscript_problem("wrong number of array subscripts")
+        return Err(wrong_dimensions()
             .with_detail("Low bound array has different size than dimensions array."));
     }
 
@@ -35,7 +36,7 @@ fn array_fill(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 
     // An empty array has no dimensions, whatever the lengths are.
     if count == 0 || lengths.is_empty() {
-        return result(Array::one_dimensional(element, Vec::new()));
+        return empty_result(element);
     }
 
     let dimensions = lengths
@@ -53,17 +54,12 @@ fn plain_numbers(datum: &Datum) -> SqlResult<Vec<i32>> {
 
     // The lengths are a plain list: `'{2,3}'`.
     if array.dimensions.len() > 1 {
-        return Err(subscript_problem("wrong number of array subscripts")
-            .with_detail("Dimension array must be one dimensional."));
+        return Err(wrong_dimensions().with_detail("Dimension array must be one dimensional."));
     }
-    if array.values.iter().any(|value| matches!(value, Datum::Null)) {
-        return Err(null("dimension values cannot be null"));
+    if has_null(&array.values) {
+        return Err(null_not_allowed("dimension values cannot be null"));
     }
     array.values.iter().map(int4_of).collect::<SqlResult<Vec<i32>>>()
-}
-
-fn null(message: &str) -> SqlError {
-    SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message)
 }
 
 /// How many values an array of these lengths has.
@@ -92,7 +88,7 @@ fn trim_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
     // An empty array has no dimensions, so it is made anew.
     if kept == 0 {
-        return result(Array::one_dimensional(array.element_oid, Vec::new()));
+        return empty_result(array.element_oid);
     }
 
     // Only the first dimension becomes shorter. Each of its places has a whole row of the others.

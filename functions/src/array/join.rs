@@ -1,6 +1,7 @@
 //! Arrays that are put together: `array_append`, `array_cat`, `||`.
 
-use super::{Args, Context, EA, element_oid, optional_array, result, subscript_problem};
+use super::{Args, Context, EA, element_oid, optional_array, result};
+use crate::errors::subscript_problem;
 use crate::{Function, Operator};
 use types::array::{check_bound, check_size};
 use types::oid::*;
@@ -67,12 +68,7 @@ fn array_cat(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn joined_dimensions(a: &Array, b: &Array) -> SqlResult<Vec<ArrayDimension>> {
-    let incompatible = |detail: &str| {
-        subscript_problem("cannot concatenate incompatible arrays").with_detail(detail)
-    };
-
     let (a_depth, b_depth) = (a.dimensions.len(), b.dimensions.len());
-    let mut dimensions;
 
     if a_depth == b_depth {
         // Only rows of the same form can stand one below the other.
@@ -81,9 +77,7 @@ fn joined_dimensions(a: &Array, b: &Array) -> SqlResult<Vec<ArrayDimension>> {
                 "Arrays with differing element dimensions are not compatible for concatenation.",
             ));
         }
-        dimensions = a.dimensions.clone();
-        dimensions[0].length += b.dimensions[0].length;
-        check_bound(dimensions[0])?;
+        with_more_rows(a, b.dimensions[0].length)
     } else if a_depth == b_depth + 1 || b_depth == a_depth + 1 {
         // The array with fewer dimensions becomes one more row of the other one.
         let (outer, inner) = if a_depth > b_depth { (a, b) } else { (b, a) };
@@ -92,15 +86,24 @@ fn joined_dimensions(a: &Array, b: &Array) -> SqlResult<Vec<ArrayDimension>> {
                 "Arrays with differing dimensions are not compatible for concatenation.",
             ));
         }
-        dimensions = outer.dimensions.clone();
-        dimensions[0].length += 1;
-        check_bound(dimensions[0])?;
+        with_more_rows(outer, 1)
     } else {
-        return Err(incompatible(&format!(
+        Err(incompatible(&format!(
             "Arrays of {a_depth} and {b_depth} dimensions are not compatible for concatenation."
-        )));
+        )))
     }
+}
+
+/// The dimensions of an array whose first dimension grows by so many places.
+fn with_more_rows(array: &Array, rows: i32) -> SqlResult<Vec<ArrayDimension>> {
+    let mut dimensions = array.dimensions.clone();
+    dimensions[0].length += rows;
+    check_bound(dimensions[0])?;
     Ok(dimensions)
+}
+
+fn incompatible(detail: &str) -> SqlError {
+    subscript_problem("cannot concatenate incompatible arrays").with_detail(detail)
 }
 
 pub(crate) const FUNCTIONS: &[Function] = &[

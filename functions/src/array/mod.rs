@@ -16,18 +16,29 @@ use super::native::array_of;
 use std::sync::Arc;
 use types::array::check_size;
 use types::oid::*;
-use types::{Array, ArrayDimension, Datum, SqlError, SqlResult, compare, sqlstate};
+use types::{Array, ArrayDimension, Datum, SqlResult, compare};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
-fn subscript_problem(message: &str) -> SqlError {
-    SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message)
-}
-
 fn result(array: Array) -> SqlResult<Datum> {
     check_size(array.values.len())?;
     Ok(Datum::Array(Arc::new(array)))
+}
+
+fn empty_result(element_oid: Oid) -> SqlResult<Datum> {
+    result(Array::one_dimensional(element_oid, Vec::new()))
+}
+
+fn upper_bound(dimension: ArrayDimension) -> i32 {
+    dimension.lower_bound + dimension.length - 1
+}
+
+/// The first and the last subscript of a dimension, in 64 bits.
+pub(super) fn wide_bounds(dimension: ArrayDimension) -> (i64, i64) {
+    // The distance between two subscripts may not fit 32 bits.
+    let first = i64::from(dimension.lower_bound);
+    (first, first + i64::from(dimension.length) - 1)
 }
 
 /// The dimension with a number from 1.

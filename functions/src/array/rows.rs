@@ -1,7 +1,8 @@
 //! Arrays as rows: `unnest` and its kin.
 
-use super::{Args, Context, dimension};
+use super::{Args, Context, dimension, upper_bound};
 use crate::native::{array_of, int4_of};
+use crate::set_rows::{no_rows, one_column};
 use crate::{Function, SetRows};
 use std::sync::Arc;
 use types::oid::*;
@@ -12,7 +13,7 @@ fn unnest(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
         return Err(SqlError::internal("unnest of no array"));
     };
     let array = array.clone();
-    Ok(Box::new((0..array.values.len()).map(move |at| Ok(vec![array.values[at].clone()]))))
+    one_column((0..array.values.len()).map(move |at| array.values[at].clone()))
 }
 
 /// `information_schema._pg_expandarray(numbers)`: each element with its place, from 1.
@@ -49,16 +50,12 @@ fn unnest_several(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
 fn generate_subscripts(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
     let Some(found) = dimension(array_of(&args[0])?, int4_of(&args[1])?) else {
         // An array without this dimension gives no rows, not an error.
-        return Ok(Box::new(std::iter::empty()));
+        return no_rows();
     };
 
     let backward = matches!(args.get(2), Some(Datum::Bool(true)));
-    let last = found.lower_bound + found.length - 1;
-    let row = |at: i32| Ok(vec![Datum::Int4(at)]);
-    if backward {
-        return Ok(Box::new((found.lower_bound..=last).rev().map(row)));
-    }
-    Ok(Box::new((found.lower_bound..=last).map(row)))
+    let subscripts = (found.lower_bound..=upper_bound(found)).map(Datum::Int4);
+    if backward { one_column(subscripts.rev()) } else { one_column(subscripts) }
 }
 
 pub(crate) const FUNCTIONS: &[Function] = &[

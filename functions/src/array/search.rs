@@ -1,10 +1,11 @@
 //! Finds, removes and replaces elements; `@>`, `<@` and `&&`.
 
 use super::{Args, Context, EA, optional_array, result};
+use crate::errors::null_not_allowed;
 use crate::native::{array_of, int4_of};
 use crate::{Function, Operator};
 use types::oid::*;
-use types::{Array, Datum, SqlError, SqlResult, compare, sqlstate};
+use types::{Array, Datum, SqlError, SqlResult, compare};
 
 /// Equal, or both NULL.
 fn same(a: &Datum, b: &Datum) -> bool {
@@ -16,6 +17,11 @@ fn one_dimensional<'a>(array: &'a Array, what: &str) -> SqlResult<&'a Array> {
         return Err(SqlError::not_supported(what.to_owned()));
     }
     Ok(array)
+}
+
+fn first_subscript(array: &Array) -> i32 {
+    // An empty array has no dimension that could tell it.
+    array.dimensions.first().map_or(1, |dimension| dimension.lower_bound)
 }
 
 const NO_SEARCH: &str = "searching for elements in multidimensional arrays is not supported";
@@ -32,10 +38,7 @@ fn array_position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let start = match args.get(2) {
         None => lower,
         Some(Datum::Null) => {
-            return Err(SqlError::new(
-                sqlstate::NULL_VALUE_NOT_ALLOWED,
-                "initial position must not be null",
-            ));
+            return Err(null_not_allowed("initial position must not be null"));
         }
         Some(start) => int4_of(start)?,
     };
@@ -49,7 +52,7 @@ fn array_position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn array_positions(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let Some(array) = optional_array(&args[0])? else { return Ok(Datum::Null) };
     let array = one_dimensional(array, NO_SEARCH)?;
-    let lower = array.dimensions.first().map_or(1, |d| d.lower_bound);
+    let lower = first_subscript(array);
 
     let places = array.values.iter().zip(lower..);
     let found = places.filter(|(v, _)| same(v, &args[1])).map(|(_, place)| Datum::Int4(place));
@@ -63,7 +66,7 @@ fn array_remove(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let kept: Vec<Datum> = array.values.iter().filter(|v| !same(v, &args[1])).cloned().collect();
 
     // The first subscript stays, whatever was removed.
-    let lower_bound = array.dimensions.first().map_or(1, |d| d.lower_bound);
+    let lower_bound = first_subscript(array);
     let mut changed = Array::one_dimensional(array.element_oid, kept);
     changed.dimensions.iter_mut().for_each(|d| d.lower_bound = lower_bound);
     result(changed)
@@ -80,9 +83,12 @@ fn array_replace(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// Whether every element of the second is among the first's; NULLs never are.
 fn includes(outer: &Array, inner: &Array) -> bool {
-    inner.values.iter().all(|wanted| {
-        !matches!(wanted, Datum::Null) && outer.values.iter().any(|value| same(value, wanted))
-    })
+    inner.values.iter().all(|wanted| has_element(outer, wanted))
+}
+
+fn has_element(array: &Array, wanted: &Datum) -> bool {
+    // `same` takes two NULLs for equal, but the operators never find a NULL.
+    !matches!(wanted, Datum::Null) && array.values.iter().any(|value| same(value, wanted))
 }
 
 fn contains(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -95,9 +101,7 @@ fn contained(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn overlap(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (a, b) = (array_of(&args[0])?, array_of(&args[1])?);
-    Ok(Datum::Bool(a.values.iter().any(|value| {
-        !matches!(value, Datum::Null) && b.values.iter().any(|other| same(value, other))
-    })))
+    Ok(Datum::Bool(a.values.iter().any(|value| has_element(b, value))))
 }
 
 pub(crate) const FUNCTIONS: &[Function] = &[

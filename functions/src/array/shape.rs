@@ -1,10 +1,10 @@
 //! The form of an array: its dimensions, its bounds, how many values it has.
 
-use super::{Args, Context, dimension};
+use super::{Args, Context, dimension, upper_bound};
 use crate::Function;
 use crate::native::{array_of, int4_of, text as text_result};
 use types::oid::*;
-use types::{Datum, SqlResult};
+use types::{ArrayDimension, Datum, SqlResult};
 
 fn array_length(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let found = dimension(array_of(&args[0])?, int4_of(&args[1])?);
@@ -18,7 +18,7 @@ fn array_lower(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn array_upper(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let found = dimension(array_of(&args[0])?, int4_of(&args[1])?);
-    Ok(found.map_or(Datum::Null, |found| Datum::Int4(found.lower_bound + found.length - 1)))
+    Ok(found.map_or(Datum::Null, |found| Datum::Int4(upper_bound(found))))
 }
 
 fn array_ndims(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -33,11 +33,12 @@ fn array_dims(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         return Ok(Datum::Null);
     }
 
-    let dims = array.dimensions.iter();
-    text_result(
-        dims.map(|d| format!("[{}:{}]", d.lower_bound, d.lower_bound + d.length - 1))
-            .collect::<String>(),
-    )
+    text_result(array.dimensions.iter().copied().map(bounds_text).collect::<String>())
+}
+
+/// `[1:3]`.
+fn bounds_text(dimension: ArrayDimension) -> String {
+    format!("[{}:{}]", dimension.lower_bound, upper_bound(dimension))
 }
 
 fn cardinality(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

@@ -1,6 +1,6 @@
 //! Parts of arrays and of names: `array[2:3]`, `name[0]`.
 
-use super::{Args, Context, result};
+use super::{Args, Context, empty_result, result, wide_bounds};
 use crate::Function;
 use crate::native::{array_of, int4_of, text_of};
 use types::oid::*;
@@ -26,25 +26,23 @@ pub static ARRAY_SLICE: Function =
 fn slice(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let array = array_of(&args[0])?;
     let bounds = args[1..].iter().map(int4_of).collect::<SqlResult<Vec<i32>>>()?;
-    let nothing = || result(Array::one_dimensional(array.element_oid, Vec::new()));
 
     // More subscripts than dimensions are no error: they find nothing.
     if bounds.len() / 2 > array.dimensions.len() {
-        return nothing();
+        return empty_result(array.element_oid);
     }
 
     // For each dimension the first place that is wanted and how many; dimensions without bounds
     // are wanted as a whole.
     let mut wanted = Vec::with_capacity(array.dimensions.len());
     for (at, dimension) in array.dimensions.iter().enumerate() {
-        let first = i64::from(dimension.lower_bound);
-        let last = first + i64::from(dimension.length) - 1;
+        let (first, last) = wide_bounds(*dimension);
         let (lower, upper) = match bounds.get(2 * at..2 * at + 2) {
             Some(pair) => (i64::from(pair[0]).max(first), i64::from(pair[1]).min(last)),
             None => (first, last),
         };
         if lower > upper {
-            return nothing();
+            return empty_result(array.element_oid);
         }
         wanted.push(((lower - first) as usize, (upper - lower + 1) as usize));
     }

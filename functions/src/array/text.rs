@@ -1,7 +1,8 @@
 //! Arrays out of texts, and texts out of arrays.
 
 use super::{Args, Context, result};
-use crate::native::{array_of, text_of};
+use crate::native::{array_of, optional_text, text_of};
+use crate::set_rows::{no_rows, one_column};
 use crate::text::joined;
 use crate::{Function, SetRows};
 use types::array::check_size;
@@ -10,6 +11,11 @@ use types::{Array, Datum, SqlResult, SqlType};
 
 fn shown(value: &Datum, element: SqlType, context: Context<'_, '_>) -> String {
     types::text::to_string(value, element, context.settings)
+}
+
+/// The text that stands for a NULL element, if the call has one.
+fn text_for_null(args: Args<'_>) -> SqlResult<Option<&str>> {
+    args.get(2).map_or(Ok(None), optional_text)
 }
 
 /// `array_to_string(array, separator [, null text])`.
@@ -21,10 +27,7 @@ fn array_to_string(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum>
 
     let array = array_of(&args[0])?;
     let element = SqlType::new(array.element_oid);
-    let null_text = match args.get(2) {
-        None | Some(Datum::Null) => None,
-        Some(text) => Some(text_of(text)?),
-    };
+    let null_text = text_for_null(args)?;
 
     let parts = array.values.iter().filter_map(|value| match value {
         // NULLs are left out, unless a text stands for them.
@@ -37,10 +40,7 @@ fn array_to_string(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum>
 /// The pieces of a text; a NULL delimiter cuts characters.
 fn pieces(args: Args<'_>) -> SqlResult<Vec<Datum>> {
     let text = text_of(&args[0])?;
-    let null_text = match args.get(2) {
-        None | Some(Datum::Null) => None,
-        Some(text) => Some(text_of(text)?),
-    };
+    let null_text = text_for_null(args)?;
 
     // `string_to_array('a,-', ',', '-')` makes NULL of the second piece.
     let piece = |piece: &str| match null_text {
@@ -79,9 +79,9 @@ fn string_to_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn string_to_table(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
     if matches!(args[0], Datum::Null) {
-        return Ok(Box::new(std::iter::empty()));
+        return no_rows();
     }
-    Ok(Box::new(pieces(args)?.into_iter().map(|piece| Ok(vec![piece]))))
+    one_column(pieces(args)?.into_iter())
 }
 
 pub(crate) const FUNCTIONS: &[Function] = &[

@@ -1,5 +1,6 @@
 //! `age` and `justify_*`.
 
+use super::now::local_now;
 use super::{Args, Context, interval_of, micros_of};
 use crate::Function;
 use types::oid::*;
@@ -16,8 +17,7 @@ fn age_zoned(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// Midnight of the current day in the session's zone.
 fn today(context: Context<'_, '_>) -> SqlResult<i64> {
-    let now = context.settings.transaction_timestamp;
-    let local = datetime::timestamptz_to_timestamp(now, context.settings)?;
+    let local = local_now(context)?;
     datetime::date_to_timestamp(datetime::timestamp_to_date(local))
 }
 

@@ -3,9 +3,10 @@
 use super::make::zone_of;
 use super::{Args, Context, interval_of, micros_of};
 use crate::Function;
+use crate::errors::invalid_parameter;
 use crate::native::text_of;
 use types::oid::*;
-use types::{Datum, SqlError, SqlResult, TimeZone, datetime, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, TimeZone, datetime};
 
 /// `timezone(zone, moment)`, which `moment AT TIME ZONE zone` means.
 fn at_zone(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -29,14 +30,14 @@ pub(super) fn offset_of(datum: &Datum) -> SqlResult<i32> {
     let span = interval_of(datum)?;
     if span.months != 0 || span.days != 0 {
         // A month or a day has no fixed length, so it cannot be an offset.
-        let shown =
-            types::text::to_string(datum, types::SqlType::INTERVAL, &types::Settings::default());
-        return Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            format!("interval time zone \"{shown}\" must not include months or days"),
-        ));
+        return Err(not_an_offset(datum));
     }
     Ok((span.micros / 1_000_000) as i32)
+}
+
+fn not_an_offset(interval: &Datum) -> SqlError {
+    let shown = types::text::to_string(interval, SqlType::INTERVAL, &Settings::default());
+    invalid_parameter(format!("interval time zone \"{shown}\" must not include months or days"))
 }
 
 /// An infinite moment is the same in every zone, even in one that there is not.

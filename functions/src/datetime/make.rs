@@ -1,5 +1,6 @@
 //! `make_date` and its kin.
 
+use crate::errors::invalid_parameter;
 use crate::native::{Native, int4_of, text_of};
 use crate::{EvalContext, Function};
 use types::oid::*;
@@ -43,24 +44,21 @@ fn make_timestamptz(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datu
 fn offset_or_zone(text: &str) -> SqlResult<TimeZone> {
     match text.as_bytes() {
         // PostgreSQL takes `+2` for an offset, but refuses `2`.
-        [b'0'..=b'9', ..] => Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            format!("invalid input syntax for type numeric time zone: \"{text}\""),
-        )
-        .with_hint("Numeric time zones must have \"-\" or \"+\" as first character.")),
+        [b'0'..=b'9', ..] => Err(offset_without_sign(text)),
         [b'+' | b'-', ..] => datetime::offset_zone(text),
         _ => zone_of(text),
     }
 }
 
+fn offset_without_sign(text: &str) -> SqlError {
+    invalid_parameter(format!("invalid input syntax for type numeric time zone: \"{text}\""))
+        .with_hint("Numeric time zones must have \"-\" or \"+\" as first character.")
+}
+
 /// The zone that a text names.
 pub(super) fn zone_of(name: &str) -> SqlResult<TimeZone> {
-    datetime::zone_of_text(name).ok_or_else(|| {
-        SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            format!("time zone \"{name}\" not recognized"),
-        )
-    })
+    datetime::zone_of_text(name)
+        .ok_or_else(|| invalid_parameter(format!("time zone \"{name}\" not recognized")))
 }
 
 /// All parts may be left out from the right.

@@ -27,7 +27,7 @@ pub(super) const FUNCTIONS: &[&[Function]] = &[
 pub(super) const OPERATORS: &[&[Operator]] = &[operators::OPERATORS, zoned_time::OPERATORS];
 
 use super::native::mismatch;
-use types::{Datum, Interval, SqlResult};
+use types::{Datum, Interval, SqlResult, datetime};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -38,6 +38,11 @@ fn date_of(datum: &Datum) -> SqlResult<i32> {
         Datum::Date(days) => Ok(*days),
         other => Err(mismatch("date", other)),
     }
+}
+
+/// The timestamp at which the day of a date argument begins.
+fn midnight_of(datum: &Datum) -> SqlResult<i64> {
+    datetime::date_to_timestamp(date_of(datum)?)
 }
 
 /// Microseconds of a time argument.

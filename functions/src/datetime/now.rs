@@ -17,7 +17,7 @@ fn clock(_: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(Datum::Timestamptz(context.env.clock_timestamp()))
 }
 
-fn local_now(context: &EvalContext<'_>) -> SqlResult<i64> {
+pub(super) fn local_now(context: &EvalContext<'_>) -> SqlResult<i64> {
     datetime::timestamptz_to_timestamp(context.settings.transaction_timestamp, context.settings)
 }
 
@@ -35,12 +35,9 @@ fn local_time(_: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 
 /// `timeofday()`: the clock as text in a form of its own.
 fn time_of_day(_: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
+    const PATTERN: &str = "Dy Mon DD HH24:MI:SS.US YYYY TZ";
     let now = context.env.clock_timestamp();
-    text_result(datetime::template::to_char_timestamptz(
-        now,
-        "Dy Mon DD HH24:MI:SS.US YYYY TZ",
-        context.settings,
-    )?)
+    text_result(datetime::template::to_char_timestamptz(now, PATTERN, context.settings)?)
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

@@ -1,6 +1,6 @@
 //! `+ - * /` with dates, times and intervals, and `OVERLAPS`.
 
-use super::{Args, Context, date_of, interval_of, micros_of, time_of};
+use super::{Args, Context, date_of, interval_of, micros_of, midnight_of, time_of};
 use crate::native::{Native, int4_of};
 use crate::{Function, Operator};
 use types::oid::*;
@@ -38,19 +38,19 @@ fn date_minus_date(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn date_plus_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let midnight = datetime::date_to_timestamp(date_of(&args[0])?)?;
+    let midnight = midnight_of(&args[0])?;
     datetime::add_timestamp_interval(midnight, interval_of(&args[1])?).map(Datum::Timestamp)
 }
 
 fn date_minus_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let midnight = datetime::date_to_timestamp(date_of(&args[0])?)?;
-    let back = datetime::negate_interval(interval_of(&args[1])?)?;
+    let midnight = midnight_of(&args[0])?;
+    let back = negated_interval(&args[1])?;
     datetime::add_timestamp_interval(midnight, back).map(Datum::Timestamp)
 }
 
 fn date_plus_time(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let midnight = datetime::date_to_timestamp(date_of(&args[0])?)?;
-    if midnight == i64::MAX || midnight == i64::MIN {
+    let midnight = midnight_of(&args[0])?;
+    if datetime::is_infinite(midnight) {
         return Ok(Datum::Timestamp(midnight));
     }
     datetime::check_timestamp(midnight + time_of(&args[1])?).map(Datum::Timestamp)
@@ -66,7 +66,7 @@ fn time_plus_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn time_minus_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let back = datetime::negate_interval(interval_of(&args[1])?)?;
+    let back = negated_interval(&args[1])?;
     Ok(Datum::Time(datetime::time_plus_interval(time_of(&args[0])?, back)))
 }
 
@@ -76,7 +76,7 @@ fn timestamp_plus_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datu
 }
 
 fn timestamp_minus_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let back = datetime::negate_interval(interval_of(&args[1])?)?;
+    let back = negated_interval(&args[1])?;
     datetime::add_timestamp_interval(micros_of(&args[0])?, back).map(Datum::Timestamp)
 }
 
@@ -87,7 +87,7 @@ fn timestamptz_plus_interval(args: Args<'_>, context: Context<'_, '_>) -> SqlRes
 }
 
 fn timestamptz_minus_interval(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let back = datetime::negate_interval(interval_of(&args[1])?)?;
+    let back = negated_interval(&args[1])?;
     datetime::add_timestamptz_interval(micros_of(&args[0])?, back, context.settings)
         .map(Datum::Timestamptz)
 }
@@ -105,7 +105,11 @@ fn interval_minus(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn interval_negate(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    datetime::negate_interval(interval_of(&args[0])?).map(Datum::Interval)
+    negated_interval(&args[0]).map(Datum::Interval)
+}
+
+fn negated_interval(datum: &Datum) -> SqlResult<Interval> {
+    datetime::negate_interval(interval_of(datum)?)
 }
 
 fn interval_times_float(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -151,7 +155,7 @@ fn is_finite(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(match &args[0] {
         Datum::Date(days) => *days != i32::MAX && *days != i32::MIN,
         Datum::Interval(_) => true,
-        other => !matches!(micros_of(other)?, i64::MAX | i64::MIN),
+        other => !datetime::is_infinite(micros_of(other)?),
     }))
 }
 

@@ -2,7 +2,7 @@
 
 use super::make::zone_of;
 use super::zoned_time::zoned_of;
-use super::{interval_of, micros_of};
+use super::{interval_of, micros_of, midnight_of};
 use crate::native::{mismatch, numeric, text_of};
 use crate::{EvalContext, Function};
 use types::datetime::PartOf;
@@ -33,7 +33,7 @@ fn date_part(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 
 /// `date_part` of a date goes by the timestamp of its midnight, as PostgreSQL's does.
 fn date_part_of_date(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    let midnight = datetime::date_to_timestamp(super::date_of(&args[1])?)?;
+    let midnight = midnight_of(&args[1])?;
     date_part(&[args[0].clone(), Datum::Timestamp(midnight)], context)
 }
 
@@ -55,13 +55,18 @@ fn trunc_zoned(name: &str, utc: i64, settings: &Settings) -> SqlResult<Datum> {
     let cut = datetime::date_trunc(name, local, "timestamp with time zone")?;
     // Parts of an hour are the same everywhere, and going through the local time would jump in
     // the hour that a clock change repeats.
-    let small = ["micro", "milli", "sec", "min", "us", "ms"];
-    let is_small = small.iter().any(|prefix| name.to_ascii_lowercase().starts_with(prefix))
-        && !name.to_ascii_lowercase().starts_with("millenn");
-    if is_small || name.eq_ignore_ascii_case("hour") {
+    if is_hour_or_less(name) {
         return Ok(Datum::Timestamptz(utc - (local - cut)));
     }
     datetime::timestamp_to_timestamptz(cut, settings).map(Datum::Timestamptz)
+}
+
+/// Whether a unit of `date_trunc` is the hour or a part of it.
+fn is_hour_or_less(unit: &str) -> bool {
+    let unit = unit.to_ascii_lowercase();
+    let small = ["micro", "milli", "sec", "min", "us", "ms"];
+    let is_small = small.iter().any(|prefix| unit.starts_with(prefix));
+    unit == "hour" || is_small && !unit.starts_with("millenn")
 }
 
 fn trunc_timestamptz(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {

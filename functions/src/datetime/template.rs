@@ -3,13 +3,13 @@
 use super::{interval_of, micros_of};
 use crate::native::{text as text_result, text_of};
 use crate::{EvalContext, Function};
-use types::datetime::template;
+use types::datetime::{is_infinite, template};
 use types::oid::*;
 use types::{Datum, SqlResult};
 
 fn timestamp_to_char(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     let (value, pattern) = (micros_of(&args[0])?, text_of(&args[1])?);
-    if pattern.is_empty() || value == i64::MAX || value == i64::MIN {
+    if pattern.is_empty() || is_infinite(value) {
         // PostgreSQL shows no infinite moment by a template.
         return Ok(Datum::Null);
     }

@@ -2,7 +2,7 @@
 
 use super::at_zone::offset_of;
 use super::make::zone_of;
-use super::{date_of, interval_of};
+use super::{interval_of, midnight_of};
 use crate::native::{bytes_of, text_of};
 use crate::{EvalContext, Function, Operator};
 use types::datetime::ZonedTime;
@@ -42,7 +42,7 @@ fn subtract(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// A date and a time of day with its offset are a moment.
 fn moment(date: &Datum, time: &Datum) -> SqlResult<Datum> {
-    let (midnight, time) = (datetime::date_to_timestamp(date_of(date)?)?, zoned_of(time)?);
+    let (midnight, time) = (midnight_of(date)?, zoned_of(time)?);
     if datetime::is_infinite(midnight) {
         return Ok(Datum::Timestamptz(midnight));
     }

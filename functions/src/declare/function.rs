@@ -3,6 +3,7 @@
 use super::{Body, Eval, SetEval, SetRows, Volatility};
 use crate::EvalContext;
 use crate::postgres::Proc;
+use crate::set_rows::no_rows;
 use types::{Datum, Field, Oid, RowType, SqlError, SqlResult, SqlType, oid};
 
 /// A function's declaration and code.
@@ -175,7 +176,7 @@ impl Function {
     /// Starts a set-returning function, strictness included: no rows for NULL arguments.
     pub fn eval_set(&self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
         if self.strict && args.iter().any(|arg| matches!(arg, Datum::Null)) {
-            return Ok(Box::new(std::iter::empty()));
+            return no_rows();
         }
 
         match self.body {

@@ -78,7 +78,7 @@ pub(super) fn hash<E>(
 
     let mut words = [0; 4];
     for (word, bytes) in words.iter_mut().zip(salt.chunks(4)) {
-        *word = bytes.iter().fold(0, |word, byte| word << 8 | u32::from(*byte));
+        *word = big_endian(bytes);
     }
 
     let mut state = FIRST.clone();
@@ -96,12 +96,15 @@ pub(super) fn hash<E>(
     Ok(encrypted_text(&state))
 }
 
+/// The number that up to four bytes make, the highest one first.
+fn big_endian(bytes: &[u8]) -> u32 {
+    bytes.iter().fold(0, |word, byte| word << 8 | u32::from(*byte))
+}
+
 fn encrypted_text(state: &Blowfish) -> Vec<u8> {
     let mut out = Vec::with_capacity(TEXT.len());
     for bytes in TEXT.chunks(8) {
-        let word =
-            |from: usize| bytes[from..from + 4].iter().fold(0, |w, b| w << 8 | u32::from(*b));
-        let mut block = [word(0), word(4)];
+        let mut block = [big_endian(&bytes[..4]), big_endian(&bytes[4..])];
         (0..64).for_each(|_| block = state.encrypt(block));
         out.extend(block.into_iter().flat_map(u32::to_be_bytes));
     }
@@ -114,8 +117,7 @@ fn encrypted_text(state: &Blowfish) -> Vec<u8> {
 pub(super) fn encode(bytes: &[u8]) -> String {
     let mut out = String::with_capacity(bytes.len() * 4 / 3 + 1);
     for chunk in bytes.chunks(3) {
-        let bits = chunk.iter().fold(0u32, |bits, byte| bits << 8 | u32::from(*byte));
-        let bits = bits << (8 * (3 - chunk.len()));
+        let bits = big_endian(chunk) << (8 * (3 - chunk.len()));
 
         // A chunk of one byte needs two letters, one of two bytes needs three.
         let letters = (0..=chunk.len()).map(|at| bits >> (18 - 6 * at) & 63);

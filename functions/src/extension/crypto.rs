@@ -1,6 +1,7 @@
 //! `pgcrypto`: digests, keyed digests, secret bytes and hashes of passwords.
 
 use super::bcrypt;
+use crate::errors::invalid_parameter;
 use crate::native::{Native, bytes_of, int4_of, text_of};
 use crate::text::hash::{md5, sha1};
 use crate::{EvalContext, Function};
@@ -45,7 +46,7 @@ impl Algorithm {
             "sha512" => Algorithm::Sha512,
             _ => {
                 let message = format!("Cannot use \"{name}\": No such hash algorithm");
-                return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+                return Err(invalid_parameter(message));
             }
         })
     }
@@ -108,13 +109,11 @@ fn crypt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
         return Err(SqlError::not_supported("crypt is only supported for salts of gen_salt('bf')"));
     }
 
-    let invalid = || SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "invalid salt");
+    let invalid = || invalid_parameter("invalid salt");
 
     // The salt may be a stored hash: `crypt(password, hash) = hash` checks a password.
     let prefix = salt.get(..SALT_LEN).ok_or_else(invalid)?;
-    let cost = prefix.strip_prefix("$2a$").and_then(|rest| rest.get(..3)?.strip_suffix('$'));
-    let cost = cost.and_then(|cost| cost.parse::<u32>().ok());
-    let cost = cost.filter(|cost| COSTS.contains(&(*cost as i32))).ok_or_else(invalid)?;
+    let cost = cost_of(prefix).ok_or_else(invalid)?;
     let bytes = bcrypt::decode(&prefix.as_bytes()[7..]).ok_or_else(invalid)?;
 
     // A high cost takes long, and the user may want to cancel the query.
@@ -125,9 +124,14 @@ fn crypt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Text(text.into()))
 }
 
+/// The 6 of a salt that begins with `$2a$06$`; `None` if the salt has no valid cost.
+fn cost_of(salt: &str) -> Option<u32> {
+    let digits = salt.strip_prefix("$2a$")?.get(..3)?.strip_suffix('$')?;
+    digits.parse::<u32>().ok().filter(|cost| COSTS.contains(&(*cost as i32)))
+}
+
 fn salt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let invalid =
-        |what: &str| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, format!("gen_salt: {what}"));
+    let invalid = |what: &str| invalid_parameter(format!("gen_salt: {what}"));
     match text_of(&args[0])?.to_lowercase().as_str() {
         "bf" => {}
         "md5" | "des" | "xdes" => {

@@ -1,6 +1,7 @@
 //! `fuzzystrmatch`: how far texts are apart, and what they sound like.
 
 use super::metaphone::metaphone;
+use crate::errors::invalid_parameter;
 use crate::native::{int4_of, text, text_of};
 use crate::{EvalContext, Function};
 use types::oid::*;
@@ -34,7 +35,7 @@ fn distance(args: Args<'_>, costs: &Costs) -> SqlResult<i32> {
     let to: Vec<char> = text_of(&args[1])?.chars().collect();
     if from.len().max(to.len()) > LENGTH_MAX {
         let message = "levenshtein argument exceeds maximum length of 255 characters";
-        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+        return Err(invalid_parameter(message));
     }
 
     // A row holds the costs for the part of `from` so far and each beginning of `to`.
@@ -124,7 +125,6 @@ fn difference(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn metaphone_of(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (word, limit) = (text_of(&args[0])?, int4_of(&args[1])?);
-    let refuse = |message: &str| Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
 
     // PostgreSQL answers an empty text before it looks at the limit.
     if word.is_empty() {
@@ -132,10 +132,10 @@ fn metaphone_of(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     }
 
     if word.len() > LENGTH_MAX {
-        return refuse("argument exceeds the maximum length of 255 bytes");
+        return Err(invalid_parameter("argument exceeds the maximum length of 255 bytes"));
     }
     if limit > LENGTH_MAX as i32 {
-        return refuse("output exceeds the maximum length of 255 bytes");
+        return Err(invalid_parameter("output exceeds the maximum length of 255 bytes"));
     }
 
     // A limit of 0 or less leaves no room for any sound.

@@ -1,11 +1,12 @@
 //! `hstore`: texts by keys.
 
-use crate::native::{array_of, bytes_of, mismatch, text_of};
+use crate::errors::null_not_allowed;
+use crate::native::{array_of, bytes_of, mismatch, plain_array, text_of, texts};
 use crate::{EvalContext, Function, SetRows};
 use std::sync::Arc;
 use types::extension::hstore::{Pair, pairs, store};
 use types::oid::*;
-use types::{Array, ArrayDimension, Datum, SqlError, SqlResult, sqlstate};
+use types::{Array, ArrayDimension, Datum, SqlResult};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -20,15 +21,6 @@ pub(super) fn hstore(pairs: Vec<Pair<'_>>) -> SqlResult<Datum> {
 
 fn or_null(value: Option<&str>) -> Datum {
     value.map_or(Datum::Null, |value| Datum::Text(value.into()))
-}
-
-/// The texts of an array, NULL for those that are NULL.
-pub(super) fn texts(value: &Datum) -> SqlResult<Vec<Option<&str>>> {
-    let text = |value| match value {
-        &Datum::Null => Ok(None),
-        value => text_of(value).map(Some),
-    };
-    array_of(value)?.values.iter().map(text).collect()
 }
 
 pub(super) fn find<'a>(pairs: &[Pair<'a>], key: &str) -> Option<Pair<'a>> {
@@ -101,19 +93,14 @@ fn contains(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(some.iter().all(|pair| all.contains(pair))))
 }
 
-pub(super) fn subscript_error(message: &str) -> SqlError {
-    SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message)
-}
-
 pub(super) fn key(key: Option<&str>) -> SqlResult<&str> {
-    let message = "null value not allowed for hstore key";
-    key.ok_or_else(|| SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message))
+    key.ok_or_else(|| null_not_allowed("null value not allowed for hstore key"))
 }
 
 fn to_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let pairs = pairs_of(&args[0])?;
     let values = pairs.into_iter().flat_map(|(key, value)| [or_null(Some(key)), or_null(value)]);
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(TEXT, values.collect()))))
+    Ok(plain_array(TEXT, values.collect()))
 }
 
 fn to_matrix(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
@@ -130,12 +117,12 @@ fn to_matrix(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn keys(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let keys = pairs_of(&args[0])?.into_iter().map(|(key, _)| or_null(Some(key)));
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(TEXT, keys.collect()))))
+    Ok(plain_array(TEXT, keys.collect()))
 }
 
 fn values(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let values = pairs_of(&args[0])?.into_iter().map(|(_, value)| or_null(value));
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(TEXT, values.collect()))))
+    Ok(plain_array(TEXT, values.collect()))
 }
 
 fn rows(args: Args<'_>, row: fn(Pair<'_>) -> Vec<Datum>) -> SqlResult<SetRows> {

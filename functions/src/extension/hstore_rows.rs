@@ -1,11 +1,12 @@
 //! `hstore` out of arrays and records, and records out of `hstore`.
 
-use super::hstore::{find, hstore, key, pairs_of, subscript_error, texts};
-use crate::native::{array_of, text_of};
+use super::hstore::{find, hstore, key, pairs_of};
+use crate::errors::{subscript_problem, wrong_dimensions};
+use crate::native::{array_of, optional_text, record_of_nulls, text_of, texts};
 use crate::{EvalContext, Function};
 use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Record, SqlError, SqlResult, sqlstate};
+use types::{ArrayDimension, Datum, Record, SqlError, SqlResult, sqlstate};
 
 type Args<'a> = &'a [Datum];
 
@@ -17,10 +18,7 @@ fn from_text(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     }
 
     // `hstore('a', NULL)` has a key whose value is NULL.
-    let value = match &args[1] {
-        Datum::Null => None,
-        value => Some(text_of(value)?),
-    };
+    let value = optional_text(&args[1])?;
     hstore(vec![(text_of(&args[0])?, value)])
 }
 
@@ -31,22 +29,14 @@ fn from_arrays(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         return Ok(Datum::Null);
     }
     let keys = texts(&args[0])?;
-    let dimensions = &array_of(&args[0])?.dimensions;
-    if dimensions.len() > 1 {
-        return Err(subscript_error("wrong number of array subscripts"));
-    }
+    let dimensions = list_dimensions(&args[0])?;
 
     let values = match &args[1] {
         Datum::Null => vec![None; keys.len()],
         values => {
-            let others = &array_of(values)?.dimensions;
-            if others.len() > 1 {
-                return Err(subscript_error("wrong number of array subscripts"));
-            }
-
             // The first subscripts must be equal too.
-            if others != dimensions {
-                return Err(subscript_error("arrays must have same bounds"));
+            if list_dimensions(values)? != dimensions {
+                return Err(subscript_problem("arrays must have same bounds"));
             }
             texts(values)?
         }
@@ -55,19 +45,25 @@ fn from_arrays(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     hstore(pairs.collect::<SqlResult<_>>()?)
 }
 
+/// The dimensions of an array that may have one at most.
+fn list_dimensions(list: &Datum) -> SqlResult<&[ArrayDimension]> {
+    let dimensions = &array_of(list)?.dimensions;
+    if dimensions.len() > 1 { Err(wrong_dimensions()) } else { Ok(dimensions) }
+}
+
 /// `hstore('{a,1,b,2}')` or `hstore('{{a,1},{b,2}}')`.
 fn from_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     match array_of(&args[0])?.dimensions.as_slice() {
         // An empty array gives an empty value.
         [] => {}
         [one] if one.length % 2 != 0 => {
-            return Err(subscript_error("array must have even number of elements"));
+            return Err(subscript_problem("array must have even number of elements"));
         }
         [_, second] if second.length != 2 => {
-            return Err(subscript_error("array must have two columns"));
+            return Err(subscript_problem("array must have two columns"));
         }
         [_] | [_, _] => {}
-        _ => return Err(subscript_error("wrong number of array subscripts")),
+        _ => return Err(wrong_dimensions()),
     }
     let texts = texts(&args[0])?;
     let pairs = texts.chunks_exact(2).map(|pair| Ok((key(pair[0])?, pair[1])));
@@ -80,17 +76,10 @@ fn from_record(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let record = match &args[0] {
         Datum::Record(record) => record.clone(),
         // A null has no fields: the declared type names them, and all their values are null.
-        _ => match types::fields_of(types::base_oid(ty.oid)) {
-            Some(row_type) => {
-                let values = vec![Datum::Null; row_type.fields.len()];
-                Arc::new(Record { row_type: row_type.clone(), values })
-            }
+        _ => record_of_nulls(types::base_oid(ty.oid)).ok_or_else(|| {
             // Nothing tells what its fields would be.
-            None => {
-                let message = "record type has not been registered";
-                return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
-            }
-        },
+            SqlError::new(sqlstate::WRONG_OBJECT_TYPE, "record type has not been registered")
+        })?,
     };
 
     let shown = |(field, value): (&types::Field, &Datum)| match value {

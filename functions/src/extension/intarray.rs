@@ -1,30 +1,31 @@
 //! `intarray`: arrays of integers as sets.
 
-use crate::native::{array_of, int4_of, mismatch, text_of};
+use crate::errors::{invalid_parameter, null_not_allowed};
+use crate::native::{array_of, int4_of, mismatch, plain_array, text_of};
 use crate::{EvalContext, Function};
 use std::sync::Arc;
 use types::extension::query_int;
 use types::oid::*;
-use types::{Array, Datum, SqlError, SqlResult, sqlstate};
+use types::{Array, Datum, SqlResult};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
-fn numbers(value: &Datum) -> SqlResult<Vec<i32>> {
-    let number = |value: &Datum| match value {
+fn number(element: &Datum) -> SqlResult<i32> {
+    match element {
         Datum::Int4(number) => Ok(*number),
-        Datum::Null => {
-            let message = "array must not contain nulls";
-            Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message))
-        }
+        Datum::Null => Err(null_not_allowed("array must not contain nulls")),
         other => Err(mismatch("integer", other)),
-    };
+    }
+}
+
+fn numbers(value: &Datum) -> SqlResult<Vec<i32>> {
     array_of(value)?.values.iter().map(number).collect()
 }
 
 fn array(numbers: Vec<i32>) -> SqlResult<Datum> {
     let values = numbers.into_iter().map(Datum::Int4).collect();
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(INT4, values))))
+    Ok(plain_array(INT4, values))
 }
 
 /// The numbers in order, each once.
@@ -52,13 +53,18 @@ fn same(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(a == b))
 }
 
-fn union(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+/// The numbers of the first argument, and then the second one: a number or an array.
+fn appended(args: Args<'_>) -> SqlResult<Vec<i32>> {
     let mut all = numbers(&args[0])?;
     match &args[1] {
         Datum::Int4(number) => all.push(*number),
         other => all.extend(numbers(other)?),
     }
-    array(set(all))
+    Ok(all)
+}
+
+fn union(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    array(set(appended(args)?))
 }
 
 fn intersection(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -72,12 +78,7 @@ fn subtract(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn append(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let mut all = numbers(&args[0])?;
-    match &args[1] {
-        Datum::Int4(number) => all.push(*number),
-        other => all.extend(numbers(other)?),
-    }
-    array(all)
+    array(appended(args)?)
 }
 
 fn remove(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -96,8 +97,7 @@ fn sort(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     match args.get(1).map(text_of).transpose()? {
         Some(order) if order.eq_ignore_ascii_case("desc") => sorted.reverse(),
         Some(order) if !order.eq_ignore_ascii_case("asc") => {
-            let message = "second parameter must be \"ASC\" or \"DESC\"";
-            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+            return Err(invalid_parameter("second parameter must be \"ASC\" or \"DESC\""));
         }
         // Without a direction the numbers rise.
         _ => {}

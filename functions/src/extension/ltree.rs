@@ -1,17 +1,23 @@
 //! `ltree`: paths of labels.
 
+use crate::errors::invalid_parameter;
 use crate::native::{int4_of, text, text_of};
 use crate::{EvalContext, Function};
 use std::cmp::Ordering;
 use types::extension::ltree::{holds, labels, parse_condition, parse_pattern};
 use types::oid::*;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
+/// The labels of a path argument.
+fn labels_in(path: &Datum) -> SqlResult<Vec<&str>> {
+    text_of(path).map(labels)
+}
+
 fn invalid_positions() -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "invalid positions")
+    invalid_parameter("invalid positions")
 }
 
 /// The labels from one place up to another one; what is behind the end does not count.
@@ -46,12 +52,12 @@ fn subpath(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn levels(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Int4(labels(text_of(&args[0])?).len() as i32))
+    Ok(Datum::Int4(labels_in(&args[0])?.len() as i32))
 }
 
 /// The first place of a path in another one, from a place on; -1 without.
 fn index(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (all, part) = (labels(text_of(&args[0])?), labels(text_of(&args[1])?));
+    let (all, part) = (labels_in(&args[0])?, labels_in(&args[1])?);
     let from = match args.get(2).map(int4_of).transpose()?.unwrap_or(0) {
         from if from < 0 => from.saturating_add(all.len() as i32).max(0),
         from => from,
@@ -67,7 +73,7 @@ fn join(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn is_ancestor(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (above, below) = (labels(text_of(&args[0])?), labels(text_of(&args[1])?));
+    let (above, below) = (labels_in(&args[0])?, labels_in(&args[1])?);
     Ok(Datum::Bool(below.starts_with(&above)))
 }
 
@@ -75,7 +81,7 @@ fn is_ancestor(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn common_ancestor(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let Datum::Array(paths) = &args[0] else { return Ok(Datum::Null) };
     let paths = paths.values.iter().filter(|path| !matches!(path, Datum::Null));
-    let paths = paths.map(|path| text_of(path).map(labels)).collect::<SqlResult<Vec<_>>>()?;
+    let paths = paths.map(labels_in).collect::<SqlResult<Vec<_>>>()?;
     let Some((first, others)) = paths.split_first() else { return Ok(Datum::Null) };
     if paths.iter().any(Vec::is_empty) {
         return Ok(Datum::Null);
@@ -90,7 +96,7 @@ fn common_ancestor(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn compare(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (a, b) = (labels(text_of(&args[0])?), labels(text_of(&args[1])?));
+    let (a, b) = (labels_in(&args[0])?, labels_in(&args[1])?);
     // PostgreSQL's number says how early the paths differ.
     for (at, (x, y)) in a.iter().zip(&b).enumerate() {
         let weight = 10 * (a.len() - at + 1) as i32;

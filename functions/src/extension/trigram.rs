@@ -1,12 +1,11 @@
 //! `pg_trgm`: how alike texts are, by the groups of three characters that they share.
 
-use crate::native::{Native, text_of};
+use crate::native::{Native, plain_array, text_of};
 use crate::{EvalContext, Function};
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use types::gin::trigram::{Place, Trigram, places};
 use types::oid::*;
-use types::{Array, Datum, SqlResult};
+use types::{Datum, SqlResult};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -70,7 +69,7 @@ fn strict_word_similarity(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum
 fn show(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let shown = trigrams(text_of(&args[0])?).into_iter();
     let shown = shown.map(|trigram| Datum::Text(trigram.iter().collect::<String>().into()));
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(TEXT, shown.collect()))))
+    Ok(plain_array(TEXT, shown.collect()))
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

@@ -3,13 +3,14 @@
 //! `json` keeps the text that it was given, so its parts are cut out of the text; `jsonb` gives
 //! canonical values.
 
-use super::path_of;
-use crate::native::{integer_of, jsonb_of, text as text_result, text_of};
+use super::jsonb_text;
+use crate::errors::invalid_parameter;
+use crate::native::{integer_of, jsonb_of, text as text_result, text_of, texts};
 use crate::{EvalContext, Function, Operator};
 use std::sync::Arc;
 use types::jsonb::raw;
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult, jsonb, sqlstate};
+use types::{Datum, Jsonb, SqlResult, jsonb};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -40,20 +41,7 @@ impl<'a> Part<'a> {
     fn step(&self, step: Step<'_>) -> SqlResult<Option<Part<'a>>> {
         Ok(match self {
             Part::Value(value) => step_value(value, step).map(Part::Value),
-            Part::Text(text) => match step {
-                Step::Key(key) => raw::member(text, key)?,
-                Step::Place(place) => raw::element(text, place)?,
-                // The document decides whether the text is a place or a key.
-                Step::Either(name) => match raw::is_array(text) {
-                    true => match name.trim().parse() {
-                        Ok(place) => raw::element(text, place)?,
-                        // A name that is no number finds nothing in an array.
-                        Err(_) => None,
-                    },
-                    false => raw::member(text, name)?,
-                },
-            }
-            .map(Part::Text),
+            Part::Text(text) => step_text(text, step)?.map(Part::Text),
         })
     }
 
@@ -92,11 +80,7 @@ pub(super) fn value_text(value: &Jsonb) -> Datum {
     match value {
         Jsonb::Null => Datum::Null,
         Jsonb::String(text) => Datum::Text(text.clone()),
-        other => {
-            let mut out = String::new();
-            jsonb::format(other, &mut out);
-            Datum::Text(out.into())
-        }
+        other => Datum::Text(jsonb_text(other).into()),
     }
 }
 
@@ -112,6 +96,20 @@ fn step_value<'a>(value: &'a Jsonb, step: Step<'_>) -> Option<&'a Jsonb> {
             Jsonb::Array(_) => value.element(name.trim().parse().ok()?),
             _ => value.get(name),
         },
+    }
+}
+
+fn step_text<'a>(text: &'a str, step: Step<'_>) -> SqlResult<Option<&'a str>> {
+    match step {
+        Step::Key(key) => raw::member(text, key),
+        Step::Place(place) => raw::element(text, place),
+        // The document decides whether the text is a place or a key.
+        Step::Either(name) if raw::is_array(text) => match name.trim().parse() {
+            Ok(place) => raw::element(text, place),
+            // A name that is no number finds nothing in an array.
+            Err(_) => Ok(None),
+        },
+        Step::Either(name) => raw::member(text, name),
     }
 }
 
@@ -154,11 +152,11 @@ fn get_text(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn get_path(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    follow(&args[0], &path_of(&args[1])?, false)
+    follow(&args[0], &texts(&args[1])?, false)
 }
 
 fn get_path_text(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    follow(&args[0], &path_of(&args[1])?, true)
+    follow(&args[0], &texts(&args[1])?, true)
 }
 
 fn names(args: Args<'_>) -> SqlResult<Vec<Option<&str>>> {
@@ -179,11 +177,10 @@ fn type_of(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn array_length(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let problem = |message| Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     match &*super::json_of(&args[0])? {
         Jsonb::Array(values) => Ok(Datum::Int4(values.len() as i32)),
-        Jsonb::Object(_) => problem("cannot get array length of a non-array"),
-        _ => problem("cannot get array length of a scalar"),
+        Jsonb::Object(_) => Err(invalid_parameter("cannot get array length of a non-array")),
+        _ => Err(invalid_parameter("cannot get array length of a scalar")),
     }
 }
 

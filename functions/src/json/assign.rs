@@ -1,7 +1,8 @@
 //! Assignments to parts of documents: `SET doc['list'][2] = …`.
 
-use super::path_of;
-use crate::native::{integer_of, jsonb as jsonb_result, jsonb_of};
+use super::not_an_integer;
+use crate::errors::{invalid_parameter, null_not_allowed};
+use crate::native::{integer_of, jsonb as jsonb_result, jsonb_of, texts};
 use crate::{EvalContext, Function};
 use types::oid::{INT8, JSONB, TEXT_ARRAY};
 use types::{Datum, Jsonb, SqlError, SqlResult, sqlstate};
@@ -14,11 +15,9 @@ pub static JSONB_ASSIGN: Function =
 fn assign(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     let positions = integer_of(&args[2])?;
     let mut path = Vec::new();
-    for (at, step) in path_of(&args[1])?.into_iter().enumerate() {
-        let step = step.ok_or_else(|| {
-            let message = "jsonb subscript in assignment must not be null";
-            SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message)
-        })?;
+    for (at, step) in texts(&args[1])?.into_iter().enumerate() {
+        let step =
+            step.ok_or_else(|| null_not_allowed("jsonb subscript in assignment must not be null"))?;
         // Each bit says whether the step was written as a number.
         path.push((step, positions >> at.min(63) & 1 == 1));
     }
@@ -40,13 +39,13 @@ fn with_part(
         None => with_member(&[], step, rest, depth, new),
         Some(Jsonb::Array(values)) => with_element(values, step, rest, depth, new),
         Some(Jsonb::Object(pairs)) => with_member(pairs, step, rest, depth, new),
-        Some(_) => {
-            Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "cannot replace existing key")
-                .with_detail(
-                    "The path assumes key is a composite object, but it is a scalar value.",
-                ))
-        }
+        Some(_) => Err(step_into_scalar()),
     }
+}
+
+fn step_into_scalar() -> SqlError {
+    invalid_parameter("cannot replace existing key")
+        .with_detail("The path assumes key is a composite object, but it is a scalar value.")
 }
 
 fn with_member(
@@ -75,24 +74,19 @@ fn with_element(
     depth: usize,
     new: &Jsonb,
 ) -> SqlResult<Jsonb> {
-    let problem = |code, message| Err(SqlError::new(code, message));
-    let Ok(place) = step.trim().parse::<i32>() else {
-        let message = format!("path element at position {depth} is not an integer: \"{step}\"");
-        return problem(sqlstate::INVALID_TEXT_REPRESENTATION, message);
-    };
-
+    let place = step.trim().parse::<i32>().map_err(|_| not_an_integer(depth, step))?;
     let place = i64::from(place);
 
     // Negative places count from the end.
     let at = if place < 0 { place + values.len() as i64 } else { place };
     let Ok(at) = usize::try_from(at) else {
         let message = format!("path element at position {depth} is out of range: {place}");
-        return problem(sqlstate::INVALID_PARAMETER_VALUE, message);
+        return Err(invalid_parameter(message));
     };
     // A position far behind the end would fill the memory with NULLs.
     if at > values.len() + 10_000_000 {
-        let message = "total size of jsonb array elements exceeds the maximum".to_owned();
-        return problem(sqlstate::PROGRAM_LIMIT_EXCEEDED, message);
+        let message = "total size of jsonb array elements exceeds the maximum";
+        return Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message));
     }
 
     let value = with_part(values.get(at), rest, depth + 1, new)?;

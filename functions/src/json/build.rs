@@ -1,12 +1,14 @@
 //! Making documents out of SQL values.
 
 use super::convert::{is_text, to_jsonb_value};
+use super::jsonb_text;
 use super::write::write_json;
+use crate::errors::invalid_parameter;
 use crate::native::{array_of, jsonb as jsonb_result, text as text_result};
 use crate::{EvalContext, Function};
 use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Jsonb, Settings, SqlError, SqlResult, SqlType, jsonb, sqlstate};
+use types::{Datum, Jsonb, Settings, SqlError, SqlResult, SqlType, jsonb};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -16,8 +18,18 @@ pub(super) fn is_json(ty: SqlType) -> bool {
     types::base_oid(ty.oid) == JSON
 }
 
+/// An argument of any type as a jsonb value.
+pub(crate) fn jsonb_at(args: Args<'_>, at: usize, context: Context<'_, '_>) -> SqlResult<Jsonb> {
+    to_jsonb_value(&args[at], context.arg_type(at, &args[at]), context.settings)
+}
+
+/// An argument as the key of an object.
+pub(crate) fn key_at(args: Args<'_>, at: usize, context: Context<'_, '_>) -> SqlResult<Arc<str>> {
+    key_text(&args[at], context.arg_type(at, &args[at]), context.settings, at)
+}
+
 fn to_jsonb(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    jsonb_result(to_jsonb_value(&args[0], context.arg_type(0, &args[0]), context.settings)?)
+    jsonb_result(jsonb_at(args, 0, context)?)
 }
 
 fn to_json(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
@@ -32,17 +44,9 @@ fn array_to_json(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 /// The text of an object's key.
-pub(crate) fn key_text(
-    value: &Datum,
-    ty: SqlType,
-    settings: &Settings,
-    at: usize,
-) -> SqlResult<Arc<str>> {
+fn key_text(value: &Datum, ty: SqlType, settings: &Settings, at: usize) -> SqlResult<Arc<str>> {
     match value {
-        Datum::Null => Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            format!("argument {}: key must not be null", at + 1),
-        )),
+        Datum::Null => Err(invalid_parameter(format!("argument {}: key must not be null", at + 1))),
         Datum::Jsonb(_) | Datum::Record(_) => Err(bad_key()),
         Datum::Array(_) if !is_text(ty) => Err(bad_key()),
         Datum::Text(_) if is_json(ty) => Err(bad_key()),
@@ -53,55 +57,34 @@ pub(crate) fn key_text(
         // As in a document: dates in ISO 8601, and booleans written out.
         other => Ok(match to_jsonb_value(other, ty, settings)? {
             Jsonb::String(text) => text,
-            scalar => {
-                let mut out = String::new();
-                jsonb::format(&scalar, &mut out);
-                out.into()
-            }
+            scalar => jsonb_text(&scalar).into(),
         }),
     }
 }
 
 fn bad_key() -> SqlError {
-    SqlError::new(
-        sqlstate::INVALID_PARAMETER_VALUE,
-        "key value must be scalar, not array, composite, or json",
-    )
+    invalid_parameter("key value must be scalar, not array, composite, or json")
 }
 
 fn even(args: Args<'_>, function: &str) -> SqlResult<()> {
     if args.len().is_multiple_of(2) {
         return Ok(());
     }
-    Err(SqlError::new(
-        sqlstate::INVALID_PARAMETER_VALUE,
-        "argument list must have even number of elements",
-    )
-    .with_hint(format!(
+    Err(invalid_parameter("argument list must have even number of elements").with_hint(format!(
         "The arguments of {function}() must consist of alternating keys and values."
     )))
 }
 
 fn jsonb_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     even(args, "jsonb_build_object")?;
-    let settings = context.settings;
-    let pairs = (0..args.len() / 2)
-        .map(|pair| {
-            let (k, v) = (2 * pair, 2 * pair + 1);
-            let key = key_text(&args[k], context.arg_type(k, &args[k]), settings, k)?;
-            Ok((key, to_jsonb_value(&args[v], context.arg_type(v, &args[v]), settings)?))
-        })
-        .collect::<SqlResult<Vec<_>>>()?;
-    jsonb_result(Jsonb::object(pairs))
+    let member = |at| Ok((key_at(args, at, context)?, jsonb_at(args, at + 1, context)?));
+    let members = (0..args.len()).step_by(2).map(member);
+    jsonb_result(Jsonb::object(members.collect::<SqlResult<_>>()?))
 }
 
 fn jsonb_build_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let values = args
-        .iter()
-        .enumerate()
-        .map(|(at, arg)| to_jsonb_value(arg, context.arg_type(at, arg), context.settings))
-        .collect::<SqlResult<Vec<_>>>()?;
-    jsonb_result(Jsonb::Array(values))
+    let values = (0..args.len()).map(|at| jsonb_at(args, at, context));
+    jsonb_result(Jsonb::Array(values.collect::<SqlResult<_>>()?))
 }
 
 /// json keeps the order and the duplicates of its keys.
@@ -116,14 +99,10 @@ fn json_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datu
 
         // `jsonb_build_object` has another message, which is in `key_text`.
         if matches!(args[k], Datum::Null) {
-            return Err(SqlError::new(
-                sqlstate::INVALID_PARAMETER_VALUE,
-                format!("argument {} cannot be null", k + 1),
-            )
-            .with_hint("Object keys should be text."));
+            return Err(null_key(k));
         }
 
-        let key = key_text(&args[k], context.arg_type(k, &args[k]), context.settings, k)?;
+        let key = key_at(args, k, context)?;
         jsonb::escape(&key, &mut out);
         // PostgreSQL puts a space on both sides of this colon.
         out.push_str(" : ");
@@ -132,6 +111,11 @@ fn json_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datu
 
     out.push('}');
     text_result(out)
+}
+
+fn null_key(at: usize) -> SqlError {
+    invalid_parameter(format!("argument {} cannot be null", at + 1))
+        .with_hint("Object keys should be text.")
 }
 
 fn json_build_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {

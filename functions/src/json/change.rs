@@ -1,33 +1,31 @@
 //! `||`, `-`, `#-`, `jsonb_set` and what else changes documents.
 
 use super::delete::check_names;
-use super::path_of;
-use crate::native::{Native, jsonb as jsonb_result, jsonb_of};
+use super::{is_container, not_an_integer};
+use crate::errors::{invalid_parameter, null_not_allowed};
+use crate::native::{Native, jsonb as jsonb_result, jsonb_of, texts};
 use crate::{EvalContext, Function, Operator};
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult, sqlstate};
+use types::{Datum, Jsonb, SqlError, SqlResult};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
-
-pub(super) fn problem(message: impl Into<String>) -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-}
 
 /// Objects merge, everything else joins as arrays.
 fn concat(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (a, b) = (jsonb_of(&args[0])?, jsonb_of(&args[1])?);
     jsonb_result(match (a, b) {
         (Jsonb::Object(a), Jsonb::Object(b)) => Jsonb::object(a.iter().chain(b).cloned().collect()),
-        (a, b) => {
-            // A value that is no array counts as an array of one.
-            let items = |value: &Jsonb| match value {
-                Jsonb::Array(values) => values.clone(),
-                other => vec![other.clone()],
-            };
-            Jsonb::Array([items(a), items(b)].concat())
-        }
+        (a, b) => Jsonb::Array([as_elements(a), as_elements(b)].concat()),
     })
+}
+
+fn as_elements(value: &Jsonb) -> &[Jsonb] {
+    match value {
+        Jsonb::Array(values) => values,
+        // A value that is no array counts as an array of one.
+        other => std::slice::from_ref(other),
+    }
 }
 
 /// The index of a place that may count from the end.
@@ -53,10 +51,7 @@ fn change_at(
     change: Change<'_>,
 ) -> SqlResult<Jsonb> {
     let Some(name) = path[depth] else {
-        return Err(SqlError::new(
-            sqlstate::NULL_VALUE_NOT_ALLOWED,
-            format!("path element at position {} is null", depth + 1),
-        ));
+        return Err(null_not_allowed(format!("path element at position {} is null", depth + 1)));
     };
     let last = depth + 1 == path.len();
     match value {
@@ -97,7 +92,7 @@ fn change_member(
     match change {
         Change::Delete => pairs.retain(|pair| *pair.0 != *name),
         Change::Insert(..) if exists => {
-            return Err(problem("cannot replace existing key")
+            return Err(invalid_parameter("cannot replace existing key")
                 .with_hint("Try using the function jsonb_set to replace key value."));
         }
         Change::Set(_, false) if !exists => {}
@@ -117,12 +112,7 @@ fn change_element(
     last: bool,
     change: Change<'_>,
 ) -> SqlResult<Jsonb> {
-    let place: i64 = name.trim().parse().map_err(|_| {
-        SqlError::new(
-            sqlstate::INVALID_TEXT_REPRESENTATION,
-            format!("path element at position {} is not an integer: \"{name}\"", depth + 1),
-        )
-    })?;
+    let place: i64 = name.trim().parse().map_err(|_| not_an_integer(depth + 1, name))?;
 
     let at = place_in(place, values.len());
     let mut values = values.to_vec();
@@ -163,24 +153,28 @@ fn apply(
 ) -> SqlResult<Datum> {
     check_names(path)?;
     let value = jsonb_of(document)?;
-    if !matches!(value, Jsonb::Array(_) | Jsonb::Object(_)) {
-        return Err(problem(scalar_message));
+    if !is_container(value) {
+        return Err(invalid_parameter(scalar_message));
     }
 
-    // An empty document has no place to change, so the path is not read.
-    let is_empty = match value {
-        Jsonb::Array(values) => values.is_empty(),
-        Jsonb::Object(pairs) => pairs.is_empty(),
-        _ => false,
-    };
     let only_changes = matches!(change, Change::Delete | Change::Set(_, false));
-    let path = path_of(path)?;
+    let path = texts(path)?;
 
-    // An empty path names no place.
-    if path.is_empty() || is_empty && only_changes {
+    // An empty path names no place. An empty document has no place to change, so the path is not
+    // followed.
+    if path.is_empty() || is_empty(value) && only_changes {
         return Ok(document.clone());
     }
     jsonb_result(change_at(value, &path, 0, change)?)
+}
+
+/// Whether a value is `[]` or `{}`.
+fn is_empty(value: &Jsonb) -> bool {
+    match value {
+        Jsonb::Array(values) => values.is_empty(),
+        Jsonb::Object(pairs) => pairs.is_empty(),
+        _ => false,
+    }
 }
 
 fn delete_path(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -228,15 +222,14 @@ fn set_lax(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn bad_treatment() -> SqlError {
-    problem(
+    invalid_parameter(
         "null_value_treatment must be \"delete_key\", \"return_target\", \"use_json_null\", or \
          \"raise_exception\"",
     )
 }
 
 fn null_refused() -> SqlError {
-    let message = "JSON value must not be null";
-    SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message)
+    null_not_allowed("JSON value must not be null")
         .with_detail("Exception was raised because null_value_treatment is \"raise_exception\".")
         .with_hint(
             "To avoid, either change the null_value_treatment argument or ensure that an \

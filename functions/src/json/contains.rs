@@ -1,6 +1,7 @@
 //! `@>`, `<@`, `?`, `?|`, `?&`.
 
-use crate::native::{array_of, jsonb_of, text_of};
+use super::is_container;
+use crate::native::{jsonb_of, present_texts, text_of};
 use crate::{EvalContext, Function, Operator};
 use types::oid::*;
 use types::{Datum, Jsonb, SqlResult, jsonb};
@@ -14,10 +15,6 @@ fn holds(outer: &Jsonb, inner: &Jsonb) -> bool {
         }
         _ => nested_holds(outer, inner),
     }
-}
-
-fn is_container(value: &Jsonb) -> bool {
-    matches!(value, Jsonb::Array(_) | Jsonb::Object(_))
 }
 
 fn nested_holds(outer: &Jsonb, inner: &Jsonb) -> bool {
@@ -60,19 +57,14 @@ fn exists(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(has_key(jsonb_of(&args[0])?, text_of(&args[1])?)))
 }
 
-fn keys(datum: &Datum) -> SqlResult<Vec<&str>> {
-    let keys = array_of(datum)?.values.iter().filter(|key| !matches!(key, Datum::Null));
-    keys.map(text_of).collect()
-}
-
 fn exists_any(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     let value = jsonb_of(&args[0])?;
-    Ok(Datum::Bool(keys(&args[1])?.into_iter().any(|key| has_key(value, key))))
+    Ok(Datum::Bool(present_texts(&args[1])?.into_iter().any(|key| has_key(value, key))))
 }
 
 fn exists_all(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     let value = jsonb_of(&args[0])?;
-    Ok(Datum::Bool(keys(&args[1])?.into_iter().all(|key| has_key(value, key))))
+    Ok(Datum::Bool(present_texts(&args[1])?.into_iter().all(|key| has_key(value, key))))
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

@@ -1,11 +1,14 @@
 //! Leaves out members and elements: `-`, `#-`, `jsonb_strip_nulls`.
 
-use super::change::{place_in, problem};
-use crate::native::{array_of, integer_of, jsonb as jsonb_result, jsonb_of, text_of};
+use super::change::place_in;
+use crate::errors::{invalid_parameter, wrong_dimensions};
+use crate::native::{
+    array_of, integer_of, jsonb as jsonb_result, jsonb_of, present_texts, text_of,
+};
 use crate::{EvalContext, Function, Operator};
 use types::jsonb::raw;
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult, sqlstate};
+use types::{Datum, Jsonb, SqlResult};
 
 type Args<'a> = &'a [Datum];
 
@@ -25,7 +28,7 @@ fn without(value: &Jsonb, names: &[&str]) -> SqlResult<Jsonb> {
                 .cloned()
                 .collect(),
         )),
-        _ => Err(problem("cannot delete from scalar")),
+        _ => Err(invalid_parameter("cannot delete from scalar")),
     }
 }
 
@@ -36,16 +39,14 @@ fn delete_key(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 /// A list of names has one dimension.
 pub(super) fn check_names(names: &Datum) -> SqlResult<()> {
     if array_of(names)?.dimensions.len() > 1 {
-        let message = "wrong number of array subscripts";
-        return Err(SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message));
+        return Err(wrong_dimensions());
     }
     Ok(())
 }
 
 fn delete_keys(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     check_names(&args[1])?;
-    let names = array_of(&args[1])?.values.iter().filter(|name| !matches!(name, Datum::Null));
-    let names = names.map(text_of).collect::<SqlResult<Vec<_>>>()?;
+    let names = present_texts(&args[1])?;
     jsonb_result(without(jsonb_of(&args[0])?, &names)?)
 }
 
@@ -60,8 +61,8 @@ fn delete_place(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
             }
             jsonb_result(Jsonb::Array(values))
         }
-        Jsonb::Object(_) => Err(problem("cannot delete from object using integer index")),
-        _ => Err(problem("cannot delete from scalar")),
+        Jsonb::Object(_) => Err(invalid_parameter("cannot delete from object using integer index")),
+        _ => Err(invalid_parameter("cannot delete from scalar")),
     }
 }
 

@@ -1,16 +1,14 @@
 //! Documents as rows: `jsonb_each`, `jsonb_array_elements`, `jsonb_object_keys`, ...
 
 use super::access::value_text;
+use super::cannot_call;
+use crate::errors::invalid_parameter;
 use crate::native::text_of;
 use crate::{EvalContext, Function, SetRows};
 use std::sync::Arc;
 use types::jsonb::raw;
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult, jsonb, sqlstate};
-
-fn problem(message: String) -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-}
+use types::{Datum, Jsonb, SqlResult, jsonb};
 
 fn rows(rows: Vec<Vec<Datum>>) -> SqlResult<SetRows> {
     Ok(Box::new(rows.into_iter().map(Ok)))
@@ -25,12 +23,10 @@ fn members<'a>(datum: &'a Datum, function: &str) -> SqlResult<&'a [(Arc<str>, Js
     match crate::native::jsonb_of(datum)? {
         Jsonb::Object(pairs) => Ok(pairs),
         Jsonb::Array(_) if function == "jsonb_object_keys" => {
-            Err(problem(format!("cannot call {function} on an array")))
+            Err(cannot_call(function, "an array"))
         }
-        _ if function == "jsonb_object_keys" => {
-            Err(problem(format!("cannot call {function} on a scalar")))
-        }
-        _ => Err(problem(format!("cannot call {function} on a non-object"))),
+        _ if function == "jsonb_object_keys" => Err(cannot_call(function, "a scalar")),
+        _ => Err(cannot_call(function, "a non-object")),
     }
 }
 
@@ -41,12 +37,9 @@ fn each(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
 
 fn each_text(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
     let pairs = members(&args[0], "jsonb_each_text")?;
-    rows(
-        pairs
-            .iter()
-            .map(|(key, value)| vec![Datum::Text(key.clone()), value_text(value)])
-            .collect(),
-    )
+    let members =
+        pairs.iter().map(|(key, value)| vec![Datum::Text(key.clone()), value_text(value)]);
+    rows(members.collect())
 }
 
 fn object_keys(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
@@ -58,8 +51,8 @@ fn object_keys(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
 fn elements_of(datum: &Datum) -> SqlResult<&[Jsonb]> {
     match crate::native::jsonb_of(datum)? {
         Jsonb::Array(values) => Ok(values),
-        Jsonb::Object(_) => Err(problem("cannot extract elements from an object".to_owned())),
-        _ => Err(problem("cannot extract elements from a scalar".to_owned())),
+        Jsonb::Object(_) => Err(invalid_parameter("cannot extract elements from an object")),
+        _ => Err(invalid_parameter("cannot extract elements from a scalar")),
     }
 }
 
@@ -82,25 +75,28 @@ fn piece_text(piece: &str) -> SqlResult<Datum> {
 
 fn json_members<'a>(datum: &'a Datum, function: &str) -> SqlResult<Vec<(String, &'a str)>> {
     let text = text_of(datum)?;
-    if text.trim_start().starts_with('{') {
+    if is_object(text) {
         // A `json` text may have the same key twice, and then both are returned.
         return raw::members(text);
     }
-    Err(problem(match (function, raw::is_array(text)) {
-        ("json_object_keys", true) => "cannot call json_object_keys on an array".to_owned(),
-        ("json_object_keys", false) => "cannot call json_object_keys on a scalar".to_owned(),
-        (_, true) => "cannot deconstruct an array as an object".to_owned(),
-        (_, false) => "cannot deconstruct a scalar".to_owned(),
+    Err(invalid_parameter(match (function, raw::is_array(text)) {
+        ("json_object_keys", true) => "cannot call json_object_keys on an array",
+        ("json_object_keys", false) => "cannot call json_object_keys on a scalar",
+        (_, true) => "cannot deconstruct an array as an object",
+        (_, false) => "cannot deconstruct a scalar",
     }))
+}
+
+fn is_object(json: &str) -> bool {
+    // The text is valid, so its first character tells what it is.
+    json.trim_start().starts_with('{')
 }
 
 fn json_each(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
     let pairs = json_members(&args[0], "json_each")?.into_iter();
-    rows(
-        pairs
-            .map(|(key, piece)| vec![Datum::Text(key.into()), Datum::Text(piece.into())])
-            .collect(),
-    )
+    let members =
+        pairs.map(|(key, piece)| vec![Datum::Text(key.into()), Datum::Text(piece.into())]);
+    rows(members.collect())
 }
 
 fn json_each_text(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
@@ -119,11 +115,7 @@ fn json_pieces<'a>(datum: &'a Datum, function: &str) -> SqlResult<Vec<&'a str>> 
     if raw::is_array(text) {
         return raw::elements(text);
     }
-    Err(problem(if text.trim_start().starts_with('{') {
-        format!("cannot call {function} on a non-array")
-    } else {
-        format!("cannot call {function} on a scalar")
-    }))
+    Err(cannot_call(function, if is_object(text) { "a non-array" } else { "a scalar" }))
 }
 
 fn json_elements(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {

@@ -16,11 +16,11 @@ mod record;
 mod typed;
 mod write;
 
+use super::errors::invalid_parameter;
 use super::{Function, Operator};
 
 pub use assign::JSONB_ASSIGN;
-pub(super) use build::key_text;
-pub(super) use convert::to_jsonb_value;
+pub(super) use build::{jsonb_at, key_at};
 pub(super) use write::write_json;
 
 pub(super) const FUNCTIONS: &[&[Function]] = &[
@@ -44,7 +44,7 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
     query::OPERATORS,
 ];
 
-use types::{Datum, Jsonb, SqlResult, jsonb};
+use types::{Datum, Jsonb, SqlError, SqlResult, jsonb, sqlstate};
 
 /// A json or jsonb argument as a value.
 fn json_of(datum: &Datum) -> SqlResult<std::borrow::Cow<'_, Jsonb>> {
@@ -54,14 +54,24 @@ fn json_of(datum: &Datum) -> SqlResult<std::borrow::Cow<'_, Jsonb>> {
     }
 }
 
-/// A text path `{a,0,b}`; NULL elements are None.
-fn path_of(datum: &Datum) -> SqlResult<Vec<Option<&str>>> {
-    super::native::array_of(datum)?
-        .values
-        .iter()
-        .map(|value| match value {
-            Datum::Null => Ok(None),
-            other => super::native::text_of(other).map(Some),
-        })
-        .collect()
+/// A value as `jsonb` shows it.
+pub(super) fn jsonb_text(value: &Jsonb) -> String {
+    let mut out = String::new();
+    jsonb::format(value, &mut out);
+    out
+}
+
+fn is_container(value: &Jsonb) -> bool {
+    matches!(value, Jsonb::Array(_) | Jsonb::Object(_))
+}
+
+/// A function does not take this kind of document.
+fn cannot_call(function: &str, kind: &str) -> SqlError {
+    invalid_parameter(format!("cannot call {function} on {kind}"))
+}
+
+/// A step of a path into an array is no number. Positions count from 1.
+fn not_an_integer(position: usize, step: &str) -> SqlError {
+    let message = format!("path element at position {position} is not an integer: \"{step}\"");
+    SqlError::new(sqlstate::INVALID_TEXT_REPRESENTATION, message)
 }

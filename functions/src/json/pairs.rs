@@ -1,10 +1,11 @@
 //! Objects out of arrays of keys and values: `jsonb_object`.
 
+use crate::errors::{null_not_allowed, subscript_problem, wrong_dimensions};
 use crate::native::{array_of, jsonb as jsonb_result, text as text_result};
 use crate::{EvalContext, Function};
 use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult, jsonb, sqlstate};
+use types::{Datum, Jsonb, SqlError, SqlResult, jsonb};
 
 type Args<'a> = &'a [Datum];
 
@@ -19,30 +20,26 @@ fn object_pairs(args: Args<'_>) -> SqlResult<Vec<(Arc<str>, Jsonb)>> {
         Some(second) => {
             let second = &array_of(second)?.values;
             if first.len() != second.len() {
-                return Err(problem("mismatched array dimensions"));
+                return Err(subscript_problem("mismatched array dimensions"));
             }
             (first.iter().collect(), second.iter().collect())
         }
         None if first.len() % 2 == 1 => {
-            return Err(problem("array must have even number of elements"));
+            return Err(subscript_problem("array must have even number of elements"));
         }
         None => first.chunks(2).map(|pair| (&pair[0], &pair[1])).unzip(),
     };
 
-    keys.into_iter()
-        .zip(values)
-        .map(|(key, value)| match (key, value) {
-            (Datum::Text(key), Datum::Text(value)) => {
-                Ok((key.clone(), Jsonb::String(value.clone())))
-            }
-            // Only a value may be NULL.
-            (Datum::Text(key), _) => Ok((key.clone(), Jsonb::Null)),
-            _ => Err(SqlError::new(
-                sqlstate::NULL_VALUE_NOT_ALLOWED,
-                "null value not allowed for object key",
-            )),
-        })
-        .collect()
+    keys.into_iter().zip(values).map(|(key, value)| member(key, value)).collect()
+}
+
+fn member(key: &Datum, value: &Datum) -> SqlResult<(Arc<str>, Jsonb)> {
+    match (key, value) {
+        (Datum::Text(key), Datum::Text(value)) => Ok((key.clone(), Jsonb::String(value.clone()))),
+        // Only a value may be NULL.
+        (Datum::Text(key), _) => Ok((key.clone(), Jsonb::Null)),
+        _ => Err(null_not_allowed("null value not allowed for object key")),
+    }
 }
 
 fn check_dimensions(args: Args<'_>) -> SqlResult<()> {
@@ -53,20 +50,16 @@ fn check_dimensions(args: Args<'_>) -> SqlResult<()> {
         (0 | 1, None | Some(0 | 1)) => {}
         // An array of two dimensions has a pair in each row.
         (2, None) if columns == Some(2) => {}
-        (2, None) => return Err(problem("array must have two columns")),
-        _ => return Err(problem("wrong number of array subscripts")),
+        (2, None) => return Err(subscript_problem("array must have two columns")),
+        _ => return Err(wrong_dimensions()),
     }
     // An empty array has no dimension at all.
     if let Some(Datum::Array(values)) = args.get(1)
         && values.dimensions.len() != array_of(&args[0])?.dimensions.len()
     {
-        return Err(problem("wrong number of array subscripts"));
+        return Err(wrong_dimensions());
     }
     Ok(())
-}
-
-fn problem(message: &str) -> SqlError {
-    SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message)
 }
 
 fn jsonb_object(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

@@ -1,7 +1,9 @@
 //! `jsonb_path_query` and its kin: functions and operators that take a `jsonpath`.
 
 use super::path::{can_be_silent, find};
+use crate::errors::invalid_parameter;
 use crate::native::{Native, jsonb as jsonb_result, jsonb_of, text_of};
+use crate::set_rows::one_column;
 use crate::{EvalContext, Function, Operator, SetRows};
 use std::sync::Arc;
 use types::oid::*;
@@ -26,16 +28,10 @@ fn search(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlRes
     let variables = args.get(2).map_or(Ok(&none), jsonb_of)?;
 
     if !is_operator && !matches!(variables, Jsonb::Object(_)) {
-        return Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            "\"vars\" argument is not an object",
-        )
-        .with_detail(
-            "Jsonpath parameters should be encoded as key-value pairs of \"vars\" object.",
-        ));
+        return Err(variables_not_an_object());
     }
 
-    let is_silent = is_silent || args.get(3).map_or(Ok(false), bool::get)?;
+    let is_silent = is_silent || asks_for_silence(args)?;
     let mut items = Vec::new();
     let error = match find(&path, jsonb_of(&args[0])?, variables, session, &mut items) {
         Ok(()) => None,
@@ -44,6 +40,16 @@ fn search(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlRes
         Err(error) => return Err(error),
     };
     Ok(Found { items, is_strict: path.is_strict, error })
+}
+
+fn variables_not_an_object() -> SqlError {
+    invalid_parameter("\"vars\" argument is not an object")
+        .with_detail("Jsonpath parameters should be encoded as key-value pairs of \"vars\" object.")
+}
+
+/// The argument `silent`, which is false if the call does not have it.
+fn asks_for_silence(args: Args<'_>) -> SqlResult<bool> {
+    args.get(3).map_or(Ok(false), bool::get)
 }
 
 fn exists_in(found: &Found) -> Datum {
@@ -55,7 +61,7 @@ fn exists_in(found: &Found) -> Datum {
 
 fn matches_in(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlResult<Datum> {
     let found = search(args, is_silent, session)?;
-    let is_silent = is_silent || args.get(3).map_or(Ok(false), bool::get)?;
+    let is_silent = is_silent || asks_for_silence(args)?;
 
     match found.items.as_slice() {
         [Jsonb::Bool(value)] => Ok(Datum::Bool(*value)),
@@ -95,7 +101,7 @@ impl<const IS_USED: bool> Zone<IS_USED> {
 
     fn query(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
         let items = search(args, false, Self::session(context))?.items;
-        Ok(Box::new(items.into_iter().map(|item| Ok(vec![Datum::Jsonb(Arc::new(item))]))))
+        one_column(items.into_iter().map(|item| Datum::Jsonb(Arc::new(item))))
     }
 
     fn query_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {

@@ -5,21 +5,20 @@
 //! the binder hands it in as the last argument; for the second it is the first argument.
 
 use super::typed::{name_key, value_of};
-use crate::native::{mismatch, text_of};
+use super::{cannot_call, jsonb_text};
+use crate::errors::invalid_parameter;
+use crate::native::{mismatch, record_of_nulls, text_of};
+use crate::set_rows::no_rows;
 use crate::{EvalContext, Function, SetRows};
 use std::sync::Arc;
 use types::jsonb::raw;
 use types::oid::*;
-use types::{Datum, Field, Record, Settings, SqlError, SqlResult, SqlType, jsonb, sqlstate};
+use types::{Datum, Field, Record, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 /// The document as text, whose pieces keep their look.
 fn document(datum: &Datum) -> SqlResult<String> {
     match datum {
-        Datum::Jsonb(value) => {
-            let mut out = String::new();
-            jsonb::format(value, &mut out);
-            Ok(out)
-        }
+        Datum::Jsonb(value) => Ok(jsonb_text(value)),
         other => Ok(text_of(other)?.trim().to_owned()),
     }
 }
@@ -44,10 +43,6 @@ fn no_row_type(function: &str) -> SqlError {
 /// `json` or `jsonb`: how the names of a document's functions begin.
 fn kind_of(document: &Datum, context: &EvalContext<'_>, at: usize) -> &'static str {
     if context.arg_type(at, document).oid == JSONB { "jsonb" } else { "json" }
-}
-
-fn problem(message: String) -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
 fn to_record(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
@@ -103,7 +98,7 @@ fn populate_recordset(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Se
     check_row_type(args, context, &name)?;
     if matches!(args[1], Datum::Null) {
         // Without documents there are no rows.
-        return Ok(Box::new(std::iter::empty()));
+        return no_rows();
     }
     let base = row_of(args, context, &name)?;
     let document = document(&args[1])?;
@@ -136,13 +131,7 @@ fn row_of(args: &[Datum], context: &EvalContext<'_>, function: &str) -> SqlResul
     // For a NULL the declared type knows the fields.
     let ty = types::base_type(context.arg_type(0, &args[0]));
 
-    match types::fields_of(ty.oid) {
-        Some(row_type) => {
-            let values = vec![Datum::Null; row_type.fields.len()];
-            Ok(Arc::new(Record { row_type: row_type.clone(), values }))
-        }
-        None => Err(no_row_type(function)),
-    }
+    record_of_nulls(ty.oid).ok_or_else(|| no_row_type(function))
 }
 
 /// A record of these values, which a domain over its type may refuse.
@@ -169,7 +158,7 @@ pub(super) fn check_object(document: &str) -> SqlResult<()> {
         return Ok(());
     }
     let found = if document.starts_with('[') { "an array" } else { "a scalar" };
-    Err(problem(format!("cannot call populate_composite on {found}")))
+    Err(cannot_call("populate_composite", found))
 }
 
 /// The elements of an array of objects.
@@ -180,11 +169,13 @@ fn objects<'a>(document: &'a str, function: &str) -> SqlResult<Vec<&'a str>> {
             (false, true) => "an object",
             (false, false) => "a scalar",
         };
-        return Err(problem(format!("cannot call {function} on {kind}")));
+        return Err(cannot_call(function, kind));
     }
     let pieces = raw::elements(document)?;
     if pieces.iter().any(|piece| !piece.starts_with('{')) {
-        return Err(problem(format!("argument of {function} must be an array of objects")));
+        return Err(invalid_parameter(format!(
+            "argument of {function} must be an array of objects"
+        )));
     }
     Ok(pieces)
 }

@@ -1,7 +1,7 @@
 //! Pieces of a document as values of SQL types.
 
 use super::record::{allowed, check_object, populate, record};
-use crate::native::array_of;
+use crate::native::{array_of, plain_array};
 use std::sync::Arc;
 use types::jsonb::raw;
 use types::oid::*;
@@ -18,6 +18,10 @@ pub(super) fn name_key(error: SqlError, key: &str) -> SqlError {
 }
 
 const EXPECTED_ARRAY: &str = "expected JSON array";
+
+fn expected_array() -> SqlError {
+    SqlError::new(sqlstate::INVALID_TEXT_REPRESENTATION, EXPECTED_ARRAY)
+}
 
 /// A piece of a document as a value of SQL: strings without their quotes, all else as it is
 /// written, read by the type. A row takes what the document does not have from `before`.
@@ -37,13 +41,7 @@ pub(super) fn value_of(
     }
 
     // Other types get strings without quotes and escapes.
-    let string = match piece.starts_with('"') {
-        true => match jsonb::parse(piece)? {
-            types::Jsonb::String(string) => Some(string),
-            _ => None,
-        },
-        false => None,
-    };
+    let string = string_in(piece)?;
 
     if string.is_none()
         && let Some(row_type) = types::fields_of(types::base_oid(ty.oid))
@@ -58,11 +56,18 @@ pub(super) fn value_of(
             let element = SqlType::with_typmod(element, ty.typmod);
             allowed(array(piece, element, settings)?, ty, settings)
         }
-        (None, Some(_)) => {
-            Err(SqlError::new(sqlstate::INVALID_TEXT_REPRESENTATION, EXPECTED_ARRAY))
-        }
+        (None, Some(_)) => Err(expected_array()),
         (None, None) => text::parse(ty, piece, settings),
     }
+}
+
+/// The text of a piece that is a string.
+fn string_in(piece: &str) -> SqlResult<Option<Arc<str>>> {
+    if !piece.starts_with('"') {
+        return Ok(None);
+    }
+    let types::Jsonb::String(string) = jsonb::parse(piece)? else { return Ok(None) };
+    Ok(Some(string))
 }
 
 fn row_of(
@@ -90,7 +95,7 @@ fn array(piece: &str, element: SqlType, settings: &Settings) -> SqlResult<Datum>
         let value = |piece: &str| value_of(piece, element, &Datum::Null, settings);
         let values = pieces.into_iter().map(value);
         let values = values.collect::<SqlResult<Vec<_>>>()?;
-        return Ok(Datum::Array(Arc::new(Array::one_dimensional(element.oid, values))));
+        return Ok(plain_array(element.oid, values));
     }
 
     let mut values = Vec::new();
@@ -99,31 +104,30 @@ fn array(piece: &str, element: SqlType, settings: &Settings) -> SqlResult<Datum>
 
     for piece in pieces {
         if !piece.starts_with('[') {
-            return Err(SqlError::new(sqlstate::INVALID_TEXT_REPRESENTATION, EXPECTED_ARRAY));
+            return Err(expected_array());
         }
         let part = array(piece, element, settings)?;
         let part = array_of(&part)?;
 
         // The first row sets the shape.
         if inner.get_or_insert_with(|| part.dimensions.clone()) != &part.dimensions {
-            return Err(SqlError::new(
-                sqlstate::INVALID_TEXT_REPRESENTATION,
-                "malformed JSON array",
-            )
-            .with_detail(
-                "Multidimensional arrays must have sub-arrays with matching dimensions.",
-            ));
+            return Err(unequal_rows());
         }
         values.extend(part.values.iter().cloned());
     }
 
     // An empty array has no dimensions.
     if values.is_empty() {
-        return Ok(Datum::Array(Arc::new(Array::one_dimensional(element.oid, values))));
+        return Ok(plain_array(element.oid, values));
     }
 
     // The rows are the first dimension, and their own dimensions follow.
     let mut dimensions = vec![ArrayDimension { length, lower_bound: 1 }];
     dimensions.extend(inner.unwrap_or_default());
     Ok(Datum::Array(Arc::new(Array { element_oid: element.oid, dimensions, values })))
+}
+
+fn unequal_rows() -> SqlError {
+    SqlError::new(sqlstate::INVALID_TEXT_REPRESENTATION, "malformed JSON array")
+        .with_detail("Multidimensional arrays must have sub-arrays with matching dimensions.")
 }

@@ -2,7 +2,8 @@
 
 use super::{Args, Context, float};
 use crate::Function;
-use crate::native::{array_of, int4_of, numeric_of};
+use crate::errors::{null_not_allowed, subscript_problem};
+use crate::native::{array_of, has_null, int4_of, numeric_of};
 use types::oid::{ANYCOMPATIBLE, ANYCOMPATIBLEARRAY, FLOAT8, INT4, NUMERIC};
 use types::{Datum, Numeric, SqlError, SqlResult, numeric as math, sqlstate};
 
@@ -10,39 +11,51 @@ fn bucket_problem(message: &str) -> SqlError {
     SqlError::new(sqlstate::INVALID_ARGUMENT_FOR_WIDTH_BUCKET_FUNCTION, message)
 }
 
+/// A type of the value and the bounds.
+trait Operand: PartialOrd {
+    fn is_nan(&self) -> bool;
+    fn is_finite(&self) -> bool;
+}
+
+impl Operand for f64 {
+    fn is_nan(&self) -> bool {
+        f64::is_nan(*self)
+    }
+    fn is_finite(&self) -> bool {
+        f64::is_finite(*self)
+    }
+}
+
+impl Operand for Numeric {
+    fn is_nan(&self) -> bool {
+        Numeric::is_nan(self)
+    }
+    fn is_finite(&self) -> bool {
+        Numeric::is_finite(self)
+    }
+}
+
 /// `width_bucket(float8, float8, float8, int)`.
 fn width_bucket_float(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (value, low, high) = (float(args, 0)?, float(args, 1)?, float(args, 2)?);
     let count = int4_of(&args[3])?;
-    if count <= 0 {
-        return Err(bucket_problem("count must be greater than zero"));
-    }
-    if value.is_nan() || low.is_nan() || high.is_nan() {
-        return Err(bucket_problem("operand, lower bound, and upper bound cannot be NaN"));
-    }
+    check_operands(&value, &low, &high, count)?;
+    let outer = outer_bucket(&value, &low, &high, count)?;
+    Ok(Datum::Int4(outer.unwrap_or_else(|| inner_bucket(value, low, high, count))))
+}
 
-    // Only the bounds must be finite. An infinite value lies outside of them.
-    if low.is_infinite() || high.is_infinite() {
-        return Err(bucket_problem("lower and upper bounds must be finite"));
-    }
-
-    if low == high {
-        return Err(bucket_problem("lower bound cannot equal upper bound"));
-    }
-
-    let beyond = || count.checked_add(1).ok_or_else(|| SqlError::out_of_range("integer"));
+/// The bucket of a value outside of the bounds; `None` for a value between them.
+fn outer_bucket<T: Operand>(value: &T, low: &T, high: &T, count: i32) -> SqlResult<Option<i32>> {
     // If the lower bound is the higher number, the buckets count downward.
     let (below, above) =
         if low < high { (value < low, value >= high) } else { (value > low, value <= high) };
-
-    let bucket = if below {
-        0
-    } else if above {
-        beyond()?
-    } else {
-        inner_bucket(value, low, high, count)
-    };
-    Ok(Datum::Int4(bucket))
+    if below {
+        return Ok(Some(0));
+    }
+    if above {
+        return count.checked_add(1).map(Some).ok_or_else(|| SqlError::out_of_range("integer"));
+    }
+    Ok(None)
 }
 
 /// The bucket of a value between the bounds.
@@ -64,20 +77,11 @@ fn width_bucket(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (value, low, high) = (numeric_of(&args[0])?, numeric_of(&args[1])?, numeric_of(&args[2])?);
     let count = int4_of(&args[3])?;
     check_operands(value, low, high, count)?;
-    let rising = low < high;
-    // If the lower bound is the higher number, the buckets count downward.
-    let (below, above) =
-        if rising { (value < low, value >= high) } else { (value > low, value <= high) };
-    if below {
-        return Ok(Datum::Int4(0));
-    }
-    if above {
-        return count
-            .checked_add(1)
-            .map(Datum::Int4)
-            .ok_or_else(|| SqlError::out_of_range("integer"));
+    if let Some(bucket) = outer_bucket(value, low, high, count)? {
+        return Ok(Datum::Int4(bucket));
     }
 
+    let rising = low < high;
     let (from, to) = if rising { (low, high) } else { (high, low) };
     let distance = if rising { math::sub(value, from)? } else { math::sub(to, value)? };
     // The division comes last, because it could lose digits.
@@ -86,7 +90,7 @@ fn width_bucket(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Int4(math::to_i32(&bucket)?.saturating_add(1)))
 }
 
-fn check_operands(value: &Numeric, low: &Numeric, high: &Numeric, count: i32) -> SqlResult<()> {
+fn check_operands<T: Operand>(value: &T, low: &T, high: &T, count: i32) -> SqlResult<()> {
     if count <= 0 {
         return Err(bucket_problem("count must be greater than zero"));
     }
@@ -109,18 +113,12 @@ fn check_operands(value: &Numeric, low: &Numeric, high: &Numeric, count: i32) ->
 fn width_bucket_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let thresholds = array_of(&args[1])?;
     if thresholds.dimensions.len() > 1 {
-        return Err(SqlError::new(
-            sqlstate::ARRAY_SUBSCRIPT_ERROR,
-            "thresholds must be one-dimensional array",
-        ));
+        return Err(subscript_problem("thresholds must be one-dimensional array"));
     }
 
-    if thresholds.values.iter().any(|value| matches!(value, Datum::Null)) {
+    if has_null(&thresholds.values) {
         // A NULL is neither above nor below the value.
-        return Err(SqlError::new(
-            sqlstate::NULL_VALUE_NOT_ALLOWED,
-            "thresholds array must not contain NULLs",
-        ));
+        return Err(null_not_allowed("thresholds array must not contain NULLs"));
     }
 
     // The thresholds must be sorted. PostgreSQL does not check it either.

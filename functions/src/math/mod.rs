@@ -6,13 +6,14 @@ mod inexact;
 mod power;
 pub(super) mod trigonometry;
 
-use super::arithmetic::{float_problem, rem2, rem4, rem8};
+use super::arithmetic::{check_overflow, check_underflow, rem2, rem4, rem8};
+use super::errors::invalid_parameter;
 use super::native::{Native, int4_of, integer_of, numeric, numeric_of};
 use super::{EvalContext, Function, Operator, numeric_ops};
 use divisor::{gcd, gcd_numeric, lcm, lcm_numeric};
 use power::{exp_float, ln_float, log10_float, power_float, sqrt_float};
 use types::oid::{FLOAT4, FLOAT8, INT2, INT4, INT8, NUMERIC};
-use types::{Datum, Numeric, SqlError, SqlResult, numeric as math, sqlstate};
+use types::{Datum, Numeric, SqlError, SqlResult, numeric as math};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -132,20 +133,12 @@ const DEGREE: f64 = 0.017453292519943295;
 
 fn degrees(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let value = float(args, 0)?;
-    let result = value / DEGREE;
-    if result.is_infinite() && value.is_finite() {
-        return Err(float_problem("overflow"));
-    }
-    Ok(Datum::Float8(result))
+    check_overflow(value / DEGREE, value.is_finite()).map(Datum::Float8)
 }
 
 fn radians(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let value = float(args, 0)?;
-    let result = value * DEGREE;
-    if result == 0.0 && value != 0.0 {
-        return Err(float_problem("underflow"));
-    }
-    Ok(Datum::Float8(result))
+    check_underflow(value * DEGREE, value != 0.0).map(Datum::Float8)
 }
 
 fn sign_float(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -172,13 +165,9 @@ fn random(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 fn setseed(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let seed = float(args, 0)?;
     if !(-1.0..=1.0).contains(&seed) {
-        return Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            format!(
-                "setseed parameter {} is out of allowed range [-1,1]",
-                types::brief_float(seed)
-            ),
-        ));
+        let shown = types::brief_float(seed);
+        let message = format!("setseed parameter {shown} is out of allowed range [-1,1]");
+        return Err(invalid_parameter(message));
     }
 
     context.env.set_seed(seed);

@@ -2,7 +2,8 @@
 
 use super::{Args, Context, value};
 use crate::Function;
-use crate::native::text_of;
+use crate::errors::null_not_allowed;
+use crate::native::{has_null, text_of};
 use types::oid::*;
 use types::range::{from_ranges, ranges_of};
 use types::{Bound, Datum, Range, SqlError, SqlResult, sqlstate};
@@ -21,17 +22,18 @@ pub(super) fn construct(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<D
             "[)" => (true, false),
             "(]" => (false, true),
             "()" => (false, false),
-            _ => {
-                let message = "invalid range bound flags";
-                return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message)
-                    .with_hint("Valid values are \"[]\", \"[)\", \"(]\", and \"()\"."));
-            }
+            _ => return Err(invalid_flags()),
         },
     };
 
     // NULL means that there is no bound: `int4range(1, NULL)`.
     let bound = |at: usize, is_inclusive| Bound::new(args[at].clone(), is_inclusive);
     value(Range::new(context.return_type.oid, bound(0, lower), bound(1, upper))?)
+}
+
+fn invalid_flags() -> SqlError {
+    SqlError::new(sqlstate::SYNTAX_ERROR, "invalid range bound flags")
+        .with_hint("Valid values are \"[]\", \"[)\", \"(]\", and \"()\".")
 }
 
 /// Makes values of range types that the catalog has: its result's type says of which one.
@@ -49,9 +51,8 @@ pub(super) fn construct_multi(args: Args<'_>, context: Context<'_, '_>) -> SqlRe
     };
 
     // NULL as a range has no meaning, and PostgreSQL refuses it.
-    if args.iter().any(|arg| matches!(arg, Datum::Null)) {
-        let message = "multirange values cannot contain null members";
-        return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+    if has_null(args) {
+        return Err(null_not_allowed("multirange values cannot contain null members"));
     }
     Ok(from_ranges(range_oid, args.iter().flat_map(ranges_of).cloned().collect()))
 }

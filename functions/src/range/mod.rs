@@ -7,6 +7,7 @@ mod test;
 pub use construct::{MULTIRANGE, RANGE};
 
 use super::native::mismatch;
+use super::set_rows::one_column;
 use super::{EvalContext, Function, Operator, SetRows};
 use construct::{construct, construct_multi};
 use std::sync::Arc;
@@ -58,9 +59,14 @@ fn multi_union(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn multi_intersection(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (a, b) = (ranges_of(&args[0]), ranges_of(&args[1]));
-    let both = a.iter().flat_map(|a| b.iter().map(|b| a.intersect(b))).collect();
-    Ok(from_ranges(element(&args[0])?, both))
+    Ok(from_ranges(element(&args[0])?, common_ranges(&args[0], &args[1])))
+}
+
+/// The parts that two multiranges have in common. Some of them may be empty.
+pub(crate) fn common_ranges(a: &Datum, b: &Datum) -> Vec<Range> {
+    // Two multiranges share what any range of one shares with any range of the other.
+    let (a, b) = (ranges_of(a), ranges_of(b));
+    a.iter().flat_map(|a| b.iter().map(|b| a.intersect(b))).collect()
 }
 
 fn multi_difference(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -68,14 +74,17 @@ fn multi_difference(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(from_ranges(element(&args[0])?, left))
 }
 
+/// The lowest and the highest bound of a value; `None` for an empty one.
+fn outer_bounds(datum: &Datum) -> Option<(Bound, Bound)> {
+    span(datum)?.bounds
+}
+
 fn lower(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let bounds = span(&args[0]).and_then(|range| range.bounds);
-    Ok(bounds.map_or(Datum::Null, |(lower, _)| lower.value))
+    Ok(outer_bounds(&args[0]).map_or(Datum::Null, |(lower, _)| lower.value))
 }
 
 fn upper(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let bounds = span(&args[0]).and_then(|range| range.bounds);
-    Ok(bounds.map_or(Datum::Null, |(_, upper)| upper.value))
+    Ok(outer_bounds(&args[0]).map_or(Datum::Null, |(_, upper)| upper.value))
 }
 
 fn is_empty(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -83,8 +92,7 @@ fn is_empty(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn ask_bound(datum: &Datum, ask: fn(&(Bound, Bound)) -> bool) -> SqlResult<Datum> {
-    let bounds = span(datum).and_then(|range| range.bounds);
-    Ok(Datum::Bool(bounds.is_some_and(|bounds| ask(&bounds))))
+    Ok(Datum::Bool(outer_bounds(datum).is_some_and(|bounds| ask(&bounds))))
 }
 
 fn lower_inclusive(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -119,7 +127,7 @@ fn multirange(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn unnest(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
     let Datum::Array(array) = &args[0] else { return Err(mismatch("multirange", &args[0])) };
-    Ok(Box::new(array.values.clone().into_iter().map(|range| Ok(vec![range]))))
+    one_column(array.values.clone().into_iter())
 }
 
 /// A question that ranges and multiranges answer alike.

@@ -2,16 +2,18 @@
 
 use super::{Args, Context};
 use crate::Function;
+use crate::bit_string::new_bit;
+use crate::errors::{negative_length, subscript_problem};
 use crate::native::{Native, bytes_of, int4_of, integer_of};
 use types::oid::*;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlResult};
 
 /// The byte that holds a bit, and the bit's mask in it: bits count from the lowest of each byte.
 fn place(bytes: &[u8], bit: i64) -> SqlResult<(usize, u8)> {
     let count = bytes.len() as i64 * 8;
     if !(0..count).contains(&bit) {
         let message = format!("index {bit} out of valid range, 0..{}", count - 1);
-        return Err(SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message));
+        return Err(subscript_problem(message));
     }
     Ok((bit as usize / 8, 1 << (bit % 8)))
 }
@@ -25,14 +27,8 @@ fn get_bit(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn set_bit(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let mut bytes = bytes_of(&args[0])?.to_vec();
     let (at, mask) = place(&bytes, integer_of(&args[1])?)?;
-    match int4_of(&args[2])? {
-        0 => bytes[at] &= !mask,
-        1 => bytes[at] |= mask,
-        _ => {
-            let message = "new bit must be 0 or 1";
-            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
-        }
-    }
+    let is_set = new_bit(int4_of(&args[2])?)?;
+    bytes[at] = if is_set { bytes[at] | mask } else { bytes[at] & !mask };
     Ok(Datum::Bytea(bytes.into()))
 }
 
@@ -47,8 +43,7 @@ fn overlay(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let start = int4_of(&args[2])?;
     if start <= 0 {
         // PostgreSQL has this message for a wrong start, too.
-        let message = "negative substring length not allowed";
-        return Err(SqlError::new(sqlstate::SUBSTRING_ERROR, message));
+        return Err(negative_length());
     }
 
     // Without a count as many bytes are replaced as the new part has.

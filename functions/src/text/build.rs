@@ -1,12 +1,13 @@
 //! Concatenation, quoting, numbers as text, encodings.
 
 use super::{check_room, too_long};
+use crate::errors::invalid_parameter;
 use crate::native::{Native, bytes_of, integer_of, text as text_result, text_of};
 use crate::{EvalContext, Function, Operator};
 use bytes::Bytes;
 use types::oid::*;
 use types::text::BYTES_MAX;
-use types::{Datum, SqlError, SqlResult, SqlType, bytea, compare, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, bytea, compare};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -28,11 +29,12 @@ fn concat_operator(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// `text || anything` and the reverse: by the cast to text, which writes booleans out.
 fn concat_any(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let side = |at: usize| {
-        let ty = context.arg_type(at, &args[at]);
-        types::cast::cast(args[at].clone(), ty, SqlType::TEXT, true, context.settings)
-    };
-    concat_operator(&[side(0)?, side(1)?], context)
+    concat_operator(&[cast_to_text(args, 0, context)?, cast_to_text(args, 1, context)?], context)
+}
+
+fn cast_to_text(args: Args<'_>, at: usize, context: Context<'_, '_>) -> SqlResult<Datum> {
+    let ty = context.arg_type(at, &args[at]);
+    types::cast::cast(args[at].clone(), ty, SqlType::TEXT, true, context.settings)
 }
 
 fn concat_bytea(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -45,13 +47,7 @@ fn concat_bytea(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// `concat(...)`: NULLs are left out.
 fn concat(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let mut out = String::new();
-    for at in (0..args.len()).filter(|&at| !matches!(args[at], Datum::Null)) {
-        let piece = shown(args, at, context);
-        check_room(&out, piece.len())?;
-        out.push_str(&piece);
-    }
-    text_result(out)
+    joined(present_places(args, 0).map(|at| shown(args, at, context)), "")
 }
 
 /// `concat_ws(separator, ...)`.
@@ -61,10 +57,13 @@ fn concat_ws(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     }
 
     // A NULL leaves no separator behind: `concat_ws(',', 'a', NULL, 'b')` is `a,b`.
-    let parts = (1..args.len())
-        .filter(|&at| !matches!(args[at], Datum::Null))
-        .map(|at| shown(args, at, context));
+    let parts = present_places(args, 1).map(|at| shown(args, at, context));
     joined(parts, text_of(&args[0])?)
+}
+
+/// The places of the arguments that are not NULL, from a place on.
+fn present_places(args: Args<'_>, from: usize) -> impl Iterator<Item = usize> {
+    (from..args.len()).filter(|&at| !matches!(args[at], Datum::Null))
 }
 
 /// Texts with a separator between them.
@@ -103,8 +102,7 @@ fn quote_ident(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// The text of any value is that of the cast, which writes booleans out.
 fn quote_literal(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let ty = context.arg_type(0, &args[0]);
-    let text = types::cast::cast(args[0].clone(), ty, SqlType::TEXT, true, context.settings)?;
+    let text = cast_to_text(args, 0, context)?;
     text_result(quote_literal_text(text_of(&text)?))
 }
 
@@ -122,21 +120,22 @@ fn encode(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     // PostgreSQL takes the names in any case: `'HEX'`.
     match text_of(&args[1])?.to_ascii_lowercase().as_str() {
         "hex" => bytea::encode_hex(bytes, &mut out),
-        "escape" => {
-            // Only zero bytes, high bytes and the backslash are escaped here.
-            for &byte in bytes {
-                match byte {
-                    0 | 0x80.. => out.push_str(&format!("\\{byte:03o}")),
-                    b'\\' => out.push_str("\\\\"),
-                    plain => out.push(char::from(plain)),
-                }
-            }
-        }
+        "escape" => bytes.iter().for_each(|byte| push_escaped(*byte, &mut out)),
         "base64" => base64_encode(bytes, &mut out),
         _ => return Err(unknown_encoding(text_of(&args[1])?)),
     }
 
     text_result(out)
+}
+
+/// Appends a byte in the encoding `escape`.
+fn push_escaped(byte: u8, out: &mut String) {
+    // Only zero bytes, high bytes and the backslash are escaped here.
+    match byte {
+        0 | 0x80.. => out.push_str(&format!("\\{byte:03o}")),
+        b'\\' => out.push_str("\\\\"),
+        plain => out.push(char::from(plain)),
+    }
 }
 
 fn decode(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -151,7 +150,7 @@ fn decode(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn unknown_encoding(name: &str) -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, format!("unrecognized encoding: \"{name}\""))
+    invalid_parameter(format!("unrecognized encoding: \"{name}\""))
 }
 
 const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -179,7 +178,6 @@ fn base64_encode(bytes: &[u8], out: &mut String) {
 }
 
 fn base64_decode(text: &str) -> SqlResult<Vec<u8>> {
-    let invalid = |message: String| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
     let mut out = Vec::with_capacity(text.len() * 3 / 4);
     let (mut word, mut count) = (0u32, 0);
     // How many bytes four digits stand for: three until the first padding.
@@ -192,21 +190,13 @@ fn base64_decode(text: &str) -> SqlResult<Vec<u8>> {
             if bytes == 3 {
                 if count < 2 {
                     let message = "unexpected \"=\" while decoding base64 sequence";
-                    return Err(invalid(message.to_owned()));
+                    return Err(invalid_parameter(message));
                 }
                 bytes = count - 1;
             }
             0
         } else {
-            let digit = BASE64.iter().position(|&digit| char::from(digit) == c);
-            match digit {
-                Some(digit) => digit as u32,
-                None => {
-                    return Err(invalid(format!(
-                        "invalid symbol \"{c}\" found while decoding base64 sequence"
-                    )));
-                }
-            }
+            base64_digit(c)?
         };
         word = word << 6 | digit;
         count += 1;
@@ -217,10 +207,18 @@ fn base64_decode(text: &str) -> SqlResult<Vec<u8>> {
     }
 
     if count != 0 {
-        return Err(invalid("invalid base64 end sequence".to_owned())
+        return Err(invalid_parameter("invalid base64 end sequence")
             .with_hint("Input data is missing padding, is truncated, or is otherwise corrupted."));
     }
     Ok(out)
+}
+
+/// The six bits that a character stands for.
+fn base64_digit(c: char) -> SqlResult<u32> {
+    let digit = BASE64.iter().position(|&digit| char::from(digit) == c);
+    digit.map(|digit| digit as u32).ok_or_else(|| {
+        invalid_parameter(format!("invalid symbol \"{c}\" found while decoding base64 sequence"))
+    })
 }
 
 /// `text(char(n))` and the like drop the padding.

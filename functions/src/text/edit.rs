@@ -2,40 +2,40 @@
 
 use super::{Args, Context, check_room, too_long};
 use crate::Function;
+use crate::errors::{invalid_parameter, negative_length, subscript_problem};
 use crate::native::{Native, bytes_of, int4_of, text as text_result, text_of};
 use bytes::Bytes;
 use types::oid::*;
 use types::text::BYTES_MAX;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult};
 
 /// The slice of so many characters from a place counted from 1; places before 1 count too.
 fn slice(text: &str, from: i32, count: Option<i32>) -> SqlResult<&str> {
     let start = i64::from(from) - 1;
-    let end = match count {
-        None => i64::MAX,
-        Some(count) => {
-            let end = start + i64::from(count);
-            if end < start {
-                return Err(SqlError::new(
-                    sqlstate::SUBSTRING_ERROR,
-                    "negative substring length not allowed",
-                ));
-            }
-            end
-        }
-    };
+    let end = end_of_part(start, count)?;
 
     // Places in front of the text count too: `substring('abc', -1, 3)` is `a`.
     let (start, end) = (start.max(0) as usize, end.max(0) as usize);
-    let place = |n: usize| {
-        // In ASCII text each character is one byte.
-        if text.is_ascii() {
-            return n.min(text.len());
-        }
-        text.char_indices().nth(n).map_or(text.len(), |(at, _)| at)
-    };
-    let first = place(start);
-    Ok(&text[first..place(end).max(first)])
+    let first = byte_position(text, start);
+    Ok(&text[first..byte_position(text, end).max(first)])
+}
+
+/// The place behind a part of this length. Without a length the part goes to the end.
+fn end_of_part(start: i64, count: Option<i32>) -> SqlResult<i64> {
+    match count {
+        None => Ok(i64::MAX),
+        Some(count) if count < 0 => Err(negative_length()),
+        Some(count) => Ok(start + i64::from(count)),
+    }
+}
+
+/// Where a character begins, counted from 0. The end of the text if it has no such character.
+fn byte_position(text: &str, character: usize) -> usize {
+    // In ASCII text each character is one byte.
+    if text.is_ascii() {
+        return character.min(text.len());
+    }
+    text.char_indices().nth(character).map_or(text.len(), |(at, _)| at)
 }
 
 fn substring(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -48,16 +48,7 @@ fn substring_bytea(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
     // In 64 bits, because the place and the length together may not fit 32.
     let start = i64::from(int4_of(&args[1])?) - 1;
-    let end = match args.get(2).map(int4_of).transpose()? {
-        None => i64::MAX,
-        Some(count) if count < 0 => {
-            return Err(SqlError::new(
-                sqlstate::SUBSTRING_ERROR,
-                "negative substring length not allowed",
-            ));
-        }
-        Some(count) => start + i64::from(count),
-    };
+    let end = end_of_part(start, args.get(2).map(int4_of).transpose()?)?;
 
     let length = bytes.len() as i64;
 
@@ -122,10 +113,7 @@ fn translate(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn split_part(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (text, delimiter, n) = (text_of(&args[0])?, text_of(&args[1])?, int4_of(&args[2])?);
     if n == 0 {
-        return Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            "field position must not be zero",
-        ));
+        return Err(invalid_parameter("field position must not be zero"));
     }
 
     // An empty delimiter does not cut, so the whole text is the only part.
@@ -169,10 +157,7 @@ fn overlay(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
     // PostgreSQL has the message of a negative length for such a place too.
     if start <= 0 {
-        return Err(SqlError::new(
-            sqlstate::SUBSTRING_ERROR,
-            "negative substring length not allowed",
-        ));
+        return Err(negative_length());
     }
 
     let after = start.checked_add(count).ok_or_else(|| SqlError::out_of_range("integer"))?;
@@ -199,10 +184,7 @@ fn set_byte(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn index_range(at: i32, bytes: &Bytes) -> SqlError {
-    SqlError::new(
-        sqlstate::ARRAY_SUBSCRIPT_ERROR,
-        format!("index {at} out of valid range, 0..{}", bytes.len() as i64 - 1),
-    )
+    subscript_problem(format!("index {at} out of valid range, 0..{}", bytes.len() as i64 - 1))
 }
 
 const T: &[Oid] = &[TEXT];

@@ -1,7 +1,8 @@
 //! The encodings that PostgreSQL knows, with their numbers and names.
 
+use crate::errors::invalid_parameter;
 use encoding_rs::{self as known, Encoding};
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 /// How the bytes of an encoding become characters.
 #[derive(Clone, Copy)]
@@ -109,20 +110,18 @@ const ALIASES: &[(&str, &str)] = &[
 /// The number of an encoding.
 pub(super) fn find(name: &str) -> Option<usize> {
     // PostgreSQL takes `UTF8`, `utf-8` and `Utf_8` for the same name.
-    let plain = |name: &str| {
-        let letters = name.chars().filter(char::is_ascii_alphanumeric);
-        letters.collect::<String>().to_ascii_lowercase()
-    };
-
-    let wanted = plain(name);
+    let wanted = plain_name(name);
     let alias = ALIASES.iter().find(|(alias, _)| *alias == wanted);
     let wanted = alias.map_or(wanted.as_str(), |(_, name)| *name);
-    ENCODINGS.iter().position(|(name, ..)| plain(name) == wanted)
+    ENCODINGS.iter().position(|(name, ..)| plain_name(name) == wanted)
+}
+
+/// A name in lower case and without its punctuation.
+fn plain_name(name: &str) -> String {
+    let letters = name.chars().filter(char::is_ascii_alphanumeric);
+    letters.collect::<String>().to_ascii_lowercase()
 }
 
 pub(super) fn named(name: &str, part: &str) -> SqlResult<usize> {
-    find(name).ok_or_else(|| {
-        let message = format!("invalid {part} encoding name \"{name}\"");
-        SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-    })
+    find(name).ok_or_else(|| invalid_parameter(format!("invalid {part} encoding name \"{name}\"")))
 }

@@ -3,6 +3,7 @@
 use super::encoding_names::{Code, ENCODINGS, find, named};
 use super::{Args, Context};
 use crate::Function;
+use crate::errors::invalid_parameter;
 use crate::native::{Native, bytes_of, int4_of, text as text_result, text_of};
 use bytes::Bytes;
 use encoding_rs::{EncoderResult, Encoding};
@@ -32,25 +33,28 @@ fn missing(from: &str, to: &str) -> SqlError {
 pub(super) fn decode(bytes: &[u8], encoding: usize) -> SqlResult<String> {
     let (name, length, code) = ENCODINGS[encoding];
 
-    // The usual reader refuses bytes that are no valid text.
-    let utf8 = || match types::binary::decode(SqlType::TEXT, bytes)? {
-        Datum::Text(text) => Ok(text.to_string()),
-        _ => Err(SqlError::internal("a text is no text")),
-    };
-
     let encoding = match code {
-        Code::Utf8 | Code::Ascii => return utf8(),
+        Code::Utf8 | Code::Ascii => return decode_utf8(bytes),
         Code::Latin1 => return Ok(bytes.iter().map(|byte| char::from(*byte)).collect()),
-        Code::Latin5 => {
-            let turkish = |byte| TURKISH.iter().find(|(code, _)| *code == byte).map(|(_, c)| *c);
-            let letter = |byte: &u8| turkish(*byte).unwrap_or(char::from(*byte));
-            return Ok(bytes.iter().map(letter).collect());
-        }
+        Code::Latin5 => return Ok(bytes.iter().copied().map(latin5_letter).collect()),
         Code::Table(encoding) => encoding,
         Code::Missing => return Err(missing(name, "UTF8")),
     };
 
     decode_by_table(bytes, name, length, encoding)
+}
+
+fn decode_utf8(bytes: &[u8]) -> SqlResult<String> {
+    // The usual reader refuses bytes that are no valid text.
+    match types::binary::decode(SqlType::TEXT, bytes)? {
+        Datum::Text(text) => Ok(text.to_string()),
+        _ => Err(SqlError::internal("a text is no text")),
+    }
+}
+
+fn latin5_letter(byte: u8) -> char {
+    let turkish = TURKISH.iter().find(|(code, _)| *code == byte);
+    turkish.map_or(char::from(byte), |(_, letter)| *letter)
 }
 
 fn decode_by_table(
@@ -91,7 +95,6 @@ fn invalid_byte(encoding: &str, byte: u8) -> SqlError {
 pub(super) fn encode(text: &str, encoding: usize) -> SqlResult<Vec<u8>> {
     let (name, _, code) = ENCODINGS[encoding];
     let refused = |c: char| untranslatable(c.encode_utf8(&mut [0; 4]).as_bytes(), "UTF8", name);
-    let turkish = |c: char| TURKISH.iter().find(|(_, letter)| *letter == c).map(|(code, _)| *code);
 
     let encoding = match code {
         Code::Utf8 | Code::Ascii => return Ok(text.as_bytes().to_vec()),
@@ -100,13 +103,7 @@ pub(super) fn encode(text: &str, encoding: usize) -> SqlResult<Vec<u8>> {
             return text.chars().map(|c| u8::try_from(c).map_err(|_| refused(c))).collect();
         }
         Code::Latin5 => {
-            let byte = |c: char| {
-                let plain = u8::try_from(c).ok();
-                // Where Latin-5 has a Turkish letter, it has no byte for the letter of Latin-1.
-                let plain = plain.filter(|byte| TURKISH.iter().all(|(code, _)| code != byte));
-                turkish(c).or(plain).ok_or_else(|| refused(c))
-            };
-            return text.chars().map(byte).collect();
+            return text.chars().map(|c| latin5_byte(c).ok_or_else(|| refused(c))).collect();
         }
         Code::Table(encoding) => encoding,
         Code::Missing => return Err(missing("UTF8", name)),
@@ -122,6 +119,13 @@ pub(super) fn encode(text: &str, encoding: usize) -> SqlResult<Vec<u8>> {
         (EncoderResult::Unmappable(c), _) => Err(refused(c)),
         (EncoderResult::OutputFull, _) => Err(SqlError::internal("a text is longer than thought")),
     }
+}
+
+fn latin5_byte(c: char) -> Option<u8> {
+    let turkish = TURKISH.iter().find(|(_, letter)| *letter == c).map(|(code, _)| *code);
+    // Where Latin-5 has a Turkish letter, it has no byte for the letter of Latin-1.
+    let plain = u8::try_from(c).ok().filter(|byte| TURKISH.iter().all(|(code, _)| code != byte));
+    turkish.or(plain)
 }
 
 /// The text in a `bytea`. No text has a zero byte in it, whatever its encoding.
@@ -151,10 +155,8 @@ fn convert(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 /// The length of a text in characters of an encoding.
 fn length(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let name = text_of(&args[1])?;
-    let encoding = find(name).ok_or_else(|| {
-        let message = format!("invalid encoding name \"{name}\"");
-        SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-    })?;
+    let encoding =
+        find(name).ok_or_else(|| invalid_parameter(format!("invalid encoding name \"{name}\"")))?;
     Ok(Datum::Int4(decode_argument(&args[0], encoding)?.chars().count() as i32))
 }
 

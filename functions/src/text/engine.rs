@@ -2,8 +2,8 @@
 //! those with look-around or back references need an engine that tries one way after the other.
 
 use super::longest::Longest;
+use super::regex_errors::too_complex;
 use super::regex_flags::Flags;
-use super::regex_translate::invalid;
 use std::sync::OnceLock;
 use types::SqlResult;
 
@@ -111,8 +111,4 @@ impl Engine {
         }
         Ok(out)
     }
-}
-
-fn too_complex() -> types::SqlError {
-    invalid("regular expression is too complex")
 }

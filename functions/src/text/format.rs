@@ -2,6 +2,7 @@
 
 use super::build::{quote_identifier, quote_literal_text, shown};
 use super::check_room;
+use crate::errors::{invalid_parameter, null_not_allowed};
 use crate::native::{text as text_result, text_of};
 use crate::{EvalContext, Function};
 use types::oid::*;
@@ -24,12 +25,17 @@ enum Width {
     Argument(Option<usize>),
 }
 
-fn problem(message: impl Into<String>) -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+/// A `%` begins no valid specification.
+fn invalid_specifier(message: &str) -> SqlError {
+    invalid_parameter(message).with_hint("For a single \"%\" use \"%%\".")
 }
 
 fn unterminated() -> SqlError {
-    problem("unterminated format() type specifier").with_hint("For a single \"%\" use \"%%\".")
+    invalid_specifier("unterminated format() type specifier")
+}
+
+fn too_few_arguments() -> SqlError {
+    invalid_parameter("too few arguments for format()")
 }
 
 /// `format(text, ...)`.
@@ -56,17 +62,18 @@ fn format(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
         let kind = after.chars().next().ok_or_else(unterminated)?;
         rest = &after[kind.len_utf8()..];
         if !matches!(kind, 's' | 'I' | 'L') {
-            return Err(problem(format!("unrecognized format() type specifier \"{kind}\""))
-                .with_hint("For a single \"%\" use \"%%\"."));
+            return Err(invalid_specifier(&format!(
+                "unrecognized format() type specifier \"{kind}\""
+            )));
         }
 
         // An argument for the width comes before the value.
         let width = width_of(&specification, args, &mut next, context)?;
-        let at = specification.take_place(&mut next);
+        let at = take_place(specification.position, &mut next);
 
         // Arguments that are left over are no error.
         if at >= args.len() {
-            return Err(problem("too few arguments for format()"));
+            return Err(too_few_arguments());
         }
         let piece = convert(kind, args, at, context)?;
         pad(&piece, width, specification.left, &mut out)?;
@@ -113,14 +120,16 @@ fn width_argument(after: &str) -> SqlResult<(Width, &str)> {
     let (number, tail) = digits(after)?;
     match (number, tail.strip_prefix('$')) {
         (Some(position), Some(end)) => Ok((Width::Argument(Some(argument_number(position)?)), end)),
-        (Some(_), None) => Err(problem("width argument position must be ended by \"$\"")),
+        (Some(_), None) => Err(invalid_parameter("width argument position must be ended by \"$\"")),
         (None, _) => Ok((Width::Argument(None), after)),
     }
 }
 
 fn argument_number(position: i64) -> SqlResult<usize> {
     if position == 0 {
-        return Err(problem("format specifies argument 0, but arguments are numbered from 1"));
+        return Err(invalid_parameter(
+            "format specifies argument 0, but arguments are numbered from 1",
+        ));
     }
     Ok(position as usize)
 }
@@ -141,21 +150,13 @@ fn digits(text: &str) -> SqlResult<(Option<i64>, &str)> {
     Ok((Some(i64::from(number)), &text[end..]))
 }
 
-impl Specification {
-    /// The number of the argument that it shows. `next` is the one behind the last that was used.
-    fn take_place(&self, next: &mut usize) -> usize {
-        match self.position {
-            Some(position) => {
-                // After a numbered argument the count goes on from there.
-                *next = position + 1;
-                position
-            }
-            None => {
-                *next += 1;
-                *next - 1
-            }
-        }
-    }
+/// The number of the argument to use. `next` is the one behind the last that was used.
+fn take_place(position: Option<usize>, next: &mut usize) -> usize {
+    let at = position.unwrap_or(*next);
+
+    // After a numbered argument the count goes on from there.
+    *next = at + 1;
+    at
 }
 
 fn width_of(
@@ -167,19 +168,12 @@ fn width_of(
     let at = match specification.width {
         Width::None => return Ok(0),
         Width::Fixed(width) => return Ok(width),
-        Width::Argument(Some(position)) => {
-            // The arguments behind this one come next.
-            *next = position + 1;
-            position
-        }
-        Width::Argument(None) => {
-            *next += 1;
-            *next - 1
-        }
+        // The arguments behind this one come next.
+        Width::Argument(position) => take_place(position, next),
     };
 
     match args.get(at) {
-        None => Err(problem("too few arguments for format()")),
+        None => Err(too_few_arguments()),
         // A NULL stands for no width.
         Some(Datum::Null) => Ok(0),
         Some(_) => {
@@ -195,10 +189,7 @@ fn convert(kind: char, args: &[Datum], at: usize, context: &EvalContext<'_>) -> 
             's' => Ok(String::new()),
             // Without quotes, because `'NULL'` would be a text.
             'L' => Ok("NULL".to_owned()),
-            _ => Err(SqlError::new(
-                sqlstate::NULL_VALUE_NOT_ALLOWED,
-                "null values cannot be formatted as an SQL identifier",
-            )),
+            _ => Err(null_not_allowed("null values cannot be formatted as an SQL identifier")),
         };
     }
 

@@ -92,8 +92,12 @@ fn md5_block(state: &mut [u32; 4], block: &[u8]) {
         (a, d, c, b) = (d, c, b, next);
     }
 
+    add_to_state(state, [a, b, c, d]);
+}
+
+fn add_to_state<const N: usize>(state: &mut [u32; N], made: [u32; N]) {
     // What the block has made is added to the state before it.
-    for (part, add) in state.iter_mut().zip([a, b, c, d]) {
+    for (part, add) in state.iter_mut().zip(made) {
         *part = part.wrapping_add(add);
     }
 }
@@ -142,10 +146,7 @@ fn sha1_block(state: &mut [u32; 5], block: &[u8]) {
         (a, b, c, d, e) = (next, a, b.rotate_left(30), c, d);
     }
 
-    // What the block has made is added to the state before it.
-    for (part, add) in state.iter_mut().zip([a, b, c, d, e]) {
-        *part = part.wrapping_add(add);
-    }
+    add_to_state(state, [a, b, c, d, e]);
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

@@ -34,13 +34,7 @@ type Result<T> = std::result::Result<T, GaveUp>;
 impl Longest {
     /// `None` for a pattern whose first match is the one that PostgreSQL takes.
     pub(super) fn of(pattern: &str, flags: Flags) -> Option<Longest> {
-        let signs = signs(pattern);
-        let count = |part: &str| signs.matches(part).count();
-        let quantifiers = count("*") + count("+") + count("{") + count("?") - count("(?");
-        // One quantifier and the mark behind it, which makes it want less.
-        let lazy = ["*?", "+?", "??", "}?"].iter().map(|part| count(part)).sum::<usize>();
-        let is_simple = !signs.contains('|') && quantifiers < 2 + lazy.min(1);
-        if is_simple || flags.expanded {
+        if matches_in_one_way(pattern) || flags.expanded {
             return None;
         }
         Some(Longest { whole: read(pattern)?, flags, machines: Mutex::default() })
@@ -71,6 +65,16 @@ impl Longest {
         search.places[0] = Some((start, end));
         Some(search.places)
     }
+}
+
+/// Whether a pattern has no branches and one quantifier at most.
+fn matches_in_one_way(pattern: &str) -> bool {
+    let signs = signs(pattern);
+    let count = |part: &str| signs.matches(part).count();
+    let quantifiers = count("*") + count("+") + count("{") + count("?") - count("(?");
+    // One quantifier and the mark behind it, which makes it want less.
+    let lazy = ["*?", "+?", "??", "}?"].iter().map(|part| count(part)).sum::<usize>();
+    !signs.contains('|') && quantifiers < 2 + lazy.min(1)
 }
 
 struct Search<'s> {

@@ -1,5 +1,6 @@
 //! Lengths, positions, codes.
 
+use crate::errors::invalid_parameter;
 use crate::native::{bytes_of, int4_of, text as text_result, text_of};
 use crate::{EvalContext, Function};
 use types::oid::*;
@@ -60,10 +61,7 @@ fn chr(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
         return Err(problem("null character not permitted".to_owned()));
     }
     if code < 0 {
-        return Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            "character number must be positive",
-        ));
+        return Err(invalid_parameter("character number must be positive"));
     }
     if code > 0x10_ffff {
         return Err(problem(format!("requested character too large for encoding: {code}")));

@@ -18,6 +18,7 @@ mod pattern;
 mod regex_basic;
 mod regex_bracket;
 mod regex_cache;
+mod regex_errors;
 mod regex_escape;
 mod regex_flags;
 mod regex_part;
@@ -71,6 +72,12 @@ pub(super) const OPERATORS: &[&[Operator]] =
 /// `requested length too large`.
 pub(super) fn too_long() -> SqlError {
     SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "requested length too large")
+}
+
+/// The `ESCAPE` of `LIKE` or `SIMILAR TO` has more than one character.
+fn long_escape() -> SqlError {
+    SqlError::new(sqlstate::INVALID_ESCAPE_SEQUENCE, "invalid escape string")
+        .with_hint("Escape string must be empty or one character.")
 }
 
 /// Refuses to add so many bytes to a text that would then be longer than any value may be.

@@ -2,17 +2,17 @@
 
 use super::{Args, Context};
 use crate::Function;
-use crate::native::{Native, text_of};
-use std::sync::Arc;
+use crate::errors::invalid_parameter;
+use crate::native::{Native, plain_array, text_of};
 use types::oid::*;
-use types::{Array, Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult};
 
 fn parse_ident(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let text = text_of(&args[0])?;
     let is_strict = args.get(1).map_or(Ok(true), bool::get)?;
     let invalid = |detail: Option<&str>| {
         let message = format!("string is not a valid identifier: \"{text}\"");
-        let error = SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
+        let error = invalid_parameter(message);
         match detail {
             Some(detail) => error.with_detail(detail),
             None => error,
@@ -45,7 +45,7 @@ fn parse_ident(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
             None => return Err(invalid(None)),
         }
     }
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(TEXT, names))))
+    Ok(plain_array(TEXT, names))
 }
 
 /// The name at the start of a text, and what follows it. Fails with the detail of a message.

@@ -2,9 +2,10 @@
 
 use super::{Args, Context};
 use crate::Function;
+use crate::errors::invalid_parameter;
 use crate::native::{text as text_result, text_of};
 use types::oid::*;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlResult};
 use unicode_normalization::UnicodeNormalization;
 
 fn normalized(args: Args<'_>) -> SqlResult<String> {
@@ -18,8 +19,7 @@ fn normalized(args: Args<'_>) -> SqlResult<String> {
         "NFKC" => text.nfkc().collect(),
         "NFKD" => text.nfkd().collect(),
         _ => {
-            let message = format!("invalid normalization form: {form}");
-            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+            return Err(invalid_parameter(format!("invalid normalization form: {form}")));
         }
     })
 }

@@ -1,5 +1,6 @@
 //! `LIKE` and `ILIKE`.
 
+use super::long_escape;
 use crate::native::{bytes_of, text as text_result, text_of};
 use crate::{EvalContext, Function, Operator};
 use types::oid::*;
@@ -122,8 +123,7 @@ fn bytea_like_escape(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
 
 fn with_backslash(pattern: &[u8], escape: &[u8], one_character: bool) -> SqlResult<Vec<u8>> {
     if !one_character {
-        return Err(SqlError::new(sqlstate::INVALID_ESCAPE_SEQUENCE, "invalid escape string")
-            .with_hint("Escape string must be empty or one character."));
+        return Err(long_escape());
     }
     if escape == b"\\" {
         return Ok(pattern.to_vec());

@@ -1,6 +1,6 @@
 //! Basic regular expressions, which the option `b` chooses, in the form of the usual ones.
 
-use super::regex_translate::invalid;
+use super::regex_errors::{invalid_count, invalid_escape, unbalanced_braces};
 use std::iter::Peekable;
 use std::str::Chars;
 use types::SqlResult;
@@ -38,7 +38,7 @@ pub(super) fn usual_form(pattern: &str, is_expanded: bool) -> SqlResult<String> 
     }
 
     match has_open_bound {
-        true => Err(invalid("braces {} not balanced")),
+        true => Err(unbalanced_braces()),
         false => Ok(out),
     }
 }
@@ -50,7 +50,7 @@ fn escaped(
     out: &mut String,
 ) -> SqlResult<bool> {
     match chars.next() {
-        None => return Err(invalid("invalid escape \\ sequence")),
+        None => return Err(invalid_escape()),
         Some('(') => {
             out.push('(');
             return Ok(true);
@@ -59,7 +59,7 @@ fn escaped(
         Some('{') => {
             if chars.peek().is_some_and(|c| !c.is_ascii_digit()) {
                 // PostgreSQL needs a lower bound: `\{,3\}` is an error.
-                return Err(invalid("invalid repetition count(s)"));
+                return Err(invalid_count());
             }
             out.push('{');
             *has_open_bound = true;

@@ -1,12 +1,12 @@
 //! Translates `[…]` of regular expressions.
 
-use super::regex_translate::{Translator, invalid};
+use super::regex_errors::{invalid, invalid_range, unbalanced_brackets};
+use super::regex_translate::Translator;
 use types::SqlResult;
 
 impl Translator<'_> {
     /// `[...]`: what would mean something only to the other dialect is escaped.
     pub(super) fn bracket(&mut self) -> SqlResult<()> {
-        let unbalanced = || invalid("brackets [] not balanced");
         let rest: String = self.chars.clone().take(6).collect();
 
         // An older way to write the boundaries of words.
@@ -30,7 +30,7 @@ impl Translator<'_> {
         let mut first = true;
         let mut is_behind_class = false;
         loop {
-            let c = self.chars.next().ok_or_else(unbalanced)?;
+            let c = self.chars.next().ok_or_else(unbalanced_brackets)?;
             let is_class = begins_class(Some(c), self.chars.peek().copied());
             match c {
                 ']' if !first => break,
@@ -44,11 +44,11 @@ impl Translator<'_> {
                 }
                 '-' => {
                     // A range, unless it stands at an end.
-                    let at_end = self.chars.peek() == Some(&']');
+                    let at_end = self.is_next(']');
                     let mut ahead = self.chars.clone();
                     let is_before_class = begins_class(ahead.next(), ahead.next());
                     if !first && !at_end && (is_behind_class || is_before_class) {
-                        return Err(invalid("invalid character range"));
+                        return Err(invalid_range());
                     }
                     self.out.push_str(if first || at_end { "\\-" } else { "-" });
                 }
@@ -75,7 +75,7 @@ impl Translator<'_> {
             match self.chars.next() {
                 Some(c) if c == kind && self.chars.next_if_eq(&']').is_some() => break,
                 Some(c) => name.push(c),
-                None => return Err(invalid("brackets [] not balanced")),
+                None => return Err(unbalanced_brackets()),
             }
         }
 

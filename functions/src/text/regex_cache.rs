@@ -1,8 +1,12 @@
 //! Compiled regular expressions, which each thread keeps.
 
 use super::engine::{Engine, Linear};
+use super::regex_errors::{
+    invalid, invalid_count, invalid_escape, invalid_quantifier, invalid_range, too_complex,
+    unbalanced_brackets,
+};
 use super::regex_flags::Flags;
-use super::regex_translate::{invalid, translate};
+use super::regex_translate::translate;
 use regex::RegexBuilder;
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -100,20 +104,20 @@ fn backtracking(translated: &str, flags: Flags) -> SqlResult<fancy_regex::Regex>
 fn complaint(text: &str) -> SqlError {
     // Only the words of the message tell what is wrong.
     let has = |part: &str| text.contains(part);
-    invalid(if has("unclosed group") || has("unopened group") {
-        "parentheses () not balanced"
+    if has("unclosed group") || has("unopened group") {
+        invalid("parentheses () not balanced")
     } else if has("unclosed character class") {
-        "brackets [] not balanced"
+        unbalanced_brackets()
     } else if has("repetition operator missing expression") || has("repetition quantifier expects")
     {
-        "quantifier operand invalid"
+        invalid_quantifier()
     } else if has("invalid repetition count range") || has("decimal literal") {
-        "invalid repetition count(s)"
+        invalid_count()
     } else if has("invalid character class range") || has("invalid range boundary") {
-        "invalid character range"
+        invalid_range()
     } else if has("size limit") {
-        "regular expression is too complex"
+        too_complex()
     } else {
-        "invalid escape \\ sequence"
-    })
+        invalid_escape()
+    }
 }

@@ -1,7 +1,8 @@
 //! Translates what stands behind a backslash in regular expressions.
 
 use super::regex_bracket::members;
-use super::regex_translate::{Translator, invalid};
+use super::regex_errors::{invalid, invalid_escape};
+use super::regex_translate::Translator;
 use types::SqlResult;
 
 /// The highest number that PostgreSQL takes for a character.
@@ -10,7 +11,7 @@ const CODE_MAX: u64 = 0x7fff_fffe;
 impl Translator<'_> {
     pub(super) fn escape(&mut self) -> SqlResult<()> {
         let Some(c) = self.chars.next() else {
-            return Err(invalid("invalid escape \\ sequence"));
+            return Err(invalid_escape());
         };
 
         match c {
@@ -38,7 +39,7 @@ impl Translator<'_> {
             'x' => self.code_point(0, 16, 1, 255)?,
             '0' => self.code_point(0, 8, 0, 2)?,
             '1'..='9' => self.back_reference(c)?,
-            c if c.is_ascii_alphabetic() => return Err(invalid("invalid escape \\ sequence")),
+            c if c.is_ascii_alphabetic() => return Err(invalid_escape()),
             c => self.literal(c),
         }
         Ok(())
@@ -52,12 +53,12 @@ impl Translator<'_> {
         if more > 0 && number > self.groups {
             return match first.to_digit(8) {
                 Some(digit) => self.code_point(digit, 8, 0, 2),
-                None => Err(invalid("invalid escape \\ sequence")),
+                None => Err(invalid_escape()),
             };
         }
 
         // PostgreSQL has no back references in a look-around.
-        if number > self.groups || self.open.last() == Some(&true) {
+        if number > self.groups || self.is_in_look_around() {
             return Err(invalid("invalid backreference number"));
         }
         self.chars.by_ref().take(more).for_each(drop);
@@ -70,7 +71,6 @@ impl Translator<'_> {
 
     /// A character by its number, which goes on with so many digits.
     fn code_point(&mut self, first: u32, base: u32, min: usize, max: usize) -> SqlResult<()> {
-        let wrong = || invalid("invalid escape \\ sequence");
         let (mut code, mut digits) = (u64::from(first), 0);
         while digits < max
             && let Some(digit) = self.chars.peek().and_then(|c| c.to_digit(base))
@@ -82,7 +82,7 @@ impl Translator<'_> {
             code = (code * u64::from(base) + u64::from(digit)).min(u64::from(u32::MAX));
         }
         if digits < min || code > CODE_MAX {
-            return Err(wrong());
+            return Err(invalid_escape());
         }
 
         match u32::try_from(code).ok().and_then(char::from_u32) {

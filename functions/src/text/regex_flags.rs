@@ -1,6 +1,7 @@
 //! Flags of regular expressions.
 
-use types::{SqlError, SqlResult, sqlstate};
+use crate::errors::invalid_parameter;
+use types::SqlResult;
 
 /// Flags of the `regexp_*` functions and of the operators.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -32,10 +33,9 @@ impl Flags {
                 'e' => flags.set('b'),
                 c if is_option(c) => flags.set(c),
                 other => {
-                    return Err(SqlError::new(
-                        sqlstate::INVALID_PARAMETER_VALUE,
-                        format!("invalid regular expression option: \"{other}\""),
-                    ));
+                    return Err(invalid_parameter(format!(
+                        "invalid regular expression option: \"{other}\""
+                    )));
                 }
             }
         }

@@ -31,6 +31,13 @@ pub(super) struct Part {
     pub(super) has_groups: bool,
 }
 
+impl Part {
+    /// A part in which nothing counts but where it ends.
+    pub(super) fn plain(pattern: String, wish: Wish) -> Part {
+        Part { pattern, wish, ..Part::default() }
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) enum Kind {
     /// Nothing inside counts.

@@ -4,16 +4,11 @@
 //! (back references, look-around) is for another engine. Which of several matches counts, `longest` knows.
 
 use super::regex_basic::usual_form;
+use super::regex_errors::{
+    invalid, invalid_count, invalid_quantifier, too_complex, unbalanced_braces,
+};
 use super::regex_flags::{Flags, is_option};
-use types::{SqlError, SqlResult, sqlstate};
-
-/// `invalid regular expression: ...`.
-pub(super) fn invalid(reason: &str) -> SqlError {
-    SqlError::new(
-        sqlstate::INVALID_REGULAR_EXPRESSION,
-        format!("invalid regular expression: {reason}"),
-    )
-}
+use types::SqlResult;
 
 /// Translates a pattern. A director such as `(?i)` or `***=` in front changes the flags. True beside it
 /// says that it has look-around or back references.
@@ -117,11 +112,11 @@ impl Translator<'_> {
             } else if c != '+' && !reluctant {
                 (optional, is_last_optional) = (optional + 1, true);
                 if optional > OPTIONAL_MAX {
-                    return Err(invalid("regular expression is too complex"));
+                    return Err(too_complex());
                 }
             }
             let quantifier = matches!(c, '*' | '+' | '?') && !reluctant;
-            reluctant = quantifier && self.chars.peek() == Some(&'?');
+            reluctant = quantifier && self.is_next('?');
             if quantifier {
                 self.quantifier_ends()?;
             }
@@ -135,7 +130,7 @@ impl Translator<'_> {
                 }
                 '{' if self.chars.peek().is_some_and(char::is_ascii_digit) => {
                     self.bound()?;
-                    reluctant = self.chars.peek() == Some(&'?');
+                    reluctant = self.is_next('?');
                 }
                 // Without a number behind it, a brace is plain.
                 '{' | '}' => self.literal(c),
@@ -150,8 +145,7 @@ impl Translator<'_> {
         let mut ahead = self.chars.clone();
         ahead.next_if_eq(&'?');
         match (ahead.next(), ahead.next()) {
-            (Some('*' | '+' | '?'), _) => Err(invalid("quantifier operand invalid")),
-            (Some('{'), Some('0'..='9')) => Err(invalid("quantifier operand invalid")),
+            (Some('*' | '+' | '?'), _) | (Some('{'), Some('0'..='9')) => Err(invalid_quantifier()),
             _ => Ok(()),
         }
     }
@@ -163,18 +157,17 @@ impl Translator<'_> {
             text.push(c);
         }
 
-        let wrong = || invalid("invalid repetition count(s)");
         match self.chars.next() {
             Some('}') => {}
-            Some(_) => return Err(wrong()),
-            None => return Err(invalid("braces {} not balanced")),
+            Some(_) => return Err(invalid_count()),
+            None => return Err(unbalanced_braces()),
         }
 
         let count = |digits: &str| digits.parse::<u32>().ok().filter(|count| *count <= COUNT_MAX);
         let (min, max) = text.split_once(',').unwrap_or((text.as_str(), text.as_str()));
-        let min = count(min).ok_or_else(wrong)?;
+        let min = count(min).ok_or_else(invalid_count)?;
         if !max.is_empty() && count(max).is_none_or(|max| max < min) {
-            return Err(wrong());
+            return Err(invalid_count());
         }
         self.out.push_str(&format!("{{{text}}}"));
         self.quantifier_ends()
@@ -183,9 +176,8 @@ impl Translator<'_> {
     fn open_group(&mut self) -> SqlResult<()> {
         self.out.push('(');
 
-        // `open` has an entry for each group: whether it is in a look-around.
-        let is_inside = self.open.last() == Some(&true);
-        if self.chars.peek() != Some(&'?') {
+        let is_inside = self.is_in_look_around();
+        if !self.is_next('?') {
             // In a look-around no group holds anything.
             match is_inside {
                 true => self.out.push_str("?:"),
@@ -204,19 +196,15 @@ impl Translator<'_> {
             Some('#') => {
                 // A comment.
                 self.out.pop();
-                for c in self.chars.by_ref() {
-                    if c == ')' {
-                        break;
-                    }
-                }
+                self.chars.find(|c| *c == ')');
             }
             Some(c @ ('=' | '!')) => self.look_around(&['?', c]),
             Some('<') => match self.chars.next() {
                 Some(c @ ('=' | '!')) => self.look_around(&['?', '<', c]),
                 // PostgreSQL has no groups with names: `(?<name>…)`.
-                _ => return Err(invalid("quantifier operand invalid")),
+                _ => return Err(invalid_quantifier()),
             },
-            _ => return Err(invalid("quantifier operand invalid")),
+            _ => return Err(invalid_quantifier()),
         }
         Ok(())
     }
@@ -225,5 +213,14 @@ impl Translator<'_> {
         self.looks_back = true;
         self.open.push(true);
         self.out.extend(signs);
+    }
+
+    pub(super) fn is_in_look_around(&self) -> bool {
+        // `open` has an entry for each group: whether it is in a look-around.
+        self.open.last() == Some(&true)
+    }
+
+    pub(super) fn is_next(&mut self, c: char) -> bool {
+        self.chars.peek() == Some(&c)
     }
 }

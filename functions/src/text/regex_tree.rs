@@ -151,7 +151,7 @@ impl<'p> Reader<'p> {
             _ => self.rest = chars.as_str(),
         }
         let pattern = text[..text.len() - self.rest.len()].to_owned();
-        Some(Atom::Part(Part { pattern, ..Part::default() }))
+        Some(Atom::Part(Part::plain(pattern, Wish::None)))
     }
 
     fn group(&mut self) -> Option<Part> {
@@ -249,7 +249,7 @@ fn quantified(atom: Part, quantifier: &Quantifier) -> Part {
 
     // Without groups it does not matter where one repetition ends.
     if !atom.has_groups {
-        return Part { pattern, wish, ..Part::default() };
+        return Part::plain(pattern, wish);
     }
 
     // If it is missing, its groups are NULL.
@@ -263,7 +263,7 @@ fn quantified(atom: Part, quantifier: &Quantifier) -> Part {
         max: quantifier.max.map(|max| max - 1),
         wish: quantifier.wish,
     };
-    let others = Part { pattern: repeated(&atom.pattern, &others), wish, ..Part::default() };
+    let others = Part::plain(repeated(&atom.pattern, &others), wish);
     Part {
         pattern,
         wish,
@@ -278,7 +278,7 @@ fn pair(first: Part, second: Part) -> Part {
     let wish = first.wish.or(second.wish);
     let is_plain = !first.is_mixed && !second.is_mixed && !first.wish.contradicts(second.wish);
     if is_plain {
-        return Part { pattern, wish, ..Part::default() };
+        return Part::plain(pattern, wish);
     }
     let has_groups = first.has_groups || second.has_groups;
     let kind = Kind::Pair(Box::new([first, second]));

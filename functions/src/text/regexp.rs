@@ -4,11 +4,12 @@ use super::engine::Found;
 use super::regex_cache::compile;
 use super::regex_flags::Flags;
 use super::{Args, Context};
-use crate::native::text_of;
+use crate::errors::invalid_parameter;
+use crate::native::{int4_of, plain_array, text_of};
+use crate::set_rows::one_column;
 use crate::{Function, Operator, SetRows};
-use std::sync::Arc;
 use types::oid::*;
-use types::{Array, Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult};
 
 /// `like_regex` of a jsonpath, with the flags of XQuery.
 pub(crate) fn like_regex(text: &str, pattern: &str, flags: &str) -> SqlResult<bool> {
@@ -68,14 +69,17 @@ pub(super) fn group(found: &Found<'_>, at: usize) -> Datum {
 fn groups(found: &Found<'_>) -> Datum {
     let from = usize::from(found.len() > 1);
     let values = (from..found.len()).map(|at| group(found, at)).collect();
-    Datum::Array(Arc::new(Array::one_dimensional(TEXT, values)))
+    plain_array(TEXT, values)
 }
 
-pub(super) fn no_global(function: &str) -> SqlError {
-    SqlError::new(
-        sqlstate::INVALID_PARAMETER_VALUE,
-        format!("{function}() does not support the \"global\" option"),
-    )
+/// The flags of a function that refuses the option `g`.
+pub(super) fn flags_without_global(args: Args<'_>, at: usize, function: &str) -> SqlResult<Flags> {
+    let flags = flags_at(args, at)?;
+    if flags.global { Err(no_global(function)) } else { Ok(flags) }
+}
+
+fn no_global(function: &str) -> SqlError {
+    invalid_parameter(format!("{function}() does not support the \"global\" option"))
 }
 
 /// `regexp_match(text, pattern [, flags])`.
@@ -101,11 +105,8 @@ fn all_matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
 
 /// The pieces between matches; empty matches at the ends and beside others cut nothing.
 fn split(args: Args<'_>, function: &str) -> SqlResult<Vec<Datum>> {
-    let flags = flags_at(args, 2)?;
-    if flags.global {
-        // These functions always cut at all matches, so PostgreSQL refuses the option.
-        return Err(no_global(function));
-    }
+    // These functions always cut at all matches, so PostgreSQL refuses the option `g`.
+    let flags = flags_without_global(args, 2, function)?;
     let text = text_of(&args[0])?;
     let regex = compile(text_of(&args[1])?, flags)?;
     let mut pieces = Vec::new();
@@ -126,22 +127,21 @@ fn split(args: Args<'_>, function: &str) -> SqlResult<Vec<Datum>> {
 
 fn split_to_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let pieces = split(args, "regexp_split_to_array")?;
-    Ok(Datum::Array(Arc::new(Array::one_dimensional(TEXT, pieces))))
+    Ok(plain_array(TEXT, pieces))
 }
 
 fn split_to_table(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
     let pieces = split(args, "regexp_split_to_table")?;
-    Ok(Box::new(pieces.into_iter().map(|piece| Ok(vec![piece]))))
+    one_column(pieces.into_iter())
 }
 
 pub(super) fn parameter_problem(name: &str, value: i32) -> SqlError {
-    SqlError::new(
-        sqlstate::INVALID_PARAMETER_VALUE,
-        format!("invalid value for parameter \"{name}\": {value}"),
-    )
+    invalid_parameter(format!("invalid value for parameter \"{name}\": {value}"))
 }
 
-pub(super) fn positive(name: &str, value: i32) -> SqlResult<i32> {
+/// An argument that counts from 1, which is also its default.
+pub(super) fn positive(name: &str, argument: Option<&Datum>) -> SqlResult<i32> {
+    let value = argument.map_or(Ok(1), int4_of)?;
     if value > 0 { Ok(value) } else { Err(parameter_problem(name, value)) }
 }
 

@@ -1,7 +1,9 @@
 //! `regexp_count`, `regexp_like`, `regexp_substr` and `regexp_instr`.
 
+use super::engine::Found;
 use super::regex_cache::compile;
-use super::regexp::{flags_at, group, no_global, parameter_problem, positive};
+use super::regex_flags::Flags;
+use super::regexp::{flags_without_global, group, parameter_problem, positive};
 use super::regexp_replace::byte_at;
 use super::{Args, Context};
 use crate::Function;
@@ -11,56 +13,35 @@ use types::{Datum, SqlResult};
 
 /// `regexp_count(text, pattern [, start [, flags]])`.
 fn count(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let start = positive("start", args.get(2).map_or(Ok(1), int4_of)?)?;
-    let flags = flags_at(args, 3)?;
-    if flags.global {
-        return Err(no_global("regexp_count"));
-    }
-
-    let regex = compile(text_of(&args[1])?, flags)?;
-    let text = text_of(&args[0])?;
-    let found = regex.find_all(text, byte_at(text, start), usize::MAX)?;
+    let start = positive("start", args.get(2))?;
+    let flags = flags_without_global(args, 3, "regexp_count")?;
+    let found = find_from(args, flags, start, usize::MAX)?;
     Ok(Datum::Int4(found.len() as i32))
 }
 
 /// `regexp_like(text, pattern [, flags])`.
 fn like(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let flags = flags_at(args, 2)?;
-    if flags.global {
-        return Err(no_global("regexp_like"));
-    }
+    let flags = flags_without_global(args, 2, "regexp_like")?;
     compile(text_of(&args[1])?, flags)?.is_match(text_of(&args[0])?).map(Datum::Bool)
 }
 
 /// `regexp_substr(text, pattern [, start [, N [, flags [, subexpression]]]])`.
 fn substr(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let start = positive("start", args.get(2).map_or(Ok(1), int4_of)?)?;
-    let occurrence = positive("n", args.get(3).map_or(Ok(1), int4_of)?)?;
-
-    // 0 is the whole match, 1 the first group.
-    let part = args.get(5).map_or(Ok(0), int4_of)?;
-    if part < 0 {
-        return Err(parameter_problem("subexpr", part));
-    }
-
-    let flags = flags_at(args, 4)?;
-    if flags.global {
-        return Err(no_global("regexp_substr"));
-    }
-
-    let regex = compile(text_of(&args[1])?, flags)?;
-    let text = text_of(&args[0])?;
+    let start = positive("start", args.get(2))?;
+    let occurrence = positive("n", args.get(3))?;
+    let part = group_number(args.get(5))?;
+    let flags = flags_without_global(args, 4, "regexp_substr")?;
 
     // Matches behind the wanted one are not looked for.
-    let found = regex.find_all(text, byte_at(text, start), occurrence as usize)?;
+    let found = find_from(args, flags, start, occurrence as usize)?;
     let found = found.get(occurrence as usize - 1);
-    Ok(found.map_or(Datum::Null, |found| group(found, part as usize)))
+    Ok(found.map_or(Datum::Null, |found| group(found, part)))
 }
 
 /// `regexp_instr(text, pattern [, start [, N [, endoption [, flags [, subexpression]]]]])`.
 fn position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let start = positive("start", args.get(2).map_or(Ok(1), int4_of)?)?;
-    let occurrence = positive("n", args.get(3).map_or(Ok(1), int4_of)?)?;
+    let start = positive("start", args.get(2))?;
+    let occurrence = positive("n", args.get(3))?;
 
     // 0 asks for the start of the match, 1 for the place behind it.
     let end = args.get(4).map_or(Ok(0), int4_of)?;
@@ -68,27 +49,33 @@ fn position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         return Err(parameter_problem("endoption", end));
     }
 
-    let part = args.get(6).map_or(Ok(0), int4_of)?;
-    if part < 0 {
-        return Err(parameter_problem("subexpr", part));
-    }
-
-    let flags = flags_at(args, 5)?;
-    if flags.global {
-        return Err(no_global("regexp_instr"));
-    }
-
-    let regex = compile(text_of(&args[1])?, flags)?;
-    let text = text_of(&args[0])?;
+    let part = group_number(args.get(6))?;
+    let flags = flags_without_global(args, 5, "regexp_instr")?;
 
     // Matches behind the wanted one are not looked for.
-    let found = regex.find_all(text, byte_at(text, start), occurrence as usize)?;
-    let place = found.get(occurrence as usize - 1).and_then(|found| found.place(part as usize));
+    let found = find_from(args, flags, start, occurrence as usize)?;
+    let place = found.get(occurrence as usize - 1).and_then(|found| found.place(part));
+    let text = text_of(&args[0])?;
+
     // Counted in characters from 1. Without a match it is 0.
     Ok(Datum::Int4(place.map_or(0, |place| {
         let byte = if end == 1 { place.1 } else { place.0 };
         text[..byte].chars().count() as i32 + 1
     })))
+}
+
+/// The argument `subexpression`.
+fn group_number(argument: Option<&Datum>) -> SqlResult<usize> {
+    // 0 is the whole match, 1 the first group.
+    let number = argument.map_or(Ok(0), int4_of)?;
+    usize::try_from(number).map_err(|_| parameter_problem("subexpr", number))
+}
+
+/// The matches of the pattern in the text from a character on, so many at most.
+fn find_from(args: Args<'_>, flags: Flags, start: i32, limit: usize) -> SqlResult<Vec<Found<'_>>> {
+    let regex = compile(text_of(&args[1])?, flags)?;
+    let text = text_of(&args[0])?;
+    regex.find_all(text, byte_at(text, start), limit)
 }
 
 const TT: &[Oid] = &[TEXT, TEXT];

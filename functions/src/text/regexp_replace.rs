@@ -13,25 +13,15 @@ use types::{Datum, SqlResult};
 
 /// `regexp_replace(text, pattern, replacement [, flags])`.
 fn replace(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let flags = match args.get(3) {
-        // A digit would be the start of the longer form.
-        Some(flags) => Flags::parse(text_of(flags)?)?,
-        None => Flags::default(),
-    };
+    // A digit would be the start of the longer form.
+    let flags = flags_at(args, 3)?;
     let occurrence = if flags.global { 0 } else { 1 };
-    replace_occurrence(
-        text_of(&args[0])?,
-        text_of(&args[1])?,
-        text_of(&args[2])?,
-        1,
-        occurrence,
-        flags,
-    )
+    replace_occurrence(args, 1, occurrence, flags)
 }
 
 /// `regexp_replace(text, pattern, replacement, start [, N [, flags]])`.
 fn replace_from(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let start = positive("start", int4_of(&args[3])?)?;
+    let start = positive("start", args.get(3))?;
     let number = args.get(4).map(int4_of).transpose()?;
     if let Some(negative) = number.filter(|number| *number < 0) {
         return Err(parameter_problem("n", negative));
@@ -45,9 +35,7 @@ fn replace_from(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     };
 
     replace_occurrence(
-        text_of(&args[0])?,
-        text_of(&args[1])?,
-        text_of(&args[2])?,
+        args,
         start,
         occurrence,
         // The occurrence says all, so `g` has done its part.
@@ -57,13 +45,12 @@ fn replace_from(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// `occurrence` 0 replaces all.
 fn replace_occurrence(
-    text: &str,
-    pattern: &str,
-    replacement: &str,
+    args: Args<'_>,
     start: i32,
     occurrence: i32,
     flags: Flags,
 ) -> SqlResult<Datum> {
+    let (text, pattern, replacement) = (text_of(&args[0])?, text_of(&args[1])?, text_of(&args[2])?);
     // Compiled expressions are kept by their flags, and `g` does not change an expression.
     let regex = compile(pattern, Flags { global: false, ..flags })?;
     let mut out = String::with_capacity(text.len());

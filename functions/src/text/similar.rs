@@ -1,6 +1,6 @@
 //! `SIMILAR TO`: the standard's patterns as regular expressions.
 
-use super::{Args, Context};
+use super::{Args, Context, long_escape};
 use crate::Function;
 use crate::native::{text as text_result, text_of};
 use types::oid::*;
@@ -28,8 +28,7 @@ fn escape_character(text: &str) -> SqlResult<Option<char>> {
     let mut characters = text.chars();
     match (characters.next(), characters.next()) {
         (only, None) => Ok(only),
-        _ => Err(SqlError::new(sqlstate::INVALID_ESCAPE_SEQUENCE, "invalid escape string")
-            .with_hint("Escape string must be empty or one character.")),
+        _ => Err(long_escape()),
     }
 }
 

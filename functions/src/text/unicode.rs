@@ -1,5 +1,6 @@
 //! `unistr`: characters by their numbers.
 
+use crate::errors::invalid_parameter;
 use crate::native::{text as text_result, text_of};
 use crate::{EvalContext, Function};
 use types::oid::TEXT;
@@ -53,13 +54,8 @@ fn unistr(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
 }
 
 fn character(number: u32) -> SqlResult<char> {
-    match char::from_u32(number).filter(|c| *c != '\0') {
-        Some(c) => Ok(c),
-        None => {
-            let message = format!("invalid Unicode code point: {number:04X}");
-            Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message))
-        }
-    }
+    let valid = char::from_u32(number).filter(|c| *c != '\0');
+    valid.ok_or_else(|| invalid_parameter(format!("invalid Unicode code point: {number:04X}")))
 }
 
 /// The number at the start of an escape, and what follows it.

@@ -86,7 +86,7 @@ impl Configuration {
     }
 }
 
-fn unknown(kind: &str, oid: Oid) -> SqlError {
+pub(super) fn unknown(kind: &str, oid: Oid) -> SqlError {
     let message = format!("cache lookup failed for text search {kind} {oid}");
     SqlError::new(sqlstate::INTERNAL_ERROR, message)
 }

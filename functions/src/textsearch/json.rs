@@ -3,10 +3,12 @@
 use super::documents::Document;
 use super::{Args, Context, configured, put_vector};
 use crate::Function;
+use crate::errors::invalid_parameter;
+use crate::json::jsonb_text;
 use crate::native::{jsonb_of, text_of};
 use types::jsonb::{self, raw};
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult, sqlstate};
+use types::{Datum, Jsonb, SqlResult};
 
 /// What of a document counts.
 #[derive(Clone, Copy, Default)]
@@ -22,13 +24,14 @@ const STRINGS: Filter = Filter { keys: false, strings: true, numbers: false, boo
 impl Filter {
     /// Reads `["string", "numeric"]` or `"all"`.
     fn read(filter: &Jsonb) -> SqlResult<Filter> {
-        let invalid = |message: &str| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
         let hint =
             "Possible values are: \"string\", \"numeric\", \"boolean\", \"key\", and \"all\".";
         let flags = match filter {
             Jsonb::Array(flags) => flags.as_slice(),
             Jsonb::Object(_) => {
-                return Err(invalid("wrong flag type, only arrays and scalars are allowed"));
+                return Err(invalid_parameter(
+                    "wrong flag type, only arrays and scalars are allowed",
+                ));
             }
             // A single flag counts as a list of one.
             scalar => std::slice::from_ref(scalar),
@@ -37,7 +40,7 @@ impl Filter {
         let mut out = Filter::default();
         for flag in flags {
             let Jsonb::String(name) = flag else {
-                return Err(invalid("flag array element is not a string").with_hint(hint));
+                return Err(invalid_parameter("flag array element is not a string").with_hint(hint));
             };
 
             // PostgreSQL ignores the case of these words.
@@ -52,7 +55,7 @@ impl Filter {
                 "boolean" => out.booleans = true,
                 _ => {
                     let message = format!("wrong flag in flag array: \"{name}\"");
-                    return Err(invalid(&message).with_hint(hint));
+                    return Err(invalid_parameter(message).with_hint(hint));
                 }
             }
         }
@@ -67,11 +70,7 @@ fn collect(value: &Jsonb, filter: Filter, out: &mut Vec<String>) {
         Jsonb::Null => {}
         Jsonb::Bool(value) if filter.booleans => out.push(value.to_string()),
         Jsonb::String(text) if filter.strings => out.push(text.to_string()),
-        Jsonb::Number(_) if filter.numbers => {
-            let mut text = String::new();
-            jsonb::format(value, &mut text);
-            out.push(text);
-        }
+        Jsonb::Number(_) if filter.numbers => out.push(jsonb_text(value)),
         Jsonb::Array(values) => values.iter().for_each(|value| collect(value, filter, out)),
         // The members have the order of `jsonb`. `collect_raw` keeps that of the text.
         Jsonb::Object(members) => {

@@ -2,12 +2,13 @@
 
 use super::dictionary::{Configuration, lexemes};
 use super::{Args, Context, configured, put_query, query_of, text_at};
+use crate::errors::invalid_parameter;
 use crate::native::{int4_of, text as text_result};
 use crate::{Function, Operator};
 use std::collections::BTreeSet;
 use types::oid::*;
 use types::textsearch::{DEPTH_MAX, Node, Operand, Style, TsQuery, parse_query, too_deep};
-use types::{Datum, Severity, SqlError, SqlResult, sqlstate};
+use types::{Datum, Settings, Severity, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Largest distance in a phrase.
 const DISTANCE_MAX: i32 = 1 << 14;
@@ -93,11 +94,19 @@ fn web(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 /// Joins two queries; an empty one changes nothing.
 fn join(args: Args<'_>, with: impl Fn(Box<Node>, Box<Node>) -> Node) -> SqlResult<Datum> {
     let (a, b) = (query_of(&args[0])?.root, query_of(&args[1])?.root);
-    let root = match (a, b) {
-        (Some(a), Some(b)) => Some(with(a.into(), b.into())),
-        (a, b) => a.or(b),
-    };
-    put_query(&TsQuery { root })
+    put_query(&TsQuery { root: join_present(a, b, with) })
+}
+
+/// Joins two sides, or takes the only one that is there.
+fn join_present(
+    left: Option<Node>,
+    right: Option<Node>,
+    with: impl Fn(Box<Node>, Box<Node>) -> Node,
+) -> Option<Node> {
+    match (left, right) {
+        (Some(left), Some(right)) => Some(with(left.into(), right.into())),
+        (left, right) => left.or(right),
+    }
 }
 
 fn and(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -117,14 +126,17 @@ fn not(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn followed_by(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let distance = args.get(2).map_or(Ok(1), int4_of)?;
     if !(0..=DISTANCE_MAX).contains(&distance) {
-        let message = format!(
-            "distance in phrase operator must be an integer value between zero and {DISTANCE_MAX} \
-             inclusive"
-        );
-        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+        return Err(invalid_distance());
     }
 
     join(args, |a, b| Node::Phrase(a, b, distance as u16))
+}
+
+fn invalid_distance() -> SqlError {
+    invalid_parameter(format!(
+        "distance in phrase operator must be an integer value between zero and {DISTANCE_MAX} \
+         inclusive"
+    ))
 }
 
 fn count_nodes(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -139,11 +151,7 @@ fn query_tree(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     // PostgreSQL shows `T` where an index would have to return all documents.
     let Some(root) = without_negations(root) else { return text_result("T") };
     let datum = put_query(&TsQuery { root: Some(root) })?;
-    text_result(types::text::to_string(
-        &datum,
-        types::SqlType::new(TSQUERY),
-        &types::Settings::default(),
-    ))
+    text_result(types::text::to_string(&datum, SqlType::new(TSQUERY), &Settings::default()))
 }
 
 fn without_negations(node: Node) -> Option<Node> {
@@ -156,17 +164,12 @@ fn without_negations(node: Node) -> Option<Node> {
             left.zip(right).map(|(left, right)| Node::Or(left.into(), right.into()))
         }
         // Both sides must be found, so one of them is enough to look for.
-        Node::And(left, right) => match (without_negations(*left), without_negations(*right)) {
-            (Some(left), Some(right)) => Some(Node::And(left.into(), right.into())),
-            (left, right) => left.or(right),
-        },
+        Node::And(left, right) => {
+            join_present(without_negations(*left), without_negations(*right), Node::And)
+        }
         Node::Phrase(left, right, distance) => {
-            match (without_negations(*left), without_negations(*right)) {
-                (Some(left), Some(right)) => {
-                    Some(Node::Phrase(left.into(), right.into(), distance))
-                }
-                (left, right) => left.or(right),
-            }
+            let phrase = |left, right| Node::Phrase(left, right, distance);
+            join_present(without_negations(*left), without_negations(*right), phrase)
         }
     }
 }
@@ -174,16 +177,17 @@ fn without_negations(node: Node) -> Option<Node> {
 /// Whether the first query has all words of the second one.
 fn has_words(a: &Datum, b: &Datum) -> SqlResult<Datum> {
     let (a, b) = (query_of(a)?, query_of(b)?);
-    let words = |query: &TsQuery| {
-        let mut words = BTreeSet::new();
-        if let Some(root) = &query.root {
-            root.each_word(&mut |word, _, _| {
-                words.insert(word.to_owned());
-            });
-        }
-        words
-    };
-    Ok(Datum::Bool(words(&b).is_subset(&words(&a))))
+    Ok(Datum::Bool(words_in(&b).is_subset(&words_in(&a))))
+}
+
+fn words_in(query: &TsQuery) -> BTreeSet<String> {
+    let mut words = BTreeSet::new();
+    if let Some(root) = &query.root {
+        root.each_word(&mut |word, _, _| {
+            words.insert(word.to_owned());
+        });
+    }
+    words
 }
 
 fn contains(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

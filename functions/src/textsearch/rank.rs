@@ -3,10 +3,11 @@
 use super::rank_cover::cover_rank;
 use super::{Args, Context, query_of, vector_of};
 use crate::Function;
-use crate::native::{array_of, int4_of, mismatch};
+use crate::errors::{invalid_parameter, null_not_allowed, subscript_problem};
+use crate::native::{has_null, int4_of, mismatch};
 use types::oid::*;
 use types::textsearch::{Lexeme, Node, POSITION_MAX, Position, TsVector, Weight};
-use types::{Array, Datum, SqlError, SqlResult, sqlstate};
+use types::{Array, Datum, SqlResult};
 
 /// What a word counts, by its weight.
 pub(super) type Weights = [f32; 4];
@@ -25,18 +26,15 @@ pub(super) mod normalization {
 
 /// Reads `{0.1, 0.2, 0.4, 1.0}`. A negative number stands for the usual weight.
 fn weights_of(array: &Array) -> SqlResult<Weights> {
-    let invalid = |code, message: &str| SqlError::new(code, message);
     if array.dimensions.len() != 1 {
-        let message = "array of weight must be one-dimensional";
-        return Err(invalid(sqlstate::ARRAY_SUBSCRIPT_ERROR, message));
+        return Err(subscript_problem("array of weight must be one-dimensional"));
     }
     // PostgreSQL ignores numbers behind the fourth.
     if array.values.len() < WEIGHTS.len() {
-        return Err(invalid(sqlstate::ARRAY_SUBSCRIPT_ERROR, "array of weight is too short"));
+        return Err(subscript_problem("array of weight is too short"));
     }
-    if array.values.iter().any(|value| matches!(value, Datum::Null)) {
-        let message = "array of weight must not contain nulls";
-        return Err(invalid(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+    if has_null(&array.values) {
+        return Err(null_not_allowed("array of weight must not contain nulls"));
     }
 
     // The weights stand in the order D, C, B, A.
@@ -47,7 +45,7 @@ fn weights_of(array: &Array) -> SqlResult<Weights> {
             *weight = *value;
         }
         if *weight > 1.0 {
-            return Err(invalid(sqlstate::INVALID_PARAMETER_VALUE, "weight out of range"));
+            return Err(invalid_parameter("weight out of range"));
         }
     }
     Ok(out)
@@ -208,9 +206,7 @@ fn rank(weights: &Weights, document: &TsVector, root: &Node, method: i32) -> f32
 /// The arguments of both functions: weights, document, query, method; the first and last may be missing.
 fn ranked(args: Args<'_>, rank: fn(&Weights, &TsVector, &Node, i32) -> f32) -> SqlResult<Datum> {
     let (weights, args) = match args {
-        [Datum::Array(array), rest @ ..] => {
-            (weights_of(array_of(&Datum::Array(array.clone()))?)?, rest)
-        }
+        [Datum::Array(array), rest @ ..] => (weights_of(array)?, rest),
         rest => (WEIGHTS, rest),
     };
 

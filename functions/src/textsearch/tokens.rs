@@ -1,23 +1,20 @@
 //! What parser and dictionaries do, to look at: `ts_parse`, `ts_token_type`, `ts_lexize`.
 
-use super::dictionary::Dictionary;
+use super::dictionary::{Dictionary, unknown};
 use super::parser::{KINDS, Tokens};
 use super::{Args, Context};
 use crate::extension::unaccented;
-use crate::native::text_of;
+use crate::native::{plain_array, text_of};
 use crate::{Function, SetRows};
 use types::oid::*;
 use types::textsearch::config::{DEFAULT_PARSER, UNACCENT_DICTIONARY};
-use types::{Array, Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// There is one parser.
 fn check_parser(datum: &Datum) -> SqlResult<()> {
     match datum {
         Datum::Oid(DEFAULT_PARSER) => Ok(()),
-        Datum::Oid(oid) => {
-            let message = format!("cache lookup failed for text search parser {oid}");
-            Err(SqlError::new(sqlstate::INTERNAL_ERROR, message))
-        }
+        Datum::Oid(oid) => Err(unknown("parser", *oid)),
         name => match text_of(name)? {
             // The name may have its schema.
             "default" | "pg_catalog.default" => Ok(()),
@@ -47,15 +44,17 @@ fn kinds(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
 fn lexize(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let Datum::Oid(dictionary) = args[0] else { return Ok(Datum::Null) };
     if dictionary == UNACCENT_DICTIONARY {
-        // This dictionary only knows words that it changes.
-        let (word, plain) = (text_of(&args[1])?, unaccented(text_of(&args[1])?));
-        let values = vec![Datum::Text(plain.as_str().into())];
-        let lexemes = Datum::Array(Array::one_dimensional(TEXT, values).into());
-        return Ok(if word == plain { Datum::Null } else { lexemes });
+        return Ok(unaccent_lexemes(text_of(&args[1])?));
     }
     let lexeme = Dictionary::find(dictionary)?.lexeme(text_of(&args[1])?);
     let values = lexeme.into_iter().map(|lexeme| Datum::Text(lexeme.into())).collect();
-    Ok(Datum::Array(Array::one_dimensional(TEXT, values).into()))
+    Ok(plain_array(TEXT, values))
+}
+
+fn unaccent_lexemes(word: &str) -> Datum {
+    let plain = unaccented(word);
+    // This dictionary only knows words that it changes.
+    if word == plain { Datum::Null } else { plain_array(TEXT, vec![Datum::Text(plain.into())]) }
 }
 
 const TOKENS: &[(&str, Oid)] = &[("tokid", INT4), ("token", TEXT)];

@@ -1,13 +1,14 @@
 //! Functions and operators that take documents apart and change them.
 
 use super::{Args, Context, put_vector, vector_of};
-use crate::native::{array_of, mismatch, text_of};
+use crate::errors::{invalid_parameter, null_not_allowed};
+use crate::native::{array_of, has_null, mismatch, plain_array, text_of};
 use crate::{Function, Operator, SetRows};
 use std::collections::HashSet;
 use std::sync::Arc;
 use types::oid::*;
 use types::textsearch::{Lexeme, POSITION_MAX, Position, TsVector, Weight};
-use types::{Array, Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 fn length(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Int4(vector_of(&args[0])?.lexemes.len() as i32))
@@ -29,11 +30,9 @@ fn weight_of(datum: &Datum) -> SqlResult<Weight> {
 
 /// The words of an array, none of which may be missing.
 fn words_of(datum: &Datum) -> SqlResult<Vec<&str>> {
-    let is_null = |value: &Datum| matches!(value, Datum::Null);
     let values = &array_of(datum)?.values;
-    if values.iter().any(is_null) {
-        let message = "lexeme array may not contain nulls";
-        return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+    if has_null(values) {
+        return Err(null_not_allowed("lexeme array may not contain nulls"));
     }
     values.iter().map(text_of).collect()
 }
@@ -65,8 +64,7 @@ fn concatenate(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (mut a, mut b) = (vector_of(&args[0])?, vector_of(&args[1])?);
 
     // The words of `b` stand behind all of `a`, as if the two texts were one.
-    let positions = a.lexemes.iter().flat_map(|lexeme| &lexeme.positions);
-    let last = positions.map(|position| position.at).max().unwrap_or(0);
+    let last = last_position(&a);
 
     for position in b.lexemes.iter_mut().flat_map(|lexeme| &mut lexeme.positions) {
         position.at = (position.at + last).min(POSITION_MAX);
@@ -74,6 +72,12 @@ fn concatenate(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
     a.lexemes.append(&mut b.lexemes);
     put_vector(&TsVector::new(a.lexemes))
+}
+
+/// The highest position of a document, or 0 if it has none.
+fn last_position(vector: &TsVector) -> u16 {
+    let positions = vector.lexemes.iter().flat_map(|lexeme| &lexeme.positions);
+    positions.map(|position| position.at).max().unwrap_or(0)
 }
 
 fn delete(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -103,13 +107,12 @@ fn filter(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
     for value in &array_of(&args[1])?.values {
         if matches!(value, Datum::Null) {
-            let message = "weight array may not contain nulls";
-            return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+            return Err(null_not_allowed("weight array may not contain nulls"));
         }
         let Datum::Char(letter) = value else { return Err(mismatch("\"char\"", value)) };
         let weight = Weight::from_letter(char::from(*letter)).ok_or_else(|| {
             let message = format!("unrecognized weight: \"{}\"", char::from(*letter));
-            SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+            invalid_parameter(message)
         })?;
         weights |= weight.bit();
     }
@@ -124,7 +127,7 @@ fn filter(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn text_array(texts: impl Iterator<Item = Arc<str>>) -> Datum {
     let values = texts.map(Datum::Text).collect();
-    Datum::Array(Arc::new(Array::one_dimensional(TEXT, values)))
+    plain_array(TEXT, values)
 }
 
 fn to_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -146,22 +149,24 @@ fn from_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 /// A row for each lexeme, with its positions and their weights.
 fn unnest(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
-    let row = |lexeme: Lexeme| {
-        let positions = &lexeme.positions;
-        let (places, weights) = match positions.is_empty() {
-            // A vector has no positions after `strip`.
-            true => (Datum::Null, Datum::Null),
-            false => {
-                let place = |position: &Position| Datum::Int2(position.at as i16);
-                let places = positions.iter().map(place).collect();
-                let letter = |position: &Position| position.weight.letter().to_string().into();
-                let places = Array::one_dimensional(INT2, places);
-                (Datum::Array(places.into()), text_array(positions.iter().map(letter)))
-            }
-        };
-        Ok(vec![Datum::Text(lexeme.word.into()), places, weights])
-    };
-    Ok(Box::new(vector_of(&args[0])?.lexemes.into_iter().map(row)))
+    Ok(Box::new(vector_of(&args[0])?.lexemes.into_iter().map(lexeme_row).map(Ok)))
+}
+
+fn lexeme_row(Lexeme { word, positions }: Lexeme) -> Vec<Datum> {
+    let word = Datum::Text(word.into());
+    if positions.is_empty() {
+        // A vector has no positions after `strip`.
+        return vec![word, Datum::Null, Datum::Null];
+    }
+    vec![word, place_array(&positions), weight_array(&positions)]
+}
+
+fn place_array(positions: &[Position]) -> Datum {
+    plain_array(INT2, positions.iter().map(|position| Datum::Int2(position.at as i16)).collect())
+}
+
+fn weight_array(positions: &[Position]) -> Datum {
+    text_array(positions.iter().map(|position| position.weight.letter().to_string().into()))
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

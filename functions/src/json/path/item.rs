@@ -1,8 +1,9 @@
 //! What a path finds on its way: parts of the document, new values, and moments.
 
 use super::moment;
+use super::step::children;
 use types::datetime::template::Moment;
-use types::{Jsonb, SqlResult};
+use types::{Jsonb, Numeric, SqlResult};
 
 #[derive(Clone, Debug)]
 pub(super) enum Item<'a> {
@@ -20,6 +21,13 @@ impl<'a> Item<'a> {
             Item::Part(value) => Some(value),
             Item::Made(value) => Some(value),
             Item::Moment(_) => None,
+        }
+    }
+
+    pub(super) fn number(&self) -> Option<&Numeric> {
+        match self.json()? {
+            Jsonb::Number(number) => Some(number),
+            _ => None,
         }
     }
 
@@ -50,12 +58,6 @@ impl<'a> Item<'a> {
 
     /// The elements if this is an array.
     pub(super) fn elements(&self) -> Option<Vec<Item<'a>>> {
-        match self.json() {
-            Some(Jsonb::Array(_)) => Some(self.pick(|value| match value {
-                Jsonb::Array(elements) => elements.iter().collect(),
-                _ => Vec::new(),
-            })),
-            _ => None,
-        }
+        matches!(self.json(), Some(Jsonb::Array(_))).then(|| self.pick(children))
     }
 }

@@ -116,12 +116,7 @@ impl<'a> Search<'a> {
         if matches!(self.variables, Jsonb::Null) {
             return Ok(self.variables);
         }
-        self.variables.get(name).ok_or_else(|| {
-            problem(
-                sqlstate::UNDEFINED_OBJECT,
-                format!("could not find jsonpath variable \"{name}\""),
-            )
-        })
+        self.variables.get(name).ok_or_else(|| unknown_variable(name))
     }
 
     /// `+` or `-` in front of numbers.
@@ -134,7 +129,7 @@ impl<'a> Search<'a> {
     ) -> SqlResult<()> {
         // `-$[*]` changes every element.
         for item in self.unwrapped(value, place)? {
-            let Some(Jsonb::Number(number)) = item.json() else {
+            let Some(number) = item.number() else {
                 let sign = if is_minus { '-' } else { '+' };
                 let message =
                     format!("operand of unary jsonpath operator {sign} is not a numeric value");
@@ -175,29 +170,31 @@ impl<'a> Search<'a> {
 
         Ok(items
             .into_iter()
-            .flat_map(|item| match item.elements() {
-                Some(elements) => elements,
-                None => vec![item],
-            })
+            .flat_map(|item| item.elements().unwrap_or_else(|| vec![item]))
             .collect())
     }
 }
 
+fn unknown_variable(name: &str) -> SqlError {
+    problem(sqlstate::UNDEFINED_OBJECT, format!("could not find jsonpath variable \"{name}\""))
+}
+
 /// The one number that an operand is, arrays taken apart.
 fn number(items: &[Item<'_>], operator: Arithmetic, side: &str) -> SqlResult<Numeric> {
-    if let [item] = items
-        && let Some(Jsonb::Number(number)) = item.json()
-    {
-        return Ok(number.clone());
-    }
+    single_number(items).cloned().ok_or_else(|| not_one_number(operator, side))
+}
 
-    Err(problem(
-        sqlstate::SINGLETON_SQL_JSON_ITEM_REQUIRED,
-        format!(
-            "{side} operand of jsonpath operator {} is not a single numeric value",
-            operator.symbol()
-        ),
-    ))
+/// The number, if a path has found a number and nothing else.
+fn single_number<'i>(items: &'i [Item<'_>]) -> Option<&'i Numeric> {
+    let [item] = items else { return None };
+    item.number()
+}
+
+fn not_one_number(operator: Arithmetic, side: &str) -> SqlError {
+    let symbol = operator.symbol();
+    let message =
+        format!("{side} operand of jsonpath operator {symbol} is not a single numeric value");
+    problem(sqlstate::SINGLETON_SQL_JSON_ITEM_REQUIRED, message)
 }
 
 /// Behind `.**` a strict path passes over what does not fit.

@@ -38,11 +38,13 @@ pub(super) fn read(text: &str, template: Option<&str>) -> SqlResult<Moment> {
         }
     }
 
-    Err(problem(
-        sqlstate::INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
-        format!("datetime format is not recognized: \"{text}\""),
-    )
-    .with_hint("Use a datetime template argument to specify the input data format."))
+    Err(unknown_format(text))
+}
+
+fn unknown_format(text: &str) -> SqlError {
+    let message = format!("datetime format is not recognized: \"{text}\"");
+    problem(sqlstate::INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION, message)
+        .with_hint("Use a datetime template argument to specify the input data format.")
 }
 
 /// The moment in ISO 8601.

@@ -1,8 +1,9 @@
 //! Steps of a path: members, elements, depths and filters.
 
-use super::{Item, Place, Search, problem};
+use super::{Item, Place, Search, problem, single_number};
+use crate::json::is_container;
 use types::jsonpath::{Method, Path, Step};
-use types::{Jsonb, SqlResult, SqlState, numeric, sqlstate};
+use types::{Jsonb, SqlError, SqlResult, SqlState, numeric, sqlstate};
 
 impl<'a> Search<'a> {
     pub(super) fn step(
@@ -86,10 +87,7 @@ impl<'a> Search<'a> {
             // `[2]` means `[2 to 2]`.
             let to = to.as_ref().map_or(Ok(from), |to| self.subscript(to, last))?;
             if !is_lenient && (from < 0 || from > to || to > last) {
-                return Err(problem(
-                    sqlstate::INVALID_SQL_JSON_SUBSCRIPT,
-                    "jsonpath array subscript is out of bounds",
-                ));
+                return Err(invalid_subscript("out of bounds"));
             }
 
             // A lax path ignores places outside of the array.
@@ -107,26 +105,17 @@ impl<'a> Search<'a> {
 
         // A subscript may be an expression: `$[last - 1]`.
         self.items(path, Place { current: &Item::Part(self.document), last }, &mut found)?;
-        let number = match found.as_slice() {
-            [item] => item.json(),
-            _ => None,
-        };
-        let Some(Jsonb::Number(number)) = number else {
-            return Err(problem(
-                sqlstate::INVALID_SQL_JSON_SUBSCRIPT,
-                "jsonpath array subscript is not a single numeric value",
-            ));
-        };
+        let number =
+            single_number(&found).ok_or_else(|| invalid_subscript("not a single numeric value"))?;
 
         // PostgreSQL ignores the fraction of a subscript.
         let whole = numeric::trunc(number, 0).and_then(|number| numeric::to_i32(&number));
-        whole.map(i64::from).map_err(|_| {
-            problem(
-                sqlstate::INVALID_SQL_JSON_SUBSCRIPT,
-                "jsonpath array subscript is out of integer range",
-            )
-        })
+        whole.map(i64::from).map_err(|_| invalid_subscript("out of integer range"))
     }
+}
+
+fn invalid_subscript(fault: &str) -> SqlError {
+    problem(sqlstate::INVALID_SQL_JSON_SUBSCRIPT, format!("jsonpath array subscript is {fault}"))
 }
 
 /// `.name` and `.*`.
@@ -165,7 +154,7 @@ fn misfit(is_lenient: bool, code: SqlState, message: &str) -> SqlResult<()> {
 }
 
 /// The values of an array or object.
-fn children(value: &Jsonb) -> Vec<&Jsonb> {
+pub(super) fn children(value: &Jsonb) -> Vec<&Jsonb> {
     match value {
         Jsonb::Array(elements) => elements.iter().collect(),
         Jsonb::Object(members) => members.iter().map(|(_, value)| value).collect(),
@@ -202,7 +191,7 @@ fn deep<'v>(
     out: &mut Vec<&'v Jsonb>,
 ) {
     for value in children(item) {
-        let is_leaf = !matches!(value, Jsonb::Array(_) | Jsonb::Object(_));
+        let is_leaf = !is_container(value);
         let is_wanted = match from {
             Some(from) => level >= from,
             // `.**{last}` wants only values that have no others below them.

@@ -1,5 +1,6 @@
 //! The options of `ts_headline`: `MaxWords=35, StartSel=<b>`.
 
+use crate::errors::invalid_parameter;
 use types::{Datum, Settings, SqlType};
 use types::{SqlError, SqlResult, sqlstate, text};
 
@@ -51,7 +52,11 @@ impl Options {
                 (None, "stopsel") => options.stop = value,
                 (None, "fragmentdelimiter") => options.delimiter = value,
                 (None, "highlightall") => options.is_whole = is_true(&value),
-                _ => return Err(invalid(format!("unrecognized headline parameter: \"{name}\""))),
+                _ => {
+                    return Err(invalid_parameter(format!(
+                        "unrecognized headline parameter: \"{name}\""
+                    )));
+                }
             }
         }
 
@@ -81,14 +86,10 @@ impl Options {
             ("FragmentDelimiter", &self.delimiter),
         ];
         if let Some((name, _)) = marks.iter().find(|(_, mark)| mark.len() > MARK_MAX) {
-            return Err(invalid(format!("value for \"{name}\" is too long")));
+            return Err(invalid_parameter(format!("value for \"{name}\" is too long")));
         }
         Ok(())
     }
-}
-
-fn invalid(message: String) -> SqlError {
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
 fn integer(value: &str) -> SqlResult<i32> {
@@ -128,28 +129,25 @@ fn is_between(c: char) -> bool {
 }
 
 fn take_name(rest: &mut &str) -> Option<String> {
-    match rest.starts_with('"') {
-        true => take_quoted(rest),
-        false => {
-            let end = rest.find(|c: char| c.is_ascii_whitespace() || c == '=');
-            let (name, behind) = rest.split_at(end?);
-            *rest = behind;
-            Some(name.to_owned())
-        }
+    if rest.starts_with('"') {
+        return take_quoted(rest);
     }
+    let end = rest.find(|c: char| c.is_ascii_whitespace() || c == '=')?;
+    Some(take_up_to(rest, end))
 }
 
 fn take_value(rest: &mut &str) -> Option<String> {
-    match rest.chars().next() {
-        None => None,
-        Some('"' | '\'') => take_quoted(rest),
+    match rest.chars().next()? {
+        '"' | '\'' => take_quoted(rest),
         // Without quotes a value ends at the next space or comma.
-        Some(_) => {
-            let (value, behind) = rest.split_at(rest.find(is_between).unwrap_or(rest.len()));
-            *rest = behind;
-            Some(value.to_owned())
-        }
+        _ => Some(take_up_to(rest, rest.find(is_between).unwrap_or(rest.len()))),
     }
+}
+
+fn take_up_to(rest: &mut &str, end: usize) -> String {
+    let (taken, behind) = rest.split_at(end);
+    *rest = behind;
+    taken.to_owned()
 }
 
 /// A text in quotes, which are doubled inside.
@@ -187,7 +185,7 @@ fn check_numbers([words_min, words_max, short_word, fragments_max]: [i32; 4]) ->
         None
     };
     match problem {
-        Some(problem) => Err(invalid(problem.to_owned())),
+        Some(problem) => Err(invalid_parameter(problem)),
         None => Ok(()),
     }
 }

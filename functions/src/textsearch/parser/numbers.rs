@@ -44,7 +44,7 @@ impl Tokens<'_> {
 
         // `1.5` is a number, `1.5.2` is a version.
         let mut kind = Kind::Decimal;
-        while self.byte(end) == Some(b'.') && self.is_at(end + 1, is_digit) {
+        while self.is_point_before_digit(end) {
             kind = Kind::Version;
             end = self.skip(end + 1, is_digit);
         }
@@ -70,16 +70,20 @@ impl Tokens<'_> {
         if whole == at {
             return None;
         }
-        if self.byte(whole) != Some(b'.') || !self.is_at(whole + 1, is_digit) {
+        if !self.is_point_before_digit(whole) {
             let integer = Found::new(Kind::SignedInteger, whole);
             return Some(self.exponent(whole).unwrap_or(integer));
         }
         let end = self.skip(whole + 1, is_digit);
 
         // The sign does not belong to a version: `-1.2.3`.
-        if self.byte(end) == Some(b'.') && self.is_at(end + 1, is_digit) {
+        if self.is_point_before_digit(end) {
             return Some(Found::new(Kind::Space, at));
         }
         Some(self.exponent(end).unwrap_or(Found::new(Kind::Decimal, end)))
+    }
+
+    fn is_point_before_digit(&self, at: usize) -> bool {
+        self.byte(at) == Some(b'.') && self.is_at(at + 1, is_digit)
     }
 }

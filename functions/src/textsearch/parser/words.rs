@@ -82,12 +82,8 @@ impl Tokens<'_> {
     fn hyphenated(&self, mut at: usize, mut letters: Letters) -> Option<Found> {
         let mut found = None;
         loop {
-            let digits = self.skip(at, |byte| byte.is_ascii_digit());
-            if !self.is_at(digits, is_letter) {
-                // A part needs a letter, so the word ends in front of this hyphen.
-                return found;
-            }
-            let end = self.skip(digits, is_letter_or_digit);
+            // A part needs a letter. Without one the word ends in front of this hyphen.
+            let Some(end) = self.end_of_part(at) else { return found };
             letters = letters.max(self.letters(at, end));
             found = Some(Found { kind: letters.whole(), end, next: Next::Parts });
             if self.byte(end) != Some(b'-') {
@@ -95,6 +91,12 @@ impl Tokens<'_> {
             }
             at = end + 1;
         }
+    }
+
+    /// Where a part of a hyphenated word ends; `None` if no letter follows its first digits.
+    fn end_of_part(&self, start: usize) -> Option<usize> {
+        let digits = self.skip(start, |byte| byte.is_ascii_digit());
+        self.is_at(digits, is_letter).then(|| self.skip(digits, is_letter_or_digit))
     }
 
     fn letters(&self, from: usize, to: usize) -> Letters {
@@ -113,12 +115,8 @@ impl Tokens<'_> {
             return is_hyphen.then_some(hyphen);
         }
 
-        let digits = self.skip(start, |byte| byte.is_ascii_digit());
-        if !self.is_at(digits, is_letter) {
-            // A part without a letter is a number, which is read as any other.
-            return None;
-        }
-        let end = self.skip(digits, is_letter_or_digit);
+        // A part without a letter is a number, which is read as any other.
+        let end = self.end_of_part(start)?;
         Some(Found { kind: self.letters(start, end).part(), end, next: Next::MaybePart })
     }
 }
