@@ -5,9 +5,9 @@
 //! again. So a subquery runs only where evaluation gets to it: not behind a CASE that takes another
 //! branch, and not for a table without rows.
 
-use super::batch::Batch;
+use super::batch::{Batch, null_column};
 use super::errors::ExecResult;
-use super::eval::{BatchRow, Env, eval_batch, eval_row, filter_batch, is_true};
+use super::eval::{BatchRow, Env, eval_batch, eval_condition, eval_row, filter_batch};
 use super::op::Reading;
 use super::state::Cx;
 use super::subplan::Rows;
@@ -206,7 +206,7 @@ impl Cx<'_> {
             // placeholder.
             if self.depends_on_row(expr) || has_calls && reads_settings(expr) {
                 by_row.push((at, Vector::for_type(expr.ty.oid, batch.rows)));
-                columns.push(Arc::new(Vector::Const(Datum::Null, 0)));
+                columns.push(null_column(0));
             } else {
                 columns.push(self.evaluate(|env| eval_batch(expr, batch, env)).await?);
             }
@@ -250,7 +250,7 @@ impl Cx<'_> {
                 for row in 0..batch.rows {
                     ahead.reach(row, &batch, self).await?;
                     let here = BatchRow { batch: &batch, row };
-                    if is_true(&self.evaluate(|env| eval_row(part, &here, env)).await?) {
+                    if self.evaluate(|env| eval_condition(part, &here, env)).await? {
                         kept.push(row as u32);
                     }
                 }

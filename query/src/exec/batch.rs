@@ -1,6 +1,7 @@
 //! What operators exchange: some rows, column by column.
 
 use crate::plan::expr::{Expr, ExprKind};
+use base::Key;
 use functions::vector::Vector;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,20 +30,39 @@ impl Batch {
         Batch { columns, rows }
     }
 
+    /// From columns that are not shared yet.
+    pub(super) fn of_vectors(columns: Vec<Vector>, rows: usize) -> Batch {
+        Batch::new(columns.into_iter().map(Arc::new).collect(), rows)
+    }
+
+    /// The values of one row, one after the other.
+    #[inline]
+    pub(super) fn values(&self, row: usize) -> impl Iterator<Item = Datum> {
+        self.columns.iter().map(move |column| column.get(row))
+    }
+
     /// The values of one row.
     pub fn row(&self, at: usize) -> Vec<Datum> {
-        self.columns.iter().map(|c| c.get(at)).collect()
+        self.values(at).collect()
     }
 
     /// Writes the values of one row into a buffer.
     pub fn row_into(&self, at: usize, out: &mut Vec<Datum>) {
         out.clear();
-        out.extend(self.columns.iter().map(|c| c.get(at)));
+        out.extend(self.values(at));
     }
 
     /// One value.
     pub fn get(&self, column: usize, row: usize) -> Datum {
         self.columns[column].get(row)
+    }
+
+    /// The key in a column of row keys. A LEFT JOIN may have no row, and so no key.
+    pub(super) fn key_at(&self, column: usize, row: usize) -> Option<Key> {
+        match self.get(column, row) {
+            Datum::Bytea(bytes) => Some(Key(bytes)),
+            _ => None,
+        }
     }
 
     /// These rows.
@@ -57,12 +77,17 @@ impl Batch {
 
     /// These rows, of these columns alone; in the place of the others is NULL.
     pub fn gather_some(&self, slots: &BTreeSet<usize>, rows: &[u32]) -> Batch {
-        let null = Arc::new(Vector::Const(Datum::Null, rows.len()));
+        let null = null_column(rows.len());
         let column = |(slot, column): (usize, &Arc<Vector>)| match slots.contains(&slot) {
             true => Arc::new(column.gather(rows)),
             false => null.clone(),
         };
         Batch::new(self.columns.iter().enumerate().map(column).collect(), rows.len())
+    }
+
+    /// These rows, with the columns that an expression reads.
+    pub(super) fn gather_for(&self, expr: &Expr, rows: &[u32]) -> Batch {
+        self.gather_some(&slots_of(expr), rows)
     }
 
     /// A stretch of rows.
@@ -74,6 +99,11 @@ impl Batch {
         Batch { columns: columns.collect(), rows: len }
     }
 
+    /// The rows from one on.
+    pub(super) fn slice_from(&self, from: usize) -> Batch {
+        self.slice(from, self.rows - from)
+    }
+
     /// The same rows in batches of the usual size: what is computed over one is never much.
     pub fn parts(self) -> impl Iterator<Item = Batch> {
         let starts = (0..self.rows).step_by(BATCH_ROWS);
@@ -82,7 +112,7 @@ impl Batch {
 
     /// All rows of some batches with columns of these types.
     pub fn joined(batches: Vec<Batch>, types: &[SqlType]) -> Batch {
-        let rows = batches.iter().map(|batch| batch.rows).sum();
+        let rows = row_count(&batches);
         // Column by column, so that each is given up once it has been copied.
         let mut rest: Vec<_> = batches.into_iter().map(|batch| batch.columns.into_iter()).collect();
         let column = |ty: &SqlType| {
@@ -118,6 +148,23 @@ impl Batch {
     pub fn memory(&self) -> usize {
         self.columns.iter().map(|c| c.memory()).sum::<usize>() + 64
     }
+}
+
+/// How many rows some batches have together.
+pub(super) fn row_count<'b>(batches: impl IntoIterator<Item = &'b Batch>) -> usize {
+    batches.into_iter().map(|batch| batch.rows).sum()
+}
+
+/// A column of NULLs.
+pub(super) fn null_column(rows: usize) -> Arc<Vector> {
+    Arc::new(Vector::Const(Datum::Null, rows))
+}
+
+/// The slots that an expression reads.
+pub(super) fn slots_of(expr: &Expr) -> BTreeSet<usize> {
+    let mut slots = BTreeSet::new();
+    add_slots(expr, &mut slots);
+    slots
 }
 
 /// Adds the slots that an expression reads.
@@ -158,8 +205,7 @@ impl BatchBuilder {
     /// Takes what was gathered.
     pub fn finish(&mut self) -> Batch {
         let columns = std::mem::replace(&mut self.columns, fresh(&self.types));
-        let rows = std::mem::take(&mut self.rows);
-        Batch { columns: columns.into_iter().map(Arc::new).collect(), rows }
+        Batch::of_vectors(columns, std::mem::take(&mut self.rows))
     }
 }
 

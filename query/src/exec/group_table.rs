@@ -1,7 +1,6 @@
 //! Numbers groups by their keys, without an allocation a group.
 
-use rustc_hash::FxHasher;
-use std::hash::Hasher;
+use super::hash_key;
 
 /// Stands for no group.
 const NONE: u32 = u32::MAX;
@@ -86,11 +85,8 @@ impl GroupTable {
 }
 
 fn hash(key: &[u8]) -> u32 {
-    let mut hasher = FxHasher::default();
-    hasher.write(key);
-
     // The place comes from the lower bits, so the upper ones are mixed into them.
-    let hash = hasher.finish();
+    let hash = hash_key::hash(key);
     (hash ^ hash >> 32) as u32
 }
 

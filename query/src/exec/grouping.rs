@@ -1,5 +1,6 @@
 //! Rows of a batch brought together by group, so that an aggregate takes many rows at once.
 
+use super::values::has_null;
 use functions::vector::Vector;
 use functions::{AggState, AggStates, EvalContext};
 use std::ops::Range;
@@ -111,7 +112,7 @@ fn take(
         values.extend(args.iter().map(|column| column.get(row)));
 
         // A strict aggregate ignores a row with a NULL argument.
-        if !values.iter().any(|value| matches!(value, Datum::Null)) {
+        if !has_null(values) {
             state.update(values, context)?;
         }
     }

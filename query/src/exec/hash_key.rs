@@ -1,7 +1,12 @@
 //! Keys of hash tables: equal values have equal bytes, whatever the width of an integer.
 
+use super::batch::Batch;
+use super::values::integer;
+use crate::plan::physical::SortSlot;
 use base::codec::{self, Direction};
 use functions::vector::Vector;
+use rustc_hash::FxHasher;
+use std::hash::Hasher;
 use types::compare::{is_folded, trim_pad};
 use types::{Datum, SqlType, oid};
 
@@ -11,13 +16,10 @@ const PRESENT: u8 = 0x80;
 /// Appends a value.
 pub fn put(value: &Datum, ty: SqlType, out: &mut Vec<u8>) {
     // `int4 = int8` may join columns of two widths, so all integers are written as int8.
-    let wide = match value {
-        Datum::Int2(v) => i64::from(*v),
-        Datum::Int4(v) => i64::from(*v),
-        Datum::Int8(v) => *v,
-        other => return types::key::put(other, ty, Direction::Asc, out),
-    };
-    put_wide(wide, out);
+    match integer(value) {
+        Some(wide) => put_wide(wide, out),
+        None => types::key::put(value, ty, Direction::Asc, out),
+    }
 }
 
 /// Appends the value of a column's row: the same bytes as [`put`], mostly without making a datum.
@@ -66,7 +68,7 @@ pub fn put_sorted_cell(
     if column.is_null(row) {
         return put_sorted(&Datum::Null, ty, desc, nulls_first, out);
     }
-    let direction = if desc { Direction::Desc } else { Direction::Asc };
+    let direction = direction(desc);
     let before = out.len();
     out.push(PRESENT);
 
@@ -93,6 +95,12 @@ pub fn put_sorted_cell(
     }
 }
 
+/// Appends the sort key that a row of a batch has in one slot.
+#[inline]
+pub(super) fn put_sorted_slot(batch: &Batch, row: usize, slot: &SortSlot, out: &mut Vec<u8>) {
+    put_sorted_cell(&batch.columns[slot.slot], row, slot.ty, slot.desc, slot.nulls_first, out);
+}
+
 /// Appends a sort key: comparing the bytes compares the values in this order.
 pub fn put_sorted(value: &Datum, ty: SqlType, desc: bool, nulls_first: bool, out: &mut Vec<u8>) {
     // The direction does not change this mark: NULLS FIRST holds for ASC and DESC alike.
@@ -101,6 +109,24 @@ pub fn put_sorted(value: &Datum, ty: SqlType, desc: bool, nulls_first: bool, out
         return;
     }
     out.push(PRESENT);
-    let direction = if desc { Direction::Desc } else { Direction::Asc };
-    types::key::put(value, ty, direction, out);
+    types::key::put(value, ty, direction(desc), out);
+}
+
+fn direction(desc: bool) -> Direction {
+    if desc { Direction::Desc } else { Direction::Asc }
+}
+
+/// A hash of the bytes of a key.
+#[inline]
+pub(super) fn hash(key: &[u8]) -> u64 {
+    let mut hasher = FxHasher::default();
+    hasher.write(key);
+    hasher.finish()
+}
+
+/// One of several keys that stand one behind the other. `ends` tells where each ends.
+#[inline]
+pub(super) fn nth<'k>(keys: &'k [u8], ends: &[usize], at: usize) -> &'k [u8] {
+    let start = if at == 0 { 0 } else { ends[at - 1] };
+    &keys[start..ends[at]]
 }

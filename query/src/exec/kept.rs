@@ -89,15 +89,11 @@ impl Kept {
         let bound = self.bound.as_deref();
         key.clear();
         for slot in &self.keys {
-            let column = &batch.columns[slot.slot];
-            hash_key::put_sorted_cell(column, row, slot.ty, slot.desc, slot.nulls_first, key);
+            hash_key::put_sorted_slot(batch, row, slot, key);
 
             // Mostly the first column tells.
-            if let Some(bound) = bound {
-                let common = key.len().min(bound.len());
-                if key[..common] > bound[..common] {
-                    return false;
-                }
+            if bound.is_some_and(|bound| begins_behind(key, bound)) {
+                return false;
             }
         }
 
@@ -166,6 +162,13 @@ impl Sorted {
         let rows = self.order[from..to].iter().copied();
         Batch::new(gather(&self.batches, rows, types), to - from)
     }
+}
+
+/// Whether the beginning of a key shows already that the key lies behind a bound.
+#[inline]
+fn begins_behind(key: &[u8], bound: &[u8]) -> bool {
+    let common = key.len().min(bound.len());
+    key[..common] > bound[..common]
 }
 
 /// Columns of rows that lie in several batches.

@@ -1,11 +1,13 @@
 //! From the key conditions of a plan to keys and spans, once parameters are known.
 
 use super::eval::{Env, Row, eval_row};
+use super::values::integer;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{KeyColumn, KeyRange, KeySpec};
 use base::codec::Direction;
 use base::{Key, Span, layout};
 use bytes::Bytes;
+use std::cmp::Ordering;
 use std::ops::Bound;
 use types::{Datum, SqlError, SqlResult, SqlType, oid};
 
@@ -99,12 +101,17 @@ fn multiply(prefixes: &[Vec<u8>], values: &[Datum], column: &KeyColumn) -> Vec<V
     // `a IN (1, 2) AND b IN (3, 4)` makes four keys.
     for prefix in prefixes {
         for value in values {
-            let mut key = prefix.clone();
-            types::key::put(value, column.ty, column.direction, &mut key);
-            out.push(key);
+            out.push(extended(prefix, value, column.ty, column.direction));
         }
     }
     out
+}
+
+/// A prefix with the value of one more column.
+fn extended(prefix: &[u8], value: &Datum, ty: SqlType, direction: Direction) -> Vec<u8> {
+    let mut key = prefix.to_vec();
+    types::key::put(value, ty, direction, &mut key);
+    key
 }
 
 fn equal_values<R: Row + ?Sized>(
@@ -129,14 +136,11 @@ fn equal_values<R: Row + ?Sized>(
 
 /// A value as the column's type; `None` when the column cannot hold it (then nothing equals it).
 pub(crate) fn as_key_value(value: &Datum, ty: SqlType) -> Option<Datum> {
-    let wide = match value {
-        // `a = NULL` is never true.
-        Datum::Null => return None,
-        Datum::Int2(v) => i64::from(*v),
-        Datum::Int4(v) => i64::from(*v),
-        Datum::Int8(v) => *v,
-        other => return Some(other.clone()),
-    };
+    // `a = NULL` is never true.
+    if matches!(value, Datum::Null) {
+        return None;
+    }
+    let Some(wide) = integer(value) else { return Some(value.clone()) };
     match ty.oid {
         // No smallint equals 100000, so there is no key to look for.
         oid::INT2 => i16::try_from(wide).ok().map(Datum::Int2),
@@ -159,7 +163,7 @@ fn bounds<R: Row + ?Sized>(
 }
 
 fn tightest<R: Row + ?Sized>(
-    exprs: &[(crate::plan::expr::Expr, bool)],
+    exprs: &[(Expr, bool)],
     ty: SqlType,
     is_low: bool,
     row: &R,
@@ -197,30 +201,13 @@ fn tighter(a: Bound<Datum>, b: Bound<Datum>, ty: SqlType, is_low: bool) -> Bound
     };
 
     // Of two lower bounds the higher one is tighter, of two upper bounds the lower one.
-    match order {
+    let keeps_a = match order {
         // Of two equal bounds the one that leaves the value out is tighter.
-        std::cmp::Ordering::Equal => {
-            if matches!(a, Bound::Excluded(_)) {
-                a
-            } else {
-                b
-            }
-        }
-        std::cmp::Ordering::Less => {
-            if is_low {
-                b
-            } else {
-                a
-            }
-        }
-        std::cmp::Ordering::Greater => {
-            if is_low {
-                a
-            } else {
-                b
-            }
-        }
-    }
+        Ordering::Equal => matches!(a, Bound::Excluded(_)),
+        Ordering::Less => !is_low,
+        Ordering::Greater => is_low,
+    };
+    if keeps_a { a } else { b }
 }
 
 fn value_of(bound: &Bound<Datum>) -> Option<&Datum> {
@@ -231,11 +218,7 @@ fn value_of(bound: &Bound<Datum>) -> Option<&Datum> {
 }
 
 fn span(prefix: &[u8], range: &KeyRange, low: &Bound<Datum>, high: &Bound<Datum>) -> Span {
-    let key = |value: &Datum| -> Key {
-        let mut key = prefix.to_vec();
-        types::key::put(value, range.ty, range.direction, &mut key);
-        key.into()
-    };
+    let key = |value: &Datum| Key::from(extended(prefix, value, range.ty, range.direction));
     // NULLs are never inside a range; their marker is the bound on the open side.
     let null = || key(&Datum::Null);
     let (first, last) = match range.direction {

@@ -5,6 +5,7 @@ use base::api::lock::{LockStrength, LockWait};
 use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
 use bytes::Bytes;
 use std::any::Any;
+use std::collections::BTreeSet;
 use txn::{Txn, TxnLocked, TxnScan, TxnScanPage};
 
 /// A transaction as operators see it.
@@ -66,6 +67,26 @@ pub trait Kv: Send {
     fn as_any(&mut self) -> Option<&mut (dyn Any + Send)> {
         None
     }
+}
+
+/// Keys with the values that [`Kv::get`] has found for them. Keys without a value are left out.
+pub(super) fn present(
+    keys: impl IntoIterator<Item = Key>,
+    values: Vec<Option<Bytes>>,
+) -> impl Iterator<Item = (Key, Bytes)> {
+    keys.into_iter().zip(values).filter_map(|(key, value)| Some((key, value?)))
+}
+
+/// Keys in the order in which they are locked, each once.
+pub(super) fn lock_order<'k>(keys: impl IntoIterator<Item = &'k Key>) -> Vec<Key> {
+    // Keys are locked in their own order, so that two statements do not wait for each other.
+    let sorted: BTreeSet<Key> = keys.into_iter().cloned().collect();
+    sorted.into_iter().collect()
+}
+
+/// Whether a lock has found that a row has changed since the statement's snapshot.
+pub(super) fn is_changed(locked: &TxnLocked) -> bool {
+    matches!(locked, TxnLocked::Held { changed: true, .. } | TxnLocked::Younger)
 }
 
 impl Kv for Txn {

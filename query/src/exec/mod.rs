@@ -21,6 +21,7 @@ mod cte;
 mod deep;
 pub mod errors;
 pub mod eval;
+mod exprs;
 pub(crate) mod group_table;
 pub(crate) mod grouping;
 pub mod hash_key;
@@ -40,6 +41,7 @@ mod sorting;
 pub mod spill;
 mod state;
 mod subplan;
+mod values;
 mod write;
 
 pub use batch::Batch;

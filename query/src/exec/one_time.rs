@@ -6,11 +6,11 @@
 
 use super::errors::ExecResult;
 use super::eval::{eval_scalar, is_true};
+use super::exprs::and_parts;
 use super::state::Cx;
 use crate::optimize::is_volatile;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::physical::Awaited;
-use std::slice::from_ref;
 
 /// What is left of a condition to check for each row.
 pub(super) enum Rest {
@@ -30,10 +30,7 @@ impl Cx<'_> {
             return Ok(Rest::All);
         }
 
-        let parts = match &condition.kind {
-            ExprKind::And(parts) => parts.as_slice(),
-            _ => from_ref(condition),
-        };
+        let parts = and_parts(condition);
         let mut others = Vec::new();
         for part in parts {
             if self.asks_for_row(part) {

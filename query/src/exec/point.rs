@@ -2,10 +2,10 @@
 //! and the same answer as by the long way.
 
 use super::errors::ExecResult;
-use super::eval::{Env, eval_row, is_true};
+use super::eval::{self, Env, eval_condition};
 use super::keys::KeySet;
 use super::op::{bounds, key_set};
-use super::rows::RowDecoder;
+use super::rows::{RowDecoder, filters};
 use crate::plan::Plan;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{LimitExprs, Node, Op, Scan};
@@ -30,10 +30,7 @@ impl<'p> PointRead<'p> {
         }
 
         // `SELECT a + 1 FROM t WHERE id = 5 LIMIT 1` is a projection over a limit over a scan.
-        let (node, project) = match &plan.root.op {
-            Op::Project { input, exprs } => (&**input, Some(&exprs[..])),
-            _ => (&plan.root, None),
-        };
+        let (node, project) = below_projection(&plan.root);
         let (node, limit) = match &node.op {
             Op::Limit { input, bounds, ties: None } => (&**input, Some(bounds)),
             _ => (node, None),
@@ -62,15 +59,22 @@ impl<'p> PointRead<'p> {
         let scan = self.scan;
         let mut decoder = RowDecoder::new(&scan.columns, scan.row_key);
         let slots = decoder.decode(key, value)?;
-        for filter in scan.filter.iter().chain(&scan.local_filter) {
-            if !is_true(&eval_row(filter, slots, env)?) {
+        for filter in filters(scan) {
+            if !eval_condition(filter, slots, env)? {
                 return Ok(None);
             }
         }
         let emitted: Vec<Datum> = scan.emit.iter().map(|slot| slots[*slot].clone()).collect();
         let Some(exprs) = self.project else { return Ok(Some(emitted)) };
-        let computed = exprs.iter().map(|expr| eval_row(expr, &emitted[..], env));
-        Ok(Some(computed.collect::<Result<_, _>>()?))
+        Ok(Some(eval::values(exprs, &emitted[..], env)?))
+    }
+}
+
+/// The input and the expressions of a projection. Any other node stands for itself.
+pub(super) fn below_projection(node: &Node) -> (&Node, Option<&[Expr]>) {
+    match &node.op {
+        Op::Project { input, exprs } => (input, Some(exprs)),
+        _ => (node, None),
     }
 }
 

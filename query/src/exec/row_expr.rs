@@ -5,6 +5,7 @@ use super::Context;
 use super::errors::ExecResult;
 use super::eval::eval_row;
 use super::kv::Kv;
+use super::point::below_projection;
 use super::state::{Cx, State};
 use crate::plan::Plan;
 use crate::plan::physical::{Node, Op, Scan};
@@ -52,11 +53,8 @@ impl RowExpr {
 
 /// The scan of a plan that has nothing else but a projection.
 fn scan(root: &Node) -> Option<&Scan> {
-    match &root.op {
-        Op::Project { input, .. } => match &input.op {
-            Op::Scan(scan) => Some(scan),
-            _ => None,
-        },
+    let (node, _) = below_projection(root);
+    match &node.op {
         Op::Scan(scan) => Some(scan),
         _ => None,
     }

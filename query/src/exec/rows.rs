@@ -1,8 +1,10 @@
 //! Stored rows: decoding the wanted columns into batches.
 
+use crate::plan::expr::Expr;
 use crate::plan::physical::{Scan, ScanColumn};
 use crate::pushdown::Reader;
 use base::codec::CodecError;
+use base::layout::PRIMARY_INDEX;
 use types::{Datum, tuple};
 
 /// Decodes rows of one table into slots.
@@ -57,4 +59,14 @@ impl RowDecoder {
 pub(super) fn reader(scan: &Scan, with_key: bool) -> Reader {
     let columns = scan.columns.iter().map(|c| (c.id, c.ty, c.missing.clone())).collect();
     Reader::new(columns, with_key)
+}
+
+/// Whether the index of a scan has all columns that it reads. The entries of others only lead to the rows.
+pub(super) fn has_all_columns(scan: &Scan) -> bool {
+    scan.index == PRIMARY_INDEX || scan.covering
+}
+
+/// The conditions of a scan: first the one that shards can check, then the other.
+pub(super) fn filters(scan: &Scan) -> impl Iterator<Item = &Expr> {
+    scan.filter.iter().chain(&scan.local_filter)
 }

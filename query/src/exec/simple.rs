@@ -1,7 +1,7 @@
 //! Rows that need no run: those of plans that read nothing and wait for nothing, such as
 //! `SELECT $1 + 1`. Code evaluates its expressions this way.
 
-use super::eval::{Env, eval_row};
+use super::eval::{self, Env};
 use crate::plan::Plan;
 use crate::plan::physical::{Awaited, Node, Op};
 use functions::FunctionEnv;
@@ -40,5 +40,5 @@ pub fn simple_row(
 fn row(node: &Node, env: &Env<'_>) -> SqlResult<Vec<Datum>> {
     let Op::Project { input, exprs } = &node.op else { return Ok(Vec::new()) };
     let below = row(input, env)?;
-    exprs.iter().map(|expr| eval_row(expr, &below[..], env)).collect()
+    eval::values(exprs, &below[..], env)
 }

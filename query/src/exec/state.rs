@@ -143,6 +143,11 @@ impl State {
         }
     }
 
+    /// What a further run in the same session needs.
+    pub(super) fn context(&self) -> Context {
+        Context { host: self.host.clone(), settings: self.settings.clone() }
+    }
+
     /// Lets others run first when the statement has computed for long.
     pub async fn give_way(&mut self) {
         base::give_way(|| self.host.is_turn_over()).await;
@@ -216,16 +221,21 @@ impl State {
         self.lasting = (lasting + self.memory).saturating_sub(memory);
     }
 
+    /// The counters of an operator, under EXPLAIN ANALYZE.
+    pub(super) fn stats_of(&mut self, node: usize) -> Option<&mut NodeStats> {
+        self.stats.as_mut()?.get_mut(node)
+    }
+
     /// Notes how an operator has sorted its rows.
     pub(super) fn note_sort(&mut self, node: Option<usize>, sort: SortUse) {
-        if let Some(stats) = self.stats.as_mut().and_then(|stats| stats.get_mut(node?)) {
+        if let Some(stats) = node.and_then(|node| self.stats_of(node)) {
             stats.sort = Some(sort);
         }
     }
 
     /// Counts rows that shards looked at.
     pub fn count_read(&mut self, node: usize, rows: u64) {
-        if let Some(stats) = self.stats.as_mut().and_then(|s| s.get_mut(node)) {
+        if let Some(stats) = self.stats_of(node) {
             stats.rows_read += rows;
         }
     }

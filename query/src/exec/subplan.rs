@@ -1,17 +1,18 @@
 //! Running the subqueries of expressions, and the calls into the session.
 
 use super::awaited::Question;
-use super::batch::Batch;
+use super::batch::{Batch, row_count};
 use super::errors::ExecResult;
 use super::eval::{Env, eval_row, eval_scalar};
 use super::hash_key;
 use super::op::{build, call_host};
 use super::state::Cx;
+use super::values::flat_array;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{Awaited, SubPlan, SubPlanKind, Test};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
-use types::{Array, Datum, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Bytes of a row's entry in the table of a quantified subquery.
 const ENTRY_BYTES: usize = 48;
@@ -49,7 +50,7 @@ impl Cx<'_> {
             SubPlanKind::Scalar => {
                 // A second row is an error, so there is no need to read further.
                 let rows = self.subquery_rows(sub, 2).await?;
-                match rows.iter().map(|batch| batch.rows).sum::<usize>() {
+                match row_count(&rows) {
                     0 => Ok(Datum::Null),
                     1 => Ok(rows[0].get(0, 0)),
                     _ => Err(too_many_rows().into()),
@@ -82,7 +83,7 @@ impl Cx<'_> {
         if values.iter().any(is_part) {
             return Ok(functions::array_of_arrays(&values)?);
         }
-        Ok(Datum::Array(Arc::new(Array::one_dimensional(element.oid, values))))
+        Ok(flat_array(element.oid, values))
     }
 
     /// The rows of a subquery, up to the batch in which there are enough. Memory that it has used is
@@ -167,7 +168,7 @@ impl Rows {
             for row in 0..batch.rows {
                 env.go_on(row)?;
                 both.truncate(args);
-                both.extend(batch.columns.iter().map(|column| column.get(row)));
+                both.extend(batch.values(row));
                 let place = (number as u32, row as u32);
                 match key(test.equal.iter().map(|(_, column)| column), &both, env)? {
                     Some(key) => by_value.entry(key).or_default().push(place),
@@ -180,7 +181,7 @@ impl Rows {
 
     /// Bytes held, roughly.
     pub(super) fn memory(&self) -> usize {
-        let rows: usize = self.batches.iter().map(|batch| batch.rows).sum();
+        let rows = row_count(&self.batches);
         let batches: usize = self.batches.iter().map(Batch::memory).sum();
         batches + if self.by_value.is_some() { rows * ENTRY_BYTES } else { 0 }
     }
@@ -198,8 +199,7 @@ impl Rows {
         let mut decides = |(number, row): Place| -> SqlResult<bool> {
             env.go_on(row as usize)?;
             both.truncate(args.len());
-            let batch = &self.batches[number as usize];
-            both.extend(batch.columns.iter().map(|column| column.get(row as usize)));
+            both.extend(self.batches[number as usize].values(row as usize));
             match eval_row(&test.test, both.as_slice(), env)? {
                 Datum::Bool(found) => Ok(found == wanted),
                 // A test that is NULL decides nothing, but it makes the answer unknown.

@@ -1,12 +1,11 @@
 //! Evaluation over a batch: column by column where that gives the same as row by row.
 
-use super::row::{convert, eval_row, invoke, is_null, is_true};
+use super::row::{convert, eval_row, eval_scalar, invoke, is_null, is_true};
 use super::{BatchRow, Env, branches, kernel, members};
-use crate::exec::batch::{Batch, add_slots};
-use crate::optimize::is_volatile;
+use crate::exec::batch::{Batch, null_column};
+use crate::exec::exprs::has_volatile;
 use crate::plan::expr::{Callee, Expr, ExprKind};
 use functions::vector::{Typed, Vector};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType, oid};
 
@@ -17,7 +16,7 @@ const ROWS_MIN: usize = 8;
 pub fn eval_batch(expr: &Expr, batch: &Batch, env: &Env<'_>) -> SqlResult<Arc<Vector>> {
     // Without rows nothing is computed, so nothing can fail.
     if batch.rows == 0 {
-        return Ok(Arc::new(Vector::Const(Datum::Null, 0)));
+        return Ok(null_column(0));
     }
 
     // These need no loop: the column exists, or one value serves all rows.
@@ -25,8 +24,7 @@ pub fn eval_batch(expr: &Expr, batch: &Batch, env: &Env<'_>) -> SqlResult<Arc<Ve
         ExprKind::Slot(at) => return Ok(batch.columns[*at].clone()),
         ExprKind::Const(value) => return Ok(Arc::new(Vector::Const(value.clone(), batch.rows))),
         ExprKind::Param(_) | ExprKind::Outer(_) | ExprKind::Awaited { once: true, .. } => {
-            let value = super::row::eval_scalar(expr, env)?;
-            return Ok(Arc::new(Vector::Const(value, batch.rows)));
+            return computed_once(expr, batch.rows, env);
         }
         ExprKind::Cast { arg, .. } if is_relabelling(arg, expr) => {
             return eval_batch(arg, batch, env);
@@ -35,23 +33,31 @@ pub fn eval_batch(expr: &Expr, batch: &Batch, env: &Env<'_>) -> SqlResult<Arc<Ve
     }
 
     // Where each row has a value of its own each time, the order of evaluation shows.
-    if batch.rows >= ROWS_MIN && !expr.any(&|part| is_volatile(part)) {
+    if batch.rows >= ROWS_MIN && !has_volatile(expr) {
         // `to_char('2020-01-01'::date, 'Dy')` is no constant, but it is the same for all rows.
         if !expr.any(&|part| matches!(part.kind, ExprKind::Slot(_))) {
-            let value = super::row::eval_scalar(expr, env)?;
-            return Ok(Arc::new(Vector::Const(value, batch.rows)));
+            return computed_once(expr, batch.rows, env);
         }
         if let Some(out) = by_column(expr, batch, env)? {
             return Ok(Arc::new(out));
         }
     }
 
-    let mut out = Vector::for_type(expr.ty.oid, batch.rows);
-    for row in 0..batch.rows {
-        env.go_on(row)?;
-        out.push(eval_row(expr, &BatchRow { batch, row }, env)?);
+    each(expr.ty, batch, env, |row| eval_row(expr, &BatchRow { batch, row }, env)).map(Arc::new)
+}
+
+/// Evaluates several expressions for every row.
+pub fn eval_columns(exprs: &[Expr], batch: &Batch, env: &Env<'_>) -> SqlResult<Vec<Arc<Vector>>> {
+    let mut columns = Vec::with_capacity(exprs.len());
+    for expr in exprs {
+        columns.push(eval_batch(expr, batch, env)?);
     }
-    Ok(Arc::new(out))
+    Ok(columns)
+}
+
+/// The column of an expression that has the same value for all rows.
+fn computed_once(expr: &Expr, rows: usize, env: &Env<'_>) -> SqlResult<Arc<Vector>> {
+    Ok(Arc::new(Vector::Const(eval_scalar(expr, env)?, rows)))
 }
 
 /// Evaluates the operands for all rows first; `None` for kinds that are evaluated row by row.
@@ -120,10 +126,7 @@ fn called(
     batch: &Batch,
     env: &Env<'_>,
 ) -> SqlResult<Vector> {
-    let mut columns = Vec::with_capacity(args.len());
-    for arg in args {
-        columns.push(eval_batch(arg, batch, env)?);
-    }
+    let columns = eval_columns(args, batch, env)?;
 
     // The most common operators have a loop over plain values, without a datum for each row.
     if let (Callee::Operator(op), [a, b]) = (callee, columns.as_slice())
@@ -169,9 +172,7 @@ pub(super) fn eval_some(
     }
 
     // Only the columns that the expression reads are copied.
-    let mut slots = BTreeSet::new();
-    add_slots(expr, &mut slots);
-    eval_batch(expr, &batch.gather_some(&slots, rows), env)
+    eval_batch(expr, &batch.gather_for(expr, rows), env)
 }
 
 /// A cast that leaves every value as it is: from varchar to text, from `numeric(5,2)` to `numeric`.
@@ -213,10 +214,7 @@ fn filter_by_all(parts: &[Expr], batch: &Batch, env: &Env<'_>) -> SqlResult<Opti
             None => filter_batch(part, batch, env)?,
             Some(rows) => {
                 // Only the columns that the condition reads are copied.
-                let mut slots = BTreeSet::new();
-                add_slots(part, &mut slots);
-                let smaller = batch.gather_some(&slots, rows);
-                let inner = filter_batch(part, &smaller, env)?;
+                let inner = filter_batch(part, &batch.gather_for(part, rows), env)?;
                 inner.map(|i| i.into_iter().map(|at| rows[at as usize]).collect())
             }
         };

@@ -3,10 +3,9 @@
 
 use super::Env;
 use super::batch::{eval_some, filter_batch};
-use crate::exec::batch::{Batch, add_slots};
+use crate::exec::batch::{Batch, null_column};
 use crate::plan::expr::Expr;
 use functions::vector::{Typed, Vector};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType};
 
@@ -69,7 +68,7 @@ pub(super) fn case(
     env: &Env<'_>,
 ) -> SqlResult<Vector> {
     // Results, and for each row in which of them its value stands, and where.
-    let mut results: Vec<Arc<Vector>> = vec![Arc::new(Vector::Const(Datum::Null, 1))];
+    let mut results: Vec<Arc<Vector>> = vec![null_column(1)];
     let mut places = vec![(0, 0); batch.rows];
     let mut open: Vec<u32> = (0..batch.rows as u32).collect();
     let mut take = |then: &Expr, rows: &[u32]| -> SqlResult<()> {
@@ -116,7 +115,7 @@ pub(super) fn coalesce(
     env: &Env<'_>,
 ) -> SqlResult<Vector> {
     // Where all values are NULL, the place (0, 0) stays, where a NULL stands.
-    let mut results: Vec<Arc<Vector>> = vec![Arc::new(Vector::Const(Datum::Null, 1))];
+    let mut results: Vec<Arc<Vector>> = vec![null_column(1)];
     let mut places = vec![(0, 0); batch.rows];
     let mut open: Vec<u32> = (0..batch.rows as u32).collect();
 
@@ -158,7 +157,5 @@ fn filter_some(
     if rows.len() == batch.rows {
         return filter_batch(condition, batch, env);
     }
-    let mut slots = BTreeSet::new();
-    add_slots(condition, &mut slots);
-    filter_batch(condition, &batch.gather_some(&slots, rows), env)
+    filter_batch(condition, &batch.gather_for(condition, rows), env)
 }

@@ -3,6 +3,7 @@
 
 use super::{Env, branches, kernel};
 use crate::exec::hash_key;
+use crate::exec::values::{integer, is_integer};
 use crate::plan::expr::{Expr, ExprKind};
 use functions::Operator;
 use functions::vector::{Typed, Vector};
@@ -76,8 +77,7 @@ impl Members {
             (value, Keys::Others(keys)) => keys.contains(&key(value, ty)),
         };
 
-        // `2 IN (1, NULL)` is unknown, because the NULL could be 2.
-        (is_found || !self.has_null).then_some(is_found)
+        self.answer(is_found)
     }
 
     /// The same for a column's row. `scratch` is a buffer.
@@ -94,8 +94,13 @@ impl Members {
         }
         scratch.clear();
         hash_key::put_cell(column, row, SqlType::new(ty), scratch);
-        let is_found = keys.contains(scratch.as_slice());
+        self.answer(keys.contains(scratch.as_slice()))
+    }
 
+    /// What a search means in three-valued logic.
+    #[inline]
+    fn answer(&self, is_found: bool) -> Option<bool> {
+        // `2 IN (1, NULL)` is unknown, because the NULL could be 2.
         // `1 = ANY (ARRAY[2, NULL])` is NULL, but `2 = ANY (ARRAY[2, NULL])` is true.
         (is_found || !self.has_null).then_some(is_found)
     }
@@ -211,19 +216,6 @@ fn is_hashed(op: &Operator) -> bool {
         );
 
     matches!(op.symbol, "=" | "<>") && (is_same || (is_integer(op.left) && is_integer(op.right)))
-}
-
-fn is_integer(ty: Oid) -> bool {
-    matches!(ty, oid::INT2 | oid::INT4 | oid::INT8)
-}
-
-fn integer(value: &Datum) -> Option<i64> {
-    match value {
-        Datum::Int2(n) => Some(i64::from(*n)),
-        Datum::Int4(n) => Some(i64::from(*n)),
-        Datum::Int8(n) => Some(*n),
-        _ => None,
-    }
 }
 
 fn key(value: &Datum, ty: Oid) -> Vec<u8> {

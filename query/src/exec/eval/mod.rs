@@ -8,10 +8,11 @@ mod row;
 mod row_array;
 mod row_choice;
 
-pub use batch::{eval_batch, filter_batch};
+pub use batch::{eval_batch, eval_columns, filter_batch};
 pub use members::HASHED_MIN;
 pub use members::SearchedArrays;
-pub use row::{eval_row, eval_scalar, is_true};
+pub use row::{eval_condition, eval_row, eval_scalar, is_true};
+pub(super) use row::{eval_scalars, values};
 
 use super::awaited::{Answers, NO_ANSWERS};
 use functions::{EvalContext, FunctionEnv};
@@ -53,7 +54,8 @@ impl<'a> Env<'a> {
         self.functions.interrupted().map_or(Ok(()), Err)
     }
 
-    fn context(&self) -> EvalContext<'a> {
+    /// What a function sees of these surroundings.
+    pub(super) fn context(&self) -> EvalContext<'a> {
         EvalContext::new(self.settings, self.functions)
     }
 }

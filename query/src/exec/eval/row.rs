@@ -20,6 +20,17 @@ pub fn eval_scalar(expr: &Expr, env: &Env<'_>) -> Result<Datum> {
     eval_row(expr, none, env)
 }
 
+/// Evaluates several expressions that read no row.
+pub(in crate::exec) fn eval_scalars(exprs: &[Expr], env: &Env<'_>) -> Result<Vec<Datum>> {
+    exprs.iter().map(|expr| eval_scalar(expr, env)).collect()
+}
+
+/// Whether a condition is true for a row. NULL counts as false.
+#[inline]
+pub fn eval_condition<R: Row + ?Sized>(condition: &Expr, row: &R, env: &Env<'_>) -> Result<bool> {
+    Ok(is_true(&eval_row(condition, row, env)?))
+}
+
 /// Evaluates an expression over a row.
 pub fn eval_row<R: Row + ?Sized>(expr: &Expr, row: &R, env: &Env<'_>) -> Result<Datum> {
     match &expr.kind {
@@ -97,8 +108,9 @@ fn field(value: &Datum, at: usize) -> Datum {
     }
 }
 
+/// Evaluates several expressions over a row.
 #[inline]
-pub(super) fn values<R: Row + ?Sized>(
+pub(in crate::exec) fn values<R: Row + ?Sized>(
     exprs: &[Expr],
     row: &R,
     env: &Env<'_>,

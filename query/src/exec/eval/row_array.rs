@@ -4,6 +4,7 @@
 
 use super::row::{Result, eval_row, values};
 use super::{Env, Row};
+use crate::exec::values::flat_array;
 use crate::plan::expr::Expr;
 use std::sync::Arc;
 use types::{Array, ArrayDimension, Datum, Oid, SqlError, SqlType, sqlstate};
@@ -19,7 +20,7 @@ pub(super) fn array<R: Row + ?Sized>(
     let element_oid = types::element_of(ty.oid).unwrap_or(ty.oid);
     let values = values(elements, row, env)?;
     if !nested {
-        return Ok(Datum::Array(Arc::new(Array::one_dimensional(element_oid, values))));
+        return Ok(flat_array(element_oid, values));
     }
 
     array_of_arrays(element_oid, &values)
@@ -47,7 +48,7 @@ fn array_of_arrays(element_oid: Oid, values: &[Datum]) -> Result<Datum> {
 
     // An array of empty arrays is `{}`, without dimensions.
     if flat.is_empty() {
-        return Ok(Datum::Array(Arc::new(Array::one_dimensional(element_oid, flat))));
+        return Ok(flat_array(element_oid, flat));
     }
     let mut dimensions = vec![ArrayDimension { length: outer, lower_bound: 1 }];
     dimensions.extend(inner.unwrap_or_default());

@@ -2,7 +2,7 @@
 //!
 //! `#[inline]` lets the compiler put these functions into `eval_row`, which runs for every row.
 
-use super::row::{Result, eval_row, is_true, operator};
+use super::row::{Result, eval_condition, eval_row, is_true, operator};
 use super::{Env, Row};
 use crate::plan::expr::{Expr, ExprKind};
 use functions::Operator;
@@ -58,7 +58,7 @@ pub(super) fn case<R: Row + ?Sized>(
     env: &Env<'_>,
 ) -> Result<Datum> {
     for (when, then) in whens {
-        if is_true(&eval_row(when, row, env)?) {
+        if eval_condition(when, row, env)? {
             return eval_row(then, row, env);
         }
     }
@@ -125,17 +125,10 @@ pub(super) fn quantified<R: Row + ?Sized>(
 ) -> Result<Datum> {
     let value = eval_row(arg, row, env)?;
     let Datum::Array(list) = eval_row(array, row, env)? else { return Ok(Datum::Null) };
-    // An array that is the same for all rows is worth a table of its elements.
-    let is_fixed = matches!(
-        array.kind,
-        ExprKind::Const(_)
-            | ExprKind::Param(_)
-            | ExprKind::Outer(_)
-            | ExprKind::Awaited { once: true, .. }
-    );
 
+    // An array that is the same for all rows is worth a table of its elements.
     // The set of elements answers `= ANY` and `<> ALL` only.
-    if let Some(searched) = env.searched.filter(|_| is_fixed && all == (op.symbol == "<>"))
+    if let Some(searched) = env.searched.filter(|_| is_fixed(array) && all == (op.symbol == "<>"))
         && let Some(members) = searched.members(op, &list)
     {
         let is_found = members.contain(&value, op.left);
@@ -155,6 +148,13 @@ pub(super) fn quantified<R: Row + ?Sized>(
         }
     }
     Ok(if unknown { Datum::Null } else { Datum::Bool(all) })
+}
+
+/// Whether an expression names a value that is the same for all rows.
+#[inline]
+fn is_fixed(expr: &Expr) -> bool {
+    use ExprKind::{Awaited, Const, Outer, Param};
+    matches!(expr.kind, Const(_) | Param(_) | Outer(_) | Awaited { once: true, .. })
 }
 
 #[inline]

@@ -12,10 +12,10 @@ use super::scan::key_set;
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
 use crate::exec::keys::KeySet;
+use crate::exec::rows::has_all_columns;
 use crate::exec::state::Cx;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::physical::{Awaited, KeySpec, Node, Op, Plan, Scan, SubPlan};
-use base::layout::PRIMARY_INDEX;
 use base::{Key, Span};
 use bytes::Bytes;
 use rustc_hash::FxHashMap;
@@ -149,7 +149,7 @@ fn key_sets(
 /// Reads the rows of all key sets for a scan. Answers their bytes.
 async fn read(id: usize, scan: &Scan, sets: &[KeySet], cx: &mut Cx<'_>) -> ExecResult<usize> {
     let mut stored = fetch(sets, cx).await?;
-    if scan.index != PRIMARY_INDEX && !scan.covering {
+    if !has_all_columns(scan) {
         stored = behind_entries(scan, stored, cx).await?;
     }
     cx.state.count_read(id, stored.len() as u64);
@@ -212,13 +212,17 @@ fn find<'p>(node: &'p Node, sub: &SubPlan, out: &mut Vec<(usize, &'p Scan)>) {
 
 /// Whether keys are made of the subquery's arguments alone.
 fn is_by_argument(keys: &KeySpec, sub: &SubPlan) -> bool {
-    let is_argument = |e: &Expr| match e.kind {
-        ExprKind::Outer(outer) => sub.params.contains(&outer),
-        ExprKind::Awaited { .. } => false,
-        _ => true,
-    };
     let values = keys.equal.iter().flat_map(|column| &column.values);
     let range = keys.range.iter().flat_map(|range| range.low.iter().chain(&range.high));
     let mut all = values.chain(range.map(|(value, _)| value));
-    !all.any(|e| e.any(&|part| !is_argument(part)))
+    !all.any(|e| e.any(&|part| !is_argument(part, sub)))
+}
+
+/// False for values from outside of a subquery that are not among its arguments.
+fn is_argument(part: &Expr, sub: &SubPlan) -> bool {
+    match part.kind {
+        ExprKind::Outer(outer) => sub.params.contains(&outer),
+        ExprKind::Awaited { .. } => false,
+        _ => true,
+    }
 }

@@ -3,13 +3,12 @@
 use super::{Operator, Step, mismatch};
 use crate::exec::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{Env, eval_scalar};
+use crate::exec::eval::eval_scalars;
 use crate::exec::one_time::Rest;
 use crate::exec::state::Cx;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{Node, Op};
 use std::slice::from_ref;
-use types::{Datum, SqlResult};
 
 /// One row, no row, or VALUES.
 #[derive(Default)]
@@ -30,10 +29,7 @@ impl Step for ValuesOp {
                 // A function in a later row may see what the earlier rows have done.
                 let most = if cx.state.plan.row_by_row { 1 } else { BATCH_ROWS };
                 for row in rows.iter().skip(self.given).take(most) {
-                    let values = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
-                        row.iter().map(|expr| eval_scalar(expr, env)).collect()
-                    };
-                    builder.push(cx.evaluate(values).await?);
+                    builder.push(cx.evaluate(|env| eval_scalars(row, env)).await?);
                 }
                 builder.finish()
             }

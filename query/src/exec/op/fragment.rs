@@ -13,12 +13,11 @@ use types::SqlResult;
 pub(super) fn fragment(scan: &Scan, env: &Env<'_>, left: Option<u64>) -> SqlResult<Fragment> {
     let mut left = left;
     let with_key = needs_key(scan);
-    let known = |expr: &Expr| with_values(expr, env);
 
     let output = match &scan.partial {
         Some(partial) => groups(partial, env)?,
         // The rows are looked at again after the fragment, so all columns come back.
-        None if scan.lock.is_some() || scan.local_filter.is_some() => {
+        None if is_checked_again(scan) => {
             Output::Emit((0..scan.columns.len() + usize::from(with_key)).collect())
         }
         None => match first_rows(scan, env)? {
@@ -32,33 +31,33 @@ pub(super) fn fragment(scan: &Scan, env: &Env<'_>, left: Option<u64>) -> SqlResu
     };
 
     // A limit would be too early for rows that may still fall out.
-    let limited = scan.lock.is_none() && scan.local_filter.is_none();
+    let limited = !is_checked_again(scan);
     Ok(Fragment {
         columns: scan.columns.iter().map(|c| (c.id, c.ty, c.missing.clone())).collect(),
         with_key,
-        filter: scan.filter.as_ref().map(known).transpose()?,
+        filter: filter_with_values(scan.filter.as_ref(), env)?,
         limit: left.filter(|_| limited).unwrap_or(0),
         output,
         partners: Vec::new(),
     })
 }
 
+/// Whether rows that the shards have sent may still fall out.
+fn is_checked_again(scan: &Scan) -> bool {
+    scan.lock.is_some() || scan.local_filter.is_some()
+}
+
 /// Groups and aggregates that the shards compute as far as they can.
 fn groups(partial: &PartialAggregate, env: &Env<'_>) -> SqlResult<Output> {
-    let known = |expr: &Expr| with_values(expr, env);
-    let call = |call: &AggregateSlot| -> SqlResult<PartialCall> {
-        Ok(PartialCall {
-            function: call.function,
-            args: call.args.iter().map(known).collect::<Result<_, _>>()?,
-            filter: call.filter.as_ref().map(known).transpose()?,
-            ty: call.ty,
-        })
-    };
+    let groups = all_with_values(&partial.groups, env)?;
+    let calls = partial.calls.iter().map(|call| partial_call(call, env));
+    Ok(Output::Partial { groups, calls: calls.collect::<SqlResult<_>>()? })
+}
 
-    Ok(Output::Partial {
-        groups: partial.groups.iter().map(known).collect::<Result<_, _>>()?,
-        calls: partial.calls.iter().map(call).collect::<Result<_, _>>()?,
-    })
+fn partial_call(call: &AggregateSlot, env: &Env<'_>) -> SqlResult<PartialCall> {
+    let args = all_with_values(&call.args, env)?;
+    let filter = filter_with_values(call.filter.as_ref(), env)?;
+    Ok(PartialCall { function: call.function, args, filter, ty: call.ty })
 }
 
 /// Sort keys and the number of rows, when only the first rows are needed.
@@ -80,12 +79,8 @@ fn with_values(expr: &Expr, env: &Env<'_>) -> SqlResult<Expr> {
     let mut expr = expr.clone();
     let mut failed = None;
     expr.rewrite(&mut |e| {
-        let is_known = |e: &Expr| {
-            matches!(e.kind, ExprKind::Param(_) | ExprKind::Outer(_) | ExprKind::Awaited { .. })
-        };
-
         // Shards know neither parameters nor the rows around a subquery, nor the session.
-        if is_known(e) || is_known_before(e) {
+        if is_from_outside(e) || is_known_before(e) {
             match eval_scalar(e, env) {
                 Ok(value) => e.kind = ExprKind::Const(value),
                 Err(error) => failed = Some(error),
@@ -93,4 +88,17 @@ fn with_values(expr: &Expr, env: &Env<'_>) -> SqlResult<Expr> {
         }
     });
     failed.map_or(Ok(expr), Err)
+}
+
+fn all_with_values(exprs: &[Expr], env: &Env<'_>) -> SqlResult<Vec<Expr>> {
+    exprs.iter().map(|expr| with_values(expr, env)).collect()
+}
+
+fn filter_with_values(filter: Option<&Expr>, env: &Env<'_>) -> SqlResult<Option<Expr>> {
+    filter.map(|filter| with_values(filter, env)).transpose()
+}
+
+/// Whether an expression names a value that the run of the statement provides.
+fn is_from_outside(expr: &Expr) -> bool {
+    matches!(expr.kind, ExprKind::Param(_) | ExprKind::Outer(_) | ExprKind::Awaited { .. })
 }

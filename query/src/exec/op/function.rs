@@ -4,12 +4,13 @@ use super::{Step, mismatch};
 use crate::bind::HostFunction;
 use crate::exec::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{Env, eval_row, eval_scalar};
+use crate::exec::eval::{self, Env, Row, eval_scalars};
 use crate::exec::state::Cx;
+use crate::exec::values::has_null;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::FunctionSource;
-use functions::{EvalContext, Function, SetRows};
+use functions::{Function, SetRows};
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// A function in FROM.
@@ -49,20 +50,12 @@ impl Step for FunctionOp {
 
 /// A row value stands for its fields where columns of other types are expected.
 fn spread(row: Vec<Datum>, columns: &[SqlType]) -> SqlResult<Vec<Datum>> {
-    let is_row = |ty: &SqlType| {
-        let base = types::base_oid(ty.oid);
-        base == types::oid::RECORD || types::fields_of(base).is_some()
-    };
     let mut row = match (row.as_slice(), columns) {
         // The only column has the type of the row itself.
         ([Datum::Record(_)], [only]) if is_row(only) => row,
         // The query names the columns itself: `f() AS t(a int, b text)`.
         ([Datum::Record(record)], _) if record.values.len() != columns.len() => {
-            let (have, want) = (record.values.len(), columns.len());
-            let message = "function return row and query-specified return row do not match";
-            let detail =
-                format!("Returned row contains {have} attributes, but query expects {want}.");
-            return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message).with_detail(detail));
+            return Err(row_mismatch(record.values.len(), columns.len()));
         }
         ([Datum::Record(record)], _) => record.values.clone(),
         _ => row,
@@ -71,22 +64,33 @@ fn spread(row: Vec<Datum>, columns: &[SqlType]) -> SqlResult<Vec<Datum>> {
     Ok(row)
 }
 
+fn is_row(ty: &SqlType) -> bool {
+    let base = types::base_oid(ty.oid);
+    base == types::oid::RECORD || types::fields_of(base).is_some()
+}
+
+fn row_mismatch(have: usize, want: usize) -> SqlError {
+    let message = "function return row and query-specified return row do not match";
+    let detail = format!("Returned row contains {have} attributes, but query expects {want}.");
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message).with_detail(detail)
+}
+
+/// A set with one row.
+pub(super) fn one_row(values: Vec<Datum>) -> SetRows {
+    Box::new(std::iter::once(Ok(values)))
+}
+
 async fn start(
     source: &FunctionSource,
     args: &[Expr],
     node: &Node,
     cx: &mut Cx<'_>,
 ) -> ExecResult<SetRows> {
-    let values = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
-        args.iter().map(|arg| eval_scalar(arg, env)).collect()
-    };
+    let values = |env: &Env<'_>| eval_scalars(args, env);
 
     match source {
         // A function without a set gives one row with its value.
-        FunctionSource::Scalar => {
-            let values = cx.evaluate(values).await?;
-            Ok(Box::new(std::iter::once(Ok(values))))
-        }
+        FunctionSource::Scalar => Ok(one_row(cx.evaluate(values).await?)),
         FunctionSource::Set(function) => {
             let none: &[Datum] = &[];
             let ty = node.types.first().copied().unwrap_or(SqlType::UNKNOWN);
@@ -99,16 +103,16 @@ async fn start(
     }
 }
 
-pub(super) fn start_set<R: crate::exec::eval::Row + ?Sized>(
+pub(super) fn start_set<R: Row + ?Sized>(
     function: &'static Function,
     args: &[Expr],
     row: &R,
     ty: SqlType,
     env: &Env<'_>,
 ) -> SqlResult<SetRows> {
-    let values = args.iter().map(|a| eval_row(a, row, env)).collect::<Result<Vec<_>, _>>()?;
+    let values = eval::values(args, row, env)?;
     let types: Vec<SqlType> = args.iter().map(|a| a.ty).collect();
-    function.eval_set(&values, &EvalContext::new(env.settings, env.functions).typed(&types, ty))
+    function.eval_set(&values, &env.context().typed(&types, ty))
 }
 
 /// The rows of a function of the session: those of a set, or one with its value.
@@ -118,12 +122,12 @@ pub(super) async fn host_rows(
     cx: &mut Cx<'_>,
 ) -> ExecResult<SetRows> {
     // A strict function is not called with a NULL: it has no rows, or NULL for its value.
-    let is_null = function.strict && args.iter().any(|arg| matches!(arg, Datum::Null));
+    let is_null = function.strict && has_null(&args);
     if is_null && function.returns_set {
         return Ok(Box::new(std::iter::empty()));
     }
     if is_null {
-        return Ok(Box::new(std::iter::once(Ok(vec![Datum::Null]))));
+        return Ok(one_row(vec![Datum::Null]));
     }
 
     let host = cx.state.host.clone();
@@ -137,7 +141,7 @@ pub(crate) async fn call_host(
     args: Vec<Datum>,
     cx: &mut Cx<'_>,
 ) -> ExecResult<Datum> {
-    if function.strict && args.iter().any(|a| matches!(a, Datum::Null)) {
+    if function.strict && has_null(&args) {
         return Ok(Datum::Null);
     }
     let host = cx.state.host.clone();

@@ -1,10 +1,11 @@
 //! One aggregate of all groups: their states, and the rows that DISTINCT and ORDER BY put aside.
 
-use crate::exec::eval::{BatchRow, Env, eval_row, is_true};
+use crate::exec::eval::{self, BatchRow, Env, eval_condition, eval_row};
 use crate::exec::hash_key;
+use crate::exec::values::has_null;
 use crate::plan::physical::AggregateSlot;
 use functions::vector::Vector;
-use functions::{AggState, AggStates, EvalContext};
+use functions::{AggState, AggStates};
 use rustc_hash::FxHashSet;
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType};
@@ -74,11 +75,7 @@ impl Call {
         let mut aside = 0;
 
         if slot.distinct {
-            let mut key = Vec::new();
-            for (value, arg) in values.iter().zip(&slot.args) {
-                hash_key::put(value, arg.ty, &mut key);
-            }
-
+            let key = distinct_key(slot, &values);
             aside += key.len() + 32;
             if !kept.seen.insert(key) {
                 return Ok(0);
@@ -105,7 +102,7 @@ impl Call {
         group: usize,
         env: &Env<'_>,
     ) -> SqlResult<Datum> {
-        let context = EvalContext::new(env.settings, env.functions).typed(&self.types, slot.ty);
+        let context = env.context().typed(&self.types, slot.ty);
         let state: &mut dyn AggState = self.states.get(group);
 
         // Rows that were put aside until they could be sorted are taken in now.
@@ -147,11 +144,7 @@ impl Call {
             row
         });
         let waiting = rows.into_iter().map(move |(order, values)| {
-            let mut distinct = Vec::new();
-            if slot.distinct {
-                let args = values.iter().zip(&slot.args);
-                args.for_each(|(value, arg)| hash_key::put(value, arg.ty, &mut distinct));
-            }
+            let distinct = if slot.distinct { distinct_key(slot, &values) } else { Vec::new() };
 
             // Counted values have no key for the order. The others must stand next to them.
             let order = if waits_for_order(slot) { order } else { Vec::new() };
@@ -170,7 +163,7 @@ impl Call {
         values: &[Datum],
         env: &Env<'_>,
     ) -> SqlResult<()> {
-        let context = EvalContext::new(env.settings, env.functions).typed(&self.types, slot.ty);
+        let context = env.context().typed(&self.types, slot.ty);
         let state = self.states.get(group);
         let before = state.memory();
         state.update(values, &context)?;
@@ -190,17 +183,26 @@ fn passed(
     // others.
     let values: Vec<Datum> = match &slot.filter {
         Some(filter) => {
-            if !is_true(&eval_row(filter, here, env)?) {
+            if !eval_condition(filter, here, env)? {
                 return Ok(None);
             }
-            slot.args.iter().map(|a| eval_row(a, here, env)).collect::<Result<_, _>>()?
+            eval::values(&slot.args, here, env)?
         }
         None => args.iter().map(|column| column.get(here.row)).collect(),
     };
-    if slot.function.strict && values.iter().any(|v| matches!(v, Datum::Null)) {
+    if slot.function.strict && has_null(&values) {
         return Ok(None);
     }
     Ok(Some(values))
+}
+
+/// The key by which DISTINCT compares the arguments of a row.
+fn distinct_key(slot: &AggregateSlot, values: &[Datum]) -> Vec<u8> {
+    let mut key = Vec::new();
+    for (value, arg) in values.iter().zip(&slot.args) {
+        hash_key::put(value, arg.ty, &mut key);
+    }
+    key
 }
 
 /// The key by which the rows of a group are sorted.

@@ -4,9 +4,9 @@ use super::group_aside::Aside;
 use super::group_states::Table;
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{Env, eval_batch};
+use crate::exec::eval::{Env, eval_columns};
 use crate::exec::hash_key;
-use crate::exec::spill::{Divider, Part, hash};
+use crate::exec::spill::{Divider, Others, Part};
 use crate::exec::state::{Cx, State};
 use crate::plan::physical::AggregateNode;
 use std::ops::Range;
@@ -32,13 +32,6 @@ pub(super) struct Waiting {
     part: Part,
     set: usize,
     level: u32,
-}
-
-/// Rows of groups that the table does not have, with the hashes of their keys.
-#[derive(Default)]
-struct Others {
-    rows: Vec<u32>,
-    hashes: Vec<u64>,
 }
 
 impl Filling {
@@ -115,10 +108,8 @@ impl Filling {
     ) -> ExecResult<()> {
         for (number, set) in self.sets.clone().enumerate() {
             let others = self.push_set(plan, set, batch, &state.env())?;
-            if let Some(dividers) = &mut self.others
-                && !others.rows.is_empty()
-            {
-                dividers[number].push(&batch.gather(&others.rows), &others.hashes).await?;
+            if let Some(dividers) = &mut self.others {
+                others.write(batch, &mut dividers[number]).await?;
             }
         }
         Ok(())
@@ -131,8 +122,7 @@ impl Filling {
         batch: &Batch,
         env: &Env<'_>,
     ) -> SqlResult<Others> {
-        let groups = plan.groups.iter().map(|group| eval_batch(group, batch, env));
-        let columns = groups.collect::<SqlResult<Vec<_>>>()?;
+        let columns = eval_columns(&plan.groups, batch, env)?;
 
         let (mut known, mut others) = (Vec::new(), Others::default());
         let mut key = Vec::new();
@@ -145,8 +135,7 @@ impl Filling {
                 known.push(row as u32);
             } else {
                 // Rows of one group have the same hash, and so they get into the same file.
-                others.rows.push(row as u32);
-                others.hashes.push(hash(&key));
+                others.add(row, &key);
             }
         }
 

@@ -2,12 +2,11 @@
 
 use super::group_call::{Call, is_plain};
 use crate::exec::batch::Batch;
-use crate::exec::eval::{BatchRow, Env, eval_batch};
+use crate::exec::eval::{BatchRow, Env, eval_columns};
 use crate::exec::group_table::GroupTable;
 use crate::exec::grouping::{self, Runs};
 use crate::exec::hash_key;
 use crate::plan::physical::AggregateNode;
-use functions::EvalContext;
 use functions::vector::Vector;
 use std::ops::Range;
 use std::sync::Arc;
@@ -39,6 +38,12 @@ struct GroupingSet {
     numbers: Vec<usize>,
 }
 
+impl GroupingSet {
+    fn new(columns: Vec<usize>) -> GroupingSet {
+        GroupingSet { columns, table: GroupTable::default(), numbers: Vec::new() }
+    }
+}
+
 /// The evaluated arguments of each call over a batch.
 type Arguments = Vec<Vec<Arc<Vector>>>;
 
@@ -47,11 +52,9 @@ impl Table {
     pub(super) fn new(plan: &AggregateNode) -> Table {
         // A plain GROUP BY is one set with all expressions.
         let all = || vec![(0..plan.groups.len()).collect()];
-        let set =
-            |columns| GroupingSet { columns, table: GroupTable::default(), numbers: Vec::new() };
 
         Table {
-            sets: plan.sets.clone().unwrap_or_else(all).into_iter().map(set).collect(),
+            sets: plan.sets.clone().unwrap_or_else(all).into_iter().map(GroupingSet::new).collect(),
             set_of: Vec::new(),
             values: plan.groups.iter().map(|group| Vector::for_type(group.ty.oid, 0)).collect(),
             calls: plan.calls.iter().map(Call::new).collect(),
@@ -122,10 +125,7 @@ impl Table {
         env: &Env<'_>,
     ) -> SqlResult<()> {
         // The groups and arguments are the same for all grouping sets.
-        let mut columns = Vec::with_capacity(plan.groups.len());
-        for group in &plan.groups {
-            columns.push(eval_batch(group, batch, env)?);
-        }
+        let columns = eval_columns(&plan.groups, batch, env)?;
         let args = arguments(plan, batch, env)?;
         for set in sets {
             let groups = self.groups_of(set, &columns, batch.rows, plan);
@@ -140,8 +140,7 @@ impl Table {
             for (at, slot) in plan.calls.iter().enumerate() {
                 let call = &mut self.calls[at];
                 if is_plain(slot) {
-                    let context =
-                        EvalContext::new(env.settings, env.functions).typed(&call.types, slot.ty);
+                    let context = env.context().typed(&call.types, slot.ty);
                     let states = &mut *call.states;
                     grouping::update(states, &args[at], runs.as_ref(), &groups, &context)?;
                     continue;
@@ -253,8 +252,7 @@ fn arguments(plan: &AggregateNode, batch: &Batch, env: &Env<'_>) -> SqlResult<Ar
     for call in &plan.calls {
         // When states of shards are merged, the shards have evaluated the arguments.
         let is_needed = call.filter.is_none() && !plan.merges;
-        let args = call.args.iter().filter(|_| is_needed);
-        columns.push(args.map(|arg| eval_batch(arg, batch, env)).collect::<Result<_, _>>()?);
+        columns.push(if is_needed { eval_columns(&call.args, batch, env)? } else { Vec::new() });
     }
     Ok(columns)
 }

@@ -1,11 +1,11 @@
 //! Hash join: the right side becomes a table, the left side probes it.
 
 use super::join_built::Built;
-use super::join_keys::{is_left_first, needs_partner, tell_left, tell_right};
+use super::join_keys::{is_left_first, tell_left, tell_right};
+use super::join_kinds::needs_partner;
 use super::join_left::Left;
 use super::join_parts::{Parts, Side};
 use super::join_probe::{Probe, probe};
-use super::join_table::{Keys, is_by_integer};
 use super::{Operator, Step, mismatch};
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
@@ -65,7 +65,7 @@ impl Step for HashJoinOp {
             let out = probe(plan, table, &mut current, cx).await?;
 
             // A batch may have more pairs than one batch of output.
-            if current.row < current.batch.rows {
+            if current.has_rows_left() {
                 self.current = Some(current);
             }
             if out.rows > 0 {
@@ -122,7 +122,7 @@ impl HashJoinOp {
 
             // The new charge includes the old one.
             cx.state.release(held);
-            held += batch.memory() + Built::table_bytes(batch.rows);
+            held += Built::bytes_for(&batch);
             batches.push(batch);
 
             // Without room for the right side, both sides are joined part by part.
@@ -170,18 +170,16 @@ async fn next_probe(
     if plan.residual.as_ref().is_some_and(|on| cx.depends_on_row(on)) {
         batch = left.first_rows(batch, WAITING_ROWS, cx.state)?;
     }
-    let by_integer = is_by_integer(plan);
-    let env = cx.state.env();
-    let keys = Keys::of(&plan.left_keys, by_integer, &batch, &env)?;
-    Ok(Some(Probe { batch, keys, row: 0, earlier: None }))
+    Ok(Some(Probe::new(plan, batch, &cx.state.env())?))
 }
 
 /// Whether the right side has the same rows and keys in each run of the plan around the join.
 fn is_steady(plan: &HashJoin) -> bool {
-    let may_change = |e: &Expr| match e.kind {
-        ExprKind::Outer(_) | ExprKind::Awaited { .. } => true,
-        _ => is_volatile(e),
-    };
     matches!(plan.right.op, Op::Materialize { .. })
         && !plan.right_keys.iter().any(|key| key.any(&may_change))
+}
+
+/// Whether a part of an expression may have another value in the next run of the plan around it.
+fn may_change(part: &Expr) -> bool {
+    matches!(part.kind, ExprKind::Outer(_) | ExprKind::Awaited { .. }) || is_volatile(part)
 }

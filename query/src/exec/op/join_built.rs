@@ -1,14 +1,13 @@
 //! The right side of a hash join: its rows, their table, and which of them have found a partner.
 
+use super::join_kinds::returns_right;
 use super::join_pairs::Pairs;
 use super::join_table::{JoinTable, Keys, is_by_integer};
-use crate::exec::batch::{BATCH_ROWS, Batch, add_slots};
+use crate::exec::batch::{BATCH_ROWS, Batch, slots_of};
 use crate::exec::eval::Env;
 use crate::plan::expr::Expr;
 use crate::plan::physical::HashJoin;
-use crate::plan::rel::JoinKind;
 use functions::vector::Vector;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, SqlResult};
 
@@ -17,14 +16,9 @@ pub(in crate::exec) struct Built {
     rows: Batch,
     pub(super) table: Arc<JoinTable>,
     /// For FULL and RIGHT joins: which rows have found a partner.
-    pub(super) matched: Vec<bool>,
+    matched: Vec<bool>,
     /// Right rows that were looked at for being without a partner.
     drained: usize,
-}
-
-/// Whether right rows without a partner belong to the result.
-fn returns_right(plan: &HashJoin) -> bool {
-    matches!(plan.kind, JoinKind::Full | JoinKind::Right)
 }
 
 impl Built {
@@ -32,7 +26,7 @@ impl Built {
     pub(super) fn new(plan: &HashJoin, batches: Vec<Batch>, env: &Env<'_>) -> SqlResult<Built> {
         let rows = Batch::joined(batches, &plan.right.types);
         let keys = Keys::of(&plan.right_keys, is_by_integer(plan), &rows, env)?;
-        let matched = vec![false; if returns_right(plan) { rows.rows } else { 0 }];
+        let matched = vec![false; if returns_right(plan.kind) { rows.rows } else { 0 }];
         Ok(Built { rows, table: Arc::new(JoinTable::new(keys)), matched, drained: 0 })
     }
 
@@ -52,6 +46,20 @@ impl Built {
         rows * JoinTable::ROW_BYTES
     }
 
+    /// Bytes that right rows take together with their part of the table.
+    pub(super) fn bytes_for(batch: &Batch) -> usize {
+        batch.memory() + Built::table_bytes(batch.rows)
+    }
+
+    /// Notes that these rows have a partner, if the join wants to know.
+    pub(super) fn mark_matched(&mut self, rows: &[u32]) {
+        for row in rows {
+            if let Some(matched) = self.matched.get_mut(*row as usize) {
+                *matched = true;
+            }
+        }
+    }
+
     /// The next right rows that have found no partner, if the join returns them.
     pub(super) fn next_alone(&mut self, plan: &HashJoin) -> Option<Batch> {
         let mut alone = Vec::new();
@@ -66,19 +74,7 @@ impl Built {
 
     /// Pairs as rows of left and right columns: those that a condition reads.
     pub(super) fn both(&self, left: &Batch, pairs: &Pairs, condition: &Expr) -> Batch {
-        let mut slots = BTreeSet::new();
-        add_slots(condition, &mut slots);
-
-        // Columns that the condition does not read are not copied.
-        let null = Arc::new(Vector::Const(Datum::Null, pairs.left.len()));
-        let width = left.columns.len();
-        let column = |slot: usize| match slot {
-            _ if !slots.contains(&slot) => null.clone(),
-            _ if slot < width => Arc::new(left.columns[slot].gather(&pairs.left)),
-            _ => Arc::new(self.rows.columns[slot - width].gather(&pairs.right)),
-        };
-        let columns = (0..width + self.rows.columns.len()).map(column).collect();
-        Batch::new(columns, pairs.left.len())
+        pairs.side_by_side(left, &self.rows, &slots_of(condition))
     }
 
     /// The rows that pairs come out as.

@@ -1,6 +1,7 @@
 //! What a hash join tells the scans on one of its sides: the keys that the other side has. Rows with other keys
 //! find no partner, so shards may leave them out, and the session need not make them up.
 
+use super::join_kinds::{needs_partner, returns_right};
 use super::join_scans::{is_integer, is_told, scans_of};
 use crate::exec::batch::Batch;
 use crate::exec::eval::eval_batch;
@@ -8,7 +9,6 @@ use crate::exec::hash_key;
 use crate::exec::state::State;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{HashJoin, Node};
-use crate::plan::rel::JoinKind;
 use crate::pushdown::KeyFilter;
 use functions::vector::Vector;
 use rustc_hash::FxHashSet;
@@ -110,7 +110,7 @@ fn few_keys(columns: &[Arc<Vector>], ty: SqlType, most: usize) -> Option<Arc<[Da
 /// right side need not be read if a much smaller left one turns out to be empty. Otherwise the keys of the left
 /// rows have to make the right side smaller.
 pub(super) fn is_left_first(plan: &HashJoin, state: &State) -> bool {
-    if matches!(plan.kind, JoinKind::Right | JoinKind::Full) {
+    if returns_right(plan.kind) {
         return false;
     }
     let names_keys = || plan.right_keys.iter().any(|key| !scans_of(&plan.right, key).is_empty());
@@ -123,9 +123,4 @@ pub(super) fn is_left_first(plan: &HashJoin, state: &State) -> bool {
     let is_made = |key| scans_of(&plan.left, key).iter().any(|place| place.made.is_some());
     let can_be_told = needs_partner(plan.kind) && plan.left_keys.iter().any(is_made);
     !can_be_told || names_keys()
-}
-
-/// Whether left rows without a partner are left out.
-pub(super) fn needs_partner(kind: JoinKind) -> bool {
-    matches!(kind, JoinKind::Inner | JoinKind::Semi | JoinKind::Right)
 }

@@ -59,7 +59,7 @@ impl Left {
         if batch.rows <= rows {
             return Ok(batch);
         }
-        let rest = batch.slice(rows, batch.rows - rows);
+        let rest = batch.slice_from(rows);
         state.charge(rest.memory())?;
         self.ahead.push_front(rest);
         Ok(batch.slice(0, rows))

@@ -1,7 +1,10 @@
 //! Pairs of rows in a join, by their numbers.
 
+use crate::exec::batch::{Batch, null_column};
 use functions::vector::NO_ROW;
+use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::Arc;
 
 /// Numbers of left rows and of the right rows that belong to them.
 #[derive(Default)]
@@ -22,6 +25,7 @@ impl Pairs {
         Pairs { left: rows.collect(), right: left.iter().flat_map(|_| right.clone()).collect() }
     }
 
+    #[inline]
     pub(super) fn push(&mut self, left: u32, right: u32) {
         self.left.push(left);
         self.right.push(right);
@@ -32,6 +36,25 @@ impl Pairs {
         for side in [&mut self.left, &mut self.right] {
             *side = kept.iter().map(|at| side[*at as usize]).collect();
         }
+    }
+
+    /// The pairs as rows of left and right columns, for a condition that reads these slots.
+    pub(super) fn side_by_side(
+        &self,
+        left: &Batch,
+        right: &Batch,
+        slots: &BTreeSet<usize>,
+    ) -> Batch {
+        // Columns that the condition does not read are not copied.
+        let null = null_column(self.left.len());
+        let width = left.columns.len();
+        let column = |slot: usize| match slot {
+            _ if !slots.contains(&slot) => null.clone(),
+            _ if slot < width => Arc::new(left.columns[slot].gather(&self.left)),
+            _ => Arc::new(right.columns[slot - width].gather(&self.right)),
+        };
+        let columns = (0..width + right.columns.len()).map(column).collect();
+        Batch::new(columns, self.left.len())
     }
 
     /// The same, and one without a right row for each of these left rows that has none, if it is to have
@@ -52,4 +75,9 @@ impl Pairs {
         }
         out
     }
+}
+
+/// The rows that have found a partner (`wanted`), or those that have not. `found` begins with the row `first`.
+pub(super) fn rows_with(found: &[bool], wanted: bool, first: u32) -> Vec<u32> {
+    (first..).zip(found).filter(|(_, found)| **found == wanted).map(|(row, _)| row).collect()
 }

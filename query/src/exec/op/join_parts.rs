@@ -191,7 +191,7 @@ impl Joining {
         while self.right_at < self.right.len() && !cx.state.is_short(self.held) {
             let batch = self.right.get(self.right_at).await?;
             self.right_at += 1;
-            self.held += batch.memory() + Built::table_bytes(batch.rows);
+            self.held += Built::bytes_for(&batch);
             batches.push(batch);
             cx.state.pause().await?;
         }
@@ -211,7 +211,7 @@ impl Joining {
                 let out = probe(plan, &mut self.built, &mut current, cx).await?;
 
                 // The next piece of the right side must know which left rows have found a partner.
-                if current.row < current.batch.rows {
+                if current.has_rows_left() {
                     self.current = Some(current);
                 } else if let Some(earlier) = current.earlier {
                     self.found[self.left_at - 1] = earlier.found;
@@ -244,14 +244,14 @@ impl Joining {
     /// The next left rows, which know whether they have met a partner.
     async fn next_left(&mut self, plan: &HashJoin, cx: &mut Cx<'_>) -> ExecResult<Probe> {
         let batch = self.left.get(self.left_at).await?;
-        let keys = Keys::of(&plan.left_keys, is_by_integer(plan), &batch, &cx.state.env())?;
+        let probe = Probe::new(plan, batch, &cx.state.env())?;
 
         let mut found = std::mem::take(&mut self.found[self.left_at]);
-        found.resize(batch.rows, false);
+        found.resize(probe.batch.rows, false);
         self.left_at += 1;
 
         // Only the last piece shows which left rows have no partner at all.
         let earlier = Earlier { found, is_last: self.right_at == self.right.len() };
-        Ok(Probe { batch, keys, row: 0, earlier: Some(earlier) })
+        Ok(Probe { earlier: Some(earlier), ..probe })
     }
 }

@@ -2,8 +2,9 @@
 //! result; conditions beyond the keys are evaluated over many pairs at once.
 
 use super::join_built::Built;
-use super::join_pairs::Pairs;
-use super::join_table::Keys;
+use super::join_kinds::{pads_left_rows, returns_left};
+use super::join_pairs::{Pairs, rows_with};
+use super::join_table::{Keys, is_by_integer};
 use crate::exec::batch::{BATCH_ROWS, Batch};
 use crate::exec::errors::ExecResult;
 use crate::exec::eval::{Env, filter_batch};
@@ -21,6 +22,19 @@ pub(super) struct Probe {
     pub(super) row: usize,
     /// Set when the right side comes in pieces.
     pub(super) earlier: Option<Earlier>,
+}
+
+impl Probe {
+    /// Left rows with their keys, before the first one is joined.
+    pub(super) fn new(plan: &HashJoin, batch: Batch, env: &Env<'_>) -> SqlResult<Probe> {
+        let keys = Keys::of(&plan.left_keys, is_by_integer(plan), &batch, env)?;
+        Ok(Probe { batch, keys, row: 0, earlier: None })
+    }
+
+    #[inline]
+    pub(super) fn has_rows_left(&self) -> bool {
+        self.row < self.batch.rows
+    }
 }
 
 /// What left rows have met in the pieces of the right side so far.
@@ -54,7 +68,7 @@ fn probe_now(
     env: &Env<'_>,
 ) -> SqlResult<Batch> {
     // These joins return no right columns: it is enough to know whether there is a partner.
-    if matches!(plan.kind, JoinKind::Semi | JoinKind::Anti) {
+    if returns_left(plan.kind) {
         return semi_join(plan, built, current, env);
     }
 
@@ -62,11 +76,10 @@ fn probe_now(
     let mut pairs = Pairs::default();
 
     // A row gives all its pairs at once, so the output may be longer than a usual batch.
-    while current.row < current.batch.rows && pairs.left.len() < BATCH_ROWS {
+    while current.has_rows_left() && pairs.left.len() < BATCH_ROWS {
         for other in built.table.matches(&current.keys, current.row) {
             env.go_on(pairs.left.len())?;
-            pairs.left.push(current.row as u32);
-            pairs.right.push(other);
+            pairs.push(current.row as u32, other);
         }
         current.row += 1;
     }
@@ -80,14 +93,10 @@ fn probe_now(
     }
 
     // FULL and RIGHT joins return the other right rows at the end.
-    for other in &pairs.right {
-        if let Some(matched) = built.matched.get_mut(*other as usize) {
-            *matched = true;
-        }
-    }
+    built.mark_matched(&pairs.right);
 
     // A left row also comes with NULLs if the residual condition has removed all its pairs.
-    if matches!(plan.kind, JoinKind::Left | JoinKind::Full) {
+    if pads_left_rows(plan.kind) {
         let rows = first as u32..current.row as u32;
         pairs = match &mut current.earlier {
             Some(earlier) => earlier.padded(pairs, rows),
@@ -109,7 +118,7 @@ fn semi_join(
     let wanted = plan.kind == JoinKind::Semi;
     let kept = match &mut current.earlier {
         Some(earlier) => earlier.kept(found, wanted),
-        None => (0..).zip(found).filter(|(_, found)| *found == wanted).map(|at| at.0).collect(),
+        None => rows_with(&found, wanted, 0),
     };
     Ok(current.batch.project(&plan.emit).gather(&kept))
 }

@@ -1,7 +1,8 @@
 //! From which scans the key of a hash join comes.
 
+use super::join_kinds::returns_right;
+use crate::exec::exprs::has_volatile;
 use crate::exec::partners::Partners;
-use crate::optimize::is_volatile;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::physical::{HashJoin, NestedLoop, Node, Op, Scan};
 use crate::plan::rel::{FunctionSource, JoinKind};
@@ -48,10 +49,10 @@ fn find_scans(node: &Node, slot: usize, out: &mut Vec<Place>) {
             out.extend(column.map(|column| Place { at: (node.id, column), made: None }));
         }
         Op::HostRows { all, .. } => out.push(Place { at: (node.id, slot), made: Some(*all) }),
-        Op::Filter { input, predicate } if !predicate.any(&|e| is_volatile(e)) => {
+        Op::Filter { input, predicate } if !has_volatile(predicate) => {
             find_scans(input, slot, out);
         }
-        Op::Project { input, exprs } if !exprs.iter().any(|e| e.any(&|e| is_volatile(e))) => {
+        Op::Project { input, exprs } if !exprs.iter().any(has_volatile) => {
             if let ExprKind::Slot(slot) = exprs[slot].kind {
                 find_scans(input, slot, out);
             }
@@ -86,9 +87,7 @@ fn find_scans(node: &Node, slot: usize, out: &mut Vec<Place>) {
 fn find_in_join(join: &HashJoin, slot: usize, out: &mut Vec<Place>) {
     match join.emit[slot] {
         // The right rows of the others come out without a left one.
-        slot if slot < join.left.types.len()
-            && !matches!(join.kind, JoinKind::Right | JoinKind::Full) =>
-        {
+        slot if slot < join.left.types.len() && !returns_right(join.kind) => {
             find_scans(&join.left, slot, out);
         }
         slot if join.kind == JoinKind::Inner => {
@@ -118,8 +117,8 @@ pub(super) fn is_told(node: &Node, partners: &Partners) -> bool {
 
 /// True for joins in which a left row that is missing changes nothing for the others.
 fn is_led_by_left(join: &NestedLoop) -> bool {
-    !matches!(join.kind, JoinKind::Right | JoinKind::Full)
-        && !join.on.as_ref().is_some_and(|on| on.any(&|e| is_volatile(e)))
+    !returns_right(join.kind)
+        && !join.on.as_ref().is_some_and(has_volatile)
         && is_quiet(&join.right)
 }
 
@@ -128,18 +127,22 @@ fn is_quiet(node: &Node) -> bool {
     match &node.op {
         Op::HostRows { .. } => true,
         Op::Function { source, args, .. } => is_without_effects(source, args),
-        Op::Filter { input, predicate } => !predicate.any(&|e| is_volatile(e)) && is_quiet(input),
+        Op::Filter { input, predicate } => !has_volatile(predicate) && is_quiet(input),
         _ => false,
     }
 }
 
 fn is_without_effects(source: &FunctionSource, args: &[Expr]) -> bool {
-    let is_steady = match source {
+    is_steady(source) && !args.iter().any(has_volatile)
+}
+
+/// True unless the function itself is volatile.
+fn is_steady(source: &FunctionSource) -> bool {
+    match source {
         FunctionSource::Scalar => true,
         FunctionSource::Set(function) => function.volatility != Volatility::Volatile,
         FunctionSource::Host(function) => function.volatility != Volatility::Volatile,
-    };
-    is_steady && !args.iter().any(|arg| arg.any(&|e| is_volatile(e)))
+    }
 }
 
 /// The column that a scan gives in this slot, unless it matters to the scan which rows there are.

@@ -1,14 +1,13 @@
 //! The hash table of a join: rows by their keys, without an allocation a row.
 
 use crate::exec::batch::Batch;
-use crate::exec::eval::{Env, eval_batch};
+use crate::exec::eval::{Env, eval_columns};
 use crate::exec::hash_key;
+use crate::exec::values::{integer, is_integer};
 use crate::plan::expr::Expr;
 use crate::plan::physical::HashJoin;
 use functions::vector::Vector;
-use rustc_hash::FxHasher;
-use std::hash::Hasher;
-use types::{Datum, SqlResult, oid};
+use types::SqlResult;
 
 /// Stands for no row.
 const NONE: u32 = u32::MAX;
@@ -31,8 +30,8 @@ pub(super) enum Keys {
 
 /// True when both sides of a join are compared by one integer.
 pub(super) fn is_by_integer(join: &HashJoin) -> bool {
-    let is_integer = |key: &Expr| matches!(key.ty.oid, oid::INT2 | oid::INT4 | oid::INT8);
-    join.left_keys.len() == 1 && join.left_keys.iter().chain(&join.right_keys).all(is_integer)
+    let mut keys = join.left_keys.iter().chain(&join.right_keys);
+    join.left_keys.len() == 1 && keys.all(|key| is_integer(key.ty.oid))
 }
 
 impl Keys {
@@ -43,10 +42,7 @@ impl Keys {
         batch: &Batch,
         env: &Env<'_>,
     ) -> SqlResult<Keys> {
-        let mut columns = Vec::with_capacity(exprs.len());
-        for expr in exprs {
-            columns.push(eval_batch(expr, batch, env)?);
-        }
+        let columns = eval_columns(exprs, batch, env)?;
 
         // A single integer is its own key, which saves the encoding.
         if let ([column], true) = (columns.as_slice(), by_integer) {
@@ -84,11 +80,9 @@ impl Keys {
             Keys::Integers(keys) => keys[row].map(|key| key as u64),
             Keys::Bytes { .. } => {
                 let key = self.bytes(row);
-                let mut hasher = FxHasher::default();
-                hasher.write(key);
 
                 // An empty key had a NULL in it, and equals nothing.
-                (!key.is_empty()).then(|| hasher.finish())
+                (!key.is_empty()).then(|| hash_key::hash(key))
             }
         }
     }
@@ -98,10 +92,7 @@ impl Keys {
     fn bytes(&self, row: usize) -> &[u8] {
         match self {
             Keys::Integers(_) => &[],
-            Keys::Bytes { bytes, ends } => {
-                let start = if row == 0 { 0 } else { ends[row - 1] };
-                &bytes[start..ends[row]]
-            }
+            Keys::Bytes { bytes, ends } => hash_key::nth(bytes, ends, row),
         }
     }
 }
@@ -111,15 +102,6 @@ fn integers(column: &Vector, rows: usize) -> Vec<Option<i64>> {
         Vector::Int4(v) => (0..rows).map(|row| v.get(row).map(i64::from)).collect(),
         Vector::Int8(v) => (0..rows).map(|row| v.get(row)).collect(),
         other => (0..rows).map(|row| integer(&other.get(row))).collect(),
-    }
-}
-
-fn integer(value: &Datum) -> Option<i64> {
-    match value {
-        Datum::Int2(value) => Some(i64::from(*value)),
-        Datum::Int4(value) => Some(i64::from(*value)),
-        Datum::Int8(value) => Some(*value),
-        _ => None,
     }
 }
 

@@ -6,8 +6,9 @@ use crate::exec::errors::ExecResult;
 use crate::exec::eval::{Env, eval_scalar};
 use crate::exec::hash_key;
 use crate::exec::state::Cx;
+use crate::plan::expr::Expr;
 use crate::plan::physical::{LimitExprs, Node, Op, SortSlot};
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlState, sqlstate};
 
 /// A running limit.
 pub(super) struct LimitOp {
@@ -33,27 +34,28 @@ impl Bounds {
 
 /// Evaluates LIMIT and OFFSET.
 pub(crate) fn bounds(exprs: &LimitExprs, env: &Env<'_>) -> SqlResult<Bounds> {
-    let value = |expr: &Option<crate::plan::expr::Expr>| -> SqlResult<Option<i64>> {
-        match expr {
-            None => Ok(None),
-            Some(expr) => match eval_scalar(expr, env)? {
-                Datum::Int8(n) => Ok(Some(n)),
-                // LIMIT NULL is no limit.
-                _ => Ok(None),
-            },
-        }
-    };
-
-    let take = value(&exprs.limit)?;
-    let skip = value(&exprs.offset)?;
-    let negative = |code, what: &str| SqlError::new(code, format!("{what} must not be negative"));
-    if take.is_some_and(|n| n < 0) {
-        return Err(negative(sqlstate::INVALID_ROW_COUNT_IN_LIMIT_CLAUSE, "LIMIT"));
-    }
-    if skip.is_some_and(|n| n < 0) {
-        return Err(negative(sqlstate::INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, "OFFSET"));
-    }
+    let take = count(exprs.limit.as_ref(), env)?;
+    let skip = count(exprs.offset.as_ref(), env)?;
+    refuse_negative(take, "LIMIT", sqlstate::INVALID_ROW_COUNT_IN_LIMIT_CLAUSE)?;
+    refuse_negative(skip, "OFFSET", sqlstate::INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE)?;
     Ok(Bounds { skip: skip.unwrap_or(0) as u64, take: take.map(|n| n as u64) })
+}
+
+/// The number behind LIMIT or OFFSET, if there is one.
+fn count(expr: Option<&Expr>, env: &Env<'_>) -> SqlResult<Option<i64>> {
+    let Some(expr) = expr else { return Ok(None) };
+    match eval_scalar(expr, env)? {
+        Datum::Int8(n) => Ok(Some(n)),
+        // LIMIT NULL is no limit.
+        _ => Ok(None),
+    }
+}
+
+fn refuse_negative(count: Option<i64>, clause: &str, code: SqlState) -> SqlResult<()> {
+    if count.is_some_and(|n| n < 0) {
+        return Err(SqlError::new(code, format!("{clause} must not be negative")));
+    }
+    Ok(())
 }
 
 impl LimitOp {

@@ -5,13 +5,13 @@ use super::limit::bounds;
 use super::{Operator, Step, mismatch};
 use crate::exec::batch::Batch;
 use crate::exec::errors::{ExecError, ExecResult};
+use crate::exec::kv::{is_changed, lock_order};
 use crate::exec::state::Cx;
 use crate::plan::physical::{Node, Op};
 use crate::plan::rel::RowLock;
 use base::Key;
 use std::collections::BTreeSet;
 use txn::TxnLocked;
-use types::Datum;
 
 /// A running lock.
 pub(super) struct LockOp {
@@ -79,7 +79,7 @@ impl LockOp {
         // SKIP LOCKED may leave out some of these rows. Then the next ones are asked for.
         let wanted = left.map_or(batch.rows, |l| batch.rows.min(l as usize));
         if wanted < batch.rows {
-            self.pending = Some(batch.slice(wanted, batch.rows - wanted));
+            self.pending = Some(batch.slice_from(wanted));
             return Ok(Some(batch.slice(0, wanted)));
         }
         Ok(Some(batch))
@@ -93,34 +93,20 @@ async fn lock_batch(
     lock: RowLock,
     cx: &mut Cx<'_>,
 ) -> ExecResult<Vec<u32>> {
-    let keys: Vec<Option<Key>> = (0..batch.rows)
-        .map(|row| match batch.get(key, row) {
-            Datum::Bytea(bytes) => Some(Key(bytes)),
-            // A LEFT JOIN may have no row on this side.
-            _ => None,
-        })
-        .collect();
+    // A LEFT JOIN may have no row on this side.
+    let keys: Vec<Option<Key>> = (0..batch.rows).map(|row| batch.key_at(key, row)).collect();
 
-    // Keys are locked in their own order, so that two statements do not wait for each other.
-    let sorted: BTreeSet<Key> = keys.iter().flatten().cloned().collect();
-    let sorted: Vec<Key> = sorted.into_iter().collect();
+    let sorted = lock_order(keys.iter().flatten());
     let locked = cx.txn.lock(sorted.clone(), lock.strength, lock.wait).await?;
     let mut skipped = BTreeSet::new();
     for (key, found) in sorted.into_iter().zip(locked) {
-        match found {
-            TxnLocked::Skipped => {
-                skipped.insert(key);
-            }
-            // The statement has changed the row itself, or the transaction since the cursor was declared. As in
-            // PostgreSQL such a row is passed over.
-            _ if cx.txn.is_hidden(&key) => {
-                skipped.insert(key);
-            }
+        // A hidden row was changed by the statement itself, or by the transaction since the cursor was declared.
+        // As in PostgreSQL such a row is passed over.
+        if matches!(found, TxnLocked::Skipped) || cx.txn.is_hidden(&key) {
+            skipped.insert(key);
+        } else if is_changed(&found) {
             // The joins and sorts below have used the old version of the row.
-            TxnLocked::Held { changed: true, .. } | TxnLocked::Younger => {
-                return Err(ExecError::Restart);
-            }
-            TxnLocked::Held { .. } => {}
+            return Err(ExecError::Restart);
         }
     }
 

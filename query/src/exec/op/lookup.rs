@@ -1,5 +1,6 @@
 //! Lookup join: for a batch of left rows, all keys of the right side are fetched at once.
 
+use super::join_kinds::returns_left;
 use super::join_pairs::Pairs;
 use super::lookup_rows::Found;
 use super::{Operator, Step, mismatch};
@@ -99,14 +100,8 @@ fn matching(
 
 /// What comes out, given the rows that belong together in the order of the left ones.
 fn output(kind: JoinKind, left: &Batch, right: &Batch, mut pairs: Pairs) -> Batch {
-    if matches!(kind, JoinKind::Semi | JoinKind::Anti) {
-        // A left row with several partners comes out once.
-        pairs.left.dedup();
-        let mut with_partner = pairs.left.into_iter().peekable();
-        let rows = 0..left.rows as u32;
-        let is_wanted =
-            |row: &u32| with_partner.next_if_eq(row).is_some() == (kind == JoinKind::Semi);
-        return left.gather(&rows.filter(is_wanted).collect::<Vec<_>>());
+    if returns_left(kind) {
+        return left.gather(&chosen(kind, left.rows, pairs));
     }
 
     if kind == JoinKind::Left {
@@ -116,4 +111,13 @@ fn output(kind: JoinKind, left: &Batch, right: &Batch, mut pairs: Pairs) -> Batc
     let padded = right.columns.iter().map(|column| Arc::new(column.gather_padded(&pairs.right)));
     out.columns.extend(padded);
     out
+}
+
+/// Of a semi-join the left rows that have a partner, of an anti-join the others.
+fn chosen(kind: JoinKind, left_rows: usize, mut pairs: Pairs) -> Vec<u32> {
+    // A left row with several partners comes out once.
+    pairs.left.dedup();
+    let mut with_partner = pairs.left.into_iter().peekable();
+    let is_wanted = |row: &u32| with_partner.next_if_eq(row).is_some() == (kind == JoinKind::Semi);
+    (0..left_rows as u32).filter(is_wanted).collect()
 }

@@ -4,14 +4,14 @@ use super::scan::{RowKeys, needs_key};
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
 use crate::exec::keys::KeySet;
-use crate::exec::rows::reader;
+use crate::exec::kv::present;
+use crate::exec::rows::{filters, has_all_columns, reader};
 use crate::exec::state::Cx;
 use crate::plan::physical::Scan;
-use base::layout::PRIMARY_INDEX;
 use base::{Key, Span};
 use bytes::Bytes;
 use functions::vector::{Typed, Vector};
-use std::sync::Arc;
+use std::ops::Range;
 
 /// Rows under some keys.
 pub(super) struct Found {
@@ -34,7 +34,7 @@ impl Found {
         let mut stored = fetch(sets, cx).await?;
 
         // The entries of an index that lacks columns only lead to the rows.
-        if scan.index != PRIMARY_INDEX && !scan.covering {
+        if !has_all_columns(scan) {
             stored = behind_entries(scan, stored, cx).await?;
         }
 
@@ -47,10 +47,10 @@ impl Found {
         // One more column numbers the rows, so that those that pass are known.
         let number = columns.len();
         columns.push(Vector::Int4(Typed::dense((0..stored.len() as i32).collect())));
-        let mut rows = Batch::new(columns.into_iter().map(Arc::new).collect(), stored.len());
+        let mut rows = Batch::of_vectors(columns, stored.len());
 
         // These conditions are about the right row alone, so they come before the join.
-        for filter in scan.filter.iter().chain(&scan.local_filter) {
+        for filter in filters(scan) {
             rows = cx.filtered(filter, rows).await?;
         }
         let places = match &*rows.columns[number] {
@@ -67,20 +67,23 @@ impl Found {
         match set {
             KeySet::Points(keys) => {
                 for key in keys {
-                    // The places ascend, so the rows of a key stand together.
-                    let from = self.places.partition_point(|place| place < key);
-                    let same = self.places[from..].iter().take_while(|place| *place == key);
-                    (from..from + same.count()).for_each(|row| f(row as u32));
+                    self.rows_from(key, |place| place == key).for_each(&mut f);
                 }
             }
             KeySet::Spans(spans) => {
                 for span in spans {
-                    let from = self.places.partition_point(|place| *place < span.start);
-                    let inside = self.places[from..].iter().take_while(|place| **place < span.end);
-                    (from..from + inside.count()).for_each(|row| f(row as u32));
+                    self.rows_from(&span.start, |place| *place < span.end).for_each(&mut f);
                 }
             }
         }
+    }
+
+    /// The numbers of the rows from a key on, as long as their places belong to what is wanted.
+    fn rows_from(&self, start: &Key, is_inside: impl Fn(&Key) -> bool) -> Range<u32> {
+        // The places ascend, so the rows of a key stand together.
+        let from = self.places.partition_point(|place| place < start);
+        let inside = self.places[from..].iter().take_while(|place| is_inside(place));
+        from as u32..(from + inside.count()) as u32
     }
 }
 
@@ -101,7 +104,7 @@ pub(super) async fn fetch(sets: &[KeySet], cx: &mut Cx<'_>) -> ExecResult<Vec<St
         keys.sort_unstable();
         keys.dedup();
         let values = cx.txn.get(&keys).await?;
-        keys.into_iter().zip(values).filter_map(|(key, value)| Some((key, value?))).collect()
+        present(keys, values).collect()
     } else {
         cx.txn.probe(apart(spans)).await?
     };

@@ -14,6 +14,7 @@ mod group_states;
 mod hash_join;
 mod join_built;
 mod join_keys;
+mod join_kinds;
 mod join_left;
 mod join_pairs;
 mod join_parts;
@@ -185,7 +186,7 @@ impl Operator for Counted {
 
             // A lateral side is built anew for each left row, and each of these runs is a loop.
             let first = !std::mem::replace(&mut self.started, true);
-            if let Some(stats) = cx.state.stats.as_mut().and_then(|s| s.get_mut(node.id)) {
+            if let Some(stats) = cx.state.stats_of(node.id) {
                 stats.loops += u64::from(first);
                 stats.rows += batch.as_ref().map_or(0, |b| b.rows as u64);
                 stats.micros += after - before;

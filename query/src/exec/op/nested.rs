@@ -1,11 +1,11 @@
 //! Nested loop: every left row with every right row; the right side is kept, or (lateral) runs anew
 //! for every left row.
 
-use super::join_keys::needs_partner;
-use super::join_pairs::Pairs;
+use super::join_kinds::{needs_partner, pads_left_rows, returns_left, returns_right};
+use super::join_pairs::{Pairs, rows_with};
 use super::nested_pairs::Pairing;
 use super::{Operator, Step, build, keep, mismatch};
-use crate::exec::batch::{BATCH_ROWS, Batch};
+use crate::exec::batch::{BATCH_ROWS, Batch, null_column, row_count};
 use crate::exec::errors::ExecResult;
 use crate::exec::spill::Store;
 use crate::exec::state::Cx;
@@ -63,7 +63,7 @@ impl Step for NestedOp {
                 cx.state.give_way().await;
                 let to = batch.rows.min(row + self.rows_at_once(plan));
                 let joined = self.join(&pairing, &batch, row as u32..to as u32, cx).await?;
-                rows += joined.iter().map(|part| part.rows).sum::<usize>();
+                rows += row_count(&joined);
                 out.extend(joined);
                 row = to;
             }
@@ -79,7 +79,7 @@ impl Step for NestedOp {
         }
 
         // Right rows without a partner are known only when all left rows have been seen.
-        if !matches!(plan.kind, JoinKind::Full | JoinKind::Right) {
+        if !returns_right(plan.kind) {
             return Ok(None);
         }
         self.next_alone(plan.left.types.len()).await
@@ -127,16 +127,14 @@ impl NestedOp {
     async fn next_alone(&mut self, left_columns: usize) -> ExecResult<Option<Batch>> {
         let Some(right) = &self.kept else { return Ok(None) };
         while let Some(batch) = right.get(self.drained).await? {
-            let matched = &self.matched[self.drained];
+            let alone = rows_with(&self.matched[self.drained], false, 0);
             self.drained += 1;
-            let alone: Vec<u32> =
-                (0..batch.rows as u32).filter(|row| !matched[*row as usize]).collect();
             if alone.is_empty() {
                 continue;
             }
 
             // The columns of the left side are NULL.
-            let null = Arc::new(Vector::Const(Datum::Null, alone.len()));
+            let null = null_column(alone.len());
             let own = batch.gather(&alone).columns;
             let columns = std::iter::repeat_n(null, left_columns).chain(own).collect();
             return Ok(Some(Batch::new(columns, alone.len())));
@@ -180,7 +178,7 @@ async fn join_with(
         }
 
         // A left row without a partner comes with NULLs on the right side.
-        if matches!(plan.kind, JoinKind::Left | JoinKind::Full) {
+        if pads_left_rows(plan.kind) {
             pairs = with_lonely(pairs, &rows, &mut found, number == last);
         }
         if !pairs.left.is_empty() {
@@ -189,7 +187,7 @@ async fn join_with(
     }
 
     if returns_left(plan.kind) {
-        out.push(chosen(plan.kind, left, rows, found));
+        out.push(chosen(plan.kind, left, rows, &found));
     }
     Ok(out)
 }
@@ -204,16 +202,8 @@ fn with_lonely(pairs: Pairs, rows: &Range<u32>, found: &mut [bool], is_last: boo
 }
 
 /// Of a semi-join the rows that have a partner, of an anti-join the others.
-fn chosen(kind: JoinKind, left: &Batch, rows: Range<u32>, found: Vec<bool>) -> Batch {
-    let wanted = kind == JoinKind::Semi;
-    let chosen = rows.zip(found).filter(|(_, found)| *found == wanted);
-    let chosen: Vec<u32> = chosen.map(|(row, _)| row).collect();
-    left.gather(&chosen)
-}
-
-/// Whether a join gives left rows alone.
-fn returns_left(kind: JoinKind) -> bool {
-    matches!(kind, JoinKind::Semi | JoinKind::Anti)
+fn chosen(kind: JoinKind, left: &Batch, rows: Range<u32>, found: &[bool]) -> Batch {
+    left.gather(&rows_with(found, kind == JoinKind::Semi, rows.start))
 }
 
 /// The rows that pairs come out as.

@@ -1,18 +1,16 @@
 //! Which pairs of a nested loop satisfy its condition: many pairs at once, unless each of them may wait for
 //! something or give another value each time.
 
-use super::join_pairs::Pairs;
-use crate::exec::batch::{BATCH_ROWS, Batch, add_slots};
+use super::join_pairs::{Pairs, rows_with};
+use crate::exec::batch::{BATCH_ROWS, Batch, slots_of};
 use crate::exec::errors::{ExecError, ExecResult};
-use crate::exec::eval::{Env, Row, eval_row, filter_batch, is_true};
+use crate::exec::eval::{Env, Row, eval_condition, filter_batch};
+use crate::exec::exprs::has_volatile;
 use crate::exec::state::Cx;
-use crate::optimize::is_volatile;
 use crate::plan::expr::Expr;
 use crate::plan::physical::NestedLoop;
-use functions::vector::Vector;
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::Arc;
 use types::Datum;
 
 /// How the pairs of a join are found.
@@ -42,13 +40,9 @@ impl Row for Pair<'_> {
 
 impl<'a> Pairing<'a> {
     pub(super) fn new(plan: &'a NestedLoop, cx: &Cx<'_>) -> Pairing<'a> {
-        let mut slots = BTreeSet::new();
-        let mut is_one_by_one = false;
-        if let Some(on) = &plan.on {
-            add_slots(on, &mut slots);
-            is_one_by_one = cx.depends_on_row(on) || on.any(&|e| is_volatile(e));
-        }
-        Pairing { plan, is_one_by_one, slots }
+        let on = plan.on.as_ref();
+        let is_one_by_one = on.is_some_and(|on| cx.depends_on_row(on) || has_volatile(on));
+        Pairing { plan, is_one_by_one, slots: on.map(slots_of).unwrap_or_default() }
     }
 
     /// The pairs of some left rows with the rows of a right batch that belong to the result.
@@ -126,8 +120,7 @@ impl<'a> Pairing<'a> {
         // first, as most rows may find one there.
         let (mut from, mut width) = (0, 1);
         while from < right.rows {
-            let open = (first..).zip(&*found).filter(|(_, found)| !**found);
-            let open: Vec<u32> = open.map(|(row, _)| row).collect();
+            let open = rows_with(found, false, first);
             if open.is_empty() {
                 return Ok(right.rows);
             }
@@ -161,16 +154,7 @@ impl<'a> Pairing<'a> {
         right: &Batch,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<Vec<u32>>> {
-        // Columns that the condition does not read are not copied.
-        let null = Arc::new(Vector::Const(Datum::Null, pairs.left.len()));
-        let width = left.columns.len();
-        let column = |slot: usize| match slot {
-            _ if !self.slots.contains(&slot) => null.clone(),
-            _ if slot < width => Arc::new(left.columns[slot].gather(&pairs.left)),
-            _ => Arc::new(right.columns[slot - width].gather(&pairs.right)),
-        };
-        let columns = (0..width + right.columns.len()).map(column).collect();
-        let both = Batch::new(columns, pairs.left.len());
+        let both = pairs.side_by_side(left, right, &self.slots);
         cx.evaluate(|env| filter_batch(on, &both, env)).await
     }
 }
@@ -179,7 +163,7 @@ impl<'a> Pairing<'a> {
 async fn fits(on: &Expr, pair: &Pair<'_>, round: usize, cx: &mut Cx<'_>) -> ExecResult<bool> {
     let fits = |env: &Env<'_>| {
         env.go_on(round)?;
-        Ok(is_true(&eval_row(on, pair, env)?))
+        eval_condition(on, pair, env)
     };
     cx.evaluate(fits).await
 }

@@ -4,8 +4,9 @@
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
 use crate::exec::hash_key;
-use crate::exec::spill::{Divider, Part, hash};
+use crate::exec::spill::{Divider, Others, Part};
 use crate::exec::state::State;
+use crate::plan::physical::Node;
 use rustc_hash::FxHashSet;
 use types::SqlType;
 
@@ -39,7 +40,7 @@ impl Once {
         compared: Compared<'_>,
         state: &mut State,
     ) -> ExecResult<Batch> {
-        let (mut new, mut others, mut hashes) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut new, mut others) = (Vec::new(), Others::default());
         let mut bytes = 0;
         let mut key = Vec::new();
         for row in 0..batch.rows {
@@ -53,8 +54,7 @@ impl Once {
 
             // Equal rows may wait already, so a row with an unknown key has to wait too.
             if self.others.is_some() {
-                others.push(row as u32);
-                hashes.push(hash(&key));
+                others.add(row, &key);
             } else {
                 bytes += key.len() + ENTRY_BYTES;
                 self.seen.insert(key.as_slice().into());
@@ -63,10 +63,7 @@ impl Once {
         }
 
         match &mut self.others {
-            Some(divider) if !others.is_empty() => {
-                divider.push(&batch.gather(&others), &hashes).await?;
-            }
-            Some(_) => {}
+            Some(divider) => others.write(batch, divider).await?,
             None => self.hold(bytes, state).await?,
         }
         Ok(batch.gather(&new))
@@ -122,4 +119,9 @@ pub(super) fn put_key(batch: &Batch, row: usize, compared: Compared<'_>, out: &m
     for (slot, ty) in compared {
         hash_key::put_cell(&batch.columns[*slot], row, *ty, out);
     }
+}
+
+/// All columns of a node, for operators that compare whole rows.
+pub(super) fn all_columns(node: &Node) -> Vec<(usize, SqlType)> {
+    node.types.iter().copied().enumerate().collect()
 }

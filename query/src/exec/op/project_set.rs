@@ -1,10 +1,10 @@
 //! Functions that return sets in a select list.
 
-use super::function::{host_rows, start_set};
+use super::function::{host_rows, one_row, start_set};
 use super::{Operator, Step, mismatch};
 use crate::exec::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{BatchRow, Env, eval_row};
+use crate::exec::eval::{self, BatchRow, Env};
 use crate::exec::state::Cx;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{Node, Op};
@@ -88,12 +88,7 @@ impl SetsOfRow {
             let ty = node.types[batch.columns.len() + i];
             let here = BatchRow { batch: &batch, row };
             let rows = start_one(function, args, &here, ty, cx).await?;
-
-            // The type of a record comes from the function's columns, or else from its declared
-            // type.
-            let own = || types::fields_of(types::base_oid(ty.oid)).cloned();
-            let row_type = function.row_type().map(Arc::new).or_else(own);
-            sets.push(SetOfRow { rows, row_type });
+            sets.push(SetOfRow { rows, row_type: row_type(function, ty) });
         }
         Ok(Some(SetsOfRow { batch, row, sets }))
     }
@@ -124,9 +119,7 @@ async fn start_one(
     ty: SqlType,
     cx: &mut Cx<'_>,
 ) -> ExecResult<SetRows> {
-    let values = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
-        args.iter().map(|arg| eval_row(arg, here, env)).collect()
-    };
+    let values = |env: &Env<'_>| eval::values(args, here, env);
 
     match function {
         FunctionSource::Set(function) => {
@@ -136,11 +129,16 @@ async fn start_one(
             let values = cx.evaluate(values).await?;
             host_rows(function, values, cx).await
         }
-        FunctionSource::Scalar => {
-            let values = cx.evaluate(values).await?;
-            Ok(Box::new(std::iter::once(Ok(values))))
-        }
+        FunctionSource::Scalar => Ok(one_row(cx.evaluate(values).await?)),
     }
+}
+
+/// The type of a function's rows, if they are records.
+fn row_type(function: &FunctionSource, declared: SqlType) -> Option<Arc<RowType>> {
+    // The type of a record comes from the function's columns, or else from its declared
+    // type.
+    let own = || types::fields_of(types::base_oid(declared.oid)).cloned();
+    function.row_type().map(Arc::new).or_else(own)
 }
 
 /// What a function gives in one row, as one value. Functions that return records name their fields.

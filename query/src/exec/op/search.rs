@@ -4,15 +4,16 @@
 //! these rows is cheaper than to read more entries.
 
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{Env, eval_row};
+use crate::exec::eval::{Env, eval_scalars};
 use crate::exec::state::Cx;
+use crate::exec::values::has_null;
 use crate::plan::physical::{IndexSearch, Scan, SearchFor, SearchTest};
 use base::{BoxFuture, Key, Span};
 use catalog::descriptor::{Index, Table};
 use catalog::search_keys::{class, key_span, range_span, row_key};
 use txn::TxnScan;
 use types::gin::Search;
-use types::{Datum, SqlError, SqlResult};
+use types::{SqlError, SqlResult};
 
 /// Entries of each search key that are read before the first look at which keys are rare.
 const FIRST_ROWS: usize = 1000;
@@ -59,15 +60,16 @@ impl Resolver<'_> {
         match wanted {
             SearchFor::Test(test) => self.test(test),
             SearchFor::All(parts) => self.all(parts),
-            SearchFor::Any(parts) => {
-                let parts: Vec<Rows> =
-                    parts.iter().map(|part| self.rows(part)).collect::<Result<_, _>>()?;
-
-                // If one part may hold for any row, so may the whole OR.
-                let has_all = parts.iter().any(|part| matches!(part, Rows::All));
-                Ok(if has_all { Rows::All } else { Rows::Some(1, parts) })
-            }
+            SearchFor::Any(parts) => self.any(parts),
         }
+    }
+
+    fn any(&self, parts: &[SearchFor]) -> SqlResult<Rows> {
+        let parts = parts.iter().map(|part| self.rows(part)).collect::<SqlResult<Vec<Rows>>>()?;
+
+        // If one part may hold for any row, so may the whole OR.
+        let has_all = parts.iter().any(|part| matches!(part, Rows::All));
+        Ok(if has_all { Rows::All } else { Rows::Some(1, parts) })
     }
 
     fn all(&self, parts: &[SearchFor]) -> SqlResult<Rows> {
@@ -84,11 +86,9 @@ impl Resolver<'_> {
     }
 
     fn test(&self, test: &SearchTest) -> SqlResult<Rows> {
-        let none: &[Datum] = &[];
-        let operands = test.operands.iter().map(|operand| eval_row(operand, none, self.env));
-        let operands = operands.collect::<Result<Vec<Datum>, _>>()?;
+        let operands = eval_scalars(&test.operands, self.env)?;
         // The operators hold for no NULL.
-        if operands.iter().any(|operand| matches!(operand, Datum::Null)) {
+        if has_null(&operands) {
             return Ok(Rows::Some(1, Vec::new()));
         }
         let Some(index) = self.table.index(test.index) else {

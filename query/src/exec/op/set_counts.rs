@@ -3,7 +3,7 @@
 use super::once::{Compared, put_key};
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
-use crate::exec::spill::{Divider, Part, hash};
+use crate::exec::spill::{Divider, Others, Part};
 use crate::exec::state::State;
 use crate::plan::rel::SetOpKind;
 use rustc_hash::FxHashMap;
@@ -158,26 +158,5 @@ impl Counts {
         // A part without left rows has no result.
         let pairs = pairs.filter(|(left, _)| left.rows > 0);
         Ok(pairs.map(|(left, right)| (left, right, self.level + 1)).collect())
-    }
-}
-
-/// Rows of a batch for which there is no room.
-#[derive(Default)]
-struct Others {
-    rows: Vec<u32>,
-    hashes: Vec<u64>,
-}
-
-impl Others {
-    fn add(&mut self, row: usize, key: &[u8]) {
-        self.rows.push(row as u32);
-        self.hashes.push(hash(key));
-    }
-
-    async fn write(self, batch: &Batch, divider: &mut Divider) -> ExecResult<()> {
-        match self.rows.is_empty() {
-            true => Ok(()),
-            false => divider.push(&batch.gather(&self.rows), &self.hashes).await,
-        }
     }
 }

@@ -1,6 +1,6 @@
 //! UNION, INTERSECT, EXCEPT.
 
-use super::once::Once;
+use super::once::{Once, all_columns};
 use super::set_counts::Counts;
 use super::{Operator, Step, mismatch};
 use crate::exec::batch::Batch;
@@ -43,7 +43,7 @@ impl SetOpOp {
 impl Step for SetOpOp {
     async fn step(&mut self, node: &Node, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::SetOp { kind, all, left, right } = &node.op else { return mismatch() };
-        let compared: Vec<(usize, SqlType)> = node.types.iter().copied().enumerate().collect();
+        let compared = all_columns(node);
         if *kind == SetOpKind::Union {
             return self.union(left, right, &compared, cx).await;
         }

@@ -33,7 +33,7 @@ impl Step for SortOp {
             let skipped = self.skip.min(batch.rows);
             self.skip -= skipped;
             if skipped < batch.rows {
-                return Ok(Some(batch.slice(skipped, batch.rows - skipped)));
+                return Ok(Some(batch.slice_from(skipped)));
             }
             cx.state.pause().await?;
         }

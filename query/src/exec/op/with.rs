@@ -1,6 +1,6 @@
 //! WITH queries that are computed once, and WITH RECURSIVE.
 
-use super::once::put_key;
+use super::once::{all_columns, put_key};
 use super::{Operator, Step, build, mismatch};
 use crate::exec::batch::Batch;
 use crate::exec::cte::CteRows;
@@ -9,7 +9,6 @@ use crate::exec::spill::Store;
 use crate::exec::state::Cx;
 use crate::plan::physical::{Node, Op};
 use rustc_hash::FxHashSet;
-use types::SqlType;
 
 /// Runs the body, and WITH queries as far as it reads them; those that write to their end.
 pub(super) struct WithOp {
@@ -119,7 +118,7 @@ fn new_rows(
     node: &Node,
     cx: &mut Cx<'_>,
 ) -> ExecResult<Batch> {
-    let compared: Vec<(usize, SqlType)> = node.types.iter().copied().enumerate().collect();
+    let compared = all_columns(node);
     let mut kept = Vec::new();
     for row in 0..batch.rows {
         let mut key = Vec::new();

@@ -4,9 +4,8 @@
 use super::{Block, RowFile};
 use crate::exec::batch::{BATCH_ROWS, Batch};
 use crate::exec::errors::ExecResult;
+use crate::exec::hash_key::hash;
 use crate::exec::state::State;
-use rustc_hash::FxHasher;
-use std::hash::Hasher;
 use std::sync::Arc;
 
 /// Into how many parts rows are divided at a time, as a power of two.
@@ -46,11 +45,26 @@ pub(in crate::exec) struct Part {
     pub(in crate::exec) bytes: usize,
 }
 
-/// A hash of the bytes of a key.
-pub(in crate::exec) fn hash(key: &[u8]) -> u64 {
-    let mut hasher = FxHasher::default();
-    hasher.write(key);
-    hasher.finish()
+/// Rows of a batch for which there is no room, with the hashes of their keys.
+#[derive(Default)]
+pub(in crate::exec) struct Others {
+    rows: Vec<u32>,
+    hashes: Vec<u64>,
+}
+
+impl Others {
+    #[inline]
+    pub(in crate::exec) fn add(&mut self, row: usize, key: &[u8]) {
+        self.rows.push(row as u32);
+        self.hashes.push(hash(key));
+    }
+
+    pub(in crate::exec) async fn write(self, batch: &Batch, to: &mut Divider) -> ExecResult<()> {
+        match self.rows.is_empty() {
+            true => Ok(()),
+            false => to.push(&batch.gather(&self.rows), &self.hashes).await,
+        }
+    }
 }
 
 /// The part for a hash. Each level looks at other bits, so that a part can be divided further.
@@ -79,10 +93,7 @@ impl Divider {
             if rows.is_empty() {
                 continue;
             }
-            let some = batch.gather(&rows);
-            part.open_rows += some.rows;
-            part.open_bytes += some.memory();
-            part.open.push(some);
+            part.add(batch.gather(&rows));
 
             // Each write takes long, so the rows of a part are gathered for it.
             if part.open_rows >= BATCH_ROWS || part.open_bytes >= GATHERED_BYTES {
@@ -98,17 +109,22 @@ impl Divider {
             part.write(&mut self.file).await?;
         }
         let file = Arc::new(self.file);
-        let part = |part: Gathered| Part {
-            file: file.clone(),
-            blocks: part.blocks,
-            rows: part.rows,
-            bytes: part.bytes,
-        };
-        Ok(self.parts.into_iter().map(part).collect())
+        Ok(self.parts.into_iter().map(|part| part.into_part(&file)).collect())
     }
 }
 
 impl Gathered {
+    fn add(&mut self, batch: Batch) {
+        self.open_rows += batch.rows;
+        self.open_bytes += batch.memory();
+        self.open.push(batch);
+    }
+
+    /// The part, once all its rows are in the file.
+    fn into_part(self, file: &Arc<RowFile>) -> Part {
+        Part { file: file.clone(), blocks: self.blocks, rows: self.rows, bytes: self.bytes }
+    }
+
     async fn write(&mut self, file: &mut RowFile) -> ExecResult<()> {
         if self.open.is_empty() {
             return Ok(());

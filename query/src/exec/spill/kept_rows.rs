@@ -3,7 +3,6 @@
 use super::{Block, Room, RowFile};
 use crate::exec::batch::Batch;
 use functions::vector::Vector;
-use std::sync::Arc;
 use types::{Datum, SqlResult};
 
 /// Rows that are kept together.
@@ -48,11 +47,7 @@ impl KeptRows {
         }
 
         // All groups have the same size, so that a row is found by its number.
-        let rows = std::mem::take(&mut self.last);
-        let width = rows.first().map_or(0, Vec::len);
-        let column =
-            |at: usize| Arc::new(Vector::Any(rows.iter().map(|row| row[at].clone()).collect()));
-        let group = Batch::new((0..width).map(column).collect(), GROUP_ROWS);
+        let group = as_batch(&std::mem::take(&mut self.last));
 
         // After the first group in the file all others go there too, so that they stay in order.
         let bytes = self.held_bytes + group.memory();
@@ -96,6 +91,13 @@ impl KeptRows {
         }
         Ok(out)
     }
+}
+
+/// A whole group of rows, column by column.
+fn as_batch(rows: &[Vec<Datum>]) -> Batch {
+    let width = rows.first().map_or(0, Vec::len);
+    let column = |at: usize| Vector::Any(rows.iter().map(|row| row[at].clone()).collect());
+    Batch::of_vectors((0..width).map(column).collect(), GROUP_ROWS)
 }
 
 #[cfg(test)]

@@ -111,13 +111,7 @@ impl Merge {
         };
 
         for run in runs {
-            let mut reader = Reader {
-                rest: run.into_iter(),
-                batch: Batch::default(),
-                row: 0,
-                keys: Vec::new(),
-                ends: Vec::new(),
-            };
+            let mut reader = Reader::new(run);
 
             // A run without rows takes no part in the merge.
             if reader.load(&merge.file, &merge.keys).await? {
@@ -192,6 +186,12 @@ impl Merge {
 }
 
 impl Reader {
+    /// Stands in front of the first block of a run.
+    fn new(run: Vec<Block>) -> Reader {
+        let rest = run.into_iter();
+        Reader { rest, batch: Batch::default(), row: 0, keys: Vec::new(), ends: Vec::new() }
+    }
+
     /// Reads the next block; false behind the last one.
     async fn load(&mut self, file: &RowFile, slots: &[SortSlot]) -> ExecResult<bool> {
         let Some(block) = self.rest.next() else {
@@ -207,9 +207,7 @@ impl Reader {
         // A row is compared several times, so its key is made once.
         for row in 0..self.batch.rows {
             for slot in slots {
-                let column = &self.batch.columns[slot.slot];
-                let (desc, nulls_first) = (slot.desc, slot.nulls_first);
-                hash_key::put_sorted_cell(column, row, slot.ty, desc, nulls_first, &mut self.keys);
+                hash_key::put_sorted_slot(&self.batch, row, slot, &mut self.keys);
             }
             self.ends.push(self.keys.len());
         }
@@ -218,7 +216,6 @@ impl Reader {
 
     /// The key of the row at hand.
     fn key(&self) -> &[u8] {
-        let start = if self.row == 0 { 0 } else { self.ends[self.row - 1] };
-        &self.keys[start..self.ends[self.row]]
+        hash_key::nth(&self.keys, &self.ends, self.row)
     }
 }

@@ -21,7 +21,7 @@ mod sorter;
 mod space;
 mod store;
 
-pub(super) use divider::{Divider, Part, hash};
+pub(super) use divider::{Divider, Others, Part};
 pub use kept_rows::KeptRows;
 pub use memory::MemorySpace;
 pub(super) use row_file::{Block, RowFile};

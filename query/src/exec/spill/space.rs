@@ -48,10 +48,7 @@ impl Room {
             // As in PostgreSQL, `temp_file_limit` counts kilobytes.
             Some(limit) if used > limit.saturating_mul(1024) => {
                 self.give_back(bytes);
-                Err(SqlError::new(
-                    sqlstate::CONFIGURATION_LIMIT_EXCEEDED,
-                    format!("temporary file size exceeds temp_file_limit ({limit}kB)"),
-                ))
+                Err(limit_exceeded(limit))
             }
             _ => Ok(()),
         }
@@ -61,4 +58,9 @@ impl Room {
     pub(super) fn give_back(&self, bytes: u64) {
         self.used.fetch_sub(bytes, Ordering::Relaxed);
     }
+}
+
+fn limit_exceeded(kilobytes: u64) -> SqlError {
+    let message = format!("temporary file size exceeds temp_file_limit ({kilobytes}kB)");
+    SqlError::new(sqlstate::CONFIGURATION_LIMIT_EXCEEDED, message)
 }

@@ -12,7 +12,7 @@ use base::Key;
 use base::api::lock::LockStrength;
 use bytes::Bytes;
 use catalog::Table;
-use catalog::descriptor::Index;
+use catalog::descriptor::{Index, IndexColumn};
 use catalog::layout::{self, IndexEntry};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -147,12 +147,11 @@ impl Changes {
     ) -> SqlResult<()> {
         let table = &target.table;
         // Search keys may be many and costly to find, and most updates leave the columns alone.
-        if let (Some(old), Some(new)) = (old, new) {
-            let columns = index.columns.iter().chain(&table.key);
-            let mut places = columns.map(|column| table.position(column.column));
-            if places.all(|at| at.is_some_and(|at| is_untouched(&old[at], &new[at]))) {
-                return Ok(());
-            }
+        if let (Some(old), Some(new)) = (old, new)
+            && keeps_columns(table, &index.columns, old, new)
+            && keeps_key(table, old, new)
+        {
+            return Ok(());
         }
 
         let keys = |row: Option<&[Datum]>| -> SqlResult<BTreeSet<Key>> {
@@ -234,7 +233,12 @@ impl Changes {
 
 /// True if the update has left the columns of the primary key alone, as far as that is seen at once.
 fn keeps_key(table: &Table, old: &[Datum], new: &[Datum]) -> bool {
-    let mut places = table.key.iter().map(|column| table.position(column.column));
+    keeps_columns(table, &table.key, old, new)
+}
+
+/// The same for the columns of any index.
+fn keeps_columns(table: &Table, columns: &[IndexColumn], old: &[Datum], new: &[Datum]) -> bool {
+    let mut places = columns.iter().map(|column| table.position(column.column));
     places.all(|at| at.is_some_and(|at| is_untouched(&old[at], &new[at])))
 }
 

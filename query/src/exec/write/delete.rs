@@ -4,14 +4,15 @@ use super::changes::Changes;
 use super::found::{Found, Locks};
 use super::row::know_entries;
 use super::spread::tell;
-use super::triggers::{self, Doing, Written};
-use super::{foreign, is_instead, key_of};
+use super::triggers::{self, Doing};
+use super::written::deleted;
+use super::{foreign, has_triggers_before_rows, is_instead, key_of, old_row};
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
 use crate::exec::host::TriggerEvent;
 use crate::exec::op::{Operator, Step, mismatch};
 use crate::exec::state::Cx;
-use crate::plan::physical::{DeleteNode, Node, Op, TargetTriggers};
+use crate::plan::physical::{DeleteNode, Node, Op};
 use base::Key;
 use base::api::lock::LockStrength;
 use std::collections::BTreeSet;
@@ -59,8 +60,7 @@ async fn write(
     let mut affected = 0;
 
     // Functions that triggers or the statement call for a row must see that the rows before it are gone.
-    let at_once = cx.state.plan.row_by_row
-        || plan.target.triggers.as_ref().is_some_and(TargetTriggers::change_rows);
+    let at_once = cx.state.plan.row_by_row || has_triggers_before_rows(&plan.target);
     let mut out = Vec::new();
 
     while let Some(batch) = found.next(cx).await? {
@@ -75,9 +75,7 @@ async fn write(
                 continue;
             }
 
-            let slot = |s: &Option<usize>| s.map_or(Datum::Null, |s| batch.get(s, at));
-            let old: Vec<Datum> = plan.old.iter().map(slot).collect();
-
+            let old = old_row(&plan.old, &batch, at);
             if !delete_row(plan, key, &old, at_once, &mut changes, cx).await? {
                 continue;
             }
@@ -113,8 +111,7 @@ async fn note(plan: &DeleteNode, gone: Vec<Vec<Datum>>, cx: &mut Cx<'_>) -> Exec
     let seen = gone.iter().map(|old| (Some(old.as_slice()), None));
     tell(&plan.target, TriggerEvent::Delete, seen, cx);
     if plan.target.triggers.is_some() {
-        let gone: Vec<Written> = gone.into_iter().map(|old| (Some(old), None)).collect();
-        triggers::note_after(&plan.target, &[(Doing::DELETE, &gone)], cx).await?;
+        triggers::note_after(&plan.target, &[(Doing::DELETE, &deleted(gone))], cx).await?;
     }
     Ok(())
 }

@@ -1,12 +1,11 @@
 //! The rows that UPDATE and DELETE find.
 
-use super::{key_at, lock_found};
-use crate::exec::batch::Batch;
+use super::{keys_in, lock_found};
+use crate::exec::batch::{Batch, row_count};
 use crate::exec::errors::ExecResult;
 use crate::exec::op::{Operator, drain};
 use crate::exec::state::Cx;
 use crate::plan::physical::Node;
-use base::Key;
 use base::api::lock::LockStrength;
 use std::slice::from_ref;
 
@@ -49,7 +48,7 @@ impl<'a> Found<'a> {
     /// True when there is one row at most.
     pub(super) fn is_single(&self) -> bool {
         let batches = self.known.as_ref().map(|known| known.as_slice());
-        batches.is_some_and(|batches| batches.iter().map(|batch| batch.rows).sum::<usize>() <= 1)
+        batches.is_some_and(|batches| row_count(batches) <= 1)
     }
 
     pub(super) async fn next(&mut self, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
@@ -66,9 +65,5 @@ impl<'a> Found<'a> {
 
 async fn lock(batches: &[Batch], locks: Locks, cx: &mut Cx<'_>) -> ExecResult<()> {
     let Some(strength) = locks.strength else { return Ok(()) };
-    let keys_of = |batch: &Batch| -> Vec<Key> {
-        (0..batch.rows).filter_map(|row| key_at(batch, locks.row_key, row)).collect()
-    };
-    let keys: Vec<Key> = batches.iter().flat_map(keys_of).collect();
-    lock_found(&keys, strength, cx).await
+    lock_found(&keys_in(batches, locks.row_key), strength, cx).await
 }

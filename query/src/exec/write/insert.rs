@@ -7,7 +7,6 @@ use super::way::Way;
 use super::{Returned, routed};
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
-use crate::exec::host::TriggerEvent;
 use crate::exec::op::{Operator, Step, drain, mismatch};
 use crate::exec::state::Cx;
 use crate::plan::physical::{InsertNode, Node, Op};
@@ -36,7 +35,7 @@ impl Step for InsertOp {
                 // As in PostgreSQL, these triggers run even if no row conflicts.
                 if let Some(conflict) = plan.conflict.as_ref().filter(|c| c.update.is_some()) {
                     let assigned = conflict.assigned();
-                    let doing = Doing { event: TriggerEvent::Update, assigned: &assigned };
+                    let doing = Doing::update(&assigned);
                     triggers::before_statement(&plan.target, doing, cx).await?;
                 }
             }
@@ -51,7 +50,7 @@ impl Step for InsertOp {
             };
             let written = match &plan.routes {
                 None => {
-                    let way = Way::new(&plan.target, plan.conflict.as_ref(), plan.tells_replaced);
+                    let way = Way::of(plan);
                     way.write_all(rows, cx).await?.into_iter().map(|(_, row)| row).collect()
                 }
                 Some(routes) => insert_routed(plan, routes, rows, cx).await?,
@@ -88,8 +87,7 @@ async fn insert_routed(
 
     // Triggers for rows ran with the partitions, those for the statement are the table's own.
     if plan.target.triggers.is_some() {
-        let way = Way::new(&plan.target, plan.conflict.as_ref(), plan.tells_replaced);
-        way.note_triggers(&seen.inserted, &seen.updated, cx).await?;
+        Way::of(plan).note_triggers(&seen.inserted, &seen.updated, cx).await?;
     }
     Ok(written)
 }

@@ -1,12 +1,12 @@
 //! The rows that an INSERT writes, from its input.
 
-use crate::exec::batch::Batch;
+use crate::exec::batch::{Batch, row_count};
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{BatchRow, Env, eval_row};
+use crate::exec::eval::{self, BatchRow};
 use crate::exec::op::Operator;
 use crate::exec::state::Cx;
 use crate::plan::physical::InsertNode;
-use types::{Datum, SqlResult};
+use types::Datum;
 
 /// The rows to insert.
 pub(super) enum Rows<'a> {
@@ -61,10 +61,7 @@ impl Rows<'_> {
 
 /// The values of a row to insert, by position.
 async fn new_row(plan: &InsertNode, here: BatchRow<'_>, cx: &mut Cx<'_>) -> ExecResult<Vec<Datum>> {
-    let values = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
-        plan.values.iter().map(|value| eval_row(value, &here, env)).collect()
-    };
-    cx.evaluate(values).await
+    cx.evaluate(|env| eval::values(&plan.values, &here, env)).await
 }
 
 /// The values of the rows to insert, by position.
@@ -73,7 +70,7 @@ pub(super) async fn new_rows(
     batches: &[Batch],
     cx: &mut Cx<'_>,
 ) -> ExecResult<Vec<Vec<Datum>>> {
-    let mut out = Vec::with_capacity(batches.iter().map(|b| b.rows).sum());
+    let mut out = Vec::with_capacity(row_count(batches));
     for batch in batches {
         for at in 0..batch.rows {
             cx.state.env().go_on(at)?;

@@ -2,11 +2,10 @@
 
 use super::merge_work::{Matched, Work};
 use super::triggers::{self, Doing};
-use super::{key_at, lock_found};
+use super::{keys_in, lock_found, old_row};
 use crate::exec::batch::{BATCH_ROWS, Batch};
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{BatchRow, Env, eval_row, is_true};
-use crate::exec::host::TriggerEvent;
+use crate::exec::eval::{BatchRow, eval_condition};
 use crate::exec::op::{Operator, Step, drain, mismatch};
 use crate::exec::state::Cx;
 use crate::plan::physical::{MergeNode, MergeSpread, MergeStep, Node, Op};
@@ -45,11 +44,7 @@ impl Step for MergeOp {
         }
 
         let batches = drain(&mut self.input, &plan.input, cx).await?;
-        let keys: Vec<Key> = batches
-            .iter()
-            .flat_map(|b| (0..b.rows).filter_map(|row| key_at(b, plan.row_key, row)))
-            .collect();
-        lock_found(&keys, LockStrength::Exclusive, cx).await?;
+        lock_found(&keys_in(&batches, plan.row_key), LockStrength::Exclusive, cx).await?;
 
         // The input has the columns of the named table. Tables that inherit from it may have more.
         let held = match &plan.spread {
@@ -83,14 +78,12 @@ fn matched_row(
     batch: &Batch,
     at: usize,
 ) -> Option<Matched> {
-    let slot = |slot: &Option<usize>| slot.map_or(Datum::Null, |s| batch.get(s, at));
-    key_at(batch, plan.row_key, at).map(|key| {
-        let (holder, old) = match held.get(&key) {
-            Some(held) => held.clone(),
-            None => (0, plan.old.iter().map(slot).collect()),
-        };
-        Matched { key, old, holder }
-    })
+    let key = batch.key_at(plan.row_key, at)?;
+    let (holder, old) = match held.get(&key) {
+        Some(held) => held.clone(),
+        None => (0, old_row(&plan.old, batch, at)),
+    };
+    Some(Matched { key, old, holder })
 }
 
 /// The positions of all columns that the clauses assign to.
@@ -113,7 +106,7 @@ fn doings<'a>(plan: &MergeNode, assigned: &'a [usize]) -> Vec<Doing<'a>> {
         out.push(Doing::INSERT);
     }
     if has(|action| matches!(action, MergeAction::Update(_))) {
-        out.push(Doing { event: TriggerEvent::Update, assigned });
+        out.push(Doing::update(assigned));
     }
     if has(|action| matches!(action, MergeAction::Delete)) {
         out.push(Doing::DELETE);
@@ -131,8 +124,7 @@ async fn fitting<'p>(
     for step in plan.steps.iter().filter(|step| step.matched == is_matched) {
         // A clause without AND fits every row of its kind.
         let Some(condition) = &step.condition else { return Ok(Some(step)) };
-        let holds = |env: &Env<'_>| Ok(is_true(&eval_row(condition, row, env)?));
-        if cx.evaluate(holds).await? {
+        if cx.evaluate(|env| eval_condition(condition, row, env)).await? {
             return Ok(Some(step));
         }
     }
@@ -154,7 +146,7 @@ async fn held_rows(
         let mut keys = BTreeSet::new();
         for batch in batches {
             let rows = (0..batch.rows).filter(|row| is_here(batch, *row));
-            keys.extend(rows.filter_map(|row| key_at(batch, row_key, row)));
+            keys.extend(rows.filter_map(|row| batch.key_at(row_key, row)));
         }
 
         let keys: Vec<Key> = keys.into_iter().collect();

@@ -7,6 +7,7 @@
 mod changes;
 mod conflict;
 mod delete;
+mod errors;
 mod foreign;
 mod found;
 mod insert;
@@ -21,6 +22,7 @@ mod spread;
 mod triggers;
 mod update;
 mod way;
+mod written;
 
 pub(super) use delete::DeleteOp;
 pub(super) use foreign::check_references;
@@ -34,12 +36,11 @@ pub(super) use update::UpdateOp;
 
 use super::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use super::errors::{ExecError, ExecResult};
+use super::kv::{is_changed, lock_order};
 use super::state::Cx;
-use crate::plan::physical::WriteTarget;
+use crate::plan::physical::{TargetTriggers, WriteTarget};
 use base::Key;
 use base::api::lock::{LockStrength, LockWait};
-use std::collections::BTreeSet;
-use txn::TxnLocked;
 use types::{Datum, SqlType};
 
 /// Locks rows that were found without locking. If one has changed since the statement's snapshot, the
@@ -54,15 +55,9 @@ async fn lock_found(keys: &[Key], strength: LockStrength, cx: &mut Cx<'_>) -> Ex
 
 /// Locks all of the keys. Answers whether something has changed there since the statement's snapshot.
 async fn lock_all(keys: &[Key], strength: LockStrength, cx: &mut Cx<'_>) -> ExecResult<bool> {
-    // Keys are locked in their own order, so that two statements do not wait for each other.
-    let sorted: BTreeSet<Key> = keys.iter().cloned().collect();
-    let sorted: Vec<Key> = sorted.into_iter().collect();
-
     let mut has_changed = false;
-    for chunk in sorted.chunks(BATCH_ROWS) {
+    for chunk in lock_order(keys).chunks(BATCH_ROWS) {
         let locked = cx.txn.lock(chunk.to_vec(), strength, LockWait::Block).await?;
-        let is_changed =
-            |l: &TxnLocked| matches!(l, TxnLocked::Held { changed: true, .. } | TxnLocked::Younger);
         has_changed |= locked.iter().any(is_changed);
     }
     Ok(has_changed)
@@ -71,6 +66,11 @@ async fn lock_all(keys: &[Key], strength: LockStrength, cx: &mut Cx<'_>) -> Exec
 /// Whether triggers do all the work: nothing is stored in the table, which stands for a view.
 fn is_instead(target: &WriteTarget) -> bool {
     target.triggers.as_ref().is_some_and(|triggers| triggers.is_instead)
+}
+
+/// Whether triggers run before each row is written, or in place of its change.
+fn has_triggers_before_rows(target: &WriteTarget) -> bool {
+    target.triggers.as_ref().is_some_and(TargetTriggers::change_rows)
 }
 
 /// The key of a row that a statement changes. Rows of a view have none: they are counted.
@@ -83,16 +83,19 @@ fn key_of(
 ) -> Option<Key> {
     match is_instead(target) {
         true => Some(Key::copy_from(&count.to_be_bytes())),
-        false => key_at(batch, column, row),
+        false => batch.key_at(column, row),
     }
 }
 
-/// The key in a column of row keys.
-fn key_at(batch: &Batch, column: usize, row: usize) -> Option<Key> {
-    match batch.get(column, row) {
-        Datum::Bytea(bytes) => Some(Key(bytes)),
-        _ => None,
-    }
+/// All keys in a column of row keys.
+fn keys_in(batches: &[Batch], column: usize) -> Vec<Key> {
+    let rows = batches.iter().flat_map(|batch| (0..batch.rows).map(move |row| (batch, row)));
+    rows.filter_map(|(batch, row)| batch.key_at(column, row)).collect()
+}
+
+/// The stored row that a row of the input has found, by position. Columns without a slot are NULL.
+fn old_row(slots: &[Option<usize>], batch: &Batch, row: usize) -> Vec<Datum> {
+    slots.iter().map(|slot| slot.map_or(Datum::Null, |slot| batch.get(slot, row))).collect()
 }
 
 /// Rows that a write gives back, batch by batch.

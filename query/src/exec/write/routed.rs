@@ -2,7 +2,7 @@
 
 use super::way::Way;
 use crate::exec::errors::{ExecResult, shown};
-use crate::exec::eval::{Env, eval_row};
+use crate::exec::eval::{self, Env};
 use crate::exec::state::Cx;
 use crate::plan::physical::{UpdateNode, WriteTarget};
 use crate::plan::routes::{Fork, LeafNode, Next, RoutesNode};
@@ -92,13 +92,16 @@ pub(super) async fn move_rows(
 
 /// A row of a partition as the partitioned table has it.
 pub(super) fn to_root(target: &WriteTarget, routes: &RoutesNode, row: &[Datum]) -> Vec<Datum> {
-    let leaf = routes.leaves.iter().find(|leaf| leaf.target.table.oid == target.table.oid);
-    leaf.map_or_else(Vec::new, |leaf| leaf.from.row(row))
+    own_leaf(target, routes).map_or_else(Vec::new, |leaf| leaf.from.row(row))
 }
 
 fn positions_in_root<'r>(target: &WriteTarget, routes: &'r RoutesNode) -> &'r [Option<usize>] {
-    let leaf = routes.leaves.iter().find(|leaf| leaf.target.table.oid == target.table.oid);
-    leaf.map_or(&[], |leaf| &leaf.from.positions)
+    own_leaf(target, routes).map_or(&[], |leaf| &leaf.from.positions)
+}
+
+/// The written partition among all that rows can go to.
+fn own_leaf<'r>(target: &WriteTarget, routes: &'r RoutesNode) -> Option<&'r LeafNode> {
+    routes.leaves.iter().find(|leaf| leaf.target.table.oid == target.table.oid)
 }
 
 impl LeafNode {
@@ -118,8 +121,7 @@ fn leaf_of(routes: &RoutesNode, row: &[Datum], env: &Env<'_>) -> SqlResult<usize
     loop {
         // A partition may be partitioned itself, by another key.
         let fork = &routes.forks[at];
-        let key = fork.key.iter().map(|part| eval_row(part, row, env));
-        let key = key.collect::<Result<Vec<Datum>, _>>()?;
+        let key = eval::values(&fork.key, row, env)?;
         match fork.partitions.find(&key)?.map(|place| fork.next[place]) {
             Some(Next::Leaf(leaf)) => return Ok(leaf),
             Some(Next::Fork(next)) => at = next,

@@ -1,7 +1,8 @@
 //! One row on its way into a table: generated columns, constraints, key, index entries.
 
+use super::errors::table_error;
 use crate::exec::errors::{ExecResult, shown};
-use crate::exec::eval::{Env, eval_row, is_true};
+use crate::exec::eval::{self, Env, eval_condition, eval_row};
 use crate::exec::state::Cx;
 use crate::plan::physical::WriteTarget;
 use crate::plan::rel::PolicyCheck;
@@ -98,7 +99,7 @@ pub(super) async fn check_shown(
 
 fn check_views(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<()> {
     for (view, check) in &target.view_checks {
-        if !matches!(eval_row(check, row, env)?, Datum::Bool(true)) {
+        if !eval_condition(check, row, env)? {
             return Err(outside_view(target, view, row, env.settings));
         }
     }
@@ -156,10 +157,7 @@ pub(super) async fn check_policies_of(
     cx.evaluate(|env| generate(target, &mut row, env)).await?;
 
     for check in checks {
-        let holds = |env: &Env<'_>| -> SqlResult<bool> {
-            Ok(is_true(&eval_row(&check.condition, row.as_slice(), env)?))
-        };
-        if !cx.evaluate(holds).await? {
+        if !cx.evaluate(|env| eval_condition(&check.condition, row.as_slice(), env)).await? {
             // A view whose condition has a subquery is checked here too.
             if let Some(view) = &check.view {
                 return Err(outside_view(target, view, &row, cx.state.env().settings).into());
@@ -195,8 +193,7 @@ pub(super) async fn is_member(
 
 fn fits_partition(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<bool> {
     for membership in &target.memberships {
-        let key = membership.key.iter().map(|part| eval_row(part, row, env));
-        let key = key.collect::<Result<Vec<Datum>, _>>()?;
+        let key = eval::values(&membership.key, row, env)?;
 
         // A partition may be divided itself, and then the row has to fit at each level.
         if membership.partitions.find(&key)? != Some(membership.place) {
@@ -209,22 +206,18 @@ fn fits_partition(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResu
 fn outside(target: &WriteTarget, row: &[Datum], settings: &Settings) -> SqlError {
     let table = &target.table.name;
     let message = format!("new row for relation \"{table}\" violates partition constraint");
-    SqlError::new(sqlstate::CHECK_VIOLATION, message)
+    table_error(target, sqlstate::CHECK_VIOLATION, message)
         .with_detail(failing_row(target, row, settings))
-        .with_table(target.schema.clone(), table.clone())
 }
 
 fn not_null(target: &WriteTarget, column: &str, row: &[Datum], settings: &Settings) -> SqlError {
     let table = &target.table.name;
-    SqlError::new(
-        sqlstate::NOT_NULL_VIOLATION,
-        format!(
-            "null value in column \"{column}\" of relation \"{table}\" violates not-null constraint"
-        ),
-    )
-    .with_detail(failing_row(target, row, settings))
-    .with_table(target.schema.clone(), table.clone())
-    .with_column(column)
+    let message = format!(
+        "null value in column \"{column}\" of relation \"{table}\" violates not-null constraint"
+    );
+    table_error(target, sqlstate::NOT_NULL_VIOLATION, message)
+        .with_detail(failing_row(target, row, settings))
+        .with_column(column)
 }
 
 fn check_violation(
@@ -234,13 +227,10 @@ fn check_violation(
     settings: &Settings,
 ) -> SqlError {
     let table = &target.table.name;
-    SqlError::new(
-        sqlstate::CHECK_VIOLATION,
-        format!("new row for relation \"{table}\" violates check constraint \"{name}\""),
-    )
-    .with_detail(failing_row(target, row, settings))
-    .with_table(target.schema.clone(), table.clone())
-    .with_constraint(name)
+    let message = format!("new row for relation \"{table}\" violates check constraint \"{name}\"");
+    table_error(target, sqlstate::CHECK_VIOLATION, message)
+        .with_detail(failing_row(target, row, settings))
+        .with_constraint(name)
 }
 
 /// Longest value that details show.
@@ -248,17 +238,17 @@ const SHOWN_CHARS: usize = 64;
 
 fn failing_row(target: &WriteTarget, row: &[Datum], settings: &Settings) -> String {
     let columns = target.table.columns.iter().zip(row).filter(|(c, _)| c.is_visible());
-    let texts: Vec<String> = columns
-        .map(|(column, value)| {
-            let text = shown(value, column.ty, settings);
-            match text.char_indices().nth(SHOWN_CHARS) {
-                // PostgreSQL shortens long values here too.
-                Some((cut, _)) => format!("{}...", &text[..cut]),
-                None => text,
-            }
-        })
-        .collect();
+    let texts: Vec<String> =
+        columns.map(|(column, value)| shortened(shown(value, column.ty, settings))).collect();
     format!("Failing row contains ({}).", texts.join(", "))
+}
+
+fn shortened(text: String) -> String {
+    match text.char_indices().nth(SHOWN_CHARS) {
+        // PostgreSQL shortens long values here too.
+        Some((cut, _)) => format!("{}...", &text[..cut]),
+        None => text,
+    }
 }
 
 /// Does a row belong to an index? Partial indexes hold only rows that satisfy their predicate.
@@ -270,6 +260,6 @@ pub(super) fn belongs(
 ) -> SqlResult<bool> {
     match target.predicates.iter().find(|(id, _)| *id == index.id) {
         None => Ok(true),
-        Some((_, predicate)) => Ok(matches!(eval_row(predicate, row, env)?, Datum::Bool(true))),
+        Some((_, predicate)) => eval_condition(predicate, row, env),
     }
 }

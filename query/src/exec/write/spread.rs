@@ -66,7 +66,7 @@ impl Step for SpreadOp {
         let Op::Spread(plan) = &node.op else { return mismatch() };
         if self.returned.is_none() {
             let doing = match &plan.assigned {
-                Some(assigned) => Doing { event: TriggerEvent::Update, assigned },
+                Some(assigned) => Doing::update(assigned),
                 None => Doing::DELETE,
             };
             triggers::before_statement(&plan.target, doing, cx).await?;

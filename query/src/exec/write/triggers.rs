@@ -7,7 +7,7 @@
 use super::foreign::Event;
 use super::row::is_member;
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{Env, eval_row, is_true};
+use crate::exec::eval::eval_condition;
 use crate::exec::host::{Firing, TriggerEvent};
 use crate::exec::state::Cx;
 use crate::plan::expr::Expr;
@@ -39,13 +39,22 @@ impl Doing<'_> {
     pub(super) const INSERT: Doing<'static> = Doing { event: TriggerEvent::Insert, assigned: &[] };
     pub(super) const UPDATE: Doing<'static> = Doing { event: TriggerEvent::Update, assigned: &[] };
     pub(super) const DELETE: Doing<'static> = Doing { event: TriggerEvent::Delete, assigned: &[] };
+
+    /// An update of the columns at these positions.
+    pub(super) fn update(assigned: &[usize]) -> Doing<'_> {
+        Doing { event: TriggerEvent::Update, assigned }
+    }
 }
 
 impl TargetTriggers {
     /// A row as triggers see it: without columns that are dropped or hidden.
+    fn shown(&self, row: &[Datum]) -> Vec<Datum> {
+        self.positions.iter().map(|at| row[*at].clone()).collect()
+    }
+
+    /// The same as a record, for OLD and NEW.
     fn record(&self, row: &[Datum]) -> Arc<Record> {
-        let values = self.positions.iter().map(|at| row[*at].clone()).collect();
-        Arc::new(Record { row_type: self.row_type.clone(), values })
+        Arc::new(Record { row_type: self.row_type.clone(), values: self.shown(row) })
     }
 
     /// The triggers that run at a time, by their places.
@@ -99,7 +108,7 @@ async fn holds(
             None => both.resize(both.len() + width, Datum::Null),
         }
     }
-    cx.evaluate(|env: &Env<'_>| Ok(is_true(&eval_row(condition, &both[..], env)?))).await
+    cx.evaluate(|env| eval_condition(condition, &both[..], env)).await
 }
 
 /// Runs the triggers BEFORE a statement.
@@ -182,14 +191,17 @@ pub(super) fn check_untouched(key: &Key, doing: Doing<'_>, cx: &Cx<'_>) -> ExecR
     if !cx.txn.is_changed_by_function(key) {
         return Ok(());
     }
-    let done = if doing.event == TriggerEvent::Delete { "deleted" } else { "updated" };
+    Err(already_modified(doing.event).into())
+}
+
+fn already_modified(event: TriggerEvent) -> SqlError {
+    let done = if event == TriggerEvent::Delete { "deleted" } else { "updated" };
     let message = format!(
         "tuple to be {done} was already modified by an operation triggered by the current command"
     );
     let hint = "Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to \
                 other rows.";
-    let error = SqlError::new(sqlstate::TRIGGERED_DATA_CHANGE_VIOLATION, message);
-    Err(error.with_hint(hint).into())
+    SqlError::new(sqlstate::TRIGGERED_DATA_CHANGE_VIOLATION, message).with_hint(hint)
 }
 
 /// Notes which triggers run AFTER these rows were written, and after the whole statement. Each kind of
@@ -272,7 +284,7 @@ fn transition_tables(triggers: &TargetTriggers, written: &[Written]) -> Transiti
     if !triggers.list.iter().any(|(trigger, _)| wants(trigger)) {
         return TransitionTables::default();
     }
-    let shown = |row: &Vec<Datum>| triggers.positions.iter().map(|at| row[*at].clone()).collect();
+    let shown = |row: &Vec<Datum>| triggers.shown(row);
     let old = written.iter().filter_map(|(old, _)| old.as_ref()).map(shown).collect();
     let new = written.iter().filter_map(|(_, new)| new.as_ref()).map(shown).collect();
     let row_type = Some(triggers.row_type.clone());

@@ -5,14 +5,15 @@ use super::found::{Found, Locks};
 use super::row::{check_policies, check_routed, complete, is_member, know_entries};
 use super::spread::tell;
 use super::triggers::{self, Doing, Written};
-use super::{Returned, foreign, is_instead, key_of, routed};
+use super::written::{replacements, written};
+use super::{Returned, foreign, has_triggers_before_rows, is_instead, key_of, old_row, routed};
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
 use crate::exec::eval::{BatchRow, Env, eval_row};
 use crate::exec::host::TriggerEvent;
 use crate::exec::op::{Operator, Step, mismatch};
 use crate::exec::state::Cx;
-use crate::plan::physical::{Node, Op, TargetTriggers, UpdateNode};
+use crate::plan::physical::{Node, Op, UpdateNode};
 use crate::plan::routes::RoutesNode;
 use crate::plan::strength::update_strength;
 use base::Key;
@@ -36,7 +37,7 @@ impl Step for UpdateOp {
         let Op::Update(plan) = &node.op else { return mismatch() };
         if self.returned.is_none() {
             let assigned = plan.assigned();
-            let doing = Doing { event: TriggerEvent::Update, assigned: &assigned };
+            let doing = Doing::update(&assigned);
             triggers::before_statement(&plan.target, doing, cx).await?;
 
             // An UPDATE that leaves all keys alone takes a weaker lock: others may still reference
@@ -122,7 +123,7 @@ impl<'p> Work<'p> {
             is_returned: true,
             changed: Vec::new(),
             is_noted: target.compares_rows() || target.is_watched(),
-            at_once: target.triggers.as_ref().is_some_and(TargetTriggers::change_rows),
+            at_once: has_triggers_before_rows(target),
             left: Left::default(),
         }
     }
@@ -130,8 +131,7 @@ impl<'p> Work<'p> {
     /// Updates the row with this key, which the input has found.
     async fn update(&mut self, key: Key, here: BatchRow<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
         let target = &self.plan.target;
-        let slot = |s: &Option<usize>| s.map_or(Datum::Null, |s| here.batch.get(s, here.row));
-        let old: Vec<Datum> = self.plan.old.iter().map(slot).collect();
+        let old = old_row(&self.plan.old, here.batch, here.row);
         let assigned = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
             let mut new = old.clone();
             for (position, expr) in &self.plan.assignments {
@@ -248,16 +248,13 @@ impl<'p> Work<'p> {
         }
 
         // Constraints between rows are checked once all changes are applied.
-        let rows = changed.iter().map(|(old, new)| (Some(old.as_slice()), new.as_slice()));
-        foreign::note_written(target, rows, cx)?;
+        foreign::note_written(target, replacements(&changed), cx)?;
         foreign::note_changed(target, &changed, cx);
 
         let seen = changed.iter().map(|(old, new)| (Some(old.as_slice()), Some(new.as_slice())));
         tell(target, TriggerEvent::Update, seen, cx);
         if target.triggers.is_some() {
-            let written = changed.into_iter().map(|(old, new)| (Some(old), Some(new)));
-            let written: Vec<Written> = written.collect();
-            triggers::note_after(target, &[(doing, &written)], cx).await?;
+            triggers::note_after(target, &[(doing, &written(changed))], cx).await?;
         }
         Ok(out)
     }

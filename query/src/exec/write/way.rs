@@ -7,11 +7,12 @@ use super::row::{check_policies, complete, complete_proposed};
 use super::row_ids::RowIds;
 use super::spread::tell;
 use super::triggers::{self, Doing, Written};
-use super::{foreign, is_instead};
+use super::written::borrowed;
+use super::{foreign, has_triggers_before_rows, is_instead};
 use crate::exec::errors::ExecResult;
 use crate::exec::host::TriggerEvent;
 use crate::exec::state::Cx;
-use crate::plan::physical::{ConflictNode, TargetTriggers, WriteTarget};
+use crate::plan::physical::{ConflictNode, InsertNode, WriteTarget};
 use std::sync::Arc;
 use types::Datum;
 
@@ -30,6 +31,11 @@ impl<'a> Way<'a> {
         tells_replaced: bool,
     ) -> Way<'a> {
         Way { target, conflict, tells_replaced }
+    }
+
+    /// The way into the table that an INSERT names.
+    pub(super) fn of(plan: &'a InsertNode) -> Way<'a> {
+        Way::new(&plan.target, plan.conflict.as_ref(), plan.tells_replaced)
     }
 
     /// Writes rows, given by their values; answers those that were inserted or updated, each with its
@@ -81,8 +87,7 @@ impl<'a> Way<'a> {
         for (event, rows) in
             [(TriggerEvent::Insert, &inserted[..]), (TriggerEvent::Update, updated)]
         {
-            let rows = rows.iter().map(|(old, new)| (old.as_deref(), new.as_deref()));
-            tell(self.target, event, rows, cx);
+            tell(self.target, event, borrowed(rows), cx);
         }
         self.note_triggers(&inserted, updated, cx).await
     }
@@ -90,8 +95,7 @@ impl<'a> Way<'a> {
     /// Triggers that run before a row see those that were written before it, and so do functions that
     /// make the rows.
     fn goes_row_by_row(&self, rows: &Rows<'_>) -> bool {
-        let triggers = self.target.triggers.as_ref();
-        rows.count().is_none() || triggers.is_some_and(TargetTriggers::change_rows)
+        rows.count().is_none() || has_triggers_before_rows(self.target)
     }
 
     /// Completes all rows, then writes them.
@@ -194,7 +198,7 @@ impl<'a> Way<'a> {
     ) -> ExecResult<()> {
         if let Some(conflict) = self.conflict.filter(|c| c.update.is_some()) {
             let assigned = conflict.assigned();
-            let doing = Doing { event: TriggerEvent::Update, assigned: &assigned };
+            let doing = Doing::update(&assigned);
 
             // As in PostgreSQL, the triggers for UPDATE run first.
             let changes = [(doing, updated), (Doing::INSERT, inserted)];

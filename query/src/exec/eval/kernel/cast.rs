@@ -27,7 +27,7 @@ pub(in crate::exec::eval) fn cast(column: &Vector, from: SqlType, to: SqlType) -
     })
 }
 
-fn widened<T>(column: &Typed<i32>, widen: impl Fn(i32) -> T) -> Typed<T> {
+pub(super) fn widened<T>(column: &Typed<i32>, widen: impl Fn(i32) -> T) -> Typed<T> {
     let values = column.values.iter().map(|value| widen(*value)).collect();
     Typed { values, nulls: column.nulls.clone() }
 }

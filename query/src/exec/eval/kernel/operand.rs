@@ -1,5 +1,6 @@
 //! The two sides of an operator: a column or one value, of one Rust type.
 
+use super::cast::widened;
 use functions::vector::{Typed, Vector};
 use std::borrow::Cow;
 use types::Datum;
@@ -25,6 +26,16 @@ impl<T: Copy + Default> Operand<'_, T> {
         match self {
             Operand::Column(column) => column.get(row),
             Operand::One(value) => *value,
+        }
+    }
+}
+
+impl<'a> Operand<'a, i32> {
+    /// The same side with wider values.
+    fn widened(self, widen: impl Fn(i32) -> i64) -> Operand<'a, i64> {
+        match self {
+            Operand::Column(column) => Operand::Column(Cow::Owned(widened(&column, widen))),
+            Operand::One(value) => Operand::One(value.map(widen)),
         }
     }
 }
@@ -62,11 +73,7 @@ operand!(timestamps: i64 = Timestamp | Timestamptz);
 /// Integers of both widths, as wide ones.
 pub(super) fn ints(vector: &Vector) -> Option<Operand<'_, i64>> {
     match int4s(vector) {
-        Some(Operand::Column(narrow)) => {
-            let values = narrow.values.iter().map(|value| i64::from(*value)).collect();
-            Some(Operand::Column(Cow::Owned(Typed { values, nulls: narrow.nulls.clone() })))
-        }
-        Some(Operand::One(value)) => Some(Operand::One(value.map(i64::from))),
+        Some(narrow) => Some(narrow.widened(i64::from)),
         None => int8s(vector),
     }
 }
@@ -76,19 +83,20 @@ const DAY: i64 = 86_400_000_000;
 
 /// Timestamps, and dates as those at which they begin.
 pub(super) fn times(vector: &Vector) -> Option<Operand<'_, i64>> {
+    match dates(vector) {
+        Some(dates) => Some(dates.widened(midnight)),
+        None => timestamps(vector),
+    }
+}
+
+/// The timestamp at which a date begins.
+#[inline]
+fn midnight(date: i32) -> i64 {
     // A date may lie beyond all timestamps. It is still before infinity.
-    let begin = |date: i32| match date {
+    match date {
         i32::MAX => i64::MAX,
         i32::MIN => i64::MIN,
         date => i64::from(date).saturating_mul(DAY).clamp(i64::MIN + 1, i64::MAX - 1),
-    };
-    match dates(vector) {
-        Some(Operand::Column(dates)) => {
-            let values = dates.values.iter().map(|date| begin(*date)).collect();
-            Some(Operand::Column(Cow::Owned(Typed { values, nulls: dates.nulls.clone() })))
-        }
-        Some(Operand::One(date)) => Some(Operand::One(date.map(begin))),
-        None => timestamps(vector),
     }
 }
 

@@ -1,8 +1,9 @@
 //! Rows whose keys are known, and those that index entries lead to.
 
 use super::ScanOp;
-use crate::exec::batch::BATCH_ROWS;
+use crate::exec::batch::{BATCH_ROWS, row_count};
 use crate::exec::errors::ExecResult;
+use crate::exec::kv::present;
 use crate::exec::rows::RowDecoder;
 use crate::exec::state::Cx;
 use crate::plan::physical::Scan;
@@ -32,15 +33,12 @@ impl ScanOp {
         match scan.lock {
             None => {
                 let values = cx.txn.get(&keys).await?;
-                let rows: Vec<(Key, Bytes)> =
-                    keys.into_iter().zip(values).filter_map(|(k, v)| Some((k, v?))).collect();
-                self.gather(scan, rows, false, cx).await
+                self.gather(scan, present(keys, values).collect(), false, cx).await
             }
             // A search may have found too many rows, and those stay unlocked.
             Some(_) if scan.search.is_some() => {
                 let values = cx.txn.get(&keys).await?;
-                let rows = keys.into_iter().zip(values).filter_map(|(k, v)| Some((k, v?)));
-                match self.passing(scan, rows, cx).await? {
+                match self.passing(scan, present(keys, values), cx).await? {
                     Some(batch) => self.take_fragment(scan, batch, cx).await,
                     None => Ok(()),
                 }
@@ -78,12 +76,7 @@ impl ScanOp {
             match scan.lock {
                 None => {
                     let values = cx.txn.get(chunk).await?;
-                    let rows: Vec<(Key, Bytes)> = chunk
-                        .iter()
-                        .cloned()
-                        .zip(values)
-                        .filter_map(|(k, v)| Some((k, v?)))
-                        .collect();
+                    let rows = present(chunk.iter().cloned(), values).collect();
                     self.gather(scan, rows, false, cx).await?;
                 }
                 Some(lock) => self.lock_entries(scan, chunk, lock, cx).await?,
@@ -119,7 +112,7 @@ impl ScanOp {
     }
 
     pub(super) fn enough(&self) -> bool {
-        let ready: usize = self.ready.iter().map(|b| b.rows).sum();
+        let ready = row_count(&self.ready);
         self.left.is_some_and(|left| ready as u64 >= left)
     }
 }

@@ -4,13 +4,12 @@ use super::ScanOp;
 use super::by_key::lock_rows;
 use crate::exec::batch::{BATCH_ROWS, Batch};
 use crate::exec::errors::ExecResult;
+use crate::exec::rows::filters;
 use crate::exec::state::Cx;
 use crate::plan::physical::Scan;
 use base::Key;
 use base::layout::PRIMARY_INDEX;
 use bytes::Bytes;
-use std::sync::Arc;
-use types::Datum;
 
 impl ScanOp {
     pub(super) async fn take_fragment(
@@ -30,11 +29,7 @@ impl ScanOp {
         // The fragment has filtered at the snapshot; the newest versions decide.
         let last = batch.columns.len().saturating_sub(1);
         let mut keys = Vec::with_capacity(batch.rows);
-        for row in 0..batch.rows {
-            if let Datum::Bytea(key) = batch.get(last, row) {
-                keys.push(Key(key));
-            }
-        }
+        keys.extend((0..batch.rows).filter_map(|row| batch.key_at(last, row)));
 
         for chunk in keys.chunks(self.lock_chunk()) {
             let rows = lock_rows(chunk.to_vec(), lock, cx).await?;
@@ -58,8 +53,7 @@ impl ScanOp {
             self.reader.push(&key, &value, &mut columns)?;
             count += 1;
         }
-        let columns = columns.into_iter().map(Arc::new).collect();
-        Ok((count > 0).then(|| Batch::new(columns, count)))
+        Ok((count > 0).then(|| Batch::of_vectors(columns, count)))
     }
 
     /// The rows that satisfy the conditions, with all slots.
@@ -70,7 +64,7 @@ impl ScanOp {
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<Batch>> {
         let Some(mut batch) = self.decoded(rows)? else { return Ok(None) };
-        for filter in scan.filter.iter().chain(&scan.local_filter) {
+        for filter in filters(scan) {
             batch = cx.filtered(filter, batch).await?;
         }
         Ok((batch.rows > 0).then_some(batch))

@@ -17,11 +17,10 @@ use crate::exec::errors::ExecResult;
 use crate::exec::eval::Env;
 use crate::exec::keys::{KeySet, resolve};
 use crate::exec::one_time::Rest;
-use crate::exec::rows::reader;
+use crate::exec::rows::{has_all_columns, reader};
 use crate::exec::state::Cx;
 use crate::plan::physical::{Node, Op, Scan};
 use crate::pushdown::{KeyFilter, Reader};
-use base::layout::PRIMARY_INDEX;
 use base::{Key, Span};
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -53,6 +52,20 @@ struct Work {
     fragment: Option<Bytes>,
 }
 
+impl Work {
+    fn new(wanted: KeySet) -> Work {
+        match wanted {
+            KeySet::Points(keys) => Work { keys: keys.into(), ..Work::default() },
+            KeySet::Spans(spans) => Work { spans: spans.into(), ..Work::default() },
+        }
+    }
+
+    fn reverse(&mut self) {
+        self.keys.make_contiguous().reverse();
+        self.spans.make_contiguous().reverse();
+    }
+}
+
 /// The keys of a scan without a left row.
 pub fn key_set(scan: &Scan, env: &Env<'_>) -> SqlResult<KeySet> {
     let none: &[Datum] = &[];
@@ -80,21 +93,14 @@ impl ScanOp {
             None => None,
             Some(limit) => bounds(limit, env)?.wanted(),
         };
-        let mut work = Work { keys: VecDeque::new(), spans: VecDeque::new(), fragment: None };
-        match key_set(scan, env)? {
-            KeySet::Points(keys) => work.keys.extend(keys),
-            KeySet::Spans(spans) => work.spans.extend(spans),
-        }
-
+        let mut work = Work::new(key_set(scan, env)?);
         if scan.reverse {
-            work.keys.make_contiguous().reverse();
-            work.spans.make_contiguous().reverse();
+            work.reverse();
         }
 
         // The entries of an index that lacks columns are only the way to the rows, so shards cannot
         // filter them.
-        let direct = scan.index == PRIMARY_INDEX || scan.covering;
-        if direct && !work.spans.is_empty() {
+        if has_all_columns(scan) && !work.spans.is_empty() {
             let mut fragment = fragment(scan, env, self.left)?;
             fragment.partners = partners.to_vec();
             work.fragment = Some(fragment.encode().into());
@@ -121,7 +127,7 @@ impl ScanOp {
 
             // The rows are wanted in descending order of their keys.
             if scan.reverse {
-                work.keys.make_contiguous().reverse();
+                work.reverse();
             }
         }
         Ok(())
@@ -183,13 +189,9 @@ impl ScanOp {
         let Some(left) = &mut self.left else { return batch };
 
         // The last batch may have more rows than the LIMIT allows.
-        if batch.rows as u64 > *left {
-            let batch = batch.slice(0, *left as usize);
-            *left = 0;
-            return batch;
-        }
-        *left -= batch.rows as u64;
-        batch
+        let rows = batch.rows.min(*left as usize);
+        *left -= rows as u64;
+        if rows < batch.rows { batch.slice(0, rows) } else { batch }
     }
 }
 

@@ -4,11 +4,11 @@ use super::ScanOp;
 use crate::exec::batch::BATCH_ROWS;
 use crate::exec::errors::ExecResult;
 use crate::exec::op::mismatch;
+use crate::exec::rows::has_all_columns;
 use crate::exec::state::Cx;
 use crate::plan::physical::{Node, Scan};
 use crate::pushdown::decode_batch;
 use base::Key;
-use base::layout::PRIMARY_INDEX;
 use bytes::Bytes;
 use txn::TxnScan;
 
@@ -89,7 +89,7 @@ impl ScanOp {
         let filtered = scan.filter.is_some() || scan.local_filter.is_some();
         match self.left {
             Some(left) if !filtered && scan.partial.is_none() && scan.lock.is_none() => left,
-            _ if scan.covering || scan.index == PRIMARY_INDEX => 0,
+            _ if has_all_columns(scan) => 0,
             _ => BATCH_ROWS as u64,
         }
     }

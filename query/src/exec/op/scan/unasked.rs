@@ -8,6 +8,7 @@
 
 use super::ScanOp;
 use crate::exec::errors::{ExecError, ExecResult};
+use crate::exec::exprs::and_parts;
 use crate::exec::op::Operator;
 use crate::exec::state::Cx;
 use crate::plan::expr::{Expr, ExprKind};
@@ -23,19 +24,13 @@ pub(super) async fn check(
     scan: &Scan,
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
-    let is_of_value = match &error {
-        ExecError::Sql(sql) => OF_VALUES.iter().any(|class| sql.code.0.starts_with(class)),
-        _ => false,
-    };
-    let Some(filter) = scan.filter.as_ref().filter(|filter| is_of_value && waits(filter)) else {
+    let Some(filter) = scan.filter.as_ref().filter(|filter| is_of_value(&error) && waits(filter))
+    else {
         return Err(error);
     };
 
     // The rows that the conditions in front of the subquery let pass.
-    let parts = match &filter.kind {
-        ExprKind::And(parts) => parts.as_slice(),
-        _ => std::slice::from_ref(filter),
-    };
+    let parts = and_parts(filter);
     let front: Vec<Expr> = parts.iter().take_while(|part| !waits(part)).cloned().collect();
     let bare = Scan {
         filter: (!front.is_empty()).then(|| Expr::and(front)),
@@ -59,6 +54,13 @@ pub(super) async fn check(
         }
     }
     Ok(())
+}
+
+fn is_of_value(error: &ExecError) -> bool {
+    match error {
+        ExecError::Sql(sql) => OF_VALUES.iter().any(|class| sql.code.0.starts_with(class)),
+        _ => false,
+    }
 }
 
 fn waits(expr: &Expr) -> bool {

@@ -1,8 +1,9 @@
 //! Aggregates over the frames of a partition.
 
 use super::partition::Partition;
-use crate::exec::eval::{Env, eval_row, is_true};
+use crate::exec::eval::{Env, eval_condition, eval_row};
 use crate::exec::state::{MEMORY_MAX, out_of_memory};
+use crate::exec::values::has_null;
 use functions::EvalContext;
 use functions::vector::Vector;
 use types::{Datum, SqlResult, SqlType};
@@ -15,7 +16,7 @@ impl Partition<'_> {
         env: &Env<'_>,
     ) -> SqlResult<()> {
         let types: Vec<SqlType> = self.call.args.iter().map(|a| a.ty).collect();
-        let context = EvalContext::new(env.settings, env.functions).typed(&types, self.call.ty);
+        let context = env.context().typed(&types, self.call.ty);
         if self.call.frame.exclude.is_some() {
             return self.aggregate_anew(function, &context, out, env);
         }
@@ -64,7 +65,7 @@ impl Partition<'_> {
             env.go_on(at)?;
             // What is left out moves with the row: nothing of the last state can be kept.
             let mut state = function.start();
-            for row in self.pieces(at, env)?.into_iter().flat_map(|(from, to)| from..to) {
+            for row in self.frame_rows(at, env)? {
                 env.go_on(row)?;
                 self.feed(function, state.as_mut(), row, context, env)?;
             }
@@ -85,7 +86,7 @@ impl Partition<'_> {
 
         // FILTER comes first, as the arguments may fail for the rows that it leaves out.
         if let Some(filter) = &self.call.filter
-            && !is_true(&eval_row(filter, row, env)?)
+            && !eval_condition(filter, row, env)?
         {
             return Ok(());
         }
@@ -94,7 +95,7 @@ impl Partition<'_> {
         for arg in &self.call.args {
             values.push(eval_row(arg, row, env)?);
         }
-        if function.strict && values.iter().any(|v| matches!(v, Datum::Null)) {
+        if function.strict && has_null(&values) {
             return Ok(());
         }
         state.update(&values, context)

@@ -4,7 +4,7 @@ use super::partition::Partition;
 use crate::exec::eval::{Env, eval_row};
 use crate::plan::rel::{Bound, FrameUnit};
 use grammar::node::Exclusion;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlState, sqlstate};
 
 impl Partition<'_> {
     /// The rows of the frame that count: without what EXCLUDE leaves out, in up to three pieces.
@@ -28,17 +28,20 @@ impl Partition<'_> {
         Ok(pieces.into_iter().filter(|(from, to)| from < to).collect())
     }
 
+    /// The rows of these pieces, one after the other.
+    pub(super) fn frame_rows(
+        &self,
+        at: usize,
+        env: &Env<'_>,
+    ) -> SqlResult<impl Iterator<Item = usize>> {
+        Ok(self.pieces(at, env)?.into_iter().flat_map(|(from, to)| from..to))
+    }
+
     /// First row of the frame and the one behind its last.
     pub(super) fn frame(&self, at: usize, env: &Env<'_>) -> SqlResult<(usize, usize)> {
-        let count = self.count;
-        let start = match self.bound(at, &self.call.frame.start, true, env)? {
-            Some(place) => place.clamp(0, count as i64) as usize,
-            None => 0,
-        };
-        let end = match self.bound(at, &self.call.frame.end, false, env)? {
-            Some(place) => place.clamp(0, count as i64) as usize,
-            None => count,
-        };
+        let inside = |place: i64| place.clamp(0, self.count as i64) as usize;
+        let start = self.bound(at, &self.call.frame.start, true, env)?.map_or(0, inside);
+        let end = self.bound(at, &self.call.frame.end, false, env)?.map_or(self.count, inside);
 
         // A frame that ends before it begins is empty.
         Ok((start, end.max(start)))
@@ -61,8 +64,7 @@ impl Partition<'_> {
         let row = &self.row(at);
         let offset = eval_row(expr, row, env)?;
         if matches!(offset, Datum::Null) {
-            let message = format!("frame {} offset must not be null", end_name(is_start));
-            return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+            return Err(bad_offset(sqlstate::NULL_VALUE_NOT_ALLOWED, is_start, "null"));
         }
 
         // RANGE compares values, while ROWS and GROUPS count.
@@ -101,11 +103,12 @@ impl Partition<'_> {
 fn offset_rows(offset: &Datum, is_start: bool) -> SqlResult<i64> {
     match offset {
         Datum::Int8(n) if *n >= 0 => Ok(*n),
-        _ => Err(SqlError::new(
-            sqlstate::INVALID_PRECEDING_OR_FOLLOWING_SIZE,
-            format!("frame {} offset must not be negative", end_name(is_start)),
-        )),
+        _ => Err(bad_offset(sqlstate::INVALID_PRECEDING_OR_FOLLOWING_SIZE, is_start, "negative")),
     }
+}
+
+fn bad_offset(code: SqlState, is_start: bool, what: &str) -> SqlError {
+    SqlError::new(code, format!("frame {} offset must not be {what}", end_name(is_start)))
 }
 
 fn end_name(is_start: bool) -> &'static str {

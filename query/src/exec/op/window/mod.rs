@@ -179,7 +179,7 @@ impl Stage {
                 continue;
             };
             let begun = self.begins.split_off(end);
-            let rest = batch.slice(end - known, batch.rows - (end - known));
+            let rest = batch.slice_from(end - known);
             self.next.push(batch.slice(0, end - known));
             let complete = std::mem::replace(&mut self.next, vec![rest]);
             let begins = std::mem::replace(&mut self.begins, begun);

@@ -11,13 +11,15 @@ use types::{SqlResult, SqlType};
 
 /// Both windows have the same partitions in the same order.
 pub(super) fn is_same_order(a: &WindowNode, b: &WindowNode) -> bool {
-    let is_same_key = |(a, b): (&(Expr, bool, bool), &(Expr, bool, bool))| {
-        same_expr(&a.0, &b.0) && (a.1, a.2) == (b.1, b.2)
-    };
     a.partition.len() == b.partition.len()
         && a.order.len() == b.order.len()
         && a.partition.iter().zip(&b.partition).all(|(a, b)| same_expr(a, b))
-        && a.order.iter().zip(&b.order).all(is_same_key)
+        && a.order.iter().zip(&b.order).all(|(a, b)| is_same_key(a, b))
+}
+
+/// Both keys sort by the same expression, in the same direction, with NULLs at the same end.
+fn is_same_key(a: &(Expr, bool, bool), b: &(Expr, bool, bool)) -> bool {
+    same_expr(&a.0, &b.0) && (a.1, a.2) == (b.1, b.2)
 }
 
 /// By what the rows of a stage are sorted.
@@ -69,8 +71,7 @@ impl Order {
     fn put_keys(&self, batch: &Batch, row: usize, out: &mut Vec<u8>) -> usize {
         let mut partition_end = 0;
         for (at, key) in self.keys.iter().enumerate() {
-            let column = &batch.columns[key.slot];
-            hash_key::put_sorted_cell(column, row, key.ty, key.desc, key.nulls_first, out);
+            hash_key::put_sorted_slot(batch, row, key, out);
             if at + 1 == self.partition_keys {
                 partition_end = out.len();
             }

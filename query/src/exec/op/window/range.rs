@@ -145,7 +145,16 @@ fn infinite(value: &Datum) -> Datum {
 }
 
 fn check_offset(offset: &Datum, key: &Datum) -> SqlResult<()> {
-    let is_negative = match offset {
+    if is_negative(offset, key) {
+        let message = "invalid preceding or following size in window function";
+        return Err(SqlError::new(sqlstate::INVALID_PRECEDING_OR_FOLLOWING_SIZE, message));
+    }
+    Ok(())
+}
+
+/// Whether an offset from a key is below zero. NaN counts as such an offset.
+fn is_negative(offset: &Datum, key: &Datum) -> bool {
+    match offset {
         Datum::Int8(v) => *v < 0,
         Datum::Float8(v) => *v < 0.0 || v.is_nan(),
         Datum::Numeric(v) => v.signum() < 0 || v.is_nan(),
@@ -153,12 +162,5 @@ fn check_offset(offset: &Datum, key: &Datum) -> SqlResult<()> {
         Datum::Interval(span) if matches!(key, Datum::Time(_) | Datum::Bytea(_)) => span.micros < 0,
         Datum::Interval(span) => span.span_micros() < 0,
         _ => false,
-    };
-    match is_negative {
-        true => Err(SqlError::new(
-            sqlstate::INVALID_PRECEDING_OR_FOLLOWING_SIZE,
-            "invalid preceding or following size in window function",
-        )),
-        false => Ok(()),
     }
 }

@@ -3,7 +3,7 @@
 use super::partition::Partition;
 use crate::exec::eval::{Env, eval_row};
 use crate::plan::rel::WindowFunction;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlState, sqlstate};
 
 impl Partition<'_> {
     pub(super) fn value(&self, at: usize, env: &Env<'_>) -> SqlResult<Datum> {
@@ -41,14 +41,8 @@ impl Partition<'_> {
 
     fn nth_value(&self, at: usize, env: &Env<'_>) -> SqlResult<Datum> {
         let Datum::Int4(n) = self.arg(1, at, env)? else { return Ok(Datum::Null) };
-        if n < 1 {
-            return Err(SqlError::new(
-                sqlstate::INVALID_ARGUMENT_FOR_NTH_VALUE,
-                "argument of nth_value must be greater than zero",
-            ));
-        }
-        match self.pieces(at, env)?.into_iter().flat_map(|(from, to)| from..to).nth(n as usize - 1)
-        {
+        let n = positive(n, "nth_value", sqlstate::INVALID_ARGUMENT_FOR_NTH_VALUE)?;
+        match self.frame_rows(at, env)?.nth(n - 1) {
             Some(wanted) => self.arg(0, wanted, env),
             None => Ok(Datum::Null),
         }
@@ -56,23 +50,8 @@ impl Partition<'_> {
 
     fn ntile(&self, at: usize, env: &Env<'_>) -> SqlResult<Datum> {
         let Datum::Int4(buckets) = self.arg(0, at, env)? else { return Ok(Datum::Null) };
-        if buckets < 1 {
-            return Err(SqlError::new(
-                sqlstate::INVALID_ARGUMENT_FOR_NTILE,
-                "argument of ntile must be greater than zero",
-            ));
-        }
-
-        // If the rows cannot be divided evenly, the first buckets have one row more.
-        let (count, buckets) = (self.count, buckets as usize);
-        let (small, larger) = (count / buckets, count % buckets);
-        let in_larger = larger * (small + 1);
-        let bucket = if at < in_larger {
-            at / (small + 1)
-        } else {
-            larger + (at - in_larger) / small.max(1)
-        };
-        Ok(Datum::Int4(bucket as i32 + 1))
+        let buckets = positive(buckets, "ntile", sqlstate::INVALID_ARGUMENT_FOR_NTILE)?;
+        Ok(Datum::Int4(bucket_of(at, self.count, buckets) as i32 + 1))
     }
 
     fn shifted(&self, at: usize, sign: i64, env: &Env<'_>) -> SqlResult<Datum> {
@@ -99,4 +78,21 @@ impl Partition<'_> {
             None => Ok(Datum::Null),
         }
     }
+}
+
+/// The argument of a function that counts from 1.
+fn positive(argument: i32, function: &str, code: SqlState) -> SqlResult<usize> {
+    if argument < 1 {
+        let message = format!("argument of {function} must be greater than zero");
+        return Err(SqlError::new(code, message));
+    }
+    Ok(argument as usize)
+}
+
+/// The bucket of a row, counted from 0, when `count` rows are divided among so many buckets.
+fn bucket_of(at: usize, count: usize, buckets: usize) -> usize {
+    // If the rows cannot be divided evenly, the first buckets have one row more.
+    let (small, larger) = (count / buckets, count % buckets);
+    let in_larger = larger * (small + 1);
+    if at < in_larger { at / (small + 1) } else { larger + (at - in_larger) / small.max(1) }
 }

@@ -8,6 +8,7 @@ use super::{Arbiter, Held};
 use crate::exec::batch::BATCH_ROWS;
 use crate::exec::errors::{ExecError, ExecResult};
 use crate::exec::state::Cx;
+use crate::exec::write::errors::second_time;
 use crate::exec::write::row::{belongs, know_entries};
 use crate::plan::strength::update_strength;
 use base::Key;
@@ -17,7 +18,7 @@ use bytes::Bytes;
 use catalog::layout;
 use std::collections::BTreeSet;
 use txn::TxnLocked;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult};
 
 /// What becomes of a row.
 pub(super) enum Decision {
@@ -191,12 +192,7 @@ impl Arbiter<'_> {
 }
 
 fn twice() -> SqlError {
-    SqlError::new(
-        sqlstate::CARDINALITY_VIOLATION,
-        "ON CONFLICT DO UPDATE command cannot affect row a second time",
-    )
-    .with_hint(
-        "Ensure that no rows proposed for insertion within the same command have duplicate \
-         constrained values.",
-    )
+    let hint = "Ensure that no rows proposed for insertion within the same command have duplicate \
+                constrained values.";
+    second_time("ON CONFLICT DO UPDATE", hint)
 }

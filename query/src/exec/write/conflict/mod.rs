@@ -8,6 +8,7 @@ use super::foreign::{self, Apart};
 use super::row::check_shown;
 use super::triggers::Written;
 use super::way::Way;
+use super::written::written;
 use crate::exec::errors::ExecResult;
 use crate::exec::state::Cx;
 use crate::plan::physical::ConflictNode;
@@ -135,13 +136,18 @@ impl<'a> Arbiter<'a> {
             std::mem::take(changes).apply(cx)?;
         }
         // A later row with the same key conflicts with this one.
-        keys.into_iter().for_each(|(_, key)| {
-            self.held.insert(key, Held::Own);
-        });
+        self.mark(keys, Held::Own);
         if self.plan.target.is_watched() {
             self.inserted.push((None, Some(row.clone())));
         }
         Ok(row)
+    }
+
+    /// Notes what these keys hold from now on.
+    fn mark(&mut self, keys: Vec<(u16, Key)>, held: Held) {
+        for (_, key) in keys {
+            self.held.insert(key, held.clone());
+        }
     }
 
     /// Whether a row would break one of these constraints. DO NOTHING then leaves it out.
@@ -161,8 +167,7 @@ impl<'a> Arbiter<'a> {
 
     /// What was inserted, and what was updated.
     pub(super) fn written(self) -> (Vec<Written>, Vec<Written>) {
-        let updated = self.changed.into_iter().map(|(old, new)| (Some(old), Some(new)));
-        (self.inserted, updated.collect())
+        (self.inserted, written(self.changed))
     }
 
     /// The row with its `xmax` behind it, if that is wanted: 0 unless the row was there before.

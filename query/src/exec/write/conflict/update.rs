@@ -2,8 +2,7 @@
 
 use super::{Arbiter, Held};
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{Env, eval_row, is_true};
-use crate::exec::host::TriggerEvent;
+use crate::exec::eval::{Env, eval_condition, eval_row};
 use crate::exec::op::mismatch;
 use crate::exec::state::Cx;
 use crate::exec::write::changes::Changes;
@@ -28,7 +27,7 @@ impl Arbiter<'_> {
         let mut both = old.clone();
         both.extend(excluded);
         if let Some(filter) = filter {
-            let passes = |env: &Env<'_>| Ok(is_true(&eval_row(filter, both.as_slice(), env)?));
+            let passes = |env: &Env<'_>| eval_condition(filter, both.as_slice(), env);
             if !cx.evaluate(passes).await? {
                 return Ok(None);
             }
@@ -43,10 +42,7 @@ impl Arbiter<'_> {
 
         // Unlike UPDATE, DO UPDATE moves no row to another partition.
         if !is_member(self.plan.target, &new, cx).await? {
-            let error = SqlError::not_supported("invalid ON UPDATE specification");
-            let detail =
-                "The result tuple would appear in a different partition than the original tuple.";
-            return Err(error.with_detail(detail).into());
+            return Err(leaves_partition().into());
         }
 
         check_policies(self.plan.target, &self.conflict.new_policies, &new, cx).await?;
@@ -65,12 +61,8 @@ impl Arbiter<'_> {
     }
 
     fn change_keys(&mut self, old: &[Datum], new: &[Datum], cx: &Cx<'_>) -> SqlResult<()> {
-        for (_, key) in self.keys(old, cx)? {
-            self.held.insert(key, Held::Free);
-        }
-        for (_, key) in self.keys(new, cx)? {
-            self.held.insert(key, Held::Own);
-        }
+        self.mark(self.keys(old, cx)?, Held::Free);
+        self.mark(self.keys(new, cx)?, Held::Own);
         Ok(())
     }
 
@@ -94,7 +86,7 @@ impl Arbiter<'_> {
         let mut new = cx.evaluate(assigned).await?;
         if self.plan.target.triggers.is_some() {
             let assigned = self.conflict.assigned();
-            let doing = Doing { event: TriggerEvent::Update, assigned: &assigned };
+            let doing = Doing::update(&assigned);
             let (target, before) = (self.plan.target, Some(old));
             let decided = triggers::before_row(target, doing, before, Some(new), cx).await?;
             let Some(decided) = decided else { return Ok(None) };
@@ -102,4 +94,9 @@ impl Arbiter<'_> {
         }
         Ok(Some(new))
     }
+}
+
+fn leaves_partition() -> SqlError {
+    let detail = "The result tuple would appear in a different partition than the original tuple.";
+    SqlError::not_supported("invalid ON UPDATE specification").with_detail(detail)
 }

@@ -1,10 +1,11 @@
 //! Rows that reference others: those have to exist.
 
-use super::keys::{parent_row_key, same, shown_values, values_of};
+use super::keys::{has_values, parent_row_key, same, shown_values, values_of};
 use super::{Event, Settling};
 use crate::exec::batch::BATCH_ROWS;
 use crate::exec::errors::ExecResult;
 use crate::exec::state::Cx;
+use crate::exec::write::errors::table_error;
 use crate::plan::physical::WriteTarget;
 use crate::plan::references::ParentKey;
 use base::Key;
@@ -45,8 +46,7 @@ fn note_parent<'r>(
     let (mut wanted, mut written) = (BTreeMap::new(), Vec::new());
     for (old, row) in rows {
         let values = values_of(&target.table, &key.columns, row);
-        let stays = |old: &[Datum]| same(&values_of(&target.table, &key.columns, old), &values);
-        if let Some(old) = old.filter(|old| stays(old)) {
+        if let Some(old) = old.filter(|old| has_values(&target.table, &key.columns, old, &values)) {
             // What is noted of a row of this transaction is found by the row's key.
             let table = &target.table;
             if !is_deferred || layout::row_key(table, old)? == layout::row_key(table, row)? {
@@ -157,17 +157,11 @@ impl Settling<'_> {
 }
 
 fn violation(target: &WriteTarget, key: &ForeignKey, detail: String) -> SqlError {
-    let table = &target.table;
-    SqlError::new(
-        sqlstate::FOREIGN_KEY_VIOLATION,
-        format!(
-            "insert or update on table \"{}\" violates foreign key constraint \"{}\"",
-            table.name, key.name
-        ),
-    )
-    .with_detail(detail)
-    .with_table(target.schema.clone(), table.name.clone())
-    .with_constraint(key.name.clone())
+    let (table, key) = (&target.table.name, &key.name);
+    let message =
+        format!("insert or update on table \"{table}\" violates foreign key constraint \"{key}\"");
+    let error = table_error(target, sqlstate::FOREIGN_KEY_VIOLATION, message);
+    error.with_detail(detail).with_constraint(key)
 }
 
 fn mixed_nulls(target: &WriteTarget, key: &ForeignKey) -> SqlError {

@@ -1,11 +1,13 @@
 //! EXCLUDE constraints: there are no two rows for which all operators of the constraint hold. Once
 //! everything is written, a query looks for the rows with which those that were written conflict.
 
-use super::keys::{same, shown_values, values_of};
+use super::keys::{has_values, key_columns, prefix, shown_values, values_of};
 use super::{Event, Settling};
 use crate::exec::errors::ExecResult;
 use crate::exec::eval::Env;
 use crate::exec::state::Cx;
+use crate::exec::values::has_null;
+use crate::exec::write::errors::table_error;
 use crate::exec::write::row::belongs;
 use crate::exec::{Context, start};
 use crate::plan::Plan;
@@ -16,7 +18,7 @@ use catalog::descriptor::{Index, Table};
 use catalog::layout::{self, RowReader};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlResult, sqlstate};
 
 /// Notes rows that were written, unless they have the same key as the one that they replace.
 pub(super) fn note_rows<'r>(
@@ -32,7 +34,7 @@ pub(super) fn note_rows<'r>(
             let values = values_of(table, &columns, row);
             // Whether the row belongs to a partial index may have changed with other columns.
             let old = old.filter(|_| index.predicate.is_none());
-            if !old.is_some_and(|old| same(&values_of(table, &columns, old), &values)) {
+            if !old.is_some_and(|old| has_values(table, &columns, old, &values)) {
                 rows.push(layout::row_key(table, row)?);
             }
         }
@@ -80,8 +82,7 @@ impl Apart {
         let values = values_of(&target.table, &key_columns(&self.index), row);
 
         // NULL conflicts with nothing.
-        let has_null = values.iter().any(|value| matches!(value, Datum::Null));
-        if has_null || !belongs(target, &self.index, row, &cx.state.env())? {
+        if has_null(&values) || !belongs(target, &self.index, row, &cx.state.env())? {
             return Ok(false);
         }
 
@@ -89,7 +90,7 @@ impl Apart {
         // row of the first one.
         cx.txn.hold(vec![meeting_place(&target.table, &self.index, &values)?]).await?;
         cx.txn.read_newest().await?;
-        let context = Context { host: cx.state.host.clone(), settings: cx.state.settings.clone() };
+        let context = cx.state.context();
         let found = start(&self.plan, values.into(), context).rows_beside(cx.txn).await?;
         cx.txn.read_snapshot();
         Ok(!found.is_empty())
@@ -146,8 +147,7 @@ impl Settling<'_> {
             let values = values_of(&target.table, &columns, &row);
 
             // NULL conflicts with nothing.
-            let has_null = values.iter().any(|value| matches!(value, Datum::Null));
-            if !has_null && belongs(target, index, &row, &env)? {
+            if !has_null(&values) && belongs(target, index, &row, &env)? {
                 out.push((key, values));
             }
         }
@@ -177,24 +177,18 @@ impl Settling<'_> {
         let old = shown_values(table, &columns, &other[1..], &self.settings);
         let message =
             format!("conflicting key value violates exclusion constraint \"{}\"", index.name);
-        let error = SqlError::new(sqlstate::EXCLUSION_VIOLATION, message)
+        let error = table_error(target, sqlstate::EXCLUSION_VIOLATION, message)
             .with_detail(format!("Key {new} conflicts with existing key {old}."))
-            .with_table(target.schema.clone(), table.name.clone())
             .with_constraint(index.name.clone());
         Err(error.into())
     }
-}
-
-fn key_columns(index: &Index) -> Vec<u32> {
-    index.columns.iter().map(|key| key.column).collect()
 }
 
 /// What all rows lock that could conflict with this one: they have the same values in the first columns that
 /// are compared by `=`. No entry lies there, as each has the key of its row at the end.
 fn meeting_place(table: &Table, index: &Index, values: &[Datum]) -> SqlResult<Key> {
     let same = index.exclusion.iter().take_while(|operator| *operator == "=").count();
-    let mut out = base::layout::index_prefix(table.storage_id, index.id);
-    catalog::layout::put_key_prefix(table, &index.columns, &values[..same], &mut out)?;
+    let mut out = prefix(table, index, &values[..same])?;
     if let Some(next) = index.columns.get(same).or(index.columns.last()) {
         put_null(&mut out, next.direction);
     }

@@ -3,7 +3,7 @@
 use crate::exec::errors::shown;
 use crate::plan::references::ParentKey;
 use base::{Key, layout};
-use catalog::descriptor::{ColumnId, IndexColumn, Table};
+use catalog::descriptor::{ColumnId, Index, IndexColumn, Table};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, base_type, cast, compare};
 
@@ -29,6 +29,23 @@ pub(super) fn shown_values(
 pub(super) fn values_of(table: &Table, columns: &[u32], row: &[Datum]) -> Vec<Datum> {
     let value = |id: &u32| table.position(*id).map_or(Datum::Null, |p| row[p].clone());
     columns.iter().map(value).collect()
+}
+
+/// Whether a row has these values in some columns.
+pub(super) fn has_values(table: &Table, columns: &[u32], row: &[Datum], values: &[Datum]) -> bool {
+    same(&values_of(table, columns, row), values)
+}
+
+/// The columns of an index.
+pub(super) fn key_columns(index: &Index) -> Vec<u32> {
+    index.columns.iter().map(|key| key.column).collect()
+}
+
+/// What the entries of a key begin with. There may be values for the first columns only.
+pub(super) fn prefix(table: &Table, index: &Index, values: &[Datum]) -> SqlResult<Vec<u8>> {
+    let mut out = layout::index_prefix(table.storage_id, index.id);
+    catalog::layout::put_key_prefix(table, &index.columns, values, &mut out)?;
+    Ok(out)
 }
 
 /// The key of the row that values of a foreign key refer to. `own`: the table of the foreign key. `now` gives other
@@ -58,33 +75,37 @@ pub(super) fn referenced_key(
     referenced: &[ColumnId],
     values: &[Datum],
 ) -> SqlResult<Key> {
-    // A foreign key may name the columns in another order than the index has them.
-    let in_order = |columns: &[IndexColumn]| -> Option<Vec<Datum>> {
-        let has = |referenced: &u32| columns.iter().any(|c| c.column == *referenced);
-        if columns.len() != referenced.len() || !referenced.iter().all(has) {
-            return None;
-        }
-        columns
-            .iter()
-            .map(|c| {
-                let at = referenced.iter().position(|r| *r == c.column)?;
-                Some(values[at].clone())
-            })
-            .collect()
-    };
-
     // A foreign key may reference any unique index, not only the primary key.
-    let candidates = std::iter::once((layout::PRIMARY_INDEX, parent.key.as_slice())).chain(
-        parent.secondary_indexes().filter(|i| i.is_unique).map(|i| (i.id, i.columns.as_slice())),
-    );
-    for (index, columns) in candidates {
-        if let Some(ordered) = in_order(columns) {
+    for (index, columns) in unique_indexes(parent) {
+        // A foreign key may name the columns in another order than the index has them.
+        if are_same_columns(columns, referenced)
+            && let Some(ordered) = in_order(columns, referenced, values)
+        {
             let mut out = layout::index_prefix(parent.storage_id, index);
             catalog::layout::put_key_prefix(parent, columns, &ordered, &mut out)?;
             return Ok(out.into());
         }
     }
     Err(SqlError::internal(format!("no unique index of \"{}\" is referenced", parent.name)))
+}
+
+/// The primary key and the other unique indexes, each with its columns.
+fn unique_indexes(table: &Table) -> impl Iterator<Item = (u16, &[IndexColumn])> {
+    let others = table.secondary_indexes().filter(|index| index.is_unique);
+    let others = others.map(|index| (index.id, index.columns.as_slice()));
+    std::iter::once((layout::PRIMARY_INDEX, table.key.as_slice())).chain(others)
+}
+
+/// Whether an index has just the named columns, in any order.
+fn are_same_columns(columns: &[IndexColumn], named: &[ColumnId]) -> bool {
+    let has = |id: &ColumnId| columns.iter().any(|key| key.column == *id);
+    columns.len() == named.len() && named.iter().all(has)
+}
+
+/// The values of the named columns in the order of an index.
+fn in_order(columns: &[IndexColumn], named: &[ColumnId], values: &[Datum]) -> Option<Vec<Datum>> {
+    let place = |key: &IndexColumn| named.iter().position(|id| *id == key.column);
+    columns.iter().map(|key| Some(values[place(key)?].clone())).collect()
 }
 
 /// Values of referenced columns as the columns that refer to them hold them; `None` if these cannot: no row

@@ -32,7 +32,7 @@ use crate::exec::{Context, ExecError};
 use crate::plan::Plan;
 use crate::plan::physical::WriteTarget;
 use base::Key;
-use catalog::descriptor::{ColumnId, Index, Timing};
+use catalog::descriptor::{ColumnId, Index, Timing, Trigger};
 use parents::Left;
 use statement_writes::{StatementWrites, join};
 use std::collections::{BTreeMap, VecDeque};
@@ -77,8 +77,7 @@ impl Event {
                 target.table.index(*index).map(Index::timing)
             }
             Event::Fired { target, number, .. } => {
-                let trigger = target.triggers.as_ref().and_then(|all| all.list.get(*number));
-                trigger.map(|(trigger, _)| trigger.constraint_timing())
+                trigger_at(target, *number).map(Trigger::constraint_timing)
             }
         };
         found.unwrap_or_default()
@@ -94,6 +93,12 @@ impl Event {
             | Event::Fired { target, .. } => target,
         }
     }
+}
+
+/// The trigger that an event names by its number.
+fn trigger_at(target: &WriteTarget, number: usize) -> Option<&Trigger> {
+    let (trigger, _) = target.triggers.as_ref()?.list.get(number)?;
+    Some(trigger)
 }
 
 /// Notes rows that were written. Each comes with the one that it replaces, if there is one.
@@ -179,11 +184,9 @@ impl Deferred {
 
     /// Looks at all of it now.
     pub async fn check(self, txn: &mut dyn Kv, context: Context) -> ExecResult<()> {
-        let Context { host, settings } = context;
-        let mut settling = Settling { txn, host, settings, plans: Vec::new() };
         // Actions are never deferred, so nothing is left to wait for.
         let events = self.0.into_iter().map(Arc::unwrap_or_clone).collect();
-        settling.run(events).await.map(|_| ())
+        Settling::new(txn, context).run(events).await.map(|_| ())
     }
 }
 
@@ -194,9 +197,7 @@ pub(crate) async fn check_references(cx: &mut Cx<'_>) -> ExecResult<()> {
     if noted.is_empty() {
         return Ok(());
     }
-    let (host, settings) = (cx.state.host.clone(), cx.state.settings.clone());
-    let mut settling = Settling { txn: cx.txn, host, settings, plans: Vec::new() };
-    let later = settling.run(noted).await?;
+    let later = Settling::new(cx.txn, cx.state.context()).run(noted).await?;
     cx.state.references.later.append(later);
     Ok(())
 }
@@ -210,7 +211,11 @@ struct Settling<'a> {
     plans: Vec<((Oid, Change, Vec<ColumnId>), Arc<Plan>)>,
 }
 
-impl Settling<'_> {
+impl<'a> Settling<'a> {
+    fn new(txn: &'a mut dyn Kv, context: Context) -> Settling<'a> {
+        Settling { txn, host: context.host, settings: context.settings, plans: Vec::new() }
+    }
+
     /// Looks at everything, and at what comes of it; answers what waits for the end of the
     /// transaction.
     async fn run(&mut self, mut queue: VecDeque<Event>) -> ExecResult<Deferred> {
@@ -240,10 +245,7 @@ impl Settling<'_> {
                     later.append(more.later);
                 }
                 Event::Fired { target, number, event, old, new, tables } => {
-                    let triggers = target.triggers.as_ref().map(|triggers| &triggers.list);
-                    let Some((trigger, _)) = triggers.and_then(|list| list.get(number)) else {
-                        continue;
-                    };
+                    let Some(trigger) = trigger_at(&target, number) else { continue };
                     let firing =
                         Firing { old, new, tables, ..Firing::new(&target, trigger, event) };
 

@@ -6,6 +6,7 @@ use super::keys::{looks_same, referenced_key, shown_values, values_of};
 use super::{Event, References, Settling};
 use crate::exec::errors::ExecResult;
 use crate::exec::state::Cx;
+use crate::exec::values::has_null;
 use crate::plan::physical::WriteTarget;
 use crate::plan::references::ChildKey;
 use crate::plan::routes::RoutesNode;
@@ -25,6 +26,23 @@ pub(in crate::exec::write) struct Left {
     moved_in: Option<Arc<Table>>,
 }
 
+impl Left {
+    /// The key of a row that was deleted.
+    fn gone(child: &ChildKey, values: Vec<Datum>) -> Left {
+        Left { values, now: None, action: child.key.on_delete, moved_in: None }
+    }
+
+    /// The key of a row that has another one now.
+    fn changed(child: &ChildKey, values: Vec<Datum>, now: Vec<Datum>) -> Left {
+        Left { values, now: Some(now), action: child.key.on_update, moved_in: None }
+    }
+}
+
+/// The values of a row that a foreign key refers to.
+fn referenced_values(target: &WriteTarget, child: &ChildKey, row: &[Datum]) -> Vec<Datum> {
+    values_of(&target.table, &child.key.referenced_columns, row)
+}
+
 /// Notes rows that are gone.
 pub(in crate::exec::write) fn note_deleted(
     target: &Arc<WriteTarget>,
@@ -35,12 +53,7 @@ pub(in crate::exec::write) fn note_deleted(
     let most = if acts_several_times(target) { 1 } else { gone.len().max(1) };
     for gone in gone.chunks(most) {
         for (number, child) in target.children.iter().enumerate() {
-            let left = |row: &Vec<Datum>| Left {
-                values: values_of(&target.table, &child.key.referenced_columns, row),
-                now: None,
-                action: child.key.on_delete,
-                moved_in: None,
-            };
+            let left = |row: &Vec<Datum>| Left::gone(child, referenced_values(target, child, row));
             note_left(target, number, gone.iter().map(left).collect(), cx);
         }
     }
@@ -64,13 +77,12 @@ pub(in crate::exec::write) fn note_changed(
     for (number, child) in target.children.iter().enumerate() {
         let mut left = Vec::new();
         for (old, new) in changed {
-            let values = values_of(&target.table, &child.key.referenced_columns, old);
-            let now = values_of(&target.table, &child.key.referenced_columns, new);
+            let values = referenced_values(target, child, old);
+            let now = referenced_values(target, child, new);
 
             // Rows follow a key that changes from 1.0 to 1.00, though both are equal.
             if !looks_same(&values, &now) {
-                let action = child.key.on_update;
-                left.push(Left { values, now: Some(now), action, moved_in: None });
+                left.push(Left::changed(child, values, now));
             }
         }
         note_left(target, number, left, cx);
@@ -96,16 +108,17 @@ pub(in crate::exec::write) fn note_moved(
 
         let mut left = Vec::new();
         for (old, new) in moved {
-            let values = values_of(&target.table, &child.key.referenced_columns, old);
-            let now = values_of(&target.table, &child.key.referenced_columns, new);
+            let values = referenced_values(target, child, old);
+            let now = referenced_values(target, child, new);
 
             // For a foreign key that refers to the partition alone, the row is gone.
             if !is_of_root {
-                let action = child.key.on_delete;
-                left.push(Left { values, now: None, action, moved_in: None });
+                left.push(Left::gone(child, values));
             } else if !looks_same(&values, &now) {
-                let (now, action) = (Some(now), child.key.on_update);
-                left.push(Left { values, now, action, moved_in: Some(root.clone()) });
+                left.push(Left {
+                    moved_in: Some(root.clone()),
+                    ..Left::changed(child, values, now)
+                });
             }
         }
         note_left(target, number, left, cx);
@@ -130,7 +143,7 @@ fn referenced_between(child: &ChildKey, routes: &RoutesNode, root: &Table) -> Sq
 }
 
 fn note_left(target: &Arc<WriteTarget>, number: usize, mut left: Vec<Left>, cx: &mut Cx<'_>) {
-    left.retain(|left| !left.values.iter().any(|v| matches!(v, Datum::Null)));
+    left.retain(|left| !has_null(&left.values));
     let Some(first) = left.first().filter(|_| !cx.state.host.is_replica()) else { return };
 
     // Only the check of NO ACTION can wait for the end of the transaction.

@@ -6,6 +6,7 @@ use crate::exec::errors::ExecResult;
 use crate::exec::hash_key;
 use crate::exec::kv::Kv;
 use crate::exec::rows::RowDecoder;
+use crate::exec::values::has_null;
 use crate::plan::physical::WriteTarget;
 use crate::plan::references::ChildKey;
 use base::{Span, layout};
@@ -64,16 +65,13 @@ fn index_prefixes(
     columns: &[ColumnId],
     wanted: &[Wanted],
 ) -> SqlResult<Option<Vec<(usize, Span)>>> {
-    let leads = |own: &[IndexColumn]| {
-        own.len() >= columns.len() && own.iter().zip(columns).all(|(c, wanted)| c.column == *wanted)
-    };
     let index = table
         .ordered_indexes()
         // A partial index, or one that is still being built, does not have all rows.
         .filter(|i| i.is_readable() && i.predicate.is_none())
         .map(|i| (i.id, i.columns.as_slice()))
         .chain(std::iter::once((layout::PRIMARY_INDEX, table.key.as_slice())))
-        .find(|(_, own)| leads(own));
+        .find(|(_, own)| begins_with(own, columns));
 
     let Some((id, own)) = index else { return Ok(None) };
     let prefix = |(at, values): &Wanted| {
@@ -82,6 +80,11 @@ fn index_prefixes(
         Ok((*at, Span::prefix(prefix.into())))
     };
     wanted.iter().map(prefix).collect::<SqlResult<_>>().map(Some)
+}
+
+/// Whether these are the first columns of an index, in this order.
+fn begins_with(index: &[IndexColumn], columns: &[ColumnId]) -> bool {
+    index.len() >= columns.len() && index.iter().zip(columns).all(|(key, id)| key.column == *id)
 }
 
 async fn first_in_index(spans: &[(usize, Span)], txn: &mut dyn Kv) -> ExecResult<Option<usize>> {
@@ -143,7 +146,7 @@ async fn first_in_table(
         for (_, row) in &page.rows {
             let values = decoder.decode(&[], row)?;
             // A key with a NULL refers to nothing.
-            if values.iter().any(|value| matches!(value, Datum::Null)) {
+            if has_null(values) {
                 continue;
             }
             if let Some(at) = numbers.get(&hashed(values)) {
@@ -163,11 +166,11 @@ async fn first_in_table(
 /// Columns with what rows have that are older than the column.
 fn missing_values(table: &Table, columns: &[ColumnId]) -> SqlResult<Vec<(ColumnId, Datum)>> {
     let settings = Settings::default();
-    let missing = |id: &ColumnId| {
-        let column = table.column(*id);
-        let text = column.and_then(|column| Some((column.ty, column.missing.as_deref()?)));
-        let value = text.map(|(ty, text)| types::text::parse(ty, text, &settings)).transpose()?;
-        Ok((*id, value.unwrap_or(Datum::Null)))
-    };
-    columns.iter().map(missing).collect()
+    columns.iter().map(|id| Ok((*id, missing_value(table, *id, &settings)?))).collect()
+}
+
+fn missing_value(table: &Table, id: ColumnId, settings: &Settings) -> SqlResult<Datum> {
+    let Some(column) = table.column(id) else { return Ok(Datum::Null) };
+    let Some(text) = column.missing.as_deref() else { return Ok(Datum::Null) };
+    types::text::parse(column.ty, text, settings)
 }

@@ -1,7 +1,7 @@
 //! Several writes of one statement to the same table, as in `WITH a AS (INSERT …) INSERT …`. To the triggers for the
 //! whole statement they are one.
 
-use super::{Event, References};
+use super::{Event, References, trigger_at};
 use crate::exec::host::TriggerEvent;
 use crate::exec::write::triggers::TransitionTables;
 use std::collections::VecDeque;
@@ -73,7 +73,7 @@ impl Event {
     /// Which trigger for the whole statement runs, and after what.
     fn whole_trigger(&self) -> Option<(Kind, Oid)> {
         let Event::Fired { target, number, event, .. } = self else { return None };
-        let (trigger, _) = target.triggers.as_ref()?.list.get(*number)?;
+        let trigger = trigger_at(target, *number)?;
         (!trigger.is_for_rows).then_some(((target.table.oid, *event), trigger.oid))
     }
 
@@ -93,7 +93,6 @@ impl Event {
             return true;
         }
         tables.clone_from(joined);
-        let trigger = target.triggers.as_ref().and_then(|triggers| triggers.list.get(*number));
-        trigger.is_some_and(|(trigger, _)| trigger.is_for_rows)
+        trigger_at(target, *number).is_some_and(|trigger| trigger.is_for_rows)
     }
 }

@@ -1,18 +1,20 @@
 //! UNIQUE … DEFERRABLE: two rows may have the same key for a while. So the index holds both, and once
 //! everything is written each key that was written has to be that of one row.
 
-use super::keys::{same, shown_values, values_of};
+use super::keys::{has_values, key_columns, prefix, shown_values, values_of};
 use super::{Event, Settling};
 use crate::exec::errors::ExecResult;
 use crate::exec::state::Cx;
+use crate::exec::values::has_null;
+use crate::exec::write::errors::table_error;
 use crate::plan::physical::WriteTarget;
 use base::codec::put_null;
-use base::{Key, Span, layout};
+use base::{Key, Span};
 use catalog::descriptor::{Index, Table};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use txn::TxnScan;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, sqlstate};
 
 /// Notes the keys of rows that were written. Each row comes with the one that it replaces, if there is one:
 /// a key that stays as it was has nothing to answer for.
@@ -25,14 +27,14 @@ pub(super) fn note_keys<'r>(
 
     // The store checks all other unique indexes by their keys.
     for index in table.indexes.iter().filter(|index| index.promises_unique() && !index.is_unique) {
-        let columns: Vec<u32> = index.columns.iter().map(|key| key.column).collect();
+        let columns = key_columns(index);
         let mut keys = BTreeMap::new();
         for (old, row) in rows.clone() {
             let values = values_of(table, &columns, row);
+            let is_old = old.is_some_and(|old| has_values(table, &columns, old, &values));
+
             // NULLs differ from each other, unless the constraint says otherwise.
-            let has_null = values.iter().any(|value| matches!(value, Datum::Null));
-            let is_old = old.is_some_and(|old| same(&values_of(table, &columns, old), &values));
-            if !is_old && (index.nulls_not_distinct || !has_null) {
+            if !is_old && (index.nulls_not_distinct || !has_null(&values)) {
                 keys.insert(prefix(table, index, &values)?, values);
             }
         }
@@ -76,21 +78,12 @@ impl Settling<'_> {
     }
 
     fn not_single(&self, target: &WriteTarget, index: &Index, values: &[Datum]) -> SqlError {
-        let columns: Vec<u32> = index.columns.iter().map(|key| key.column).collect();
-        let key = shown_values(&target.table, &columns, values, &self.settings);
+        let key = shown_values(&target.table, &key_columns(index), values, &self.settings);
         let message = format!("duplicate key value violates unique constraint \"{}\"", index.name);
-        SqlError::new(sqlstate::UNIQUE_VIOLATION, message)
+        table_error(target, sqlstate::UNIQUE_VIOLATION, message)
             .with_detail(format!("Key {key} already exists."))
-            .with_table(target.schema.clone(), target.table.name.clone())
             .with_constraint(index.name.clone())
     }
-}
-
-/// What the entries of a key begin with.
-fn prefix(table: &Table, index: &Index, values: &[Datum]) -> SqlResult<Vec<u8>> {
-    let mut out = layout::index_prefix(table.storage_id, index.id);
-    catalog::layout::put_key_prefix(table, &index.columns, values, &mut out)?;
-    Ok(out)
 }
 
 /// The place of an entry whose row has NULL for its key: there is none.

@@ -1,6 +1,6 @@
 //! The end of a MERGE: new rows are added, and foreign keys and triggers hear of all changes.
 
-use super::{Changed, Part, Work};
+use super::{Part, Work};
 use crate::exec::errors::ExecResult;
 use crate::exec::host::TriggerEvent;
 use crate::exec::state::Cx;
@@ -9,6 +9,7 @@ use crate::exec::write::row_ids::RowIds;
 use crate::exec::write::spread::{Seen, tell};
 use crate::exec::write::triggers::{self, Doing, Written};
 use crate::exec::write::way::Way;
+use crate::exec::write::written::{Changed, borrowed, deleted, replacements, written};
 use crate::exec::write::{foreign, routed};
 use crate::plan::physical::{MergeNode, MergeSpread, WriteTarget};
 use std::sync::Arc;
@@ -28,8 +29,7 @@ impl Work {
         let seen = std::mem::replace(&mut cx.state.seen, outer);
 
         // Triggers for rows ran with the tables that hold them.
-        let changes = doings.into_iter().rev().map(|doing| (doing, seen.of(doing.event)));
-        triggers::note_after(&plan.target, &changes.collect::<Vec<_>>(), cx).await
+        triggers::note_after(&plan.target, &last_first(doings, &seen), cx).await
     }
 
     async fn finish_one(
@@ -60,23 +60,20 @@ impl Work {
         part.changes.apply(cx)?;
 
         // Constraints between rows are checked once all changes are applied.
-        let changed = part.changed.iter().map(|(old, new)| (Some(old.as_slice()), new.as_slice()));
         let added = new.iter().map(|row| (None, row.as_slice()));
-        foreign::note_written(target, changed.chain(added), cx)?;
+        foreign::note_written(target, replacements(&part.changed).chain(added), cx)?;
         foreign::note_changed(target, &part.changed, cx);
         foreign::note_deleted(target, &part.gone, cx);
         if target.triggers.is_none() {
             return Ok(());
         }
 
-        // The last kind of change first, as PostgreSQL has it.
         let seen = Seen {
             inserted: new.into_iter().map(|new| (None, Some(new))).collect(),
             updated: written(part.changed),
-            deleted: part.gone.into_iter().map(|old| (Some(old), None)).collect(),
+            deleted: deleted(part.gone),
         };
-        let changes = doings.into_iter().rev().map(|doing| (doing, seen.of(doing.event)));
-        triggers::note_after(target, &changes.collect::<Vec<_>>(), cx).await
+        triggers::note_after(target, &last_first(doings, &seen), cx).await
     }
 
     async fn finish_spread(
@@ -130,8 +127,7 @@ impl Part {
         spread: &MergeSpread,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let rows = self.changed.iter().map(|(old, new)| (Some(old.as_slice()), new.as_slice()));
-        foreign::note_written(target, rows, cx)?;
+        foreign::note_written(target, replacements(&self.changed), cx)?;
         foreign::note_changed(target, &self.changed, cx);
         foreign::note_deleted(target, &self.gone, cx);
         let moved: Vec<Changed> = self.moved.into_iter().map(|(own, _)| own).collect();
@@ -140,21 +136,23 @@ impl Part {
         }
 
         let updated = written(self.changed);
-        let deleted: Vec<Written> = self.gone.into_iter().map(|old| (Some(old), None)).collect();
+        let deleted = deleted(self.gone);
 
         // The triggers of the named table may want to see these rows.
         for (event, rows) in [(TriggerEvent::Update, &updated), (TriggerEvent::Delete, &deleted)] {
-            tell(target, event, rows.iter().map(|(old, new)| (old.as_deref(), new.as_deref())), cx);
+            tell(target, event, borrowed(rows), cx);
         }
 
         // For the triggers of the partition, a row that has moved away was deleted.
         let left = moved.into_iter().map(|(old, _)| (Some(old), None));
         let deleted: Vec<Written> = deleted.into_iter().chain(left).collect();
-        let doing = Doing { event: TriggerEvent::Update, assigned: &[] };
-        triggers::note_after(target, &[(Doing::DELETE, &deleted), (doing, &updated)], cx).await
+        let changes = [(Doing::DELETE, &deleted[..]), (Doing::UPDATE, &updated[..])];
+        triggers::note_after(target, &changes, cx).await
     }
 }
 
-fn written(changed: Vec<Changed>) -> Vec<Written> {
-    changed.into_iter().map(|(old, new)| (Some(old), Some(new))).collect()
+/// Each kind of change with its rows, in the order in which their triggers run.
+fn last_first<'a>(doings: Vec<Doing<'a>>, seen: &'a Seen) -> Vec<(Doing<'a>, &'a [Written])> {
+    // The last kind of change first, as PostgreSQL has it.
+    doings.into_iter().rev().map(|doing| (doing, seen.of(doing.event))).collect()
 }

@@ -3,11 +3,12 @@
 mod finish;
 
 use super::changes::Changes;
+use super::errors::second_time;
 use super::row::{check_policies, check_policies_of, complete, is_member, know_entries};
 use super::triggers::{self, Doing};
+use super::written::Changed;
 use crate::exec::errors::ExecResult;
-use crate::exec::eval::{BatchRow, Env, eval_row};
-use crate::exec::host::TriggerEvent;
+use crate::exec::eval::{self, BatchRow, Env, eval_row};
 use crate::exec::state::Cx;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{MergeNode, WriteTarget};
@@ -16,10 +17,7 @@ use crate::plan::routes::PlaceInNamed;
 use base::Key;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, sqlstate};
-
-/// A row before and after.
-type Changed = (Vec<Datum>, Vec<Datum>);
+use types::{Datum, SqlResult};
 
 /// What happens to the rows of one table.
 #[derive(Default)]
@@ -95,10 +93,7 @@ impl Work {
     ) -> ExecResult<()> {
         match (action, matched) {
             (MergeAction::Insert(values), None) => {
-                let new = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
-                    values.iter().map(|value| eval_row(value, row, env)).collect()
-                };
-                let new = cx.evaluate(new).await?;
+                let new = cx.evaluate(|env| eval::values(values, row, env)).await?;
                 self.new.push(new);
             }
             (MergeAction::Delete, Some(matched)) => {
@@ -183,7 +178,7 @@ impl Work {
     ) -> ExecResult<()> {
         let Matched { key, old, holder: at } = matched;
         let Holder { target, place } = holder(plan, at);
-        let doing = Doing { event: TriggerEvent::Update, assigned };
+        let doing = Doing::update(assigned);
         let row = triggers::before_row(target, doing, Some(&old), Some(new), cx).await?;
 
         // A trigger that returns NULL keeps the old row.
@@ -224,8 +219,7 @@ impl Work {
         if self.touched.insert(key.clone()) {
             return Ok(());
         }
-        let message = "MERGE command cannot affect row a second time";
-        Err(SqlError::new(sqlstate::CARDINALITY_VIOLATION, message)
-            .with_hint("Ensure that not more than one source row matches any one target row."))
+        let hint = "Ensure that not more than one source row matches any one target row.";
+        Err(second_time("MERGE", hint))
     }
 }
