@@ -6,7 +6,7 @@ use super::paused::Progress;
 use super::portal::{Portal, invalid_utf8};
 use super::prepared::Statement;
 use super::session::Session;
-use super::{Field, Format};
+use super::{Field, Format, errors};
 use bytes::Bytes;
 use query::bind;
 use std::sync::Arc;
@@ -50,8 +50,7 @@ impl Session {
 
         // A named portal has to be closed before its name is free; the unnamed one is replaced.
         if !name.is_empty() && self.shared.portals.contains(name) {
-            let message = format!("cursor \"{name}\" already exists");
-            return Err(SqlError::new(sqlstate::DUPLICATE_CURSOR, message));
+            return Err(errors::duplicate_cursor(name));
         }
 
         let (types, fields) = self.shape_of(&statement)?;
@@ -89,7 +88,7 @@ impl Session {
     ) -> SqlResult<(Vec<SqlType>, Option<Arc<[Field]>>)> {
         // Clients need not declare the types of parameters: the plan tells them.
         if statement.class == Class::Plan {
-            let planned = statement.plan(&self.view(), &self.settings())?;
+            let planned = self.current_plan(statement)?;
             return Ok((planned.param_types.clone(), planned.fields.clone()));
         }
 
@@ -107,11 +106,7 @@ impl Session {
         let settings = self.settings();
         let mut out = Vec::with_capacity(types.len());
         for (i, (ty, value)) in types.iter().zip(&bind.params).enumerate() {
-            // A single format holds for all parameters.
-            let format = match bind.param_formats.as_slice() {
-                [one] => *one,
-                each => each.get(i).copied().unwrap_or_default(),
-            };
+            let format = bind.param_format(i);
 
             // Errors show a value only if it came as a text.
             let text = value.as_ref().filter(|_| format == Format::Text);
@@ -137,20 +132,30 @@ impl Session {
     /// the text format; here it does not know the types.
     fn binary_text(&self, ty: SqlType, format: Format, bytes: &Bytes) -> SqlResult<Option<Bytes>> {
         // ASCII is the same in all character sets.
-        if format == Format::Text || bytes.is_ascii() {
-            return Ok(None);
-        }
-
-        let is_text = matches!(
-            types::plain_type(ty).oid,
-            oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::NAME | oid::JSON | oid::JSONB | oid::XML
-        );
-        if !is_text {
+        if format == Format::Text || bytes.is_ascii() || !is_text(ty) {
             return Ok(None);
         }
         let charset = self.shared.guc.lock().derived().charset;
         charset.map(|charset| charset.decode(bytes).map(Bytes::from)).transpose()
     }
+}
+
+impl BindParams {
+    fn param_format(&self, index: usize) -> Format {
+        // A single format holds for all parameters.
+        match self.param_formats.as_slice() {
+            [one] => *one,
+            each => each.get(index).copied().unwrap_or_default(),
+        }
+    }
+}
+
+/// True for types whose binary format is a text.
+fn is_text(ty: SqlType) -> bool {
+    matches!(
+        types::plain_type(ty).oid,
+        oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::NAME | oid::JSON | oid::JSONB | oid::XML
+    )
 }
 
 fn decode_param(
@@ -190,12 +195,7 @@ fn in_parameter(mut error: SqlError, portal: &str, index: usize, text: Option<&B
         None => "",
     };
 
-    let place = format!("{portal} parameter ${}{value}", index + 1);
-    let context = match &error.context {
-        Some(inner) => format!("{inner}\n{place}"),
-        None => place,
-    };
-    error.with_context(context)
+    errors::with_context_line(error, &format!("{portal} parameter ${}{value}", index + 1))
 }
 
 fn check_result_formats(formats: &[Format], fields: Option<&[Field]>) -> SqlResult<()> {

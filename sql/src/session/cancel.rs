@@ -1,5 +1,6 @@
 //! How a running statement is told to end: by a cancel request, by its timeout, by shutdown.
 
+use super::errors::{cancelled_by_user, terminated_by_administrator};
 use base::{Clock, MonoTime};
 use futures::task::AtomicWaker;
 use std::future::poll_fn;
@@ -59,19 +60,14 @@ impl CancelToken {
     /// The error to end with, once there is a reason.
     pub(super) fn interrupted(&self, clock: &dyn Clock) -> Option<SqlError> {
         match self.request.load(Ordering::Acquire) {
-            CANCEL => return Some(cancelled("canceling statement due to user request")),
-            TERMINATE => {
-                let message = "terminating connection due to administrator command";
-                let error = SqlError::new(sqlstate::ADMIN_SHUTDOWN, message);
-                return Some(error.with_severity(Severity::Fatal));
-            }
+            CANCEL => return Some(cancelled_by_user()),
+            TERMINATE => return Some(terminated_by_administrator().with_severity(Severity::Fatal)),
             _ => {}
         }
 
         // A deadline of 0 means that the statement has none.
         let deadline = self.deadline.load(Ordering::Relaxed);
-        (deadline != 0 && clock.now().0 >= deadline)
-            .then(|| cancelled("canceling statement due to statement timeout"))
+        (deadline != 0 && clock.now().0 >= deadline).then(timed_out)
     }
 
     fn left(&self, clock: &dyn Clock) -> Option<Duration> {
@@ -112,6 +108,6 @@ pub(super) async fn interruption(token: &CancelToken, clock: &Arc<dyn Clock>) {
     let _ = interruptible(token, clock, std::future::pending::<SqlResult<()>>()).await;
 }
 
-fn cancelled(message: &str) -> SqlError {
-    SqlError::new(sqlstate::QUERY_CANCELED, message)
+fn timed_out() -> SqlError {
+    SqlError::new(sqlstate::QUERY_CANCELED, "canceling statement due to statement timeout")
 }

@@ -2,11 +2,10 @@
 //! statistics are out of date. PostgreSQL's autovacuum does the same.
 
 use super::guc::parse_bool;
-use super::quote::identifier;
-use catalog::{Catalog, Oid, Table, TableKind};
+use super::quote;
+use catalog::{Catalog, CatalogSnapshot, Oid, Table, TableKind};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
-use std::sync::Arc;
 
 /// Fewer changed rows than this make no difference to plans.
 const CHANGED_MIN: u64 = 50;
@@ -37,31 +36,33 @@ impl ChangedRows {
 
     /// The tables to look at now. Their changes are forgotten.
     pub(crate) fn take_stale(&self, catalog: &Catalog) -> Vec<StaleTable> {
-        // Small tables change by a large part all the time, so a fixed number of rows comes on top.
-        let is_stale = |table: &Oid, changed: &mut u64| {
-            let known = catalog.statistics(*table).map_or(0, |statistics| statistics.rows);
-            *changed > CHANGED_MIN + known / CHANGED_PART
-        };
-
         // The count starts again from 0, also for tables that are left out below.
-        let stale: Vec<Oid> = self.0.lock().extract_if(is_stale).map(|(table, _)| table).collect();
+        let is_due = |table: &Oid, changed: &mut u64| is_stale(catalog, *table, *changed);
+        let stale: Vec<Oid> = self.0.lock().extract_if(is_due).map(|(table, _)| table).collect();
 
         let snapshot = catalog.current();
-        let described = |oid: Oid| {
-            // Temporary tables belong to their sessions, and some are looked at on demand alone.
-            let is_off = |option: &String| {
-                let value = option.strip_prefix("autovacuum_enabled=");
-                value.and_then(parse_bool) == Some(false)
-            };
-            let is_meant = |table: &&Arc<Table>| {
-                table.kind == TableKind::Ordinary && !table.options.iter().any(is_off)
-            };
-            let table = snapshot.table(oid).filter(is_meant)?;
-            let schema = snapshot.schema(table.schema)?;
-            let database = snapshot.database(schema.database)?.name.clone();
-            let name = format!("{}.{}", identifier(&schema.name), identifier(&table.name));
-            Some(StaleTable { database, name })
-        };
-        stale.into_iter().filter_map(described).collect()
+        stale.into_iter().filter_map(|table| StaleTable::of(&snapshot, table)).collect()
     }
+}
+
+impl StaleTable {
+    /// `None` for a table that is gone, or that is not looked at unasked.
+    fn of(catalog: &CatalogSnapshot, table: Oid) -> Option<StaleTable> {
+        let table = catalog.table(table).filter(|table| has_autovacuum(table))?;
+        let schema = catalog.schema(table.schema)?;
+        let database = catalog.database(schema.database)?.name.clone();
+        Some(StaleTable { database, name: quote::qualified(&schema.name, &table.name) })
+    }
+}
+
+fn is_stale(catalog: &Catalog, table: Oid, changed: u64) -> bool {
+    // Small tables change by a large part all the time, so a fixed number of rows comes on top.
+    let known = catalog.statistics(table).map_or(0, |statistics| statistics.rows);
+    changed > CHANGED_MIN + known / CHANGED_PART
+}
+
+fn has_autovacuum(table: &Table) -> bool {
+    // Temporary tables belong to their sessions, and some are looked at on demand alone.
+    let mut values = table.options.iter().filter_map(|o| o.strip_prefix("autovacuum_enabled="));
+    table.kind == TableKind::Ordinary && !values.any(|value| parse_bool(value) == Some(false))
 }

@@ -3,7 +3,6 @@
 use super::job::Output;
 use super::prepared::Statement;
 use super::session::Session;
-use super::transaction::State;
 use super::{RowSink, advisory, cursors, names, notify};
 use grammar::{ParsedStatement, is_move};
 use sqlparser::ast::{self, DiscardObject, Set};
@@ -61,7 +60,7 @@ impl Session {
     async fn discard(&mut self, what: &DiscardObject) -> SqlResult<String> {
         match what {
             DiscardObject::ALL => {
-                if !matches!(self.state, State::Idle) {
+                if !self.is_idle() {
                     return Err(SqlError::new(
                         sqlstate::ACTIVE_SQL_TRANSACTION,
                         "DISCARD ALL cannot run inside a transaction block",
@@ -103,7 +102,7 @@ impl Session {
         let none: Arc<[Datum]> = Arc::new([]);
 
         // Outside of a block the query has a transaction of its own.
-        let alone = matches!(self.state, State::Idle);
+        let alone = self.is_idle();
         self.run_in_transaction(&statement, &none, Output::SIMPLE, alone, &mut keeper).await?;
         Ok(keeper.rows)
     }

@@ -12,6 +12,7 @@
 //! A query that has no such column (it groups, or reads a view) gives a cursor for which WHERE CURRENT OF
 //! says that its rows are not simply those of a table.
 
+use super::cursors;
 use super::names::{fold, qualified};
 use super::portal::Portal;
 use super::view::SessionView;
@@ -55,10 +56,8 @@ impl CursorRows {
 
     /// The key of the row of a table on which a cursor stands.
     pub(super) fn key(&self, cursor: &str, table: Oid, table_name: &str) -> SqlResult<Datum> {
-        let Some(row) = self.0.get(cursor).and_then(Weak::upgrade) else {
-            let message = format!("cursor \"{cursor}\" does not exist");
-            return Err(SqlError::new(sqlstate::UNDEFINED_CURSOR, message));
-        };
+        let row = self.0.get(cursor).and_then(Weak::upgrade);
+        let row = row.ok_or_else(|| cursors::missing(cursor))?;
 
         let refused = |why: String| {
             let message = format!("cursor \"{cursor}\" {why}");
@@ -166,13 +165,9 @@ pub(super) fn with_row_keys(
         return None;
     }
 
-    let mut names = Vec::new();
-
     // The hidden columns follow in the order of these names.
-    for item in &select.from {
-        names.extend(table_names(&item.relation));
-        item.joins.iter().for_each(|join| names.extend(table_names(&join.relation)));
-    }
+    let names: Vec<_> = select.from.iter().flat_map(joined_table_names).collect();
+
     // Without locks only the row of a single table is simply the cursor's.
     if names.is_empty() || (names.len() > 1 && locks.is_empty()) {
         return None;
@@ -193,13 +188,15 @@ pub(super) fn with_row_keys(
         }
     }
 
-    // FOR UPDATE without OF locks the rows of all tables.
-    let is_locked = |alias: &Ident| {
-        locks.iter().any(|lock| RowLock::of(lock).1.is_none_or(|of| fold(of) == fold(alias)))
-    };
-    let locked = names.iter().map(|(_, alias)| is_locked(alias)).collect();
+    let locked = names.iter().map(|(_, alias)| is_locked(&locks, alias)).collect();
     let locked = (!locks.is_empty()).then_some(locked);
     Some((query, CursorRow::over(tables, locked)))
+}
+
+/// Whether FOR UPDATE or FOR SHARE locks the rows of the table with this alias.
+fn is_locked(locks: &[ast::LockClause], alias: &Ident) -> bool {
+    // FOR UPDATE without OF locks the rows of all tables.
+    locks.iter().any(|lock| RowLock::of(lock).1.is_none_or(|of| fold(of) == fold(alias)))
 }
 
 /// A table, and those that inherit from it or are its partitions.
@@ -229,12 +226,14 @@ fn table_names(factor: &TableFactor) -> Vec<(ObjectName, Ident)> {
         }
         // An alias of the whole join would hide the names of its tables.
         TableFactor::NestedJoin { table_with_joins, alias: None } => {
-            let joined = table_with_joins.joins.iter().map(|join| &join.relation);
-            std::iter::once(&table_with_joins.relation)
-                .chain(joined)
-                .flat_map(table_names)
-                .collect()
+            joined_table_names(table_with_joins)
         }
         _ => Vec::new(),
     }
+}
+
+/// The same for an item of FROM with all that is joined to it.
+fn joined_table_names(item: &ast::TableWithJoins) -> Vec<(ObjectName, Ident)> {
+    let joined = item.joins.iter().map(|join| &join.relation);
+    std::iter::once(&item.relation).chain(joined).flat_map(table_names).collect()
 }

@@ -10,8 +10,7 @@ use super::prepared::Statement;
 use super::session::Session;
 use super::shared::Shared;
 use super::sink::NoSink;
-use super::transaction::State;
-use super::{Field, Format, RowSink, names};
+use super::{Field, Format, RowSink, errors, names};
 use sqlparser::ast::{self, CloseCursor, FetchDirection};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -25,13 +24,13 @@ impl Session {
         params: &Arc<[Datum]>,
     ) -> SqlResult<String> {
         let (shared, view, settings) = (self.shared.clone(), self.view(), self.settings());
-        let has_block = !matches!(self.state, State::Idle);
+        let has_block = !self.is_idle();
         let declaring = Declaring { shared: &shared, view: &view, settings: &settings, has_block };
         let Declared { name, mut portal, planned } =
             declaring.declared(outer, declarations, params)?;
 
         // The snapshot is taken now, whenever the rows are read.
-        if planned.is_plain_query() || planned.has_locks() {
+        if planned.opens_at_declare() {
             let open = Job::Open { planned: &planned, params };
             if let Done::Open(reading) = self.run_job(open, false, &mut NoSink).await? {
                 portal.progress = Progress::of_cursor(reading);
@@ -59,9 +58,8 @@ impl Session {
         }
 
         if let Some(fields) = &fields {
-            // Names of objects are shown as the search path finds them.
-            let mut settings = self.settings();
-            settings.names = Some(types::Names(self.view()));
+            let settings = self.output_settings();
+
             // BINARY counts in the simple protocol; the other one says what it wants.
             let formats = if output.announce { &*formats } else { output.formats };
             sink.begin_rows(fields, formats, &settings, output.announce);
@@ -125,8 +123,7 @@ pub(super) async fn fetched<R: Advances>(
     let Some(mut portal) = shared.portals.take(name) else { return Err(missing(name)) };
     if portal.has_failed {
         shared.portals.put(name, portal);
-        let message = format!("portal \"{name}\" cannot be run");
-        return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        return Err(errors::portal_cannot_run(name));
     }
     let moved = move_cursor(reader, &mut portal, movement, is_move).await;
 
@@ -156,7 +153,7 @@ pub(super) fn close(shared: &Shared, cursor: &CloseCursor) -> SqlResult<String> 
     }
 }
 
-fn missing(name: &str) -> SqlError {
+pub(super) fn missing(name: &str) -> SqlError {
     let message = format!("cursor \"{name}\" does not exist");
     SqlError::new(sqlstate::UNDEFINED_CURSOR, message)
 }

@@ -9,9 +9,8 @@ use super::portal::Portal;
 use super::prepared::Statement;
 use super::shared::Shared;
 use super::view::SessionView;
-use super::{Format, blocks, names, pins};
+use super::{Format, blocks, errors, names, pins};
 use ::query::exec::spill::KeptRows;
-use grammar::ParsedStatement;
 use sqlparser::ast::{self, SetExpr};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
@@ -64,13 +63,12 @@ impl Declaring<'_> {
         if !self.has_block && !wants_hold {
             return Err(blocks::outside_block("DECLARE CURSOR"));
         }
-        if wants_hold && self.shared.guc.lock().derived().identity.is_restricted {
+        if wants_hold && self.shared.identity().is_restricted {
             let message = "cannot create a cursor WITH HOLD within security-restricted operation";
             return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
         }
         if self.shared.portals.contains(name) {
-            let message = format!("cursor \"{name}\" already exists");
-            return Err(SqlError::new(sqlstate::DUPLICATE_CURSOR, message));
+            return Err(errors::duplicate_cursor(name));
         }
 
         // Its rows are locked by FETCH, but DECLARE already says that this cannot be.
@@ -150,11 +148,7 @@ impl Declaring<'_> {
         query: &ast::Query,
     ) -> SqlResult<(Statement, Arc<Planned>, CursorRow)> {
         let statement = |query: ast::Query| {
-            let ast = ast::Statement::Query(Box::new(query));
-            let parsed = ParsedStatement { ast, text: 0..outer.sql.len() };
-            let mut statement = Statement::new(outer.sql.clone(), parsed, outer.declared.clone());
-            statement.text.clone_from(&outer.text);
-            statement
+            outer.inner(ast::Statement::Query(Box::new(query)), outer.declared.clone())
         };
 
         // WHERE CURRENT OF needs the keys of the rows. A query that cannot tell them is planned as

@@ -9,6 +9,7 @@ use super::query;
 use super::shared::{PAUSING_DEPTH_MAX, Shared};
 use super::transaction::Transaction;
 use super::transaction_info::Pins;
+use super::values::first_value;
 use super::view::SessionView;
 use catalog::PG_CATALOG;
 use std::pin::pin;
@@ -28,9 +29,7 @@ pub(super) fn holds(
     let (mut view, shared) = (view.noting(), &view.shared);
 
     // The condition was checked when it was made: its operators are found wherever they are.
-    let schemas = view.catalog.schemas(shared.database).map(|schema| schema.oid);
-    let others: Vec<_> = schemas.filter(|schema| !view.path.contains(schema)).collect();
-    view.path.extend(others);
+    view.path = view.path_with_all_schemas();
 
     // Functions of users are named by their OIDs, and other names mean built-in ones.
     view.path.retain(|schema| *schema != PG_CATALOG);
@@ -52,10 +51,7 @@ pub(super) fn holds(
     // The future is polled once. If it is not ready then, it waits for data, and the caller cannot
     // wait.
     match answer.poll(&mut Context::from_waker(Waker::noop())) {
-        Poll::Ready(rows) => {
-            let row = rows?.and_then(|mut rows| rows.pop_front());
-            Ok(row.and_then(|row| row.into_iter().next()).unwrap_or(Datum::Null))
-        }
+        Poll::Ready(rows) => Ok(rows?.map_or(Datum::Null, first_value)),
         Poll::Pending => {
             let message = "functions in conditions of domains cannot read tables";
             Err(SqlError::not_supported(message))

@@ -174,14 +174,14 @@ async fn tell_others(
         // has confirmed.
         let warning = warning(sqlstate::WARNING, "other nodes may not know yet what has changed")
             .with_detail("The transaction is committed.");
-        shared.notices.lock().push(warning);
+        shared.notice(warning);
     }
 }
 
 /// The error of a COMMIT for the client.
 fn commit_error(shared: &Arc<Shared>, error: KvError, catalog: Arc<CatalogSnapshot>) -> SqlError {
     // A timeout and the end of the server cancel the commit as well, and have errors of their own.
-    let interrupted = shared.cancel.interrupted(&**shared.engine.clock());
+    let interrupted = shared.interrupted();
     interrupted.filter(|_| error == KvError::Cancelled).unwrap_or_else(|| {
         let view = SessionView::new(shared.clone(), catalog, Vec::new());
         errors::without_values(errors::from_write(error, &view), &view)

@@ -4,7 +4,7 @@ use super::quote;
 use super::referential::plan_text;
 use super::stored::expression_text;
 use super::view::SessionView;
-use catalog::{Index, Oid, Table};
+use catalog::{Column, Index, Oid, Table};
 use query::plan::Plan;
 use std::sync::Arc;
 use types::SqlResult;
@@ -35,18 +35,22 @@ pub(super) fn plan_query(view: &SessionView, table: &Table, index: &Index) -> Sq
         conditions.join(" AND ")
     );
 
-    let types = index.columns.iter().filter_map(|key| table.column(key.column));
-    let types: Vec<Oid> = types.map(|column| column.ty.oid).collect();
+    let types: Vec<Oid> = key_columns(table, index).map(|column| column.ty.oid).collect();
     plan_text(view, &sql, &types)
 }
 
 /// The columns and expressions of an index's key, as a query writes them.
 pub(crate) fn elements(view: &SessionView, table: &Table, index: &Index) -> SqlResult<Vec<String>> {
-    let columns = index.columns.iter().filter_map(|key| table.column(key.column));
-    columns
-        .map(|column| match column.generated.as_ref().filter(|_| column.is_hidden) {
-            Some(stored) => Ok(format!("({})", expression_text(view, stored, Some(table), false)?)),
-            None => Ok(quote::identifier(&column.name)),
-        })
-        .collect()
+    key_columns(table, index).map(|column| element(view, table, column)).collect()
+}
+
+fn element(view: &SessionView, table: &Table, column: &Column) -> SqlResult<String> {
+    match column.generated.as_ref().filter(|_| column.is_hidden) {
+        Some(stored) => Ok(format!("({})", expression_text(view, stored, Some(table), false)?)),
+        None => Ok(quote::identifier(&column.name)),
+    }
+}
+
+fn key_columns<'t>(table: &'t Table, index: &Index) -> impl Iterator<Item = &'t Column> {
+    index.columns.iter().filter_map(|key| table.column(key.column))
 }

@@ -1,11 +1,12 @@
 //! EXECUTE inside of another statement: CREATE TABLE AS EXECUTE, EXPLAIN EXECUTE.
 
+use super::errors;
 use super::names::fold;
 use super::view::SessionView;
 use sqlparser::ast::{Expr, Ident, Statement, Value, visit_expressions_mut};
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType};
 
 /// A prepared statement with the arguments of EXECUTE in the place of its parameters.
 pub(crate) fn executed(
@@ -15,10 +16,7 @@ pub(crate) fn executed(
 ) -> SqlResult<Statement> {
     let name = fold(name);
     let known = view.shared.statements.lock().get(&name).cloned();
-    let Some(prepared) = known else {
-        let message = format!("prepared statement \"{name}\" does not exist");
-        return Err(SqlError::new(sqlstate::UNDEFINED_PSTATEMENT, message));
-    };
+    let prepared = known.ok_or_else(|| errors::no_statement(&name))?;
     let Some(statement) = &prepared.ast else {
         return Err(SqlError::not_supported("the prepared statement has no plan"));
     };
@@ -26,10 +24,7 @@ pub(crate) fn executed(
     // The types come from the plan: PREPARE need not name them.
     let types = prepared.plan(view, &view.shared.settings())?.param_types.clone();
     if types.len() != arguments.len() {
-        let message = format!("wrong number of parameters for prepared statement \"{name}\"");
-        let (want, have) = (types.len(), arguments.len());
-        return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message)
-            .with_detail(format!("Expected {want} parameters but got {have}.")));
+        return Err(errors::wrong_parameter_count(&name, types.len(), arguments.len()));
     }
     let values: SqlResult<Vec<Expr>> =
         types.iter().zip(arguments).map(|(ty, argument)| value_of(*ty, argument)).collect();
@@ -43,16 +38,19 @@ pub(crate) fn executed(
 fn with_values(statement: &Statement, values: &[Expr]) -> Statement {
     let mut statement = statement.clone();
     let _ = visit_expressions_mut(&mut statement, |expr| {
-        if let Expr::Value(value) = expr
-            && let Value::Placeholder(number) = &value.value
-            && let Some(at) = number.strip_prefix('$').and_then(|at| at.parse::<usize>().ok())
-            && let Some(value) = at.checked_sub(1).and_then(|at| values.get(at))
-        {
+        if let Some(value) = parameter_index(expr).and_then(|at| values.get(at)) {
             *expr = value.clone();
         }
         ControlFlow::<()>::Continue(())
     });
     statement
+}
+
+/// The place of a parameter, from 0; `None` for other expressions.
+fn parameter_index(expr: &Expr) -> Option<usize> {
+    let Expr::Value(value) = expr else { return None };
+    let Value::Placeholder(name) = &value.value else { return None };
+    name.strip_prefix('$')?.parse::<usize>().ok()?.checked_sub(1)
 }
 
 /// An argument as a value of its parameter's type.

@@ -2,9 +2,9 @@
 //! that consists of the call.
 
 use super::api::BindParams;
+use super::misplaced::failed_block;
 use super::session::Session;
-use super::transaction::State;
-use super::{CopyFormat, CopyInput, Field, Format, RowSink};
+use super::{CopyFormat, CopyInput, Field, Format, RowSink, quote};
 use catalog::{FunctionKind, ParameterMode};
 use functions::postgres::{ProcKind, proc_by_oid};
 use std::sync::Arc;
@@ -65,11 +65,8 @@ impl Session {
         arguments: BindParams,
         sink: &mut S,
     ) -> SqlResult<Returned> {
-        if matches!(self.state, State::Failed(_)) {
-            return Err(SqlError::new(
-                sqlstate::IN_FAILED_SQL_TRANSACTION,
-                "current transaction is aborted, commands ignored until end of transaction block",
-            ));
+        if self.is_failed() {
+            return Err(failed_block());
         }
         let callee = self.callee(function)?;
         let (given, wanted) = (arguments.params.len(), callee.arguments.len());
@@ -120,14 +117,11 @@ impl Session {
     fn function_with(&mut self, oid: Oid) -> Option<Callee> {
         let view = self.view();
         let schema = |oid: Oid| view.catalog.schema(oid).map(|schema| schema.name.clone());
-        let call = |schema: &str, name: &str| {
-            format!("{}.{}", super::quote::identifier(schema), super::quote::identifier(name))
-        };
 
         // Built-in functions are not in the catalog.
         if let Some(proc) = proc_by_oid(oid) {
             return Some(Callee {
-                call: call(&schema(proc.schema)?, proc.name),
+                call: quote::qualified(&schema(proc.schema)?, proc.name),
                 name: proc.name.to_owned(),
                 arguments: proc.arg_types.clone(),
                 is_variadic: proc.variadic != 0,
@@ -137,7 +131,7 @@ impl Session {
         }
         let found = view.catalog.function(oid)?;
         Some(Callee {
-            call: call(&schema(found.schema)?, &found.name),
+            call: quote::qualified(&schema(found.schema)?, &found.name),
             name: found.name.clone(),
             arguments: found.inputs().map(|parameter| parameter.ty.oid).collect(),
             is_variadic: found.inputs().any(|input| input.mode == ParameterMode::Variadic),

@@ -1,5 +1,6 @@
 //! What functions ask of the session: its settings, its roles and its clock.
 
+use super::guc::on_off;
 use super::host::LOOK_EVERY;
 use super::identity::set_parameter;
 use super::listed_session::SessionInfo;
@@ -37,7 +38,7 @@ impl FunctionEnv for SessionView {
     }
 
     fn notice(&self, notice: SqlError) {
-        self.shared.notices.lock().push(notice);
+        self.shared.notice(notice);
     }
 
     fn current_user(&self) -> String {
@@ -59,7 +60,7 @@ impl FunctionEnv for SessionView {
     }
 
     fn interrupted(&self) -> Option<SqlError> {
-        self.shared.cancel.interrupted(&**self.shared.engine.clock())
+        self.shared.interrupted()
     }
 
     fn run_apart(&self, call: Box<dyn FnOnce() -> SqlResult<Datum> + Send>) -> SqlResult<Datum> {
@@ -113,12 +114,8 @@ impl FunctionEnv for SessionView {
         let modes = *self.shared.modes.lock();
         match name.to_ascii_lowercase().as_str() {
             "transaction_isolation" => Some(modes.isolation.to_owned()),
-            "transaction_read_only" => {
-                Some(if modes.is_read_only { "on" } else { "off" }.to_owned())
-            }
-            "transaction_deferrable" => {
-                Some(if modes.is_deferrable { "on" } else { "off" }.to_owned())
-            }
+            "transaction_read_only" => Some(on_off(modes.is_read_only)),
+            "transaction_deferrable" => Some(on_off(modes.is_deferrable)),
             _ => self.shared.guc.lock().show(name).ok(),
         }
     }

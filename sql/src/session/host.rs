@@ -65,8 +65,7 @@ impl Host for SessionView {
             if let Relation::Table(table) = wanted.relation
                 && let Some(rows) = self.transition_rows(table.oid)
             {
-                let pick = |row: &Vec<Datum>| columns.iter().map(|at| row[*at].clone()).collect();
-                return Ok(rows.iter().map(pick).collect());
+                return Ok(rows.iter().map(|row| picked(row, columns)).collect());
             }
 
             match wanted.relation {
@@ -76,9 +75,7 @@ impl Host for SessionView {
                 // A sequence is a relation with one row.
                 Relation::Sequence(sequence) => {
                     let rows = functions::sequence::state(self, sequence).await?;
-                    let pick =
-                        |row: Vec<Datum>| columns.iter().map(|at| row[*at].clone()).collect();
-                    Ok(rows.into_iter().map(pick).collect())
+                    Ok(rows.iter().map(|row| picked(row, columns)).collect())
                 }
                 // Queries read a view as the query that it stands for.
                 Relation::View(view) => {
@@ -151,4 +148,9 @@ impl Host for SessionView {
     fn table_now(&self, table: &Arc<Table>) -> Option<Arc<Table>> {
         self.catalog.table(table.oid).cloned()
     }
+}
+
+/// The values that a row has in these columns.
+fn picked(row: &[Datum], columns: &[usize]) -> Vec<Datum> {
+    columns.iter().map(|at| row[*at].clone()).collect()
 }

@@ -3,7 +3,7 @@
 
 use super::guc::{self, Context, Identity, role_value};
 use super::shared::Shared;
-use catalog::{CatalogSnapshot, Role, Through};
+use catalog::{CatalogSnapshot, Oid, Role, Through};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// SET and RESET (without a value) of a parameter.
@@ -27,9 +27,9 @@ pub(crate) fn set_parameter(
 
     // The role that the session acts as counts, not the one that has logged in; and the owner of a table for what is
     // called in its expressions.
-    let identity = shared.guc.lock().derived().identity;
+    let identity = shared.identity();
     let acting = identity.lent.unwrap_or(identity.current);
-    check_may_set(name, catalog.role(acting).is_some_and(|role| role.is_superuser))?;
+    check_may_set(name, is_superuser_role(catalog, acting))?;
     shared.guc.lock().set(name, value, is_local)?;
 
     // `SET seed` does what `setseed()` does.
@@ -63,7 +63,7 @@ fn set_role(
     check_may_change("role", identity)?;
 
     // The rights of the session's user count, not those of a role that it has taken since.
-    let is_superuser = catalog.role(identity.session).is_some_and(|role| role.is_superuser);
+    let is_superuser = is_superuser_role(catalog, identity.session);
     let Some(name) = value.filter(|name| *name != "none") else {
         // RESET ROLE goes back to what the session has started with, SET ROLE NONE to no role at
         // all.
@@ -97,11 +97,10 @@ fn set_session_authorization(
     check_may_change("session_authorization", guc.derived().identity)?;
 
     // The role that has logged in decides, whatever the session has become since.
-    let login = catalog.role(shared.login);
+    let is_superuser = is_superuser_role(catalog, shared.login);
 
     // DEFAULT returns to the role that has logged in.
     let Some(name) = value else {
-        let is_superuser = login.is_some_and(|role| role.is_superuser);
         guc.set_role("session_authorization", None, is_superuser, is_local);
         return Ok(());
     };
@@ -109,7 +108,7 @@ fn set_session_authorization(
     let role = find(catalog, name)?;
 
     // Every session may return to the role that has logged in.
-    if role.oid != shared.login && !login.is_some_and(|role| role.is_superuser) {
+    if role.oid != shared.login && !is_superuser {
         return Err(denied("permission denied to set session authorization"));
     }
 
@@ -118,12 +117,17 @@ fn set_session_authorization(
     Ok(())
 }
 
-fn find<'c>(catalog: &'c CatalogSnapshot, name: &str) -> SqlResult<&'c Role> {
+pub(super) fn find<'c>(catalog: &'c CatalogSnapshot, name: &str) -> SqlResult<&'c Role> {
     let found = catalog.role_named(name).map(|role| &**role);
     found.ok_or_else(|| {
         let message = format!("role \"{name}\" does not exist");
         SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
     })
+}
+
+/// False also for a role that is gone.
+pub(super) fn is_superuser_role(catalog: &CatalogSnapshot, role: Oid) -> bool {
+    catalog.role(role).is_some_and(|role| role.is_superuser)
 }
 
 /// Code that runs for the owner of a function or of a table must not exchange the role.

@@ -5,6 +5,7 @@ use super::planning::plan_statement;
 use super::query;
 use super::shared::Shared;
 use super::transaction::Transaction;
+use super::values::first_value;
 use super::view::SessionView;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlResult, SqlType};
@@ -30,9 +31,7 @@ pub(crate) async fn each_row(
     take: &mut (dyn FnMut(Vec<Datum>) + Send),
 ) -> SqlResult<()> {
     let statement = grammar::parse_statement(sql)?;
-
-    // Such statements are made of texts that the catalog keeps.
-    let settings = Settings { reads_former_labels: true, ..shared.settings() };
+    let settings = internal_settings(shared);
     let planned = Arc::new(plan_statement(view, &statement, sql, &[], &settings)?);
 
     // The server asks for itself, whatever the role may do.
@@ -65,15 +64,20 @@ pub(crate) async fn value_in_column(
         false => format!("SELECT ({expression})::{}", types::format_type(ty.oid, ty.typmod)),
     };
     let rows = query(shared, transaction, view, &sql).await?;
-    let value = rows.into_iter().next().and_then(|row| row.into_iter().next());
-    let value = value.unwrap_or(Datum::Null);
+    let value = first_value(rows);
     if !has_length {
         return Ok(value);
     }
 
-    let settings = Settings { reads_former_labels: true, ..shared.settings() };
+    let settings = internal_settings(shared);
     let statement = grammar::parse_statement(&sql)?;
     let planned = plan_statement(view, &statement, &sql, &[], &settings)?;
     let from = planned.plan.output.first().map_or(SqlType::TEXT, |column| column.ty);
     types::cast::cast(value, from, ty, false, &settings)
+}
+
+/// The settings under which the server's own statements are read.
+fn internal_settings(shared: &Shared) -> Settings {
+    // Such statements are made of texts that the catalog keeps.
+    Settings { reads_former_labels: true, ..shared.settings() }
 }

@@ -9,6 +9,13 @@ use query::exec::Kv;
 use std::any::Any;
 use txn::{TxnLocked, TxnScan, TxnScanPage};
 
+impl Transaction {
+    /// The session's transaction, if that is what a query reads through.
+    pub(super) fn behind(txn: &mut dyn Kv) -> Option<&mut Transaction> {
+        txn.as_any()?.downcast_mut()
+    }
+}
+
 impl Kv for Transaction {
     fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>> {
         Kv::get(&mut self.txn, keys)

@@ -3,7 +3,8 @@
 use super::api::ConnectParams;
 use super::engine::Engine;
 use super::guc::{Guc, Parameter, parameter, role_value};
-use super::identity::check_may_set;
+use super::identity::{self, check_may_set};
+use super::listed_session::SessionInfo;
 use catalog::acl::{AclKind, held_by_any, right};
 use catalog::{CatalogSnapshot, Database, Oid, Role, Through};
 use std::sync::Arc;
@@ -21,13 +22,10 @@ pub(super) fn role(engine: &Engine, catalog: &CatalogSnapshot, name: &str) -> Sq
         return refused(sqlstate::INVALID_AUTHORIZATION_SPECIFICATION, message);
     }
 
-    // Each node counts its own sessions.
-    if let Some(limit) = role.connection_limit.filter(|_| !role.is_superuser) {
-        let sessions = engine.sessions().iter().filter(|session| session.role == role.oid).count();
-        if sessions >= usize::try_from(limit).unwrap_or(usize::MAX) {
-            let message = format!("too many connections for role \"{name}\"");
-            return refused(sqlstate::TOO_MANY_CONNECTIONS, message);
-        }
+    if !role.is_superuser && is_full(engine, role.connection_limit, |other| other.role == role.oid)
+    {
+        let message = format!("too many connections for role \"{name}\"");
+        return refused(sqlstate::TOO_MANY_CONNECTIONS, message);
     }
     Ok(role.clone())
 }
@@ -45,26 +43,36 @@ pub(super) fn check_database(
         return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
     }
 
-    // Each node counts its own sessions.
-    if let Some(limit) = database.connection_limit.filter(|_| !role.is_superuser) {
-        let sessions = engine.sessions().iter().filter(|s| s.database == database.oid).count();
-        if sessions >= usize::try_from(limit).unwrap_or(usize::MAX) {
-            let message = format!("too many connections for database \"{}\"", database.name);
-            return Err(SqlError::new(sqlstate::TOO_MANY_CONNECTIONS, message));
-        }
+    let is_there = |other: &SessionInfo| other.database == database.oid;
+    if !role.is_superuser && is_full(engine, database.connection_limit, is_there) {
+        let message = format!("too many connections for database \"{}\"", database.name);
+        return Err(SqlError::new(sqlstate::TOO_MANY_CONNECTIONS, message));
     }
 
-    let roles = catalog.roles_of(role.oid, database.oid, Through::Inheritance);
-
-    // Without a list of its own, a database has the usual privileges.
-    let default = AclKind::Database.default(database.owner);
-    let acl = database.acl.as_ref().unwrap_or(&default);
-    if role.is_superuser || held_by_any(acl, &|role| roles.contains(&role), right::CONNECT) {
+    if may_connect(catalog, role, database) {
         return Ok(());
     }
     let message = format!("permission denied for database \"{}\"", database.name);
     Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message)
         .with_detail("User does not have CONNECT privilege."))
+}
+
+/// True when the sessions that count against a connection limit have reached it.
+fn is_full(engine: &Engine, limit: Option<i32>, counts: impl Fn(&SessionInfo) -> bool) -> bool {
+    let Some(limit) = limit else { return false };
+
+    // Each node counts its own sessions.
+    let sessions = engine.sessions().iter().filter(|session| counts(session)).count();
+    sessions >= usize::try_from(limit).unwrap_or(usize::MAX)
+}
+
+fn may_connect(catalog: &CatalogSnapshot, role: &Role, database: &Database) -> bool {
+    let roles = catalog.roles_of(role.oid, database.oid, Through::Inheritance);
+
+    // Without a list of its own, a database has the usual privileges.
+    let default = AclKind::Database.default(database.owner);
+    let acl = database.acl.as_ref().unwrap_or(&default);
+    role.is_superuser || held_by_any(acl, &|role| roles.contains(&role), right::CONNECT)
 }
 
 fn set_initial(
@@ -144,10 +152,7 @@ fn act_as(
     if name == "none" {
         return Ok(());
     }
-    let Some(role) = catalog.role_named(name) else {
-        let message = format!("role \"{name}\" does not exist");
-        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
-    };
+    let role = identity::find(catalog, name)?;
 
     // A role can be any that the login is a member of, but the session's user only the login
     // itself.

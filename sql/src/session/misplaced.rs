@@ -40,9 +40,14 @@ impl Session {
 
         // So would the modes of constraints. PostgreSQL only warns of that.
         if alone && matches!(statement.utility, Some(Utility::SetConstraints { .. })) {
-            self.notice(outside_block("SET CONSTRAINTS").with_severity(Severity::Warning));
+            self.warn_outside_block("SET CONSTRAINTS");
         }
         Ok(())
+    }
+
+    /// Warns of a command that has no effect without a transaction block.
+    pub(super) fn warn_outside_block(&self, command: &str) {
+        self.notice(outside_block(command).with_severity(Severity::Warning));
     }
 }
 

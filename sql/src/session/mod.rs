@@ -91,6 +91,7 @@ pub(crate) mod errors;
 pub(crate) mod events;
 pub(crate) mod exclusion;
 pub(crate) mod executed;
+mod firing;
 mod freed;
 mod function_call;
 mod function_env;
@@ -159,6 +160,7 @@ pub(crate) mod transaction_info;
 pub(crate) mod type_names;
 mod type_order;
 mod uses;
+mod values;
 pub(crate) mod view;
 pub(crate) mod work;
 

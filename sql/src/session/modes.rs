@@ -50,14 +50,10 @@ pub(crate) fn set_modes(
 /// A transaction can become read-write only before its first query.
 fn check_may_write(open: &Transaction) -> SqlResult<()> {
     if open.is_read_only && open.has_run {
-        return Err(SqlError::new(
-            sqlstate::ACTIVE_SQL_TRANSACTION,
-            "transaction read-write mode must be set before any query",
-        ));
+        return Err(too_late("transaction read-write mode must be set before any query"));
     }
     if open.is_read_only && !open.savepoints.is_empty() {
-        return Err(SqlError::new(
-            sqlstate::ACTIVE_SQL_TRANSACTION,
+        return Err(too_late(
             "cannot set transaction read-write mode inside a read-only transaction",
         ));
     }
@@ -79,14 +75,10 @@ fn set_isolation(
     }
 
     if open.has_run {
-        return Err(SqlError::new(
-            sqlstate::ACTIVE_SQL_TRANSACTION,
-            "SET TRANSACTION ISOLATION LEVEL must be called before any query",
-        ));
+        return Err(too_late("SET TRANSACTION ISOLATION LEVEL must be called before any query"));
     }
     if !open.savepoints.is_empty() {
-        return Err(SqlError::new(
-            sqlstate::ACTIVE_SQL_TRANSACTION,
+        return Err(too_late(
             "SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction",
         ));
     }
@@ -97,6 +89,11 @@ fn set_isolation(
     open.txn = begin(shared, guc, isolation);
     shared.modes.lock().isolation = name_of(level);
     Ok(())
+}
+
+/// The error for a mode that the transaction cannot take any more.
+fn too_late(message: &str) -> SqlError {
+    SqlError::new(sqlstate::ACTIVE_SQL_TRANSACTION, message)
 }
 
 fn isolation_of(level: &TransactionIsolationLevel) -> Isolation {

@@ -1,11 +1,11 @@
 //! Parse, Describe and Close: the prepared statements that a client gives names.
 
-use super::Field;
 use super::classify::Class;
-use super::planning::plan_statement;
+use super::planning::{Planned, plan_statement};
 use super::prepared::{Statement, declared_query};
 use super::session::Session;
 use super::show::utility_fields;
+use super::{Field, StatementDescription, errors};
 use grammar::is_move;
 use sqlparser::ast;
 use std::sync::Arc;
@@ -62,10 +62,7 @@ impl Session {
     /// Whether a statement can get this name, and its parameters these types.
     fn check_new(&mut self, name: &str, params: &[Oid]) -> SqlResult<()> {
         if !name.is_empty() && self.shared.statements.lock().contains_key(name) {
-            return Err(SqlError::new(
-                sqlstate::DUPLICATE_PSTATEMENT,
-                format!("prepared statement \"{name}\" already exists"),
-            ));
+            return Err(errors::duplicate_statement(name));
         }
 
         for ty in params.iter().filter(|ty| **ty != 0 && types::type_by_oid(**ty).is_none()) {
@@ -86,8 +83,7 @@ impl Session {
         statement: &mut Statement,
     ) -> SqlResult<()> {
         if statement.class == Class::Plan {
-            let view = self.view();
-            statement.plan(&view, &self.settings())?;
+            self.current_plan(statement)?;
             self.keep_text(sql, params, statement);
         }
         if let Some(query) = declared_query(statement) {
@@ -100,10 +96,7 @@ impl Session {
     }
 
     /// Describe of a statement.
-    pub async fn describe_statement(
-        &mut self,
-        name: &str,
-    ) -> SqlResult<super::StatementDescription> {
+    pub async fn describe_statement(&mut self, name: &str) -> SqlResult<StatementDescription> {
         self.note_time();
         let result = self.describe_prepared(name);
         if result.is_err() {
@@ -112,19 +105,19 @@ impl Session {
         result
     }
 
-    fn describe_prepared(&mut self, name: &str) -> SqlResult<super::StatementDescription> {
+    fn describe_prepared(&mut self, name: &str) -> SqlResult<StatementDescription> {
         let statement = self.statement(name)?;
         if statement.class == Class::Plan {
             self.check_not_failed(&statement)?;
-            let planned = statement.plan(&self.view(), &self.settings())?;
-            return Ok(super::StatementDescription {
+            let planned = self.current_plan(&statement)?;
+            return Ok(StatementDescription {
                 params: planned.params.clone(),
                 fields: planned.fields.clone(),
             });
         }
 
         // Of the statements without a plan, only a few return rows, such as SHOW.
-        Ok(super::StatementDescription {
+        Ok(StatementDescription {
             params: statement.declared.clone().into(),
             fields: self.utility_fields(&statement)?,
         })
@@ -132,14 +125,15 @@ impl Session {
 
     /// A prepared statement by name.
     pub(super) fn statement(&self, name: &str) -> SqlResult<Arc<Statement>> {
-        self.shared.statements.lock().get(name).cloned().ok_or_else(|| {
-            let message = if name.is_empty() {
-                "unnamed prepared statement does not exist".to_owned()
-            } else {
-                format!("prepared statement \"{name}\" does not exist")
-            };
-            SqlError::new(sqlstate::UNDEFINED_PSTATEMENT, message)
+        self.shared.statements.lock().get(name).cloned().ok_or_else(|| match name {
+            "" => no_unnamed_statement(),
+            name => errors::no_statement(name),
         })
+    }
+
+    /// The plan of a statement for the catalog as the session sees it now.
+    pub(super) fn current_plan(&mut self, statement: &Statement) -> SqlResult<Arc<Planned>> {
+        statement.plan(&self.view(), &self.settings())
     }
 
     /// Close of a statement; a name that is not there is no error.
@@ -160,9 +154,7 @@ impl Session {
                 let name = super::names::simple(name);
                 let prepared = self.statement(&name)?;
                 match prepared.class {
-                    Class::Plan => {
-                        Ok(prepared.plan(&self.view(), &self.settings())?.fields.clone())
-                    }
+                    Class::Plan => Ok(self.current_plan(&prepared)?.fields.clone()),
                     _ => Ok(utility_fields(prepared.ast.as_ref())),
                 }
             }
@@ -176,4 +168,8 @@ impl Session {
             other => Ok(utility_fields(Some(other))),
         }
     }
+}
+
+fn no_unnamed_statement() -> SqlError {
+    SqlError::new(sqlstate::UNDEFINED_PSTATEMENT, "unnamed prepared statement does not exist")
 }

@@ -14,10 +14,7 @@ pub(crate) fn fold(ident: &Ident) -> String {
     };
 
     // PostgreSQL cuts longer names, and never inside of a character.
-    if name.len() > NAME_BYTES_MAX {
-        let end = (0..=NAME_BYTES_MAX).rev().find(|i| name.is_char_boundary(*i)).unwrap_or(0);
-        name.truncate(end);
-    }
+    name.truncate(name.floor_char_boundary(NAME_BYTES_MAX));
     name
 }
 

@@ -9,8 +9,9 @@ use crate::access::Needs;
 use base::api::lock::LockStrength;
 use catalog::{Oid, TableLock};
 use query::bind::Command;
-use query::exec::{self, Execution};
+use query::exec::{self, Batch, Execution};
 use query::plan::Plan;
+use std::collections::VecDeque;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -125,6 +126,11 @@ impl Planned {
         self.command == Command::Select && !self.is_write() && !self.has_locks()
     }
 
+    /// True when a cursor with this query takes its snapshot at DECLARE.
+    pub(super) fn opens_at_declare(&self) -> bool {
+        self.is_plain_query() || self.has_locks()
+    }
+
     /// The word for messages.
     pub(crate) fn command_name(&self) -> &'static str {
         match self.runs {
@@ -173,6 +179,12 @@ impl Run {
         if let Some(table) = self.planned.written.first() {
             shared.engine.changed_rows().note(*table, self.execution.rows_affected());
         }
+    }
+
+    /// The rows of a batch, which count as sent from now on.
+    pub(super) fn hand_out(&mut self, batch: &Batch) -> VecDeque<Vec<Datum>> {
+        self.rows_sent += batch.rows as u64;
+        (0..batch.rows).map(|i| batch.row(i)).collect()
     }
 
     /// The command tag, once the run has ended.

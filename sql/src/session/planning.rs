@@ -15,6 +15,17 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use types::{Settings, SqlResult, SqlType};
 
+impl SessionView {
+    /// What the binder needs for a text without parameters.
+    pub(super) fn bind_context<'a>(
+        &'a self,
+        sql: &'a str,
+        settings: &'a Settings,
+    ) -> BindContext<'a> {
+        BindContext { sql, catalog: self, settings, param_types: &[] }
+    }
+}
+
 /// Binds and plans a statement.
 pub(crate) fn plan_statement(
     view: &Arc<SessionView>,
@@ -65,7 +76,7 @@ pub(crate) fn plan_in_code(
 ) -> SqlResult<Planned> {
     let settings = &naming(view, settings);
     let noting = view.noting();
-    let context = BindContext { sql: text, catalog: &noting, settings, param_types: &[] };
+    let context = noting.bind_context(text, settings);
     let bound = bind::bind_in_code(statement, variables, &context)?;
     plan_bound(bound, &noting, view, settings)
 }
@@ -79,7 +90,7 @@ pub(crate) fn plan_part(
     settings: &Settings,
 ) -> SqlResult<Planned> {
     let noting = view.noting();
-    let context = BindContext { sql: "", catalog: &noting, settings, param_types: &[] };
+    let context = noting.bind_context("", settings);
     let bound = bind::bind_part(names, steps, value, variables, &context)?;
     plan_bound(bound, &noting, view, settings)
 }
@@ -91,7 +102,7 @@ pub(crate) fn plan_view(
     settings: &Settings,
 ) -> SqlResult<Planned> {
     let noting = view.noting();
-    let context = BindContext { sql: "", catalog: &noting, settings, param_types: &[] };
+    let context = noting.bind_context("", settings);
     plan_bound(bind::bind_view_query(definition, &context)?, &noting, view, settings)
 }
 
@@ -168,8 +179,7 @@ pub(super) fn state_of(view: &SessionView) -> [u64; 2] {
 fn fields_of(bound: &Bound) -> Option<Arc<[Field]>> {
     if let Some(explain) = &bound.explain {
         let ty = if explain.json { SqlType::new(types::oid::JSON) } else { SqlType::TEXT };
-        let name = "QUERY PLAN".to_owned();
-        return Some(Arc::new([Field { name, table_oid: 0, attnum: 0, ty }]));
+        return Some(Arc::new([Field::computed("QUERY PLAN", ty)]));
     }
 
     if bound.output.is_empty() && bound.command != Command::Select {

@@ -9,7 +9,7 @@ use super::paused::{Progress, Sender, advance};
 use super::prepared::Statement;
 use super::session::Session;
 use super::transaction::State;
-use super::{Field, Format, RowSink};
+use super::{Field, Format, RowSink, errors};
 use query::exec::spill::KeptRows;
 use sqlparser::ast::Statement as Ast;
 use std::sync::Arc;
@@ -98,15 +98,12 @@ impl Session {
         let has_rows = portal.fields.is_some();
         let result = match portal.progress {
             // A command without rows runs once.
-            Progress::Done if !has_rows => Err(SqlError::new(
-                sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE,
-                format!("portal \"{name}\" cannot be run"),
-            )),
+            Progress::Done if !has_rows => Err(errors::portal_cannot_run(name)),
             Progress::Fresh if max_rows == 0 || !has_rows => {
                 let output = Output { announce: false, formats: &portal.formats };
 
                 // With Sync as the next message the statement is a transaction by itself.
-                let is_idle = matches!(self.state, State::Idle);
+                let is_idle = self.is_idle();
                 let alone = sync_follows && is_idle;
 
                 // SET LOCAL counts up to Sync.
@@ -121,7 +118,7 @@ impl Session {
 
         self.end_activity();
         // COMMIT and ROLLBACK have closed all portals; this one included.
-        if result.is_ok() && !matches!(self.state, State::Idle) {
+        if result.is_ok() && !self.is_idle() {
             self.shared.portals.put(name, portal);
         }
         result
@@ -135,10 +132,8 @@ impl Session {
         sink: &mut S,
     ) -> SqlResult<()> {
         self.start_statement();
-        let mut settings = self.settings();
         if let Some(fields) = &portal.fields {
-            // Names of objects are shown as the search path finds them.
-            settings.names = Some(types::Names(self.view()));
+            let settings = self.output_settings();
             sink.begin_rows(fields, &portal.formats, &settings, false);
         }
 

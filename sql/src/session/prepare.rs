@@ -4,9 +4,8 @@ use super::classify::Class;
 use super::job::Output;
 use super::prepared::Statement;
 use super::session::Session;
-use super::{RowSink, names};
+use super::{RowSink, errors, names};
 use crate::ddl::placed;
-use grammar::ParsedStatement;
 use query::bind;
 use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
@@ -22,10 +21,7 @@ impl Session {
     ) -> SqlResult<String> {
         let name = names::fold(name_ident);
         if self.shared.statements.lock().contains_key(&name) {
-            return Err(SqlError::new(
-                sqlstate::DUPLICATE_PSTATEMENT,
-                format!("prepared statement \"{name}\" already exists"),
-            ));
+            return Err(errors::duplicate_statement(&name));
         }
 
         let view = self.view();
@@ -33,11 +29,7 @@ impl Session {
         // The statement to keep is the inner one. Places in its errors count from the start of
         // PREPARE.
         let declared = declared_types(name_ident, data_types, &outer.sql, &*view)?;
-        let whole = 0..outer.sql.len();
-        let parsed = ParsedStatement { ast: inner.clone(), text: whole };
-        let mut statement = Statement::new(outer.sql.clone(), parsed, declared);
-
-        statement.text.clone_from(&outer.text);
+        let mut statement = outer.inner(inner.clone(), declared);
 
         // `pg_prepared_statements` shows this, and the time.
         statement.is_from_sql = true;
@@ -65,20 +57,12 @@ impl Session {
 
         // Only statements with a plan have parameters.
         let types = match statement.class {
-            Class::Plan => statement.plan(&self.view(), &self.settings())?.param_types.clone(),
+            Class::Plan => self.current_plan(&statement)?.param_types.clone(),
             _ => Vec::new(),
         };
 
         if types.len() != arguments.len() {
-            return Err(SqlError::new(
-                sqlstate::SYNTAX_ERROR,
-                format!("wrong number of parameters for prepared statement \"{name}\""),
-            )
-            .with_detail(format!(
-                "Expected {} parameters but got {}.",
-                types.len(),
-                arguments.len()
-            )));
+            return Err(errors::wrong_parameter_count(name, types.len(), arguments.len()));
         }
 
         let params = self.evaluate(arguments, &types, sql).await?;
@@ -117,10 +101,7 @@ impl Session {
         }
         match self.shared.statements.lock().remove(&folded) {
             Some(_) => Ok("DEALLOCATE".to_owned()),
-            None => Err(SqlError::new(
-                sqlstate::UNDEFINED_PSTATEMENT,
-                format!("prepared statement \"{folded}\" does not exist"),
-            )),
+            None => Err(errors::no_statement(&folded)),
         }
     }
 }
@@ -163,14 +144,17 @@ fn place_argument(
             // The cast is not written, so the error is about the parameter.
             let types = error.message.strip_prefix("cannot cast type ");
             if let Some((from, to)) = types.and_then(|types| types.split_once(" to ")) {
-                let message = format!(
-                    "parameter ${number} of type {from} cannot be coerced to the expected type {to}"
-                );
-                error = SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
-                    .with_hint("You will need to rewrite or cast the expression.");
+                error = not_coercible(number, from, to);
             }
             return placed(error, sql, |places| places.at(expr.span()));
         }
     }
     error
+}
+
+fn not_coercible(number: usize, from: &str, to: &str) -> SqlError {
+    let message =
+        format!("parameter ${number} of type {from} cannot be coerced to the expected type {to}");
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
+        .with_hint("You will need to rewrite or cast the expression.")
 }

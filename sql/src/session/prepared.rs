@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use sqlparser::ast;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
-use types::{Oid, Settings, SqlError, SqlResult, sqlstate};
+use types::{Oid, Settings, SqlError, SqlResult};
 
 /// A statement as all sessions of the process share it.
 pub(crate) struct SharedStatement {
@@ -120,6 +120,12 @@ impl Statement {
         }
     }
 
+    /// The statement inside of PREPARE or DECLARE. It has the text of the whole command.
+    pub(super) fn inner(&self, ast: ast::Statement, declared: Vec<Oid>) -> Statement {
+        let parsed = ParsedStatement { ast, text: 0..self.sql.len() };
+        Statement { text: self.text.clone(), ..Statement::new(self.sql.clone(), parsed, declared) }
+    }
+
     /// The part that sessions share.
     pub(crate) fn shared(&self) -> &Arc<SharedStatement> {
         &self.shared
@@ -160,12 +166,7 @@ impl Statement {
         let is_same = *first == planned.fields
             || are_same_columns(first.as_deref(), planned.fields.as_deref());
         if !is_same {
-            return Err(SqlError::new(
-                sqlstate::FEATURE_NOT_SUPPORTED,
-                "cached plan must not change result type",
-            )
-            // Drivers know the error by this, and prepare the statement again.
-            .with_routine("RevalidateCachedQuery"));
+            return Err(result_type_changed());
         }
         Ok(planned)
     }
@@ -178,6 +179,12 @@ fn are_same_columns(a: Option<&[Field]>, b: Option<&[Field]>) -> bool {
         fields.map(|field| (field.name.clone(), field.ty)).collect::<Vec<_>>()
     };
     a.is_some() == b.is_some() && columns(a) == columns(b)
+}
+
+fn result_type_changed() -> SqlError {
+    // Drivers know the error by its routine, and prepare the statement again.
+    SqlError::not_supported("cached plan must not change result type")
+        .with_routine("RevalidateCachedQuery")
 }
 
 /// The query of DECLARE CURSOR.

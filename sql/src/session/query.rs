@@ -83,7 +83,7 @@ async fn first_error(
 /// Keeps what waits for the end of the transaction. There the session's own role counts, so functions that run for
 /// another one may leave nothing behind.
 fn put_off(shared: &Shared, transaction: &mut Transaction, deferred: Deferred) -> SqlResult<()> {
-    if !deferred.is_empty() && shared.guc.lock().derived().identity.is_restricted {
+    if !deferred.is_empty() && shared.identity().is_restricted {
         let message = "cannot fire deferred trigger within security-restricted operation";
         return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
     }
@@ -138,10 +138,7 @@ pub(crate) async fn next_rows_unchecked(
     check_size(shared, transaction)?;
 
     match batch {
-        Some(batch) => {
-            run.rows_sent += batch.rows as u64;
-            Ok(Some((0..batch.rows).map(|i| batch.row(i)).collect()))
-        }
+        Some(batch) => Ok(Some(run.hand_out(&batch))),
         None if run.planned.is_write() => {
             // COMMIT, or SET CONSTRAINTS, looks at the deferred checks of the rows.
             put_off(shared, transaction, run.execution.take_deferred())?;
@@ -157,10 +154,7 @@ pub(crate) async fn read_on(reading: &mut Reading) -> SqlResult<Option<VecDeque<
     let Reading { run, reader } = reading;
     let batch = run.execution.next_batch(reader).await;
     let batch = batch.map_err(|error| exec_error(error, &run.planned))?;
-    Ok(batch.map(|batch| {
-        run.rows_sent += batch.rows as u64;
-        (0..batch.rows).map(|i| batch.row(i)).collect()
-    }))
+    Ok(batch.map(|batch| run.hand_out(&batch)))
 }
 
 const CATALOG_CHANGED: &str = "could not serialize access due to a concurrent change of the schema";
@@ -179,10 +173,7 @@ pub(super) fn exec_error(error: ExecError, planned: &Planned) -> SqlError {
     let error = match error {
         ExecError::Sql(error) => error,
         ExecError::Kv(error) => errors::from_write(error, &planned.view),
-        ExecError::Restart => SqlError::new(
-            sqlstate::T_R_SERIALIZATION_FAILURE,
-            "could not serialize access due to concurrent update",
-        ),
+        ExecError::Restart => errors::concurrent_update(),
     };
     errors::without_values(error, &planned.view)
 }

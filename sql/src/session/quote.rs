@@ -7,6 +7,11 @@ pub(crate) fn literal(value: &str) -> String {
     format!("'{}'", value.replace('\'', "''"))
 }
 
+/// A name with its schema in front.
+pub(super) fn qualified(schema: &str, name: &str) -> String {
+    format!("{}.{}", identifier(schema), identifier(name))
+}
+
 /// Splits `a."B".c` into names; unquoted parts are folded to lower case.
 pub(crate) fn split_qualified(text: &str) -> Option<Vec<String>> {
     let mut names = Vec::new();

@@ -5,7 +5,7 @@ use super::shared::Shared;
 use super::transaction::Transaction;
 use super::view::SessionView;
 use super::{errors, names};
-use catalog::descriptor::ForeignKey;
+use catalog::descriptor::{ForeignKey, ForeignKeyAction};
 use catalog::{Descriptor, Index, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
 use query::bind::{self, BindContext};
 use query::exec::{Action, Change, Context, Deferred, ExecError};
@@ -86,16 +86,19 @@ pub(super) fn plan_text(view: &SessionView, sql: &str, declared: &[Oid]) -> SqlR
 
 /// Tables that actions of foreign keys may write to when rows of a table go or change.
 pub(super) fn add_acting(view: &SessionView, table: Oid, written: &mut Vec<Oid>) {
-    use catalog::descriptor::ForeignKeyAction::{NoAction, Restrict};
-    let acts = |key: &ForeignKey| {
-        let is_check = |action| matches!(action, NoAction | Restrict);
-        key.references == table && !(is_check(key.on_delete) && is_check(key.on_update))
-    };
+    let acts = |key: &ForeignKey| key.references == table && changes_rows(key);
     for child in bind::CatalogView::referencing(view, table) {
         if child.foreign_keys.iter().any(acts) {
             add_written(view, &child, written);
         }
     }
+}
+
+/// False for a key that only refuses changes.
+fn changes_rows(key: &ForeignKey) -> bool {
+    let is_check =
+        |action| matches!(action, ForeignKeyAction::NoAction | ForeignKeyAction::Restrict);
+    !(is_check(key.on_delete) && is_check(key.on_update))
 }
 
 /// Adds a table that an action writes to, with its partitions and all that follows from changes of those.
@@ -129,10 +132,7 @@ pub(crate) async fn check(
     due.check(transaction, context).await.map_err(|error| match error {
         ExecError::Sql(error) => error,
         ExecError::Kv(error) => errors::from_kv(error, &view.catalog),
-        ExecError::Restart => SqlError::new(
-            sqlstate::T_R_SERIALIZATION_FAILURE,
-            "could not serialize access due to concurrent update",
-        ),
+        ExecError::Restart => errors::concurrent_update(),
     })
 }
 
@@ -189,16 +189,12 @@ fn find(view: &SessionView, name: &ObjectName) -> SqlResult<Vec<Oid>> {
     let parts = names::parts(name);
     let (schema, name) = match parts.as_slice() {
         [name] => (None, name),
-        [schema, name] | [_, schema, name] => (Some(schema), name),
+        [schema, name] | [_, schema, name] => (Some(schema.as_str()), name),
         _ => return Err(SqlError::new(sqlstate::SYNTAX_ERROR, "improper qualified name")),
-    };
-    let schemas: Vec<Oid> = match schema {
-        Some(schema) => view.schema_named(schema).map(|schema| schema.oid).into_iter().collect(),
-        None => view.path.to_vec(),
     };
 
     // Several tables of a schema may have constraints of the same name.
-    for schema in schemas {
+    for schema in view.schemas_to_search(schema) {
         let tables = view.catalog.tables().filter(|table| table.schema == schema);
         let found: Vec<Timing> = tables.flat_map(|table| timings(table, name)).collect();
         if found.iter().any(|timing| !timing.is_deferrable) {

@@ -12,16 +12,10 @@ const COLLATIONS: [(&str, Oid); 3] = [("default", 100), ("C", 950), ("POSIX", 95
 
 /// The object that a text names for a reg type; `None` when there is none, or more than one.
 pub(super) fn find(view: &SessionView, reg_type: Oid, text: &str) -> Option<Oid> {
-    // Schemas and roles are not in a schema, so their names have one part.
-    let simple = || match quote::split_qualified(text)?.as_slice() {
-        [name] => Some(name.clone()),
-        _ => None,
-    };
-
     match reg_type {
         oid::REGCLASS => relation(view, text),
-        oid::REGNAMESPACE => view.schema_named(&simple()?).map(|schema| schema.oid),
-        oid::REGROLE => view.catalog.role_named(&simple()?).map(|role| role.oid),
+        oid::REGNAMESPACE => view.schema_oid(&simple_name(text)?),
+        oid::REGROLE => view.catalog.role_named(&simple_name(text)?).map(|role| role.oid),
         oid::REGTYPE => type_named(view, text),
         oid::REGPROC => reg_routine::function(view, text),
         oid::REGPROCEDURE => reg_routine::function_with_arguments(view, text),
@@ -29,11 +23,7 @@ pub(super) fn find(view: &SessionView, reg_type: Oid, text: &str) -> Option<Oid>
         oid::REGOPERATOR => reg_operator::by_signature(view, text),
         oid::REGCOLLATION => {
             // All collations are built in, so they are in this schema.
-            let name = match quote::split_qualified(text)?.as_slice() {
-                [name] => name.clone(),
-                [schema, name] if schema == "pg_catalog" => name.clone(),
-                _ => return None,
-            };
+            let name = built_in_name(text)?;
             COLLATIONS.iter().find(|(known, _)| *known == name).map(|(_, oid)| *oid)
         }
         _ => None,
@@ -72,6 +62,24 @@ pub(super) fn name(view: &SessionView, reg_type: Oid, object: Oid) -> Option<Str
     }
 }
 
+/// The name of a schema or a role.
+fn simple_name(text: &str) -> Option<String> {
+    // Schemas and roles are not in a schema, so their names have one part.
+    match quote::split_qualified(text)?.as_slice() {
+        [name] => Some(name.clone()),
+        _ => None,
+    }
+}
+
+/// The name in a text that may mean an object of `pg_catalog`.
+pub(super) fn built_in_name(text: &str) -> Option<String> {
+    match quote::split_qualified(text)?.as_slice() {
+        [name] => Some(name.clone()),
+        [schema, name] if schema == "pg_catalog" => Some(name.clone()),
+        _ => None,
+    }
+}
+
 fn relation(view: &SessionView, text: &str) -> Option<Oid> {
     let names = quote::split_qualified(text)?;
     let (schema, name) = match names.as_slice() {
@@ -90,13 +98,9 @@ fn relation(view: &SessionView, text: &str) -> Option<Oid> {
 
 /// The relation that stands for a composite type.
 fn composite(object: &Descriptor) -> Option<Oid> {
-    match object {
-        Descriptor::Type(ty) => match &ty.body {
-            TypeBody::Composite(body) => Some(body.relation),
-            _ => None,
-        },
-        _ => None,
-    }
+    let Descriptor::Type(ty) = object else { return None };
+    let TypeBody::Composite(body) = &ty.body else { return None };
+    Some(body.relation)
 }
 
 /// A type by any of its spellings: `integer`, `int4[]`, `character varying(3)`.

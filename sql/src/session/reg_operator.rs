@@ -78,8 +78,8 @@ fn in_sight(view: &SessionView, text: &str) -> Vec<Known> {
         None => (view.path.clone(), text.trim()),
         Some((schema, symbol)) => {
             let names = quote::split_qualified(schema).unwrap_or_default();
-            let schema = names.last().and_then(|name| view.schema_named(name));
-            (schema.map(|schema| schema.oid).into_iter().collect(), symbol)
+            let schema = names.last().and_then(|name| view.schema_oid(name));
+            (schema.into_iter().collect(), symbol)
         }
     };
 

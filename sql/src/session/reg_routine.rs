@@ -1,7 +1,7 @@
 //! Functions by name: what `regproc` and `regprocedure` read and print.
 
 use super::quote;
-use super::reg::type_named;
+use super::reg::{built_in_name, type_named};
 use super::view::SessionView;
 use catalog::Oid;
 use functions::postgres::{Proc, proc_by_oid, procs};
@@ -39,10 +39,7 @@ pub(super) fn has_several_functions(text: &str) -> bool {
 fn written(view: &SessionView, text: &str, args: Option<&[Oid]>) -> Vec<Oid> {
     let (schemas, name) = match quote::split_qualified(text).as_deref() {
         Some([name]) => (view.path.clone(), name.clone()),
-        Some([schema, name]) => {
-            let schema = view.schema_named(schema).map(|schema| schema.oid);
-            (schema.into_iter().collect(), name.clone())
-        }
+        Some([schema, name]) => (view.schemas_to_search(Some(schema)), name.clone()),
         _ => return Vec::new(),
     };
     let mut out = Vec::new();
@@ -88,12 +85,7 @@ pub(super) fn signature<'t>(view: &SessionView, text: &'t str) -> Option<(&'t st
 
 /// The built-in functions that a text may mean.
 fn builtins_named(text: &str) -> &'static [&'static Proc] {
-    let names = quote::split_qualified(text).unwrap_or_default();
-    let found = match names.as_slice() {
-        [name] => BUILTINS.get(&**name),
-        [schema, name] if schema == "pg_catalog" => BUILTINS.get(&**name),
-        _ => None,
-    };
+    let found = built_in_name(text).and_then(|name| BUILTINS.get(name.as_str()));
     found.map_or(&[], Vec::as_slice)
 }
 

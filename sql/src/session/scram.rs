@@ -76,8 +76,8 @@ impl Exchange {
 
         // The message repeats what was said before, so a change on the way is noticed.
         let mut fields = without_proof.split(',');
-        let header = fields.next().and_then(|field| field.strip_prefix("c="));
-        let nonce = fields.next().and_then(|field| field.strip_prefix("r="));
+        let header = next_value(&mut fields, "c=");
+        let nonce = next_value(&mut fields, "r=");
         if header != Some(&self.header) {
             return Err(Failure::Malformed("the channel binding has changed"));
         }
@@ -115,21 +115,31 @@ pub(super) fn text(message: &[u8]) -> Result<&str, Failure> {
 
 /// The header, the rest, and the client's part of the nonce.
 fn first_message(first: &str) -> Result<(&'static str, &str, &str), Failure> {
-    // `n`: the client has no channel binding. `y`: it has one, and believes that the server has
-    // none.
-    let (header, bare) = match (first.strip_prefix("n,,"), first.strip_prefix("y,,")) {
-        (Some(bare), _) => ("n,,", bare),
-        (_, Some(bare)) => ("y,,", bare),
-        _ => return Err(Failure::Malformed("channel binding is not supported")),
-    };
+    let (header, bare) = split_header(first)?;
 
     let mut fields = bare.split(',');
     let is_name = fields.next().is_some_and(|field| field.starts_with("n="));
-    let theirs = fields.next().and_then(|field| field.strip_prefix("r="));
+    let theirs = next_value(&mut fields, "r=");
     let Some(theirs) = theirs.filter(|nonce| is_name && !nonce.is_empty()) else {
         return Err(Failure::Malformed("the first message has no name or nonce"));
     };
     Ok((header, bare, theirs))
+}
+
+/// The header of the client's first message, and the rest.
+fn split_header(first: &str) -> Result<(&'static str, &str), Failure> {
+    // `n`: the client has no channel binding. `y`: it has one, and believes that the server has
+    // none.
+    match (first.strip_prefix("n,,"), first.strip_prefix("y,,")) {
+        (Some(bare), _) => Ok(("n,,", bare)),
+        (_, Some(bare)) => Ok(("y,,", bare)),
+        _ => Err(Failure::Malformed("channel binding is not supported")),
+    }
+}
+
+/// What the next field of a message has behind this prefix.
+fn next_value<'m>(fields: &mut impl Iterator<Item = &'m str>, prefix: &str) -> Option<&'m str> {
+    fields.next()?.strip_prefix(prefix)
 }
 
 /// The exchange goes on for names without a password, so that it does not tell which roles there

@@ -1,5 +1,6 @@
 //! Relations and schemas by their names, as the session's search path finds them.
 
+use super::quote;
 use super::shared::Shared;
 use super::view::SessionView;
 use catalog::{CatalogSnapshot, Oid, Schema};
@@ -9,6 +10,30 @@ impl SessionView {
     /// A schema by name; `pg_temp` is the session's own.
     pub(crate) fn schema_named(&self, name: &str) -> Option<&Arc<Schema>> {
         find_schema(&self.shared, &self.catalog, name)
+    }
+
+    pub(super) fn schema_oid(&self, name: &str) -> Option<Oid> {
+        self.schema_named(name).map(|schema| schema.oid)
+    }
+
+    /// True for the schema of this session's temporary objects.
+    pub(super) fn is_own_temp_schema(&self, schema: Oid) -> bool {
+        self.schema_oid("pg_temp") == Some(schema)
+    }
+
+    /// Where a name is looked for: in the schema that it has, or else along the path.
+    pub(super) fn schemas_to_search(&self, schema: Option<&str>) -> Vec<Oid> {
+        match schema {
+            Some(schema) => self.schema_oid(schema).into_iter().collect(),
+            None => self.path.clone(),
+        }
+    }
+
+    /// The schemas of the path, and behind them all others of the database.
+    pub(super) fn path_with_all_schemas(&self) -> Vec<Oid> {
+        let all = self.catalog.schemas(self.shared.database).map(|schema| schema.oid);
+        let others = all.filter(|schema| !self.path.contains(schema));
+        self.path.iter().copied().chain(others).collect()
     }
 
     /// The schema in which unqualified names are created.
@@ -45,12 +70,12 @@ impl SessionView {
         let Some(found) = self.catalog.relation_by_oid(relation) else {
             return relation.to_string();
         };
-        let name = super::quote::identifier(found.name());
+        let name = quote::identifier(found.name());
         if self.is_visible(relation) {
             return name;
         }
         match self.catalog.schema(found.schema()) {
-            Some(schema) => format!("{}.{name}", super::quote::identifier(&schema.name)),
+            Some(schema) => format!("{}.{name}", quote::identifier(&schema.name)),
             None => name,
         }
     }

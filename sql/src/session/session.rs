@@ -88,7 +88,7 @@ impl Session {
     /// The protocol failed between statements: an open block fails with it; outside of one, the
     /// portals go.
     pub async fn fail(&mut self) {
-        if matches!(self.state, State::Idle) {
+        if self.is_idle() {
             self.end_portals();
         }
         self.statement_failed().await;
@@ -118,6 +118,11 @@ impl Session {
     /// The session as functions and views see it.
     pub(crate) fn shared(&self) -> &Arc<Shared> {
         &self.shared
+    }
+
+    /// True when no transaction is open, not even a failed one.
+    pub(super) fn is_idle(&self) -> bool {
+        matches!(self.state, State::Idle)
     }
 
     /// The catalog as the next statement sees it: the newest committed one and, inside a
@@ -151,6 +156,14 @@ impl Session {
         self.shared.settings()
     }
 
+    /// The settings for rows that go to the client.
+    pub(super) fn output_settings(&mut self) -> Settings {
+        let settings = self.settings();
+
+        // Names of objects are shown as the search path finds them.
+        Settings { names: Some(types::Names(self.view())), ..settings }
+    }
+
     /// Microseconds since 2000.
     pub(super) fn now_micros(&self) -> i64 {
         self.shared.now_micros()
@@ -179,7 +192,7 @@ impl Session {
     }
 
     pub(super) fn notice(&self, notice: SqlError) {
-        self.shared.notices.lock().push(notice);
+        self.shared.notice(notice);
     }
 }
 

@@ -4,7 +4,7 @@
 use super::cancel::CancelToken;
 use super::current_row::CursorRows;
 use super::engine::Engine;
-use super::guc::Guc;
+use super::guc::{ExtraChecks, Guc, Identity};
 use super::large_objects::Open;
 use super::listed::ListedCursors;
 use super::notify::{Inbox, Pending};
@@ -141,6 +141,31 @@ impl Shared {
     /// What input and output of values depend on, as of now.
     pub(crate) fn settings(&self) -> Settings {
         self.guc.lock().derived().types.clone()
+    }
+
+    /// Who the session is, and as whom it acts.
+    pub(super) fn identity(&self) -> Identity {
+        self.guc.lock().derived().identity
+    }
+
+    /// What PL/pgSQL looks for besides errors.
+    pub(super) fn extra_checks(&self) -> ExtraChecks {
+        self.guc.lock().derived().extra_checks
+    }
+
+    /// True when a Boolean parameter is off.
+    pub(super) fn is_off(&self, parameter: &str) -> bool {
+        self.guc.lock().get(parameter) == Some("off")
+    }
+
+    /// Keeps a notice for the client.
+    pub(super) fn notice(&self, notice: SqlError) {
+        self.notices.lock().push(notice);
+    }
+
+    /// The error that the running statement has to end with, once there is a reason.
+    pub(super) fn interrupted(&self) -> Option<SqlError> {
+        self.cancel.interrupted(&**self.engine.clock())
     }
 
     /// What the session may use for rows that operators and cursors keep.

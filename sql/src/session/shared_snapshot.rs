@@ -13,8 +13,7 @@ use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// `pg_export_snapshot()`: an identifier that is good until the transaction ends.
 pub(super) async fn export(shared: &Shared, txn: &mut dyn Kv) -> Result<Datum, ExecError> {
-    let transaction = txn.as_any().and_then(|txn| txn.downcast_mut::<Transaction>());
-    let Some(transaction) = transaction else {
+    let Some(transaction) = Transaction::behind(txn) else {
         return Err(SqlError::not_supported("a snapshot cannot be exported here").into());
     };
     let to_sql = |error| errors::from_kv(error, &shared.engine.catalog().current());

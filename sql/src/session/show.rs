@@ -1,5 +1,6 @@
 //! SHOW.
 
+use super::guc::on_off;
 use super::job::Output;
 use super::session::Session;
 use super::transaction::State;
@@ -18,10 +19,8 @@ impl Session {
         sink: &mut S,
     ) -> SqlResult<String> {
         let settings = self.settings();
-        if let [all] = words
-            && all == "all"
-        {
-            let fields = text_fields(&["name", "setting", "description"]);
+        if words == ["all"] {
+            let fields = fields_of_all();
             sink.begin_rows(&fields, output.formats, &settings, output.announce);
             let guc = self.shared.guc.lock();
 
@@ -36,9 +35,7 @@ impl Session {
         let name = show_name(words);
         let value = self.shown_value(&name)?;
 
-        // PostgreSQL titles the column with its own spelling of the name.
-        let title = guc::parameter(&name).map_or(name.as_str(), |p| p.name);
-        sink.begin_rows(&text_fields(&[title]), output.formats, &settings, output.announce);
+        sink.begin_rows(&text_fields(&[title(&name)]), output.formats, &settings, output.announce);
         sink.row(&[text(&value)])?;
         Ok("SHOW".to_owned())
     }
@@ -75,9 +72,7 @@ pub(crate) fn show_in_code(
     view: &SessionView,
     words: &[String],
 ) -> SqlResult<(Vec<String>, Vec<Vec<Datum>>)> {
-    if let [all] = words
-        && all == "all"
-    {
+    if words == ["all"] {
         return Err(SqlError::not_supported("SHOW ALL is not supported in functions"));
     }
 
@@ -87,16 +82,23 @@ pub(crate) fn show_in_code(
         Some(value) => value,
         None => view.shared.guc.lock().show(&name)?,
     };
-    let title = guc::parameter(&name).map_or(name.as_str(), |p| p.name);
-    Ok((vec![title.to_owned()], vec![vec![text(&value)]]))
+    Ok((vec![title(&name).to_owned()], vec![vec![text(&value)]]))
 }
 
 /// Columns of type text.
 fn text_fields(names: &[&str]) -> Arc<[Field]> {
-    names
-        .iter()
-        .map(|name| Field { name: (*name).to_owned(), table_oid: 0, attnum: 0, ty: SqlType::TEXT })
-        .collect()
+    names.iter().map(|name| Field::computed(name, SqlType::TEXT)).collect()
+}
+
+/// The columns of SHOW ALL.
+fn fields_of_all() -> Arc<[Field]> {
+    text_fields(&["name", "setting", "description"])
+}
+
+/// The name of the column in which SHOW prints a parameter.
+fn title(name: &str) -> &str {
+    // PostgreSQL titles the column with its own spelling of the name.
+    guc::parameter(name).map_or(name, |parameter| parameter.name)
 }
 
 /// A text value.
@@ -121,15 +123,11 @@ pub(super) fn utility_fields(statement: Option<&ast::Statement>) -> Option<Arc<[
         ast::Statement::ShowVariable { variable } => {
             let words: Vec<_> = variable.iter().map(names::fold).collect();
             if words == ["all"] {
-                return Some(text_fields(&["name", "setting", "description"]));
+                return Some(fields_of_all());
             }
             let name = show_name(&words);
-            Some(text_fields(&[guc::parameter(&name).map_or(name.as_str(), |p| p.name)]))
+            Some(text_fields(&[title(&name)]))
         }
         _ => None,
     }
-}
-
-pub(super) fn on_off(on: bool) -> String {
-    if on { "on" } else { "off" }.to_owned()
 }

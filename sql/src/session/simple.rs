@@ -43,7 +43,7 @@ impl Session {
 
         // The same statement may have a plan already, with other constants.
         if let Some((statement, params)) = self.known_shape(sql) {
-            let alone = matches!(self.state, State::Idle);
+            let alone = self.is_idle();
             self.run(&statement, &params, Output::SIMPLE, alone, sink).await?;
             return sink.ready().await;
         }
@@ -66,7 +66,7 @@ impl Session {
             if sql.contains('$') {
                 refuse_parameters(&statement, &sql)?;
             }
-            let is_idle = matches!(self.state, State::Idle);
+            let is_idle = self.is_idle();
 
             // What SET LOCAL or SET TRANSACTION says is for the statements that follow, and an error in one of
             // them takes back what SET has set.

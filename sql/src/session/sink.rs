@@ -19,6 +19,13 @@ pub struct Field {
     pub ty: SqlType,
 }
 
+impl Field {
+    /// A column that comes from no table.
+    pub(super) fn computed(name: &str, ty: SqlType) -> Field {
+        Field { name: name.to_owned(), table_oid: 0, attnum: 0, ty }
+    }
+}
+
 /// How a value is written on the wire.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Format {

@@ -10,8 +10,8 @@ use super::prepared::{SharedStatement, Statement};
 use super::session::Session;
 use catalog::Oid;
 use parking_lot::Mutex;
-use rustc_hash::{FxHashMap, FxHasher};
-use std::hash::{Hash, Hasher};
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHasher};
+use std::hash::{BuildHasher, Hash, Hasher};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlType, oid};
 
@@ -71,9 +71,7 @@ impl Statements {
 
     /// True when the key was asked about before: what comes only once is not worth keeping.
     pub(crate) fn comes_again(&self, key: &StatementKey) -> bool {
-        let mut hasher = FxHasher::default();
-        key.hash(&mut hasher);
-        let hash = hasher.finish();
+        let hash = FxBuildHasher.hash_one(key);
         let mut kept = self.kept.lock();
         kept.seen.resize(SEEN, 0);
         std::mem::replace(&mut kept.seen[hash as usize % SEEN], hash) == hash
@@ -132,7 +130,7 @@ impl Session {
     pub(super) fn known_text(&mut self, sql: &Arc<str>, params: &[Oid]) -> Option<Statement> {
         let key = self.statement_key(sql.clone(), params.to_vec())?;
         let statement = Statement::of(self.engine().statements().find(&key)??);
-        statement.plan(&self.view(), &self.settings()).ok()?;
+        self.current_plan(&statement).ok()?;
         Some(statement)
     }
 

@@ -1,7 +1,7 @@
 //! Expressions that tables keep as text, with their columns by number.
 
 use super::view::SessionView;
-use catalog::{ColumnId, Condition, Oid, Table};
+use catalog::{ColumnId, Condition, Function, Oid, Table};
 use grammar::referenced_columns;
 use query::bind::catalog_view::{HostFunction, WrittenOperator};
 use query::bind::{self, BindContext, CatalogView};
@@ -25,9 +25,7 @@ pub(crate) fn expression_text(
     with_style(view, is_pretty, 0, |style| {
         // It was written under these settings, and is shown under those of the session.
         let settings = Settings::default();
-        let context =
-            BindContext { sql: stored, catalog: view, settings: &settings, param_types: &[] };
-        bind::print_expression(table, &context, style)
+        bind::print_expression(table, &view.bind_context(stored, &settings), style)
     })
 }
 
@@ -56,22 +54,7 @@ pub(crate) fn with_style<T>(
         SessionView::new(view.shared.clone(), view.catalog.clone(), view.path_names.clone());
     settings.names = Some(types::Names(Arc::new(names)));
     let relation = |oid| view.display_name(oid);
-
-    // A function is shown without its schema if no other one with the same arguments is found
-    // first.
-    let is_in_path = |function: &HostFunction| {
-        let Some(own) = view.catalog.function(function.oid) else { return false };
-        let mut named = view.path.iter().flat_map(|s| view.catalog.functions_named(*s, &own.name));
-        let first = named.find(|other| other.argument_types() == own.argument_types());
-
-        // A built-in function is found first unless the path says otherwise.
-        let types = own.argument_types();
-        let mut built_in = ::functions::lookup(&own.name).iter();
-        let is_hidden = built_in
-            .any(|known| known.proc.is_some() && known.args == types.as_slice())
-            && !view.is_before_built_in(&function.schema);
-        first.is_some_and(|first| first.oid == own.oid) && !is_hidden
-    };
+    let is_in_path = |function: &HostFunction| is_found_first(view, function);
 
     // PostgreSQL's own operators come first.
     let operator_schema = |symbol: &str, operands: [Oid; 2]| {
@@ -94,4 +77,24 @@ pub(crate) fn with_style<T>(
         is_pretty,
         wrap,
     })
+}
+
+/// Whether a function can be shown without its schema.
+fn is_found_first(view: &SessionView, function: &HostFunction) -> bool {
+    let Some(own) = view.catalog.function(function.oid) else { return false };
+
+    // No other function with the same arguments may come before it on the path.
+    let mut named = view.path.iter().flat_map(|s| view.catalog.functions_named(*s, &own.name));
+    let first = named.find(|other| other.argument_types() == own.argument_types());
+
+    // A built-in function is found first unless the path says otherwise.
+    let is_hidden = has_built_in_like(own) && !view.is_before_built_in(&function.schema);
+    first.is_some_and(|first| first.oid == own.oid) && !is_hidden
+}
+
+/// True when a built-in function has the same name and arguments.
+fn has_built_in_like(function: &Function) -> bool {
+    let types = function.argument_types();
+    let mut built_in = ::functions::lookup(&function.name).iter();
+    built_in.any(|known| known.proc.is_some() && known.args == types.as_slice())
 }

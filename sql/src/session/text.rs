@@ -27,9 +27,7 @@ impl Session {
         if sql.len() < LONG_TEXT_BYTES {
             let parsed = parse(sql)?;
             for (written, cut) in cut_names(sql) {
-                let message = format!("identifier \"{written}\" will be truncated to \"{cut}\"");
-                let notice = SqlError::new(sqlstate::NAME_TOO_LONG, message);
-                self.notice(notice.with_severity(Severity::Notice));
+                self.notice(name_too_long(&written, &cut));
             }
             return Ok(parsed);
         }
@@ -53,4 +51,9 @@ impl Session {
         };
         interruptible(&self.shared.cancel, self.clock(), parsed).await
     }
+}
+
+fn name_too_long(written: &str, cut: &str) -> SqlError {
+    let message = format!("identifier \"{written}\" will be truncated to \"{cut}\"");
+    SqlError::new(sqlstate::NAME_TOO_LONG, message).with_severity(Severity::Notice)
 }

@@ -65,7 +65,7 @@ async fn snapshot(view: &SessionView, name: &str, txn: &mut dyn Kv) -> Result<Da
     let engine = &view.shared.engine;
     let to_sql = |error| errors::from_kv(error, &view.catalog);
     let Some(reader) = reader(txn) else {
-        return Err(SqlError::not_supported(format!("{name} cannot be called here")).into());
+        return Err(errors::not_callable(name).into());
     };
     let at = reader.snapshot().await.map_err(to_sql)?;
     let mut all = engine.catalog().transactions_elsewhere(at).await.map_err(to_sql)?;
@@ -88,8 +88,7 @@ fn reader(txn: &mut dyn Kv) -> Option<&mut Txn> {
 }
 
 fn has_written(txn: &mut dyn Kv) -> bool {
-    let transaction = txn.as_any().and_then(|txn| txn.downcast_mut::<Transaction>());
-    transaction.is_some_and(|transaction| !transaction.written.is_empty())
+    Transaction::behind(txn).is_some_and(|transaction| !transaction.written.is_empty())
 }
 
 pub(super) async fn status(engine: &Arc<Engine>, args: &[Datum]) -> SqlResult<Datum> {

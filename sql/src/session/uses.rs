@@ -59,12 +59,7 @@ pub(crate) struct Notes(Arc<Mutex<Uses>>);
 impl Notes {
     /// For statements that are planned with this catalog.
     pub(crate) fn new(catalog: &CatalogSnapshot) -> Notes {
-        let uses = Uses {
-            surroundings: catalog.surroundings(),
-            seen_by: None,
-            is_replica: None,
-            list: Vec::new(),
-        };
+        let uses = Uses { surroundings: catalog.surroundings(), ..Uses::default() };
         Notes(Arc::new(Mutex::new(uses)))
     }
 

@@ -1,5 +1,6 @@
 //! One catalog snapshot seen through a session's search path.
 
+use super::identity::is_superuser_role;
 use super::language::Transition;
 use super::search_path::{find_schema, on_path};
 use super::shared::Shared;
@@ -7,7 +8,7 @@ use super::uses::{Notes, Uses};
 use crate::access::Acting;
 use catalog::acl::right;
 use catalog::{Analysed, CatalogSnapshot, Oid, PG_CATALOG, Statistics};
-use query::bind::{self, BindContext};
+use query::bind;
 use std::sync::{Arc, OnceLock};
 use types::Datum;
 
@@ -78,12 +79,12 @@ impl SessionView {
         catalog: Arc<CatalogSnapshot>,
         path_names: Vec<String>,
     ) -> SessionView {
-        let identity = shared.guc.lock().derived().identity;
+        let identity = shared.identity();
         let role = identity.current;
 
         let path = resolved(&shared, &catalog, role, &path_names);
 
-        let is_superuser = catalog.role(role).is_some_and(|role| role.is_superuser);
+        let is_superuser = is_superuser_role(&catalog, role);
         let acting = OnceLock::new();
         let mut view = SessionView {
             shared,
@@ -128,6 +129,11 @@ impl SessionView {
 
     /// The same view, which notes what is asked of the catalog.
     pub(crate) fn noting(&self) -> SessionView {
+        SessionView { notes: Some(Notes::new(&self.catalog)), ..self.without_notes() }
+    }
+
+    /// A copy that notes nothing.
+    fn without_notes(&self) -> SessionView {
         SessionView {
             shared: self.shared.clone(),
             catalog: self.catalog.clone(),
@@ -142,16 +148,14 @@ impl SessionView {
             acting: self.acting.clone(),
             before: self.before.clone(),
             ignores_rules: self.ignores_rules,
-            notes: Some(Notes::new(&self.catalog)),
+            notes: None,
         }
     }
 
     /// The same view for another role.
     pub(crate) fn of_role(&self, role: Oid) -> SessionView {
-        let mut view = self.noting();
-        (view.notes, view.role, view.acting) = (None, role, OnceLock::new());
-        view.is_superuser = view.catalog.role(role).is_some_and(|role| role.is_superuser);
-        view
+        let is_superuser = is_superuser_role(&self.catalog, role);
+        SessionView { role, is_superuser, acting: OnceLock::new(), ..self.without_notes() }
     }
 
     /// The view that functions get which are called with this one: it is that of the role for which they run.
@@ -164,16 +168,12 @@ impl SessionView {
 
     /// The same view with further tables in sight.
     pub(crate) fn with_tables(&self, tables: Arc<Transition>) -> SessionView {
-        let mut view = self.noting();
-        (view.notes, view.transition) = (None, Some(tables));
-        view
+        SessionView { transition: Some(tables), ..self.without_notes() }
     }
 
     /// The same view for statements on which rules do not act.
     pub(crate) fn without_rules(&self) -> SessionView {
-        let mut view = self.noting();
-        (view.notes, view.ignores_rules) = (None, true);
-        view
+        SessionView { ignores_rules: true, ..self.without_notes() }
     }
 
     /// The parameter `session_replication_role` is `replica`.
@@ -193,8 +193,7 @@ impl SessionView {
             return Vec::new();
         }
         let settings = self.shared.settings();
-        let context = BindContext { sql: "", catalog: self, settings: &settings, param_types: &[] };
-        bind::updatable_columns(schema, view, &context)
+        bind::updatable_columns(schema, view, &self.bind_context("", &settings))
     }
 
     /// The rows of a table that a trigger names.
@@ -232,10 +231,7 @@ impl SessionView {
         let Some(notes) = &self.notes else { return };
         match schema {
             None => notes.name(&self.catalog, &self.path, name),
-            Some(schema) => {
-                let schema = self.schema_named(schema).map(|schema| schema.oid);
-                notes.name(&self.catalog, schema.as_slice(), name);
-            }
+            Some(schema) => notes.name(&self.catalog, self.schema_oid(schema).as_slice(), name),
         }
     }
 

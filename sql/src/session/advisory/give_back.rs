@@ -26,7 +26,7 @@ pub(crate) async fn unlock(
                 let mode = if is_shared { "ShareLock" } else { "ExclusiveLock" };
                 let message = format!("you don't own a lock of type {mode}");
                 let warning = SqlError::new(sqlstate::WARNING, message);
-                shared.notices.lock().push(warning.with_severity(Severity::Warning));
+                shared.notice(warning.with_severity(Severity::Warning));
                 return Ok(false);
             }
             Some(count) => {

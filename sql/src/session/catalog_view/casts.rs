@@ -25,15 +25,19 @@ impl SessionView {
             return None;
         }
         Some(WrittenCast {
-            context: match found.applies {
-                CastApplies::WhenWritten => CastContext::Explicit,
-                CastApplies::InAssignments => CastContext::Assignment,
-                CastApplies::Everywhere => CastContext::Implicit,
-            },
+            context: context_of(found.applies),
             // Casts without a function have 0 there.
             function: Some(found.function).filter(|function| *function != 0),
             is_relabel: found.is_relabel,
         })
+    }
+}
+
+fn context_of(applies: CastApplies) -> CastContext {
+    match applies {
+        CastApplies::WhenWritten => CastContext::Explicit,
+        CastApplies::InAssignments => CastContext::Assignment,
+        CastApplies::Everywhere => CastContext::Implicit,
     }
 }
 

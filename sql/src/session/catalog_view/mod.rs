@@ -25,8 +25,7 @@ impl CatalogView for SessionView {
     }
 
     fn is_anothers(&self, table: &Table) -> bool {
-        let own = || self.schema_named("pg_temp").map(|schema| schema.oid);
-        table.kind == TableKind::Temporary && Some(table.schema) != own()
+        table.kind == TableKind::Temporary && !self.is_own_temp_schema(table.schema)
     }
 
     fn relation_by_oid(&self, oid: Oid) -> Option<Relation> {
@@ -112,7 +111,7 @@ impl CatalogView for SessionView {
 
     fn is_before_built_in(&self, schema: &str) -> bool {
         let place = |schema: Oid| self.path.iter().position(|known| *known == schema);
-        let own = self.schema_named(schema).and_then(|found| place(found.oid));
+        let own = self.schema_oid(schema).and_then(place);
         own.is_some_and(|own| place(PG_CATALOG).is_some_and(|built_in| own < built_in))
     }
 
@@ -155,6 +154,6 @@ impl CatalogView for SessionView {
     }
 
     fn interrupted(&self) -> Option<SqlError> {
-        self.shared.cancel.interrupted(&**self.shared.engine.clock())
+        self.shared.interrupted()
     }
 }

@@ -1,7 +1,8 @@
 //! Relations, those that refer to them, and whether their rules apply.
 
+use crate::session::firing::fires;
 use crate::session::view::SessionView;
-use catalog::{Descriptor, Oid, Table, TriggerFiring};
+use catalog::{Object, Oid, Table, TriggerFiring};
 use query::bind::catalog_view::Relation;
 use std::sync::Arc;
 
@@ -21,12 +22,9 @@ impl SessionView {
         if let Some(notes) = &self.notes {
             notes.referencing(&self.catalog, table);
         }
-        let refers = |other: &Table| other.foreign_keys.iter().any(|key| key.references == table);
-        let of_table = |object: &Descriptor| match object {
-            Descriptor::Table(other) if refers(other) => Some(other.clone()),
-            _ => None,
-        };
-        self.catalog.referencing(table).filter_map(of_table).collect()
+        let refers =
+            |other: &&Arc<Table>| other.foreign_keys.iter().any(|key| key.references == table);
+        self.catalog.referencing(table).filter_map(Table::of).filter(refers).cloned().collect()
     }
 
     pub(super) fn runs_rules(&self, firing: TriggerFiring) -> bool {
@@ -34,13 +32,7 @@ impl SessionView {
         if let Some(notes) = &self.notes {
             notes.rules(is_replica);
         }
-        !self.ignores_rules
-            && match firing {
-                TriggerFiring::Always => true,
-                TriggerFiring::Origin => !is_replica,
-                TriggerFiring::Replica => is_replica,
-                TriggerFiring::Disabled => false,
-            }
+        !self.ignores_rules && fires(firing, is_replica)
     }
 }
 

@@ -8,10 +8,8 @@ use types::{Datum, Settings, SqlError, SqlType, sqlstate};
 /// The values are shown as the settings say: moments in the session's time zone.
 pub(super) fn key_exists(key: &Key, catalog: &CatalogSnapshot, settings: &Settings) -> SqlError {
     let Some((table, index, columns)) = find_index(key, catalog) else {
-        return SqlError::new(
-            sqlstate::UNIQUE_VIOLATION,
-            "duplicate key value violates unique constraint",
-        );
+        let message = "duplicate key value violates unique constraint";
+        return SqlError::new(sqlstate::UNIQUE_VIOLATION, message);
     };
     unique_violation(&table, &index, columns, catalog, settings)
 }
@@ -47,15 +45,17 @@ fn key_detail(table: &Table, index: &Index, values: &[Datum], settings: &Setting
         .zip(values)
         .map(|(column, value)| match value {
             Datum::Null => "null".to_owned(),
-            value => {
-                // Keys have no trailing zeros, but the values of a `numeric(10,2)` have.
-                let plain = SqlType::new(column.ty.oid);
-                let whole = types::cast::cast(value.clone(), plain, column.ty, true, settings);
-                types::text::to_string(whole.as_ref().unwrap_or(value), column.ty, settings)
-            }
+            value => shown_value(value, column.ty, settings),
         })
         .collect();
     format!("Key ({})=({}) already exists.", names.join(", "), values.join(", "))
+}
+
+/// A value of a key as its column shows it.
+fn shown_value(value: &Datum, ty: SqlType, settings: &Settings) -> String {
+    // Keys have no trailing zeros, but the values of a `numeric(10,2)` have.
+    let whole = types::cast::cast(value.clone(), SqlType::new(ty.oid), ty, true, settings);
+    types::text::to_string(whole.as_ref().unwrap_or(value), ty, settings)
 }
 
 pub(super) fn lock_not_available(key: &Key, catalog: &CatalogSnapshot) -> SqlError {

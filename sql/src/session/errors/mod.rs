@@ -2,9 +2,13 @@
 //! SQLSTATEs.
 
 mod keys;
+mod named;
 mod store;
 mod withheld;
 
+pub(super) use named::{
+    duplicate_cursor, duplicate_statement, no_statement, portal_cannot_run, wrong_parameter_count,
+};
 pub(crate) use store::{from_kv, from_write};
 pub(crate) use withheld::without_values;
 
@@ -45,6 +49,32 @@ pub(crate) fn name_taken(kind: NameKind, name: &str) -> SqlError {
     };
 
     SqlError::new(code, format!("{what} \"{name}\" already exists"))
+}
+
+pub(super) fn concurrent_update() -> SqlError {
+    let message = "could not serialize access due to concurrent update";
+    SqlError::new(sqlstate::T_R_SERIALIZATION_FAILURE, message)
+}
+
+pub(super) fn cancelled_by_user() -> SqlError {
+    SqlError::new(sqlstate::QUERY_CANCELED, "canceling statement due to user request")
+}
+
+pub(super) fn terminated_by_administrator() -> SqlError {
+    SqlError::new(sqlstate::ADMIN_SHUTDOWN, "terminating connection due to administrator command")
+}
+
+/// The error for a function that the calling query cannot run.
+pub(super) fn not_callable(function: &str) -> SqlError {
+    SqlError::not_supported(format!("{function} cannot be called here"))
+}
+
+/// Adds a line behind those that the CONTEXT of an error has.
+pub(super) fn with_context_line(mut error: SqlError, line: &str) -> SqlError {
+    match error.context.take() {
+        Some(inner) => error.with_context(format!("{inner}\n{line}")),
+        None => error.with_context(line),
+    }
 }
 
 /// True for failures that a fresh run of the statement under READ COMMITTED may avoid.

@@ -1,6 +1,7 @@
 //! Errors of the store.
 
 use super::keys::{key_exists, lock_not_available};
+use super::{cancelled_by_user, concurrent_update, terminated_by_administrator};
 use crate::session::view::SessionView;
 use base::KvError;
 use catalog::CatalogSnapshot;
@@ -49,13 +50,8 @@ pub(crate) fn from_kv(error: KvError, catalog: &CatalogSnapshot) -> SqlError {
             SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "row is too big").with_detail(message)
         }
         KvError::Sql { code, message } => of_shard(&code, message),
-        KvError::Cancelled => {
-            SqlError::new(sqlstate::QUERY_CANCELED, "canceling statement due to user request")
-        }
-        KvError::Shutdown => SqlError::new(
-            sqlstate::ADMIN_SHUTDOWN,
-            "terminating connection due to administrator command",
-        ),
+        KvError::Cancelled => cancelled_by_user(),
+        KvError::Shutdown => terminated_by_administrator(),
         KvError::Fatal(message) => SqlError::internal(message),
     }
 }
@@ -67,12 +63,10 @@ fn unavailable(detail: String) -> SqlError {
 }
 
 fn ambiguous(detail: String) -> SqlError {
-    SqlError::new(
-        sqlstate::T_R_STATEMENT_COMPLETION_UNKNOWN,
-        "the outcome of the transaction is unknown",
-    )
-    .with_detail(detail)
-    .with_hint("The transaction may or may not have been committed.")
+    let message = "the outcome of the transaction is unknown";
+    SqlError::new(sqlstate::T_R_STATEMENT_COMPLETION_UNKNOWN, message)
+        .with_detail(detail)
+        .with_hint("The transaction may or may not have been committed.")
 }
 
 fn not_serializable(error: &KvError) -> SqlError {
@@ -89,7 +83,7 @@ fn not_serializable(error: &KvError) -> SqlError {
             failed("could not serialize access: the transaction was aborted")
                 .with_detail(error.to_string())
         }
-        _ => failed("could not serialize access due to concurrent update"),
+        _ => concurrent_update(),
     }
 }
 

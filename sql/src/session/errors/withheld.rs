@@ -1,8 +1,8 @@
 //! What an error does not tell to a role that may not read the table.
 
 use crate::session::view::SessionView;
-use catalog::Relation;
 use catalog::acl::right;
+use catalog::{Relation, Table};
 use types::{SqlError, SqlState, sqlstate};
 
 /// What a broken constraint says of a row is told only to roles that may read all of the table.
@@ -33,17 +33,20 @@ fn reads_all(error: &SqlError, view: &SessionView) -> bool {
 
     // Who may read a partitioned table reads the partition's rows through it.
     while let Some(Relation::Table(table)) = next {
-        let held = view
-            .catalog
-            .object(table.oid)
-            .is_some_and(|object| view.held(view.current(), object, right::SELECT) != 0);
-
-        // A policy may hide the row from the role.
-        if held && !view.is_filtered(&table, view.current()) {
+        if may_read(view, &table) {
             return true;
         }
         let above = table.parents.first().filter(|_| table.is_partition());
         next = above.and_then(|above| view.catalog.relation_by_oid(*above));
     }
     false
+}
+
+/// Whether the role may read every row of this very table.
+fn may_read(view: &SessionView, table: &Table) -> bool {
+    let object = view.catalog.object(table.oid);
+    let held = object.is_some_and(|object| view.held(view.current(), object, right::SELECT) != 0);
+
+    // A policy may hide the row from the role.
+    held && !view.is_filtered(table, view.current())
 }

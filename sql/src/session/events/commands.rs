@@ -1,10 +1,10 @@
 //! The rows of `pg_event_trigger_ddl_commands`: what a command has made and changed.
 
-use super::{opt, text};
+use super::{is_temp_schema, opt, text};
 use crate::depend::{Address, Graph, RELATION};
 use crate::session::view::SessionView;
 use crate::views::identity::{Identity, identify};
-use catalog::{DependencyKind, Descriptor, Oid};
+use catalog::{DependencyKind, Descriptor, Object, Oid, Schema};
 use types::Datum;
 
 /// What a command has made and changed: a row for each object that it would take a command of its own to
@@ -26,7 +26,7 @@ pub(super) fn commands(
     }
 
     // The schema of temporary objects is made with the first of them, and no command has named it.
-    let is_temporary = |object: &&Descriptor| matches!(object, Descriptor::Schema(schema) if schema.name.starts_with("pg_temp"));
+    let is_temporary = |object: &&Descriptor| Schema::of(object).is_some_and(|s| is_temp_schema(s));
     let known = |oid: &Oid| after.catalog.object(*oid).filter(|object| !is_temporary(object));
     let is_new = |object: &Descriptor| before.catalog.object(object.oid()).is_none();
     let (new, old): (Vec<_>, Vec<_>) = changed.iter().filter_map(known).partition(|o| is_new(o));
@@ -37,7 +37,7 @@ pub(super) fn commands(
     if let (true, Some(object)) = (new.is_empty(), old.first()) {
         let graph = Graph::new(&after.catalog);
         let part = new_part(before, object).filter(|part| graph.owner(*part).is_some());
-        let whole = Address::new(object.class(), object.oid());
+        let whole = address_of(object);
         let part = part.filter(|_| tag.starts_with("CREATE"));
         out.extend(row_of(after, part.unwrap_or(whole), tag));
     }
@@ -58,6 +58,10 @@ fn row_of(view: &SessionView, address: Address, tag: &str) -> Option<Vec<Datum>>
     Some(command_row(view, address, tag, &found))
 }
 
+fn address_of(object: &Descriptor) -> Address {
+    Address::new(object.class(), object.oid())
+}
+
 /// The rows of new objects. Sequences of columns come first, and are changed at last.
 fn creations(after: &SessionView, new: &[&Descriptor], tag: &str) -> Vec<Vec<Datum>> {
     let mut out = Vec::new();
@@ -68,11 +72,11 @@ fn creations(after: &SessionView, new: &[&Descriptor], tag: &str) -> Vec<Vec<Dat
     let creates_table = new.iter().any(|object| matches!(object, Descriptor::Table(_)));
     let owned: Vec<_> = new.iter().filter(is_owned).filter(|_| creates_table).collect();
     for sequence in &owned {
-        tell(Address::new(sequence.class(), sequence.oid()), "CREATE SEQUENCE");
+        tell(address_of(sequence), "CREATE SEQUENCE");
     }
     for object in new.iter().filter(|object| !owned.iter().any(|other| other.oid() == object.oid()))
     {
-        tell(Address::new(object.class(), object.oid()), &creation(object, tag));
+        tell(address_of(object), &creation(object, tag));
         if let Descriptor::Table(table) = object {
             for index in &table.indexes {
                 tell(Address::new(RELATION, index.oid), "CREATE INDEX");
@@ -80,7 +84,7 @@ fn creations(after: &SessionView, new: &[&Descriptor], tag: &str) -> Vec<Vec<Dat
         }
     }
     for sequence in &owned {
-        tell(Address::new(sequence.class(), sequence.oid()), "ALTER SEQUENCE");
+        tell(address_of(sequence), "ALTER SEQUENCE");
     }
     out
 }

@@ -1,10 +1,10 @@
 //! The rows of `pg_event_trigger_dropped_objects`.
 
-use super::{opt, text, texts};
+use super::{is_temp_schema, opt, text, texts};
 use crate::depend::{Address, Graph, SCHEMA};
 use crate::session::view::SessionView;
 use crate::views::identity::{Identity, identify};
-use catalog::{CatalogSnapshot, Descriptor, Oid};
+use catalog::{CatalogSnapshot, Descriptor, Oid, Table};
 use types::Datum;
 
 /// What is gone, with all that belonged to it. The objects that the command has named are `original`,
@@ -42,22 +42,20 @@ pub(super) fn dropped(
 /// Parts that an object has no more.
 fn lost_parts(graph: &Graph, object: &Descriptor, after: &CatalogSnapshot) -> Vec<Address> {
     let columns = match (object, after.object(object.oid())) {
-        (Descriptor::Table(old), Some(Descriptor::Table(new))) => {
-            // A dropped column keeps its place in the table, because stored rows may still
-            // have its value.
-            let is_lost = |number: i16| {
-                new.columns.iter().all(|column| column.attnum != number || column.is_dropped)
-            };
-            let old = old.columns.iter().filter(|column| !column.is_dropped);
-            let lost = old.filter(|column| is_lost(column.attnum));
-            lost.map(|column| Address::column(object.oid(), column.attnum)).collect()
-        }
+        (Descriptor::Table(old), Some(Descriptor::Table(new))) => lost_columns(old, new),
         _ => Vec::new(),
     };
     let parts = graph.parts_of(object).into_iter();
     let parts =
         parts.filter(|part| part.oid != object.oid() && after.object_with(part.oid).is_none());
     columns.into_iter().chain(parts).collect()
+}
+
+fn lost_columns(old: &Table, new: &Table) -> Vec<Address> {
+    // A dropped column keeps its place in the table, because stored rows may still have its value.
+    let is_kept = |attnum| new.columns.iter().any(|c| c.attnum == attnum && !c.is_dropped);
+    let lost = old.columns.iter().filter(|column| !column.is_dropped && !is_kept(column.attnum));
+    lost.map(|column| Address::column(old.oid, column.attnum)).collect()
 }
 
 fn dropped_row(
@@ -68,7 +66,7 @@ fn dropped_row(
 ) -> Vec<Datum> {
     let object = view.catalog.object_with(address.oid);
     let schema = object.and_then(|object| view.catalog.schema(object.header().schema));
-    let is_temporary = schema.is_some_and(|schema| schema.name.starts_with("pg_temp"));
+    let is_temporary = schema.is_some_and(|schema| is_temp_schema(schema));
     // A part goes because its object goes, so PostgreSQL does not count it as a normal dependent.
     let is_whole = object.is_some_and(|object| object.oid() == address.oid);
 

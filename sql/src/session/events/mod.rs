@@ -8,12 +8,13 @@ mod commands;
 mod dropped;
 mod kinds;
 
+use super::firing::fires;
 use super::language;
 use super::session::make_view;
 use super::shared::Shared;
 use super::transaction::Transaction;
 use super::view::SessionView;
-use catalog::{DdlEvent, EventTrigger, TriggerFiring};
+use catalog::{DdlEvent, EventTrigger, Schema};
 use commands::commands;
 use dropped::dropped;
 pub(crate) use kinds::{is_command, is_told};
@@ -90,17 +91,15 @@ impl Watch {
 
 /// The event triggers of the database that run for a command, by name.
 fn triggers(view: &SessionView, tag: &str) -> Vec<Arc<EventTrigger>> {
-    let is_replica = view.shared.guc.lock().derived().is_replica;
-    let runs = |trigger: &&Arc<EventTrigger>| {
-        let is_on = match trigger.firing {
-            TriggerFiring::Origin => !is_replica,
-            TriggerFiring::Replica => is_replica,
-            TriggerFiring::Always => true,
-            TriggerFiring::Disabled => false,
-        };
-        is_on && (trigger.tags.is_empty() || trigger.tags.iter().any(|known| known == tag))
-    };
+    let is_replica = view.is_replica();
+    let runs =
+        |trigger: &&Arc<EventTrigger>| fires(trigger.firing, is_replica) && is_for(trigger, tag);
     view.catalog.event_triggers(view.shared.database).filter(runs).cloned().collect()
+}
+
+/// A trigger without tags is for all commands.
+fn is_for(trigger: &EventTrigger, tag: &str) -> bool {
+    trigger.tags.is_empty() || trigger.tags.iter().any(|known| known == tag)
 }
 
 async fn fire(
@@ -153,6 +152,11 @@ pub(crate) fn records(rows: &[Vec<Datum>]) -> Datum {
         Datum::Record(Arc::new(Record { row_type: row_type.clone(), values: values.clone() }))
     };
     Datum::Array(Arc::new(Array::one_dimensional(oid::RECORD, rows.iter().map(record).collect())))
+}
+
+/// True for the schema of any session's temporary objects.
+fn is_temp_schema(schema: &Schema) -> bool {
+    schema.name.starts_with("pg_temp")
 }
 
 fn text(text: impl AsRef<str>) -> Datum {

@@ -3,9 +3,10 @@
 use super::super::view::SessionView;
 use super::{int_arg, void};
 use crate::access::refused;
+use crate::session::identity::is_superuser_role;
 use catalog::{Oid, PG_SIGNAL_BACKEND};
 use std::time::Duration;
-use types::{Datum, SqlError, SqlResult};
+use types::{Datum, Severity, SqlError, SqlResult, sqlstate};
 
 /// Longest sleep: a hundred years.
 const SLEEP_SECONDS_MAX: f64 = 3_155_760_000.0;
@@ -27,10 +28,7 @@ pub(super) fn signal(view: &SessionView, args: &[Datum], terminate: bool) -> Sql
     let sessions = view.shared.engine.sessions();
     let Some(session) = sessions.iter().find(|s| i64::from(s.process_id) == process) else {
         // PostgreSQL only warns: the session may have ended in the meantime.
-        let message = format!("PID {process} is not a PostgreSQL server process");
-        let warning = SqlError::new(types::sqlstate::WARNING, message)
-            .with_severity(types::Severity::Warning);
-        view.shared.notices.lock().push(warning);
+        view.shared.notice(no_such_process(process));
         return Ok(Datum::Bool(false));
     };
 
@@ -43,6 +41,11 @@ pub(super) fn signal(view: &SessionView, args: &[Datum], terminate: bool) -> Sql
     Ok(Datum::Bool(true))
 }
 
+fn no_such_process(process: i64) -> SqlError {
+    let message = format!("PID {process} is not a PostgreSQL server process");
+    SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning)
+}
+
 /// Only the role that has logged in, and members of `pg_signal_backend`, may interrupt a session.
 fn check_signal(view: &SessionView, role: Oid, terminate: bool) -> SqlResult<()> {
     if view.is_superuser {
@@ -50,7 +53,7 @@ fn check_signal(view: &SessionView, role: Oid, terminate: bool) -> SqlResult<()>
     }
 
     // Members of `pg_signal_backend` may signal all sessions but those of superusers.
-    if view.catalog.role(role).is_some_and(|role| role.is_superuser) {
+    if is_superuser_role(&view.catalog, role) {
         let what = if terminate { "terminate superuser process" } else { "cancel superuser query" };
         return Err(refused(format!("must be a superuser to {what}")));
     }

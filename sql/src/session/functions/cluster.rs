@@ -6,6 +6,7 @@ use super::{id_arg, void};
 use base::api::RangeOp;
 use base::api::admin::TransferLeaderRequest;
 use base::{Key, NodeId, RangeId, layout};
+use catalog::Table;
 use catalog::layout::put_key_prefix;
 use txn::MoveError;
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, sqlstate};
@@ -18,13 +19,7 @@ pub(super) async fn split_table(view: &SessionView, table: Oid, at: &[Datum]) ->
             SqlError::new(sqlstate::WRONG_OBJECT_TYPE, "only tables can be split")
         })?;
     if at.is_empty() || at.len() > table.key.len() {
-        let message = format!(
-            "table \"{}\" has {} primary key columns, {} values are given",
-            table.name,
-            table.key.len(),
-            at.len()
-        );
-        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+        return Err(wrong_key_length(&table, at.len()));
     }
 
     let settings = view.shared.settings();
@@ -42,6 +37,13 @@ pub(super) async fn split_table(view: &SessionView, table: Oid, at: &[Datum]) ->
     let mut key = layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX);
     put_key_prefix(&table, &table.key, &values, &mut key)?;
     split(view, &key.into()).await
+}
+
+fn wrong_key_length(table: &Table, given: usize) -> SqlError {
+    let (name, columns) = (&table.name, table.key.len());
+    let message =
+        format!("table \"{name}\" has {columns} primary key columns, {given} values are given");
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
 /// `sharddb.split_at_key(bytes)`: splits in front of an encoded key.

@@ -9,9 +9,10 @@ pub(crate) mod sequence;
 mod settings;
 mod written;
 
-pub(crate) use written::host_function;
+pub(crate) use written::{host_function, own_settings};
 
 use super::notify;
+use super::values::has_null;
 use super::view::SessionView;
 use crate::access::denied;
 use query::bind::catalog_view::HostFunction;
@@ -72,7 +73,7 @@ pub(crate) async fn call(
     function: &HostFunction,
     args: Vec<Datum>,
 ) -> SqlResult<Datum> {
-    if function.strict && args.iter().any(|arg| matches!(arg, Datum::Null)) {
+    if function.strict && has_null(&args) {
         return Ok(Datum::Null);
     }
 

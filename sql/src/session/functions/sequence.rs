@@ -66,13 +66,7 @@ pub(super) async fn setval(
     check_writable(view, &sequence, "setval")?;
 
     if value < sequence.min || value > sequence.max {
-        return Err(SqlError::new(
-            sqlstate::NUMERIC_VALUE_OUT_OF_RANGE,
-            format!(
-                "setval: value {value} is out of bounds for sequence \"{}\" ({}..{})",
-                sequence.name, sequence.min, sequence.max
-            ),
-        ));
+        return Err(out_of_bounds(&sequence, value));
     }
 
     // The value is set outside the transaction: ROLLBACK does not return to the old one.
@@ -153,8 +147,7 @@ pub(crate) async fn state(
 /// A read-only transaction changes no sequences but temporary ones.
 fn check_writable(view: &SessionView, sequence: &Sequence, function: &str) -> SqlResult<()> {
     let is_read_only = view.shared.modes.lock().is_read_only;
-    let temporary = view.schema_named("pg_temp").map(|schema| schema.oid);
-    if is_read_only && temporary != Some(sequence.schema) {
+    if is_read_only && !view.is_own_temp_schema(sequence.schema) {
         return Err(read_only(&format!("{function}()")));
     }
     Ok(())
@@ -179,10 +172,16 @@ fn find(view: &SessionView, oid: Oid) -> SqlResult<Arc<Sequence>> {
 fn exhausted(sequence: &Sequence) -> SqlError {
     let (what, bound) =
         if sequence.increment > 0 { ("maximum", sequence.max) } else { ("minimum", sequence.min) };
-    SqlError::new(
-        sqlstate::SEQUENCE_GENERATOR_LIMIT_EXCEEDED,
-        format!("nextval: reached {what} value of sequence \"{}\" ({bound})", sequence.name),
-    )
+    let name = &sequence.name;
+    let message = format!("nextval: reached {what} value of sequence \"{name}\" ({bound})");
+    SqlError::new(sqlstate::SEQUENCE_GENERATOR_LIMIT_EXCEEDED, message)
+}
+
+fn out_of_bounds(sequence: &Sequence, value: i64) -> SqlError {
+    let (name, min, max) = (&sequence.name, sequence.min, sequence.max);
+    let message =
+        format!("setval: value {value} is out of bounds for sequence \"{name}\" ({min}..{max})");
+    SqlError::new(sqlstate::NUMERIC_VALUE_OUT_OF_RANGE, message)
 }
 
 fn not_defined(message: String) -> SqlError {

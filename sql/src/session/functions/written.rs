@@ -21,14 +21,14 @@ pub(super) fn add_named(
     };
     match schema {
         Some(schema) => {
-            if let Some(schema) = view.schema_named(schema) {
-                add(schema.oid, out);
+            if let Some(schema) = view.schema_oid(schema) {
+                add(schema, out);
             }
         }
         None => {
             // Functions of the session's own schema are called by its name only, so that no query
             // calls one by mistake.
-            let own = view.schema_named("pg_temp").map(|schema| schema.oid);
+            let own = view.schema_oid("pg_temp");
             let schemas = view.path.iter().filter(|schema| Some(**schema) != own);
             schemas.for_each(|schema| add(*schema, out));
         }
@@ -39,12 +39,6 @@ pub(super) fn add_named(
 pub(crate) fn host_function(view: &SessionView, function: &Function) -> HostFunction {
     let variadic = function.inputs().any(|p| p.mode == ParameterMode::Variadic);
     let mut args = function.argument_types();
-
-    // A call gives single values where the declaration has an array.
-    if let (true, Some(last)) = (variadic, args.last_mut()) {
-        *last = single(*last);
-    }
-
     let columns = columns_of(view, function);
     let schema = view.catalog.schema(function.schema).map_or("", |schema| &schema.name);
     let is_written = |(at, p): (usize, &Parameter)| (p.mode == ParameterMode::Out).then_some(at);
@@ -54,10 +48,12 @@ pub(crate) fn host_function(view: &SessionView, function: &Function) -> HostFunc
     let mut names: Vec<String> = function.inputs().map(|p| p.name.clone()).collect();
     if function.kind == FunctionKind::Procedure {
         args = function.parameters.iter().map(|p| p.ty.oid).collect();
-        if let (true, Some(last)) = (variadic, args.last_mut()) {
-            *last = single(*last);
-        }
         names = function.parameters.iter().map(|p| p.name.clone()).collect();
+    }
+
+    // A call gives single values where the declaration has an array.
+    if let (true, Some(last)) = (variadic, args.last_mut()) {
+        *last = single(*last);
     }
     HostFunction {
         oid: function.oid,
@@ -65,16 +61,25 @@ pub(crate) fn host_function(view: &SessionView, function: &Function) -> HostFunc
         names,
         defaults: function.inputs().filter_map(|p| p.default.clone()).collect(),
         strict: function.is_strict,
-        volatility: match function.volatility {
-            FunctionVolatility::Volatile => Volatility::Volatile,
-            FunctionVolatility::Stable => Volatility::Stable,
-            FunctionVolatility::Immutable => Volatility::Immutable,
-        },
+        volatility: volatility_of(function),
         returns_set: function.returns_set,
         columns: numbered(columns),
         result_name: only_output(function),
         code: Some(Arc::new(code_of(view, function, written))),
         ..HostFunction::new(schema, &function.name, &args, SqlType::new(function.returns))
+    }
+}
+
+/// The parameters in the SET clauses of a function, with their values.
+pub(crate) fn own_settings(function: &Function) -> Vec<(String, String)> {
+    function.settings.iter().map(|s| (s.name.clone(), s.value.clone())).collect()
+}
+
+fn volatility_of(function: &Function) -> Volatility {
+    match function.volatility {
+        FunctionVolatility::Volatile => Volatility::Volatile,
+        FunctionVolatility::Stable => Volatility::Stable,
+        FunctionVolatility::Immutable => Volatility::Immutable,
     }
 }
 
@@ -124,7 +129,7 @@ fn code_of(view: &SessionView, function: &Function, written: Vec<usize>) -> Code
             is_step_strict: parts.is_step_strict,
             is_last_strict: parts.is_last_strict,
         }),
-        settings: function.settings.iter().map(|s| (s.name.clone(), s.value.clone())).collect(),
+        settings: own_settings(function),
     }
 }
 

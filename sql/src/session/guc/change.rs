@@ -22,6 +22,11 @@ pub(super) fn misnamed(name: &str, detail: &str) -> SqlError {
     SqlError::new(sqlstate::INVALID_NAME, message).with_detail(detail)
 }
 
+pub(super) fn not_boolean(name: &str) -> SqlError {
+    let message = format!("parameter \"{name}\" requires a Boolean value");
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+}
+
 fn is_plain_name(name: &str) -> bool {
     let is_letter = |c: char| c.is_ascii_alphabetic() || c == '_' || !c.is_ascii();
     name.starts_with(is_letter)
@@ -35,10 +40,7 @@ pub(super) fn check_without_oids(value: Option<&str>) -> SqlResult<()> {
     match value.map_or(Some(false), parse_bool) {
         Some(false) => Ok(()),
         Some(true) => Err(SqlError::not_supported("tables declared WITH OIDS are not supported")),
-        None => {
-            let message = format!("parameter \"{WITH_OIDS}\" requires a Boolean value");
-            Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message))
-        }
+        None => Err(not_boolean(WITH_OIDS)),
     }
 }
 

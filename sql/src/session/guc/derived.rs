@@ -91,29 +91,18 @@ const LEVELS: [&str; 9] =
 impl Derived {
     pub(super) fn of(guc: &Guc) -> Derived {
         let text = |name: &str| guc.get(name).unwrap_or("");
-
-        // 0 turns a timeout off.
-        let millis = |name: &str| match text(name).parse::<u64>() {
-            Ok(0) | Err(_) => None,
-            Ok(n) => Some(Duration::from_millis(n)),
-        };
-
         let types = type_settings(guc);
-
         let kilobytes = |number: usize| number.saturating_mul(1024);
 
-        // Compiled functions depend on these settings, and are kept under this number.
-        let mut hasher = FxHasher::default();
-        format!("{types:?}").hash(&mut hasher);
         Derived {
+            types_key: key_of(&types),
             types,
-            types_key: hasher.finish(),
             search_path: split_names(text("search_path")).unwrap_or_default(),
             identity: Identity::of(guc),
-            statement_timeout: millis("statement_timeout"),
-            lock_timeout: millis("lock_timeout"),
-            idle_in_transaction_timeout: millis("idle_in_transaction_session_timeout"),
-            idle_session_timeout: millis("idle_session_timeout"),
+            statement_timeout: timeout(text("statement_timeout")),
+            lock_timeout: timeout(text("lock_timeout")),
+            idle_in_transaction_timeout: timeout(text("idle_in_transaction_session_timeout")),
+            idle_session_timeout: timeout(text("idle_session_timeout")),
             // READ UNCOMMITTED works as READ COMMITTED, but SHOW answers with the given name.
             isolation: isolation(text("default_transaction_isolation")),
             isolation_name: given_isolation(text("default_transaction_isolation")),
@@ -168,6 +157,19 @@ fn type_settings(guc: &Guc) -> Settings {
         reads_former_labels: false,
         ..Settings::default()
     }
+}
+
+/// Another number for other settings.
+fn key_of(settings: &Settings) -> u64 {
+    // Compiled functions depend on these settings, and are kept under this number.
+    let mut hasher = FxHasher::default();
+    format!("{settings:?}").hash(&mut hasher);
+    hasher.finish()
+}
+
+fn timeout(millis: &str) -> Option<Duration> {
+    // 0 turns a timeout off.
+    millis.parse().ok().filter(|millis| *millis != 0).map(Duration::from_millis)
 }
 
 fn least_level(name: &str) -> usize {

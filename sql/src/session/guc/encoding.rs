@@ -53,13 +53,15 @@ const ENCODINGS: &[(&str, &[&str])] = &[
 /// The character set's own name for any of its spellings: `utf-8`, `'UTF8'` and `Unicode` are all
 /// `UTF8`. `None` when there is no such character set.
 fn canonical(text: &str) -> Option<&'static str> {
-    let reduce = |name: &str| -> String {
-        name.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect()
-    };
-    let wanted = reduce(text);
+    let wanted = reduced(text);
     let matches =
-        |(name, others): &&(&str, &[&str])| reduce(name) == wanted || others.contains(&&*wanted);
+        |(name, others): &&(&str, &[&str])| reduced(name) == wanted || others.contains(&&*wanted);
     ENCODINGS.iter().find(matches).map(|(name, _)| *name)
+}
+
+/// A spelling with its letters and digits alone, in lower case.
+fn reduced(name: &str) -> String {
+    name.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect()
 }
 
 /// A value of `client_encoding`. A few rare character sets cannot be converted, and are refused.

@@ -18,15 +18,16 @@ const CHECKS: [&str; 3] = ["shadowed_variables", "too_many_rows", "strict_multi_
 
 impl ExtraChecks {
     pub(super) fn of(errors: &str, warnings: &str) -> ExtraChecks {
-        let has = |list: &str, check: &str| {
-            split_names(list).is_some_and(|names| names.iter().any(|n| n == check || n == "all"))
-        };
         let [shadowed_variables, too_many_rows, strict_multi_assignment] = CHECKS.map(|check| {
-            let is_warned = has(warnings, check).then_some(Severity::Warning);
-            has(errors, check).then_some(Severity::Error).or(is_warned)
+            let is_warned = turns_on(warnings, check).then_some(Severity::Warning);
+            turns_on(errors, check).then_some(Severity::Error).or(is_warned)
         });
         ExtraChecks { shadowed_variables, too_many_rows, strict_multi_assignment }
     }
+}
+
+fn turns_on(list: &str, check: &str) -> bool {
+    split_names(list).is_some_and(|names| names.iter().any(|name| name == check || name == "all"))
 }
 
 /// Why a list cannot be: the detail of the error.
@@ -36,12 +37,12 @@ pub(super) fn misnamed(list: &str) -> Option<String> {
         return None;
     }
     let Some(names) = split_names(list) else { return Some("List syntax is invalid.".to_owned()) };
-    names.into_iter().find(|name| !CHECKS.contains(&name.as_str())).map(|name| {
-        match name.as_str() {
-            "all" | "none" => {
-                format!("Key word \"{name}\" cannot be combined with other key words.")
-            }
-            _ => format!("Unrecognized key word: \"{name}\"."),
-        }
-    })
+    names.iter().find(|name| !CHECKS.contains(&name.as_str())).map(|name| why_no_check(name))
+}
+
+fn why_no_check(word: &str) -> String {
+    match word {
+        "all" | "none" => format!("Key word \"{word}\" cannot be combined with other key words."),
+        _ => format!("Unrecognized key word: \"{word}\"."),
+    }
 }

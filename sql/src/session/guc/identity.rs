@@ -4,9 +4,8 @@
 //! goes on to mean the same role when that is renamed. `0 none` is no role. Like other parameters they go
 //! back with the transaction.
 
-use super::Guc;
+use super::{Guc, on_off};
 use catalog::Oid;
-use std::sync::Arc;
 
 /// A key that no statement can name: the owner of the SECURITY DEFINER function that runs.
 const DEFINER: &str = "security definer";
@@ -87,15 +86,13 @@ impl Guc {
         is_superuser: bool,
         is_local: bool,
     ) {
-        let flag = if is_superuser { "on" } else { "off" };
-
         // A new role of the session ends SET ROLE, as in PostgreSQL.
         if parameter == "session_authorization" {
             self.change("role".to_owned(), None, is_local);
         }
         let value = value.or_else(|| self.initial.get(parameter).cloned());
         self.change(parameter.to_owned(), value, is_local);
-        self.change("is_superuser".to_owned(), Some(flag.to_owned()), is_local);
+        self.change("is_superuser".to_owned(), Some(on_off(is_superuser)), is_local);
     }
 
     /// A function acts for its owner until the parameters go back to a mark.
@@ -127,11 +124,7 @@ impl Guc {
 
     /// The session begins with another role; RESET returns to it.
     pub(crate) fn begin_as(&mut self, parameter: &str, value: String, is_superuser: bool) {
-        let flag = if is_superuser { "on" } else { "off" };
-        for (key, value) in [(parameter, value), ("is_superuser", flag.to_owned())] {
-            let key = key.to_ascii_lowercase();
-            Arc::make_mut(&mut self.initial).insert(key.clone(), value.clone());
-            self.store(key, Some(value));
-        }
+        self.store_initial(parameter.to_ascii_lowercase(), value);
+        self.store_initial("is_superuser".to_owned(), on_off(is_superuser));
     }
 }

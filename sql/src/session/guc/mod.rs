@@ -19,10 +19,12 @@ mod values;
 
 pub(crate) use change::check;
 pub(crate) use derived::{Derived, isolation, isolation_name};
+pub(crate) use extra::ExtraChecks;
 pub(crate) use flags::flags;
 pub(crate) use identity::{ActingAs, Identity, role_value};
 pub(crate) use parameter::{Context, Parameter, parse_bool};
 pub(crate) use undo::GucMark;
+pub(crate) use values::on_off;
 
 use catalog::Oid;
 use change::{WITH_OIDS, changeable, check_without_oids, checked, unrecognized};
@@ -68,8 +70,7 @@ impl Guc {
 
         // RESET returns to these values.
         initial.insert("session_authorization".to_owned(), role_value(role, name));
-        let flag = if is_superuser { "on" } else { "off" };
-        initial.insert("is_superuser".to_owned(), flag.to_owned());
+        initial.insert("is_superuser".to_owned(), on_off(is_superuser));
         let initial = Arc::new(initial);
 
         let mut guc = Guc {
@@ -160,9 +161,7 @@ impl Guc {
     /// Gives a parameter a value that was checked.
     fn change(&mut self, key: String, new: Option<String>, is_local: bool) {
         let old = self.values.get(&key).cloned();
-        if self.at_start.is_none() {
-            self.at_start = Some(self.values.clone());
-        }
+        self.keep_for_rollback();
         if is_local {
             self.before_local.entry(key.clone()).or_insert(old);
         } else {
@@ -175,16 +174,19 @@ impl Guc {
     pub(crate) fn set_initial(&mut self, name: &str, value: &str) -> SqlResult<()> {
         let key = name.to_ascii_lowercase();
         let value = checked(&key, name, value)?;
+        self.store_initial(key, value);
+        Ok(())
+    }
+
+    /// Gives a parameter a value to which RESET returns, too.
+    fn store_initial(&mut self, key: String, value: String) {
         Arc::make_mut(&mut self.initial).insert(key.clone(), value.clone());
         self.store(key, Some(value));
-        Ok(())
     }
 
     /// RESET ALL. Who the session is and acts as stays.
     pub(crate) fn reset_all(&mut self) {
-        if self.at_start.is_none() {
-            self.at_start = Some(self.values.clone());
-        }
+        self.keep_for_rollback();
         let mut next = (*self.initial).clone();
         for key in identity::KEYS {
             match self.values.get(key) {

@@ -1,6 +1,9 @@
 //! What is known about one configuration parameter, and how its values are checked.
 
-use super::units::{parse_integer, shown_span, units};
+use super::change::not_boolean;
+use super::on_off;
+use super::units::{factor, parse_integer, shown_span, units};
+use std::fmt::Display;
 use types::{SqlError, SqlResult, brief_float, sqlstate};
 
 /// A configuration parameter.
@@ -63,12 +66,7 @@ impl Parameter {
     /// unit, a word of the enumeration.
     pub(crate) fn canonical(&self, value: &str) -> SqlResult<String> {
         match self.kind {
-            Kind::Bool => parse_bool(value)
-                .map(|on| if on { "on" } else { "off" }.to_owned())
-                .ok_or_else(|| {
-                    let message = format!("parameter \"{}\" requires a Boolean value", self.name);
-                    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-                }),
+            Kind::Bool => parse_bool(value).map(on_off).ok_or_else(|| not_boolean(self.name)),
             Kind::Int(min, max, unit) => self.integer(value, min, max, unit),
             Kind::Real(min, max) => self.real(value, min, max, ""),
             Kind::Span(min, max, unit) => self.real(value, min, max, unit),
@@ -97,16 +95,14 @@ impl Parameter {
             return canonical.to_owned();
         }
 
-        let factors = units(unit);
-        let Some(base) = factors.iter().find(|(name, _)| *name == unit).map(|(_, f)| *f) else {
-            return canonical.to_owned();
-        };
+        let Some(base) = factor(unit, unit) else { return canonical.to_owned() };
 
         // The total is in the smallest of the units.
         let total = number.saturating_mul(base);
 
         // PostgreSQL counts some sizes in blocks of 8 kB, but never shows them so.
-        let best = factors.iter().rev().find(|(name, f)| !name.starts_with('8') && total % f == 0);
+        let best =
+            units(unit).iter().rev().find(|(name, f)| !name.starts_with('8') && total % f == 0);
         best.map_or_else(|| canonical.to_owned(), |(name, f)| format!("{}{name}", total / f))
     }
 
@@ -159,13 +155,20 @@ impl Parameter {
         )
     }
 
+    fn out_of_range<T: Display>(&self, value: &str, min: T, max: T) -> SqlError {
+        let name = self.name;
+        let message =
+            format!("{value} is outside the valid range for parameter \"{name}\" ({min} .. {max})");
+        SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+    }
+
     fn word(&self, value: &str, words: &[&str]) -> SqlResult<String> {
         let found = words.iter().find(|word| word.eq_ignore_ascii_case(value));
         match found {
             Some(word) => Ok((*word).to_owned()),
             // Enumerations with "on" take Boolean words as well.
             None => match parse_bool(value).filter(|_| words.contains(&"on")) {
-                Some(on) => Ok(if on { "on" } else { "off" }.to_owned()),
+                Some(on) => Ok(on_off(on)),
                 None => Err(self
                     .invalid(value)
                     .with_hint(format!("Available values: {}.", words.join(", ")))),
@@ -177,14 +180,7 @@ impl Parameter {
         let number = parse_integer(value, unit).ok_or_else(|| self.without_unit(value, unit))?;
         if number < min || number > max {
             let unit = if unit.is_empty() { String::new() } else { format!(" {unit}") };
-            return Err(SqlError::new(
-                sqlstate::INVALID_PARAMETER_VALUE,
-                format!(
-                    "{number}{unit} is outside the valid range for parameter \"{}\" ({min} .. \
-                     {max})",
-                    self.name
-                ),
-            ));
+            return Err(self.out_of_range(&format!("{number}{unit}"), min, max));
         }
         Ok(number.to_string())
     }
@@ -208,9 +204,7 @@ impl Parameter {
         let value = value.trim();
         let digits = value.trim_end_matches(|c: char| c.is_ascii_alphabetic());
         let suffix = &value[digits.len()..];
-        let factor = |name: &str| {
-            units(unit).iter().find(|(known, _)| *known == name).map(|(_, factor)| *factor as f64)
-        };
+        let factor = |name: &str| factor(name, unit).map(|factor| factor as f64);
 
         // A number without a unit is in the parameter's own.
         let scale = match suffix {
@@ -224,16 +218,8 @@ impl Parameter {
         };
         let number = number.ok_or_else(|| self.invalid(value))?;
         if !(min..=max).contains(&number) {
-            return Err(SqlError::new(
-                sqlstate::INVALID_PARAMETER_VALUE,
-                format!(
-                    "{} is outside the valid range for parameter \"{}\" ({} .. {})",
-                    brief_float(number),
-                    self.name,
-                    brief_float(min),
-                    brief_float(max)
-                ),
-            ));
+            let [number, min, max] = [number, min, max].map(brief_float);
+            return Err(self.out_of_range(&number, min, max));
         }
         Ok(number.to_string())
     }

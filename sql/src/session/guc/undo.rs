@@ -11,6 +11,13 @@ pub(crate) struct GucMark {
 }
 
 impl Guc {
+    /// Keeps the values as they are before the first change of a transaction.
+    pub(super) fn keep_for_rollback(&mut self) {
+        if self.at_start.is_none() {
+            self.at_start = Some(self.values.clone());
+        }
+    }
+
     /// The transaction has committed.
     pub(crate) fn commit(&mut self) {
         if self.at_start.take().is_none() {

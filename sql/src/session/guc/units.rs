@@ -2,7 +2,7 @@
 
 /// A time in the largest unit in which it is whole.
 pub(super) fn shown_span(canonical: &str, unit: &str) -> String {
-    let base = units(unit).iter().find(|(name, _)| *name == unit).map(|(_, factor)| *factor);
+    let base = factor(unit, unit);
     let total = canonical.parse::<f64>().ok().zip(base).map(|(n, base)| n * base as f64);
     let Some(total) = total.filter(|total| *total >= 1.0) else { return canonical.to_owned() };
     let total = total.round() as i64;
@@ -27,9 +27,12 @@ pub(super) fn parse_integer(value: &str, unit: &str) -> Option<i64> {
     }
 
     // `1GB` becomes a number in the parameter's own unit.
-    let factors = units(unit);
-    let factor = |name: &str| factors.iter().find(|(n, _)| *n == name).map(|(_, f)| *f as f64);
-    Some((number * factor(suffix)? / factor(unit)?).round() as i64)
+    Some((number * factor(suffix, unit)? as f64 / factor(unit, unit)? as f64).round() as i64)
+}
+
+/// How large a unit is; `None` if it is not of the family of the parameter's `own` unit.
+pub(super) fn factor(unit: &str, own: &str) -> Option<i64> {
+    units(own).iter().find(|(name, _)| *name == unit).map(|(_, factor)| *factor)
 }
 
 /// Units of the family that a unit belongs to, small first, in the smallest one.

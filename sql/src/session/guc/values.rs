@@ -35,6 +35,11 @@ pub(super) fn check(parameter: &Parameter, value: String) -> SqlResult<String> {
     }
 }
 
+/// The canonical value of a Boolean parameter.
+pub(crate) fn on_off(on: bool) -> String {
+    if on { "on" } else { "off" }.to_owned()
+}
+
 /// The full name of a configuration of full-text search.
 fn text_search(name: &str) -> Option<String> {
     let name = query::bind::folded_name(name);

@@ -3,6 +3,7 @@
 
 use super::Call;
 use super::statement::{Cached, run_statement};
+use crate::session::values::{first_value, has_null};
 use functions::Volatility;
 use query::bind::HostFunction;
 use std::sync::Arc;
@@ -33,7 +34,7 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     for row in rows {
         let Datum::Record(row) = row else { continue };
         if states.is_step_strict {
-            if row.values.iter().any(|value| matches!(value, Datum::Null)) {
+            if has_null(&row.values) {
                 continue;
             }
             // Without a first state the first row is it.
@@ -49,7 +50,7 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
             }
         }
         call.args = [state].into_iter().chain(row.values.iter().cloned()).collect();
-        state = value(run_statement(&mut call, &statements, 0).await?.1);
+        state = first_value(run_statement(&mut call, &statements, 0).await?.1);
     }
 
     // Without a second statement, the last state is the result.
@@ -57,7 +58,7 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
         let last = taking(function, [states.ty.oid].into_iter());
         let mut call = Call { function: &last, args: Arc::new([state]), ..call };
         let statements = Cached::of(&mut call)?;
-        state = value(run_statement(&mut call, &statements, 1).await?.1);
+        state = first_value(run_statement(&mut call, &statements, 1).await?.1);
     }
     Ok(vec![vec![state]])
 }
@@ -70,8 +71,4 @@ fn taking(function: &HostFunction, args: impl Iterator<Item = Oid>) -> HostFunct
         volatility: Volatility::Stable,
         ..function.clone()
     }
-}
-
-fn value(rows: Vec<Vec<Datum>>) -> Datum {
-    rows.into_iter().next().and_then(|row| row.into_iter().next()).unwrap_or(Datum::Null)
 }

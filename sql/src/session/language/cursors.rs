@@ -71,7 +71,7 @@ impl InCode<'_> {
             Declaring { shared: self.shared, view: &view, settings: &settings, has_block: true };
         let Declared { name, mut portal, planned } =
             declaring.declared(outer, declarations, params)?;
-        if planned.is_plain_query() || planned.has_locks() {
+        if planned.opens_at_declare() {
             let reading = work::open(self.shared, self.transaction, &planned, params).await?;
             portal.progress = Progress::of_cursor(reading);
         }

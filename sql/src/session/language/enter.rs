@@ -1,5 +1,6 @@
 //! What a call changes in the session while it runs, and how deep calls may be.
 
+use crate::session::errors;
 use crate::session::guc::GucMark;
 use crate::session::identity::set_parameter;
 use crate::session::shared::Shared;
@@ -63,19 +64,13 @@ impl Entry<'_> {
         txn: &'t mut dyn Kv,
     ) -> Result<(&'t mut Transaction, Around), ExecError> {
         // Only the transaction of a session can run statements.
-        let transaction = txn.as_any().and_then(|txn| txn.downcast_mut::<Transaction>());
-        let Some(transaction) = transaction else {
-            let message = format!("function {} cannot be called here", self.name);
-            return Err(SqlError::not_supported(message).into());
+        let Some(transaction) = Transaction::behind(txn) else {
+            return Err(errors::not_callable(&format!("function {}", self.name)).into());
         };
 
         // A function that calls itself without end would use up the stack of the process.
         if transaction.txn.running_functions() >= DEPTH_MAX {
-            let error =
-                SqlError::new(sqlstate::STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
-            let hint = "Increase the configuration parameter \"max_stack_depth\" (currently \
-                        2048kB), after ensuring the platform's stack depth limit is adequate.";
-            return Err(error.with_hint(hint).into());
+            return Err(too_deep().into());
         }
 
         // What the function sets for itself ends with it.
@@ -128,4 +123,10 @@ impl Around {
             shared.guc.lock().leave_function(&before, &own);
         }
     }
+}
+
+fn too_deep() -> SqlError {
+    let hint = "Increase the configuration parameter \"max_stack_depth\" (currently 2048kB), \
+                after ensuring the platform's stack depth limit is adequate.";
+    SqlError::new(sqlstate::STATEMENT_TOO_COMPLEX, "stack depth limit exceeded").with_hint(hint)
 }

@@ -5,6 +5,7 @@
 //! the caller sees afterwards, settings and the depth of calls are the same for all.
 
 mod aggregate;
+mod columns;
 mod connect_by;
 mod cursors;
 mod enter;
@@ -24,6 +25,7 @@ pub(crate) use sql::{needs_of_body, uses_of_body};
 pub(crate) use statement::Cache;
 pub(crate) use trigger::{SUPPRESS_REDUNDANT_UPDATES, Transition, fire, fire_event};
 
+use super::errors;
 use super::shared::Shared;
 use super::transaction::Transaction;
 use super::view::SessionView;
@@ -32,7 +34,7 @@ use functions::Volatility;
 use query::bind::HostFunction;
 use query::exec::{Deep, ExecError, Kv};
 use std::sync::Arc;
-use types::{Datum, Record, SqlError, SqlResult};
+use types::{Datum, Record, SqlResult};
 
 /// A call while it runs.
 pub(super) struct Call<'a> {
@@ -40,6 +42,17 @@ pub(super) struct Call<'a> {
     pub(super) transaction: &'a mut Transaction,
     pub(super) function: &'a HostFunction,
     pub(super) args: Arc<[Datum]>,
+}
+
+impl<'a> Call<'a> {
+    /// The code of the function.
+    fn body(&self) -> &'a str {
+        self.function.code.as_ref().map_or("", |code| &code.body)
+    }
+
+    fn is_volatile(&self) -> bool {
+        self.function.volatility == Volatility::Volatile
+    }
 }
 
 /// Runs a function to its end: its rows, or the one with its value.
@@ -74,6 +87,14 @@ pub(crate) fn internal_function(
     function: &catalog::Function,
 ) -> Option<&'static functions::Function> {
     functions::function_by_source(&function.body).filter(|_| function.language == INTERNAL)
+}
+
+fn is_procedure(function: &HostFunction) -> bool {
+    function.code.as_ref().is_some_and(|code| code.is_procedure)
+}
+
+fn is_pseudo(ty: types::Oid) -> bool {
+    types::type_by_oid(ty).is_some_and(|info| info.category == 'P')
 }
 
 /// Checks a function before it is kept. `sql`: the statement that makes it.
@@ -150,8 +171,7 @@ async fn run(
 ) -> Result<Vec<Vec<Datum>>, ExecError> {
     let language = function.code.as_ref().map_or("", |code| &code.language);
     let Some((_, run)) = LANGUAGES.iter().find(|(name, _)| *name == language) else {
-        let message = format!("function {} cannot be called here", function.name);
-        return Err(SqlError::not_supported(message).into());
+        return Err(errors::not_callable(&format!("function {}", function.name)).into());
     };
 
     let mut settings = function.code.as_ref().map_or_else(Vec::new, |code| code.settings.clone());
@@ -160,8 +180,6 @@ async fn run(
     if let Some(path) = function.code.as_ref().and_then(|code| code.search_path.as_ref()) {
         settings.insert(0, ("search_path".to_owned(), path.join(", ")));
     }
-
-    let is_procedure = function.code.as_ref().is_some_and(|code| code.is_procedure);
 
     // Each statement of a VOLATILE function sees what was committed before it. Those of other
     // functions see what their caller sees.
@@ -172,7 +190,7 @@ async fn run(
         catalog: &view.catalog,
         settings,
         owner,
-        is_procedure,
+        is_procedure: is_procedure(function),
         is_fresh,
     };
 

@@ -2,17 +2,17 @@
 //! result.
 
 use super::Call;
-use super::sql_check::{check_called, without_place};
+use super::sql_check::{as_declared, check_called, without_place};
 use super::sql_result::result_of;
 use super::statement::{Cached, parameters, planned_node, run_statement};
 use crate::depend;
-use crate::session::functions::host_function;
+use crate::session::errors::with_context_line;
 use crate::session::view::SessionView;
 use crate::utility::Command;
 use catalog::{Dependency, Function};
 use grammar::{function_body, text_of_body};
 use query::bind::notes::Meaning;
-use query::bind::{BindContext, CatalogView, HostFunction, Uses, uses_of_statement};
+use query::bind::{BindContext, CatalogView, Uses, uses_of_statement};
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 
 /// Runs a function's statements.
@@ -34,14 +34,9 @@ pub(super) async fn run(mut call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
 }
 
 /// Tells where an error has happened.
-fn in_function(mut error: SqlError, call: &Call<'_>, at: usize) -> SqlError {
+fn in_function(error: SqlError, call: &Call<'_>, at: usize) -> SqlError {
     let line = format!("SQL function \"{}\" statement {}", call.function.name, at + 1);
-    error.context = Some(match error.context.take() {
-        Some(inner) => format!("{inner}\n{line}"),
-        None => line,
-    });
-    error.position = None;
-    error
+    with_context_line(without_place(error), &line)
 }
 
 /// What the body of a new function names, if that was not written as a string: it cannot be dropped
@@ -85,8 +80,7 @@ pub(crate) fn uses_of_body(
     function: &Function,
     settings: &Settings,
 ) -> SqlResult<Vec<Uses>> {
-    let names = function.inputs().map(|parameter| parameter.name.clone()).collect();
-    let declared = HostFunction { names, ..host_function(view, function) };
+    let declared = as_declared(view, function);
     let args = function.argument_types();
     let (text, shift) = text_of_body(&function.body);
     let context = BindContext { sql: &text, catalog, settings, param_types: &args };

@@ -1,5 +1,6 @@
 //! The code of a new function in SQL is checked before it is kept.
 
+use super::is_pseudo;
 use super::plpgsql::{added, place_in};
 use super::statement::{parameters, planned_node};
 use crate::session::Field;
@@ -36,14 +37,10 @@ pub(super) fn check(view: &Arc<SessionView>, function: &Function, sql: &str) -> 
 /// The statements can be planned, and the last one gives what the function says it returns.
 fn check_code(view: &Arc<SessionView>, function: &Function) -> SqlResult<()> {
     // Dumps turn this off: they make functions before the tables that their bodies name.
-    let is_on = view.shared.guc.lock().get("check_function_bodies") != Some("off");
-    let names = function.inputs().map(|parameter| parameter.name.clone()).collect();
-    let declared = HostFunction { names, ..host_function(view, function) };
+    let is_on = !view.shared.is_off("check_function_bodies");
+    let declared = as_declared(view, function);
 
-    let is_polymorphic = |ty: &Oid| {
-        types::type_by_oid(*ty).is_some_and(|info| info.category == 'P')
-            && !matches!(*ty, oid::RECORD | oid::VOID)
-    };
+    let is_polymorphic = |ty: &Oid| is_pseudo(*ty) && !matches!(*ty, oid::RECORD | oid::VOID);
 
     // The types of polymorphic parameters are known in a call only.
     let mut types = declared.args.iter().chain([&function.returns]);
@@ -53,6 +50,12 @@ fn check_code(view: &Arc<SessionView>, function: &Function) -> SqlResult<()> {
 
     let last = check_statements(view, function, &declared)?;
     check_result(view, function, &declared, last.as_deref())
+}
+
+/// A function as its own body sees it: only the inputs have names there.
+pub(super) fn as_declared(view: &SessionView, function: &Function) -> HostFunction {
+    let names = function.inputs().map(|parameter| parameter.name.clone()).collect();
+    HostFunction { names, ..host_function(view, function) }
 }
 
 /// Plans the statements of a body; answers the columns of the last one.

@@ -1,6 +1,7 @@
 //! What a function in SQL returns, made of the rows of its last statement.
 
 use super::Call;
+use crate::session::values::needs_no_cast;
 use catalog::Oid;
 use grammar::plpgsql::is_row;
 use std::sync::Arc;
@@ -69,9 +70,7 @@ fn cast_rows(
     settings: &Settings,
 ) -> SqlResult<Vec<Vec<Datum>>> {
     let convert = |(value, (from, to)): (Datum, (&SqlType, &SqlType))| -> SqlResult<Datum> {
-        // A `varchar(5)` is no `varchar(3)`, so the lengths are compared, too.
-        let is_same = from.oid == to.oid && (to.typmod < 0 || from.typmod == to.typmod);
-        match is_same || to.oid == oid::RECORD {
+        match needs_no_cast(*from, *to) || to.oid == oid::RECORD {
             true => Ok(value),
             false => cast::cast(value, *from, *to, false, settings),
         }

@@ -10,7 +10,6 @@ use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use crate::utility::{Code, Command, Language};
-use functions::Volatility;
 use grammar::{Parsed, function_body};
 use parking_lot::Mutex;
 use query::bind::{HostFunction, Parameters};
@@ -45,27 +44,31 @@ impl Cached {
     pub(super) fn of(call: &mut Call<'_>) -> SqlResult<Arc<Cached>> {
         // A polymorphic function has other plans for other types of arguments.
         let key = (call.function.oid, call.function.args.clone());
-        let text = call.function.code.as_ref().map_or("", |code| &code.body);
+        let text = call.body();
         let known = &mut call.transaction.functions.known;
 
         // The function may have been replaced since the last call.
         if let Some(cached) = known.get(&key).filter(|cached| cached.text == text) {
             return Ok(cached.clone());
         }
-        let statements = function_body(text)?.into_iter().map(|s| (s, Mutex::new(None)));
-        let cached = Arc::new(Cached { text: text.to_owned(), statements: statements.collect() });
+        let cached = Arc::new(Cached::parse(text)?);
         known.insert(key, cached.clone());
         Ok(cached)
     }
 
     /// A text that is no function's body.
     pub(super) fn read(text: &str) -> SqlResult<Cached> {
-        let statements = function_body(text)?.into_iter().map(|s| (s, Mutex::new(None)));
-        let statements: Vec<_> = statements.collect();
-        if statements.is_empty() {
+        let cached = Cached::parse(text)?;
+        if cached.statements.is_empty() {
             return Err(SqlError::new(types::sqlstate::SYNTAX_ERROR, "the query is empty"));
         }
-        Ok(Cached { text: text.to_owned(), statements })
+        Ok(cached)
+    }
+
+    /// The statements of a text, still without plans.
+    fn parse(text: &str) -> SqlResult<Cached> {
+        let statements = function_body(text)?.into_iter().map(|s| (s, Mutex::new(None)));
+        Ok(Cached { text: text.to_owned(), statements: statements.collect() })
     }
 
     pub(super) fn len(&self) -> usize {
@@ -80,7 +83,7 @@ pub(super) async fn run_statement(
     at: usize,
 ) -> SqlResult<Rows> {
     // Each statement of a VOLATILE function sees what others have committed before it.
-    let is_fresh = call.function.volatility == Volatility::Volatile;
+    let is_fresh = call.is_volatile();
     call.transaction.txn.next_in_function(is_fresh);
     let (parsed, planned) = &cached.statements[at];
 
@@ -177,8 +180,7 @@ async fn run_plan(call: &mut Call<'_>, planned: &Arc<Planned>) -> SqlResult<Rows
         rows.extend(more);
 
         // The value is in the first row. A function without side effects needs no more.
-        let is_stable = call.function.volatility != Volatility::Volatile;
-        if is_stable && !call.function.returns_set && !rows.is_empty() {
+        if !call.is_volatile() && !call.function.returns_set && !rows.is_empty() {
             break;
         }
     }

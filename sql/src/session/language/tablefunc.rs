@@ -10,9 +10,9 @@ pub(super) type Rows = Vec<Vec<Datum>>;
 
 /// Runs a function; its body is the name of its code.
 pub(super) async fn run(mut call: Call<'_>) -> SqlResult<Rows> {
-    let name = call.function.code.as_ref().map_or("", |code| &code.body).to_owned();
+    let name = call.body();
     let columns = columns(&call);
-    match name.as_str() {
+    match name {
         "crosstab" => crosstab(&mut call, &columns).await,
         "crosstab_hash" => crosstab_hash(&mut call, &columns).await,
         "connectby" => connect_by(&mut call, &columns).await,
@@ -53,12 +53,27 @@ pub(super) fn invalid(code: types::SqlState, detail: impl Into<String>) -> SqlEr
     SqlError::new(code, "invalid return type").with_detail(detail)
 }
 
+fn invalid_source(detail: &str) -> SqlError {
+    let message = "invalid source data SQL statement";
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message).with_detail(detail)
+}
+
+fn no_categories() -> SqlError {
+    let message = "provided \"categories\" SQL must return 1 column of at least one row";
+    SqlError::new(sqlstate::SYNTAX_ERROR, message)
+}
+
+/// The groups of rows that begin with the same name.
+fn by_name(rows: &[Vec<Datum>]) -> impl Iterator<Item = &[Vec<Datum>]> {
+    // Rows with one name have to follow each other: the user's query has to sort them.
+    rows.chunk_by(|a, b| a[0] == b[0])
+}
+
 /// The columns for the values: the caller expects one for the name, and one for each value.
 fn value_columns<'c>(types: &[SqlType], columns: &'c [SqlType]) -> SqlResult<&'c [SqlType]> {
     let &[name, _, value] = types else {
-        let message = "invalid source data SQL statement";
-        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-            .with_detail("The provided SQL must return 3 columns: rowid, category, and values."));
+        let detail = "The provided SQL must return 3 columns: rowid, category, and values.";
+        return Err(invalid_source(detail));
     };
 
     let incompatible = || {
@@ -93,8 +108,7 @@ async fn crosstab(call: &mut Call<'_>, columns: &[SqlType]) -> SqlResult<Rows> {
 
     let mut out: Rows = Vec::new();
 
-    // Rows with one name have to follow each other: the user's query has to sort them.
-    for group in rows.chunk_by(|a, b| a[0] == b[0]) {
+    for group in by_name(&rows) {
         // Values without a column are left out, and columns without a value are NULL.
         let values = group.iter().map(|row| row[2].clone()).take(wanted.len());
         let mut row: Vec<Datum> = std::iter::once(group[0][0].clone()).chain(values).collect();
@@ -106,17 +120,16 @@ async fn crosstab(call: &mut Call<'_>, columns: &[SqlType]) -> SqlResult<Rows> {
 
 /// The texts of the categories, which the second argument's query gives.
 async fn categories(call: &mut Call<'_>, settings: &Settings) -> SqlResult<Vec<String>> {
-    let wrong = |message: &str| SqlError::new(sqlstate::SYNTAX_ERROR, message);
-
     let (types, rows) = query(call, &argument(call, 1)).await?;
     let &[category] = types.as_slice() else {
-        return Err(wrong("provided \"categories\" SQL must return 1 column of at least one row"));
+        return Err(no_categories());
     };
 
     let mut categories: Vec<String> = Vec::new();
     for row in &rows {
         if matches!(row[0], Datum::Null) {
-            return Err(wrong("provided \"categories\" SQL must not return NULL values"));
+            let message = "provided \"categories\" SQL must not return NULL values";
+            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
         }
         let name = text::to_string(&row[0], category, settings);
         if categories.contains(&name) {
@@ -126,7 +139,7 @@ async fn categories(call: &mut Call<'_>, settings: &Settings) -> SqlResult<Vec<S
     }
 
     if categories.is_empty() {
-        return Err(wrong("provided \"categories\" SQL must return 1 column of at least one row"));
+        return Err(no_categories());
     }
     Ok(categories)
 }
@@ -167,9 +180,8 @@ async fn crosstab_hash(call: &mut Call<'_>, columns: &[SqlType]) -> SqlResult<Ro
         return Ok(rows);
     }
     if types.len() < 3 {
-        let message = "invalid source data SQL statement";
-        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-            .with_detail("The provided SQL must return 3  columns; rowid, category, and values."));
+        let detail = "The provided SQL must return 3  columns; rowid, category, and values.";
+        return Err(invalid_source(detail));
     }
 
     // What stands in front of the category is taken from the first row of a name.
@@ -183,11 +195,5 @@ async fn crosstab_hash(call: &mut Call<'_>, columns: &[SqlType]) -> SqlResult<Ro
         return Err(invalid(sqlstate::SYNTAX_ERROR, detail));
     }
 
-    let mut out: Rows = Vec::new();
-
-    // Rows with one name have to follow each other: the user's query has to sort them.
-    for group in rows.chunk_by(|a, b| a[0] == b[0]) {
-        out.push(hashed_row(group, &types, columns, &categories, &settings)?);
-    }
-    Ok(out)
+    by_name(&rows).map(|group| hashed_row(group, &types, columns, &categories, &settings)).collect()
 }

@@ -1,13 +1,13 @@
 //! Triggers: functions that run for the rows that a statement writes.
 
-use super::{Deep, Entry, plpgsql};
+use super::{Deep, Entry, columns, plpgsql};
+use crate::session::firing::fires;
+use crate::session::functions::own_settings;
 use crate::session::session::make_view;
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
-use catalog::{
-    Column, FunctionVolatility, Header, Oid, Table, TableKind, TriggerFiring, TriggerTiming,
-};
+use catalog::{Column, FunctionVolatility, Header, Oid, Table, TableKind, TriggerTiming};
 use query::exec::{ExecError, Firing, Kv, TransitionTables, TriggerEvent};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -42,8 +42,7 @@ impl Transition {
             (NEW_TABLE, trigger.new_table.as_ref(), new),
         ];
 
-        let fields = row_type.fields.iter();
-        let fields: Vec<_> = fields.map(|field| (field.name.to_string(), field.ty)).collect();
+        let fields = columns::of_row(row_type);
         let table = |(oid, name, rows): (Oid, Option<&String>, &Rows)| {
             Some((Arc::new(table_of(oid, name?, &fields)), rows.clone()))
         };
@@ -82,17 +81,6 @@ fn table_of(oid: Oid, name: &str, fields: &[(String, SqlType)]) -> Table {
     table
 }
 
-/// `session_replication_role` decides which triggers run.
-fn runs(shared: &Shared, firing: TriggerFiring) -> bool {
-    let is_replica = shared.guc.lock().derived().is_replica;
-    match firing {
-        TriggerFiring::Origin => !is_replica,
-        TriggerFiring::Replica => is_replica,
-        TriggerFiring::Always => true,
-        TriggerFiring::Disabled => false,
-    }
-}
-
 /// Runs a trigger. Answers the row that it returns.
 pub(crate) async fn fire(
     view: &SessionView,
@@ -101,7 +89,7 @@ pub(crate) async fn fire(
 ) -> Result<Option<Arc<Record>>, ExecError> {
     let shared = &view.shared;
     // The row goes on as if the trigger had returned it.
-    if !runs(shared, firing.trigger.firing) {
+    if !fires(firing.trigger.firing, view.is_replica()) {
         return Ok(firing.new.clone().or_else(|| firing.old.clone()));
     }
 
@@ -116,7 +104,7 @@ pub(crate) async fn fire(
         return Err(SqlError::internal("the function of a trigger is gone").into());
     };
 
-    let settings = function.settings.iter().map(|s| (s.name.clone(), s.value.clone())).collect();
+    let settings = own_settings(&function);
 
     // Only a volatile function sees what the statement has written so far.
     let is_fresh = function.volatility == FunctionVolatility::Volatile;
@@ -167,7 +155,7 @@ pub(crate) async fn fire_event(
     };
 
     // The function runs with the parameters of its own SET clauses.
-    let settings = function.settings.iter().map(|s| (s.name.clone(), s.value.clone())).collect();
+    let settings = own_settings(&function);
 
     let entry = Entry {
         name: &function.name,

@@ -4,8 +4,10 @@
 mod opened;
 mod stored;
 
+use super::errors;
 use super::functions::{int_arg, text_arg, void};
 use super::transaction::Transaction;
+use super::values::has_null;
 use super::view::SessionView;
 use crate::access::refused;
 use catalog::Oid;
@@ -42,12 +44,11 @@ pub(super) async fn call(
     args: &[Datum],
     txn: &mut dyn Kv,
 ) -> Result<Datum, ExecError> {
-    if args.iter().any(|arg| matches!(arg, Datum::Null)) {
+    if has_null(args) {
         return Ok(Datum::Null);
     }
-    let transaction = txn.as_any().and_then(|txn| txn.downcast_mut::<Transaction>());
-    let Some(transaction) = transaction else {
-        return Err(SqlError::not_supported(format!("{name} cannot be called here")).into());
+    let Some(transaction) = Transaction::behind(txn) else {
+        return Err(errors::not_callable(name).into());
     };
 
     // The query of a cursor reads through another transaction, which cannot write.
@@ -158,10 +159,12 @@ fn check_writable(fd: i64, open: Open) -> SqlResult<()> {
 
 /// A place in an object.
 fn offset(value: i64) -> SqlResult<u64> {
-    u64::try_from(value).ok().filter(|value| *value <= SIZE_MAX).ok_or_else(|| {
-        let message = format!("invalid large object seek target: {value}");
-        SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-    })
+    let offset = u64::try_from(value).ok().filter(|value| *value <= SIZE_MAX);
+    offset.ok_or_else(|| invalid(format!("invalid large object seek target: {value}")))
+}
+
+fn invalid(message: String) -> SqlError {
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
 pub(crate) fn missing(oid: Oid) -> SqlError {

@@ -1,6 +1,6 @@
 //! Large objects that are open: reading and writing goes on where the last call has stopped.
 
-use super::{Objects, Open, READ, WRITE, check_writable, offset};
+use super::{Objects, Open, READ, WRITE, check_writable, invalid, offset};
 use catalog::Oid;
 use catalog::acl::right;
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -16,7 +16,7 @@ impl Objects<'_> {
 
     /// Reads from where an open object stands, and moves it on.
     pub(super) async fn read_on(&mut self, fd: i64, length: i64) -> SqlResult<Vec<u8>> {
-        let mut open = self.opened(fd)?;
+        let open = self.opened(fd)?;
 
         // `lo_open` has checked the privileges.
         let object = self.found(open.oid, 0).await?;
@@ -24,26 +24,23 @@ impl Objects<'_> {
         // PostgreSQL takes a negative length for 0.
         let length = offset(length.max(0))?;
         let bytes = self.read(open.oid, &object, open.position, length).await?;
-        open.position += bytes.len() as u64;
-        self.keep(fd, open);
+        self.keep(fd, open.moved_on(bytes.len()));
         Ok(bytes)
     }
 
     /// Writes where an open object stands, and moves it on.
     pub(super) async fn write_on(&mut self, fd: i64, bytes: &[u8]) -> SqlResult<i32> {
-        let mut open = self.opened(fd)?;
+        let open = self.opened(fd)?;
         check_writable(fd, open)?;
         self.put(open.oid, open.position, bytes).await?;
-        open.position += bytes.len() as u64;
-        self.keep(fd, open);
+        self.keep(fd, open.moved_on(bytes.len()));
         Ok(bytes.len() as i32)
     }
 
     pub(super) async fn open(&mut self, oid: Oid, mode: i64) -> SqlResult<i32> {
         let may_write = mode & WRITE != 0;
         if mode & (READ | WRITE) == 0 {
-            let message = format!("invalid flags for opening a large object: {mode}");
-            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+            return Err(invalid(format!("invalid flags for opening a large object: {mode}")));
         }
 
         // Who writes may read as well.
@@ -83,15 +80,19 @@ impl Objects<'_> {
             0 => 0,
             1 => open.position as i64,
             2 => self.found(open.oid, 0).await?.size as i64,
-            _ => {
-                let message = format!("invalid whence setting: {whence}");
-                return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
-            }
+            _ => return Err(invalid(format!("invalid whence setting: {whence}"))),
         };
 
         open.position = offset(from.saturating_add(by))?;
         self.keep(fd, open);
         Ok(open.position)
+    }
+}
+
+impl Open {
+    /// The same object after so many bytes were read or written.
+    fn moved_on(self, bytes: usize) -> Open {
+        Open { position: self.position + bytes as u64, ..self }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Large objects by their OIDs, with the rights that each call needs.
 
-use super::{Objects, READ_MAX, missing};
+use super::{Objects, READ_MAX, invalid, missing};
 use crate::access::refused;
 use crate::session::errors;
 use catalog::acl::{AclKind, held};
@@ -27,10 +27,7 @@ impl Objects<'_> {
         // The lock keeps others from making the same object now.
         let before = store::lock(&mut self.transaction.txn, at).await;
         if self.checked(before)?.is_some() {
-            let index = "pg_largeobject_metadata_oid_index";
-            let message = format!("duplicate key value violates unique constraint \"{index}\"");
-            return Err(SqlError::new(sqlstate::UNIQUE_VIOLATION, message)
-                .with_detail(format!("Key (oid)=({oid}) already exists.")));
+            return Err(duplicate(oid));
         }
         let object = LargeObject { owner: self.view.role, ..LargeObject::default() };
         store::save(&mut self.transaction.txn, at, &object);
@@ -88,11 +85,18 @@ impl Objects<'_> {
     pub(super) async fn put(&mut self, oid: Oid, from: u64, bytes: &[u8]) -> SqlResult<()> {
         if from + bytes.len() as u64 > SIZE_MAX {
             let message = format!("invalid large object write request size: {}", bytes.len());
-            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+            return Err(invalid(message));
         }
         let mut object = self.locked(oid).await?;
         let at = self.address(oid);
         let written = store::write(&mut self.transaction.txn, at, &mut object, from, bytes).await;
         self.checked(written)
     }
+}
+
+fn duplicate(oid: Oid) -> SqlError {
+    let index = "pg_largeobject_metadata_oid_index";
+    let message = format!("duplicate key value violates unique constraint \"{index}\"");
+    SqlError::new(sqlstate::UNIQUE_VIOLATION, message)
+        .with_detail(format!("Key (oid)=({oid}) already exists."))
 }

@@ -1,17 +1,17 @@
 //! Numbers and strings: those that a parameter can replace leave the text.
 
-use super::{Before, Reader};
+use super::{Before, Reader, leading};
 use crate::session::literals::Literal;
 
 impl Reader<'_> {
     pub(super) fn number(&mut self, has_sign: bool) -> Option<()> {
         let rest = &self.sql.as_bytes()[self.at + usize::from(has_sign)..];
-        let digits = rest.iter().position(|b| !b.is_ascii_digit()).unwrap_or(rest.len());
+        let digits = leading(rest, u8::is_ascii_digit);
         let length = digits + usize::from(has_sign);
         // Fractions and exponents stay in the text.
         if matches!(rest.get(digits), Some(b'.' | b'e' | b'E')) {
-            let end = |b: &u8| !b.is_ascii_alphanumeric() && !matches!(b, b'.' | b'+' | b'-');
-            let whole = rest.iter().position(end).unwrap_or(rest.len());
+            let whole =
+                leading(rest, |b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'+' | b'-'));
             self.before = Before::Operand;
             return self.copy(whole + usize::from(has_sign));
         }
@@ -22,8 +22,7 @@ impl Reader<'_> {
         }
 
         // Other numbers may mean something that no parameter can: `ORDER BY 1`, `numeric(5)`.
-        let is_taken = matches!(self.before, Before::Comparison | Before::Element | Before::Sum)
-            && !self.has_more(self.at + length);
+        let is_taken = self.before.allows_number_parameter() && !self.has_more(self.at + length);
         let value = self.sql.get(self.at..self.at + length)?.parse::<i64>();
         self.before = Before::Operand;
         match value {
@@ -68,9 +67,7 @@ impl Reader<'_> {
             return Some(());
         }
         // A constant that stays is read when the statement is planned: not one that means a time.
-        let lower = value.to_ascii_lowercase();
-        let is_time = ["now", "today", "tomorrow", "yesterday", ":"];
-        if is_time.iter().any(|word| lower.contains(word)) {
+        if may_mean_a_time(value) {
             return None;
         }
         self.copy(length)
@@ -92,4 +89,9 @@ impl Reader<'_> {
             self.out.text.push(' ');
         }
     }
+}
+
+fn may_mean_a_time(value: &str) -> bool {
+    let lower = value.to_ascii_lowercase();
+    ["now", "today", "tomorrow", "yesterday", ":"].iter().any(|word| lower.contains(word))
 }

@@ -25,6 +25,14 @@ pub(super) enum Before {
     Other,
 }
 
+impl Before {
+    /// True where a parameter means the same as a number.
+    #[inline]
+    fn allows_number_parameter(self) -> bool {
+        matches!(self, Before::Comparison | Before::Element | Before::Sum)
+    }
+}
+
 pub(super) struct Reader<'a> {
     pub(super) sql: &'a str,
     pub(super) at: usize,
@@ -69,7 +77,11 @@ impl Reader<'_> {
 
     /// A minus that belongs to the number behind it.
     fn takes_sign(&self) -> bool {
-        self.byte(1).is_ascii_digit()
-            && matches!(self.before, Before::Comparison | Before::Element | Before::Sum)
+        self.byte(1).is_ascii_digit() && self.before.allows_number_parameter()
     }
+}
+
+/// How many bytes at the start are of one kind.
+fn leading(bytes: &[u8], is_part: impl Fn(&u8) -> bool) -> usize {
+    bytes.iter().position(|byte| !is_part(byte)).unwrap_or(bytes.len())
 }

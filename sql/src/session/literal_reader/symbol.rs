@@ -1,6 +1,6 @@
 //! Operators, parentheses and other symbols.
 
-use super::{Before, Reader};
+use super::{Before, Reader, leading};
 
 /// What operators are made of.
 const OPERATOR: &[u8] = b"+-*/<>=~!@#%^&|`?";
@@ -35,16 +35,13 @@ impl Reader<'_> {
 
     fn operator(&mut self) -> Option<()> {
         let rest = &self.sql.as_bytes()[self.at..];
-        let end = rest.iter().position(|b| !OPERATOR.contains(b)).unwrap_or(rest.len());
+        let end = leading(rest, |b| OPERATOR.contains(b));
         let mut symbol = &rest[..end];
         if symbol.windows(2).any(|pair| pair == b"--" || pair == b"/*") {
             return None;
         }
-        // `a=-1` is `a = -1`: only operators with one of these letters end in a sign.
-        while symbol.len() > 1
-            && matches!(symbol.last(), Some(b'+' | b'-'))
-            && !symbol.iter().any(|b| b"~!@#%^&|`?".contains(b))
-        {
+
+        while ends_in_operand_sign(symbol) {
             symbol = &symbol[..symbol.len() - 1];
         }
         self.before = match symbol {
@@ -58,4 +55,12 @@ impl Reader<'_> {
     fn in_list(&self, otherwise: Before) -> Before {
         if self.lists.last() == Some(&true) { Before::Element } else { otherwise }
     }
+}
+
+/// True when the last character is the sign of what follows.
+fn ends_in_operand_sign(symbol: &[u8]) -> bool {
+    // `a=-1` is `a = -1`: only operators with one of these letters end in a sign.
+    symbol.len() > 1
+        && matches!(symbol.last(), Some(b'+' | b'-'))
+        && !symbol.iter().any(|b| b"~!@#%^&|`?".contains(b))
 }

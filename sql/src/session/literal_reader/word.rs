@@ -1,12 +1,11 @@
 //! Keywords and names.
 
-use super::{Before, Reader};
+use super::{Before, Reader, leading};
 
 impl Reader<'_> {
     pub(super) fn word(&mut self) -> Option<()> {
         let rest = &self.sql.as_bytes()[self.at..];
-        let is_part = |b: &u8| b.is_ascii_alphanumeric() || *b == b'_' || *b >= 0x80;
-        let length = rest.iter().position(|b| !is_part(b)).unwrap_or(rest.len());
+        let length = leading(rest, |b| b.is_ascii_alphanumeric() || *b == b'_' || *b >= 0x80);
         // `E'…'` and its kin are other constants.
         if matches!(rest.get(length), Some(b'\'' | b'$')) {
             return None;
@@ -20,14 +19,7 @@ impl Reader<'_> {
         }
         self.before = match () {
             () if is("in") || is("values") => Before::ListWord,
-            () if [
-                "and", "or", "not", "where", "then", "else", "when", "limit", "offset", "by",
-            ]
-            .iter()
-            .any(|other| is(other)) =>
-            {
-                Before::Other
-            }
+            () if expects_operand(word) => Before::Other,
             () => Before::Operand,
         };
         self.copy(length)
@@ -38,4 +30,10 @@ impl Reader<'_> {
         self.before = Before::Operand;
         self.copy(length)
     }
+}
+
+/// True for the keywords behind which an expression begins.
+fn expects_operand(word: &str) -> bool {
+    let keywords = ["and", "or", "not", "where", "then", "else", "when", "limit", "offset", "by"];
+    keywords.iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
 }

@@ -8,12 +8,11 @@ pub(crate) use assignment::setting_of;
 pub(crate) use transaction::characteristic;
 
 use super::identity::set_parameter;
+use super::names;
 use super::session::Session;
-use super::transaction::State;
-use super::{blocks, names};
 use assignment::assignment_of;
 use sqlparser::ast::{self, Set};
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Session {
     pub(super) fn set_command(&mut self, set: &Set) -> SqlResult<String> {
@@ -39,11 +38,8 @@ impl Session {
         }
 
         // The setting would end with this statement.
-        if is_local && matches!(self.state, State::Idle) {
-            self.notice(blocks::warning(
-                sqlstate::NO_ACTIVE_SQL_TRANSACTION,
-                "SET LOCAL can only be used in transaction blocks",
-            ));
+        if is_local && self.is_idle() {
+            self.warn_outside_block("SET LOCAL");
             return Ok(());
         }
 
@@ -51,7 +47,7 @@ impl Session {
         set_parameter(&self.shared, &catalog, name, value, is_local)?;
 
         // No transaction is open whose rollback could undo the setting.
-        if matches!(self.state, State::Idle) {
+        if self.is_idle() {
             self.shared.guc.lock().commit();
         }
         Ok(())
@@ -74,7 +70,7 @@ impl Session {
     pub(super) fn reset_parameters(&self) {
         let mut guc = self.shared.guc.lock();
         guc.reset_all();
-        if matches!(self.state, State::Idle) {
+        if self.is_idle() {
             guc.commit();
         }
     }

@@ -1,9 +1,7 @@
 //! SET TRANSACTION, and the parameters that belong to the open transaction.
 
+use crate::session::guc::{self, on_off};
 use crate::session::session::Session;
-use crate::session::show::on_off;
-use crate::session::transaction::State;
-use crate::session::{blocks, guc};
 use grammar::node::is_deferrable;
 use sqlparser::ast::{self, TransactionMode};
 use types::{SqlError, SqlResult, sqlstate};
@@ -24,11 +22,8 @@ impl Session {
         }
 
         // A transaction that began here would end with the statement, and its modes with it.
-        if matches!(self.state, State::Idle) {
-            self.notice(blocks::warning(
-                sqlstate::NO_ACTIVE_SQL_TRANSACTION,
-                "SET TRANSACTION can only be used in transaction blocks",
-            ));
+        if self.is_idle() {
+            self.warn_outside_block("SET TRANSACTION");
             return Ok(());
         }
         self.set_transaction_modes(modes)
@@ -46,12 +41,11 @@ impl Session {
                 self.set_transaction_modes(&[mode])?;
             }
             "transaction_deferrable" => {
-                let on = guc::check(name, value.unwrap_or("off"))? == "on";
+                let on = is_on(name, value)?;
                 self.shared.modes.lock().is_deferrable = on;
             }
             "transaction_read_only" => {
-                let on = guc::check(name, value.unwrap_or("off"))? == "on";
-                let mode = if on {
+                let mode = if is_on(name, value)? {
                     ast::TransactionAccessMode::ReadOnly
                 } else {
                     ast::TransactionAccessMode::ReadWrite
@@ -85,17 +79,19 @@ fn transaction_mode(value: &str) -> SqlResult<TransactionMode> {
         "repeatable read" => Level::RepeatableRead,
         "read committed" => Level::ReadCommitted,
         "read uncommitted" => Level::ReadUncommitted,
-        _ => {
-            return Err(SqlError::new(
-                sqlstate::INVALID_PARAMETER_VALUE,
-                format!("invalid value for parameter \"transaction_isolation\": \"{value}\""),
-            )
-            .with_hint(
-                "Available values: serializable, repeatable read, read committed, read \
-                 uncommitted.",
-            ));
-        }
+        _ => return Err(unknown_isolation(value)),
     };
 
     Ok(TransactionMode::IsolationLevel(level))
+}
+
+fn unknown_isolation(value: &str) -> SqlError {
+    let message = format!("invalid value for parameter \"transaction_isolation\": \"{value}\"");
+    let hint = "Available values: serializable, repeatable read, read committed, read uncommitted.";
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message).with_hint(hint)
+}
+
+/// Reads the value of a Boolean parameter whose default is off.
+fn is_on(name: &str, value: Option<&str>) -> SqlResult<bool> {
+    Ok(guc::check(name, value.unwrap_or("off"))? == "on")
 }

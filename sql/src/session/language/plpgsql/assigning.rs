@@ -1,7 +1,7 @@
 //! Errors of assignments whose value was there, but does not fit.
 
 use super::Interpreter;
-use super::context::added;
+use super::context::{added, placed_in};
 use super::run::kind_of;
 use grammar::plpgsql::{Sql, SqlKind};
 use sqlparser::ast::{Expr, SelectItem, SetExpr, Statement, Value};
@@ -10,7 +10,7 @@ use types::{SqlError, sqlstate};
 impl Interpreter<'_> {
     /// PostgreSQL looks for the field, and converts constants to the type of the variable, while it plans the
     /// assignment: its text is a line of CONTEXT then. A literal has a place of its own.
-    pub(super) fn in_assignment(&self, mut error: SqlError, value: &Sql) -> SqlError {
+    pub(super) fn in_assignment(&self, error: SqlError, value: &Sql) -> SqlError {
         let is_input = matches!(
             error.code,
             sqlstate::INVALID_TEXT_REPRESENTATION
@@ -18,9 +18,7 @@ impl Interpreter<'_> {
                 | sqlstate::DATETIME_FIELD_OVERFLOW
         );
         if let Some(place) = literal_place(value).filter(|_| is_input) {
-            error.internal_position = Some(place);
-            error.internal_query = Some(value.text.clone());
-            return error;
+            return placed_in(error, &value.text, place);
         }
 
         let is_planned = match error.code {

@@ -29,11 +29,9 @@ impl Interpreter<'_> {
         let answer = self.run_planned(&prepared, &planned, params, usize::MAX).await?;
 
         // CALL answers with one row, which has all outputs.
-        let columns = answer.columns.unwrap_or_default();
-        let values = answer.rows.into_iter().next().unwrap_or_default();
-        for ((place, value), (_, from)) in places.into_iter().zip(values).zip(&columns) {
+        for (place, (value, from)) in places.into_iter().zip(answer.into_first_row()) {
             if let Some(place) = place {
-                self.assign(&place, value, *from)?;
+                self.assign(&place, value, from)?;
             }
         }
         Ok(())

@@ -2,10 +2,12 @@
 
 use super::program::Program;
 use super::{compile, context};
+use crate::session::language::is_pseudo;
 use crate::session::view::SessionView;
 use catalog::Function;
 use grammar::plpgsql::Misread;
 use query::bind::HostFunction;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -35,30 +37,24 @@ pub(in crate::session::language) fn check(
     function: &Function,
     sql: &str,
 ) -> SqlResult<()> {
-    let is_on = view.shared.guc.lock().get("check_function_bodies") != Some("off");
+    let is_on = !view.shared.is_off("check_function_bodies");
     check_types(function)?;
 
     if function.returns == oid::TRIGGER && !function.parameters.is_empty() {
         let message = "trigger functions cannot have declared arguments";
         let hint = "The arguments of the trigger can be accessed through TG_NARGS and TG_ARGV \
                     instead.";
-        let error = SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message).with_hint(hint);
-        return Err(context::near_line(error, &function.name, 0));
+        return Err(misdefined(function, message, 0).with_hint(hint));
     }
 
     if function.returns == oid::EVENT_TRIGGER && !function.parameters.is_empty() {
         let message = "event trigger functions cannot have declared arguments";
-        let error = SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message);
-        return Err(context::near_line(error, &function.name, 0));
+        return Err(misdefined(function, message, 0));
     }
 
-    // Parameters without a name are used as `$1`, so they cannot be mixed up.
-    let names = function.parameters.iter().map(|p| p.name.as_str()).filter(|name| !name.is_empty());
-    let mut seen = std::collections::BTreeSet::new();
-    if let Some(twice) = names.into_iter().find(|name| !seen.insert(*name)) {
+    if let Some(twice) = repeated_name(function) {
         let message = format!("parameter name \"{twice}\" used more than once");
-        let error = SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message);
-        return Err(context::near_line(error, &function.name, 1));
+        return Err(misdefined(function, &message, 1));
     }
 
     // Dumps turn the check off, since they may restore a function before the tables that it uses.
@@ -70,10 +66,24 @@ pub(in crate::session::language) fn check(
     // Polymorphic parameters have no types before a call, so the code is compiled as for integers.
     let declared = example(crate::session::functions::host_function(view, &function));
     let compiled = compile::function(view, &declared, &function).and_then(|program| {
-        let severity = view.shared.guc.lock().derived().extra_checks.shadowed_variables;
+        let severity = view.shared.extra_checks().shadowed_variables;
         tell_shadowing(view, &program, &function, sql, severity)
     });
     compiled.map_err(|error| context::transposed(error, &function.body, sql, &function.name))
+}
+
+/// The first name that two parameters have.
+fn repeated_name(function: &Function) -> Option<&str> {
+    let mut names = function.parameters.iter().map(|parameter| parameter.name.as_str());
+    let mut seen = BTreeSet::new();
+
+    // Parameters without a name are used as `$1`, so they cannot be mixed up.
+    names.find(|name| !name.is_empty() && !seen.insert(*name))
+}
+
+fn misdefined(function: &Function, message: &str, line: u32) -> SqlError {
+    let error = SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message);
+    context::near_line(error, &function.name, line)
 }
 
 /// Warnings, or an error, for variables that hide others.
@@ -95,14 +105,10 @@ fn tell_shadowing(
             return Err(misread);
         }
         let notice = context::transposed(misread, &function.body, sql, &function.name);
-        view.shared.notices.lock().push(notice.with_severity(severity));
+        view.shared.notice(notice.with_severity(severity));
     }
 
     Ok(())
-}
-
-fn is_pseudo(ty: types::Oid) -> bool {
-    types::type_by_oid(ty).is_some_and(|info| info.category == 'P')
 }
 
 fn is_polymorphic(ty: types::Oid) -> bool {

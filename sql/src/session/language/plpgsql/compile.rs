@@ -1,6 +1,7 @@
 //! From the text of a function to a program: what the catalog says about its names and types.
 
 use super::program::Program;
+use crate::session::language::is_pseudo;
 use crate::session::view::SessionView;
 use crate::views::routine::Routine;
 use catalog::{Function, FunctionKind};
@@ -172,7 +173,7 @@ fn further(called: &HostFunction, function: &Function) -> Vec<Given> {
         variables.extend(TRIGGER_VARIABLES.iter().map(|(name, ty)| given(name, *ty)));
     } else if function.returns == oid::EVENT_TRIGGER {
         variables.extend(["tg_event", "tg_tag"].map(|name| given(name, SqlType::TEXT)));
-    } else if types::type_by_oid(function.returns).is_some_and(|info| info.category == 'P') {
+    } else if is_pseudo(function.returns) {
         // `$0` has the type that the result has in this call.
         variables.push(given("$0", called.returns));
     }

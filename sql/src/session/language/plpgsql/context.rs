@@ -3,6 +3,7 @@
 
 use super::Interpreter;
 use super::program::{Prepared, Program};
+use crate::session::errors::with_context_line;
 use grammar::plpgsql::Misread;
 use std::sync::Arc;
 use types::SqlError;
@@ -129,16 +130,9 @@ fn shown(program: &Program, line: u32, doing: &str) -> String {
 }
 
 /// An error with one more line of CONTEXT.
-pub(crate) fn added(mut error: SqlError, line: &str) -> SqlError {
+pub(crate) fn added(error: SqlError, line: &str) -> SqlError {
     // A handler has seen this error with its whole context.
-    if error.is_told {
-        return error;
-    }
-    error.context = Some(match error.context.take() {
-        Some(inner) => format!("{inner}\n{line}"),
-        None => line.to_owned(),
-    });
-    error
+    if error.is_told { error } else { with_context_line(error, line) }
 }
 
 /// An error of a planned piece of SQL while it runs.
@@ -153,21 +147,23 @@ pub(super) fn in_prepared(error: SqlError, prepared: &Prepared) -> SqlError {
 pub(super) fn in_sql(mut error: SqlError, text: &str, line: &str) -> SqlError {
     match error.position.take() {
         // Only the innermost SQL has the place of the error.
-        Some(position) if error.internal_query.is_none() => {
-            error.internal_position = Some(position);
-            error.internal_query = Some(text.to_owned());
-            error
-        }
+        Some(position) if error.internal_query.is_none() => placed_in(error, text, position),
         _ => added(error, line),
     }
+}
+
+/// An error whose place is in a text of the code, and not in the statement of the client.
+pub(super) fn placed_in(mut error: SqlError, text: &str, position: u32) -> SqlError {
+    error.internal_position = Some(position);
+    error.internal_query = Some(text.to_owned());
+    error
 }
 
 /// The error for code that cannot be read, when it is to run.
 pub(super) fn compiling(misread: Misread, code: &str, name: &str) -> SqlError {
     let Misread { mut error, line } = misread;
     if let Some(position) = error.position.take() {
-        error.internal_position = Some(position);
-        error.internal_query = Some(code.to_owned());
+        error = placed_in(error, code, position);
     }
     near_line(error, name, line)
 }
@@ -181,11 +177,7 @@ pub(super) fn near_line(error: SqlError, name: &str, line: u32) -> SqlError {
 pub(super) fn transposed(misread: Misread, code: &str, sql: &str, name: &str) -> SqlError {
     let position = misread.error.position;
     match position.and_then(|position| place_in(sql, code, position)) {
-        Some(place) => {
-            let mut error = misread.error;
-            error.position = Some(place);
-            error
-        }
+        Some(place) => misread.error.with_position(place),
         None => compiling(misread, code, name),
     }
 }

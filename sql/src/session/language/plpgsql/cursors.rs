@@ -1,9 +1,11 @@
 //! Cursors: OPEN, FETCH, MOVE, CLOSE, and loops over them.
 
-use super::Interpreter;
 use super::control::Flow;
 use super::rows::Rows;
-use super::run::Columns;
+use super::{Interpreter, null_not_allowed};
+use crate::session::Field;
+use crate::session::cursors::missing;
+use crate::session::language::columns;
 use crate::session::listed::ListedCursor;
 use crate::session::movement::{Movement, move_cursor};
 use crate::session::paused::{Paused, Progress};
@@ -40,7 +42,7 @@ impl Interpreter<'_> {
 
         // The variable holds the name from now on: the code may pass it to its caller.
         let name = name.unwrap_or_else(|| self.shared.portals.new_name());
-        self.frame.slots[cursor].value = Datum::Text(name.as_str().into());
+        self.frame.set_text(cursor, &name);
 
         self.put_cursor(&name, parsed, rows, scroll);
         Ok(())
@@ -74,9 +76,7 @@ impl Interpreter<'_> {
                 (parsed, Box::pin(self.start(&planned, params)).await?, scroll)
             }
             Opened::Declared(arguments) => {
-                let Some(declared) = &program.code.variables[cursor].cursor else {
-                    return Err(SqlError::internal("a cursor without a query"));
-                };
+                let declared = program.cursor(cursor)?;
 
                 // The query reads the arguments as variables.
                 self.cursor_parameters(&declared.parameters, arguments.as_ref()).await?;
@@ -88,13 +88,7 @@ impl Interpreter<'_> {
 
     /// Keeps an open cursor as a portal of the session.
     fn put_cursor(&mut self, name: &str, parsed: Parsed, rows: Rows, scroll: Option<bool>) {
-        let field = |(name, ty): &(String, SqlType)| crate::session::Field {
-            name: name.clone(),
-            table_oid: 0,
-            attnum: 0,
-            ty: *ty,
-        };
-        let fields = rows.columns.iter().map(field).collect();
+        let fields = rows.columns.iter().map(|(name, ty)| Field::computed(name, *ty)).collect();
 
         let Rows { reading, waiting, current, .. } = rows;
 
@@ -148,10 +142,8 @@ impl Interpreter<'_> {
 
         // One query computes all arguments.
         let answer = self.run_sql(arguments, 1).await?;
-        let columns = answer.columns.unwrap_or_default();
-        let values = answer.rows.into_iter().next().unwrap_or_default();
-        for ((parameter, value), (_, from)) in parameters.iter().zip(values).zip(&columns) {
-            self.assign(&Place::Variable(*parameter), value, *from)?;
+        for (parameter, (value, from)) in parameters.iter().zip(answer.into_first_row()) {
+            self.assign(&Place::Variable(*parameter), value, from)?;
         }
         Ok(())
     }
@@ -160,13 +152,9 @@ impl Interpreter<'_> {
     fn take_cursor(&self, cursor: usize) -> SqlResult<(String, Portal)> {
         let Datum::Text(name) = self.frame.value(cursor) else {
             let name = &self.program.code.variables[cursor].name;
-            let message = format!("cursor variable \"{name}\" is null");
-            return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+            return Err(null_not_allowed(format!("cursor variable \"{name}\" is null")));
         };
-        let Some(portal) = self.shared.portals.take(name) else {
-            let message = format!("cursor \"{name}\" does not exist");
-            return Err(SqlError::new(sqlstate::UNDEFINED_CURSOR, message));
-        };
+        let portal = self.shared.portals.take(name).ok_or_else(|| missing(name))?;
         Ok((name.to_string(), portal))
     }
 
@@ -186,8 +174,7 @@ impl Interpreter<'_> {
         self.shared.portals.put(&name, portal);
         let moved = moved?;
         if let Some(target) = into {
-            let fields = fields.iter().flat_map(|fields| fields.iter());
-            let columns: Columns = fields.map(|field| (field.name.clone(), field.ty)).collect();
+            let columns = columns::of_fields(fields.as_deref().unwrap_or_default());
             let mut row = moved.rows.into_iter().next();
 
             // The keys for WHERE CURRENT OF are not for the target.
@@ -209,10 +196,7 @@ impl Interpreter<'_> {
         };
         match self.value_as(sql, SqlType::INT4).await? {
             Datum::Int4(count) => Ok(make(i64::from(count))),
-            _ => {
-                let message = "relative or absolute cursor position is null";
-                Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message))
-            }
+            _ => Err(null_not_allowed("relative or absolute cursor position is null")),
         }
     }
 
@@ -232,9 +216,7 @@ impl Interpreter<'_> {
     ) -> SqlResult<Flow> {
         let before = self.frame.value(cursor).clone();
         let program = self.program.clone();
-        let Some(declared) = &program.code.variables[cursor].cursor else {
-            return Err(SqlError::internal("a cursor without a query"));
-        };
+        let declared = program.cursor(cursor)?;
 
         if let Datum::Text(name) = &before {
             self.check_not_open(Some(name))?;
@@ -247,7 +229,7 @@ impl Interpreter<'_> {
         let is_unnamed = matches!(before, Datum::Null);
         if is_unnamed {
             let name = self.shared.portals.new_name();
-            self.frame.slots[cursor].value = Datum::Text(name.as_str().into());
+            self.frame.set_text(cursor, &name);
         }
 
         // WHERE CURRENT OF in the body finds the row by this name.

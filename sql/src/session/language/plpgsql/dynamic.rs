@@ -1,10 +1,9 @@
 //! EXECUTE, and assignments to a part of a variable.
 
 use super::context::in_sql;
-use super::in_sight::InSight;
 use super::into::Source;
-use super::run::Answer;
-use super::{Interpreter, current_view};
+use super::run::{Answer, statement_line};
+use super::{Interpreter, current_view, null_not_allowed};
 use crate::session::classify::{Class, classify};
 use crate::session::planning::{plan_part, plan_statement};
 use crate::session::simple::missing_parameter;
@@ -12,7 +11,7 @@ use grammar::Parsed;
 use grammar::plpgsql::{Into, Place, Sql};
 use sqlparser::ast::{ObjectNamePart, Statement};
 use std::sync::Arc;
-use types::{Datum, Oid, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType};
 
 impl Interpreter<'_> {
     /// EXECUTE.
@@ -49,8 +48,7 @@ impl Interpreter<'_> {
         using: &[Sql],
     ) -> SqlResult<(String, Vec<Oid>, Vec<Datum>)> {
         let Some(text) = self.text(text).await? else {
-            let message = "query string argument of EXECUTE is null";
-            return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+            return Err(null_not_allowed("query string argument of EXECUTE is null"));
         };
         let (mut types, mut params) = (Vec::new(), Vec::new());
 
@@ -71,7 +69,7 @@ impl Interpreter<'_> {
         params: Vec<Datum>,
         limit: usize,
     ) -> SqlResult<Answer> {
-        let line = format!("SQL statement \"{text}\"");
+        let line = statement_line(text);
         self.note_place(Some(Arc::from(line.as_str())));
         let notices = self.shared.notices.lock().len();
         let done = Box::pin(self.text_inner(text, types, Arc::from(params), limit)).await;
@@ -122,8 +120,7 @@ impl Interpreter<'_> {
             let Parsed::Statement(statement) = &*value.parsed else {
                 return Err(SqlError::internal("a value without a plan"));
             };
-            let (code, names) = (&interpreter.program.code, &value.names);
-            let in_sight = InSight::new(code, names, &interpreter.frame, interpreter.on_conflict());
+            let in_sight = interpreter.in_sight(value);
             let settings = &interpreter.settings;
             let target = in_sight.path_of(place);
             let planned = plan_part(view, (&target, steps), &statement.ast, &in_sight, settings)?;

@@ -1,8 +1,9 @@
 //! FOREACH: a loop over the elements or slices of an array.
 
-use super::Interpreter;
 use super::control::Flow;
 use super::rows::Rows;
+use super::{Interpreter, null_not_allowed};
+use crate::session::language::columns;
 use grammar::plpgsql::{Place, Sql, Step, Target, is_row};
 use types::{Array, Datum, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -17,8 +18,7 @@ impl Interpreter<'_> {
     ) -> SqlResult<Flow> {
         let (value, ty) = self.value(array).await?;
         if matches!(value, Datum::Null) {
-            let message = "FOREACH expression must not be null";
-            return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+            return Err(null_not_allowed("FOREACH expression must not be null"));
         }
 
         let element = types::element_of(types::base_oid(ty.oid)).map(SqlType::new);
@@ -98,7 +98,7 @@ fn fields(rows: Vec<Vec<Datum>>) -> Rows {
             out.push(Vec::new());
             continue;
         };
-        columns = record.row_type.fields.iter().map(|f| (f.name.to_string(), f.ty)).collect();
+        columns = columns::of_row(&record.row_type);
         out.push(record.values.clone());
     }
     Rows::known(columns, out)

@@ -1,7 +1,9 @@
 //! The variables of a call while it runs.
 
+use super::null_not_allowed;
 use super::program::Used;
 use super::row_value::{nulls, row_value, whole_row};
+use crate::session::values::needs_no_cast;
 use grammar::plpgsql::{Code, Place, Target, is_row};
 use std::sync::Arc;
 use types::cast::CastContext;
@@ -24,6 +26,10 @@ pub(super) struct Frame {
 }
 
 impl Slot {
+    fn null(ty: SqlType) -> Slot {
+        Slot { ty, value: Datum::Null, row_type: None, held: None }
+    }
+
     /// The type that SQL sees.
     pub(super) fn seen_type(&self) -> SqlType {
         self.held.unwrap_or(self.ty)
@@ -43,17 +49,15 @@ impl Slot {
 
 impl Frame {
     pub(super) fn new(code: &Code) -> Frame {
-        let slot = |variable: &grammar::plpgsql::Variable| Slot {
-            ty: variable.ty,
-            value: Datum::Null,
-            row_type: None,
-            held: None,
-        };
-        Frame { slots: code.variables.iter().map(slot).collect() }
+        Frame { slots: code.variables.iter().map(|variable| Slot::null(variable.ty)).collect() }
     }
 
     pub(super) fn value(&self, variable: usize) -> &Datum {
         &self.slots[variable].value
+    }
+
+    pub(super) fn set_text(&mut self, variable: usize, text: &str) {
+        self.slots[variable].value = Datum::Text(text.into());
     }
 
     /// The fields of a row that a variable holds or could hold.
@@ -189,7 +193,7 @@ pub(super) fn converted(
 ) -> SqlResult<Datum> {
     // A domain may refuse NULL, even one that comes from the same domain.
     let is_checked = matches!(value, Datum::Null) && types::domain_of(to.oid).is_some();
-    if from.oid == to.oid && (to.typmod < 0 || from.typmod == to.typmod) && !is_checked {
+    if needs_no_cast(from, to) && !is_checked {
         return Ok(value);
     }
     if to.oid == oid::UNKNOWN || (to.oid == oid::RECORD && is_row(from)) {
@@ -210,7 +214,7 @@ pub(super) fn converted(
 /// The error for NULL in a variable that is declared NOT NULL.
 pub(super) fn null_value(name: &str) -> SqlError {
     let message = format!("null value cannot be assigned to variable \"{name}\" declared NOT NULL");
-    SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message)
+    null_not_allowed(message)
 }
 
 pub(super) fn not_assigned(name: &str) -> SqlError {

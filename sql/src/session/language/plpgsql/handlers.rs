@@ -6,7 +6,7 @@ use crate::session::errors;
 use crate::session::transaction::Savepoint;
 use grammar::plpgsql::{Block, Handlers};
 use txn::Isolation;
-use types::{Datum, SqlError, SqlResult};
+use types::{SqlError, SqlResult};
 
 impl Interpreter<'_> {
     /// A block whose errors are handled: what it has done is undone first.
@@ -47,11 +47,8 @@ impl Interpreter<'_> {
 
         // What the handler knows of the error.
         let error = self.handled_error(error);
-        for (variable, text) in
-            [(handlers.sqlstate, error.code.0), (handlers.sqlerrm, error.message.as_str())]
-        {
-            self.frame.slots[variable].value = Datum::Text(text.into());
-        }
+        self.frame.set_text(handlers.sqlstate, error.code.0);
+        self.frame.set_text(handlers.sqlerrm, &error.message);
 
         // GET STACKED DIAGNOSTICS and a plain RAISE are about this error.
         self.handled.push(error);

@@ -1,7 +1,9 @@
 //! Statements of SQL, and where INTO stores what they give.
 
 use super::Interpreter;
+use super::program::Used;
 use super::run::Answer;
+use crate::session::quote;
 use grammar::plpgsql::{Into, Sql, Target};
 use types::{Datum, Severity, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -16,7 +18,7 @@ impl Interpreter<'_> {
     /// Runs a statement of SQL.
     pub(super) async fn statement(&mut self, sql: &Sql, into: Option<&Into>) -> SqlResult<()> {
         // `plpgsql.extra_errors = 'too_many_rows'` makes a second row an error.
-        let checks = self.shared.guc.lock().derived().extra_checks;
+        let checks = self.shared.extra_checks();
 
         // One row more than wanted tells that there are too many.
         let limit = match into {
@@ -32,16 +34,7 @@ impl Interpreter<'_> {
 
         match into {
             Some(into) => self.store(answer, into, &Source::Code(sql)),
-            None if answer.columns.is_some() => {
-                let message = "query has no destination for result data";
-                let error = SqlError::new(sqlstate::SYNTAX_ERROR, message);
-                Err(match answer.is_select {
-                    true => error.with_hint(
-                        "If you want to discard the results of a SELECT, use PERFORM instead.",
-                    ),
-                    false => error,
-                })
-            }
+            None if answer.columns.is_some() => Err(no_destination(answer.is_select)),
             None => Ok(()),
         }
     }
@@ -67,7 +60,7 @@ impl Interpreter<'_> {
         // What writes gives one row at most, asked for or not.
         let is_in_code = matches!(source, Source::Code(_));
         let is_error = into.is_strict || (is_in_code && !answer.is_select);
-        let looked_for = self.shared.guc.lock().derived().extra_checks.too_many_rows;
+        let looked_for = self.shared.extra_checks().too_many_rows;
         let severity = match is_error {
             true => Some(Severity::Error),
             false => looked_for.filter(|_| is_in_code),
@@ -102,7 +95,7 @@ impl Interpreter<'_> {
         columns: &[(String, SqlType)],
         row: Option<Vec<Datum>>,
     ) -> SqlResult<()> {
-        let check = self.shared.guc.lock().derived().extra_checks.strict_multi_assignment;
+        let check = self.shared.extra_checks().strict_multi_assignment;
 
         // PostgreSQL leaves out columns without a place, and sets places without a column to NULL.
         // Only `plpgsql.extra_errors` and its kin report that.
@@ -130,7 +123,7 @@ impl Interpreter<'_> {
             return Err(notice);
         }
         notice.context = Some(self.context_here());
-        self.shared.notices.lock().push(notice);
+        self.shared.notice(notice);
         Ok(())
     }
 
@@ -145,11 +138,14 @@ impl Interpreter<'_> {
     fn parameters_of(&self, sql: &Sql) -> Option<String> {
         let prepared = self.program.plans[sql.number].lock().clone()?;
         let parameters = prepared.variables.iter().filter_map(|used| {
-            let name =
-                used.field.as_ref().unwrap_or(&self.program.code.variables[used.variable].name);
-            Some((name.clone(), self.frame.parameter(used)?, used.ty))
+            Some((self.name_of(used).to_owned(), self.frame.parameter(used)?, used.ty))
         });
         self.shown_parameters(parameters)
+    }
+
+    /// The name of the field that SQL has used, or else that of the variable.
+    fn name_of<'s>(&'s self, used: &'s Used) -> &'s str {
+        used.field.as_ref().unwrap_or(&self.program.code.variables[used.variable].name)
     }
 
     /// `parameters: a = '1', b = NULL`
@@ -161,7 +157,7 @@ impl Interpreter<'_> {
             Datum::Null => format!("{name} = NULL"),
             value => {
                 let text = types::text::to_string(&value, ty, &self.settings);
-                format!("{name} = '{}'", text.replace('\'', "''"))
+                format!("{name} = {}", quote::literal(&text))
             }
         });
         let list = shown.collect::<Vec<_>>().join(", ");
@@ -176,4 +172,11 @@ fn other_count(severity: Severity) -> SqlError {
         .with_detail(format!("strict_multi_assignment check of {list} is active."))
         .with_hint("Make sure the query returns the exact list of columns.")
         .with_severity(severity)
+}
+
+/// The error for a statement that gives rows, but has no INTO.
+fn no_destination(is_select: bool) -> SqlError {
+    let error = SqlError::new(sqlstate::SYNTAX_ERROR, "query has no destination for result data");
+    let hint = "If you want to discard the results of a SELECT, use PERFORM instead.";
+    if is_select { error.with_hint(hint) } else { error }
 }

@@ -1,8 +1,8 @@
 //! Loops.
 
-use super::Interpreter;
 use super::control::Flow;
 use super::rows::Rows;
+use super::{Interpreter, null_not_allowed};
 use grammar::plpgsql::{Query, Rounds, Sql, Step, Target};
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -90,8 +90,7 @@ impl Interpreter<'_> {
         for (bound, (name, sql)) in bounds.iter_mut().zip(parts) {
             let Some(sql) = sql else { continue };
             let Datum::Int4(value) = self.value_as(sql, SqlType::INT4).await? else {
-                let message = format!("{name} of FOR loop cannot be null");
-                return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+                return Err(null_not_allowed(format!("{name} of FOR loop cannot be null")));
             };
             *bound = value;
         }

@@ -49,7 +49,7 @@ use functions::Volatility;
 use program::Program;
 use returns::Returned;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A call while it runs.
 pub(super) struct Interpreter<'a> {
@@ -139,6 +139,10 @@ pub(crate) async fn run_block(
 fn settings_of(shared: &Arc<Shared>, transaction: &mut Transaction) -> Settings {
     let names = Some(types::Names(current_view(shared, transaction)));
     Settings { names, ..shared.settings() }
+}
+
+fn null_not_allowed(message: impl Into<String>) -> SqlError {
+    SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message)
 }
 
 impl<'a> Interpreter<'a> {

@@ -5,14 +5,14 @@ use crate::session::planning::PlannedStatement;
 use crate::session::uses::Uses;
 use crate::session::view::SessionView;
 use catalog::{Function, Oid};
-use grammar::plpgsql::{Code, Misread};
+use grammar::plpgsql::{Code, Cursor, Misread};
 use parking_lot::Mutex;
 use query::bind::HostFunction;
 use rustc_hash::FxHashMap;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use types::{RowType, SqlType};
+use types::{RowType, SqlError, SqlResult, SqlType};
 
 /// Programs that are kept at least; as many again may be.
 const KEPT: usize = 512;
@@ -91,6 +91,12 @@ impl Program {
             uses: view.uses(),
             checked: AtomicU64::new(view.catalog.id()),
         }
+    }
+
+    /// What the declaration of a cursor variable says.
+    pub(super) fn cursor(&self, variable: usize) -> SqlResult<&Cursor> {
+        let cursor = self.code.variables[variable].cursor.as_ref();
+        cursor.ok_or_else(|| SqlError::internal("a cursor without a query"))
     }
 
     /// Whether it would be the same if it were made now.

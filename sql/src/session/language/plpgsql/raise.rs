@@ -1,6 +1,6 @@
 //! RAISE and ASSERT.
 
-use super::Interpreter;
+use super::{Interpreter, null_not_allowed};
 use grammar::plpgsql::{Raise, RaiseOption, Sql, code_named};
 use types::{Severity, SqlError, SqlResult, SqlState, sqlstate};
 
@@ -10,12 +10,7 @@ impl Interpreter<'_> {
         // RAISE alone repeats the error that a handler has caught.
         let is_bare = raise.condition.is_none() && raise.format.is_none();
         if is_bare && raise.options.is_empty() {
-            let message = "RAISE without parameters cannot be used outside an exception handler";
-            let code = sqlstate::STACKED_DIAGNOSTICS_ACCESSED_WITHOUT_ACTIVE_HANDLER;
-            return Err(match self.handled.last() {
-                Some(handled) => handled.clone(),
-                None => SqlError::new(code, message),
-            });
+            return Err(self.handled.last().cloned().unwrap_or_else(nothing_to_repeat));
         }
 
         // Both can come from the statement itself or from its options, but not from both.
@@ -37,11 +32,7 @@ impl Interpreter<'_> {
         error.message = message.unwrap_or_else(shown);
         // PostgreSQL takes the code of success for none.
         let code = code.filter(|code| *code != sqlstate::SUCCESSFUL_COMPLETION);
-        error.code = code.unwrap_or(match raise.severity {
-            Severity::Error => sqlstate::RAISE_EXCEPTION,
-            Severity::Warning => sqlstate::WARNING,
-            _ => sqlstate::SUCCESSFUL_COMPLETION,
-        });
+        error.code = code.unwrap_or(default_code(raise.severity));
 
         error.severity = raise.severity;
 
@@ -60,8 +51,7 @@ impl Interpreter<'_> {
     ) -> SqlResult<()> {
         for (option, value) in options {
             let Some(text) = self.text(value).await? else {
-                let message = "RAISE statement option cannot be null";
-                return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+                return Err(null_not_allowed("RAISE statement option cannot be null"));
             };
             let (name, place) = match option {
                 RaiseOption::ErrCode => {
@@ -113,9 +103,7 @@ impl Interpreter<'_> {
 
     pub(super) async fn assert(&mut self, condition: &Sql, message: Option<&Sql>) -> SqlResult<()> {
         // `plpgsql.check_asserts = off` turns off all ASSERT.
-        if self.shared.guc.lock().get("plpgsql.check_asserts") == Some("off")
-            || self.is_true(condition).await?
-        {
+        if self.shared.is_off("plpgsql.check_asserts") || self.is_true(condition).await? {
             return Ok(());
         }
         let message = match message {
@@ -130,4 +118,18 @@ impl Interpreter<'_> {
 fn given_twice(option: &str) -> SqlError {
     let message = format!("RAISE option already specified: {option}");
     SqlError::new(sqlstate::SYNTAX_ERROR, message)
+}
+
+fn nothing_to_repeat() -> SqlError {
+    let message = "RAISE without parameters cannot be used outside an exception handler";
+    SqlError::new(sqlstate::STACKED_DIAGNOSTICS_ACCESSED_WITHOUT_ACTIVE_HANDLER, message)
+}
+
+/// The SQLSTATE of a RAISE that names none.
+fn default_code(severity: Severity) -> SqlState {
+    match severity {
+        Severity::Error => sqlstate::RAISE_EXCEPTION,
+        Severity::Warning => sqlstate::WARNING,
+        _ => sqlstate::SUCCESSFUL_COMPLETION,
+    }
 }

@@ -3,11 +3,12 @@
 use super::Interpreter;
 use super::context::added;
 use super::frame::converted;
-use super::run::{Answer, Columns};
+use super::run::{Answer, statement_line};
+use crate::session::language::{columns, is_procedure};
 use grammar::plpgsql::{Query, Sql, is_row};
 use query::bind::HostFunction;
 use std::sync::Arc;
-use types::{Datum, Field, Record, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Datum, Record, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A value with its type, as RETURN gives it.
 pub(super) type Returned = (Datum, SqlType);
@@ -28,9 +29,7 @@ impl Interpreter<'_> {
     pub(super) async fn next_row(&mut self, value: Option<&Sql>) -> SqlResult<()> {
         // Without an expression the row is made of the OUT parameters.
         let Some(sql) = value else {
-            let outputs = self.program.outputs.clone();
-            let row = self.outputs(&outputs)?;
-            self.rows.push(row);
+            self.rows.push(self.outputs());
             return Ok(());
         };
 
@@ -43,7 +42,7 @@ impl Interpreter<'_> {
             Datum::Null => vec![Datum::Null; self.wanted.columns.len()],
             Datum::Record(record) => {
                 let what = "wrong record type supplied in RETURN NEXT";
-                check(&fields_of(&record), &self.wanted.columns, what)?;
+                check(&columns::of_row(&record.row_type), &self.wanted.columns, what)?;
                 record.values.clone()
             }
             _ => return Err(not_composite()),
@@ -75,8 +74,7 @@ impl Interpreter<'_> {
             columns => columns,
         };
         let what = "structure of query does not match function result type";
-        check(&columns, wanted, what)
-            .map_err(|error| added(error, &format!("SQL statement \"{shown}\"")))?;
+        check(&columns, wanted, what).map_err(|error| added(error, &statement_line(&shown)))?;
 
         self.note_count(rows.len() as u64);
         self.rows.extend(rows);
@@ -95,12 +93,10 @@ impl Interpreter<'_> {
         }
 
         // With OUT parameters, RETURN has no value.
-        let outputs = self.program.outputs.clone();
-        if !outputs.is_empty() {
-            return Ok(vec![self.outputs(&outputs)?]);
+        if !self.program.outputs.is_empty() {
+            return Ok(vec![self.outputs()]);
         }
-        let is_procedure = function.code.as_ref().is_some_and(|code| code.is_procedure);
-        if is_procedure {
+        if is_procedure(function) {
             return Ok(vec![vec![Datum::Null]]);
         }
 
@@ -109,17 +105,22 @@ impl Interpreter<'_> {
             return Ok(vec![vec![Datum::Text("".into())]]);
         }
         let Some((value, from)) = returned else {
-            let message = "control reached end of function without RETURN";
-            let code = sqlstate::S_R_E_FUNCTION_EXECUTED_NO_RETURN_STATEMENT;
-
-            // PostgreSQL names no line for this error.
-            (self.line, self.doing) = (0, "");
-            return Err(self.told(SqlError::new(code, message)));
+            return Err(self.no_return("function"));
         };
 
         (self.line, self.doing) = (0, "while casting return value to function's return type");
         let value = self.final_value(value, from).map_err(|error| self.told(error))?;
         Ok(vec![vec![value]])
+    }
+
+    /// The error for code that has ended without RETURN. `kind`: what the message calls the code.
+    pub(super) fn no_return(&mut self, kind: &str) -> SqlError {
+        let message = format!("control reached end of {kind} without RETURN");
+        let code = sqlstate::S_R_E_FUNCTION_EXECUTED_NO_RETURN_STATEMENT;
+
+        // PostgreSQL names no line for this error.
+        (self.line, self.doing) = (0, "");
+        self.told(SqlError::new(code, message))
     }
 
     fn final_value(&self, value: Datum, from: SqlType) -> SqlResult<Datum> {
@@ -139,22 +140,16 @@ impl Interpreter<'_> {
         }
 
         let what = "returned record type does not match expected record type";
-        check(&fields_of(record), &self.wanted.columns, what)?;
-        let field = |(name, ty): &(String, SqlType)| Field { name: name.as_str().into(), ty: *ty };
-        let row_type = RowType { fields: self.wanted.columns.iter().map(field).collect() };
+        check(&columns::of_row(&record.row_type), &self.wanted.columns, what)?;
+        let row_type = columns::row_type(&self.wanted.columns);
         let record = Record { row_type: Arc::new(row_type), values: record.values.clone() };
         Ok(Datum::Record(Arc::new(record)))
     }
 
     /// The values of the parameters that the code writes to.
-    fn outputs(&mut self, outputs: &[usize]) -> SqlResult<Vec<Datum>> {
-        let slots = outputs.iter().map(|variable| self.frame.slots[*variable].clone());
-        Ok(slots.map(|slot| slot.value).collect())
+    fn outputs(&self) -> Vec<Datum> {
+        self.program.outputs.iter().map(|variable| self.frame.value(*variable).clone()).collect()
     }
-}
-
-fn fields_of(record: &Record) -> Columns {
-    record.row_type.fields.iter().map(|field| (field.name.to_string(), field.ty)).collect()
 }
 
 fn not_composite() -> SqlError {
@@ -171,11 +166,7 @@ fn check(
     let mismatch =
         |detail: String| SqlError::new(sqlstate::DATATYPE_MISMATCH, message).with_detail(detail);
     if found.len() != wanted.len() {
-        return Err(mismatch(format!(
-            "Number of returned columns ({}) does not match expected column count ({}).",
-            found.len(),
-            wanted.len()
-        )));
+        return Err(mismatch(other_width(found.len(), wanted.len())));
     }
 
     for (at, ((_, found), (_, wanted))) in (1..).zip(found.iter().zip(wanted)) {
@@ -183,10 +174,18 @@ fn check(
         let is_same = found.oid == wanted.oid
             && (wanted.typmod < 0 || found.typmod == wanted.typmod || found.oid == oid::RECORD);
         if !is_same {
-            return Err(mismatch(format!(
-                "Returned type {found} does not match expected type {wanted} in column {at}."
-            )));
+            return Err(mismatch(other_type(*found, *wanted, at)));
         }
     }
     Ok(())
+}
+
+/// The detail of the error for a row with too few or too many columns.
+pub(super) fn other_width(found: usize, wanted: usize) -> String {
+    format!("Number of returned columns ({found}) does not match expected column count ({wanted}).")
+}
+
+/// The detail of the error for a column of a wrong type. Columns count from 1.
+pub(super) fn other_type(found: SqlType, wanted: SqlType, column: usize) -> String {
+    format!("Returned type {found} does not match expected type {wanted} in column {column}.")
 }

@@ -1,8 +1,9 @@
 //! Values for variables that hold rows.
 
 use super::frame::converted;
+use crate::session::language::columns;
 use std::sync::Arc;
-use types::{Datum, Field, Record, RowType, Settings, SqlError, SqlResult, SqlType, cast, oid};
+use types::{Datum, Record, RowType, Settings, SqlError, SqlResult, SqlType, cast, oid};
 
 /// The columns of a query as a value for a variable that holds rows.
 pub(super) fn whole_row(
@@ -36,8 +37,7 @@ pub(super) fn whole_row(
 
 /// A record with the columns as its fields.
 fn record_of(columns: &[(String, SqlType)], row: Option<Vec<Datum>>) -> Record {
-    let field = |(name, ty): &(String, SqlType)| Field { name: name.as_str().into(), ty: *ty };
-    let row_type = Arc::new(RowType { fields: columns.iter().map(field).collect() });
+    let row_type = Arc::new(columns::row_type(columns));
     match row {
         Some(values) => Record { row_type, values },
         None => nulls(row_type),
@@ -76,8 +76,7 @@ pub(super) fn row_value(
     }
 
     // Another row type takes the values by their places.
-    let fields = record.row_type.fields.iter().map(|field| (field.name.to_string(), field.ty));
-    let columns: Vec<_> = fields.collect();
+    let columns = columns::of_row(&record.row_type);
     let values = Some(record.values.clone());
     let (value, base) = whole_row(types::base_type(to), &columns, values, settings)?;
     match types::domain_of(to.oid) {

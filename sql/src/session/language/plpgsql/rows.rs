@@ -2,12 +2,12 @@
 
 use super::Interpreter;
 use super::context::{in_prepared, in_sql};
-use super::in_sight::InSight;
 use super::program::Prepared;
-use super::run::{Columns, columns_of, kind_of};
+use super::run::{columns_of, kind_of, statement_line};
 use crate::session::current_row::{CursorRow, with_row_keys};
 use crate::session::job::Reading;
 use crate::session::language::InCode;
+use crate::session::language::columns::Columns;
 use crate::session::paused::Advances;
 use crate::session::planning::{Planned, plan_in_code, plan_statement};
 use crate::session::{errors, query};
@@ -66,7 +66,7 @@ impl Interpreter<'_> {
         using: &[Sql],
     ) -> SqlResult<Rows> {
         let (text, types, params) = self.dynamic(text, using).await?;
-        let line = format!("SQL statement \"{text}\"");
+        let line = statement_line(&text);
         self.note_place(Some(line.as_str().into()));
         let rows = async {
             let (_, planned) = self.planned_text(&text, &types)?;
@@ -179,8 +179,7 @@ impl Interpreter<'_> {
         let view = super::current_view(self.shared, self.transaction);
         let (query, current) = with_row_keys(query, &view, &self.shared.database_name)?;
 
-        let program = self.program.clone();
-        let in_sight = InSight::new(&program.code, &sql.names, &self.frame, self.on_conflict());
+        let in_sight = self.in_sight(sql);
         let statement = ast::Statement::Query(Box::new(query));
 
         // If this fails, the query is planned as it is written, and reports its errors then.
@@ -194,8 +193,7 @@ impl Interpreter<'_> {
             is_simple: false,
         };
 
-        let params = prepared.variables.iter().map(|used| self.frame.parameter(used));
-        let params = params.collect::<Option<Vec<Datum>>>()?;
+        let params = self.parameters(&prepared)?;
         Some((prepared, Arc::new(planned), params, current))
     }
 }

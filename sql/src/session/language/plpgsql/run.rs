@@ -7,6 +7,7 @@ use crate::session::attempts::{may_pass, undo_attempt};
 use crate::session::classify::{Class, classify};
 use crate::session::cursors::Fetched;
 use crate::session::errors;
+use crate::session::language::columns::{self, Columns};
 use crate::session::language::cursors::is_about_cursor;
 use crate::session::names::fold;
 use crate::session::planning::Planned;
@@ -28,9 +29,6 @@ const ATTEMPTS_MAX: u32 = 100;
 /// First pause between attempts; doubles up to [`BACKOFF_MAX`].
 const BACKOFF_MIN: Duration = Duration::from_millis(1);
 const BACKOFF_MAX: Duration = Duration::from_millis(100);
-
-/// Names and types.
-pub(super) type Columns = Vec<(String, SqlType)>;
 
 /// What a statement has given.
 #[derive(Default)]
@@ -158,10 +156,7 @@ impl Interpreter<'_> {
         }
 
         let columns = columns_of(planned);
-        let tag = run.tag();
-
-        // The tag ends with the number of rows, as in `INSERT 0 5`.
-        let count = tag.rsplit(' ').next().and_then(|count| count.parse().ok());
+        let count = count_in(&run.tag());
         Ok(Answer { columns, rows, count, is_select: planned.command == bind::Command::Select })
     }
 
@@ -199,8 +194,7 @@ impl Interpreter<'_> {
 
     /// Fails once the statement should end.
     pub(super) fn check_interrupted(&self) -> SqlResult<()> {
-        let clock = self.shared.engine.clock();
-        self.shared.cancel.interrupted(&**clock).map_or(Ok(()), Err)
+        self.shared.interrupted().map_or(Ok(()), Err)
     }
 }
 
@@ -210,30 +204,38 @@ impl Answer {
         let Fetched { moved, fields, columns, .. } = fetched;
         let mut rows = moved.rows;
         rows.iter_mut().for_each(|row| row.truncate(columns));
-        let fields = fields.iter().flat_map(|fields| fields.iter());
-        let columns = Some(fields.map(|field| (field.name.clone(), field.ty)).collect());
+        let columns = Some(columns::of_fields(fields.as_deref().unwrap_or_default()));
         Answer { columns, rows, count: Some(moved.count), is_select: false }
     }
 
     fn of_query(columns: Option<Columns>, rows: Vec<Vec<Datum>>) -> Answer {
         Answer { columns, count: Some(rows.len() as u64), rows, is_select: true }
     }
+
+    /// The values of the first row, each with its type.
+    pub(super) fn into_first_row(self) -> impl Iterator<Item = (Datum, SqlType)> {
+        let types = self.columns.unwrap_or_default().into_iter().map(|(_, ty)| ty);
+        self.rows.into_iter().next().unwrap_or_default().into_iter().zip(types)
+    }
 }
 
 /// Names and types of the columns of a plan; `None` for a write without RETURNING.
 pub(super) fn columns_of(planned: &Planned) -> Option<Columns> {
-    let fields = planned.fields.as_ref()?;
-    Some(fields.iter().map(|field| (field.name.clone(), field.ty)).collect())
+    planned.fields.as_deref().map(columns::of_fields)
 }
 
 /// How many rows CREATE TABLE … AS has written.
 fn created_rows(parsed: &Parsed, tag: &str) -> Option<u64> {
     match parsed.node()? {
-        Statement::CreateTable(create) if create.query.is_some() => {
-            tag.rsplit(' ').next().and_then(|count| count.parse().ok())
-        }
+        Statement::CreateTable(create) if create.query.is_some() => count_in(tag),
         _ => None,
     }
+}
+
+/// How many rows a command tag tells of.
+fn count_in(tag: &str) -> Option<u64> {
+    // The tag ends with the number of rows, as in `INSERT 0 5`.
+    tag.rsplit(' ').next()?.parse().ok()
 }
 
 /// The line of CONTEXT that names a piece of SQL.
@@ -244,4 +246,9 @@ pub(super) fn kind_of(sql: &Sql) -> String {
         SqlKind::Assignment(_) => "PL/pgSQL assignment",
     };
     format!("{kind} \"{}\"", sql.text)
+}
+
+/// The same for a statement whose text the code has made.
+pub(super) fn statement_line(text: &str) -> String {
+    format!("SQL statement \"{text}\"")
 }

@@ -1,11 +1,12 @@
 //! Trigger functions: what they know, and the row that they return.
 
 use super::frame::Frame;
+use super::returns::{other_type, other_width};
 use super::{Interpreter, context, current_view};
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
-use catalog::{Function, TriggerTiming};
+use catalog::{Function, Trigger, TriggerTiming};
 use query::bind::{CatalogView, HostFunction};
 use query::exec::{Firing, TriggerEvent};
 use std::sync::Arc;
@@ -35,10 +36,7 @@ pub(crate) async fn run_trigger(
     set_variables(&mut interpreter.frame, firing, &view);
 
     let Some((value, _)) = interpreter.body().await? else {
-        let message = "control reached end of trigger procedure without RETURN";
-        let code = sqlstate::S_R_E_FUNCTION_EXECUTED_NO_RETURN_STATEMENT;
-        (interpreter.line, interpreter.doing) = (0, "");
-        return Err(interpreter.told(SqlError::new(code, message)));
+        return Err(interpreter.no_return("trigger procedure"));
     };
 
     // The result of other triggers means nothing.
@@ -140,11 +138,6 @@ fn variables(firing: &Firing<'_>) -> [Datum; 10] {
         TriggerEvent::Truncate => "TRUNCATE",
     };
 
-    let values: Vec<Datum> = trigger.arguments.iter().map(|argument| text(argument)).collect();
-    let count = values.len() as i32;
-    let mut arguments = Array::one_dimensional(oid::TEXT, values);
-    // They are counted from 0.
-    arguments.dimensions.iter_mut().for_each(|dimension| dimension.lower_bound = 0);
     [
         text(&trigger.name),
         text(when),
@@ -155,9 +148,19 @@ fn variables(firing: &Firing<'_>) -> [Datum; 10] {
         text(firing.name),
         text(firing.name),
         text(firing.schema),
-        Datum::Int4(count),
-        Datum::Array(arguments.into()),
+        Datum::Int4(trigger.arguments.len() as i32),
+        arguments_of(trigger),
     ]
+}
+
+/// The value of TG_ARGV.
+fn arguments_of(trigger: &Trigger) -> Datum {
+    let values = trigger.arguments.iter().map(|argument| Datum::Text(argument.as_str().into()));
+    let mut arguments = Array::one_dimensional(oid::TEXT, values.collect());
+
+    // They are counted from 0.
+    arguments.dimensions.iter_mut().for_each(|dimension| dimension.lower_bound = 0);
+    Datum::Array(arguments.into())
 }
 
 /// A row that a trigger returns has the columns of its table.
@@ -175,22 +178,13 @@ fn check(record: &Record, wanted: &Arc<types::RowType>) -> SqlResult<()> {
     let message = "returned row structure does not match the structure of the triggering table";
     let error = SqlError::new(sqlstate::DATATYPE_MISMATCH, message);
     if found.fields.len() != wanted.fields.len() {
-        return Err(error.with_detail(format!(
-            "Number of returned columns ({}) does not match expected column count ({}).",
-            found.fields.len(),
-            wanted.fields.len()
-        )));
+        return Err(error.with_detail(other_width(found.fields.len(), wanted.fields.len())));
     }
 
     let pairs = found.fields.iter().zip(&wanted.fields).enumerate();
     let different = pairs.into_iter().find(|(_, (a, b))| a.ty.oid != b.ty.oid);
     Err(match different {
-        Some((at, (found, wanted))) => error.with_detail(format!(
-            "Returned type {} does not match expected type {} in column {}.",
-            found.ty,
-            wanted.ty,
-            at + 1
-        )),
+        Some((at, (found, wanted))) => error.with_detail(other_type(found.ty, wanted.ty, at + 1)),
         None => error,
     })
 }

@@ -3,10 +3,12 @@
 use super::context::{in_prepared, in_sql};
 use super::frame::converted;
 use super::in_sight::InSight;
-use super::program::Prepared;
+use super::program::{Prepared, Used};
 use super::run::kind_of;
 use super::{Interpreter, current_view};
 use crate::session::planning::{Planned, plan_in_code};
+use crate::session::values::first_value;
+use crate::session::view::SessionView;
 use grammar::Parsed;
 use grammar::plpgsql::{Conflict, Sql, SqlKind};
 use query::exec::{is_calculated, is_simple, simple_row};
@@ -53,8 +55,7 @@ impl Interpreter<'_> {
             return Err(in_query(error, text));
         }
 
-        let value = answer.rows.into_iter().next().and_then(|row| row.into_iter().next());
-        Ok((value.unwrap_or(Datum::Null), ty))
+        Ok((first_value(answer.rows), ty))
     }
 
     /// The value as another type; NULL stays.
@@ -90,13 +91,7 @@ impl Interpreter<'_> {
             let Parsed::Statement(statement) = &*sql.parsed else {
                 return Err(SqlError::internal("a statement without a plan"));
             };
-            let program = interpreter.program.clone();
-            let in_sight = InSight::new(
-                &program.code,
-                &sql.names,
-                &interpreter.frame,
-                interpreter.on_conflict(),
-            );
+            let in_sight = interpreter.in_sight(sql);
             let settings = &interpreter.settings;
             let planned = plan_in_code(view, &statement.ast, &sql.query(), &in_sight, settings);
 
@@ -113,10 +108,7 @@ impl Interpreter<'_> {
     pub(super) fn prepared_by(
         &mut self,
         sql: &Sql,
-        plan: impl FnOnce(
-            &Self,
-            &Arc<crate::session::view::SessionView>,
-        ) -> SqlResult<(Planned, Vec<super::program::Used>)>,
+        plan: impl FnOnce(&Self, &Arc<SessionView>) -> SqlResult<(Planned, Vec<Used>)>,
     ) -> SqlResult<(Arc<Prepared>, Vec<Datum>, Arc<Planned>)> {
         let program = self.program.clone();
         let view = current_view(self.shared, self.transaction);
@@ -155,8 +147,13 @@ impl Interpreter<'_> {
         Ok((fresh, params, Arc::new(planned)))
     }
 
-    fn parameters(&self, prepared: &Prepared) -> Option<Vec<Datum>> {
+    pub(super) fn parameters(&self, prepared: &Prepared) -> Option<Vec<Datum>> {
         prepared.variables.iter().map(|used| self.frame.parameter(used)).collect()
+    }
+
+    /// The variables that a piece of SQL sees.
+    pub(super) fn in_sight<'s>(&'s self, sql: &'s Sql) -> InSight<'s> {
+        InSight::new(&self.program.code, &sql.names, &self.frame, self.on_conflict())
     }
 
     /// What counts where a name is a variable and a column.
