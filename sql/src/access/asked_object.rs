@@ -1,8 +1,10 @@
 //! The object that a question about privileges is about.
 
 use super::built_in;
+use crate::ddl::missing_relation;
 use crate::session::quote;
 use crate::session::view::SessionView;
+use crate::views::missing::missing_object;
 use catalog::{Descriptor, Oid};
 use query::bind::CatalogView;
 use types::{Datum, SqlError, SqlResult, oid, sqlstate};
@@ -52,44 +54,27 @@ pub(super) fn find<'v>(
 
 /// The OID of an object by its name; `None` for one that is built in and has no descriptor.
 fn named(view: &SessionView, kind: &str, name: &str) -> SqlResult<Option<Oid>> {
-    let missing =
-        |code, what: &str| Err(SqlError::new(code, format!("{what} \"{name}\" does not exist")));
-
-    match kind {
-        "schema" => match view.schema_named(name) {
-            Some(schema) => Ok(Some(schema.oid)),
-            None => missing(sqlstate::UNDEFINED_SCHEMA, "schema"),
-        },
-        "database" => match view.catalog.database_named(name) {
-            Some(database) => Ok(Some(database.oid)),
-            None => missing(sqlstate::UNDEFINED_DATABASE, "database"),
-        },
+    let found = match kind {
+        "schema" => view.schema_named(name).map(|schema| schema.oid),
+        "database" => view.catalog.database_named(name).map(|database| database.oid),
         // Functions are named with their arguments: `lower(text)`.
-        "function" => match view.reg_oid(oid::REGPROCEDURE, name) {
-            Some(oid) => Ok(Some(oid)),
-            None => missing(sqlstate::UNDEFINED_FUNCTION, "function"),
-        },
-        "type" => match view.reg_oid(oid::REGTYPE, name) {
-            Some(oid) => Ok(Some(oid)),
-            None => missing(sqlstate::UNDEFINED_OBJECT, "type"),
-        },
-        "language" if built_in::language(name).is_some() => Ok(built_in::language(name)),
-        "language" if matches!(name, "c" | "internal") => Ok(None),
-        "tablespace" if matches!(name, "pg_default" | "pg_global") => Ok(None),
-        "parameter" => Ok(None),
-        "language" | "tablespace" => missing(sqlstate::UNDEFINED_OBJECT, kind),
-        "server" => missing(sqlstate::UNDEFINED_OBJECT, "server"),
-        "foreign_data_wrapper" => missing(sqlstate::UNDEFINED_OBJECT, "foreign-data wrapper"),
+        "function" => view.reg_oid(oid::REGPROCEDURE, name),
+        "type" => view.reg_oid(oid::REGTYPE, name),
+        "language" if matches!(name, "c" | "internal") => return Ok(None),
+        "language" => built_in::language(name),
+        "tablespace" if matches!(name, "pg_default" | "pg_global") => return Ok(None),
+        "parameter" => return Ok(None),
+        "tablespace" | "server" => None,
+        "foreign_data_wrapper" => return Err(missing_object("foreign-data wrapper", name)),
         // All other kinds are relations.
-        _ => {
-            let parts = quote::split_qualified(name).unwrap_or_default();
-            match view.reg_oid(oid::REGCLASS, name) {
-                Some(oid) => Ok(Some(oid)),
-                None => {
-                    let message = format!("relation \"{}\" does not exist", parts.join("."));
-                    Err(SqlError::new(sqlstate::UNDEFINED_TABLE, message))
-                }
-            }
-        }
-    }
+        _ => return relation_named(view, name).map(Some),
+    };
+    found.map(Some).ok_or_else(|| missing_object(kind, name))
+}
+
+fn relation_named(view: &SessionView, name: &str) -> SqlResult<Oid> {
+    view.reg_oid(oid::REGCLASS, name).ok_or_else(|| {
+        let parts = quote::split_qualified(name).unwrap_or_default();
+        missing_relation(None, &parts.join("."))
+    })
 }

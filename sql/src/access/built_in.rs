@@ -4,7 +4,7 @@
 
 use super::{Acting, denied};
 use crate::session::view::SessionView;
-use catalog::acl::{AclKind, EVERYBODY, held, right};
+use catalog::acl::{AclKind, EVERYBODY, right};
 use catalog::{AclItem, Oid, POSTGRES_ROLE};
 use functions::postgres::proc_by_oid;
 use types::SqlResult;
@@ -92,7 +92,11 @@ pub(crate) fn language(name: &str) -> Option<Oid> {
 }
 
 pub(crate) fn is_language(oid: Oid) -> bool {
-    LANGUAGE_NAMES.iter().any(|(known, _)| *known == oid)
+    language_name(oid).is_some()
+}
+
+fn language_name(oid: Oid) -> Option<&'static str> {
+    LANGUAGE_NAMES.iter().find(|(known, _)| *known == oid).map(|(_, name)| *name)
 }
 
 /// What it is called in messages.
@@ -100,10 +104,7 @@ pub(crate) fn described(class: Oid, oid: Oid) -> (&'static str, String) {
     match class {
         FUNCTIONS => ("function", proc_by_oid(oid).map_or(String::new(), |p| p.name.to_owned())),
         TYPES => ("type", types::sql_name(oid)),
-        _ => {
-            let name = LANGUAGE_NAMES.iter().find(|(known, _)| *known == oid);
-            ("language", name.map_or(String::new(), |(_, name)| (*name).to_owned()))
-        }
+        _ => ("language", language_name(oid).unwrap_or_default().to_owned()),
     }
 }
 
@@ -158,8 +159,8 @@ impl SessionView {
         if is_usual && (class != FUNCTIONS || !is_restricted(oid)) {
             return true;
         }
-        let has = |role: Oid| acting.has(role);
-        acting.is_superuser || held(&self.built_in_acl(class, oid), &has, kind(class).all()) != 0
+        acting.is_superuser
+            || acting.held_in(&self.built_in_acl(class, oid), kind(class).all()) != 0
     }
 
     /// The session's role has to be allowed to use it.

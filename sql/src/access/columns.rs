@@ -2,19 +2,26 @@
 
 use super::Acting;
 use crate::session::view::SessionView;
-use catalog::acl::{held, options, right};
-use catalog::{AclItem, Descriptor, Oid};
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use crate::views::missing::missing_column;
+use catalog::acl::right;
+use catalog::{AclItem, Descriptor};
+use types::{Datum, SqlResult};
 
 impl SessionView {
     /// Has the session's role some privilege for a column? It is given by its place in the descriptor.
     pub(crate) fn may_use_column(&self, object: &Descriptor, at: usize) -> bool {
         const ANY: u32 = right::SELECT | right::INSERT | right::UPDATE | right::REFERENCES;
         let acting = self.current();
-        let has = |role: Oid| acting.has(role);
-        has(object.header().owner)
+        acting.has(object.header().owner)
             || self.held(acting, object, ANY) != 0
-            || column_acl(object, at).is_some_and(|acl| held(acl, &has, ANY) != 0)
+            || acting.has_for_column(object, at, ANY)
+    }
+}
+
+impl Acting {
+    /// True when the list of a column itself gives it one of these privileges.
+    pub(crate) fn has_for_column(&self, object: &Descriptor, at: usize, any_of: u32) -> bool {
+        column_acl(object, at).is_some_and(|acl| self.held_in(acl, any_of) != 0)
     }
 }
 
@@ -44,11 +51,9 @@ pub(super) fn has(
     right: u32,
     is_option: bool,
 ) -> bool {
-    let Some(acl) = column_acl(object, at) else { return false };
-    let has = |role: Oid| acting.has(role);
     match is_option {
-        false => held(acl, &has, right) != 0,
-        true => options(acl, object.header().owner, &has, right) != 0,
+        false => acting.has_for_column(object, at, right),
+        true => column_acl(object, at).is_some_and(|acl| acting.may_grant(acl, object, right)),
     }
 }
 
@@ -79,8 +84,5 @@ pub(super) fn position(object: &Descriptor, column: &Datum) -> SqlResult<Option<
         Descriptor::View(view) => view.columns.iter().position(|c| *c.name == **name),
         _ => None,
     };
-    found.map(Some).ok_or_else(|| {
-        let message = format!("column \"{name}\" of relation \"{}\" does not exist", object.name());
-        SqlError::new(sqlstate::UNDEFINED_COLUMN, message)
-    })
+    found.map(Some).ok_or_else(|| missing_column(name, object.name()))
 }

@@ -6,8 +6,9 @@
 use super::asked_object::{Found, find};
 use super::{Acting, acl_of, built_in, columns};
 use crate::session::view::SessionView;
-use catalog::acl::{self, AclKind, EVERYBODY, right, right_named};
-use catalog::{Descriptor, Oid, Through};
+use crate::views::missing::missing_object;
+use catalog::acl::{AclKind, EVERYBODY, right, right_named};
+use catalog::{Descriptor, Oid};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Answers a question about privileges; `None` when the function is none of these.
@@ -103,10 +104,7 @@ fn has(
 ) -> bool {
     match is_option {
         false => view.held(acting, object, right) != 0,
-        true => {
-            let has = |role: Oid| acting.has(role);
-            acl::options(&acl_of(object), object.header().owner, &has, right) != 0
-        }
+        true => acting.may_grant(&acl_of(object), object, right),
     }
 }
 
@@ -133,12 +131,14 @@ fn wanted(kind: &str, text: &str) -> SqlResult<Vec<(u32, bool)>> {
             "RULE" if kind == "table" => Some(0),
             plain => right_named(plain).filter(|right| right & possible != 0),
         };
-        right.map(|right| (right, option.is_some())).ok_or_else(|| {
-            let message = format!("unrecognized privilege type: \"{}\"", written.trim());
-            SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-        })
+        right.map(|right| (right, option.is_some())).ok_or_else(|| unrecognized(written.trim()))
     };
     text.split(',').map(one).collect()
+}
+
+fn unrecognized(privilege: &str) -> SqlError {
+    let message = format!("unrecognized privilege type: \"{privilege}\"");
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
 /// A role by name or OID; `public` stands for all roles where that is allowed.
@@ -152,10 +152,7 @@ fn role_of(view: &SessionView, role: &Datum, may_be_public: bool) -> SqlResult<O
         return Ok(EVERYBODY);
     }
     let found = view.catalog.role_named(name).map(|role| role.oid);
-    found.ok_or_else(|| {
-        let message = format!("role \"{name}\" does not exist");
-        SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
-    })
+    found.ok_or_else(|| missing_object("role", name))
 }
 
 /// `pg_has_role([user,] role, 'USAGE' | 'MEMBER' [WITH ADMIN OPTION])`.
@@ -183,14 +180,8 @@ fn has_role(view: &SessionView, args: &[Datum]) -> SqlResult<Datum> {
                 acting.is_superuser || view.catalog.is_admin_of(user, role)
             }
             ("USAGE", false) => acting.has(role),
-            ("MEMBER", false) => {
-                let members = view.catalog.roles_of(user, view.shared.database, Through::Any);
-                acting.is_superuser || members.contains(&role)
-            }
-            _ => {
-                let message = format!("unrecognized privilege type: \"{privileges}\"");
-                return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
-            }
+            ("MEMBER", false) => acting.is_superuser || view.is_member(user, role),
+            _ => return Err(unrecognized(privileges)),
         };
     }
     Ok(Datum::Bool(holds))

@@ -22,7 +22,8 @@ pub(crate) use text::{Granted, acl_value, default_value, exploded};
 use crate::session::view::SessionView;
 use catalog::acl::{self, right};
 use catalog::{
-    Descriptor, Oid, PG_READ_ALL_DATA, PG_WRITE_ALL_DATA, Relation, Schema, TableKind, Through,
+    AclItem, Descriptor, Oid, PG_READ_ALL_DATA, PG_WRITE_ALL_DATA, Relation, Schema, TableKind,
+    Through,
 };
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -48,6 +49,16 @@ impl Acting {
     /// True when it has the privileges of another role.
     pub(crate) fn has(&self, role: Oid) -> bool {
         self.is_superuser || self.roles.contains(&role)
+    }
+
+    /// Those of the `wanted` privileges that a list gives to it.
+    fn held_in(&self, acl: &[AclItem], wanted: u32) -> u32 {
+        acl::held(acl, &|role| self.has(role), wanted)
+    }
+
+    /// True when a list of an object lets it grant one of these privileges to others.
+    fn may_grant(&self, acl: &[AclItem], object: &Descriptor, any_of: u32) -> bool {
+        acl::options(acl, object.header().owner, &|role| self.has(role), any_of) != 0
     }
 }
 
@@ -77,12 +88,11 @@ impl SessionView {
             return wanted;
         }
 
-        let has = |role: Oid| acting.has(role);
-        let mut held = acl::held(&acl_of(object), &has, wanted);
+        let mut held = acting.held_in(&acl_of(object), wanted);
 
         // Members of these roles may read or write all tables, and use all schemas.
-        let reads = has(PG_READ_ALL_DATA);
-        let writes = has(PG_WRITE_ALL_DATA);
+        let reads = acting.has(PG_READ_ALL_DATA);
+        let writes = acting.has(PG_WRITE_ALL_DATA);
         match object {
             Descriptor::Table(_) | Descriptor::View(_) | Descriptor::Sequence(_) => {
                 if reads {
@@ -171,11 +181,15 @@ impl SessionView {
 
     /// The role has to be a member of another one, which is to own something.
     pub(crate) fn need_membership(&self, role: Oid) -> SqlResult<()> {
-        let members = self.catalog.roles_of(self.role, self.shared.database, Through::Any);
-        match self.is_superuser || members.contains(&role) {
+        match self.is_superuser || self.is_member(self.role, role) {
             true => Ok(()),
             false => Err(refused(format!("must be member of role \"{}\"", self.role_name(role)))),
         }
+    }
+
+    /// True when a user is a member of a role, also by way of roles that it does not inherit from.
+    fn is_member(&self, user: Oid, role: Oid) -> bool {
+        self.catalog.roles_of(user, self.shared.database, Through::Any).contains(&role)
     }
 }
 

@@ -3,9 +3,9 @@
 //! A plan belongs to no role. So it says what it needs ([`Access`]), and a session looks that up in the
 //! catalog of the moment: a REVOKE counts for every run that begins after it.
 
-use super::{Acting, column_acl, denied, word};
+use super::{Acting, denied, word};
 use crate::session::view::SessionView;
-use catalog::acl::{held, right};
+use catalog::acl::right;
 use catalog::{Descriptor, Oid, TableKind};
 use query::bind::Access;
 use std::collections::BTreeSet;
@@ -90,8 +90,7 @@ fn has_columns(
     privilege: u32,
     columns: &BTreeSet<usize>,
 ) -> bool {
-    let has = |role: Oid| acting.has(role);
-    let may = |at: usize| column_acl(object, at).is_some_and(|acl| held(acl, &has, privilege) != 0);
+    let may = |at: usize| acting.has_for_column(object, at, privilege);
 
     // Relations of the catalog have privileges as a whole only.
     if let Descriptor::Table(table) = object

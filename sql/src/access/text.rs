@@ -59,6 +59,12 @@ impl Granted {
     pub(crate) fn name(&self) -> &'static str {
         RIGHTS[self.privilege.trailing_zeros() as usize].1
     }
+
+    /// True for the same privilege between the same roles, with the right to grant it or without.
+    pub(crate) fn is_same_grant(&self, other: &Granted) -> bool {
+        (self.grantee, self.grantor, self.privilege)
+            == (other.grantee, other.grantor, other.privilege)
+    }
 }
 
 /// Every privilege in a list by itself.

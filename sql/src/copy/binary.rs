@@ -1,7 +1,8 @@
 //! The binary form of COPY: a signature, rows of counted fields, a trailer.
 
 use super::lines::check_length;
-use types::{SqlError, SqlResult, sqlstate};
+use super::place::bad_format;
+use types::{SqlError, SqlResult};
 
 /// What every binary COPY starts with.
 pub(super) const SIGNATURE: &[u8; 11] = b"PGCOPY\n\xff\r\n\0";
@@ -39,14 +40,14 @@ impl BinaryRows {
             return Ok(None);
         }
         if !self.has_header && !self.read_header()? {
-            return if is_last { Err(bad("COPY file signature not recognized")) } else { Ok(None) };
+            return if is_last { Err(no_signature()) } else { Ok(None) };
         }
 
         // A message of the client may end inside of a row.
         match self.read_row(columns)? {
             Some(row) => Ok(row),
             None if is_last && self.start < self.buffer.len() => {
-                Err(bad("unexpected EOF in COPY data"))
+                Err(bad_format("unexpected EOF in COPY data"))
             }
             None => Ok(None),
         }
@@ -56,7 +57,7 @@ impl BinaryRows {
         // The header may arrive in pieces.
         let known = self.buffer.len().min(SIGNATURE.len());
         if self.buffer[..known] != SIGNATURE[..known] {
-            return Err(bad("COPY file signature not recognized"));
+            return Err(no_signature());
         }
 
         // Behind the signature come four bytes of flags, and four with the length of further data.
@@ -68,12 +69,12 @@ impl BinaryRows {
 
         // Bit 16 says that rows have OIDs, which PostgreSQL has not had since version 12.
         if flags & 0x0001_0000 != 0 {
-            return Err(bad("invalid COPY file header (WITH OIDS)"));
+            return Err(bad_format("invalid COPY file header (WITH OIDS)"));
         }
 
         // The upper 16 bits are for changes of the format that a reader has to know.
         if flags >> 16 != 0 {
-            return Err(bad("unrecognized critical flags in COPY file header"));
+            return Err(bad_format("unrecognized critical flags in COPY file header"));
         }
 
         // Newer versions may have more in the header: its length tells where the rows begin.
@@ -101,7 +102,7 @@ impl BinaryRows {
         }
 
         if usize::try_from(count).ok() != Some(columns) {
-            return Err(bad(&format!("row field count is {count}, expected {columns}")));
+            return Err(bad_format(format!("row field count is {count}, expected {columns}")));
         }
 
         let mut row = Vec::with_capacity(columns);
@@ -116,7 +117,7 @@ impl BinaryRows {
                 continue;
             }
             let len = usize::try_from(len).ok().filter(|len| *len <= FIELD_BYTES_MAX);
-            let len = len.ok_or_else(|| bad("invalid field size"))?;
+            let len = len.ok_or_else(|| bad_format("invalid field size"))?;
             let Some(bytes) = self.buffer.get(at..at + len) else { return Ok(None) };
             row.push(Some(bytes.to_vec()));
             at += len;
@@ -132,6 +133,6 @@ fn number(bytes: &[u8]) -> u32 {
     bytes.iter().fold(0, |n, byte| (n << 8) | u32::from(*byte))
 }
 
-fn bad(message: &str) -> SqlError {
-    SqlError::new(sqlstate::BAD_COPY_FILE_FORMAT, message)
+fn no_signature() -> SqlError {
+    bad_format("COPY file signature not recognized")
 }

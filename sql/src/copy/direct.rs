@@ -193,13 +193,16 @@ impl Direct {
     }
 
     fn shown_row(&self) -> String {
-        let settings = Settings::default();
         let columns = self.table.columns.iter().zip(&self.row);
-        let shown =
-            columns.filter(|(column, _)| column.is_visible()).map(|(column, value)| match value {
-                Datum::Null => "null".to_owned(),
-                value => types::text::to_string(value, column.ty, &settings),
-            });
-        shown.collect::<Vec<_>>().join(", ")
+        let visible = columns.filter(|(column, _)| column.is_visible());
+        visible.map(|(column, value)| shown(value, column.ty)).collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// A value as the detail of an error shows it.
+fn shown(value: &Datum, ty: SqlType) -> String {
+    match value {
+        Datum::Null => "null".to_owned(),
+        value => types::text::to_string(value, ty, &Settings::default()),
     }
 }

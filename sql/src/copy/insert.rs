@@ -1,5 +1,6 @@
 //! COPY FROM by way of INSERT, for tables whose rows cannot be written directly.
 
+use super::named_columns::{loadable, name_list};
 use super::target_table::{ROWS, Target};
 use crate::session::language::Transition;
 use crate::session::planning::{Planned, plan_statement};
@@ -7,7 +8,7 @@ use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use crate::session::{internal, quote};
-use catalog::Table;
+use catalog::{Column, Table};
 use std::sync::Arc;
 use types::{Datum, SqlResult};
 
@@ -27,14 +28,14 @@ impl Target {
 
     /// The statement, and where it finds the rows.
     pub(super) fn gathered_insert(&self, rows: Vec<Vec<Datum>>) -> (Arc<SessionView>, String) {
-        let columns: Vec<_> = self.positions.iter().map(|at| &self.table.columns[*at]).collect();
+        let columns = self.positions.iter().map(|at| &self.table.columns[*at]);
 
         // The query reads the rows as a table in memory.
-        let fields = columns.iter().map(|column| (column.name.clone(), column.ty)).collect();
+        let fields = columns.map(|column| (column.name.clone(), column.ty)).collect();
         let view = Arc::new(self.view.with_tables(Transition::of_rows(ROWS, fields, rows)));
 
-        let names: Vec<String> = columns.iter().map(|c| quote::identifier(&c.name)).collect();
-        let (names, target) = (names.join(", "), view.display_name(self.table.oid));
+        let names = name_list(&self.table, &self.positions);
+        let target = view.display_name(self.table.oid);
         let source = match &self.condition {
             Some(condition) => {
                 let (rows, name) = (self.whole_rows(&names), quote::identifier(&self.table.name));
@@ -55,17 +56,17 @@ impl Target {
     /// The rows with all columns that a condition may read: those that the data lacks have their
     /// defaults.
     fn whole_rows(&self, names: &str) -> String {
-        let columns = self.table.columns.iter().enumerate();
-        let others = columns.filter(|(at, column)| {
-            column.is_visible() && column.generated.is_none() && !self.positions.contains(at)
-        });
-        let others = others.map(|(_, column)| {
-            let (default, name) = (column.default.as_deref(), quote::identifier(&column.name));
-            let ty = types::format_type(column.ty.oid, column.ty.typmod);
-            format!(", ({})::{ty} AS {name}", default.unwrap_or("NULL"))
-        });
-        format!("SELECT {names}{} FROM \"{ROWS}\"", others.collect::<String>())
+        let lacking = loadable(&self.table).filter(|at| !self.positions.contains(at));
+        let others: String = lacking.map(|at| default_output(&self.table.columns[at])).collect();
+        format!("SELECT {names}{others} FROM \"{ROWS}\"")
     }
+}
+
+/// `, (0)::integer AS a`: the default of a column as a further output of a query.
+fn default_output(column: &Column) -> String {
+    let default = column.default.as_deref().unwrap_or("NULL");
+    let ty = types::format_type(column.ty.oid, column.ty.typmod);
+    format!(", ({default})::{ty} AS {}", quote::identifier(&column.name))
 }
 
 pub(super) fn insert_plan(
@@ -75,7 +76,6 @@ pub(super) fn insert_plan(
     positions: &[usize],
 ) -> SqlResult<Arc<Planned>> {
     let columns: Vec<_> = positions.iter().map(|position| &table.columns[*position]).collect();
-    let names: Vec<String> = columns.iter().map(|c| quote::identifier(&c.name)).collect();
     let params: Vec<String> = (1..=columns.len()).map(|n| format!("${n}")).collect();
     let types: Vec<_> = columns.iter().map(|c| c.ty.oid).collect();
 
@@ -86,7 +86,7 @@ pub(super) fn insert_plan(
     let sql = format!(
         "INSERT INTO {} ({}) {}VALUES ({})",
         view.display_name(table.oid),
-        names.join(", "),
+        name_list(table, positions),
         if has_identity { "OVERRIDING SYSTEM VALUE " } else { "" },
         params.join(", ")
     );

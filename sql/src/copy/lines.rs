@@ -120,11 +120,7 @@ impl Rows {
     fn find_text_end(&mut self) -> Option<usize> {
         while let Some(offset) = self.buffer[self.seen..].iter().position(|b| *b == b'\n') {
             let at = self.seen + offset;
-
-            // `\\` at the end of a line is a backslash of the data, and the line feed ends the row.
-            let backslashes =
-                self.buffer[self.start..at].iter().rev().take_while(|b| **b == b'\\').count();
-            if backslashes % 2 == 0 {
+            if !self.is_escaped(at) {
                 return Some(at);
             }
             self.seen = at + 1;
@@ -133,6 +129,13 @@ impl Rows {
         // The search goes on here once more data has come.
         self.seen = self.buffer.len();
         None
+    }
+
+    /// True when a backslash takes the meaning from the byte at this place.
+    fn is_escaped(&self, at: usize) -> bool {
+        // `\\` at the end of a line is a backslash of the data, and the line feed ends the row.
+        let before = self.buffer[self.start..at].iter().rev();
+        before.take_while(|byte| **byte == b'\\').count() % 2 == 1
     }
 }
 

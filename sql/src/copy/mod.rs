@@ -95,8 +95,7 @@ fn options_of(written: &[CopyOption], to: bool, client: Option<Charset>) -> SqlR
 
     // HEADER MATCH compares the names of the columns with those in the data.
     if options.match_header && to {
-        let message = "cannot use \"match\" with HEADER in COPY TO";
-        return Err(SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, message));
+        return Err(SqlError::not_supported("cannot use \"match\" with HEADER in COPY TO"));
     }
     Ok(options)
 }

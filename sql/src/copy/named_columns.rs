@@ -1,10 +1,11 @@
 //! The table that COPY names, and its columns.
 
-use super::options::missing_column;
 use crate::session::names::{fold, qualified};
+use crate::session::quote;
 use crate::session::shared::Shared;
 use crate::session::view::SessionView;
-use catalog::{Relation, Table, TableKind};
+use crate::views::missing::missing_column;
+use catalog::{Column, Relation, Table, TableKind};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -37,19 +38,14 @@ pub(super) fn find_table(
 /// Positions of the named columns, or of all visible ones.
 pub(super) fn positions(table: &Table, columns: &[Ident]) -> SqlResult<Vec<usize>> {
     if columns.is_empty() {
-        // The server computes generated columns itself.
-        let visible = table.columns.iter().enumerate();
-        return Ok(visible
-            .filter(|(_, column)| column.is_visible() && column.generated.is_none())
-            .map(|(position, _)| position)
-            .collect());
+        return Ok(loadable(table).collect());
     }
 
     // The data has its fields in this order, whatever the order in the table.
     let mut out = Vec::with_capacity(columns.len());
     for ident in columns {
         let name = fold(ident);
-        let column = table.column_named(&name).ok_or_else(|| missing_column(&name, table))?;
+        let column = table.column_named(&name).ok_or_else(|| missing_column(&name, &table.name))?;
         if column.generated.is_some() {
             let message = format!("column \"{name}\" is a generated column");
             return Err(SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, message)
@@ -65,4 +61,17 @@ pub(super) fn positions(table: &Table, columns: &[Ident]) -> SqlResult<Vec<usize
         out.push(position);
     }
     Ok(out)
+}
+
+/// Positions of all columns that the data may have.
+pub(super) fn loadable(table: &Table) -> impl Iterator<Item = usize> {
+    // The server computes generated columns itself.
+    let is_loadable = |column: &Column| column.is_visible() && column.generated.is_none();
+    (0..table.columns.len()).filter(move |at| is_loadable(&table.columns[*at]))
+}
+
+/// `a, "B"`: the columns at these positions, as a statement names them.
+pub(super) fn name_list(table: &Table, positions: &[usize]) -> String {
+    let names = positions.iter().map(|at| quote::identifier(&table.columns[*at].name));
+    names.collect::<Vec<_>>().join(", ")
 }

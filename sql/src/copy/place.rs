@@ -1,34 +1,41 @@
 //! Where in the data an error of COPY FROM is.
 
 use super::from::Load;
+use super::target_table::Target;
 use types::{SqlError, sqlstate};
 
 /// Longest piece of data that an error's context repeats.
 const CONTEXT_BYTES_MAX: usize = 100;
 
+/// The error for data that is not in the form that the statement says.
+pub(super) fn bad_format(message: impl Into<String>) -> SqlError {
+    SqlError::new(sqlstate::BAD_COPY_FILE_FORMAT, message)
+}
+
+impl Target {
+    /// `COPY t, line 7`: how the context of an error begins.
+    pub(super) fn place(&self, line: u64) -> String {
+        format!("COPY {}, line {line}", self.table.name)
+    }
+}
+
 impl Load<'_> {
     /// A row with more or fewer fields than there are columns.
     pub(super) fn misfit(&self, message: String, row: &[u8]) -> SqlError {
-        self.in_line(SqlError::new(sqlstate::BAD_COPY_FILE_FORMAT, message), row)
+        self.in_line(bad_format(message), row)
     }
 
     pub(super) fn at_line(&self, error: SqlError) -> SqlError {
-        let context = format!("COPY {}, line {}", self.target.table.name, self.line + 1);
-        error.with_context(context)
+        error.with_context(self.target.place(self.line + 1))
     }
 
     pub(super) fn in_line(&self, error: SqlError, row: &[u8]) -> SqlError {
-        let text = String::from_utf8_lossy(row);
-        error.with_context(format!(
-            "COPY {}, line {}: \"{}\"",
-            self.target.table.name,
-            self.line,
-            clipped(&text)
-        ))
+        let text = clipped(&String::from_utf8_lossy(row));
+        error.with_context(format!("{}: \"{text}\"", self.target.place(self.line)))
     }
 
     pub(super) fn in_column(&self, error: SqlError, column: &str, text: Option<&str>) -> SqlError {
-        let place = format!("COPY {}, line {}, column {column}", self.target.table.name, self.line);
+        let place = format!("{}, column {column}", self.target.place(self.line));
         error.with_context(match text {
             Some(text) => format!("{place}: \"{}\"", clipped(text)),
             None => place,

@@ -1,5 +1,6 @@
 //! Objects as messages name them.
 
+use super::names::{policy_name, relation_word, rule_name, trigger_name};
 use super::{
     Address, CAST, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, FUNCTION, Graph, OPERATOR,
     OPERATOR_CLASS, POLICY, RELATION, RULE, SCHEMA, STATISTICS, TRIGGER, TYPE, UNKNOWN,
@@ -7,7 +8,8 @@ use super::{
 use crate::session::quote;
 use crate::session::view::SessionView;
 use crate::views::routine;
-use catalog::{Cast, Descriptor, Oid, Operator, OperatorClass, Relation, Table, Type, TypeBody};
+use crate::views::statistics_text::statistics_object;
+use catalog::{Cast, Oid, Operator, OperatorClass, Relation, Table, Type, TypeBody};
 
 /// `column a of table t`, `constraint c on table t`, `view v`.
 pub(crate) fn describe(view: &SessionView, graph: &Graph, address: Address) -> Option<String> {
@@ -19,21 +21,13 @@ pub(crate) fn describe(view: &SessionView, graph: &Graph, address: Address) -> O
             let function = routine::find(view, address.oid)?;
             Some(format!("function {}", function.signature(view)))
         }
-        OPERATOR => {
-            let found = view.catalog.get::<Operator>(address.oid)?;
-            let shown = |ty: Oid| if ty == 0 { "NONE".to_owned() } else { types::sql_name(ty) };
-            Some(format!("operator {}({},{})", found.name, shown(found.left), shown(found.right)))
-        }
+        OPERATOR => Some(operator(view.catalog.get::<Operator>(address.oid)?)),
         OPERATOR_CLASS => {
             let found = view.catalog.get::<OperatorClass>(address.oid)?;
             let method = found.method.name();
             Some(format!("operator class {} for access method {method}", found.name))
         }
-        CAST => {
-            let found = view.catalog.get::<Cast>(address.oid)?;
-            let (source, target) = (types::sql_name(found.source), types::sql_name(found.target));
-            Some(format!("cast from {source} to {target}"))
-        }
+        CAST => Some(cast(view.catalog.get::<Cast>(address.oid)?)),
         // Only a newer version of this program knows what kind of object it is.
         UNKNOWN => Some(format!("object {}", view.catalog.object(address.oid)?.name())),
         EVENT_TRIGGER => {
@@ -49,40 +43,29 @@ pub(crate) fn describe(view: &SessionView, graph: &Graph, address: Address) -> O
     }
 }
 
+/// `operator +(integer,integer)`.
+fn operator(operator: &Operator) -> String {
+    // A prefix operator has no left operand.
+    let shown = |ty: Oid| if ty == 0 { "NONE".to_owned() } else { types::sql_name(ty) };
+    format!("operator {}({},{})", operator.name, shown(operator.left), shown(operator.right))
+}
+
+fn cast(cast: &Cast) -> String {
+    format!("cast from {} to {}", types::sql_name(cast.source), types::sql_name(cast.target))
+}
+
 /// A part of a table or view, such as a trigger.
 fn part(view: &SessionView, owner: Address, address: Address) -> Option<String> {
     let shown = || relation(view, owner);
     let object = || view.catalog.object(owner.oid);
-    match address.class {
-        RULE => {
-            let rules = match object()? {
-                Descriptor::Table(table) => &table.rules,
-                Descriptor::View(view) => &view.rules,
-                _ => return None,
-            };
-            let rule = rules.iter().find(|rule| rule.oid == address.oid);
-
-            // The query of a view is its rule `_RETURN`.
-            let name = rule.map_or("_RETURN", |rule| &rule.name);
-            Some(format!("rule {name} on {}", shown()?))
-        }
-        TRIGGER => {
-            let triggers = match object()? {
-                Descriptor::Table(table) => &table.triggers,
-                Descriptor::View(view) => &view.triggers,
-                _ => return None,
-            };
-            let trigger = triggers.iter().find(|trigger| trigger.oid == address.oid)?;
-            Some(format!("trigger {} on {}", trigger.name, shown()?))
-        }
-        POLICY => {
-            let table = view.catalog.table(owner.oid)?;
-            let policy = table.policies.iter().find(|policy| policy.oid == address.oid)?;
-            Some(format!("policy {} on {}", policy.name, shown()?))
-        }
-        DEFAULT => Some(format!("default value for {}", shown()?)),
-        _ => None,
-    }
+    let (word, name) = match address.class {
+        RULE => ("rule", rule_name(object()?, address.oid)?),
+        TRIGGER => ("trigger", trigger_name(object()?, address.oid)?),
+        POLICY => ("policy", policy_name(object()?, address.oid)?),
+        DEFAULT => return Some(format!("default value for {}", shown()?)),
+        _ => return None,
+    };
+    Some(format!("{word} {name} on {}", shown()?))
 }
 
 fn constraint(view: &SessionView, owner: Address, oid: Oid) -> Option<String> {
@@ -100,8 +83,7 @@ fn constraint(view: &SessionView, owner: Address, oid: Oid) -> Option<String> {
 
 /// A statistics object, with its schema when the name alone does not find it.
 fn statistics(view: &SessionView, oid: Oid) -> Option<String> {
-    let Descriptor::Table(table) = view.catalog.object_with(oid)? else { return None };
-    let object = table.statistics.iter().find(|object| object.oid == oid)?;
+    let (_, object) = statistics_object(view, oid)?;
     let name = quote::identifier(&object.name);
     if is_visible_statistics(view, oid)? {
         return Some(format!("statistics object {name}"));
@@ -112,23 +94,14 @@ fn statistics(view: &SessionView, oid: Oid) -> Option<String> {
 
 /// `None` when there is no such statistics object. Names without a schema never find temporary ones.
 pub(crate) fn is_visible_statistics(view: &SessionView, oid: Oid) -> Option<bool> {
-    let Descriptor::Table(table) = view.catalog.object_with(oid)? else { return None };
-    let object = table.statistics.iter().find(|object| object.oid == oid)?;
+    let (_, object) = statistics_object(view, oid)?;
     let is_temporary = view.catalog.schema(object.schema)?.name.starts_with("pg_temp");
     Some(!is_temporary && view.path.contains(&object.schema))
 }
 
 fn relation(view: &SessionView, address: Address) -> Option<String> {
     let found = view.catalog.relation_by_oid(address.oid)?;
-    let word = match &found {
-        Relation::Table(table) if table.materialized.is_some() => "materialized view",
-        Relation::Table(_) => "table",
-        Relation::View(_) => "view",
-        Relation::Sequence(_) => "sequence",
-        Relation::Index(..) => "index",
-    };
-
-    let name = format!("{word} {}", view.display_name(address.oid));
+    let name = format!("{} {}", relation_word(&found), view.display_name(address.oid));
 
     // Part 0 means the whole relation.
     if address.part == 0 {

@@ -5,8 +5,8 @@ use super::{
     Address, CONSTRAINT, EXTENSION, Edge, FUNCTION, Kind, OPERATOR, RELATION, SCHEMA, TYPE, UNKNOWN,
 };
 use catalog::{
-    CatalogSnapshot, ColumnId, DependencyKind, Descriptor, Function, Oid, Operator, Sequence, Type,
-    TypeBody, Unknown,
+    CatalogSnapshot, ColumnId, Dependency, DependencyKind, Descriptor, Function, Oid, Operator,
+    Sequence, Type, TypeBody, Unknown,
 };
 use grammar::References;
 use types::{BUILT_IN_MAX, SqlType};
@@ -36,7 +36,7 @@ impl Edges<'_> {
             Descriptor::Function(function) => self.function(function),
             Descriptor::Operator(operator) => self.operator(operator),
             Descriptor::OperatorClass(class) => {
-                self.add(own, Normal, Address::new(SCHEMA, class.schema));
+                self.in_schema(own, class.schema);
                 self.column_type(own, SqlType::new(class.input));
                 if class.hash != 0 {
                     self.add(own, Normal, Address::new(FUNCTION, class.hash));
@@ -46,17 +46,13 @@ impl Edges<'_> {
             Descriptor::Cast(cast) => {
                 self.column_type(own, SqlType::new(cast.source));
                 self.column_type(own, SqlType::new(cast.target));
-
-                // Functions of PostgreSQL itself cannot be dropped.
-                if cast.function > BUILT_IN_MAX {
-                    self.add(own, Normal, Address::new(FUNCTION, cast.function));
-                }
+                self.calls(own, cast.function);
             }
             Descriptor::EventTrigger(trigger) => {
                 self.add(own, Normal, Address::new(FUNCTION, trigger.function));
             }
             Descriptor::Extension(extension) => {
-                self.add(own, Normal, Address::new(SCHEMA, extension.schema));
+                self.in_schema(own, extension.schema);
             }
             Descriptor::Unknown(object) => self.unknown(object),
             Descriptor::Database(_)
@@ -68,6 +64,19 @@ impl Edges<'_> {
 
     pub(super) fn add(&mut self, dependent: Address, kind: Kind, on: Address) {
         self.out.push(Edge { dependent, on, kind });
+    }
+
+    /// An object needs the schema that it is in.
+    pub(super) fn in_schema(&mut self, dependent: Address, schema: Oid) {
+        self.add(dependent, Normal, Address::new(SCHEMA, schema));
+    }
+
+    /// An object needs a function that it calls.
+    pub(super) fn calls(&mut self, dependent: Address, function: Oid) {
+        // Functions of PostgreSQL itself cannot be dropped, so they need no edge.
+        if function > BUILT_IN_MAX {
+            self.add(dependent, Normal, Address::new(FUNCTION, function));
+        }
     }
 
     /// A column needs its type, unless that is built in.
@@ -82,10 +91,9 @@ impl Edges<'_> {
     fn unknown(&mut self, object: &Unknown) {
         let own = Address::new(UNKNOWN, object.oid);
         if object.schema != 0 {
-            self.add(own, Normal, Address::new(SCHEMA, object.schema));
+            self.in_schema(own, object.schema);
         }
-        let needs = object.dependencies.iter();
-        for needed in needs.filter(|needed| needed.kind == DependencyKind::Normal) {
+        for needed in normal(&object.dependencies) {
             let part = i16::try_from(needed.column).unwrap_or(0);
             self.add(own, Normal, Address { class: needed.class, oid: needed.object, part });
         }
@@ -95,10 +103,9 @@ impl Edges<'_> {
     /// it is made.
     pub(super) fn function(&mut self, function: &Function) {
         let own = Address::new(FUNCTION, function.oid);
-        self.add(own, Normal, Address::new(SCHEMA, function.schema));
+        self.in_schema(own, function.schema);
 
-        let needs = function.header.dependencies.iter();
-        for needed in needs.filter(|needed| needed.kind == DependencyKind::Normal) {
+        for needed in normal(&function.header.dependencies) {
             // Of a relation, a function may need single columns. Other objects are needed as a whole.
             let part = match needed.class {
                 RELATION => self.number_of(needed.object, needed.column),
@@ -115,27 +122,24 @@ impl Edges<'_> {
 
     fn operator(&mut self, operator: &Operator) {
         let own = Address::new(OPERATOR, operator.oid);
-        self.add(own, Normal, Address::new(SCHEMA, operator.schema));
+        self.in_schema(own, operator.schema);
         for ty in [operator.left, operator.right, operator.returns] {
             self.column_type(own, SqlType::new(ty));
         }
-        if operator.function > BUILT_IN_MAX {
-            self.add(own, Normal, Address::new(FUNCTION, operator.function));
-        }
+        self.calls(own, operator.function);
     }
 
     fn data_type(&mut self, ty: &Type) {
         let own = Address::new(TYPE, ty.oid);
-        self.add(own, Normal, Address::new(SCHEMA, ty.schema));
+        self.in_schema(own, ty.schema);
         self.arrays(ty.oid, ty.array_type);
 
         match &ty.body {
             // These need nothing else.
             TypeBody::Enum(_) | TypeBody::Coded(_) => {}
             TypeBody::Base(body) => {
-                // Functions of PostgreSQL itself cannot be dropped.
-                for function in body.functions.iter().filter(|oid| **oid > BUILT_IN_MAX) {
-                    self.add(own, Normal, Address::new(FUNCTION, *function));
+                for function in &body.functions {
+                    self.calls(own, *function);
                 }
             }
             TypeBody::Domain(body) => {
@@ -162,7 +166,7 @@ impl Edges<'_> {
     /// The type of a relation's rows is a part of the relation.
     pub(super) fn rows(&mut self, relation: Oid, row_type: Oid, array_type: Oid) {
         if row_type != 0 {
-            self.add(Address::new(TYPE, row_type), Internal, Address::new(RELATION, relation));
+            self.add(Address::new(TYPE, row_type), Internal, Address::relation(relation));
             self.arrays(row_type, array_type);
         }
     }
@@ -183,8 +187,8 @@ impl Edges<'_> {
     }
 
     fn sequence(&mut self, sequence: &Sequence) {
-        let own = Address::new(RELATION, sequence.oid);
-        self.add(own, Normal, Address::new(SCHEMA, sequence.schema));
+        let own = Address::relation(sequence.oid);
+        self.in_schema(own, sequence.schema);
         if let Some(owner) = sequence.owned_by {
             let attnum = self.number_of(owner.table, owner.column);
             let kind = if owner.is_identity { Internal } else { Auto };
@@ -195,7 +199,7 @@ impl Edges<'_> {
     /// What an expression names besides columns: relations as values (the sequence of `nextval`), functions,
     /// types and operators of users.
     pub(super) fn named_in(&mut self, dependent: Address, found: &References) {
-        let relations = found.relations.iter().map(|oid| Address::new(RELATION, *oid));
+        let relations = found.relations.iter().map(|oid| Address::relation(*oid));
         let functions = found.functions.iter().map(|oid| Address::new(FUNCTION, *oid));
         let types = found.types.iter().map(|oid| Address::new(TYPE, *oid));
         let operators = found.operators.iter().map(|oid| Address::new(OPERATOR, *oid));
@@ -203,4 +207,9 @@ impl Edges<'_> {
             self.add(dependent, Normal, on);
         }
     }
+}
+
+/// The needs that keep the other object from being dropped without CASCADE.
+fn normal(needs: &[Dependency]) -> impl Iterator<Item = &Dependency> {
+    needs.iter().filter(|needed| needed.kind == DependencyKind::Normal)
 }

@@ -56,6 +56,13 @@ fn edges_of(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Edge> {
     edges.out
 }
 
+/// True for an object of users whose header does not tell what it needs.
+fn is_unnoted(object: &Descriptor) -> bool {
+    // PostgreSQL's own relations need nothing that users make, and nothing of what they need is
+    // ever dropped.
+    !object.header().notes_needs && object.oid() > types::BUILT_IN_MAX
+}
+
 /// What an object or a part of it needs of others, as its header keeps it: so the others know who refers
 /// to them. A function's needs come from its body, which is read when the function is made.
 pub(crate) fn needs(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Dependency> {
@@ -106,16 +113,17 @@ impl Graph {
 
     /// All edges of a database.
     pub(crate) fn all(&self, database: Oid) -> Vec<Edge> {
-        let is_own = |object: &&Descriptor| match object {
-            // Casts are in no schema.
-            Descriptor::Cast(cast) => cast.database == database,
-            other => {
-                let schema = self.catalog.schema(other.header().schema);
-                schema.is_some_and(|schema| schema.database == database)
-            }
-        };
-        let objects = self.catalog.objects().filter(is_own);
+        let objects = self.catalog.objects().filter(|object| self.is_in(database, object));
         objects.flat_map(|object| edges_of(&self.catalog, object)).collect()
+    }
+
+    fn is_in(&self, database: Oid, object: &Descriptor) -> bool {
+        // Casts are in no schema.
+        if let Descriptor::Cast(cast) = object {
+            return cast.database == database;
+        }
+        let schema = self.catalog.schema(object.header().schema);
+        schema.is_some_and(|schema| schema.database == database)
     }
 
     /// The edges of an object and of its parts.
@@ -139,12 +147,7 @@ impl Graph {
 
     fn unnoted(&self) -> &[Oid] {
         self.unnoted.get_or_init(|| {
-            // PostgreSQL's own relations need nothing that users make, and nothing of what they need is
-            // ever dropped.
-            let is_unnoted = |object: &&Descriptor| {
-                !object.header().notes_needs && object.oid() > types::BUILT_IN_MAX
-            };
-            let objects = self.catalog.objects().filter(is_unnoted);
+            let objects = self.catalog.objects().filter(|object| is_unnoted(object));
             objects.map(Descriptor::oid).collect()
         })
     }
@@ -176,12 +179,12 @@ impl Graph {
         match (self.catalog.object_with(part.oid)?, part.class) {
             (relation, DEFAULT) => column_with(part.oid, relation),
             (Descriptor::Table(table), CONSTRAINT | TRIGGER | POLICY | RULE | STATISTICS) => {
-                Some(Address::new(RELATION, table.oid))
+                Some(Address::relation(table.oid))
             }
             (Descriptor::Table(table), RELATION) if table.oid != part.oid => {
-                Some(Address::new(RELATION, table.oid))
+                Some(Address::relation(table.oid))
             }
-            (Descriptor::View(view), RULE | TRIGGER) => Some(Address::new(RELATION, view.oid)),
+            (Descriptor::View(view), RULE | TRIGGER) => Some(Address::relation(view.oid)),
             (Descriptor::Type(ty), CONSTRAINT) => Some(Address::new(TYPE, ty.oid)),
             _ => None,
         }

@@ -2,13 +2,12 @@
 
 use super::Kind::{Auto, Internal, Normal};
 use super::edges::Edges;
-use super::{Address, CONSTRAINT, Kind, RELATION};
+use super::{Address, CONSTRAINT, Kind};
 use catalog::{ColumnId, ForeignKey, Index, Oid, Table};
-use grammar::References;
 
 impl Edges<'_> {
     pub(super) fn index(&mut self, table: &Table, index: &Index) {
-        let own = Address::new(RELATION, index.oid);
+        let own = Address::relation(index.oid);
 
         // The index of a constraint is a part of it: the constraint is what goes with the columns.
         let dependent = match index.is_constraint {
@@ -22,7 +21,7 @@ impl Edges<'_> {
 
         // That of a partition goes with that of the table above.
         if let Some((_, above)) = self.catalog.index(index.parent) {
-            self.of_partition(own, Address::new(RELATION, above.oid), table.oid);
+            self.of_partition(own, Address::relation(above.oid), table.oid);
             if index.is_constraint && above.is_constraint {
                 let above = Address::new(CONSTRAINT, above.constraint_oid);
                 self.of_partition(dependent, above, table.oid);
@@ -36,21 +35,17 @@ impl Edges<'_> {
         // One that holds expressions alone goes with the table, as in PostgreSQL.
         let is_plain = |id: &ColumnId| table.column(*id).is_some_and(|column| !column.is_hidden);
         if !columns.iter().any(is_plain) {
-            self.add(own, Auto, Address::new(RELATION, table.oid));
+            self.add(own, Auto, Address::relation(table.oid));
         }
 
         if let Some(predicate) = &index.predicate {
-            let found = References::of(predicate);
-            for attnum in &found.columns {
-                self.add(own, Auto, Address::column(table.oid, *attnum));
-            }
-            self.named_in(own, &found);
+            self.expression(own, Auto, table, predicate);
         }
     }
 
     fn of_partition(&mut self, dependent: Address, above: Address, partition: Oid) {
         self.add(dependent, Kind::Partition, above);
-        self.add(dependent, Kind::OfPartition, Address::new(RELATION, partition));
+        self.add(dependent, Kind::OfPartition, Address::relation(partition));
     }
 
     /// A foreign key needs the columns that it points to, and the index that makes them unique.
@@ -81,15 +76,8 @@ impl Edges<'_> {
         }
 
         // The key points to rows by this index, which cannot be dropped without it.
-        let is_unique_over = |index: &&Index| {
-            index.is_unique
-                && index.predicate.is_none()
-                && index.columns.len() == key.referenced_columns.len()
-                && key.referenced_columns.iter().all(|column| index.has_column(*column))
-        };
-
-        if let Some(index) = parent.indexes.iter().find(is_unique_over) {
-            self.add(dependent, Normal, Address::new(RELATION, index.oid));
+        if let Some(index) = parent.indexes.iter().find(|index| serves(index, key)) {
+            self.add(dependent, Normal, Address::relation(index.oid));
         }
     }
 
@@ -97,15 +85,18 @@ impl Edges<'_> {
     fn own_columns(&mut self, dependent: Address, table: &Table, columns: &[ColumnId]) {
         for column in columns.iter().filter_map(|id| table.column(*id)) {
             // An index on an expression is about the columns in it.
-            let Some(expression) = column.generated.as_ref().filter(|_| column.is_hidden) else {
-                self.add(dependent, Auto, Address::column(table.oid, column.attnum));
-                continue;
-            };
-            let found = References::of(expression);
-            for attnum in &found.columns {
-                self.add(dependent, Auto, Address::column(table.oid, *attnum));
+            match column.generated.as_ref().filter(|_| column.is_hidden) {
+                Some(expression) => self.expression(dependent, Auto, table, expression),
+                None => self.add(dependent, Auto, Address::column(table.oid, column.attnum)),
             }
-            self.named_in(dependent, &found);
         }
     }
+}
+
+/// True when an index makes exactly the columns unique that a foreign key points to, in all rows.
+fn serves(index: &Index, key: &ForeignKey) -> bool {
+    index.is_unique
+        && index.predicate.is_none()
+        && index.columns.len() == key.referenced_columns.len()
+        && key.referenced_columns.iter().all(|column| index.has_column(*column))
 }

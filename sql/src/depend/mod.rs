@@ -13,12 +13,16 @@ mod describe;
 mod edges;
 mod graph;
 mod index_edges;
+mod names;
 mod query_edges;
 mod search;
 mod table_edges;
 
 pub(crate) use describe::{constraint_name, describe, is_visible_statistics};
 pub(crate) use graph::{Graph, PartOf, Target, column_with, needs};
+pub(crate) use names::{
+    policy_name, relation_word, rule_name, rules_of, trigger_name, triggers_of,
+};
 
 use catalog::Oid;
 
@@ -69,6 +73,11 @@ pub(crate) struct Address {
 impl Address {
     pub(crate) fn new(class: Oid, oid: Oid) -> Address {
         Address { class, oid, part: 0 }
+    }
+
+    /// A table, view, sequence or index as a whole.
+    pub(crate) fn relation(oid: Oid) -> Address {
+        Address::new(RELATION, oid)
     }
 
     /// A column of a table or view.

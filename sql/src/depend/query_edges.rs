@@ -2,23 +2,19 @@
 
 use super::Kind::{Auto, Internal, Normal};
 use super::edges::Edges;
-use super::{Address, CONSTRAINT, DEFAULT, FUNCTION, RELATION, RULE, SCHEMA, TRIGGER};
+use super::{Address, CONSTRAINT, DEFAULT, RULE, TRIGGER};
 use crate::ddl::names_column;
-use catalog::{Oid, Rule, Table, Trigger, View, ViewSource};
+use catalog::{ColumnId, Oid, Rule, Table, Trigger, View, ViewSource};
 use grammar::References;
-use types::{BUILT_IN_MAX, SqlType};
+use types::SqlType;
 
 impl Edges<'_> {
     /// A trigger goes with its table, and needs its function and the columns that it names.
     pub(super) fn triggers(&mut self, relation: Oid, triggers: &[Trigger], table: Option<&Table>) {
         for trigger in triggers {
             let own = Address::new(TRIGGER, trigger.oid);
-            self.add(own, Auto, Address::new(RELATION, relation));
-
-            // Built-in functions cannot be dropped, so they need no edge.
-            if trigger.function > BUILT_IN_MAX {
-                self.add(own, Normal, Address::new(FUNCTION, trigger.function));
-            }
+            self.add(own, Auto, Address::relation(relation));
+            self.calls(own, trigger.function);
             let columns = table.into_iter().flat_map(|table| table.visible_columns());
             for column in columns.filter(|column| names_column(trigger, column)) {
                 self.add(own, Normal, Address::column(relation, column.attnum));
@@ -32,22 +28,21 @@ impl Edges<'_> {
     pub(super) fn rules(&mut self, relation: Oid, rules: &[Rule]) {
         for rule in rules {
             let own = Address::new(RULE, rule.oid);
-            self.add(own, Auto, Address::new(RELATION, relation));
+            self.add(own, Auto, Address::relation(relation));
             for text in rule.condition.iter().chain(&rule.actions) {
                 // The rule goes with its own relation anyway, and needs only single columns of it.
                 let is_needed = |source: &&ViewSource| {
                     source.oid != relation || source.columns.iter().any(|column| column.is_used)
                 };
                 let sources: Vec<_> = text.sources.iter().filter(is_needed).cloned().collect();
-                self.sources(own, &sources);
-                self.named_in(own, &References::of(&text.query));
+                self.query(own, &sources, &text.query);
             }
         }
     }
 
     pub(super) fn view(&mut self, view: &View) {
-        let (own, rule) = (Address::new(RELATION, view.oid), Address::new(RULE, view.rule_oid));
-        self.add(own, Normal, Address::new(SCHEMA, view.schema));
+        let (own, rule) = (Address::relation(view.oid), Address::new(RULE, view.rule_oid));
+        self.in_schema(own, view.schema);
         self.triggers(view.oid, &view.triggers, None);
         self.rules(view.oid, &view.rules);
 
@@ -79,8 +74,14 @@ impl Edges<'_> {
         }
     }
 
+    /// What a stored query needs: the relations that it reads, and all else that its text names.
+    pub(super) fn query(&mut self, dependent: Address, sources: &[ViewSource], text: &str) {
+        self.sources(dependent, sources);
+        self.named_in(dependent, &References::of(text));
+    }
+
     /// The relations that a query reads, with those of their columns that it uses.
-    pub(super) fn sources(&mut self, dependent: Address, sources: &[ViewSource]) {
+    fn sources(&mut self, dependent: Address, sources: &[ViewSource]) {
         for source in sources {
             let used: Vec<_> = source.columns.iter().filter(|column| column.is_used).collect();
             for column in &used {
@@ -90,7 +91,7 @@ impl Edges<'_> {
 
             // `SELECT count(*) FROM t` uses no column, but it needs the table.
             if used.is_empty() {
-                self.add(dependent, Normal, Address::new(RELATION, source.oid));
+                self.add(dependent, Normal, Address::relation(source.oid));
             }
         }
     }
@@ -98,13 +99,18 @@ impl Edges<'_> {
     /// True when a view uses a column of this type.
     fn brings(&self, source: &ViewSource, ty: SqlType) -> bool {
         let used = source.columns.iter().filter(|column| column.is_used);
-        let mut types = used.filter_map(|column| match self.catalog.table(source.oid) {
-            Some(table) => table.column(column.id).map(|column| column.ty),
-            None => {
-                let at = usize::try_from(column.id).ok()?.checked_sub(1)?;
-                self.catalog.view(source.oid)?.columns.get(at).map(|column| column.ty)
-            }
-        });
+        let mut types = used.filter_map(|column| self.type_of(source.oid, column.id));
         types.any(|used| used.oid == ty.oid)
+    }
+
+    /// The type of a column of a table or view.
+    fn type_of(&self, relation: Oid, column: ColumnId) -> Option<SqlType> {
+        if let Some(table) = self.catalog.table(relation) {
+            return Some(table.column(column)?.ty);
+        }
+
+        // The columns of a view are numbered by their places, from 1.
+        let at = usize::try_from(column).ok()?.checked_sub(1)?;
+        Some(self.catalog.view(relation)?.columns.get(at)?.ty)
     }
 }

@@ -54,10 +54,7 @@ impl Search<'_> {
             // `DROP INDEX` of the index of a constraint fails, unless the constraint is named as
             // well.
             if path.is_empty() {
-                let is_named = |named: &Address| {
-                    named.is_same_object(edge.on) && (named.part == 0 || named.part == edge.on.part)
-                };
-                return match self.named.iter().any(is_named) {
+                return match self.is_named(edge.on) {
                     true => Ok(()),
                     false => Err(PartOf(edge.on)),
                 };
@@ -80,6 +77,12 @@ impl Search<'_> {
         self.places.entry((address.class, address.oid)).or_default().push(self.found.len());
         self.found.push((address, path.last().map(|(on, _)| *on), reasons));
         Ok(())
+    }
+
+    /// True when the statement names an object, or the whole that it is a column of.
+    fn is_named(&self, address: Address) -> bool {
+        let covers = |named: &Address| named.part == 0 || named.part == address.part;
+        self.named.iter().any(|named| named.is_same_object(address) && covers(named))
     }
 
     /// True when the object, or the whole that it is a part of, is known to go.

@@ -2,26 +2,24 @@
 
 use super::Kind::{Auto, Internal, Normal};
 use super::edges::Edges;
-use super::{
-    Address, CONSTRAINT, DEFAULT, FUNCTION, POLICY, RELATION, RULE, SCHEMA, STATISTICS, TYPE,
-};
+use super::{Address, CONSTRAINT, DEFAULT, FUNCTION, Kind, POLICY, RULE, STATISTICS, TYPE};
 use catalog::{Check, Column, Oid, PartitionKeyPart, Policy, Table};
 use grammar::References;
 
 impl Edges<'_> {
     pub(super) fn table(&mut self, table: &Table) {
-        self.add(Address::new(RELATION, table.oid), Normal, Address::new(SCHEMA, table.schema));
+        self.in_schema(Address::relation(table.oid), table.schema);
         self.rows(table.oid, table.row_type, table.array_type);
 
         // This is a table that was made with CREATE TABLE … OF.
         if table.of_type != 0 {
-            self.add(Address::new(RELATION, table.oid), Normal, Address::new(TYPE, table.of_type));
+            self.add(Address::relation(table.oid), Normal, Address::new(TYPE, table.of_type));
         }
         for parent in &table.parents {
             // A partition goes with its table. A table that inherits from another one needs
             // CASCADE.
             let kind = if table.is_partition() { Auto } else { Normal };
-            self.add(Address::new(RELATION, table.oid), kind, Address::new(RELATION, *parent));
+            self.add(Address::relation(table.oid), kind, Address::relation(*parent));
         }
 
         // Hidden columns hold the values of indexes, which have edges of their own.
@@ -54,13 +52,13 @@ impl Edges<'_> {
         // All other statistics objects go with the table or its schema.
         for object in table.statistics.iter().filter(|object| object.schema != table.schema) {
             let own = Address::new(STATISTICS, object.oid);
-            self.add(own, Auto, Address::new(RELATION, table.oid));
-            self.add(own, Normal, Address::new(SCHEMA, object.schema));
+            self.add(own, Auto, Address::relation(table.oid));
+            self.in_schema(own, object.schema);
         }
 
         // REFRESH runs the query again, so it needs its tables for good.
         if let Some(materialized) = &table.materialized {
-            let relation = Address::new(RELATION, table.oid);
+            let relation = Address::relation(table.oid);
             let own = match materialized.rule_oid {
                 // Earlier programs kept the query without a rule.
                 0 => relation,
@@ -69,8 +67,7 @@ impl Edges<'_> {
             if own != relation {
                 self.add(own, Internal, relation);
             }
-            self.sources(own, &materialized.sources);
-            self.named_in(own, &References::of(&materialized.query));
+            self.query(own, &materialized.sources, &materialized.query);
         }
     }
 
@@ -83,18 +80,18 @@ impl Edges<'_> {
             self.add(dependent, Normal, Address::column(table.oid, *attnum));
         }
         if found.columns.is_empty() {
-            self.add(dependent, Auto, Address::new(RELATION, table.oid));
+            self.add(dependent, Auto, Address::relation(table.oid));
         }
         self.named_in(dependent, &found);
     }
 
     fn key_part(&mut self, table: &Table, part: &PartitionKeyPart) {
         if part.hash != 0 {
-            let own = Address::new(RELATION, table.oid);
+            let own = Address::relation(table.oid);
             self.add(own, Normal, Address::new(FUNCTION, part.hash));
         }
         if let Some(expression) = &part.expression {
-            self.named_in(Address::new(RELATION, table.oid), &References::of(expression));
+            self.named_in(Address::relation(table.oid), &References::of(expression));
         }
 
         // The columns of a partition key cannot go without the table.
@@ -104,16 +101,15 @@ impl Edges<'_> {
         };
         for attnum in numbers {
             let own = Address::column(table.oid, attnum);
-            self.add(own, Internal, Address::new(RELATION, table.oid));
+            self.add(own, Internal, Address::relation(table.oid));
         }
     }
 
     fn policy(&mut self, table: Oid, policy: &Policy) {
         let own = Address::new(POLICY, policy.oid);
-        self.add(own, Auto, Address::new(RELATION, table));
+        self.add(own, Auto, Address::relation(table));
         for condition in policy.using.iter().chain(&policy.check) {
-            self.sources(own, &condition.sources);
-            self.named_in(own, &References::of(&condition.query));
+            self.query(own, &condition.sources, &condition.query);
         }
     }
 
@@ -129,11 +125,16 @@ impl Edges<'_> {
         }
         if let Some(generated) = &column.generated {
             self.add(dependent, Internal, own);
-            let found = References::of(generated);
-            for attnum in &found.columns {
-                self.add(dependent, Normal, Address::column(table.oid, *attnum));
-            }
-            self.named_in(dependent, &found);
+            self.expression(dependent, Normal, table, generated);
         }
+    }
+
+    /// What a stored expression over the columns of a table needs. `kind` is for these columns.
+    pub(super) fn expression(&mut self, dependent: Address, kind: Kind, table: &Table, text: &str) {
+        let found = References::of(text);
+        for attnum in &found.columns {
+            self.add(dependent, kind, Address::column(table.oid, *attnum));
+        }
+        self.named_in(dependent, &found);
     }
 }

@@ -44,9 +44,7 @@ impl Busy<'_> {
             fence::wait(shared, tx, table.oid, lock).await?;
 
             // The session that had locked the table may have dropped it.
-            if shared.engine.catalog().current().table(table.oid).is_none()
-                && !tx.changes.has_created(table.oid)
-            {
+            if is_gone(shared, tx, table.oid) {
                 self.warn(shared, &table, sqlstate::UNDEFINED_TABLE, "relation no longer exists");
                 continue;
             }
@@ -58,8 +56,17 @@ impl Busy<'_> {
     fn warn(&self, shared: &Shared, table: &Table, code: SqlState, reason: &str) {
         if self.named.contains(&table.oid) {
             let message = format!("skipping {} of \"{}\" --- {reason}", self.done, table.name);
-            let warning = SqlError::new(code, message).with_severity(Severity::Warning);
-            shared.notices.lock().push(warning);
+            warn(shared, code, message);
         }
     }
+}
+
+/// True when neither the newest catalog nor the transaction itself has a table.
+fn is_gone(shared: &Shared, tx: &Transaction, table: Oid) -> bool {
+    shared.engine.catalog().current().table(table).is_none() && !tx.changes.has_created(table)
+}
+
+/// Sends a warning to the client.
+pub(super) fn warn(shared: &Shared, code: SqlState, message: String) {
+    shared.notices.lock().push(SqlError::new(code, message).with_severity(Severity::Warning));
 }

@@ -75,6 +75,15 @@ impl Command<'_> {
         }
     }
 
+    /// True when a read-only transaction may run it.
+    fn may_read_only(self) -> bool {
+        match self {
+            // Maintenance changes no rows, so read-only transactions may do it.
+            Command::Node(_) => self.class() == Class::Maintenance,
+            Command::Utility(utility) => utility.is_read_only(),
+        }
+    }
+
     /// Runs it; the command tag. The future is boxed here, because callers would need much stack for it.
     pub(crate) fn run<'f>(
         self,
@@ -86,11 +95,6 @@ impl Command<'_> {
         Self: 'f,
     {
         Box::pin(async move {
-            // Maintenance changes no rows, so read-only transactions may do it.
-            let may_read_only = match self {
-                Command::Node(_) => self.class() == Class::Maintenance,
-                Command::Utility(utility) => utility.is_read_only(),
-            };
             let name = match self {
                 Command::Node(Statement::CreateTable(create)) if create.query.is_some() => {
                     "CREATE TABLE AS".to_owned()
@@ -98,7 +102,7 @@ impl Command<'_> {
                 Command::Node(Statement::Query(_)) => "SELECT INTO".to_owned(),
                 _ => self.name(),
             };
-            if tx.is_read_only && !may_read_only {
+            if tx.is_read_only && !self.may_read_only() {
                 return Err(read_only(&name));
             }
 

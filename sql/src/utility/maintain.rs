@@ -70,12 +70,10 @@ pub(crate) async fn run(
 }
 
 fn check_checkpoint(view: &SessionView) -> SqlResult<()> {
-    match view.current().has(PG_CHECKPOINT) {
-        true => Ok(()),
-        false => {
-            Err(refused("must be superuser or have privileges of pg_checkpoint to do CHECKPOINT"))
-        }
+    if view.current().has(PG_CHECKPOINT) {
+        return Ok(());
     }
+    Err(refused("must be superuser or have privileges of pg_checkpoint to do CHECKPOINT"))
 }
 
 /// DROP of a kind that there are no objects of, other than PostgreSQL's own languages.

@@ -1,7 +1,7 @@
 //! VACUUM and ANALYZE.
 
 use super::analyze;
-use super::busy::Busy;
+use super::busy::{Busy, warn};
 use crate::ddl;
 use crate::session::names::{fold, qualified};
 use crate::session::session::make_view;
@@ -15,7 +15,7 @@ use sqlparser::ast::{Ident, ObjectName};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::TxnClient;
-use types::{Severity, SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 pub(super) async fn run_vacuum(
     shared: &Arc<Shared>,
@@ -151,24 +151,25 @@ fn with_partitions(view: &SessionView, tables: Vec<Arc<Table>>) -> Vec<Arc<Table
 
 /// Owners maintain their tables, and the owner of the database all of them.
 fn may_maintain(view: &SessionView, table: &Table, done: &str) -> bool {
-    let owner = view.catalog.database(view.shared.database).map(|database| database.owner);
-    let is_owner = owner.is_some_and(|owner| view.current().has(owner));
-    if is_owner || view.need_owner(table.oid).is_ok() {
+    if owns_database(view) || view.need_owner(table.oid).is_ok() {
         return true;
     }
     let message =
         format!("skipping \"{}\" --- only table or database owner can {done} it", table.name);
-    let warning = SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning);
-    view.shared.notices.lock().push(warning);
+    warn(&view.shared, sqlstate::WARNING, message);
     false
+}
+
+fn owns_database(view: &SessionView) -> bool {
+    let database = view.catalog.database(view.shared.database);
+    database.is_some_and(|database| view.current().has(database.owner))
 }
 
 /// Removes the versions of these tables that no transaction needs.
 async fn collect_garbage(client: &TxnClient, storages: &[u32]) -> base::KvResult<()> {
     // No transaction reads what was there before this time.
-    let safe_point = match client.meta(MetaRequest::SafePoint).await? {
-        MetaResponse::SafePoint(at) => at,
-        _ => return Ok(()),
+    let MetaResponse::SafePoint(safe_point) = client.meta(MetaRequest::SafePoint).await? else {
+        return Ok(());
     };
     for storage in storages {
         client.collect_garbage_of(&layout::table_span(*storage), safe_point).await?;

@@ -1,6 +1,6 @@
 //! Values of columns.
 
-use catalog::Column;
+use catalog::{Column, Setting};
 use std::sync::Arc;
 use types::{Array, ArrayDimension, Datum, Oid, oid};
 
@@ -66,12 +66,20 @@ pub(super) fn array(element: Oid, values: Vec<Datum>) -> Datum {
     Datum::Array(Arc::new(Array::one_dimensional(element, values)))
 }
 
+/// An array; NULL without any values.
+pub(super) fn array_or_null(element: Oid, values: Vec<Datum>) -> Datum {
+    if values.is_empty() { Datum::Null } else { array(element, values) }
+}
+
 /// An array of texts; NULL without any.
 pub(super) fn texts(values: &[impl AsRef<str>]) -> Datum {
-    match values {
-        [] => Datum::Null,
-        values => array(oid::TEXT, values.iter().map(text).collect()),
-    }
+    array_or_null(oid::TEXT, values.iter().map(text).collect())
+}
+
+/// Settings as an array of `name=value`; NULL without any.
+pub(super) fn assignments<'s>(settings: impl IntoIterator<Item = &'s Setting>) -> Datum {
+    let assignment = |setting: &Setting| text(format!("{}={}", setting.name, setting.value));
+    array_or_null(oid::TEXT, settings.into_iter().map(assignment).collect())
 }
 
 /// A value of `int2vector` or `oidvector`: their subscripts start at 0.

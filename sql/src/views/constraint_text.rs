@@ -1,7 +1,7 @@
 //! Constraints written back as SQL.
 
 use super::describe::expression;
-use super::index_text::{column_list, key_element};
+use super::index_text::{column_list, include_clause, key_element};
 use super::own;
 use crate::session::view::SessionView;
 use catalog::{
@@ -32,12 +32,8 @@ fn key_constraint(table: &Table, index: &Index) -> String {
     let word = if index.is_primary { "PRIMARY KEY" } else { "UNIQUE" };
     let nulls = if index.nulls_not_distinct { " NULLS NOT DISTINCT" } else { "" };
     let ids: Vec<ColumnId> = index.columns.iter().map(|column| column.column).collect();
-    let mut out = format!("{word}{nulls} ({})", column_list(table, &ids));
-    if !index.include.is_empty() {
-        out.push_str(&format!(" INCLUDE ({})", column_list(table, &index.include)));
-    }
-    out.push_str(timing_words(index.timing()));
-    out
+    let (columns, include) = (column_list(table, &ids), include_clause(table, index));
+    format!("{word}{nulls} ({columns}){include}{}", timing_words(index.timing()))
 }
 
 fn exclusion(view: &SessionView, table: &Table, index: &Index, pretty: bool) -> String {
@@ -49,9 +45,7 @@ fn exclusion(view: &SessionView, table: &Table, index: &Index, pretty: bool) -> 
     let elements = elements.collect::<Vec<_>>().join(", ");
     let mut out = format!("EXCLUDE USING {} ({elements})", index.method.name());
 
-    if !index.include.is_empty() {
-        out.push_str(&format!(" INCLUDE ({})", column_list(table, &index.include)));
-    }
+    out.push_str(&include_clause(table, index));
     if let Some(predicate) = &index.predicate {
         out.push_str(&format!(" WHERE ({})", expression(view, predicate, Some(table), pretty)));
     }
@@ -102,15 +96,11 @@ fn foreign_key(view: &SessionView, table: &Table, key: &ForeignKey) -> String {
     }
 
     for (event, action) in [("UPDATE", key.on_update), ("DELETE", key.on_delete)] {
-        let words = match action {
-            // This is the default.
-            ForeignKeyAction::NoAction => continue,
-            ForeignKeyAction::Restrict => "RESTRICT",
-            ForeignKeyAction::Cascade => "CASCADE",
-            ForeignKeyAction::SetNull => "SET NULL",
-            ForeignKeyAction::SetDefault => "SET DEFAULT",
-        };
-        out.push_str(&format!(" ON {event} {words}"));
+        // This is the default.
+        if action == ForeignKeyAction::NoAction {
+            continue;
+        }
+        out.push_str(&format!(" ON {event} {}", action_words(action)));
 
         // `ON DELETE SET NULL (a)` leaves the other columns of the key as they are.
         if event == "DELETE" && !key.on_delete_columns.is_empty() {
@@ -123,6 +113,17 @@ fn foreign_key(view: &SessionView, table: &Table, key: &ForeignKey) -> String {
         out.push_str(" NOT VALID");
     }
     out
+}
+
+/// What a foreign key does, as SQL says it.
+pub(super) fn action_words(action: ForeignKeyAction) -> &'static str {
+    match action {
+        ForeignKeyAction::NoAction => "NO ACTION",
+        ForeignKeyAction::Restrict => "RESTRICT",
+        ForeignKeyAction::Cascade => "CASCADE",
+        ForeignKeyAction::SetNull => "SET NULL",
+        ForeignKeyAction::SetDefault => "SET DEFAULT",
+    }
 }
 
 /// When a constraint is checked, as its definition says it.

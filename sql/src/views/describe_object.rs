@@ -1,12 +1,13 @@
 //! Functions about any object: what it is called, what is said about it and what it can do.
 
 use super::cell::{opt_text, text};
-use super::describe::{int_of, is_set, oid_of, property, text_of};
+use super::describe::{as_text, int_of, is_set, oid_of, property, text_of};
 use super::pg_catalog::comments;
+use super::sql_names::with_schema;
 use super::{identity, index_property, writable};
 use crate::depend::{Address, Graph, describe};
+use crate::session::events;
 use crate::session::view::SessionView;
-use crate::session::{events, quote};
 use catalog::{Oid, Relation};
 use types::{Datum, oid};
 
@@ -73,10 +74,7 @@ fn comment(
     class: Option<&Datum>,
     is_shared: bool,
 ) -> Option<String> {
-    let class = match class {
-        Some(Datum::Text(class)) => Some(&**class),
-        _ => None,
-    };
+    let class = class.and_then(as_text);
 
     // Objects of several catalogs may have the same OID.
     let found = comments::on_object(view, object, |found| {
@@ -89,16 +87,15 @@ fn comment(
 /// The row of `pg_identify_object` or `pg_identify_object_as_address`.
 fn identified(view: &SessionView, function: &str, args: &[Datum]) -> Datum {
     let part = int_of(args.get(2)).and_then(|part| i16::try_from(part).ok()).unwrap_or_default();
-    let address = Address { class: oid_of(args.first()), oid: oid_of(args.get(1)), part };
-    let found = identity::identify(view, address);
+    let found = identity::identify(view, address_of(args, part));
     let row = match (found, function) {
         // PostgreSQL answers with a row of NULLs for an object that does not exist.
         (None, "pg_identify_object") => vec![Datum::Null; 4],
         (None, _) => vec![Datum::Null; 3],
         (Some(found), "pg_identify_object") => vec![
             text(found.kind),
-            found.schema.map_or(Datum::Null, text),
-            found.name.map_or(Datum::Null, text),
+            opt_text(found.schema),
+            opt_text(found.name),
             text(found.identity),
         ],
         (Some(found), _) => {
@@ -111,8 +108,12 @@ fn identified(view: &SessionView, function: &str, args: &[Datum]) -> Datum {
 /// `pg_describe_object`: an object by its catalog, its OID there, and the number of a column.
 fn described(view: &SessionView, args: &[Datum]) -> Option<String> {
     let part = i16::try_from(int_of(args.get(2))?).ok()?;
-    let address = Address { class: oid_of(args.first()), oid: oid_of(args.get(1)), part };
-    describe(view, &Graph::new(&view.catalog), address)
+    describe(view, &Graph::new(&view.catalog), address_of(args, part))
+}
+
+/// The first two arguments are a catalog and an OID there.
+fn address_of(args: &[Datum], part: i16) -> Address {
+    Address { class: oid_of(args.first()), oid: oid_of(args.get(1)), part }
 }
 
 fn serial_sequence(view: &SessionView, args: &[Datum]) -> Datum {
@@ -130,18 +131,11 @@ fn serial_sequence(view: &SessionView, args: &[Datum]) -> Datum {
     };
 
     // The text is for `nextval`, so it has the schema.
-    let schema = view.catalog.schema(sequence.schema).map_or("", |schema| &schema.name);
-    text(format!("{}.{}", quote::identifier(schema), quote::identifier(&sequence.name)))
+    text(with_schema(view, sequence.schema, &sequence.name))
 }
 
 /// The texts of an array; `None` for NULL.
 pub(super) fn texts_of(value: &Datum) -> Vec<Option<String>> {
-    let text = |value: &Datum| match value {
-        Datum::Text(text) => Some(text.to_string()),
-        _ => None,
-    };
-    match value {
-        Datum::Array(array) => array.values.iter().map(text).collect(),
-        _ => Vec::new(),
-    }
+    let Datum::Array(array) = value else { return Vec::new() };
+    array.values.iter().map(|value| as_text(value).map(str::to_owned)).collect()
 }

@@ -21,10 +21,7 @@ pub(super) fn of_storage(view: &SessionView, name: &str, args: &[Datum]) -> Opti
             let found = partition_tree::tree(catalog, first);
             array(oid::INT8, found.into_iter().map(Datum::Int8).collect())
         }
-        "pg_partition_ancestors" => {
-            let found = partition_tree::ancestors(catalog, first).into_iter();
-            array(oid::INT8, found.map(|oid| Datum::Int8(oid.into())).collect())
-        }
+        "pg_partition_ancestors" => oids_as_numbers(partition_tree::ancestors(catalog, first)),
         "pg_partition_root" => {
             // The list goes from the relation itself up, so the root is the last one.
             partition_tree::ancestors(catalog, first).pop().map_or(Datum::Null, Datum::Oid)
@@ -47,10 +44,15 @@ pub(super) fn of_storage(view: &SessionView, name: &str, args: &[Datum]) -> Opti
         "pg_tablespace_databases" => {
             // All of them are in `pg_default`.
             let databases = catalog.databases().filter(|_| first == PG_DEFAULT);
-            array(oid::INT8, databases.map(|found| Datum::Int8(found.oid.into())).collect())
+            oids_as_numbers(databases.map(|found| found.oid))
         }
         _ => return None,
     })
+}
+
+/// An array of `bigint`.
+fn oids_as_numbers(oids: impl IntoIterator<Item = Oid>) -> Datum {
+    array(oid::INT8, oids.into_iter().map(|oid| Datum::Int8(oid.into())).collect())
 }
 
 /// The relation whose rows are stored under this number.

@@ -1,13 +1,15 @@
 //! Functions that look a name up: `to_regclass` and its kin, and `pg_table_is_visible` and its kin,
 //! which tell whether the name alone finds an object.
 
+use super::missing::missing_column;
 use super::own;
+use crate::ddl::missing_relation;
 use crate::depend::is_visible_statistics;
 use crate::session::reg_text;
 use crate::session::view::SessionView;
 use catalog::{Descriptor, Oid, Relation};
 use query::bind::CatalogView;
-use types::{Datum, SqlError, SqlResult, oid, sqlstate};
+use types::{Datum, SqlResult, oid};
 
 /// The answer of such a function; `None` for other ones.
 pub(super) fn ask(view: &SessionView, function: &str, args: &[Datum]) -> Option<SqlResult<Datum>> {
@@ -53,35 +55,20 @@ fn relation(view: &SessionView, text: &str) -> SqlResult<Oid> {
     if let Some(problem) = reg_text::syntax_problem(oid::REGCLASS, text) {
         return Err(problem);
     }
-    view.reg_oid(oid::REGCLASS, text).ok_or_else(|| {
-        let message = format!("relation \"{}\" does not exist", query::bind::folded_name(text));
-        SqlError::new(sqlstate::UNDEFINED_TABLE, message)
-    })
+    view.reg_oid(oid::REGCLASS, text)
+        .ok_or_else(|| missing_relation(None, &query::bind::folded_name(text)))
 }
 
 fn check_column(view: &SessionView, relation: Oid, column: &str) -> SqlResult<()> {
-    match view.catalog.table(relation) {
-        Some(table) if table.column_named(column).is_none() => {
-            let message =
-                format!("column \"{column}\" of relation \"{}\" does not exist", table.name);
-            Err(SqlError::new(sqlstate::UNDEFINED_COLUMN, message))
-        }
-        _ => Ok(()),
-    }
+    let Some(table) = view.catalog.table(relation) else { return Ok(()) };
+    table.column_named(column).ok_or_else(|| missing_column(column, &table.name))?;
+    Ok(())
 }
 
 /// `None` when there is no such object.
 fn is_visible(view: &SessionView, function: &str, object: Oid) -> Option<bool> {
     match function {
-        "pg_table_is_visible" => {
-            // An OID without a relation gives NULL. A composite type is a relation for PostgreSQL, too.
-            let found = view.catalog.relation_by_oid(object).or_else(|| {
-                let composites = own::composites(view, Some(&[object]));
-                let found = composites.into_iter().find(|composite| composite.oid == object);
-                found.map(Relation::Table)
-            });
-            return Some(view.finds(&found?));
-        }
+        "pg_table_is_visible" => return is_visible_relation(view, object),
         "pg_type_is_visible" => {
             return match types::is_defined(object) {
                 true => view.is_visible_type(object),
@@ -104,6 +91,15 @@ fn is_visible(view: &SessionView, function: &str, object: Oid) -> Option<bool> {
             .then(|| view.path.contains(&found.header().schema));
     }
     is_built_in(function, object)
+}
+
+fn is_visible_relation(view: &SessionView, relation: Oid) -> Option<bool> {
+    // An OID without a relation gives NULL. A composite type is a relation for PostgreSQL, too.
+    let found = view.catalog.relation_by_oid(relation).or_else(|| {
+        let composites = own::composites(view, Some(&[relation]));
+        composites.into_iter().find(|composite| composite.oid == relation).map(Relation::Table)
+    });
+    Some(view.finds(&found?))
 }
 
 fn is_visible_function(view: &SessionView, function: Oid) -> Option<bool> {

@@ -2,9 +2,10 @@
 
 use super::identity_part::part;
 use super::identity_type::{data_type, type_name};
+use super::statistics_text::statistics_object;
 use crate::depend::{
     Address, CAST, EVENT_TRIGGER, EXTENSION, FUNCTION, OPERATOR, OPERATOR_CLASS, RELATION, SCHEMA,
-    STATISTICS, TYPE,
+    STATISTICS, TYPE, relation_word,
 };
 use crate::session::quote::identifier;
 use crate::session::view::SessionView;
@@ -89,8 +90,7 @@ fn operator_class(view: &SessionView, oid: Oid) -> Option<Identity> {
 }
 
 fn statistics(view: &SessionView, oid: Oid) -> Option<Identity> {
-    let Descriptor::Table(table) = view.catalog.object_with(oid)? else { return None };
-    let found = table.statistics.iter().find(|object| object.oid == oid)?;
+    let (_, found) = statistics_object(view, oid)?;
     Some(qualified(view, "statistics object", found.schema, &found.name))
 }
 
@@ -136,14 +136,7 @@ pub(super) fn relation(view: &SessionView, address: Address) -> Option<Identity>
         let Descriptor::Type(ty) = view.catalog.object_with(address.oid)? else { return None };
         return Some(qualified(view, "composite type", ty.schema, &ty.name));
     };
-    let kind = match &found {
-        Relation::Table(table) if table.materialized.is_some() => "materialized view",
-        Relation::Table(_) => "table",
-        Relation::View(_) => "view",
-        Relation::Sequence(_) => "sequence",
-        Relation::Index(..) => "index",
-    };
-    let whole = qualified(view, kind, found.schema(), found.name());
+    let whole = qualified(view, relation_word(&found), found.schema(), found.name());
 
     // Part 0 means the whole relation.
     if address.part == 0 {

@@ -2,7 +2,10 @@
 
 use super::identity::{Identity, relation, schema_name};
 use super::identity_type::type_name;
-use crate::depend::{Address, CONSTRAINT, DEFAULT, POLICY, RELATION, RULE, TRIGGER, column_with};
+use crate::depend::{
+    Address, CONSTRAINT, DEFAULT, POLICY, RULE, TRIGGER, column_with, constraint_name, policy_name,
+    rule_name, trigger_name,
+};
 use crate::session::quote::identifier;
 use crate::session::view::SessionView;
 use catalog::{Descriptor, Oid, Type, TypeBody};
@@ -19,7 +22,7 @@ pub(super) fn part(view: &SessionView, address: Address) -> Option<Identity> {
     }
     let (kind, name) = named_part(address, owner)?;
 
-    let whole = relation(view, Address::new(RELATION, owner.oid()))?;
+    let whole = relation(view, Address::relation(owner.oid()))?;
     let shown = if name == "_RETURN" { "\"_RETURN\"".to_owned() } else { identifier(&name) };
     Some(Identity {
         kind,
@@ -57,33 +60,15 @@ fn default_value(view: &SessionView, column: Address) -> Option<Identity> {
 
 /// Kind and name of an object that belongs to a relation.
 fn named_part(part: Address, owner: &Descriptor) -> Option<(&'static str, String)> {
-    Some(match (part.class, owner) {
+    let (kind, name) = match (part.class, owner) {
         (CONSTRAINT, Descriptor::Table(table)) => {
-            let name = crate::depend::constraint_name(table, part.oid)?;
-            ("table constraint", name.to_owned())
+            ("table constraint", constraint_name(table, part.oid)?)
         }
-        (TRIGGER, Descriptor::Table(table)) => {
-            let trigger = table.triggers.iter().find(|trigger| trigger.oid == part.oid)?;
-            ("trigger", trigger.name.clone())
-        }
-        (TRIGGER, Descriptor::View(found)) => {
-            let trigger = found.triggers.iter().find(|trigger| trigger.oid == part.oid)?;
-            ("trigger", trigger.name.clone())
-        }
-        (POLICY, Descriptor::Table(table)) => {
-            let policy = table.policies.iter().find(|policy| policy.oid == part.oid)?;
-            ("policy", policy.name.clone())
-        }
-        (RULE, Descriptor::Table(table)) => {
-            // The query of a materialized view is its rule `_RETURN`.
-            let rule = table.rules.iter().find(|rule| rule.oid == part.oid);
-            ("rule", rule.map_or("_RETURN", |rule| &rule.name).to_owned())
-        }
-        (RULE, Descriptor::View(found)) => {
-            // So is that of a view.
-            let rule = found.rules.iter().find(|rule| rule.oid == part.oid);
-            ("rule", rule.map_or("_RETURN", |rule| &rule.name).to_owned())
-        }
+        (TRIGGER, _) => ("trigger", trigger_name(owner, part.oid)?),
+        (POLICY, _) => ("policy", policy_name(owner, part.oid)?),
+        // The query of a view, also of a materialized one, is among its rules.
+        (RULE, _) => ("rule", rule_name(owner, part.oid)?),
         _ => return None,
-    })
+    };
+    Some((kind, name.to_owned()))
 }

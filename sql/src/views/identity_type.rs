@@ -40,12 +40,7 @@ pub(crate) fn type_name(view: &SessionView, ty: Oid) -> String {
             let header = object.header();
             let name = format!("{}.{}", schema_name(view, header.schema), identifier(&header.name));
             // The type of rows is not known as such before something uses it.
-            let is_array = match object {
-                Descriptor::Table(table) => table.array_type == ty,
-                Descriptor::View(found) => found.array_type == ty,
-                _ => false,
-            };
-            if is_array { name + "[]" } else { name }
+            if is_array_of_rows(object, ty) { name + "[]" } else { name }
         }
         _ => match types::type_by_oid(ty) {
             Some(info) => format!("pg_catalog.{}", identifier(info.name)),
@@ -75,10 +70,18 @@ pub(super) fn data_type(view: &SessionView, ty: Oid) -> Option<Identity> {
     // In `pg_type` the type of arrays of `t` has the name `_t`.
     let name = match object {
         Descriptor::Type(found) if found.array_type == ty => found.array_name.clone(),
-        Descriptor::Table(table) if table.array_type == ty => format!("_{}", table.name),
-        Descriptor::View(found) if found.array_type == ty => format!("_{}", found.name),
+        relation if is_array_of_rows(relation, ty) => format!("_{}", relation.name()),
         other => other.name().to_owned(),
     };
     let own = qualified(view, "type", object.header().schema, &name);
     Some(Identity { identity: identity.clone(), names: vec![identity], ..own })
+}
+
+/// True when a type is that of arrays of the rows of a table or view.
+fn is_array_of_rows(relation: &Descriptor, ty: Oid) -> bool {
+    match relation {
+        Descriptor::Table(table) => table.array_type == ty,
+        Descriptor::View(view) => view.array_type == ty,
+        _ => false,
+    }
 }

@@ -2,6 +2,7 @@
 
 use super::describe::expression;
 use super::own;
+use super::sql_names::relation_name;
 use crate::ddl::operator_class_name;
 use crate::session::quote;
 use crate::session::view::SessionView;
@@ -16,11 +17,7 @@ pub(crate) fn index_definition(
     index: &Index,
     pretty: bool,
 ) -> String {
-    let schema = view.catalog.schema(table.schema).map_or("", |schema| &schema.name);
-    let relation = match pretty {
-        true => view.display_name(table.oid),
-        false => format!("{}.{}", quote::identifier(schema), quote::identifier(&table.name)),
-    };
+    let relation = relation_name(view, &table.header, pretty);
     let mut out = format!(
         "CREATE {}INDEX {} ON {}{relation} USING {} ({})",
         if index.promises_unique() { "UNIQUE " } else { "" },
@@ -32,9 +29,7 @@ pub(crate) fn index_definition(
     );
 
     // What is usual is left out, as in PostgreSQL.
-    if !index.include.is_empty() {
-        out.push_str(&format!(" INCLUDE ({})", column_list(table, &index.include)));
-    }
+    out.push_str(&include_clause(table, index));
     if index.nulls_not_distinct {
         out.push_str(" NULLS NOT DISTINCT");
     }
@@ -90,12 +85,7 @@ pub(super) fn key_element(
     }
 
     if let Some((class, extension)) = operator_class_name(index.class(place)) {
-        // A class of an extension is in its schema.
-        let extension = view.catalog.extension(view.shared.database, extension);
-        let hidden = extension.filter(|extension| !view.path.contains(&extension.schema));
-        let schema = hidden.map(|extension| own::schema_name(view, extension.schema));
-        let schema = schema.map_or_else(String::new, |name| quote::identifier(name) + ".");
-        out.push_str(&format!(" {schema}{class}"));
+        out.push_str(&format!(" {}{class}", class_prefix(view, extension)));
     }
 
     // NULL counts as larger than every value, so only the other place for it is written.
@@ -106,6 +96,15 @@ pub(super) fn key_element(
         (Direction::Desc, true) => " DESC NULLS LAST",
     });
     Some(out)
+}
+
+/// `schema.` for an operator class of an extension that the search path leaves out; else nothing.
+fn class_prefix(view: &SessionView, extension: &str) -> String {
+    // A class of an extension is in its schema.
+    let extension = view.catalog.extension(view.shared.database, extension);
+    let hidden = extension.filter(|extension| !view.path.contains(&extension.schema));
+    let schema = hidden.map(|extension| own::schema_name(view, extension.schema));
+    schema.map_or_else(String::new, |name| quote::identifier(name) + ".")
 }
 
 /// A collation as SQL writes it; 0 is that of the type.
@@ -127,7 +126,7 @@ fn shown_option(option: &str) -> String {
     let (name, value) = option.split_once('=').unwrap_or((option, ""));
     match quote::identifier(value) == value {
         true => format!("{name}={value}"),
-        false => format!("{name}='{}'", value.replace('\'', "''")),
+        false => format!("{name}={}", quote::literal(value)),
     }
 }
 
@@ -145,4 +144,12 @@ pub(super) fn column_list(table: &Table, columns: &[ColumnId]) -> String {
     let names: Vec<String> =
         columns.iter().filter_map(|id| Some(quote::identifier(&table.column(*id)?.name))).collect();
     names.join(", ")
+}
+
+/// ` INCLUDE (a, b)`; empty for an index without such columns.
+pub(super) fn include_clause(table: &Table, index: &Index) -> String {
+    match index.include.as_slice() {
+        [] => String::new(),
+        columns => format!(" INCLUDE ({})", column_list(table, columns)),
+    }
 }

@@ -18,6 +18,7 @@ pub(crate) mod identity_type;
 mod index_property;
 pub(crate) mod index_text;
 mod information_schema;
+pub(crate) mod missing;
 mod object_address;
 mod object_address_further;
 mod object_address_part;
@@ -35,7 +36,8 @@ mod shape;
 mod sharddb;
 mod size;
 mod source;
-mod statistics_text;
+mod sql_names;
+pub(crate) mod statistics_text;
 pub(crate) mod trigger;
 mod view_text;
 mod writable;
@@ -87,14 +89,18 @@ pub(crate) fn estimate(view: &SessionView, table: &Table) -> u64 {
 
 /// Descriptors of all of them, and of the types that their columns have.
 pub(crate) fn objects() -> Vec<Descriptor> {
-    let relation = |shape: &Shape| match &shape.view {
-        Some(view) if is_queried(view) => Descriptor::View(view.clone()),
-        _ => Descriptor::Table(shape.table.clone()),
-    };
     let types = domains::domains().into_iter().map(|ty| Descriptor::Type(Arc::new(ty)));
-    let mut objects: Vec<_> = SHAPES.values().map(relation).chain(types).collect();
+    let mut objects: Vec<_> = SHAPES.values().map(descriptor).chain(types).collect();
     objects.sort_by_key(Descriptor::oid);
     objects
+}
+
+/// A relation is a view here if its query gives its rows, and otherwise a virtual table.
+fn descriptor(shape: &Shape) -> Descriptor {
+    match &shape.view {
+        Some(view) if is_queried(view) => Descriptor::View(view.clone()),
+        _ => Descriptor::Table(shape.table.clone()),
+    }
 }
 
 /// True when PostgreSQL's query gives the rows of a view: no file here does, and all functions that it
@@ -122,25 +128,23 @@ fn is_queried(view: &View) -> bool {
 /// All rows of a relation of `pg_catalog` that this process can make by itself, for the functions that
 /// such views are made of.
 pub(crate) fn own_rows(view: &SessionView, name: &str) -> Vec<Vec<Datum>> {
-    let is_named =
-        |shape: &&shape::Shape| shape.table.schema == PG_CATALOG && shape.table.name == name;
-    let Some(table) = SHAPES.values().find(is_named).map(|shape| &shape.table) else {
-        return Vec::new();
-    };
+    let Some(table) = catalog_table(name) else { return Vec::new() };
     let columns: Vec<usize> = (0..table.columns.len()).collect();
     read(view, table, &columns)
 }
 
 /// The same of some columns, in this order.
 fn own_columns(view: &SessionView, name: &str, columns: &[&str]) -> Vec<Vec<Datum>> {
-    let is_named =
-        |shape: &&shape::Shape| shape.table.schema == PG_CATALOG && shape.table.name == name;
-    let Some(table) = SHAPES.values().find(is_named).map(|shape| &shape.table) else {
-        return Vec::new();
-    };
+    let Some(table) = catalog_table(name) else { return Vec::new() };
     let place = |name: &&str| table.columns.iter().position(|column| column.name == *name);
     let columns: Vec<usize> = columns.iter().filter_map(place).collect();
     read(view, table, &columns)
+}
+
+/// A relation of `pg_catalog` by its name.
+fn catalog_table(name: &str) -> Option<&'static Arc<Table>> {
+    let mut tables = SHAPES.values().map(|shape| &shape.table);
+    tables.find(|table| table.schema == PG_CATALOG && table.name == name)
 }
 
 fn read(view: &SessionView, table: &Table, columns: &[usize]) -> Vec<Vec<Datum>> {

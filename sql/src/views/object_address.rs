@@ -1,15 +1,17 @@
 //! `pg_get_object_address`: from what `pg_identify_object_as_address` says back to the object.
 
+use super::missing::missing_object;
 use super::object_address_further;
+use super::object_address_further::row;
 use super::object_address_part::{column, part_named};
+use crate::ddl::missing_relation;
 use crate::depend::{
-    Address, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, FUNCTION, POLICY, RELATION, RULE,
-    SCHEMA, TRIGGER, TYPE,
+    Address, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, FUNCTION, POLICY, RULE, SCHEMA,
+    TRIGGER, TYPE, relation_word,
 };
 use crate::session::quote::identifier;
 use crate::session::view::SessionView;
-use catalog::{Oid, Relation};
-use functions::postgres::recorded;
+use catalog::Oid;
 use query::bind::CatalogView;
 use types::{SqlError, SqlResult, oid, sqlstate};
 
@@ -65,6 +67,15 @@ pub(super) fn undefined(message: String) -> SqlError {
     SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
 }
 
+pub(super) fn unrecognized(kind: &str) -> SqlError {
+    invalid(format!("unrecognized object type \"{kind}\""))
+}
+
+/// The error for an address with fewer names than its kind has.
+pub(super) fn too_few_names(least: usize) -> SqlError {
+    invalid(format!("name list length must be at least {least}"))
+}
+
 fn texts(values: &[Option<String>]) -> SqlResult<Vec<String>> {
     let missing = || invalid("name or argument lists may not contain nulls");
     values.iter().map(|value| value.clone().ok_or_else(missing)).collect()
@@ -80,7 +91,7 @@ fn check_known(kind: &str) -> SqlResult<()> {
         || object_address_further::has(kind);
     match is_known {
         true => Ok(()),
-        false => Err(invalid(format!("unrecognized object type \"{kind}\""))),
+        false => Err(unrecognized(kind)),
     }
 }
 
@@ -101,10 +112,10 @@ pub(super) fn find(
 
     // The last name is the object's own. Those before it are its schema or its table.
     let Some((last, path)) = names.split_last() else {
-        return Err(invalid(match named.is_some() || TYPES.contains(&kind) {
-            true => "name list length must be exactly 1",
-            false => "name list length must be at least 1",
-        }));
+        return Err(match named.is_some() || TYPES.contains(&kind) {
+            true => invalid("name list length must be exactly 1"),
+            false => too_few_names(1),
+        });
     };
 
     // Schemas, roles and the like are in no schema.
@@ -129,15 +140,12 @@ pub(super) fn find(
 
     let relation = relation_of(view, &names)?;
     check_kind(view, relation, kind, &names.join("."))?;
-    Ok(Address::new(RELATION, relation))
+    Ok(Address::relation(relation))
 }
 
 /// A type comes as SQL writes it: `integer[]`.
 fn type_named(view: &SessionView, name: &str) -> SqlResult<Address> {
-    let found = view.reg_oid(oid::REGTYPE, name);
-    let message = || format!("type \"{name}\" does not exist");
-    let found = found.ok_or_else(|| SqlError::new(sqlstate::UNDEFINED_OBJECT, message()))?;
-    Ok(Address::new(TYPE, found))
+    object_address_further::type_named(view, name).map(|found| Address::new(TYPE, found))
 }
 
 /// The arguments are types as SQL writes them.
@@ -156,12 +164,10 @@ fn function_named(
 
 fn relation_of(view: &SessionView, path: &[String]) -> SqlResult<Oid> {
     if path.is_empty() {
-        return Err(invalid("name list length must be at least 2"));
+        return Err(too_few_names(2));
     }
-    view.reg_oid(oid::REGCLASS, &quoted(path)).ok_or_else(|| {
-        let message = format!("relation \"{}\" does not exist", path.join("."));
-        SqlError::new(sqlstate::UNDEFINED_TABLE, message)
-    })
+    view.reg_oid(oid::REGCLASS, &quoted(path))
+        .ok_or_else(|| missing_relation(None, &path.join(".")))
 }
 
 /// The names come without quotes, but `reg_oid` reads them as SQL.
@@ -182,8 +188,8 @@ fn single(view: &SessionView, class: Oid, word: &str, name: &str) -> SqlResult<A
             all.find(|trigger| trigger.name == name).map(|trigger| trigger.oid)
         }
         // PostgreSQL's own languages and access methods are the only ones.
-        "language" => built_in("pg_language", "lanname", name),
-        "access method" => built_in("pg_am", "amname", name),
+        "language" => row("pg_language", &[("lanname", name)]),
+        "access method" => row("pg_am", &[("amname", name)]),
         // Only the two tablespaces are there that PostgreSQL always has.
         "tablespace" => match name {
             "pg_default" => Some(1663),
@@ -193,32 +199,11 @@ fn single(view: &SessionView, class: Oid, word: &str, name: &str) -> SqlResult<A
         _ => None,
     };
 
-    let code = match word {
-        "schema" => sqlstate::UNDEFINED_SCHEMA,
-        "database" => sqlstate::UNDEFINED_DATABASE,
-        _ => sqlstate::UNDEFINED_OBJECT,
-    };
-    let missing = || SqlError::new(code, format!("{word} \"{name}\" does not exist"));
-    found.map(|found| Address::new(class, found)).ok_or_else(missing)
-}
-
-/// A row of PostgreSQL's own catalog by its name.
-fn built_in(relation: &str, column: &str, name: &str) -> Option<Oid> {
-    let rows = recorded(relation)?;
-    let (key, value) = (rows.column("oid")?, rows.column(column)?);
-    let mut rows = rows.into_iter();
-    rows.find(|row| row[value].as_deref() == Some(name))?[key].as_deref()?.parse().ok()
+    found.map(|found| Address::new(class, found)).ok_or_else(|| missing_object(word, name))
 }
 
 fn check_kind(view: &SessionView, relation: Oid, kind: &str, name: &str) -> SqlResult<()> {
-    let found = match view.catalog.relation_by_oid(relation) {
-        Some(Relation::Table(table)) if table.materialized.is_some() => "materialized view",
-        Some(Relation::Table(_)) | None => "table",
-        Some(Relation::View(_)) => "view",
-        Some(Relation::Sequence(_)) => "sequence",
-        Some(Relation::Index(..)) => "index",
-    };
-
+    let found = view.catalog.relation_by_oid(relation).as_ref().map_or("table", relation_word);
     if found == kind {
         return Ok(());
     }

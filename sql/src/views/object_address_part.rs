@@ -1,6 +1,9 @@
 //! Columns, triggers and other parts of a relation for `pg_get_object_address`.
 
-use crate::depend::{Address, CONSTRAINT, DEFAULT, POLICY, RULE, TRIGGER, constraint_name};
+use super::missing::missing_column;
+use crate::depend::{
+    Address, CONSTRAINT, DEFAULT, POLICY, RULE, TRIGGER, constraint_name, triggers_of,
+};
 use crate::session::view::SessionView;
 use catalog::{Descriptor, Oid, Table};
 use std::sync::Arc;
@@ -13,11 +16,7 @@ fn table_of(view: &SessionView, relation: Oid) -> SqlResult<&Arc<Table>> {
 
 pub(super) fn column(view: &SessionView, relation: Oid, name: &str) -> SqlResult<Address> {
     let table = table_of(view, relation)?;
-    let missing = || {
-        let message = format!("column \"{name}\" of relation \"{}\" does not exist", table.name);
-        SqlError::new(sqlstate::UNDEFINED_COLUMN, message)
-    };
-    let column = table.column_named(name).ok_or_else(missing)?;
+    let column = table.column_named(name).ok_or_else(|| missing_column(name, &table.name))?;
     Ok(Address::column(relation, column.attnum))
 }
 
@@ -33,11 +32,8 @@ pub(super) fn part_named(
     };
 
     let found = match (class, object) {
-        (TRIGGER, Descriptor::Table(table)) => {
-            table.triggers.iter().find(|trigger| trigger.name == name).map(|found| found.oid)
-        }
-        (TRIGGER, Descriptor::View(on)) => {
-            on.triggers.iter().find(|trigger| trigger.name == name).map(|found| found.oid)
+        (TRIGGER, _) => {
+            triggers_of(object).iter().find(|trigger| trigger.name == name).map(|found| found.oid)
         }
         (POLICY, Descriptor::Table(table)) => {
             table.policies.iter().find(|policy| policy.name == name).map(|found| found.oid)

@@ -6,7 +6,7 @@ use crate::session::type_names::types_of;
 use crate::session::view::SessionView;
 use catalog::{
     Attribute, Check, Column, Descriptor, DomainCheck, Header, NameKind, Oid, Relation, SHARDDB,
-    Schema, Table, TableKind, Type, TypeBody, View,
+    Schema, Sequence, Table, TableKind, Type, TypeBody, View,
 };
 use std::cell::Cell;
 use std::sync::Arc;
@@ -16,6 +16,11 @@ use std::sync::Arc;
 pub(super) fn schema(view: &SessionView, schema: Oid) -> Option<&Arc<Schema>> {
     let found = view.catalog.schema(schema).filter(|found| found.oid != SHARDDB)?;
     (found.database == view.shared.database || found.database == 0).then_some(found)
+}
+
+/// True for an object in a schema that the session's database has.
+pub(super) fn has(view: &SessionView, object: &Descriptor) -> bool {
+    schema(view, object.header().schema).is_some()
 }
 
 /// All schemas that the session's database has.
@@ -39,32 +44,28 @@ pub(super) fn all(view: &SessionView) -> impl Iterator<Item = &Descriptor> {
 /// Tables, views and sequences: those with these OIDs, or all. The OID of an index, a constraint or
 /// another part stands for its table.
 pub(super) fn objects(view: &SessionView, oids: Option<&[Oid]>) -> Vec<Descriptor> {
-    let is_relation = |object: &&Descriptor| {
+    let is_relation = |object: &Descriptor| {
         matches!(object, Descriptor::Table(_) | Descriptor::View(_) | Descriptor::Sequence(_))
     };
-    let Some(oids) = oids else {
-        return all(view).filter(is_relation).cloned().collect();
-    };
-    let is_shown = |object: &&Descriptor| schema(view, object.header().schema).is_some();
-    let found = oids.iter().filter_map(|oid| view.catalog.object_with(*oid));
-    let found = found.filter(is_relation).filter(is_shown);
-
-    // Several OIDs may stand for one table.
-    let mut found: Vec<Descriptor> = found.cloned().collect();
-    found.sort_by_key(Descriptor::oid);
-    found.dedup_by_key(|object| object.oid());
-    found
+    matching(view, oids, is_relation)
 }
 
 /// Objects with a type of their own: types, tables and views. Those with these OIDs or parts, or all.
 pub(super) fn with_types(view: &SessionView, oids: Option<&[Oid]>) -> Vec<Descriptor> {
-    let has_type = |object: &&Descriptor| type_of(object).is_some();
+    matching(view, oids, |object| type_of(object).is_some())
+}
+
+/// The objects that pass a test: those with these OIDs or parts, or all.
+fn matching(
+    view: &SessionView,
+    oids: Option<&[Oid]>,
+    is_meant: impl Fn(&Descriptor) -> bool,
+) -> Vec<Descriptor> {
     let Some(oids) = oids else {
-        return all(view).filter(has_type).cloned().collect();
+        return all(view).filter(|object| is_meant(object)).cloned().collect();
     };
-    let is_shown = |object: &&Descriptor| schema(view, object.header().schema).is_some();
     let found = oids.iter().filter_map(|oid| view.catalog.object_with(*oid));
-    let found = found.filter(has_type).filter(is_shown);
+    let found = found.filter(|object| is_meant(object) && has(view, object));
 
     // Several OIDs may stand for one object.
     let mut found: Vec<Descriptor> = found.cloned().collect();
@@ -147,6 +148,14 @@ pub(super) fn tables(view: &SessionView, oids: Option<&[Oid]>) -> Vec<Arc<Table>
     objects(view, oids).into_iter().filter_map(table).collect()
 }
 
+/// An object as the sequence that it is.
+pub(super) fn as_sequence(object: Descriptor) -> Option<Arc<Sequence>> {
+    match object {
+        Descriptor::Sequence(sequence) => Some(sequence),
+        _ => None,
+    }
+}
+
 /// Views: those with these OIDs, or all. Among them are PostgreSQL's own.
 pub(super) fn views(view: &SessionView, oids: Option<&[Oid]>) -> Vec<Arc<View>> {
     objects(view, oids).iter().filter_map(as_view).cloned().collect()
@@ -178,11 +187,14 @@ pub(super) fn named(view: &SessionView, names: &[&str]) -> Vec<Relation> {
         out.extend(view.catalog.relation(schema.oid, name).cloned());
 
         // Types have names of their own.
-        let ty = view.catalog.named(NameKind::Type, schema.oid, name);
-        let ty = ty.and_then(|oid| view.catalog.get::<Type>(oid)).filter(|ty| ty.name == **name);
-        out.extend(ty.and_then(|ty| composite(ty)).map(Relation::Table));
+        out.extend(composite_named(view, schema.oid, name).map(Relation::Table));
     }
     out
+}
+
+fn composite_named(view: &SessionView, schema: Oid, name: &str) -> Option<Arc<Table>> {
+    let oid = view.catalog.named(NameKind::Type, schema, name)?;
+    composite(view.catalog.get::<Type>(oid).filter(|ty| ty.name == name)?)
 }
 
 /// The name of a schema.
@@ -193,4 +205,12 @@ pub(super) fn schema_name(view: &SessionView, schema: Oid) -> &str {
 /// The name of a role.
 pub(super) fn role_name(view: &SessionView, role: Oid) -> Option<&str> {
     view.catalog.role(role).map(|role| role.name.as_str())
+}
+
+/// The collation that was named for values of a type; with 0, that of the type.
+pub(super) fn collation(named: Oid, ty: Oid) -> Oid {
+    match named {
+        0 => types::type_by_oid(ty).map_or(0, |info| info.collation),
+        named => named,
+    }
 }

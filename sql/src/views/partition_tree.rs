@@ -3,10 +3,14 @@
 use catalog::{CatalogSnapshot, Oid, Table};
 use std::sync::Arc;
 
+/// A table itself, or the table of an index.
+pub(super) fn table_of(catalog: &CatalogSnapshot, relation: Oid) -> Option<&Arc<Table>> {
+    catalog.index(relation).map(|(table, _)| table).or_else(|| catalog.table(relation))
+}
+
 /// Whether a relation belongs to such a tree.
 fn is_known(catalog: &CatalogSnapshot, relation: Oid) -> bool {
-    let table = catalog.table(relation).or_else(|| catalog.index(relation).map(|(table, _)| table));
-    table.is_some_and(|table| table.is_partition() || table.is_partitioned())
+    table_of(catalog, relation).is_some_and(|table| table.is_partition() || table.is_partitioned())
 }
 
 fn above(catalog: &CatalogSnapshot, relation: Oid) -> Option<Oid> {
@@ -17,14 +21,11 @@ fn above(catalog: &CatalogSnapshot, relation: Oid) -> Option<Oid> {
 }
 
 fn below(catalog: &CatalogSnapshot, relation: Oid) -> Vec<Oid> {
-    let index = catalog.index(relation);
-    let Some(table) = index.map(|(table, _)| table).or_else(|| catalog.table(relation)) else {
-        return Vec::new();
-    };
+    let Some(table) = table_of(catalog, relation) else { return Vec::new() };
 
     // Children that were dropped stay in the list.
     let children = table.children.iter().filter_map(|oid| catalog.table(*oid));
-    if index.is_none() {
+    if catalog.index(relation).is_none() {
         return children.map(|table| table.oid).collect();
     }
 
@@ -53,9 +54,7 @@ pub(super) fn tree(catalog: &CatalogSnapshot, relation: Oid) -> Vec<i64> {
         let mut next = Vec::new();
         for relation in level {
             // The indexes of partitions form a tree like that of their tables.
-            let table = catalog.index(relation).map(|(table, _)| table);
-            let table = table.or_else(|| catalog.table(relation));
-            let is_leaf = table.is_some_and(|table| !table.is_partitioned());
+            let is_leaf = table_of(catalog, relation).is_some_and(|table| !table.is_partitioned());
             let parent = above(catalog, relation).unwrap_or(0);
             out.extend([i64::from(relation), i64::from(parent), i64::from(is_leaf), number]);
             next.extend(below(catalog, relation));

@@ -147,13 +147,17 @@ impl Routine {
 
     /// `f(integer,text)`, with the schema in front where the search path leaves it out.
     pub(crate) fn signature(&self, view: &SessionView) -> String {
-        let hidden = self.written.as_ref().filter(|function| !view.path.contains(&function.schema));
-        let schema = hidden.and_then(|function| view.catalog.schema(function.schema));
-        let schema =
-            schema.map_or_else(String::new, |s| format!("{}.", quote::identifier(&s.name)));
+        let schema = self.schema_prefix(view).unwrap_or_default();
         let inputs = self.parameters.iter().filter(|p| matches!(p.mode, 'i' | 'b' | 'v'));
         let types: Vec<String> = inputs.map(|p| type_text(view, p.ty.oid)).collect();
         format!("{schema}{}({})", quote::identifier(&self.name), types.join(","))
+    }
+
+    /// `schema.` for a user's function that the search path leaves out.
+    fn schema_prefix(&self, view: &SessionView) -> Option<String> {
+        let hidden =
+            self.written.as_ref().filter(|function| !view.path.contains(&function.schema))?;
+        Some(format!("{}.", quote::identifier(&view.catalog.schema(hidden.schema)?.name)))
     }
 }
 

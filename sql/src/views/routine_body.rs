@@ -30,12 +30,7 @@ fn printed(view: &SessionView, function: &Function) -> SqlResult<String> {
         let types = function.argument_types();
 
         // The body is bound with parameters in place of values, which are printed by their names.
-        let value = |(at, ty): (usize, &u32)| Expr::new(ExprKind::Param(at), SqlType::new(*ty));
-        let parameters = Parameters {
-            function: function.name.clone(),
-            names: function.inputs().map(|parameter| parameter.name.clone()).collect(),
-            values: types.iter().enumerate().map(value).collect(),
-        };
+        let parameters = placeholders(function, &types);
 
         // Names mean what they meant when the function was made.
         let catalog = CatalogView::with_search_path(view, &function.search_path);
@@ -60,4 +55,12 @@ fn printed(view: &SessionView, function: &Function) -> SqlResult<String> {
         }
         false => lines.concat(),
     })
+}
+
+/// The parameters of a function, each of which stands for itself.
+fn placeholders(function: &Function, types: &[u32]) -> Parameters {
+    let value = |(at, ty): (usize, &u32)| Expr::new(ExprKind::Param(at), SqlType::new(*ty));
+    let names = function.inputs().map(|parameter| parameter.name.clone()).collect();
+    let values = types.iter().enumerate().map(value).collect();
+    Parameters { function: function.name.clone(), names, values }
 }

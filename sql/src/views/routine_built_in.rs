@@ -1,6 +1,7 @@
 //! The statements that would make PostgreSQL's own functions.
 
 use super::routine::Routine;
+use super::routine_definition::options_line;
 use crate::session::quote;
 use crate::session::view::SessionView;
 use functions::Volatility;
@@ -25,10 +26,7 @@ impl Routine {
             self.arguments(view, true),
             self.result(view).unwrap_or_default()
         );
-        let options = options(proc);
-        if !options.is_empty() {
-            out.push_str(&format!(" {}\n", options.join(" ")));
-        }
+        out.push_str(&options_line(&options(proc)));
 
         let text = |text: &str| format!("$function${text}$function$");
         let body = match (&proc.sql, &proc.declared.library) {

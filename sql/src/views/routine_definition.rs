@@ -2,6 +2,7 @@
 
 use super::routine::Routine;
 use super::routine_body::shown_body;
+use super::sql_names::with_schema;
 use crate::session::quote;
 use crate::session::view::SessionView;
 use catalog::{Function, FunctionKind, FunctionVolatility, Parallel, Setting};
@@ -11,11 +12,7 @@ use types::{SqlError, SqlResult, sqlstate};
 impl Routine {
     /// The statement that makes it again.
     pub(crate) fn definition(&self, view: &SessionView) -> SqlResult<String> {
-        let is_aggregate = match (&self.written, self.proc) {
-            (Some(function), _) => function.kind == FunctionKind::Aggregate,
-            (None, proc) => proc.is_some_and(|proc| proc.kind == ProcKind::Aggregate),
-        };
-        if is_aggregate {
+        if self.is_aggregate() {
             let message = format!("\"{}\" is an aggregate function", self.name);
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
         }
@@ -26,17 +23,22 @@ impl Routine {
         })
     }
 
+    fn is_aggregate(&self) -> bool {
+        match &self.written {
+            Some(function) => function.kind == FunctionKind::Aggregate,
+            None => self.proc.is_some_and(|proc| proc.kind == ProcKind::Aggregate),
+        }
+    }
+
     fn written_definition(&self, view: &SessionView, function: &Function) -> String {
-        let schema = view.catalog.schema(function.schema).map_or("", |schema| &schema.name);
         let (kind, tag) = match self.is_procedure() {
             true => ("PROCEDURE", "procedure"),
             false => ("FUNCTION", "function"),
         };
 
         let mut out = format!(
-            "CREATE OR REPLACE {kind} {}.{}({})\n",
-            quote::identifier(schema),
-            quote::identifier(&self.name),
+            "CREATE OR REPLACE {kind} {}({})\n",
+            with_schema(view, function.schema, &self.name),
             self.arguments(view, true)
         );
 
@@ -46,26 +48,33 @@ impl Routine {
         }
         out.push_str(&format!(" LANGUAGE {}\n", quote::identifier(&function.language)));
 
-        let options = options(function);
-        if !options.is_empty() {
-            out.push_str(&format!(" {}\n", options.join(" ")));
-        }
+        out.push_str(&options_line(&options(function)));
         for setting in &function.settings {
             let name = quote::identifier(&setting.name);
             out.push_str(&format!(" SET {name} TO {}\n", setting_value(setting)));
         }
-        // The body may hold the tag itself.
-        let mut tag = tag.to_owned();
-        while function.body.contains(&format!("${tag}$")) {
-            tag.push('x');
-        }
         match function.is_sql_body {
             true => out.push_str(&shown_body(view, function)),
-            false => out.push_str(&format!("AS ${tag}${}${tag}$", function.body)),
+            false => out.push_str(&format!("AS {}", dollar_quoted(&function.body, tag))),
         }
         out.push('\n');
         out
     }
+}
+
+/// A body between dollar quotes with this tag, or with a longer one.
+fn dollar_quoted(body: &str, tag: &str) -> String {
+    // The body may hold the tag itself.
+    let mut tag = tag.to_owned();
+    while body.contains(&format!("${tag}$")) {
+        tag.push('x');
+    }
+    format!("${tag}${body}${tag}$")
+}
+
+/// The line of a definition that has the options; empty without any.
+pub(super) fn options_line(options: &[String]) -> String {
+    if options.is_empty() { String::new() } else { format!(" {}\n", options.join(" ")) }
 }
 
 /// What differs from a function's defaults, in PostgreSQL's order.
@@ -102,8 +111,7 @@ fn setting_value(setting: &Setting) -> String {
         true => listed_names(&setting.value),
         false => vec![setting.value.clone()],
     };
-    let literal = |value: &String| format!("'{}'", value.replace('\'', "''"));
-    values.iter().map(literal).collect::<Vec<_>>().join(", ")
+    values.iter().map(|value| quote::literal(value)).collect::<Vec<_>>().join(", ")
 }
 
 /// The names of a list such as `a, "B c", ""`.

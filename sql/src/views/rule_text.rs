@@ -1,13 +1,14 @@
 //! CREATE RULE as `pg_get_ruledef` prints it.
 
 use super::own;
-use super::view_text::view_definition;
+use super::sql_names::{relation_name, with_schema};
+use super::view_text::{view_definition, with_context};
+use crate::depend::rules_of;
 use crate::session::quote;
 use crate::session::stored::with_style;
 use crate::session::view::SessionView;
 use catalog::{Condition, Descriptor, Oid, Rule, RuleEvent};
-use query::bind::{self, BindContext, CatalogView};
-use types::Settings;
+use query::bind::{self, CatalogView};
 
 /// A rule with its relation.
 #[derive(Clone)]
@@ -45,18 +46,12 @@ fn rule_of_query(relation: &Descriptor) -> Oid {
 pub(super) fn rules(view: &SessionView, oids: Option<&[Oid]>) -> Vec<Found> {
     let mut out = Vec::new();
     for relation in own::objects(view, oids) {
-        let rules: Vec<Rule> = match &relation {
-            Descriptor::Table(table) => table.rules.clone(),
-            Descriptor::View(view) => view.rules.clone(),
-            _ => Vec::new(),
-        };
-
         // The query of a view is a rule, too.
         if own::as_view(&relation).is_some() || rule_of_query(&relation) != 0 {
             out.push(Found { relation: relation.clone(), rule: None });
         }
         let found = |rule| Found { relation: relation.clone(), rule: Some(rule) };
-        out.extend(rules.into_iter().map(found));
+        out.extend(rules_of(&relation).unwrap_or_default().iter().cloned().map(found));
     }
     out
 }
@@ -72,14 +67,7 @@ pub(super) fn rule_with(view: &SessionView, rule: Oid, is_pretty: bool) -> Optio
 
 /// The whole statement.
 pub(super) fn rule_definition(view: &SessionView, found: &Found, is_pretty: bool) -> String {
-    let header = found.relation.header();
-    let relation = match is_pretty {
-        true => view.display_name(header.oid),
-        false => {
-            let schema = own::schema_name(view, header.schema);
-            format!("{}.{}", quote::identifier(schema), quote::identifier(&header.name))
-        }
-    };
+    let relation = relation_name(view, found.relation.header(), is_pretty);
 
     // This is the query of a view.
     let Some(rule) = &found.rule else {
@@ -135,28 +123,23 @@ fn shown(
         let relation = CatalogView::relation_by_oid(view, found.relation.oid())?;
 
         // Names mean what they meant when the rule was made.
-        let catalog = view.with_search_path(&text.search_path);
-        let settings = Settings::default();
-        let context = BindContext {
-            sql: &text.query,
-            catalog: catalog.as_ref(),
-            settings: &settings,
-            param_types: &[],
-        };
-
-        let text = with_style(view, is_pretty, 0, |style| {
-            bind::print_rule_text(text, &relation, condition_of, &context, style)
+        let printed = with_context(view, &text.query, &text.search_path, |context| {
+            with_style(view, is_pretty, 0, |style| {
+                bind::print_rule_text(text, &relation, condition_of, context, style)
+            })
         });
-        text.ok()
+        printed.ok()
     };
 
     // The kept text refers to functions and types by OID.
-    let named = |oid: Oid, name: &str| match view.catalog.object_with(oid) {
-        Some(object) if object.oid() == oid => {
-            let schema = own::schema_name(view, object.header().schema);
-            format!("{}.{}", quote::identifier(schema), quote::identifier(object.name()))
-        }
-        _ => quote::identifier(name),
-    };
+    let named = |oid: Oid, name: &str| present_name(view, oid, name);
     print().unwrap_or_else(|| grammar::with_names(&text.query, named))
+}
+
+/// The name that an object has now, with its schema; the kept one if the catalog does not have it.
+fn present_name(view: &SessionView, oid: Oid, kept: &str) -> String {
+    match view.catalog.object_with(oid).filter(|object| object.oid() == oid) {
+        Some(object) => with_schema(view, object.header().schema, object.name()),
+        None => quote::identifier(kept),
+    }
 }

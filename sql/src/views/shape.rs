@@ -14,7 +14,7 @@
 
 use catalog::acl::{AclKind, EVERYBODY, right};
 use catalog::{
-    AclItem, Column, Header, INFORMATION_SCHEMA, Index, IndexColumn, Oid, PG_CATALOG,
+    AclItem, Column, ColumnId, Header, INFORMATION_SCHEMA, Index, IndexColumn, Oid, PG_CATALOG,
     POSTGRES_ROLE, SHARDDB, Table, TableKind, View, ViewColumn,
 };
 use rustc_hash::FxHashMap;
@@ -84,17 +84,19 @@ fn relation(line: &str) -> Option<Shape> {
     table.array_type = words.next()?.parse().ok()?;
 
     for word in words {
-        let (name, ty) = word.split_once(':')?;
-        let ty: Oid = ty.trim_end_matches('!').parse().ok()?;
-        let id = table.next_column;
-        let mut column = Column::new(id, id as i16, name, SqlType::new(ty));
-        column.is_not_null = word.ends_with('!');
-        table.columns.push(column);
+        table.columns.push(column(table.next_column, word)?);
         table.next_column += 1;
     }
 
     let view = is_view.then(|| Arc::new(view(&table, line)));
     Some(Shape { table: Arc::new(table), view })
+}
+
+/// A column by its word in the line: `oid:26!`.
+fn column(id: ColumnId, word: &str) -> Option<Column> {
+    let (name, ty) = word.split_once(':')?;
+    let ty = SqlType::new(ty.trim_end_matches('!').parse().ok()?);
+    Some(Column { is_not_null: word.ends_with('!'), ..Column::new(id, id as i16, name, ty) })
 }
 
 /// A relation as the view that it is in PostgreSQL.

@@ -22,12 +22,7 @@ pub(super) fn size(view: &SessionView, function: &str, object: Option<&Datum>) -
     let bytes = match function {
         // There is one tablespace, which has all tables.
         "pg_tablespace_size" => Some(view.catalog.tables().map(|table| whole(view, table)).sum()),
-        "pg_database_size" => database(view, object).map(|database| {
-            let is_in = |table: &&std::sync::Arc<Table>| {
-                view.catalog.schema(table.schema).is_some_and(|s| s.database == database)
-            };
-            view.catalog.tables().filter(is_in).map(|table| whole(view, table)).sum()
-        }),
+        "pg_database_size" => database(view, object).map(|database| all_tables(view, database)),
         _ => match object {
             Some(Datum::Oid(oid)) => relation(view, function, *oid),
             _ => None,
@@ -45,12 +40,18 @@ fn database(view: &SessionView, object: Option<&Datum>) -> Option<Oid> {
     Some(found.oid)
 }
 
+/// All tables of a database with their indexes.
+fn all_tables(view: &SessionView, database: Oid) -> u64 {
+    let is_in =
+        |schema| view.catalog.schema(schema).is_some_and(|found| found.database == database);
+    let tables = view.catalog.tables().filter(|table| is_in(table.schema));
+    tables.map(|table| whole(view, table)).sum()
+}
+
 fn relation(view: &SessionView, function: &str, oid: Oid) -> Option<u64> {
     Some(match (view.catalog.relation_by_oid(oid)?, function) {
         (Relation::Table(table), "pg_total_relation_size") => whole(view, &table),
-        (Relation::Table(table), "pg_indexes_size") => {
-            table.all_indexes().map(|index| entries(view, &table, index)).sum()
-        }
+        (Relation::Table(table), "pg_indexes_size") => indexes(view, &table),
         (Relation::Table(table), _) => rows(view, &table),
         (_, "pg_indexes_size") | (Relation::View(_), _) => 0,
         (Relation::Index(table, index), _) => {
@@ -62,8 +63,11 @@ fn relation(view: &SessionView, function: &str, oid: Oid) -> Option<u64> {
 }
 
 fn whole(view: &SessionView, table: &Table) -> u64 {
-    let indexes = table.all_indexes().map(|index| entries(view, table, index));
-    rows(view, table) + indexes.sum::<u64>()
+    rows(view, table) + indexes(view, table)
+}
+
+fn indexes(view: &SessionView, table: &Table) -> u64 {
+    table.all_indexes().map(|index| entries(view, table, index)).sum()
 }
 
 fn rows(view: &SessionView, table: &Table) -> u64 {

@@ -14,6 +14,7 @@
 //! ```
 
 use super::cell::empty;
+use super::describe::as_text;
 use super::one_of::OneOf;
 use crate::session::view::SessionView;
 use base::BoxFuture;
@@ -35,34 +36,40 @@ pub(crate) struct Wanted<'a> {
 impl Wanted<'_> {
     /// The OIDs that a column may have; `None` for any.
     pub(super) fn oids(&self, column: &str) -> Option<Vec<Oid>> {
-        let values = self.values(column)?.iter().filter_map(|value| match value {
-            Datum::Oid(oid) => Some(*oid),
-            Datum::Int4(n) => Some(*n as Oid),
-            Datum::Int8(n) => Oid::try_from(*n).ok(),
-            _ => None,
-        });
-        let mut oids: Vec<Oid> = values.collect();
-        oids.sort_unstable();
-        oids.dedup();
-        Some(oids)
+        Some(ascending(self.values(column)?.iter().filter_map(as_oid)))
+    }
+
+    /// The OIDs of the first of two columns for which the query names any.
+    pub(super) fn oids_of_either(&self, first: &str, second: &str) -> Option<Vec<Oid>> {
+        self.oids(first).or_else(|| self.oids(second))
     }
 
     /// The names that a column may have; `None` for any.
     pub(super) fn names(&self, column: &str) -> Option<Vec<&str>> {
-        let values = self.values(column)?.iter().filter_map(|value| match value {
-            Datum::Text(text) => Some(&**text),
-            _ => None,
-        });
-        let mut names: Vec<&str> = values.collect();
-        names.sort_unstable();
-        names.dedup();
-        Some(names)
+        Some(ascending(self.values(column)?.iter().filter_map(as_text)))
     }
 
     fn values(&self, column: &str) -> Option<&[Datum]> {
         let found = self.equal.iter().find(|(at, _)| self.table.columns[*at].name == column);
         found.map(|(_, values)| values.as_slice())
     }
+}
+
+fn as_oid(value: &Datum) -> Option<Oid> {
+    match value {
+        Datum::Oid(oid) => Some(*oid),
+        Datum::Int4(n) => Some(*n as Oid),
+        Datum::Int8(n) => Oid::try_from(*n).ok(),
+        _ => None,
+    }
+}
+
+/// These values in ascending order, each once.
+pub(super) fn ascending<T: Ord>(values: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut values: Vec<T> = values.into_iter().collect();
+    values.sort_unstable();
+    values.dedup();
+    values
 }
 
 /// Rows, or what has to be waited for to get them.

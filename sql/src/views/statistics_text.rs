@@ -2,13 +2,13 @@
 
 use super::describe::expression;
 use super::index_text::column_list;
-use crate::session::quote;
+use super::sql_names::with_schema;
 use crate::session::view::SessionView;
 use catalog::{Descriptor, Oid, StatisticsExpression, StatisticsObject, Table};
 use sqlparser::ast::Expr;
 
 /// A statistics object with its table.
-pub(super) fn statistics_object(
+pub(crate) fn statistics_object(
     view: &SessionView,
     oid: Oid,
 ) -> Option<(&Table, &StatisticsObject)> {
@@ -30,12 +30,7 @@ pub(super) fn statistics_expressions(
 pub(super) fn statistics_definition(view: &SessionView, oid: Oid, whole: bool) -> Option<String> {
     let (table, object) = statistics_object(view, oid)?;
 
-    // All but calls of functions stand in parentheses.
-    let shown = |known: &StatisticsExpression| {
-        let text = expression(view, &known.text, Some(table), true);
-        let parsed = grammar::parse_expression(&text);
-        if matches!(parsed, Ok(Expr::Function(_))) { text } else { format!("({text})") }
-    };
+    let shown = |known| shown_expression(view, table, known);
     let mut parts: Vec<String> = object.expressions.iter().map(shown).collect();
     if !object.columns.is_empty() {
         parts.insert(0, column_list(table, &object.columns));
@@ -46,16 +41,34 @@ pub(super) fn statistics_definition(view: &SessionView, oid: Oid, whole: bool) -
     }
 
     // The whole statement, as `pg_dump` writes it.
-    let schema = view.catalog.schema(object.schema).map_or("", |schema| &schema.name);
-    let name = format!("{}.{}", quote::identifier(schema), quote::identifier(&object.name));
+    let name = with_schema(view, object.schema, &object.name);
+    let kinds = kinds_clause(object);
+    let relation = view.display_name(table.oid);
+    Some(format!("CREATE STATISTICS {name}{kinds} ON {columns} FROM {relation}"))
+}
+
+/// An expression as it stands behind ON.
+fn shown_expression(view: &SessionView, table: &Table, known: &StatisticsExpression) -> String {
+    let text = expression(view, &known.text, Some(table), true);
+
+    // All but calls of functions stand in parentheses.
+    let parsed = grammar::parse_expression(&text);
+    if matches!(parsed, Ok(Expr::Function(_))) { text } else { format!("({text})") }
+}
+
+/// ` (ndistinct, mcv)`: the kinds of statistics that an object asks for.
+fn kinds_clause(object: &StatisticsObject) -> String {
     let words = [('d', "ndistinct"), ('f', "dependencies"), ('m', "mcv")];
     let named = words.iter().filter(|(letter, _)| object.kinds.contains(*letter));
     let kinds: Vec<&str> = named.map(|(_, word)| *word).collect();
-    let kinds = match kinds.len() {
+    match kinds.len() {
         // All kinds are the default, and a single expression has none.
         0 | 3 => String::new(),
         _ => format!(" ({})", kinds.join(", ")),
-    };
-    let relation = view.display_name(table.oid);
-    Some(format!("CREATE STATISTICS {name}{kinds} ON {columns} FROM {relation}"))
+    }
+}
+
+/// The owner of a statistics object. One without an owner of its own has that of its table.
+pub(super) fn statistics_owner(table: &Table, object: &StatisticsObject) -> Oid {
+    if object.owner == 0 { table.owner } else { object.owner }
 }

@@ -26,15 +26,10 @@ pub(super) fn view_definition(
 }
 
 fn printed(view: &SessionView, found: &View, is_pretty: bool, wrap: usize) -> SqlResult<String> {
-    let catalog = view.with_search_path(&found.search_path);
-    let settings = Settings::default();
-    let context = BindContext {
-        sql: &found.query,
-        catalog: catalog.as_ref(),
-        settings: &settings,
-        param_types: &[],
+    let print = |context: &BindContext<'_>| {
+        with_style(view, is_pretty, wrap, |style| bind::print_view(found, context, style))
     };
-    with_style(view, is_pretty, wrap, |style| bind::print_view(found, &context, style))
+    with_context(view, &found.query, &found.search_path, print)
 }
 
 /// The query of a view in the form of `pg_rewrite.ev_action`, as far as tools read it: PostgREST takes from there
@@ -46,16 +41,9 @@ pub(super) fn view_action(view: &SessionView, found: &View) -> String {
         false => origins(view, found).unwrap_or_default(),
     };
 
-    let entry = |(at, (column, (table, attnum))): (usize, (&ViewColumn, &(Oid, i16)))| {
-        format!(
-            "{{TARGETENTRY :expr <> :resno {} :resname {} :ressortgroupref 0 :resorigtbl {table} \
-             :resorigcol {attnum} :resjunk false}}",
-            at + 1,
-            token(&column.name)
-        )
-    };
+    let columns = found.columns.iter().zip(origins).zip(1..);
+    let entries = columns.map(|((column, origin), number)| target_entry(number, column, origin));
 
-    let entries = found.columns.iter().zip(&origins).enumerate().map(entry);
     // PostgreSQL writes a list without entries as `<>`.
     let targets = match entries.collect::<Vec<_>>().join(" ") {
         none if none.is_empty() => "<>".to_owned(),
@@ -64,16 +52,31 @@ pub(super) fn view_action(view: &SessionView, found: &View) -> String {
     format!("({{QUERY :commandType 1 :querySource 0 :canSetTag true :targetList {targets}}})")
 }
 
+/// One output of a view, with the column of a table that it shows.
+fn target_entry(number: usize, column: &ViewColumn, (table, attnum): (Oid, i16)) -> String {
+    format!(
+        "{{TARGETENTRY :expr <> :resno {number} :resname {} :ressortgroupref 0 :resorigtbl {table} \
+         :resorigcol {attnum} :resjunk false}}",
+        token(&column.name)
+    )
+}
+
 fn origins(view: &SessionView, found: &View) -> SqlResult<Vec<(Oid, i16)>> {
-    let catalog = view.with_search_path(&found.search_path);
+    with_context(view, &found.query, &found.search_path, |context| {
+        bind::view_origins(found, context)
+    })
+}
+
+/// Binds a stored query. Its names mean what they meant under the search path of its making.
+pub(super) fn with_context<T>(
+    view: &SessionView,
+    sql: &str,
+    search_path: &[String],
+    bind: impl FnOnce(&BindContext<'_>) -> T,
+) -> T {
+    let catalog = view.with_search_path(search_path);
     let settings = Settings::default();
-    let context = BindContext {
-        sql: &found.query,
-        catalog: catalog.as_ref(),
-        settings: &settings,
-        param_types: &[],
-    };
-    bind::view_origins(found, &context)
+    bind(&BindContext { sql, catalog: catalog.as_ref(), settings: &settings, param_types: &[] })
 }
 
 /// A name as PostgreSQL writes it into such a text.

@@ -73,13 +73,16 @@ fn allowed(
 
 /// What unconditional INSTEAD rules do.
 fn by_rules(view: &View) -> i32 {
-    let is_whole = |rule: &&catalog::Rule| rule.is_instead && rule.condition.is_none();
-    let event = |rule: &catalog::Rule| match rule.event {
+    let whole = view.rules.iter().filter(|rule| rule.is_instead && rule.condition.is_none());
+    whole.fold(0, |events, rule| events | bit_of(rule.event))
+}
+
+fn bit_of(event: RuleEvent) -> i32 {
+    match event {
         RuleEvent::Insert => INSERT,
         RuleEvent::Update => UPDATE,
         RuleEvent::Delete => DELETE,
-    };
-    view.rules.iter().filter(is_whole).fold(0, |events, rule| events | event(rule))
+    }
 }
 
 fn by_triggers(view: &Arc<View>) -> i32 {

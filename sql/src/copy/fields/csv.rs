@@ -1,8 +1,9 @@
 //! Cutting a row of csv form, where fields may stand in quotes.
 
 use super::super::options::CopyOptions;
+use super::super::place::bad_format;
 use super::{Field, Fields};
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 impl Fields {
     /// Cuts a row of csv form. No field is NULL yet.
@@ -13,19 +14,14 @@ impl Fields {
     ) -> SqlResult<()> {
         self.fields.clear();
 
-        // The memory of the last row is used again.
-        let mut text = std::mem::take(&mut self.text).into_bytes();
-        text.clear();
+        let mut text = self.take_buffer();
         let (mut is_quoted, mut in_quotes) = (false, false);
         let (mut start, mut at) = (0, 0);
 
         loop {
             let byte = row.get(at).copied();
             match byte {
-                None if in_quotes => {
-                    let message = "unterminated CSV quoted field";
-                    return Err(SqlError::new(sqlstate::BAD_COPY_FILE_FORMAT, message));
-                }
+                None if in_quotes => return Err(bad_format("unterminated CSV quoted field")),
                 Some(b) if in_quotes && b == options.escape => match row.get(at + 1) {
                     // A quote behind the escape character belongs to the text.
                     Some(next) if *next == options.quote || *next == options.escape => {

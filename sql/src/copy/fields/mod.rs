@@ -24,6 +24,12 @@ struct Field {
     is_quoted: bool,
 }
 
+impl Field {
+    fn unquoted(place: Range<usize>, is_null: bool) -> Field {
+        Field { place: (!is_null).then_some(place), is_quoted: false }
+    }
+}
+
 impl Fields {
     /// How many there are.
     pub(super) fn len(&self) -> usize {
@@ -44,6 +50,14 @@ impl Fields {
                 field.place = None;
             }
         }
+    }
+
+    /// An empty buffer for the bytes of all fields, which `set_text` takes back.
+    fn take_buffer(&mut self) -> Vec<u8> {
+        // The memory of the last row is used again.
+        let mut text = std::mem::take(&mut self.text).into_bytes();
+        text.clear();
+        text
     }
 
     /// Takes the bytes of all fields. Each has to be a text by itself.

@@ -25,15 +25,13 @@ impl Fields {
         for raw in row.split(|byte| *byte == delimiter) {
             let place = start..start + raw.len();
             start = place.end + 1;
-            self.fields.push(Field { place: (raw != null).then_some(place), is_quoted: false });
+            self.fields.push(Field::unquoted(place, raw == null));
         }
         Ok(())
     }
 
     fn split_escaped(&mut self, row: &[u8], delimiter: u8, null: &[u8]) -> SqlResult<()> {
-        // The memory of the last row is used again.
-        let mut text = std::mem::take(&mut self.text).into_bytes();
-        text.clear();
+        let mut text = self.take_buffer();
         let (mut start, mut at) = (0, 0);
 
         loop {
@@ -55,7 +53,7 @@ impl Fields {
                     unescape(raw, &mut text);
                 }
                 let place = before..text.len();
-                self.fields.push(Field { place: (raw != null).then_some(place), is_quoted: false });
+                self.fields.push(Field::unquoted(place, raw == null));
                 if byte.is_none() {
                     return self.set_text(text);
                 }

@@ -1,5 +1,6 @@
 //! Loading the rows that have come, behind the header.
 
+use super::super::place::bad_format;
 use super::{Load, Source};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -21,12 +22,7 @@ impl Load<'_> {
 
                     let values = self.read_row(row)?;
                     if let Err(error) = self.put(values).await {
-                        // What is wrong with the row alone is told with its text.
-                        let alone = [sqlstate::NOT_NULL_VIOLATION, sqlstate::CHECK_VIOLATION];
-                        return Err(match alone.contains(&error.code) {
-                            true => self.in_line(error, row),
-                            false => error,
-                        });
+                        return Err(self.refusal_of(row, error));
                     }
                 }
                 Ok(())
@@ -46,9 +42,16 @@ impl Load<'_> {
         self.target.put(self.shared, self.tx, values, self.line).await
     }
 
+    /// The error with which the table has refused a row.
+    fn refusal_of(&self, row: &[u8], error: SqlError) -> SqlError {
+        // What is wrong with the row alone is told with its text.
+        let alone = [sqlstate::NOT_NULL_VIOLATION, sqlstate::CHECK_VIOLATION];
+        if alone.contains(&error.code) { self.in_line(error, row) } else { error }
+    }
+
     /// HEADER MATCH: the first line names the columns, in their order.
     fn check_header(&self) -> SqlResult<()> {
-        let wrong = |message: String| Err(SqlError::new(sqlstate::BAD_COPY_FILE_FORMAT, message));
+        let wrong = |message: String| Err(bad_format(message));
         let expected = self.target.positions.len();
         let found = self.fields.len();
         if found != expected {

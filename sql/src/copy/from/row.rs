@@ -4,7 +4,7 @@ use super::super::binary::BinaryRows;
 use super::super::options::{CopyForm, CopyOptions};
 use super::super::target_table::Target;
 use super::Load;
-use types::{Datum, SqlResult};
+use types::{Datum, SqlResult, SqlType};
 
 impl Load<'_> {
     /// Cuts a row into its fields.
@@ -40,9 +40,7 @@ impl Load<'_> {
                 return Err(self.misfit(format!("missing data for column \"{name}\""), row));
             }
             values.push(match self.fields.get(at) {
-                // A domain may refuse NULL.
-                None => types::null_of(ty, &self.settings)
-                    .map_err(|error| self.in_column(error, name, None))?,
+                None => self.null_in(name, ty)?,
                 Some(text) => types::text::parse(ty, text, &self.settings)
                     .map_err(|error| self.in_column(error, name, Some(text)))?,
             });
@@ -64,14 +62,18 @@ impl Load<'_> {
         for (at, field) in fields.iter().enumerate() {
             let (name, ty) = self.target.column(at);
             values.push(match field {
-                // A domain may refuse NULL.
-                None => types::null_of(ty, &self.settings)
-                    .map_err(|error| self.in_column(error, name, None))?,
+                None => self.null_in(name, ty)?,
                 Some(bytes) => types::binary::decode(ty, bytes)
                     .map_err(|error| self.in_column(error, name, None))?,
             });
         }
         Ok(Some(values))
+    }
+
+    /// NULL as a value of a column.
+    fn null_in(&self, column: &str, ty: SqlType) -> SqlResult<Datum> {
+        // A domain may refuse NULL.
+        types::null_of(ty, &self.settings).map_err(|error| self.in_column(error, column, None))
     }
 }
 

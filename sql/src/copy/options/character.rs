@@ -1,6 +1,7 @@
 //! Characters that COPY can use between values and around them.
 
-use types::{SqlError, SqlResult, sqlstate};
+use super::invalid;
+use types::{SqlError, SqlResult};
 
 /// The delimiter must be told from the data and, in csv, from the quote.
 pub(super) fn check_delimiter(delimiter: u8, quote: Option<u8>) -> SqlResult<()> {
@@ -8,17 +9,11 @@ pub(super) fn check_delimiter(delimiter: u8, quote: Option<u8>) -> SqlResult<()>
     // meanings.
     let forbidden = b"\\.abcdefghijklmnopqrstuvwxyz0123456789";
     if quote.is_none() && forbidden.contains(&delimiter) {
-        return Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            format!("COPY delimiter cannot be \"{}\"", delimiter as char),
-        ));
+        return Err(invalid(format!("COPY delimiter cannot be \"{}\"", delimiter as char)));
     }
 
     if quote == Some(delimiter) {
-        return Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            "COPY delimiter and quote must be different",
-        ));
+        return Err(invalid("COPY delimiter and quote must be different"));
     }
     Ok(())
 }
@@ -39,17 +34,11 @@ pub(super) fn check_null(null: &str, delimiter: u8, quote: Option<u8>) -> SqlRes
 pub(super) fn single(given: Option<char>, default: char, what: &str) -> SqlResult<u8> {
     let c = given.unwrap_or(default);
     if c == '\n' || c == '\r' {
-        return Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            format!("{what} cannot be newline or carriage return"),
-        ));
+        return Err(invalid(format!("{what} cannot be newline or carriage return")));
     }
 
     // Rows are cut byte by byte, so the character has to be a single byte.
     u8::try_from(c).ok().filter(u8::is_ascii).ok_or_else(|| {
-        SqlError::new(
-            sqlstate::FEATURE_NOT_SUPPORTED,
-            format!("{what} must be a single one-byte character"),
-        )
+        SqlError::not_supported(format!("{what} must be a single one-byte character"))
     })
 }

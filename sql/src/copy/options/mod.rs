@@ -4,6 +4,7 @@ mod character;
 mod said;
 mod settle;
 
+use crate::views::missing::missing_column;
 use ::functions::Charset;
 use catalog::Table;
 use sqlparser::ast::CopyOption;
@@ -61,6 +62,12 @@ impl CopyOptions {
         said.settle()
     }
 
+    /// True when FORCE_QUOTE names a column.
+    pub(super) fn forces_quotes(&self, column: &str) -> bool {
+        // `*` stands for all columns.
+        self.force_quote.iter().any(|name| name == column || name == "*")
+    }
+
     /// Some options are for one direction only.
     pub(super) fn check_direction(&self, to: bool) -> SqlResult<()> {
         let options = [
@@ -88,7 +95,8 @@ impl CopyOptions {
         for (columns, option) in options {
             // `*` stands for all columns.
             for name in columns.iter().filter(|name| *name != "*") {
-                let column = table.column_named(name).ok_or_else(|| missing_column(name, table))?;
+                let column =
+                    table.column_named(name).ok_or_else(|| missing_column(name, &table.name))?;
                 if !table.position(column.id).is_some_and(|position| data.contains(&position)) {
                     let message = format!("{option} column \"{name}\" not referenced by COPY");
                     return Err(SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, message));
@@ -99,7 +107,7 @@ impl CopyOptions {
     }
 }
 
-pub(super) fn missing_column(name: &str, table: &Table) -> SqlError {
-    let message = format!("column \"{name}\" of relation \"{}\" does not exist", table.name);
-    SqlError::new(sqlstate::UNDEFINED_COLUMN, message)
+/// The error for a value that an option cannot have.
+fn invalid(message: impl Into<String>) -> SqlError {
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }

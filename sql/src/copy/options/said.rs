@@ -1,11 +1,11 @@
 //! The options of COPY as the statement says them, one after the other.
 
-use super::{CopyForm, Said};
+use super::{CopyForm, Said, invalid};
 use crate::session::guc::encoding;
 use crate::session::names::fold;
 use ::functions::Charset;
 use sqlparser::ast::{CopyOption, Ident};
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 impl Said {
     pub(super) fn take(&mut self, option: &CopyOption) -> SqlResult<()> {
@@ -14,19 +14,7 @@ impl Said {
             option if grammar::is_header_match(option) => {
                 (self.has_header, self.match_header) = (true, true);
             }
-            CopyOption::Format(ident) => {
-                self.form = Some(match fold(ident).as_str() {
-                    "text" => CopyForm::Text,
-                    "csv" => CopyForm::Csv,
-                    "binary" => CopyForm::Binary,
-                    other => {
-                        return Err(SqlError::new(
-                            sqlstate::INVALID_PARAMETER_VALUE,
-                            format!("COPY format \"{other}\" not recognized"),
-                        ));
-                    }
-                });
-            }
+            CopyOption::Format(ident) => self.form = Some(form(&fold(ident))?),
             // Loaded rows are never frozen; the option only promises that they may be.
             CopyOption::Freeze(_) => {}
             CopyOption::Delimiter(c) => self.delimiter = Some(*c),
@@ -43,15 +31,21 @@ impl Said {
     }
 }
 
+fn form(name: &str) -> SqlResult<CopyForm> {
+    match name {
+        "text" => Ok(CopyForm::Text),
+        "csv" => Ok(CopyForm::Csv),
+        "binary" => Ok(CopyForm::Binary),
+        _ => Err(invalid(format!("COPY format \"{name}\" not recognized"))),
+    }
+}
+
 fn names(idents: &[Ident]) -> Vec<String> {
     idents.iter().map(fold).collect()
 }
 
 fn charset(name: &str) -> SqlResult<Charset> {
-    let unknown = || {
-        let message = "argument to option \"encoding\" must be a valid encoding name";
-        SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-    };
+    let unknown = || invalid("argument to option \"encoding\" must be a valid encoding name");
     let name = encoding::check(name).ok_or_else(unknown)??;
     Charset::named(&name).ok_or_else(unknown)
 }

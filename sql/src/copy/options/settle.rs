@@ -1,7 +1,7 @@
 //! Defaults for the options of COPY that were not said, and which options go together.
 
 use super::character::{check_delimiter, check_null, single};
-use super::{CopyForm, CopyOptions, Said};
+use super::{CopyForm, CopyOptions, Said, invalid};
 use ::functions::Charset;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -17,12 +17,11 @@ impl Said {
         let delimiter = single(self.delimiter, if is_csv { ',' } else { '\t' }, "COPY delimiter")?;
         if self.null.as_ref().is_some_and(|null| null.contains(['\n', '\r'])) {
             let message = "COPY null representation cannot use newline or carriage return";
-            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+            return Err(invalid(message));
         }
         for (is_set, name) in [(self.quote.is_some(), "quote"), (self.escape.is_some(), "escape")] {
             if is_set && !is_csv {
-                let message = format!("COPY {name} available only in CSV mode");
-                return Err(SqlError::not_supported(message));
+                return Err(needs_csv(name));
             }
         }
         let quote = single(self.quote, '"', "COPY quote")?;
@@ -36,7 +35,7 @@ impl Said {
             (&self.force_null, "force null"),
         ];
         if let Some((_, name)) = csv_only.iter().find(|(list, _)| !is_csv && !list.is_empty()) {
-            return Err(SqlError::not_supported(format!("COPY {name} available only in CSV mode")));
+            return Err(needs_csv(name));
         }
 
         check_delimiter(delimiter, is_csv.then_some(quote))?;
@@ -82,4 +81,8 @@ impl Said {
             false => Ok(()),
         }
     }
+}
+
+fn needs_csv(option: &str) -> SqlError {
+    SqlError::not_supported(format!("COPY {option} available only in CSV mode"))
 }

@@ -1,14 +1,13 @@
 //! The query whose rows COPY TO sends: the one that is written, or one for the columns of a table.
 
-use super::super::named_columns::positions;
+use super::super::named_columns::{name_list, positions};
 use super::super::options::CopyOptions;
 use crate::session::names::qualified;
 use crate::session::planning::{Planned, plan_statement};
-use crate::session::quote;
 use crate::session::shared::Shared;
 use crate::session::view::SessionView;
 use catalog::{Relation, Table};
-use sqlparser::ast::{CopySource, Statement};
+use sqlparser::ast::{CopySource, Ident, ObjectName, Statement};
 use std::sync::Arc;
 use types::{Settings, SqlError, SqlResult, sqlstate};
 
@@ -37,8 +36,8 @@ pub(super) fn plan(
 fn table_query(
     shared: &Shared,
     view: &SessionView,
-    name: &sqlparser::ast::ObjectName,
-    columns: &[sqlparser::ast::Ident],
+    name: &ObjectName,
+    columns: &[Ident],
     options: &CopyOptions,
 ) -> SqlResult<String> {
     let (schema, relation) = qualified(name, &shared.database_name)?;
@@ -50,13 +49,10 @@ fn table_query(
 
     let positions = positions(table, columns)?;
     options.check_columns(table, &positions)?;
-    let names: Vec<String> = positions
-        .into_iter()
-        .map(|position| quote::identifier(&table.columns[position].name))
-        .collect();
+    let names = name_list(table, &positions);
 
     // Tables that inherit from this one have rows of their own, which PostgreSQL leaves out.
-    Ok(format!("SELECT {} FROM ONLY {}", names.join(", "), view.display_name(table.oid)))
+    Ok(format!("SELECT {names} FROM ONLY {}", view.display_name(table.oid)))
 }
 
 /// The table whose own rows COPY reads. The rows of other relations are those of a query.

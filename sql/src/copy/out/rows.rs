@@ -62,11 +62,7 @@ impl Writer<'_> {
             let mut text = std::mem::take(&mut self.text);
             text.clear();
             types::text::format(value, field.ty, &self.settings, &mut text);
-
-            // `*` stands for all columns.
-            let force = &self.options.force_quote;
-            let is_forced = force.iter().any(|name| *name == field.name || name == "*");
-            self.put_text(&text, is_forced);
+            self.put_text(&text, self.options.forces_quotes(&field.name));
             self.text = text;
         }
 

@@ -27,18 +27,8 @@ impl Writer<'_> {
     }
 
     pub(super) fn put_csv(&mut self, text: &str, is_forced: bool) {
-        let (delimiter, quote, escape) =
-            (self.options.delimiter, self.options.quote, self.options.escape);
-        let is_special =
-            |byte: &u8| *byte == delimiter || *byte == quote || *byte == b'\n' || *byte == b'\r';
-
-        // A text that reads like NULL or like the end of the data has to be quoted too.
-        let needs_quotes = is_forced
-            || text == self.options.null
-            || (text == "\\." && self.fields.len() == 1)
-            || text.as_bytes().iter().any(is_special);
-
-        if !needs_quotes {
+        let (quote, escape) = (self.options.quote, self.options.escape);
+        if !is_forced && !self.needs_quotes(text) {
             self.line.extend_from_slice(text.as_bytes());
             return;
         }
@@ -52,6 +42,16 @@ impl Writer<'_> {
             self.line.push(byte);
         }
         self.line.push(quote);
+    }
+
+    fn needs_quotes(&self, text: &str) -> bool {
+        let (delimiter, quote) = (self.options.delimiter, self.options.quote);
+        let is_special =
+            |byte| byte == delimiter || byte == quote || byte == b'\n' || byte == b'\r';
+
+        // A text that reads like NULL or like the end of the data has to be quoted too.
+        let is_end = text == "\\." && self.fields.len() == 1;
+        text == self.options.null || is_end || text.bytes().any(is_special)
     }
 
     pub(super) fn binary_row(&mut self, row: &[Datum]) {

@@ -29,7 +29,7 @@ impl Target {
         // An error in a field has told its place already.
         done.map_err(|error| match error.context {
             Some(_) => error,
-            None => error.with_context(format!("COPY {}, line {line}", self.table.name)),
+            None => error.with_context(self.place(line)),
         })?;
 
         // Errors that come here are about earlier rows.

@@ -10,7 +10,7 @@ use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use crate::session::{internal, pins};
 use ::query::bind::CatalogView;
-use catalog::{Index, Table};
+use catalog::{Column, Index, Oid, Table};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult};
 
@@ -66,11 +66,7 @@ pub(super) async fn direct(
         }
 
         // The next value of the column's own sequence is taken without evaluating the default.
-        let own_sequence = column.sequence.filter(|sequence| {
-            column.identity.is_some()
-                || column.default.as_deref() == Some(&crate::ddl::next_value_of(*sequence))
-        });
-        match (&column.default, own_sequence) {
+        match (&column.default, own_sequence(column)) {
             (_, Some(sequence)) => sequences.push((position, sequence)),
             // The domain says what is there without a value.
             (None, None) if types::domain_of(column.ty.oid).is_some() => return Ok(None),
@@ -85,4 +81,12 @@ pub(super) async fn direct(
         }
     }
     Ok(Some(Way::Direct(Box::new(Direct::new(shared, tx, table, template, sequences)))))
+}
+
+/// The sequence of a column, if its next value is the default.
+fn own_sequence(column: &Column) -> Option<Oid> {
+    column.sequence.filter(|sequence| {
+        column.identity.is_some()
+            || column.default.as_deref() == Some(&crate::ddl::next_value_of(*sequence))
+    })
 }

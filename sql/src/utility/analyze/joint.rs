@@ -73,21 +73,31 @@ impl Groups {
         let rows = self.rows.iter().zip(&by.rows).map(|(a, b)| number((*a, *b))).collect();
         Groups { rows, counts }
     }
+
+    /// How many rows are in groups that decide on the value in one more part.
+    fn rows_deciding_on(&self, part: &Values) -> u32 {
+        // A row goes along with it if all rows of its group have the same value.
+        let divided = self.divided(part);
+        let is_alike =
+            |(a, b): &(&u32, &u32)| self.counts[**a as usize] == divided.counts[**b as usize];
+        self.rows.iter().zip(&divided.rows).filter(is_alike).count() as u32
+    }
 }
 
 /// All choices of so many numbers below a limit, in their order.
 fn subsets(limit: u16, size: u16) -> Vec<Vec<u16>> {
     let mut sets = vec![Vec::new()];
     for _ in 0..size {
-        // A set grows by numbers above its last one only, so no set comes twice.
-        let longer = |set: &Vec<u16>| {
-            let next = set.last().map_or(0, |last| last + 1);
-            let set = set.clone();
-            (next..limit).map(move |at| set.iter().copied().chain([at]).collect())
-        };
-        sets = sets.iter().flat_map(longer).collect();
+        sets = sets.iter().flat_map(|set| longer_sets(set, limit)).collect();
     }
     sets
+}
+
+/// The sets that have one more number below a limit.
+fn longer_sets(set: &[u16], limit: u16) -> impl Iterator<Item = Vec<u16>> {
+    // A set grows by numbers above its last one only, so no set comes twice.
+    let next = set.last().map_or(0, |last| last + 1);
+    (next..limit).map(|at| set.iter().copied().chain([at]).collect())
 }
 
 /// How many different combinations of values there are in the whole table.
@@ -110,13 +120,7 @@ fn dependencies(parts: &[&Values], count: u16) -> Vec<ValueDependency> {
         for set in subsets(count, size) {
             let groups = Groups::of(parts, &set);
             for implied in (0..count).filter(|at| !set.contains(at)) {
-                // A row goes along with it if all rows of its group have the same value.
-                let divided = groups.divided(parts[usize::from(implied)]);
-                let pairs = groups.rows.iter().zip(&divided.rows);
-                let is_alike = |(a, b): &(&u32, &u32)| {
-                    groups.counts[**a as usize] == divided.counts[**b as usize]
-                };
-                let rows = pairs.filter(is_alike).count() as u32;
+                let rows = groups.rows_deciding_on(parts[usize::from(implied)]);
                 if rows > 0 {
                     // The part that is decided on comes last in the list.
                     let parts = set.iter().copied().chain([implied]).collect();
@@ -153,10 +157,7 @@ fn common(parts: &[&Values], rows: u64, target: usize) -> Vec<CommonTuple> {
         })
     };
 
-    // The error of a share is to be less than a fifth of it.
-    let (seen, rows) = (groups.rows.len() as f64, rows as f64);
-    let scale = rows - seen + 0.04 * seen * (rows - 1.0);
-    let least = if scale > 0.0 { seen * (rows - seen) / scale } else { 0.0 };
+    let least = least_count(groups.rows.len() as f64, rows as f64);
     let frequent = shown.iter().zip(&groups.counts).filter(|(_, c)| f64::from(**c) >= least);
     let mut found: Vec<CommonTuple> = frequent.filter_map(tuple).collect();
 
@@ -164,6 +165,13 @@ fn common(parts: &[&Values], rows: u64, target: usize) -> Vec<CommonTuple> {
     found.sort_by(|a, b| b.rows.cmp(&a.rows).then_with(|| a.keys.cmp(&b.keys)));
     found.truncate(target);
     found
+}
+
+/// How often a sample has to show a combination to say something of the whole table.
+fn least_count(seen: f64, rows: f64) -> f64 {
+    // The error of a share is to be less than a fifth of it.
+    let scale = rows - seen + 0.04 * seen * (rows - 1.0);
+    if scale > 0.0 { seen * (rows - seen) / scale } else { 0.0 }
 }
 
 #[cfg(test)]

@@ -26,9 +26,14 @@ pub(in crate::views) fn int_of(value: Option<&Datum>) -> Option<i64> {
 }
 
 pub(in crate::views) fn text_of(value: Option<&Datum>) -> &str {
+    value.and_then(as_text).unwrap_or_default()
+}
+
+/// `None` for NULL and for values of other types.
+pub(in crate::views) fn as_text(value: &Datum) -> Option<&str> {
     match value {
-        Some(Datum::Text(text)) => text,
-        _ => "",
+        Datum::Text(text) => Some(text),
+        _ => None,
     }
 }
 

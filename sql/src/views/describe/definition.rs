@@ -3,14 +3,17 @@
 use super::super::cell::{opt_text, texts};
 use super::super::constraint_text::constraint_definition;
 use super::super::index_text::index_part;
-use super::super::partition_text;
+use super::super::routine_body::shown_body;
 use super::super::rule_text::rule_with;
 use super::super::statistics_text::{
     statistics_definition, statistics_expressions, statistics_object,
 };
+use super::super::trigger::triggers;
+use super::super::{partition_text, routine};
 use super::shown::{expressions, partition_condition, view_of};
 use super::{int_of, is_set, oid_of};
 use crate::session::view::SessionView;
+use catalog::Oid;
 use types::Datum;
 
 /// Definitions as statements or parts of them.
@@ -28,11 +31,7 @@ pub(super) fn definition(view: &SessionView, name: &str, args: &[Datum]) -> Opti
         }
         "pg_get_viewdef" => opt_text(view_of(view, args)),
         "pg_get_ruledef" => opt_text(rule_with(view, first, is_set(args.get(1)))),
-        "pg_get_triggerdef" => {
-            let found = super::super::trigger::triggers(view, Some(&[first]));
-            let found = found.into_iter().find(|found| found.trigger.oid == first);
-            opt_text(found.map(|found| found.definition(view, is_set(args.get(1)))))
-        }
+        "pg_get_triggerdef" => opt_text(trigger_definition(view, first, is_set(args.get(1)))),
         "pg_get_statisticsobjdef_columns" | "pg_get_statisticsobjdef" => {
             opt_text(statistics_definition(view, first, name == "pg_get_statisticsobjdef"))
         }
@@ -49,6 +48,12 @@ pub(super) fn definition(view: &SessionView, name: &str, args: &[Datum]) -> Opti
     })
 }
 
+fn trigger_definition(view: &SessionView, oid: Oid, is_pretty: bool) -> Option<String> {
+    // The OID finds all triggers of the same table.
+    let found = triggers(view, Some(&[oid])).into_iter().find(|found| found.trigger.oid == oid)?;
+    Some(found.definition(view, is_pretty))
+}
+
 /// Parts of the definition of a function.
 pub(super) fn of_routine(view: &SessionView, name: &str, args: &[Datum]) -> Option<Datum> {
     let catalog = &view.catalog;
@@ -57,22 +62,19 @@ pub(super) fn of_routine(view: &SessionView, name: &str, args: &[Datum]) -> Opti
     Some(match name {
         "pg_get_function_arguments" | "pg_get_function_identity_arguments" => {
             let defaults = name == "pg_get_function_arguments";
-            opt_text(
-                super::super::routine::find(view, first)
-                    .map(|found| found.arguments(view, defaults)),
-            )
+            opt_text(routine::find(view, first).map(|found| found.arguments(view, defaults)))
         }
         "pg_get_function_result" => {
-            opt_text(super::super::routine::find(view, first).and_then(|found| found.result(view)))
+            opt_text(routine::find(view, first).and_then(|found| found.result(view)))
         }
         "pg_get_function_arg_default" => {
-            let found = super::super::routine::find(view, first);
+            let found = routine::find(view, first);
             opt_text(found.and_then(|found| found.default(view, int_of(args.get(1))?)))
         }
         "pg_get_function_sqlbody" => {
             // A body that was written as a string is shown as `prosrc` only.
             let body = catalog.function(first).filter(|function| function.is_sql_body);
-            opt_text(body.map(|function| super::super::routine_body::shown_body(view, function)))
+            opt_text(body.map(|function| shown_body(view, function)))
         }
         _ => return None,
     })

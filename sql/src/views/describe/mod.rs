@@ -9,9 +9,11 @@ use super::describe_object::{of_object, texts_of};
 use super::describe_storage::{of_server, of_storage};
 use super::{found, object_address, partition_text};
 use crate::access::{default_value, inquire};
+use crate::depend::Address;
 use crate::session::events;
 use crate::session::view::SessionView;
-pub(super) use argument::{int_of, is_set, oid_of, property, text_of};
+pub(super) use argument::{as_text, int_of, is_set, oid_of, property, text_of};
+use catalog::Oid;
 use definition::{definition, of_routine};
 pub(super) use shown::EXPRESSIONS_SEPARATOR;
 pub(crate) use shown::expression;
@@ -35,19 +37,12 @@ pub(crate) fn call(view: &SessionView, name: &str, args: &[Datum]) -> Option<Sql
 
     // For example `acldefault('r', 10)`: the privileges of a table for which none were granted.
     if let ("acldefault", [Datum::Char(kind), Datum::Oid(owner)]) = (name, args) {
-        let unknown = || {
-            let kind = char::from(*kind);
-            SqlError::internal(format!("unrecognized objtype abbreviation: {kind}"))
-        };
-        return Some(default_value(view, *kind, *owner).ok_or_else(unknown));
+        return Some(default_privileges(view, *kind, *owner));
     }
 
     if let ("pg_get_object_address", [Datum::Text(kind), names, arguments]) = (name, args) {
         let found = object_address::find(view, kind, &texts_of(names), &texts_of(arguments));
-        return Some(found.map(|address| {
-            let part = Datum::Int4(i32::from(address.part));
-            events::records(&[vec![Datum::Oid(address.class), Datum::Oid(address.oid), part]])
-        }));
+        return Some(found.map(address_row));
     }
 
     // An aggregate has no definition of this kind, which is an error.
@@ -61,6 +56,18 @@ pub(crate) fn call(view: &SessionView, name: &str, args: &[Datum]) -> Option<Sql
         return Some(partition_text::hashed_types(&view.catalog, oid_of(args.first())));
     }
     answer(view, name, args).map(Ok)
+}
+
+fn default_privileges(view: &SessionView, kind: u8, owner: Oid) -> SqlResult<Datum> {
+    default_value(view, kind, owner).ok_or_else(|| {
+        SqlError::internal(format!("unrecognized objtype abbreviation: {}", char::from(kind)))
+    })
+}
+
+/// The row of `pg_get_object_address`.
+fn address_row(address: Address) -> Datum {
+    let part = Datum::Int4(i32::from(address.part));
+    events::records(&[vec![Datum::Oid(address.class), Datum::Oid(address.oid), part]])
 }
 
 fn answer(view: &SessionView, name: &str, args: &[Datum]) -> Option<Datum> {

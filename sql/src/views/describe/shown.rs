@@ -3,7 +3,7 @@
 use super::super::own::query_of;
 use super::super::partition_text;
 use super::super::view_text::view_definition;
-use super::oid_of;
+use super::{is_set, oid_of};
 use crate::session::stored::expression_text;
 use crate::session::view::SessionView;
 use catalog::{Oid, Table};
@@ -56,7 +56,7 @@ pub(super) fn view_of(view: &SessionView, args: &[Datum]) -> Option<String> {
     // With a width it is for people too.
     let (is_pretty, wrap) = match args.get(1) {
         Some(Datum::Int4(wrap)) => (true, usize::try_from(*wrap).unwrap_or(0)),
-        other => (matches!(other, Some(Datum::Bool(true))), 0),
+        other => (is_set(other), 0),
     };
 
     let found = query_of(view.catalog.object(oid)?)?;

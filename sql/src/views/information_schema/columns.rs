@@ -3,13 +3,13 @@
 use super::super::cell::{int4, opt_text, text, yes_no};
 use super::super::describe::expression;
 use super::super::index_text::collation_named;
-use super::super::own::schema_name;
+use super::super::own::{self, schema_name};
 use super::super::shape::is_view;
 use super::super::source::{Items, Wanted, source};
 use super::super::writable;
 use super::parts::relations;
 use crate::session::view::SessionView;
-use catalog::{Column, Descriptor, Header, Identity, Oid};
+use catalog::{Column, Descriptor, Header, Identity, Oid, ViewColumn};
 use std::sync::Arc;
 use types::{Datum, SqlType, oid};
 
@@ -36,8 +36,7 @@ impl Found {
     fn collation(&self) -> Option<Oid> {
         /// OID of the collation `default`.
         const DEFAULT: Oid = 100;
-        let of_type = || types::type_by_oid(self.base().oid).map_or(0, |info| info.collation);
-        let own = if self.column.collation != 0 { self.column.collation } else { of_type() };
+        let own = own::collation(self.column.collation, self.base().oid);
         (own != 0 && own != DEFAULT).then_some(own)
     }
 
@@ -124,26 +123,26 @@ fn columns(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Found> {
                 out.extend(columns.map(found));
             }
             Descriptor::View(found) => {
-                for (place, column) in found.columns.iter().enumerate() {
-                    if !view.may_use_column(&object, place) {
-                        continue;
-                    }
-                    let number = place as i16 + 1;
-
-                    let default = column.default.clone();
-                    let column = Column::new(number as u32, number, &column.name, column.ty);
-                    out.push(Found {
-                        relation: relation.clone(),
-                        column: Column { default, ..column },
-                        is_of_table: false,
-                    });
-                }
+                let columns = found.columns.iter().enumerate();
+                let columns = columns
+                    .filter(|(at, _)| view.may_use_column(&object, *at))
+                    .map(|(at, column)| as_column(at, column));
+                let found =
+                    |column| Found { relation: relation.clone(), column, is_of_table: false };
+                out.extend(columns.map(found));
             }
             _ => {}
         }
     }
 
     out
+}
+
+/// The column of a view at this place, as a table would have it.
+fn as_column(place: usize, column: &ViewColumn) -> Column {
+    let number = place as i16 + 1;
+    let plain = Column::new(number as u32, number, &column.name, column.ty);
+    Column { default: column.default.clone(), ..plain }
 }
 
 /// The sequence behind an identity column.

@@ -57,9 +57,7 @@ fn of_objects(
     of_roles: bool,
     is_meant: impl Fn(&Descriptor) -> bool,
 ) -> Vec<Grant> {
-    let shown = |object: &&Descriptor| {
-        own::schema(view, object.header().schema).is_some() && is_meant(object)
-    };
+    let shown = |object: &&Descriptor| own::has(view, object) && is_meant(object);
     let mut out = Vec::new();
     for object in view.catalog.objects().filter(shown) {
         let grants = exploded(&acl_of(object)).into_iter();
@@ -85,7 +83,7 @@ pub(super) fn of_tables(view: &SessionView, of_roles: bool) -> Vec<Grant> {
 pub(super) fn of_columns(view: &SessionView, of_roles: bool) -> Vec<Grant> {
     let mut out = Vec::new();
     let tables = view.catalog.objects().filter(|object| is_table(object));
-    for object in tables.filter(|object| own::schema(view, object.header().schema).is_some()) {
+    for object in tables.filter(|object| own::has(view, object)) {
         let names = column_names(object);
 
         // A privilege for the table holds for each of its columns.
@@ -125,11 +123,7 @@ fn column_names(object: &Descriptor) -> Vec<Option<&String>> {
 fn merged(whole: &[Granted], own: Vec<Granted>) -> Vec<Granted> {
     let mut all = whole.to_vec();
     for granted in own {
-        let is_same = |known: &&mut Granted| {
-            (known.grantee, known.grantor, known.privilege)
-                == (granted.grantee, granted.grantor, granted.privilege)
-        };
-        match all.iter_mut().find(is_same) {
+        match all.iter_mut().find(|known| known.is_same_grant(&granted)) {
             Some(known) => known.is_grantable |= granted.is_grantable,
             None => all.push(granted),
         }

@@ -93,9 +93,7 @@ pub(super) struct Key {
 
 /// The keys of a table.
 pub(super) fn keys(table: &Table) -> Vec<Key> {
-    // The standard has no EXCLUDE.
-    let unique = table.indexes.iter().filter(|index| index.is_constraint && !index.is_exclusion());
-    let unique = unique.map(|index| Key {
+    let unique = key_indexes(table).map(|index| Key {
         name: index.name.clone(),
         columns: index.columns.iter().map(|column| column.column).collect(),
         refers_to: None,
@@ -107,6 +105,12 @@ pub(super) fn keys(table: &Table) -> Vec<Key> {
         refers_to: Some((key.references, key.referenced_columns.clone())),
     });
     unique.chain(foreign).collect()
+}
+
+/// The indexes of PRIMARY KEY and UNIQUE.
+pub(super) fn key_indexes(table: &Table) -> impl Iterator<Item = &Index> {
+    // The standard has no EXCLUDE.
+    table.indexes.iter().filter(|index| index.is_constraint && !index.is_exclusion())
 }
 
 /// The unique index of a parent that a foreign key with these columns rests on.

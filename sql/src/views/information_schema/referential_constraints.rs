@@ -1,11 +1,12 @@
 //! `information_schema.referential_constraints`: foreign keys.
 
 use super::super::cell::text;
-use super::super::own::schema_name;
+use super::super::constraint_text::action_words;
+use super::super::own::{self, schema_name};
 use super::super::source::{Items, Wanted, source};
 use super::parts::{is_shown, unique_index};
 use crate::session::view::SessionView;
-use catalog::{Descriptor, ForeignKey, ForeignKeyAction, Table};
+use catalog::{Descriptor, ForeignKey, Table};
 use std::sync::Arc;
 
 /// A foreign key with its table and the one that it refers to.
@@ -27,30 +28,20 @@ source! {
             text(unique.map_or("", |index| &index.name))
         },
         match_option => text(if found.key.match_full { "FULL" } else { "NONE" }),
-        update_rule => text(rule(found.key.on_update)),
-        delete_rule => text(rule(found.key.on_delete)),
+        update_rule => text(action_words(found.key.on_update)),
+        delete_rule => text(action_words(found.key.on_delete)),
     }
 }
 
 fn references(view: &SessionView, _wanted: &Wanted<'_>) -> Vec<Reference> {
-    let mut out = Vec::new();
-    let tables = super::super::own::tables(view, None).into_iter();
-    for table in tables.filter(|table| is_shown(view, &Descriptor::Table(table.clone()))) {
-        for key in &table.foreign_keys {
-            if let Some(parent) = view.catalog.table(key.references).cloned() {
-                out.push(Reference { table: table.clone(), parent, key: key.clone() });
-            }
-        }
-    }
-    out
+    let tables = own::tables(view, None);
+    let shown = tables.iter().filter(|table| is_shown(view, &Descriptor::Table(Arc::clone(table))));
+    shown.flat_map(|table| of_table(view, table)).collect()
 }
 
-fn rule(action: ForeignKeyAction) -> &'static str {
-    match action {
-        ForeignKeyAction::NoAction => "NO ACTION",
-        ForeignKeyAction::Restrict => "RESTRICT",
-        ForeignKeyAction::Cascade => "CASCADE",
-        ForeignKeyAction::SetNull => "SET NULL",
-        ForeignKeyAction::SetDefault => "SET DEFAULT",
-    }
+fn of_table(view: &SessionView, table: &Arc<Table>) -> impl Iterator<Item = Reference> {
+    table.foreign_keys.iter().filter_map(|key| {
+        let parent = view.catalog.table(key.references)?.clone();
+        Some(Reference { table: table.clone(), parent, key: key.clone() })
+    })
 }

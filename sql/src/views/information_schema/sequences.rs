@@ -1,11 +1,11 @@
 //! `information_schema.sequences`.
 
 use super::super::cell::{int4, text, yes_no};
-use super::super::own::schema_name;
+use super::super::own::{as_sequence, schema_name};
 use super::super::source::{Items, Wanted, source};
 use super::parts::relations;
 use crate::session::view::SessionView;
-use catalog::{Descriptor, Sequence};
+use catalog::Sequence;
 use std::sync::Arc;
 
 source! {
@@ -32,10 +32,6 @@ source! {
 /// All but those of identity columns, which are parts of their tables.
 fn sequences(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Arc<Sequence>> {
     let is_identity = |s: &Sequence| s.owned_by.is_some_and(|owner| owner.is_identity);
-    let sequence = |object: Descriptor| match object {
-        Descriptor::Sequence(sequence) if !is_identity(&sequence) => Some(sequence),
-        _ => None,
-    };
     let found = relations(view, wanted, "sequence_schema", "sequence_name");
-    found.into_iter().filter_map(sequence).collect()
+    found.into_iter().filter_map(as_sequence).filter(|sequence| !is_identity(sequence)).collect()
 }

@@ -3,6 +3,7 @@
 use super::super::cell::{text, yes_no};
 use super::super::own::schema_name;
 use super::super::source::{Items, Wanted, source};
+use super::parts::key_indexes;
 use crate::session::view::SessionView;
 use catalog::{Column, Table};
 use std::sync::Arc;
@@ -50,10 +51,7 @@ fn of_table(table: &Arc<Table>) -> Vec<Constraint> {
     };
 
     let mut out = Vec::new();
-
-    // The standard has no EXCLUDE.
-    let keys = table.indexes.iter().filter(|index| index.is_constraint && !index.is_exclusion());
-    for index in keys {
+    for index in key_indexes(table) {
         // A primary key has no NULL that it could treat in one way or the other.
         let nulls_distinct = (!index.is_primary).then_some(!index.nulls_not_distinct);
         let kind = if index.is_primary { "PRIMARY KEY" } else { "UNIQUE" };

@@ -6,7 +6,7 @@ use super::super::source::{Items, Wanted, source};
 use super::super::trigger::{Found, triggers};
 use super::parts::is_shown;
 use crate::session::view::SessionView;
-use catalog::{Descriptor, TriggerTiming};
+use catalog::Descriptor;
 
 /// A trigger for one of its events.
 pub(in crate::views) struct OfEvent {
@@ -14,6 +14,16 @@ pub(in crate::views) struct OfEvent {
     event: &'static str,
     /// Its place among those that run for the same event at the same time.
     place: usize,
+}
+
+impl OfEvent {
+    /// True when it runs at the same time as another trigger does for an event.
+    fn runs_with(&self, other: &Found, event: &str) -> bool {
+        self.event == event
+            && self.found.table.oid == other.table.oid
+            && self.found.trigger.timing == other.trigger.timing
+            && self.found.trigger.is_for_rows == other.trigger.is_for_rows
+    }
 }
 
 source! {
@@ -31,11 +41,7 @@ source! {
         action_orientation => {
             text(if of.found.trigger.is_for_rows { "ROW" } else { "STATEMENT" })
         },
-        action_timing => text(match of.found.trigger.timing {
-            TriggerTiming::Before => "BEFORE",
-            TriggerTiming::After => "AFTER",
-            TriggerTiming::InsteadOf => "INSTEAD OF",
-        }),
+        action_timing => text(of.found.timing_words()),
         action_reference_old_table => opt_text(of.found.trigger.old_table.as_deref()),
         action_reference_new_table => opt_text(of.found.trigger.new_table.as_deref()),
     }
@@ -56,16 +62,8 @@ fn events(view: &SessionView, _wanted: &Wanted<'_>) -> Vec<OfEvent> {
 
         // The standard has a row for each event.
         for (_, event) in events.into_iter().filter(|(applies, _)| *applies) {
-            let is_beside = |other: &&OfEvent| {
-                let other_trigger = &other.found.trigger;
-                other.event == event
-                    && other.found.table.oid == found.table.oid
-                    && other_trigger.timing == trigger.timing
-                    && other_trigger.is_for_rows == trigger.is_for_rows
-            };
-
             // Triggers are listed in the order in which they run.
-            let place = out.iter().filter(is_beside).count() + 1;
+            let place = out.iter().filter(|other| other.runs_with(&found, event)).count() + 1;
             out.push(OfEvent { found: found.clone(), event, place });
         }
     }

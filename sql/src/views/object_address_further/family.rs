@@ -1,12 +1,13 @@
 //! What belongs to access methods: operator families with their members, and operator classes.
 
-use super::super::object_address::{invalid, undefined};
+use super::super::missing::missing_object;
+use super::super::object_address::{too_few_names, undefined};
 use super::recorded::row;
 use super::typed::type_named;
 use crate::depend::{Address, OPERATOR_CLASS};
 use crate::session::view::SessionView;
 use catalog::{IndexMethod, Oid, OperatorClass};
-use types::SqlResult;
+use types::{SqlError, SqlResult};
 
 /// An operator or a function of an operator family: `{btree, integer_ops, 1}` with the types of its operands.
 pub(super) fn member(
@@ -16,7 +17,7 @@ pub(super) fn member(
     types: &[String],
 ) -> SqlResult<Address> {
     let [method, path @ .., number] = names else {
-        return Err(invalid("name list length must be at least 3"));
+        return Err(too_few_names(3));
     };
     let name = path.join(".");
     let family = family(method, &name)?.to_string();
@@ -41,15 +42,12 @@ const AMOP: [&str; 4] = ["amopfamily", "amoplefttype", "amoprighttype", "amopstr
 const AMPROC: [&str; 4] = ["amprocfamily", "amproclefttype", "amprocrighttype", "amprocnum"];
 
 fn method(name: &str) -> SqlResult<Oid> {
-    let missing = || undefined(format!("access method \"{name}\" does not exist"));
-    row("pg_am", &[("amname", name)]).ok_or_else(missing)
+    row("pg_am", &[("amname", name)]).ok_or_else(|| missing_object("access method", name))
 }
 
 pub(super) fn family(of: &str, name: &str) -> SqlResult<Oid> {
     let found = row("pg_opfamily", &[("opfmethod", &method(of)?.to_string()), ("opfname", name)]);
-    found.ok_or_else(|| {
-        undefined(format!("operator family \"{name}\" does not exist for access method \"{of}\""))
-    })
+    found.ok_or_else(|| missing_for_method("operator family", name, of))
 }
 
 pub(super) fn class(view: &SessionView, of: &str, name: &str) -> SqlResult<Address> {
@@ -62,7 +60,11 @@ pub(super) fn class(view: &SessionView, of: &str, name: &str) -> SqlResult<Addre
     let written = view.catalog.all::<OperatorClass>().find(is_written).map(|class| class.oid);
     let builtin = || row("pg_opclass", &[("opcmethod", &method.to_string()), ("opcname", name)]);
     let found = written.or_else(builtin);
-    found.map(|found| Address::new(OPERATOR_CLASS, found)).ok_or_else(|| {
-        undefined(format!("operator class \"{name}\" does not exist for access method \"{of}\""))
-    })
+    found
+        .map(|found| Address::new(OPERATOR_CLASS, found))
+        .ok_or_else(|| missing_for_method("operator class", name, of))
+}
+
+fn missing_for_method(kind: &str, name: &str, method: &str) -> SqlError {
+    undefined(format!("{kind} \"{name}\" does not exist for access method \"{method}\""))
 }

@@ -5,13 +5,16 @@ mod family;
 mod recorded;
 mod typed;
 
-use super::object_address::{invalid, undefined};
+use super::missing::missing_object;
+use super::object_address::{invalid, too_few_names, undefined, unrecognized};
 use crate::depend::Address;
 use crate::session::view::SessionView;
 use catalog::Oid;
 use family::{class, family, member};
 use recorded::in_schema;
-use typed::{cast, domain_constraint, operator, type_named};
+pub(super) use recorded::row;
+pub(super) use typed::type_named;
+use typed::{cast, domain_constraint, operator};
 use types::SqlResult;
 
 /// Objects of PostgreSQL's own catalog that have a schema: kind, catalog, and the column with the name.
@@ -58,10 +61,10 @@ pub(super) fn find(
 
     // The others have names of their own kind: a table and a constraint, a number, two types.
     let Some((_, least, wanted)) = OTHERS.iter().find(|(known, ..)| *known == kind) else {
-        return Err(invalid(format!("unrecognized object type \"{kind}\"")));
+        return Err(unrecognized(kind));
     };
     if names.len() < *least {
-        return Err(invalid(format!("name list length must be at least {least}")));
+        return Err(too_few_names(*least));
     }
     match wanted {
         Some(wanted) if *wanted != arguments.len() => {
@@ -94,7 +97,7 @@ fn other(
             let message = format!("transform for type {ty} language \"{language}\" does not exist");
             Err(undefined(message))
         }
-        "user mapping" => Err(undefined(format!("server \"{}\" does not exist", arguments[0]))),
-        _ => Err(undefined(format!("publication \"{}\" does not exist", arguments[0]))),
+        "user mapping" => Err(missing_object("server", &arguments[0])),
+        _ => Err(missing_object("publication", &arguments[0])),
     }
 }

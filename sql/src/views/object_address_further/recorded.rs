@@ -1,6 +1,6 @@
 //! Objects of PostgreSQL's own catalog, by their names.
 
-use super::super::object_address::{invalid, undefined};
+use super::super::object_address::{too_few_names, undefined};
 use crate::depend::Address;
 use catalog::Oid;
 use functions::postgres::recorded;
@@ -15,7 +15,7 @@ pub(super) fn in_schema(
     let (schema, name) = match names {
         [name] => (None, name),
         [schema, name] => (Some(schema), name),
-        _ => return Err(invalid("name list length must be at least 1")),
+        _ => return Err(too_few_names(1)),
     };
 
     // There are none in other schemas.
@@ -31,7 +31,7 @@ pub(super) fn in_schema(
 }
 
 /// The OID of the first row of PostgreSQL's own catalog with these values.
-pub(super) fn row(relation: &str, wanted: &[(&str, &str)]) -> Option<Oid> {
+pub(in crate::views) fn row(relation: &str, wanted: &[(&str, &str)]) -> Option<Oid> {
     let rows = recorded(relation)?;
     let key = rows.column("oid")?;
     let wanted: Vec<(usize, &str)> = wanted

@@ -1,5 +1,6 @@
 //! Objects whose address names types: operators, casts, and constraints of domains.
 
+use super::super::missing::missing_object;
 use super::super::object_address::undefined;
 use super::recorded::row;
 use crate::depend::{Address, CAST, CONSTRAINT, OPERATOR};
@@ -8,9 +9,8 @@ use catalog::{Oid, Type, TypeBody};
 use query::bind::CatalogView;
 use types::{SqlError, SqlResult, oid, sqlstate};
 
-pub(super) fn type_named(view: &SessionView, name: &str) -> SqlResult<Oid> {
-    let missing = || undefined(format!("type \"{name}\" does not exist"));
-    view.reg_oid(oid::REGTYPE, name).ok_or_else(missing)
+pub(in crate::views) fn type_named(view: &SessionView, name: &str) -> SqlResult<Oid> {
+    view.reg_oid(oid::REGTYPE, name).ok_or_else(|| missing_object("type", name))
 }
 
 pub(super) fn operator(view: &SessionView, name: &str, operands: &[String]) -> SqlResult<Address> {
@@ -25,14 +25,17 @@ pub(super) fn operator(view: &SessionView, name: &str, operands: &[String]) -> S
 
 pub(super) fn cast(view: &SessionView, source: Oid, target: Oid) -> SqlResult<Address> {
     let own = view.catalog.cast(view.shared.database, source, target).map(|cast| cast.oid);
-    let builtin = || {
-        let (source, target) = (source.to_string(), target.to_string());
-        row("pg_cast", &[("castsource", &source), ("casttarget", &target)])
-    };
-    own.or_else(builtin).map(|found| Address::new(CAST, found)).ok_or_else(|| {
-        let (source, target) = (types::sql_name(source), types::sql_name(target));
-        undefined(format!("cast from type {source} to type {target} does not exist"))
-    })
+    let found = own.or_else(|| built_in_cast(source, target));
+    found.map(|found| Address::new(CAST, found)).ok_or_else(|| missing_cast(source, target))
+}
+
+fn built_in_cast(source: Oid, target: Oid) -> Option<Oid> {
+    row("pg_cast", &[("castsource", &source.to_string()), ("casttarget", &target.to_string())])
+}
+
+fn missing_cast(source: Oid, target: Oid) -> SqlError {
+    let (source, target) = (types::sql_name(source), types::sql_name(target));
+    undefined(format!("cast from type {source} to type {target} does not exist"))
 }
 
 pub(super) fn domain_constraint(

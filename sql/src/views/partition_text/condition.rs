@@ -73,12 +73,15 @@ fn condition_of(
 
 /// A part of the key over the columns of another table.
 fn part_text(part: &PartitionKeyPart, parent: &Table, rows_of: &Table) -> Option<String> {
-    let there = |number: i16| {
-        let column = parent.columns.iter().find(|column| column.attnum == number)?;
-        rows_of.column_named(&column.name).map(|column| column.attnum)
-    };
+    let there = |number: i16| number_in(rows_of, parent, number);
     match &part.expression {
         Some(stored) => Some(format!("({})", renumbered(stored, there)?)),
         None => Some(column_reference(there(parent.column(part.column)?.attnum)?)),
     }
+}
+
+/// The number that a column of `parent` has in another table, where it has the same name.
+fn number_in(table: &Table, parent: &Table, number: i16) -> Option<i16> {
+    let column = parent.columns.iter().find(|column| column.attnum == number)?;
+    table.column_named(&column.name).map(|column| column.attnum)
 }

@@ -18,15 +18,17 @@ pub(crate) fn key_text(view: &SessionView, table: &Table) -> Option<String> {
     };
     let part = |part: &PartitionKeyPart| match &part.expression {
         None => quote::identifier(table.column(part.column).map_or("", |column| &column.name)),
-        Some(stored) => {
-            // Anything but a call has parentheses around it.
-            let text = expression(view, stored, Some(table), false);
-            let is_call = text.ends_with(')') && !text.starts_with('(');
-            if is_call { text } else { format!("({text})") }
-        }
+        Some(stored) => key_expression(view, table, stored),
     };
     let parts: Vec<String> = key.parts.iter().map(part).collect();
     Some(format!("{strategy} ({})", parts.join(", ")))
+}
+
+fn key_expression(view: &SessionView, table: &Table, stored: &str) -> String {
+    // Anything but a call has parentheses around it.
+    let text = expression(view, stored, Some(table), false);
+    let is_call = text.ends_with(')') && !text.starts_with('(');
+    if is_call { text } else { format!("({text})") }
 }
 
 /// What follows PARTITION OF: `FOR VALUES FROM ('2024-01-01') TO ('2025-01-01')`.
@@ -34,13 +36,7 @@ pub(crate) fn bound_text(bound: &PartitionBound, key: &PartitionKey) -> String {
     if bound.is_default {
         return "DEFAULT".to_owned();
     }
-    let list = |values: &[BoundValue]| {
-        // A list partition has many values for the only part of the key.
-        let types = key.parts.iter().map(|part| part.ty);
-        let last = key.parts.last().map_or(SqlType::TEXT, |part| part.ty);
-        let types = types.chain(std::iter::repeat(last));
-        values.iter().zip(types).map(|(v, ty)| shown(v, ty)).collect::<Vec<_>>().join(", ")
-    };
+    let list = |values| value_list(values, key);
 
     match key.strategy {
         PartitionStrategy::List => format!("FOR VALUES IN ({})", list(&bound.values)),
@@ -51,6 +47,14 @@ pub(crate) fn bound_text(bound: &PartitionBound, key: &PartitionKey) -> String {
             format!("FOR VALUES WITH (modulus {}, remainder {})", bound.modulus, bound.remainder)
         }
     }
+}
+
+/// The values of a bound, with commas between them.
+fn value_list(values: &[BoundValue], key: &PartitionKey) -> String {
+    // A list partition has many values for the only part of the key.
+    let last = key.parts.last().map_or(SqlType::TEXT, |part| part.ty);
+    let types = key.parts.iter().map(|part| part.ty).chain(std::iter::repeat(last));
+    values.iter().zip(types).map(|(value, ty)| shown(value, ty)).collect::<Vec<_>>().join(", ")
 }
 
 /// A value of a bound without its type, which the key tells.

@@ -5,6 +5,7 @@ mod condition;
 mod definition;
 mod explicit;
 
+use super::cell::array;
 use catalog::{CatalogSnapshot, Oid, PartitionKeyPart, PartitionStrategy, Table};
 pub(crate) use condition::{checked_condition, condition_in, stored_condition};
 pub(crate) use definition::{bound_text, key_text};
@@ -27,7 +28,7 @@ pub(crate) fn hashed_types(catalog: &CatalogSnapshot, table: Oid) -> SqlResult<D
         _ => Datum::Int8(i64::from(part.ty.oid)),
     };
     let types = key.parts.iter().map(ty).collect();
-    Ok(Datum::Array(Arc::new(types::Array::one_dimensional(oid::OID, types))))
+    Ok(array(oid::OID, types))
 }
 
 /// The partitioned tables and partitions above a table, the nearest first, itself included.

@@ -1,8 +1,9 @@
 //! What COMMENT ON has said of an object or a part of one.
 
 use super::super::own;
+use crate::depend::RELATION;
 use crate::session::view::SessionView;
-use catalog::{Descriptor, Object, Oid, PartComment, Table, TypeBody};
+use catalog::{Descriptor, Oid, Table, TypeBody};
 use functions::postgres::recorded;
 use rustc_hash::FxHashMap;
 use std::sync::LazyLock;
@@ -26,6 +27,18 @@ pub(in crate::views) struct Comment {
     pub(in crate::views) text: String,
 }
 
+impl Comment {
+    /// One on a whole object, or on a part with an OID of its own.
+    fn on_whole(object: Oid, class: Oid, text: &str) -> Comment {
+        Comment { object, class, column: 0, text: text.to_owned() }
+    }
+
+    /// One on a column of a relation.
+    fn on_column(relation: Oid, column: i32, text: &str) -> Comment {
+        Comment { object: relation, class: RELATION, column, text: text.to_owned() }
+    }
+}
+
 /// True for catalogs of objects that all databases share.
 pub(in crate::views) fn is_shared(class: Oid) -> bool {
     SHARED.contains(&class)
@@ -40,7 +53,7 @@ pub(in crate::views) fn on_object(
 ) -> Option<Comment> {
     let built_in = BUILT_IN.get(&object).into_iter().flatten();
     if let Some((class, text)) = built_in.copied().find(|(class, _)| is_meant(*class)) {
-        return Some(Comment { object, class, column: 0, text: text.to_owned() });
+        return Some(Comment::on_whole(object, class, text));
     }
     let found = view.catalog.object_with(object)?;
     let mut comments = all_of(found).into_iter();
@@ -86,7 +99,7 @@ pub(in crate::views) fn on(view: &SessionView, objects: Option<Vec<Oid>>) -> Vec
         Descriptor::Cast(cast) => cast.database == database,
         Descriptor::Extension(extension) => extension.database == database,
         Descriptor::EventTrigger(trigger) => trigger.database == database,
-        other => own::schema(view, other.header().schema).is_some(),
+        other => own::has(view, other),
     };
     let Some(objects) = objects else {
         return view.catalog.objects().filter(is_own).flat_map(all_of).collect();
@@ -104,18 +117,16 @@ pub(in crate::views) fn on(view: &SessionView, objects: Option<Vec<Oid>>) -> Vec
 
 /// The comments on an object and its parts.
 pub(in crate::views) fn all_of(object: &Descriptor) -> Vec<Comment> {
-    let class = object.class();
-    let relation = object.oid();
-    let whole = |text: &String| Comment { object: relation, class, column: 0, text: text.clone() };
-    let mut out: Vec<Comment> = object.header().comment.iter().map(whole).collect();
+    let mut out = Vec::from_iter(part(object.oid(), object.class(), &object.header().comment));
 
     match object {
-        Descriptor::Table(table) => add_parts(table, class, &mut out),
+        Descriptor::Table(table) => add_parts(table, &mut out),
         // The comments of a view's columns are kept by their numbers.
-        Descriptor::View(view) => out.extend(view.column_comments.iter().map(|comment| {
-            let column = comment.part as i32;
-            Comment { object: relation, class, column, text: comment.text.clone() }
-        })),
+        Descriptor::View(view) => {
+            for comment in &view.column_comments {
+                out.push(Comment::on_column(view.oid, comment.part as i32, &comment.text));
+            }
+        }
         Descriptor::Type(ty) => match &ty.body {
             TypeBody::Domain(body) => {
                 let checks = body.checks.iter().map(|check| (check.oid, &check.comment));
@@ -124,14 +135,8 @@ pub(in crate::views) fn all_of(object: &Descriptor) -> Vec<Comment> {
             // Its fields are columns of the relation that stands for it.
             TypeBody::Composite(body) => {
                 out.extend(body.attributes.iter().filter_map(|field| {
-                    let text = field.comment.clone()?;
-                    let class = <Table as Object>::CLASS;
-                    Some(Comment {
-                        object: body.relation,
-                        class,
-                        column: field.attnum().into(),
-                        text,
-                    })
+                    let text = field.comment.as_ref()?;
+                    Some(Comment::on_column(body.relation, field.attnum().into(), text))
                 }));
             }
             _ => {}
@@ -141,22 +146,15 @@ pub(in crate::views) fn all_of(object: &Descriptor) -> Vec<Comment> {
     out
 }
 
-fn add_parts(table: &Table, class: Oid, out: &mut Vec<Comment>) {
+fn add_parts(table: &Table, out: &mut Vec<Comment>) {
     for column in table.visible_columns() {
-        out.extend(column.comment.iter().map(|text| Comment {
-            object: table.oid,
-            class,
-            column: i32::from(column.attnum),
-            text: text.clone(),
-        }));
+        let comment = column.comment.as_ref();
+        out.extend(comment.map(|text| Comment::on_column(table.oid, column.attnum.into(), text)));
     }
 
     for index in table.all_indexes() {
         // An index is a relation, too.
-        let class = <Table as Object>::CLASS;
-        let of_index =
-            |text: &String| Comment { object: index.oid, class, column: 0, text: text.clone() };
-        out.extend(index.comment.iter().map(of_index));
+        out.extend(part(index.oid, RELATION, &index.comment));
     }
 
     let triggers = table.triggers.iter().map(|trigger| (trigger.oid, &trigger.comment));
@@ -171,12 +169,12 @@ fn add_parts(table: &Table, class: Oid, out: &mut Vec<Comment>) {
     // These comments are kept beside the parts, by their OIDs.
     let constraints = table.constraint_comments.iter().map(|comment| (PG_CONSTRAINT, comment));
     let triggers = table.trigger_comments.iter().map(|comment| (PG_TRIGGER, comment));
-    out.extend(constraints.chain(triggers).map(|(class, PartComment { part, text, .. })| {
-        Comment { object: *part, class, column: 0, text: text.clone() }
-    }));
+    for (class, comment) in constraints.chain(triggers) {
+        out.push(Comment::on_whole(comment.part, class, &comment.text));
+    }
 }
 
-/// The comment on a part with an OID of its own, if there is one.
+/// The comment on an object, or on a part with an OID of its own, if there is one.
 fn part(object: Oid, class: Oid, text: &Option<String>) -> Option<Comment> {
-    text.clone().map(|text| Comment { object, class, column: 0, text })
+    text.as_ref().map(|text| Comment::on_whole(object, class, text))
 }

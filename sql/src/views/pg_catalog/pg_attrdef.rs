@@ -25,7 +25,7 @@ source! {
 }
 
 fn defaults(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Default> {
-    let oids = wanted.oids("adrelid").or_else(|| wanted.oids("oid"));
+    let oids = wanted.oids_of_either("adrelid", "oid");
     let mut out = Vec::new();
     for object in own::objects(view, oids.as_deref()) {
         match &object {

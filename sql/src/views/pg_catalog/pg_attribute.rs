@@ -61,10 +61,9 @@ impl Attribute {
     fn target(&self) -> Option<i32> {
         match &self.of {
             Of::Index(table, column, _) => {
-                let column = table.column(*column).filter(|column| column.is_hidden);
-                column.and_then(|column| column.statistics_target)
+                table.column(*column).filter(|c| c.is_hidden)?.statistics_target
             }
-            _ => self.own().and_then(|column| column.statistics_target),
+            _ => self.own()?.statistics_target,
         }
     }
 
@@ -122,10 +121,10 @@ source! {
             }
             _ => 0,
         }),
-        attcollation => id(match attribute.own() {
-            Some(column) if column.collation != 0 => column.collation,
-            _ => attribute.facts().map_or(0, |facts| facts.collation),
-        }),
+        attcollation => {
+            let named = attribute.own().map_or(0, |column| column.collation);
+            id(own::collation(named, attribute.ty().oid))
+        },
         attacl => acl_value(view, match &attribute.of {
             Of::Table(table, place) => table.columns[*place].acl.as_ref(),
             Of::View(view, place) => view.columns[*place].acl.as_ref(),

@@ -165,33 +165,35 @@ source! {
 }
 
 fn constraints(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Constraint> {
-    // Foreign keys that point to a table are parts of the tables that refer to it.
-    let referring = |parents: Vec<Oid>| -> Vec<Oid> {
-        let of_parent = |parent: &Oid| view.catalog.referencing(*parent).map(|other| other.oid());
-        parents.iter().flat_map(of_parent).chain(parents.iter().copied()).collect()
-    };
-    let oids = wanted.oids("conrelid").or_else(|| wanted.oids("oid"));
+    let oids = wanted.oids_of_either("conrelid", "oid");
     // All constraints that are no foreign keys point to 0.
     let parents = || wanted.oids("confrelid").filter(|parents| !parents.contains(&0));
-    let oids = oids.or_else(|| parents().map(referring));
-
-    let of_table = |table: Arc<Table>| {
-        // CREATE UNIQUE INDEX makes an index, but no constraint.
-        let indexes = (0..table.indexes.len()).filter(|at| table.indexes[*at].is_constraint);
-        let checks = (0..table.checks.len()).map(Part::Check);
-        let keys = (0..table.foreign_keys.len()).map(Part::ForeignKey);
-        let parts: Vec<Part> = indexes.map(Part::Index).chain(checks).chain(keys).collect();
-        parts.into_iter().map(move |part| Constraint { table: table.clone(), part })
-    };
+    let oids = oids.or_else(|| parents().map(|parents| with_referring(view, &parents)));
 
     let tables = own::tables(view, oids.as_deref());
 
     // Conditions of domains belong to no relation.
-    let domains = match wanted.oids("conrelid").or_else(|| wanted.oids("confrelid")) {
+    let domains = match wanted.oids_of_either("conrelid", "confrelid") {
         Some(relations) if !relations.contains(&0) => Vec::new(),
-        _ => own::domains(view, wanted.oids("contypid").or_else(|| wanted.oids("oid")).as_deref()),
+        _ => own::domains(view, wanted.oids_of_either("contypid", "oid").as_deref()),
     };
     tables.into_iter().chain(domains).flat_map(of_table).collect()
+}
+
+/// These tables, and the objects that refer to them.
+fn with_referring(view: &SessionView, parents: &[Oid]) -> Vec<Oid> {
+    // Foreign keys that point to a table are parts of the tables that refer to it.
+    let of_parent = |parent: &Oid| view.catalog.referencing(*parent).map(|other| other.oid());
+    parents.iter().flat_map(of_parent).chain(parents.iter().copied()).collect()
+}
+
+fn of_table(table: Arc<Table>) -> Vec<Constraint> {
+    // CREATE UNIQUE INDEX makes an index, but no constraint.
+    let indexes = (0..table.indexes.len()).filter(|at| table.indexes[*at].is_constraint);
+    let checks = (0..table.checks.len()).map(Part::Check);
+    let keys = (0..table.foreign_keys.len()).map(Part::ForeignKey);
+    let parts = indexes.map(Part::Index).chain(checks).chain(keys);
+    parts.map(|part| Constraint { table: table.clone(), part }).collect()
 }
 
 /// The unique index of the parent that a foreign key rests on.

@@ -1,11 +1,10 @@
 //! `pg_db_role_setting`: parameters that sessions begin with.
 
-use super::super::cell::{id, texts};
-use super::super::source::{Items, Wanted, source};
+use super::super::cell::{assignments, id};
+use super::super::source::{Items, Wanted, ascending, source};
 use super::pg_authid::configuration;
 use crate::session::view::SessionView;
 use catalog::{Oid, Preset, Role, SYSTEM};
-use std::sync::Arc;
 use types::Datum;
 
 /// A database and a role, 0 for all, and their settings.
@@ -22,20 +21,12 @@ source! {
 /// Those of databases and of all roles, then roles with each of the databases for which they have settings.
 fn settings(view: &SessionView, _wanted: &Wanted<'_>) -> Vec<Found> {
     let of_all = view.catalog.all::<Preset>().filter(|preset| preset.role != SYSTEM);
-    let of_all = of_all.map(|preset| {
-        let settings = preset.settings.iter();
-        let settings = settings.map(|setting| format!("{}={}", setting.name, setting.value));
-        (preset.database, preset.role, texts(&settings.collect::<Vec<_>>()))
-    });
-    let of_role = |role: &Arc<Role>| {
-        // A role has a row for each database, and one with 0 for all databases.
-        let mut databases: Vec<Oid> = role.settings.iter().map(|s| s.database).collect();
-        databases.sort_unstable();
-        databases.dedup();
-        let found = databases.into_iter();
-        found
-            .map(|database| (database, role.oid, configuration(role, database)))
-            .collect::<Vec<_>>()
-    };
-    of_all.chain(view.catalog.roles().flat_map(of_role)).collect()
+    let of_all = of_all.map(|preset| (preset.database, preset.role, assignments(&preset.settings)));
+    of_all.chain(view.catalog.roles().flat_map(|role| of_role(role))).collect()
+}
+
+fn of_role(role: &Role) -> impl Iterator<Item = Found> {
+    // A role has a row for each database, and one with 0 for all databases.
+    let databases = ascending(role.settings.iter().map(|setting| setting.database));
+    databases.into_iter().map(|database| (database, role.oid, configuration(role, database)))
 }

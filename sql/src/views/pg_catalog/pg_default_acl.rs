@@ -4,7 +4,7 @@ use super::super::cell::{id, letter};
 use super::super::source::{Items, Wanted, source};
 use crate::access::acl_value;
 use crate::session::view::SessionView;
-use catalog::{DefaultAcl, Oid};
+use catalog::{DefaultAcl, Oid, Role};
 
 source! {
     "pg_default_acl", Items::Now(defaults), |found: (Oid, DefaultAcl), view| {
@@ -18,10 +18,10 @@ source! {
 
 /// Roles with their defaults in the session's database.
 fn defaults(view: &SessionView, _wanted: &Wanted<'_>) -> Vec<(Oid, DefaultAcl)> {
-    let is_here = |default: &&DefaultAcl| default.database == view.shared.database;
-    let of_role = |role: &std::sync::Arc<catalog::Role>| {
-        let found = role.default_acls.iter().filter(is_here);
-        found.map(|default| (role.oid, default.clone())).collect::<Vec<_>>()
-    };
-    view.catalog.roles().flat_map(of_role).collect()
+    view.catalog.roles().flat_map(|role| of_role(role, view.shared.database)).collect()
+}
+
+fn of_role(role: &Role, database: Oid) -> impl Iterator<Item = (Oid, DefaultAcl)> {
+    let defaults = role.default_acls.iter().filter(move |default| default.database == database);
+    defaults.map(|default| (role.oid, default.clone()))
 }

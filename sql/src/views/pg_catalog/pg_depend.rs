@@ -24,23 +24,25 @@ source! {
 }
 
 fn rows(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Row> {
-    let row = |edge: Edge| {
-        let letter = match edge.kind {
-            Kind::Normal => 'n',
-            Kind::Auto => 'a',
-            Kind::Partition => 'P',
-            Kind::OfPartition => 'S',
-            Kind::Internal => 'i',
-            Kind::Extension => 'e',
-        };
-        (edge.dependent, letter, edge.on)
-    };
+    let row = |edge: Edge| (edge.dependent, kind_letter(edge.kind), edge.on);
     let mut out: Vec<Row> = edges(view, wanted).into_iter().map(row).collect();
 
     // An object may need another one for several reasons.
     let mut known = FxHashSet::default();
     out.retain(|row| known.insert(*row));
     out
+}
+
+/// As `deptype` has it.
+fn kind_letter(kind: Kind) -> char {
+    match kind {
+        Kind::Normal => 'n',
+        Kind::Auto => 'a',
+        Kind::Partition => 'P',
+        Kind::OfPartition => 'S',
+        Kind::Internal => 'i',
+        Kind::Extension => 'e',
+    }
 }
 
 /// All edges, or those of the objects that the query asks about.
@@ -53,14 +55,16 @@ fn edges(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Edge> {
     };
 
     // The graph knows the objects of all databases.
-    let is_own = |edge: &Edge| {
-        let object = view.catalog.object_with(edge.dependent.oid);
-        object.is_some_and(|object| match object {
-            // Casts are in no schema.
-            Descriptor::Cast(cast) => cast.database == view.shared.database,
-            other => own::schema(view, other.header().schema).is_some(),
-        })
-    };
-    found.retain(is_own);
+    let dependent = |edge: &Edge| view.catalog.object_with(edge.dependent.oid);
+    found.retain(|edge| dependent(edge).is_some_and(|object| is_own(view, object)));
     found
+}
+
+/// True for objects of the session's database.
+fn is_own(view: &SessionView, object: &Descriptor) -> bool {
+    match object {
+        // Casts are in no schema.
+        Descriptor::Cast(cast) => cast.database == view.shared.database,
+        other => own::has(view, other),
+    }
 }

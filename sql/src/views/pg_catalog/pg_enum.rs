@@ -25,12 +25,8 @@ source! {
 }
 
 fn labels(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Entry> {
-    let oids = wanted.oids("enumtypid").or_else(|| wanted.oids("oid"));
-    let mut out = Vec::new();
-    for ty in own::types(view, oids.as_deref()) {
-        out.extend(labels_of(&ty));
-    }
-    out
+    let oids = wanted.oids_of_either("enumtypid", "oid");
+    own::types(view, oids.as_deref()).iter().flat_map(|ty| labels_of(ty)).collect()
 }
 
 fn labels_of(ty: &Type) -> Vec<Entry> {

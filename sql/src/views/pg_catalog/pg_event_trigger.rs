@@ -4,7 +4,7 @@ use super::super::cell::{id, letter, text};
 use super::super::source::{Items, Wanted, source};
 use crate::session::events::texts;
 use crate::session::view::SessionView;
-use catalog::{EventTrigger, TriggerFiring};
+use catalog::EventTrigger;
 use std::sync::Arc;
 use types::Datum;
 
@@ -15,12 +15,7 @@ source! {
         evtevent => text(trigger.event.name()),
         evtowner => id(trigger.owner),
         evtfoid => id(trigger.function),
-        evtenabled => letter(match trigger.firing {
-            TriggerFiring::Origin => 'O',
-            TriggerFiring::Replica => 'R',
-            TriggerFiring::Always => 'A',
-            TriggerFiring::Disabled => 'D',
-        }),
+        evtenabled => letter(trigger.firing.letter()),
         evttags => match trigger.tags.is_empty() {
             true => Datum::Null,
             false => texts(&trigger.tags),

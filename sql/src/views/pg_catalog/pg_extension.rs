@@ -4,7 +4,7 @@ use super::super::cell::{id, text};
 use super::super::source::{Items, Wanted, source};
 use crate::ddl::{PLPGSQL, PLPGSQL_OID};
 use crate::session::view::SessionView;
-use catalog::{Extension, Header, PG_CATALOG};
+use catalog::{Extension, Header, Oid, PG_CATALOG};
 use std::sync::Arc;
 
 source! {
@@ -19,13 +19,13 @@ source! {
 
 /// The extensions of the session's database; `plpgsql` is in each.
 pub(super) fn extensions(view: &SessionView, _: &Wanted<'_>) -> Vec<Arc<Extension>> {
-    let plpgsql = Extension {
-        header: Header::new(PLPGSQL_OID, PG_CATALOG, PLPGSQL.name),
-        database: view.shared.database,
-        release: PLPGSQL.release.to_owned(),
-        ..Extension::default()
-    };
     let made = view.catalog.all::<Extension>();
     let made = made.filter(|extension| extension.database == view.shared.database);
-    std::iter::once(Arc::new(plpgsql)).chain(made.cloned()).collect()
+    std::iter::once(Arc::new(plpgsql(view.shared.database))).chain(made.cloned()).collect()
+}
+
+/// The catalog does not keep this extension.
+fn plpgsql(database: Oid) -> Extension {
+    let header = Header::new(PLPGSQL_OID, PG_CATALOG, PLPGSQL.name);
+    Extension { header, database, release: PLPGSQL.release.to_owned(), ..Extension::default() }
 }

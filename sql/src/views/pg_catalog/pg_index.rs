@@ -83,10 +83,7 @@ source! {
 
 /// The collation of a column, or that of its type.
 fn collation_of(column: &Column) -> Oid {
-    match column.collation {
-        0 => types::type_by_oid(column.ty.oid).map_or(0, |info| info.collation),
-        collation => collation,
-    }
+    own::collation(column.collation, column.ty.oid)
 }
 
 /// The expressions among the keys, as `pg_get_expr` reads them.
@@ -98,11 +95,10 @@ fn expressions(found: &Found) -> Option<String> {
 }
 
 pub(super) fn indexes(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Found> {
-    let oids = wanted.oids("indexrelid").or_else(|| wanted.oids("indrelid"));
-    let tables = own::tables(view, oids.as_deref());
-    let of_table = |table: Arc<Table>| {
-        let places = 0..table.indexes.len();
-        places.map(move |place| Found { table: table.clone(), place })
-    };
-    tables.into_iter().flat_map(of_table).collect()
+    let oids = wanted.oids_of_either("indexrelid", "indrelid");
+    own::tables(view, oids.as_deref()).into_iter().flat_map(of_table).collect()
+}
+
+fn of_table(table: Arc<Table>) -> impl Iterator<Item = Found> {
+    (0..table.indexes.len()).map(move |place| Found { table: table.clone(), place })
 }

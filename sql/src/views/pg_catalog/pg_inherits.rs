@@ -2,10 +2,10 @@
 
 use super::super::cell::{id, int4, yes};
 use super::super::own;
-use super::super::source::{Items, Wanted, source};
+use super::super::partition_tree::table_of;
+use super::super::source::{Items, Wanted, ascending, source};
 use crate::session::view::SessionView;
 use catalog::{Oid, Table};
-use std::sync::Arc;
 
 /// A child with one of its parents.
 pub(in crate::views) struct Pair {
@@ -25,38 +25,26 @@ source! {
 }
 
 fn pairs(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Pair> {
+    // An OID may be that of an index, about which its table knows.
+    let holder = |oid: Oid| view.catalog.index(oid).map_or(oid, |(table, _)| table.oid);
+    let oids = wanted.oids("inhrelid").or_else(|| Some(children(view, &wanted.oids("inhparent")?)));
+    let oids = oids.map(|oids| ascending(oids.into_iter().map(holder)));
+    own::tables(view, oids.as_deref()).iter().flat_map(|table| of_table(table)).collect()
+}
+
+/// The tables below these tables, or below the tables of these indexes.
+fn children(view: &SessionView, parents: &[Oid]) -> Vec<Oid> {
     // The children of a table are parts of its descriptor.
-    let below = wanted.oids("inhparent").map(|parents| {
-        let tables = parents.iter().filter_map(|oid| match view.catalog.index(*oid) {
-            Some((table, _)) => Some(table),
-            None => view.catalog.table(*oid),
-        });
-        tables.flat_map(|table| table.children.iter().copied()).collect::<Vec<Oid>>()
-    });
-    let mut oids = wanted.oids("inhrelid").or(below);
-    if let Some(oids) = &mut oids {
-        // An OID may be that of an index, about which its table knows.
-        let table_of = |oid: &mut Oid| {
-            if let Some((table, _)) = view.catalog.index(*oid) {
-                *oid = table.oid;
-            }
-        };
-        oids.iter_mut().for_each(table_of);
-        oids.sort_unstable();
-        oids.dedup();
-    }
+    let tables = parents.iter().filter_map(|oid| table_of(&view.catalog, *oid));
+    tables.flat_map(|table| table.children.iter().copied()).collect()
+}
 
-    let of_table = |table: Arc<Table>| {
-        // `inhseqno` counts the parents from 1.
-        let parents = table.parents.iter().zip(1..);
-        let mut out: Vec<Pair> = parents
-            .map(|(parent, place)| Pair { child: table.oid, parent: *parent, place })
-            .collect();
+fn of_table(table: &Table) -> impl Iterator<Item = Pair> {
+    // `inhseqno` counts the parents from 1.
+    let parents = table.parents.iter().zip(1..);
+    let own = parents.map(|(parent, place)| Pair { child: table.oid, parent: *parent, place });
 
-        // The index of a partition belongs to that of the table above.
-        let indexes = table.indexes.iter().filter(|index| index.parent != 0);
-        out.extend(indexes.map(|index| Pair { child: index.oid, parent: index.parent, place: 1 }));
-        out
-    };
-    own::tables(view, oids.as_deref()).into_iter().flat_map(of_table).collect()
+    // The index of a partition belongs to that of the table above.
+    let indexes = table.indexes.iter().filter(|index| index.parent != 0);
+    own.chain(indexes.map(|index| Pair { child: index.oid, parent: index.parent, place: 1 }))
 }

@@ -28,10 +28,10 @@ source! {
 }
 
 pub(super) fn policies(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Found> {
-    let tables = own::tables(view, wanted.oids("polrelid").as_deref()).into_iter();
-    let of_table = |table: Arc<Table>| {
-        let policies = table.policies.clone();
-        policies.into_iter().map(move |policy| (table.clone(), policy))
-    };
-    tables.flat_map(of_table).collect()
+    let tables = own::tables(view, wanted.oids("polrelid").as_deref());
+    tables.iter().flat_map(of_table).collect()
+}
+
+fn of_table(table: &Arc<Table>) -> impl Iterator<Item = Found> {
+    table.policies.iter().map(|policy| (table.clone(), policy.clone()))
 }

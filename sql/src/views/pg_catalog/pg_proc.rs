@@ -1,6 +1,6 @@
 //! `pg_proc`: the functions of users. PostgreSQL's own are in `recorded`.
 
-use super::super::cell::{array, id, int2, letter, text, texts, vector, yes};
+use super::super::cell::{array, assignments, id, int2, letter, text, vector, yes};
 use super::super::source::{Items, Wanted, source};
 use crate::access::acl_value;
 use crate::session::language::INTERNAL;
@@ -76,12 +76,7 @@ source! {
             _ if function.is_sql_body => "",
             _ => function.body.as_str(),
         }),
-        proconfig => {
-            let settings = function.settings.iter();
-            let settings: Vec<String> =
-                settings.map(|setting| format!("{}={}", setting.name, setting.value)).collect();
-            texts(&settings)
-        },
+        proconfig => assignments(&function.settings),
         prosqlbody => if function.is_sql_body { text(&function.body) } else { Datum::Null },
     }
 }

@@ -13,17 +13,9 @@ source! {
         rngtypid => id(range.0),
         rngsubtype => id(range.1.subtype),
         rngmultitypid => id(range.1.multirange),
-        rngcollation => id(collation(&range.1)),
+        rngcollation => id(own::collation(range.1.collation, range.1.subtype)),
         rngsubopc => id(default_class(IndexMethod::Btree, SqlType::new(range.1.subtype))),
         rngsubdiff => id(range.1.difference),
-    }
-}
-
-/// The collation of a range's values: the one that CREATE TYPE named, or the subtype's.
-fn collation(range: &RangeBody) -> Oid {
-    match range.collation {
-        0 => types::type_by_oid(range.subtype).map_or(0, |info| info.collation),
-        named => named,
     }
 }
 

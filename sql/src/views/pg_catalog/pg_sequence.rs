@@ -4,7 +4,7 @@ use super::super::cell::{id, int8, yes};
 use super::super::own;
 use super::super::source::{Items, Wanted, source};
 use crate::session::view::SessionView;
-use catalog::{Descriptor, Sequence};
+use catalog::Sequence;
 use std::sync::Arc;
 
 source! {
@@ -21,10 +21,6 @@ source! {
 }
 
 pub(in crate::views) fn sequences(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Arc<Sequence>> {
-    let sequence = |object: Descriptor| match object {
-        Descriptor::Sequence(sequence) => Some(sequence),
-        _ => None,
-    };
     let oids = wanted.oids("seqrelid");
-    own::objects(view, oids.as_deref()).into_iter().filter_map(sequence).collect()
+    own::objects(view, oids.as_deref()).into_iter().filter_map(own::as_sequence).collect()
 }

@@ -6,7 +6,7 @@ use super::super::source::{Items, source};
 use crate::session::functions::sequence::state;
 use crate::session::view::SessionView;
 use base::BoxFuture;
-use catalog::{Descriptor, Sequence};
+use catalog::Sequence;
 use std::sync::Arc;
 use types::{Datum, SqlResult};
 
@@ -35,8 +35,7 @@ source! {
 fn counted(view: &SessionView) -> BoxFuture<'_, SqlResult<Vec<Counted>>> {
     Box::pin(async move {
         let mut out = Vec::new();
-        for object in own::objects(view, None) {
-            let Descriptor::Sequence(sequence) = object else { continue };
+        for sequence in own::objects(view, None).into_iter().filter_map(own::as_sequence) {
             let last = match state(view, &sequence).await?.concat().as_slice() {
                 // There is no last value before the first `nextval`.
                 [Datum::Int8(last), _, Datum::Bool(true)] => Some(*last),

@@ -3,6 +3,7 @@
 use super::super::cell::{array, id, int4, text, vector};
 use super::super::own;
 use super::super::source::{Items, Wanted, source};
+use super::super::statistics_text::statistics_owner;
 use crate::session::view::SessionView;
 use catalog::{StatisticsObject, Table};
 use std::sync::Arc;
@@ -20,10 +21,7 @@ source! {
         stxrelid => id(found.table.oid),
         stxname => text(&found.object.name),
         stxnamespace => id(found.object.schema),
-        stxowner => id(match found.object.owner {
-            0 => found.table.owner,
-            owner => owner,
-        }),
+        stxowner => id(statistics_owner(&found.table, &found.object)),
         stxstattarget => int4(found.object.target.unwrap_or(-1)),
         stxkeys => {
             let columns = found.object.columns.iter().filter_map(|id| found.table.column(*id));
@@ -38,10 +36,11 @@ source! {
 }
 
 fn objects(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Found> {
-    let oids = wanted.oids("stxrelid").or_else(|| wanted.oids("oid"));
-    let of_table = |table: Arc<Table>| {
-        let objects = table.statistics.clone().into_iter();
-        objects.map(move |object| Found { table: table.clone(), object })
-    };
+    let oids = wanted.oids_of_either("stxrelid", "oid");
     own::tables(view, oids.as_deref()).into_iter().flat_map(of_table).collect()
+}
+
+fn of_table(table: Arc<Table>) -> impl Iterator<Item = Found> {
+    let objects = table.statistics.clone().into_iter();
+    objects.map(move |object| Found { table: table.clone(), object })
 }

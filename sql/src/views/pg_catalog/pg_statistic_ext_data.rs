@@ -3,10 +3,12 @@
 use super::super::cell::{id, text, yes};
 use super::super::own;
 use super::super::source::{Items, Wanted, source};
+use super::super::statistics_text::statistics_owner;
+use super::pg_stats::value_of;
 use crate::session::view::SessionView;
-use catalog::{CommonTuple, JointStatistics, StatisticsObject, Table};
+use catalog::{CommonTuple, JointStatistics, StatisticsObject, Table, ValueDependency};
 use std::sync::Arc;
-use types::{Datum, Direction, SqlType};
+use types::{Datum, SqlType};
 
 /// A statistics object whose table was looked at.
 #[derive(Clone)]
@@ -43,6 +45,11 @@ pub(super) fn found(view: &SessionView, _wanted: &Wanted<'_>) -> Vec<Found> {
 }
 
 impl Found {
+    /// The name of the role that owns the statistics object.
+    pub(super) fn owner_name(&self, view: &SessionView) -> Datum {
+        text(view.role_name(statistics_owner(&self.table, &self.object)))
+    }
+
     /// The number that PostgreSQL has for a part: that of the column, or -1 for the first expression.
     fn number(&self, part: u16) -> i32 {
         let part = usize::from(part);
@@ -52,26 +59,35 @@ impl Found {
         }
     }
 
+    fn numbers(&self, parts: &[u16]) -> Vec<String> {
+        parts.iter().map(|part| self.number(*part).to_string()).collect()
+    }
+
     /// `{"1, 2": 100}`: so many combinations of values have these columns.
     pub(super) fn distinct(&self) -> Datum {
         let sets = self.known.distinct.iter().map(|set| {
-            let parts: Vec<String> =
-                set.parts.iter().map(|part| self.number(*part).to_string()).collect();
-            format!("\"{}\": {}", parts.join(", "), set.count)
+            let parts = self.numbers(&set.parts).join(", ");
+            format!("\"{parts}\": {}", set.count)
         });
         listed(sets.collect())
     }
 
     /// `{"1 => 2": 1.000000}`: the first column decides on the second one.
     pub(super) fn dependencies(&self) -> Datum {
-        let all = self.known.dependencies.iter().map(|known| {
-            let mut parts: Vec<String> =
-                known.parts.iter().map(|part| self.number(*part).to_string()).collect();
-            let last = parts.pop().unwrap_or_default();
-            let degree = f64::from(known.rows) / f64::from(self.known.seen.max(1));
-            format!("\"{} => {last}\": {degree:.6}", parts.join(", "))
-        });
-        listed(all.collect())
+        listed(self.known.dependencies.iter().map(|known| self.dependency(known)).collect())
+    }
+
+    /// `"1 => 2": 1.000000`.
+    fn dependency(&self, known: &ValueDependency) -> String {
+        // The part that is decided on comes last in the list.
+        let mut parts = self.numbers(&known.parts);
+        let last = parts.pop().unwrap_or_default();
+        format!("\"{} => {last}\": {:.6}", parts.join(", "), self.share(known.rows))
+    }
+
+    /// So many rows as a share of the sample.
+    fn share(&self, rows: u32) -> f64 {
+        f64::from(rows) / f64::from(self.known.seen.max(1))
     }
 
     fn types(&self) -> Vec<SqlType> {
@@ -84,8 +100,7 @@ impl Found {
     pub(super) fn values(&self, view: &SessionView, common: &CommonTuple) -> Vec<Option<String>> {
         let settings = view.shared.settings();
         let value = |(key, ty): (&Vec<u8>, SqlType)| {
-            let mut reader = base::codec::KeyReader::new(key);
-            let value = types::key::read(ty, Direction::Asc, &mut reader).ok()?;
+            let value = value_of(key, ty)?;
             (!matches!(value, Datum::Null)).then(|| types::text::to_string(&value, ty, &settings))
         };
         common.keys.iter().zip(self.types()).map(value).collect()
@@ -93,9 +108,8 @@ impl Found {
 
     /// The share of rows with a combination, and the one that would be expected.
     pub(super) fn shares(&self, common: &CommonTuple) -> (f64, f64) {
-        let seen = f64::from(self.known.seen.max(1));
-        let expected = common.alone.iter().map(|rows| f64::from(*rows) / seen).product();
-        (f64::from(common.rows) / seen, expected)
+        let expected = common.alone.iter().map(|rows| self.share(*rows)).product();
+        (self.share(common.rows), expected)
     }
 
     /// The frequent combinations in the form that `pg_mcv_list_items` reads.

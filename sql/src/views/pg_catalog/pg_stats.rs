@@ -1,11 +1,10 @@
 //! `pg_stats`: what ANALYZE has found out about the values of columns.
 
-use super::super::cell::{array, int4, opt_text, text, yes};
+use super::super::cell::{array_or_null, int4, opt_text, text, yes};
 use super::super::own;
 use super::super::source::{Items, Wanted, source};
-use crate::access::column_acl;
 use crate::session::view::SessionView;
-use catalog::acl::{self, right};
+use catalog::acl::right;
 use catalog::{Column, ColumnStatistics, Descriptor, Statistics, Table};
 use std::sync::Arc;
 use types::{Datum, Direction, SqlType, oid};
@@ -29,6 +28,11 @@ impl Found {
     fn ty(&self) -> SqlType {
         self.column().map_or(SqlType::TEXT, |column| column.ty)
     }
+
+    /// True when the column is visible and one of these.
+    fn is_among(&self, columns: &[u32]) -> bool {
+        self.column().is_some_and(|column| column.is_visible() && columns.contains(&column.id))
+    }
 }
 
 source! {
@@ -48,30 +52,20 @@ source! {
 
 fn columns(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Found> {
     let names = wanted.names("tablename");
-    let of_table = |table: Arc<Table>| {
-        let statistics = view.statistics_of(table.oid);
-
-        // Statistics show values of the column, so the role needs the right to read it.
-        let readable = readable_columns(view, &table);
-        let found = statistics.into_iter().flat_map(move |statistics| {
-            let table = table.clone();
-            (0..statistics.columns.len()).map(move |at| Found {
-                table: table.clone(),
-                statistics: statistics.clone(),
-                at,
-            })
-        });
-        let is_shown = |found: &Found| {
-            let column = found.column().filter(|column| column.is_visible());
-            column.is_some_and(|column| readable.contains(&column.id))
-        };
-        found.filter(is_shown).collect::<Vec<_>>()
-    };
-    let tables = own::tables(view, None).into_iter();
-    let is_named = |table: &Arc<Table>| {
+    let is_named = |table: &&Arc<Table>| {
         names.as_ref().is_none_or(|names| names.contains(&table.name.as_str()))
     };
-    tables.filter(is_named).flat_map(of_table).collect()
+    let tables = own::tables(view, None);
+    tables.iter().filter(is_named).flat_map(|table| of_table(view, table)).collect()
+}
+
+fn of_table(view: &SessionView, table: &Arc<Table>) -> Vec<Found> {
+    let Some(statistics) = view.statistics_of(table.oid) else { return Vec::new() };
+    let found = |at| Found { table: table.clone(), statistics: statistics.clone(), at };
+
+    // Statistics show values of the column, so the role needs the right to read it.
+    let readable = readable_columns(view, table);
+    (0..statistics.columns.len()).map(found).filter(|found| found.is_among(&readable)).collect()
 }
 
 /// The values of a table are for roles that may read all its rows.
@@ -91,12 +85,8 @@ fn readable_columns(view: &SessionView, table: &Arc<Table>) -> Vec<u32> {
         return Vec::new();
     }
 
-    let has = |role| acting.has(role);
-
     // A role without the privilege for the table may have it for single columns.
-    let may = |at: usize| {
-        column_acl(&object, at).is_some_and(|acl| acl::held(acl, &has, right::SELECT) != 0)
-    };
+    let may = |at: usize| acting.has_for_column(&object, at, right::SELECT);
     let columns = table.columns.iter().enumerate();
     columns.filter(|(at, _)| all || may(*at)).map(|(_, column)| column.id).collect()
 }
@@ -112,11 +102,12 @@ pub(super) fn distinct(known: &ColumnStatistics, rows: u64) -> Datum {
 }
 
 fn values<'k>(keys: impl Iterator<Item = &'k Vec<u8>>, ty: SqlType) -> Datum {
-    let read = |key: &Vec<u8>| {
-        types::key::read(ty, Direction::Asc, &mut base::codec::KeyReader::new(key)).ok()
-    };
-    let values: Vec<Datum> = keys.filter_map(read).collect();
-    if values.is_empty() { Datum::Null } else { array(ty.oid, values) }
+    array_or_null(ty.oid, keys.filter_map(|key| value_of(key, ty)).collect())
+}
+
+/// Statistics keep a value as its key.
+pub(super) fn value_of(key: &[u8], ty: SqlType) -> Option<Datum> {
+    types::key::read(ty, Direction::Asc, &mut base::codec::KeyReader::new(key)).ok()
 }
 
 pub(super) fn common_values(known: &ColumnStatistics, ty: SqlType) -> Datum {
@@ -124,11 +115,8 @@ pub(super) fn common_values(known: &ColumnStatistics, ty: SqlType) -> Datum {
 }
 
 pub(super) fn common_shares(known: &ColumnStatistics) -> Datum {
-    if known.common.is_empty() {
-        return Datum::Null;
-    }
     let share = |common| Datum::Float4(known.share_of_common(common) as f32);
-    array(oid::FLOAT4, known.common.iter().map(share).collect())
+    array_or_null(oid::FLOAT4, known.common.iter().map(share).collect())
 }
 
 pub(super) fn bounds(known: &ColumnStatistics, ty: SqlType) -> Datum {

@@ -1,6 +1,6 @@
 //! `pg_stats_ext`: statistics objects, and what ANALYZE has found out for them.
 
-use super::super::cell::{array, opt_text, text, texts, yes};
+use super::super::cell::{array, array_or_null, opt_text, text, texts, yes};
 use super::super::source::{Items, Wanted, source};
 use super::super::statistics_text::statistics_expressions;
 use super::pg_statistic_ext_data::{Found, found};
@@ -16,14 +16,10 @@ source! {
         statistics_schemaname =>
             opt_text(view.catalog.schema(found.object.schema).map(|schema| &schema.name)),
         statistics_name => text(&found.object.name),
-        statistics_owner => text(view.role_name(match found.object.owner {
-            0 => found.table.owner,
-            owner => owner,
-        })),
+        statistics_owner => found.owner_name(view),
         attnames => {
             let columns = found.known.columns.iter().filter_map(|id| found.table.column(*id));
-            let names: Vec<Datum> = columns.map(|column| text(&column.name)).collect();
-            if names.is_empty() { Datum::Null } else { array(oid::NAME, names) }
+            array_or_null(oid::NAME, columns.map(|column| text(&column.name)).collect())
         },
         exprs => texts(&statistics_expressions(view, &found.table, &found.object)),
         kinds => array(oid::CHAR, found.object.kinds.bytes().map(Datum::Char).collect()),
@@ -45,11 +41,8 @@ pub(super) fn readable(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Found> {
 }
 
 fn shares(found: &Found, of: fn((f64, f64)) -> f64) -> Datum {
-    if found.known.common.is_empty() {
-        return Datum::Null;
-    }
     let shares = found.known.common.iter().map(|common| Datum::Float8(of(found.shares(common))));
-    array(oid::FLOAT8, shares.collect())
+    array_or_null(oid::FLOAT8, shares.collect())
 }
 
 /// A row for each frequent combination, a column for each part.

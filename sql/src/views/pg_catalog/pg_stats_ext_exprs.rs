@@ -34,10 +34,7 @@ source! {
         statistics_schemaname =>
             opt_text(view.catalog.schema(one.found.object.schema).map(|schema| &schema.name)),
         statistics_name => text(&one.found.object.name),
-        statistics_owner => text(view.role_name(match one.found.object.owner {
-            0 => one.found.table.owner,
-            owner => owner,
-        })),
+        statistics_owner => one.found.owner_name(view),
         expr => {
             let (table, object) = (&one.found.table, &one.found.object);
             opt_text(statistics_expressions(view, table, object).get(one.at))

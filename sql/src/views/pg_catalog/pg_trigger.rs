@@ -34,6 +34,6 @@ source! {
 }
 
 fn wanted_triggers(view: &SessionView, wanted: &Wanted<'_>) -> Vec<Found> {
-    let oids = wanted.oids("tgrelid").or_else(|| wanted.oids("oid"));
+    let oids = wanted.oids_of_either("tgrelid", "oid");
     triggers(view, oids.as_deref())
 }

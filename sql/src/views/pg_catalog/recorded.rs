@@ -2,7 +2,7 @@
 //! Their rows are PostgreSQL's own ([`functions::postgres`]); those of users' objects follow.
 
 use super::super::one_of::{OneOf, number};
-use super::super::source::{Answer, Source, Wanted};
+use super::super::source::{Answer, Source, Wanted, ascending};
 use super::{pg_aggregate, pg_cast, pg_description, pg_operator, pg_proc, pg_range, pg_type};
 use crate::session::view::SessionView;
 use functions::postgres::recorded;
@@ -22,23 +22,18 @@ const fn builtin(name: &'static str) -> Builtin {
     Builtin { name, written: None, rows: OnceLock::new() }
 }
 
-static PG_PROC: Builtin =
-    Builtin { name: "pg_proc", written: Some(&pg_proc::SOURCE), rows: OnceLock::new() };
-static PG_TYPE: Builtin =
-    Builtin { name: "pg_type", written: Some(&pg_type::SOURCE), rows: OnceLock::new() };
-static PG_OPERATOR: Builtin =
-    Builtin { name: "pg_operator", written: Some(&pg_operator::SOURCE), rows: OnceLock::new() };
-static PG_AGGREGATE: Builtin =
-    Builtin { name: "pg_aggregate", written: Some(&pg_aggregate::SOURCE), rows: OnceLock::new() };
-static PG_CAST: Builtin =
-    Builtin { name: "pg_cast", written: Some(&pg_cast::SOURCE), rows: OnceLock::new() };
-static PG_RANGE: Builtin =
-    Builtin { name: "pg_range", written: Some(&pg_range::SOURCE), rows: OnceLock::new() };
-static PG_DESCRIPTION: Builtin = Builtin {
-    name: "pg_description",
-    written: Some(&pg_description::SOURCE),
-    rows: OnceLock::new(),
-};
+/// One that lists objects of users, too.
+const fn with_written(name: &'static str, written: &'static dyn Source) -> Builtin {
+    Builtin { name, written: Some(written), rows: OnceLock::new() }
+}
+
+static PG_PROC: Builtin = with_written("pg_proc", &pg_proc::SOURCE);
+static PG_TYPE: Builtin = with_written("pg_type", &pg_type::SOURCE);
+static PG_OPERATOR: Builtin = with_written("pg_operator", &pg_operator::SOURCE);
+static PG_AGGREGATE: Builtin = with_written("pg_aggregate", &pg_aggregate::SOURCE);
+static PG_CAST: Builtin = with_written("pg_cast", &pg_cast::SOURCE);
+static PG_RANGE: Builtin = with_written("pg_range", &pg_range::SOURCE);
+static PG_DESCRIPTION: Builtin = with_written("pg_description", &pg_description::SOURCE);
 static PG_LANGUAGE: Builtin = builtin("pg_language");
 static PG_AM: Builtin = builtin("pg_am");
 static PG_OPCLASS: Builtin = builtin("pg_opclass");
@@ -85,21 +80,23 @@ impl Builtin {
         let columns = &wanted.table.columns;
         let places: Vec<Option<usize>> =
             columns.iter().map(|column| recorded.column(&column.name)).collect();
-        let value = |text: &str, ty: SqlType| {
-            // Objects are recorded by their OIDs.
-            let is_name = matches!(ty.oid, oid::REGPROC | oid::REGTYPE);
-            let ty = if is_name { SqlType::OID } else { ty };
-            types::text::parse(ty, text, &settings).unwrap_or(Datum::Null)
-        };
         let row = |row: Vec<functions::postgres::Value>| {
             let fields = columns.iter().zip(&places).map(|(column, place)| {
                 let text = place.and_then(|at| row[at].as_deref());
-                text.map_or(Datum::Null, |text| value(text, column.ty))
+                text.map_or(Datum::Null, |text| parsed(text, column.ty, &settings))
             });
             fields.collect()
         };
         recorded.map(row).collect()
     }
+}
+
+/// A recorded text as a value of its column's type.
+fn parsed(text: &str, ty: SqlType, settings: &Settings) -> Datum {
+    // Objects are recorded by their OIDs.
+    let is_name = matches!(ty.oid, oid::REGPROC | oid::REGTYPE);
+    let ty = if is_name { SqlType::OID } else { ty };
+    types::text::parse(ty, text, settings).unwrap_or(Datum::Null)
 }
 
 impl Source for Builtin {
@@ -133,15 +130,14 @@ fn with_key<'r>(all: &'r [Vec<Datum>], wanted: &Wanted<'_>) -> Vec<&'r [Vec<Datu
     let numbers: Option<Vec<i64>> = key.and_then(|(_, keys)| keys.iter().map(number).collect());
 
     // Without a condition on the key, all rows have to be looked at.
-    let Some(mut numbers) = numbers else { return vec![all] };
-    numbers.sort_unstable();
-    numbers.dedup();
+    let Some(numbers) = numbers else { return vec![all] };
+    ascending(numbers).into_iter().map(|key| rows_with(all, key)).collect()
+}
 
+/// The rows that have this number in their first column.
+fn rows_with(all: &[Vec<Datum>], key: i64) -> &[Vec<Datum>] {
     // The rows ascend by their key, so a search finds the first and the last one.
-    let part = |key: i64| {
-        let from = all.partition_point(|row| number(&row[0]) < Some(key));
-        let to = all.partition_point(|row| number(&row[0]) <= Some(key));
-        &all[from..to]
-    };
-    numbers.into_iter().map(part).collect()
+    let from = all.partition_point(|row| number(&row[0]) < Some(key));
+    let to = all.partition_point(|row| number(&row[0]) <= Some(key));
+    &all[from..to]
 }

@@ -1,21 +1,17 @@
 //! A trigger as the statement that makes it.
 
-use super::super::own;
+use super::super::sql_names::with_schema;
 use super::Found;
 use crate::session::quote;
 use crate::session::view::SessionView;
-use catalog::{Oid, Trigger, TriggerTiming};
+use catalog::{Oid, Trigger};
 
 impl Found {
     /// The statement that makes it.
     pub(in crate::views) fn definition(&self, view: &SessionView, is_pretty: bool) -> String {
         let trigger = &self.trigger;
         let constraint = if trigger.constraint == 0 { "" } else { "CONSTRAINT " };
-        let timing = match trigger.timing {
-            TriggerTiming::Before => "BEFORE",
-            TriggerTiming::After => "AFTER",
-            TriggerTiming::InsteadOf => "INSTEAD OF",
-        };
+        let timing = self.timing_words();
         let name = quote::identifier(&trigger.name);
         let mut out = format!("CREATE {constraint}TRIGGER {name} {timing} {}", self.events());
 
@@ -32,9 +28,7 @@ impl Found {
             if trigger.references != 0 {
                 out.push_str(&format!("FROM {} ", table(trigger.references)));
             }
-            let deferrable = if trigger.is_deferrable { "" } else { "NOT " };
-            let initially = if trigger.initially_deferred { "DEFERRED" } else { "IMMEDIATE" };
-            out.push_str(&format!("{deferrable}DEFERRABLE INITIALLY {initially} "));
+            out.push_str(&deferral(trigger));
         }
 
         push_tables(&mut out, trigger);
@@ -70,6 +64,13 @@ impl Found {
     }
 }
 
+/// `NOT DEFERRABLE INITIALLY IMMEDIATE `: a constraint trigger always says both.
+fn deferral(trigger: &Trigger) -> String {
+    let deferrable = if trigger.is_deferrable { "" } else { "NOT " };
+    let initially = if trigger.initially_deferred { "DEFERRED" } else { "IMMEDIATE" };
+    format!("{deferrable}DEFERRABLE INITIALLY {initially} ")
+}
+
 /// REFERENCING: these tables hold all rows that the statement has changed.
 fn push_tables(out: &mut String, trigger: &Trigger) {
     if trigger.old_table.is_some() || trigger.new_table.is_some() {
@@ -86,6 +87,5 @@ fn push_tables(out: &mut String, trigger: &Trigger) {
 /// A relation's name with its schema.
 fn qualified(view: &SessionView, oid: Oid) -> String {
     let Some(relation) = view.catalog.relation_by_oid(oid) else { return oid.to_string() };
-    let schema = own::schema_name(view, relation.schema());
-    format!("{}.{}", quote::identifier(schema), quote::identifier(relation.name()))
+    with_schema(view, relation.schema(), relation.name())
 }

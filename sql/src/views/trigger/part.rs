@@ -4,7 +4,7 @@ use super::Found;
 use crate::session::quote;
 use crate::session::stored::with_style;
 use crate::session::view::SessionView;
-use catalog::TriggerTiming;
+use catalog::{Function, TriggerTiming};
 use functions::postgres::proc_by_oid;
 use query::bind::{self, BindContext};
 
@@ -30,6 +30,15 @@ impl Found {
         parts.iter().enumerate().map(|(at, part)| i16::from(*part) << at).sum()
     }
 
+    /// When it runs, as SQL says it.
+    pub(in crate::views) fn timing_words(&self) -> &'static str {
+        match self.trigger.timing {
+            TriggerTiming::Before => "BEFORE",
+            TriggerTiming::After => "AFTER",
+            TriggerTiming::InsteadOf => "INSTEAD OF",
+        }
+    }
+
     /// WHEN, as PostgreSQL prints it.
     pub(in crate::views) fn condition(
         &self,
@@ -50,26 +59,25 @@ impl Found {
 
     /// `EXECUTE FUNCTION f('a')`
     pub(in crate::views) fn action(&self, view: &SessionView, has_schema: bool) -> String {
-        let function = view.catalog.function(self.trigger.function);
-
-        // The trigger functions of PostgreSQL itself are not in the catalog.
-        let built_in = || proc_by_oid(self.trigger.function).map_or("", |proc| proc.name);
-        let name = function.map_or_else(
-            || built_in().to_owned(),
-            |function| {
-                let name = quote::identifier(&function.name);
-                let is_hidden = has_schema || !view.path.contains(&function.schema);
-                match view.catalog.schema(function.schema).filter(|_| is_hidden) {
-                    Some(schema) => format!("{}.{name}", quote::identifier(&schema.name)),
-                    None => name,
-                }
-            },
-        );
+        let name = match view.catalog.function(self.trigger.function) {
+            Some(function) => function_name(view, function, has_schema),
+            // The trigger functions of PostgreSQL itself are not in the catalog.
+            None => proc_by_oid(self.trigger.function).map_or("", |proc| proc.name).to_owned(),
+        };
 
         // The arguments are texts, whatever the function makes of them.
         let arguments = self.trigger.arguments.iter();
-        let arguments: Vec<String> =
-            arguments.map(|argument| format!("'{}'", argument.replace('\'', "''"))).collect();
+        let arguments: Vec<String> = arguments.map(|argument| quote::literal(argument)).collect();
         format!("EXECUTE FUNCTION {name}({})", arguments.join(", "))
+    }
+}
+
+/// The name of a function, with its schema where that is asked for or the search path leaves it out.
+fn function_name(view: &SessionView, function: &Function, has_schema: bool) -> String {
+    let name = quote::identifier(&function.name);
+    let is_hidden = has_schema || !view.path.contains(&function.schema);
+    match view.catalog.schema(function.schema).filter(|_| is_hidden) {
+        Some(schema) => format!("{}.{name}", quote::identifier(&schema.name)),
+        None => name,
     }
 }

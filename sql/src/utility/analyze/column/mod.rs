@@ -35,12 +35,8 @@ impl Values {
         self.key.clear();
         types::key::put(value, self.ty, Direction::Asc, &mut self.key);
 
-        // A long key is cut. With a hash of the whole it still differs from others with its beginning.
         if self.key.len() > KEY_MAX {
-            let mut hasher = FxHasher::default();
-            hasher.write(&self.key);
-            self.key.truncate(KEY_MAX);
-            self.key.extend_from_slice(&hasher.finish().to_be_bytes());
+            cut(&mut self.key);
         }
 
         let number = match self.numbers.get(&self.key) {
@@ -95,4 +91,13 @@ impl Values {
         let known = ColumnStatistics::of_distinct(column, distinct as u64);
         ColumnStatistics { seen, nulls, common, bounds, ..known }
     }
+}
+
+/// Cuts a long key.
+fn cut(key: &mut Vec<u8>) {
+    // With a hash of the whole it still differs from others with its beginning.
+    let mut hasher = FxHasher::default();
+    hasher.write(key);
+    key.truncate(KEY_MAX);
+    key.extend_from_slice(&hasher.finish().to_be_bytes());
 }
