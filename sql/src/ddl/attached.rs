@@ -19,6 +19,11 @@ pub(super) trait Attached: Sized {
     fn of(relation: &mut Descriptor) -> Option<&mut Vec<Self>>;
 }
 
+/// The trigger or the rule of a relation that has this name.
+pub(super) fn attached_named<'r, T: Attached>(relation: &'r Relation, name: &str) -> Option<&'r T> {
+    T::list(relation).iter().find(|known| known.name() == name)
+}
+
 /// The error for a name that one of the relation has already.
 pub(super) fn taken<T: Attached>(name: &str, relation: &Relation) -> SqlError {
     let (kind, relation) = (T::KIND, relation.name());

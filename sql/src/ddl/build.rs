@@ -2,6 +2,7 @@
 
 use super::Ddl;
 use super::load::Load;
+use super::messages::{duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
 use crate::session::errors;
 use crate::session::internal;
@@ -9,11 +10,11 @@ use crate::session::planning::plan_statement;
 use crate::session::query::catalog_changed;
 use base::{Key, KvError, layout as keys};
 use catalog::layout::{IndexEntry, RowReader, read_key, row_span};
-use catalog::{Index, RowWriter, Table};
+use catalog::{CatalogError, Index, RowWriter, Table};
 use query::exec::{Context, ExecError, PartialIndexes};
 use std::sync::Arc;
 use txn::{Isolation, Txn, TxnScan, TxnScanPage};
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// Writes the entries of every row into a new index of a fenced table (or of one that this
@@ -94,12 +95,8 @@ impl Ddl<'_> {
     /// The error for a key that occurs twice.
     pub(super) fn not_unique(&self, table: &Table, index: &Index, key: &Key) -> SqlError {
         let schema = self.view.catalog.schema(table.schema);
-        let error = SqlError::new(
-            sqlstate::UNIQUE_VIOLATION,
-            format!("could not create unique index \"{}\"", index.name),
-        )
-        .with_table(schema.map_or("", |schema| &schema.name), &table.name)
-        .with_constraint(&index.name);
+        let error = duplicates_in_index(&index.name)
+            .with_table(schema.map_or("", |schema| &schema.name), &table.name);
 
         // The entry's key holds the values that both rows have. Without them the error has no
         // detail.
@@ -116,15 +113,16 @@ impl Ddl<'_> {
                 shown.push(types::text::to_string(value, column.ty, &settings));
             }
         }
-        error.with_detail(format!(
-            "Key ({})=({}) is duplicated.",
-            names.join(", "),
-            shown.join(", ")
-        ))
+        error.with_detail(duplicated_key(&names, &shown))
     }
 
     pub(super) fn kv(&self, error: KvError) -> SqlError {
         errors::from_kv(error, &self.view.catalog)
+    }
+
+    /// An error of the catalog's store as the client gets it.
+    pub(super) fn catalog_error(&self, error: CatalogError) -> SqlError {
+        errors::from_catalog(error, &self.view.catalog)
     }
 }
 

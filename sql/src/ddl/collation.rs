@@ -20,11 +20,7 @@ pub(super) fn collation_of(name: &ObjectName, ty: SqlType) -> SqlResult<Oid> {
         return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
     };
 
-    // A domain or an array has the collation of the texts that it is made of.
-    let base = types::base_oid(ty.oid);
-    let element = types::element_of(base).unwrap_or(base);
-    let is_text = types::type_by_oid(element).is_some_and(|info| info.collation != 0);
-    if !is_text {
+    if !is_collatable(ty) {
         let message =
             format!("collations are not supported by type {}", types::format_type(ty.oid, -1));
         return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
@@ -37,18 +33,24 @@ pub(super) fn collation_of(name: &ObjectName, ty: SqlType) -> SqlResult<Oid> {
 /// A collation's name.
 pub(super) fn collation_name(collation: Oid) -> String {
     let wanted = if collation == 0 { DEFAULT } else { collation }.to_string();
-    let find = || {
-        let rows = recorded("pg_collation")?;
-        let (oid, named) = (rows.column("oid")?, rows.column("collname")?);
-        let mut rows = rows.filter(|row| row[oid].as_deref() == Some(&wanted));
-        rows.next()?[named].as_deref().map(str::to_owned)
-    };
-    find().unwrap_or_default()
+    look_up("oid", &wanted, "collname").unwrap_or_default()
 }
 
 fn find(name: &str) -> Option<Oid> {
-    let rows = recorded("pg_collation")?;
-    let (oid, named) = (rows.column("oid")?, rows.column("collname")?);
-    let mut rows = rows.filter(|row| row[named].as_deref() == Some(name));
-    rows.next()?[oid].as_deref()?.parse().ok()
+    look_up("collname", name, "oid")?.parse().ok()
+}
+
+/// The column `wanted` of the row of `pg_collation` that has this value in the column `known`.
+fn look_up(known: &str, value: &str, wanted: &str) -> Option<String> {
+    let mut rows = recorded("pg_collation")?;
+    let (known, wanted) = (rows.column(known)?, rows.column(wanted)?);
+    let row = rows.find(|row| row[known].as_deref() == Some(value))?;
+    row[wanted].as_deref().map(str::to_owned)
+}
+
+fn is_collatable(ty: SqlType) -> bool {
+    // A domain or an array has the collation of the texts that it is made of.
+    let base = types::base_oid(ty.oid);
+    let element = types::element_of(base).unwrap_or(base);
+    types::type_by_oid(element).is_some_and(|info| info.collation != 0)
 }

@@ -3,7 +3,8 @@
 
 use super::Ddl;
 use super::place::unplaced;
-use crate::session::{quote, stored};
+use super::table_facts::is_computed_from;
+use crate::session::quote;
 use crate::views::index_text::index_definition;
 use catalog::{ColumnId, Index, Oid, Table};
 use sqlparser::ast::Statement;
@@ -31,9 +32,8 @@ impl Ddl<'_> {
 
             // The definition of an index does not include its comment.
             if let Some(comment) = &index.comment {
-                let schema = quote::identifier(&self.schema_name(&table));
-                let (name, text) = (quote::identifier(&index.name), quote::literal(comment));
-                statements.push(format!("COMMENT ON INDEX {schema}.{name} IS {text}"));
+                let name = self.quoted_in_schema(&table, &index.name);
+                statements.push(format!("COMMENT ON INDEX {name} IS {}", quote::literal(comment)));
             }
             self.remove_index(oid, index.oid).await?;
         }
@@ -58,10 +58,6 @@ impl Ddl<'_> {
 
 /// Whether an index has an expression that reads a column.
 fn is_computed_of(table: &Table, index: &Index, column: ColumnId) -> bool {
-    let reads = |id: ColumnId| {
-        let own = table.column(id).filter(|own| own.is_hidden);
-        let text = own.and_then(|own| own.generated.as_deref());
-        text.is_some_and(|text| stored::columns_in(text, table).contains(&column))
-    };
-    !index.is_constraint && index.columns.iter().any(|key| reads(key.column))
+    !index.is_constraint
+        && index.columns.iter().any(|key| is_computed_from(table, key.column, column))
 }

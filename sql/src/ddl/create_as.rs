@@ -3,12 +3,13 @@
 use super::Ddl;
 use super::load::Load;
 use super::table::table_options;
+use super::type_kinds::column_type_for;
 use crate::session::executed::executed;
 use crate::session::names::fold;
 use crate::session::planning::{Planned, plan_statement};
+use crate::session::query;
 use crate::session::session::statement_view;
 use crate::session::stored::expression_text;
-use crate::session::{errors, query};
 use ::query::exec::RowExpr;
 use base::layout::PRIMARY_INDEX;
 use catalog::layout::IndexEntry;
@@ -16,7 +17,7 @@ use catalog::{Column, Descriptor, Index, RowWriter, Table};
 use sqlparser::ast::{CreateTable, Expr, Ident, ObjectName, Query, SelectInto, SetExpr, Statement};
 use std::ops::Range;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Most row ids that are reserved beyond the rows at hand.
 const IDS_MAX: u64 = 100_000;
@@ -98,9 +99,8 @@ impl Ddl<'_> {
         }
 
         for (at, field) in fields.iter().enumerate() {
-            // A text constant without a type becomes a text.
             let name = names.get(at).map_or_else(|| field.name.clone(), |ident| fold(ident));
-            let ty = if field.ty.oid == oid::UNKNOWN { SqlType::TEXT } else { field.ty };
+            let ty = column_type_for(field.ty);
             self.place_column(&mut table, Column::new(0, 0, &name, ty))?;
         }
 
@@ -164,7 +164,7 @@ impl Ddl<'_> {
     async fn reserve_ids(&self, table: &Table, count: u64) -> SqlResult<Range<i64>> {
         let engine = &self.shared.engine;
         let first = engine.counters().row_ids(engine.client(), table.storage_id, count).await;
-        let first = first.map_err(|e| errors::from_kv(e, &self.view.catalog))?;
+        let first = first.map_err(|e| self.kv(e))?;
         Ok(first..first + count as i64)
     }
 

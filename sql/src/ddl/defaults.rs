@@ -2,6 +2,7 @@
 //! kept as the value that it has now: it does not depend on later settings.
 
 use super::Ddl;
+use super::schema::split_schema;
 use crate::session::names::parts;
 use crate::session::stored::columns_in;
 use crate::session::view::SessionView;
@@ -57,14 +58,7 @@ impl Ddl<'_> {
 fn check_generation(table: &Table, text: &str) -> SqlResult<()> {
     for id in columns_in(text, table) {
         if let Some(column) = table.column(id).filter(|column| column.generated.is_some()) {
-            return Err(SqlError::new(
-                sqlstate::INVALID_OBJECT_DEFINITION,
-                format!(
-                    "cannot use generated column \"{}\" in column generation expression",
-                    column.name
-                ),
-            )
-            .with_detail("A generated column cannot reference another generated column."));
+            return Err(reads_generated(&column.name));
         }
     }
     Ok(())
@@ -85,7 +79,7 @@ fn constant(expr: &Expr, column: SqlType, view: &Arc<SessionView>) -> SqlResult<
         Expr::Function(call) => constant_call(call, view),
         Expr::Value(value) => match &value.value {
             Value::Null => Ok(Some(Constant::Null)),
-            Value::Number(text, _) => Ok(Some(Constant::Text(labelled(text, number_type(text))))),
+            Value::Number(text, _) => Ok(Some(number(text))),
             Value::SingleQuotedString(text) | Value::EscapedStringLiteral(text) => {
                 literal(text, SqlType::new(column.oid), view)
             }
@@ -94,10 +88,7 @@ fn constant(expr: &Expr, column: SqlType, view: &Arc<SessionView>) -> SqlResult<
         // The parser reads `-1` as a minus sign before a number.
         Expr::UnaryOp { op: UnaryOperator::Minus, expr } => match &**expr {
             Expr::Value(value) => match &value.value {
-                Value::Number(text, _) => {
-                    let text = format!("-{text}");
-                    Ok(Some(Constant::Text(labelled(&text, number_type(&text)))))
-                }
+                Value::Number(text, _) => Ok(Some(number(&format!("-{text}")))),
                 _ => Ok(None),
             },
             _ => Ok(None),
@@ -114,6 +105,11 @@ fn constant(expr: &Expr, column: SqlType, view: &Arc<SessionView>) -> SqlResult<
         },
         _ => Ok(None),
     }
+}
+
+/// A number, of the type that its digits need.
+fn number(text: &str) -> Constant {
+    Constant::Text(labelled(text, number_type(text)))
 }
 
 /// A literal of a type.
@@ -195,11 +191,7 @@ fn type_name(ty: Oid) -> String {
 /// True when users have written functions of this name.
 fn is_written(name: &ObjectName, view: &SessionView) -> bool {
     let names = parts(name);
-    let (schema, name) = match names.as_slice() {
-        [schema, name] => (Some(schema.as_str()), name),
-        [name] => (None, name),
-        _ => return false,
-    };
+    let Ok((schema, name)) = split_schema(&names) else { return false };
     view.host_functions(schema, name).iter().any(|function| function.code.is_some())
 }
 
@@ -216,6 +208,13 @@ fn default_error(error: SqlError, column: &str, what: &str) -> SqlError {
         _ => message.replace("but expression is", "but generation expression is"),
     };
     error
+}
+
+fn reads_generated(column: &str) -> SqlError {
+    let message =
+        format!("cannot use generated column \"{column}\" in column generation expression");
+    SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message)
+        .with_detail("A generated column cannot reference another generated column.")
 }
 
 #[cfg(test)]

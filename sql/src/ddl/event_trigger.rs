@@ -1,12 +1,14 @@
 //! CREATE, ALTER and DROP EVENT TRIGGER.
 
 use super::Ddl;
+use super::messages::no_object;
 use super::trigger::firing_of;
 use crate::access::refused;
 use crate::depend::{Address, EVENT_TRIGGER};
+use crate::session::errors::name_taken;
 use crate::session::events::{is_command, is_told};
 use crate::session::names::fold;
-use catalog::{DdlEvent, Descriptor, EventTrigger, Header, Oid};
+use catalog::{DdlEvent, Descriptor, EventTrigger, Header, NameKind, Oid};
 use grammar::utility::event_trigger::EventTriggerCommand;
 use grammar::utility::role::RoleName;
 use sqlparser::ast::{Ident, ObjectName};
@@ -47,10 +49,7 @@ impl Ddl<'_> {
 
         // An event trigger acts on commands of all roles, also on those of superusers.
         if !to.is_superuser {
-            let name = &found.name;
-            let message = format!("permission denied to change owner of event trigger \"{name}\"");
-            let hint = "The owner of an event trigger must be a superuser.";
-            return Err(refused(message).with_hint(hint));
+            return Err(owner_is_no_superuser(&found.name));
         }
         self.give(found.oid, to.oid).await
     }
@@ -68,8 +67,7 @@ impl Ddl<'_> {
                     self.view().need_owner(found.oid)?;
                     named.push(Address::new(EVENT_TRIGGER, found.oid));
                 }
-                Err(error) if if_exists => self.skip(&error.message),
-                Err(error) => return Err(error),
+                Err(missing) => self.skip_if_exists(missing, if_exists)?,
             }
         }
         self.drop_with_dependents(&named, cascade).await
@@ -106,15 +104,9 @@ impl Ddl<'_> {
     }
 
     fn check_event_trigger_name(&mut self, name: &str) -> SqlResult<()> {
-        let database = self.shared.database;
-        let view = self.view();
-        let mut known = view.catalog.event_triggers(database);
-        match known.any(|trigger| trigger.name == name) {
-            true => {
-                let message = format!("event trigger \"{name}\" already exists");
-                Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message))
-            }
-            false => Ok(()),
+        match self.find_event_trigger(name) {
+            Some(_) => Err(name_taken(NameKind::EventTrigger, name)),
+            None => Ok(()),
         }
     }
 
@@ -128,13 +120,14 @@ impl Ddl<'_> {
     }
 
     fn event_trigger_named(&mut self, name: &Ident) -> SqlResult<Arc<EventTrigger>> {
-        let (name, database) = (fold(name), self.shared.database);
+        let name = fold(name);
+        self.find_event_trigger(&name).ok_or_else(|| no_object("event trigger", &name))
+    }
+
+    fn find_event_trigger(&mut self, name: &str) -> Option<Arc<EventTrigger>> {
         let view = self.view();
-        let mut all = view.catalog.event_triggers(database);
-        all.find(|trigger| trigger.name == name).cloned().ok_or_else(|| {
-            let message = format!("event trigger \"{name}\" does not exist");
-            SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
-        })
+        let mut all = view.catalog.event_triggers(self.shared.database);
+        all.find(|trigger| trigger.name == name).cloned()
     }
 
     async fn change_event_trigger(
@@ -202,4 +195,9 @@ fn tags(filters: &[(Ident, Vec<String>)]) -> SqlResult<Vec<String>> {
         }
     }
     Ok(out)
+}
+
+fn owner_is_no_superuser(trigger: &str) -> SqlError {
+    refused(format!("permission denied to change owner of event trigger \"{trigger}\""))
+        .with_hint("The owner of an event trigger must be a superuser.")
 }

@@ -1,6 +1,8 @@
 //! Existing relations that a statement names.
 
 use super::Ddl;
+use super::messages::{not_of_kind, system_catalog};
+use super::schema::check_schema_exists;
 use crate::session::names::simple;
 use catalog::{Table, TableKind};
 use query::bind::CatalogView;
@@ -18,19 +20,20 @@ impl Ddl<'_> {
         if let Some(schema) = &schema {
             view.check_schema(schema)?;
         }
-        match view.find(schema.as_deref(), &relation) {
-            Some(found) => Ok(found.clone()),
-            // PostgreSQL reports a missing schema before a missing relation.
-            None => {
-                if let Some(schema) = &schema
-                    && view.schema_named(schema).is_none()
-                {
-                    let message = format!("schema \"{schema}\" does not exist");
-                    return Err(SqlError::new(sqlstate::UNDEFINED_SCHEMA, message));
-                }
-                Err(missing_relation(schema.as_deref(), &relation))
-            }
+        if let Some(found) = view.find(schema.as_deref(), &relation) {
+            return Ok(found.clone());
         }
+
+        // PostgreSQL reports a missing schema before a missing relation.
+        check_schema_exists(&view, schema.as_deref())?;
+        Err(missing_relation(schema.as_deref(), &relation))
+    }
+
+    /// An existing relation that the session's role has to own.
+    pub(super) fn find_owned(&mut self, name: &ObjectName) -> SqlResult<catalog::Relation> {
+        let found = self.find(name)?;
+        self.view().need_owner(found.oid())?;
+        Ok(found)
     }
 
     /// False, with a notice, for a missing relation that the statement names with IF EXISTS. Other errors are left to
@@ -50,9 +53,15 @@ impl Ddl<'_> {
     pub(crate) fn find_table(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
         let table = self.find_stored(name)?;
         if table.materialized.is_some() {
-            let message = format!("\"{}\" is not a table", table.name);
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+            return Err(not_of_kind(&table.name, "a table"));
         }
+        Ok(table)
+    }
+
+    /// An existing table that the session's role has to own.
+    pub(super) fn find_owned_table(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
+        let table = self.find_table(name)?;
+        self.view().need_owner(table.oid)?;
         Ok(table)
     }
 
@@ -60,17 +69,18 @@ impl Ddl<'_> {
     pub(super) fn find_stored(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
         match self.find(name)? {
             catalog::Relation::Table(table) if table.kind == TableKind::Virtual => {
-                Err(SqlError::new(
-                    sqlstate::INSUFFICIENT_PRIVILEGE,
-                    format!("permission denied: \"{}\" is a system catalog", table.name),
-                ))
+                Err(system_catalog(&table.name))
             }
             catalog::Relation::Table(table) => Ok(table),
-            other => Err(SqlError::new(
-                sqlstate::WRONG_OBJECT_TYPE,
-                format!("\"{}\" is not a table", other.name()),
-            )),
+            other => Err(not_of_kind(other.name(), "a table")),
         }
+    }
+
+    /// An existing table or materialized view that the session's role has to own.
+    pub(super) fn find_owned_stored(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
+        let table = self.find_stored(name)?;
+        self.view().need_owner(table.oid)?;
+        Ok(table)
     }
 }
 

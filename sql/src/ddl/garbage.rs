@@ -1,7 +1,6 @@
 //! What DDL abandons, and what it writes outside of its own transaction.
 
 use super::Ddl;
-use crate::session::errors;
 use base::layout::table_span;
 use catalog::{Garbage, Table, garbage};
 use types::SqlResult;
@@ -23,7 +22,7 @@ impl Ddl<'_> {
         self.tx.has_garbage = true;
         self.tx.txn.set_empty(table_span(table.storage_id), false);
         let announced = garbage::announce(self.shared.engine.client(), &of(table, index)).await;
-        announced.map_err(|error| errors::from_catalog(error, &self.view.catalog))?;
+        announced.map_err(|error| self.catalog_error(error))?;
 
         // If this transaction commits, the keys are in use: the commit takes the note back.
         garbage::forget(&mut self.tx.txn, &of(table, index));

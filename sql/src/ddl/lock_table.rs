@@ -4,6 +4,7 @@
 //! others are fences: all nodes know them, and let no statement use the table that they do not allow.
 
 use super::Ddl;
+use super::messages::unsupported_for;
 use crate::session::pins;
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
@@ -28,13 +29,7 @@ pub(crate) async fn lock_tables(
     lock: &Lock,
 ) -> SqlResult<()> {
     let mode = mode_of(lock.lock_mode.as_ref());
-
-    // One of these rights is enough, as in PostgreSQL.
-    let needed = match mode {
-        TableLock::AccessShare => right::SELECT,
-        TableLock::RowExclusive => right::INSERT | right::UPDATE | right::DELETE | right::TRUNCATE,
-        _ => right::UPDATE | right::DELETE | right::TRUNCATE,
-    };
+    let needed = rights_for(mode);
 
     let mut ddl = Ddl::new(shared, tx, "");
     for target in &lock.tables {
@@ -50,6 +45,16 @@ pub(crate) async fn lock_tables(
         }
     }
     Ok(())
+}
+
+/// The privileges that let a role lock a table in a mode.
+fn rights_for(mode: TableLock) -> u32 {
+    // One of these rights is enough, as in PostgreSQL.
+    match mode {
+        TableLock::AccessShare => right::SELECT,
+        TableLock::RowExclusive => right::INSERT | right::UPDATE | right::DELETE | right::TRUNCATE,
+        _ => right::UPDATE | right::DELETE | right::TRUNCATE,
+    }
 }
 
 fn mode_of(mode: Option<&LockTableMode>) -> TableLock {
@@ -77,9 +82,7 @@ fn tables_of(view: &SessionView, found: Relation) -> SqlResult<Vec<Arc<Table>>> 
         Relation::Sequence(_) => (found.name(), "sequences"),
         Relation::Index(..) => (found.name(), "indexes"),
     };
-    let message = format!("cannot lock relation \"{name}\"");
-    let error = SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
-    Err(error.with_detail(format!("This operation is not supported for {kind}.")))
+    Err(unsupported_for(kind, format!("cannot lock relation \"{name}\"")))
 }
 
 impl Ddl<'_> {

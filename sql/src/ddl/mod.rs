@@ -38,7 +38,9 @@ mod like;
 pub(crate) mod load;
 mod lock_table;
 mod matview;
+mod messages;
 mod names;
+mod notices;
 mod object_lock;
 mod operator;
 mod operator_class;
@@ -49,6 +51,7 @@ mod policy;
 mod preset;
 mod publish;
 mod reindex;
+mod related;
 mod rename;
 mod rewrite;
 mod role;
@@ -62,9 +65,11 @@ mod statistics;
 mod storage_options;
 mod stored;
 mod table;
+mod table_facts;
 mod temporary;
 mod trigger;
 mod truncate;
+mod type_kinds;
 mod typed;
 mod using_index;
 mod utility;
@@ -95,10 +100,11 @@ use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use catalog::{Oid, Table};
 use grammar::Utility;
-use query::bind::{BindContext, Stored};
+use query::bind::Stored;
 use sqlparser::ast::Statement;
 use std::sync::Arc;
-use types::{Severity, SqlError, SqlResult, SqlType, sqlstate};
+use stored::bind_context;
+use types::{SqlResult, SqlType};
 
 /// One DDL statement at work.
 pub(crate) struct Ddl<'a> {
@@ -176,17 +182,6 @@ impl Ddl<'_> {
         self.shared.engine.new_oid(&self.view.catalog).await
     }
 
-    /// NOTICE.
-    pub(crate) fn notice(&self, code: types::SqlState, message: impl Into<String>) {
-        let notice = SqlError::new(code, message).with_severity(Severity::Notice);
-        self.shared.notices.lock().push(notice);
-    }
-
-    /// The notice of IF EXISTS: what is missing does not matter.
-    pub(crate) fn skip(&self, missing: &str) {
-        self.notice(sqlstate::SUCCESSFUL_COMPLETION, format!("{missing}, skipping"));
-    }
-
     /// Checks an expression that is to be stored: a default, a check constraint. Answers its type.
     pub(crate) fn check_expression(
         &mut self,
@@ -200,8 +195,7 @@ impl Ddl<'_> {
         // Constants may name objects and labels of enums.
         let names = Some(types::Names(view.clone()));
         let settings = types::Settings { names, ..self.shared.settings() };
-        let context =
-            BindContext { sql: self.sql, catalog: &*view, settings: &settings, param_types: &[] };
+        let context = bind_context(self.sql, &*view, &settings);
         query::bind::check_stored(expr, table, stored, target, &context)
     }
 }

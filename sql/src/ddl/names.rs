@@ -1,6 +1,7 @@
 //! Names that PostgreSQL chooses when the user does not.
 
 use catalog::{CatalogSnapshot, Oid};
+use sqlparser::ast::{Ident, ObjectName};
 use std::collections::BTreeSet;
 
 /// Longest name in bytes.
@@ -48,6 +49,12 @@ pub(super) fn free_name(
         name = object_name(table, column, &format!("{label}{number}"));
     }
     name
+}
+
+/// A name of parts that are folded already.
+pub(super) fn exact_name(parts: &[String]) -> ObjectName {
+    // With quotes the names are found exactly as they are here.
+    ObjectName::from(parts.iter().map(|part| Ident::with_quote('"', part)).collect::<Vec<_>>())
 }
 
 fn clip(text: &str, len: usize) -> &str {

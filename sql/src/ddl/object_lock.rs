@@ -1,7 +1,8 @@
 //! Objects are locked before they change.
 
 use super::Ddl;
-use crate::session::errors;
+use super::messages::system_catalog;
+use crate::access::refused;
 use crate::session::query::catalog_changed;
 use catalog::{Descriptor, Oid, Table, TableKind, store};
 use std::sync::Arc;
@@ -15,33 +16,28 @@ impl Ddl<'_> {
         // A fence that is taken later must not wait for a session that waits for this lock.
         self.locked.push(oid);
         let locked = store::lock(&mut self.tx.txn, oid).await;
-        let locked = locked.map_err(|error| errors::from_catalog(error, &self.view.catalog))?;
+        let locked = locked.map_err(|error| self.catalog_error(error))?;
         match locked {
             // A node with a newer version has made the object.
-            Some(Descriptor::Unknown(object)) => {
-                let message =
-                    format!("\"{}\" is of a kind that this node does not know", object.name);
-                Err(SqlError::not_supported(message).with_hint("Use a node with a newer version."))
-            }
+            Some(Descriptor::Unknown(object)) => Err(unknown_kind(&object.name)),
             found => found.ok_or_else(catalog_changed),
         }
     }
 
     /// Built-in objects have no descriptors that could be changed.
     fn check_not_built_in(&self, oid: Oid) -> SqlResult<()> {
-        let message = match self.view.catalog.object(oid) {
+        match self.view.catalog.object(oid) {
             Some(Descriptor::Table(table)) if table.kind == TableKind::Virtual => {
-                format!("permission denied: \"{}\" is a system catalog", table.name)
+                Err(system_catalog(&table.name))
             }
             Some(Descriptor::Schema(schema)) if schema.database == 0 => {
-                format!("permission denied for schema {}", schema.name)
+                Err(refused(format!("permission denied for schema {}", schema.name)))
             }
             Some(object @ (Descriptor::View(_) | Descriptor::Type(_))) if oid <= BUILT_IN_MAX => {
-                format!("permission denied: \"{}\" is a system catalog", object.name())
+                Err(system_catalog(object.name()))
             }
-            _ => return Ok(()),
-        };
-        Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message))
+            _ => Ok(()),
+        }
     }
 
     /// Locks a table.
@@ -65,4 +61,9 @@ impl Ddl<'_> {
         let message = format!("cannot {command} \"{}\" because {reason}", table.name);
         Err(SqlError::new(sqlstate::OBJECT_IN_USE, message))
     }
+}
+
+fn unknown_kind(name: &str) -> SqlError {
+    SqlError::not_supported(format!("\"{name}\" is of a kind that this node does not know"))
+        .with_hint("Use a node with a newer version.")
 }

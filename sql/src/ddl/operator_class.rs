@@ -78,10 +78,7 @@ pub(super) fn operator_class(
     };
 
     if !of_method().any(|class| class.name == name) {
-        let method = method.name();
-        let message =
-            format!("operator class \"{name}\" does not exist for access method \"{method}\"");
-        return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
+        return Err(no_class(method, name));
     }
     // An integer is an OID without any conversion.
     let is_taken = |input: Oid| {
@@ -156,6 +153,13 @@ fn accepted(ty: SqlType) -> Vec<Oid> {
         out.push(oid::RECORD);
     }
     out
+}
+
+pub(super) fn no_class(method: IndexMethod, name: &str) -> SqlError {
+    let method = method.name();
+    let message =
+        format!("operator class \"{name}\" does not exist for access method \"{method}\"");
+    SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
 }
 
 pub(super) fn no_default(method: IndexMethod, ty: SqlType) -> SqlError {

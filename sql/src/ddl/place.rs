@@ -58,25 +58,30 @@ impl Places<'_> {
 
     /// The constraint of a table in whose list of columns a name stands.
     pub(super) fn constraint_around(&self, name: Span) -> Option<u32> {
-        let mut at = self.tokens.iter().position(|token| token.span.start == name.start)?;
+        let mut at = self.first_token_of(name)?;
 
         // Back to the start of the list of columns, then to the start of the constraint.
         while self.tokens[at].token != Token::LParen {
             at = at.checked_sub(1)?;
         }
+        self.start_of_item(at)
+    }
+
+    /// The beginning of one of several values in parentheses. `part`: something of it, which a sign may precede.
+    pub(super) fn value(&self, part: Span) -> Option<u32> {
+        self.start_of_item(self.first_token_of(part)?)
+    }
+
+    /// The beginning of the item of a list in parentheses that a token belongs to.
+    fn start_of_item(&self, mut at: usize) -> Option<u32> {
         while !matches!(self.tokens[at.checked_sub(1)?].token, Token::LParen | Token::Comma) {
             at -= 1;
         }
         self.position(at)
     }
 
-    /// The beginning of one of several values in parentheses. `part`: something of it, which a sign may precede.
-    pub(super) fn value(&self, part: Span) -> Option<u32> {
-        let mut at = self.tokens.iter().position(|token| token.span.start == part.start)?;
-        while !matches!(self.tokens[at.checked_sub(1)?].token, Token::LParen | Token::Comma) {
-            at -= 1;
-        }
-        self.position(at)
+    fn first_token_of(&self, span: Span) -> Option<usize> {
+        self.tokens.iter().position(|token| token.span.start == span.start)
     }
 
     /// Is the name one of a list, rather than what a definition begins with?
@@ -104,13 +109,9 @@ impl Places<'_> {
     }
 
     fn is_word(&self, at: usize, word: &str) -> bool {
-        let is = |token: &TokenWithSpan| match &token.token {
-            Token::Word(found) => {
-                found.quote_style.is_none() && found.value.eq_ignore_ascii_case(word)
-            }
-            _ => false,
-        };
-        self.tokens.get(at).is_some_and(is)
+        let token = self.tokens.get(at).map(|token| &token.token);
+        let Some(Token::Word(found)) = token else { return false };
+        found.quote_style.is_none() && found.value.eq_ignore_ascii_case(word)
     }
 
     fn behind(&self, name: Span) -> Option<usize> {

@@ -2,13 +2,15 @@
 //! them, and change nothing here.
 
 use super::alter::missing_column;
+use super::data_type::storage_letter;
+use super::messages::{no_part_of_table, not_of_kind};
 use super::storage_options;
 use super::{Ddl, fence};
 use crate::session::names::fold;
 use catalog::{Column, Oid, Relation, Table, TableLock};
 use grammar::StorageChange;
 use sqlparser::ast::{Ident, ObjectName, ReplicaIdentity};
-use types::{Severity, SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Largest target of SET STATISTICS.
 const TARGET_MAX: i64 = 10_000;
@@ -71,8 +73,7 @@ impl Ddl<'_> {
         table: &ObjectName,
         index: Option<&Ident>,
     ) -> SqlResult<()> {
-        let table = self.find_stored(table)?;
-        self.view().need_owner(table.oid)?;
+        let table = self.find_owned_stored(table)?;
 
         // PostgreSQL moves the rows under a lock, after others that have locked the table.
         fence::wait(self.shared, self.tx, table.oid, TableLock::AccessExclusive).await?;
@@ -118,20 +119,14 @@ impl Ddl<'_> {
     /// The index of a table with this name.
     fn index_of(&mut self, table: &Table, name: &Ident) -> SqlResult<Oid> {
         let name = fold(name);
-        let (code, message) = match self.view().catalog.relation(table.schema, &name) {
-            Some(Relation::Index(owner, index)) if owner.oid == table.oid => return Ok(*index),
+        match self.view().catalog.relation(table.schema, &name) {
+            Some(Relation::Index(owner, index)) if owner.oid == table.oid => Ok(*index),
             Some(Relation::Index(..)) => {
-                let message = format!("\"{name}\" is not an index for table \"{}\"", table.name);
-                (sqlstate::WRONG_OBJECT_TYPE, message)
+                Err(not_of_kind(&name, &format!("an index for table \"{}\"", table.name)))
             }
-            Some(_) => (sqlstate::WRONG_OBJECT_TYPE, format!("\"{name}\" is not an index")),
-            None => {
-                let message =
-                    format!("index \"{name}\" for table \"{}\" does not exist", table.name);
-                (sqlstate::UNDEFINED_OBJECT, message)
-            }
-        };
-        Err(SqlError::new(code, message))
+            Some(_) => Err(not_of_kind(&name, "an index")),
+            None => Err(no_part_of_table("index", &name, &table.name)),
+        }
     }
 
     /// An index that can tell the rows of a table from each other.
@@ -179,8 +174,7 @@ impl Ddl<'_> {
         // PostgreSQL lowers a target that is too high, and only warns.
         if target > TARGET_MAX {
             let message = format!("lowering statistics target to {TARGET_MAX}");
-            let warning = SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
-            self.shared.notices.lock().push(warning.with_severity(Severity::Warning));
+            self.warn(sqlstate::INVALID_PARAMETER_VALUE, message);
         }
         Ok(target.min(TARGET_MAX) as i32)
     }
@@ -198,24 +192,22 @@ fn may_be_long(column: &Column) -> bool {
     types::type_by_oid(column.ty.oid).is_none_or(|info| info.storage != 'p')
 }
 
+/// The error for a setting that is for long values, on a column that has none.
+fn too_short(column: &Column, problem: &str) -> SqlError {
+    let ty = types::format_type(column.ty.oid, -1);
+    SqlError::not_supported(format!("column data type {ty} {problem}"))
+}
+
 /// The letter of SET STORAGE.
 fn storage(column: &Column, value: &Ident) -> SqlResult<u8> {
-    let letter = match fold(value).to_lowercase().as_str() {
-        "plain" => b'p',
-        "external" => b'e',
-        "extended" => b'x',
-        "main" => b'm',
-        _ => {
-            let message = format!("invalid storage type \"{}\"", value.value);
-            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
-        }
+    let Some(letter) = storage_letter(&fold(value).to_lowercase()) else {
+        let message = format!("invalid storage type \"{}\"", value.value);
+        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     };
 
     // The other forms say where PostgreSQL puts long values. Short ones are always in the row.
     if letter != b'p' && !may_be_long(column) {
-        let ty = types::format_type(column.ty.oid, -1);
-        let message = format!("column data type {ty} can only have storage PLAIN");
-        return Err(SqlError::not_supported(message));
+        return Err(too_short(column, "can only have storage PLAIN"));
     }
     Ok(letter)
 }
@@ -223,9 +215,7 @@ fn storage(column: &Column, value: &Ident) -> SqlResult<u8> {
 /// The letter of SET COMPRESSION.
 fn compression(column: &Column, value: &Ident) -> SqlResult<u8> {
     if !may_be_long(column) {
-        let ty = types::format_type(column.ty.oid, -1);
-        let message = format!("column data type {ty} does not support compression");
-        return Err(SqlError::not_supported(message));
+        return Err(too_short(column, "does not support compression"));
     }
     match fold(value).as_str() {
         "default" => Ok(0),

@@ -8,7 +8,7 @@ use crate::session::names::{fold, parts};
 use catalog::{Descriptor, Header, Oid, Preset, SYSTEM, Setting};
 use grammar::utility::PresetOf;
 use grammar::utility::function::FunctionOption;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     pub(super) async fn change_preset(
@@ -85,8 +85,7 @@ impl Ddl<'_> {
         let mut trial = self.shared.guc.lock().clone();
         trial.set(&name, Some(&value), false)?;
 
-        // The name is kept as the list of parameters writes it.
-        let name = guc::parameter(&name).map_or(name, |parameter| parameter.name.to_owned());
+        let name = kept_name(name);
         match settings.iter_mut().find(|setting| setting.name.eq_ignore_ascii_case(&name)) {
             Some(known) => known.value = value,
             None => settings.push(Setting { name, value, ..Setting::default() }),
@@ -109,11 +108,12 @@ impl Ddl<'_> {
 
     fn database_of(&mut self, of: &PresetOf) -> SqlResult<Oid> {
         let Some(name) = &of.database else { return Ok(0) };
-        let name = fold(name);
-        let found = self.view().catalog.database_named(&name).map(|database| database.oid);
-        found.ok_or_else(|| {
-            let message = format!("database \"{name}\" does not exist");
-            SqlError::new(sqlstate::UNDEFINED_DATABASE, message)
-        })
+        Ok(self.existing_database(&fold(name))?.oid)
     }
+}
+
+/// The name under which the setting of a parameter is kept.
+pub(super) fn kept_name(name: String) -> String {
+    // The name is kept as the list of parameters writes it, in whatever case the statement does.
+    guc::parameter(&name).map_or(name, |parameter| parameter.name.to_owned())
 }

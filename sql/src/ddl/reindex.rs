@@ -1,11 +1,13 @@
 //! REINDEX. Indexes here are always whole, so that there is nothing to make anew: the names are looked up and the
 //! rights checked, as PostgreSQL does it.
 
+use super::messages::not_of_kind;
+use super::schema::existing_schema;
 use super::{Ddl, fence};
 use crate::session::names::simple;
 use catalog::{Oid, Relation, Table, TableKind, TableLock};
 use grammar::utility::{Reindex, ReindexOf};
-use types::{Severity, SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn reindex(&mut self, reindex: &Reindex) -> SqlResult<()> {
@@ -48,10 +50,8 @@ impl Ddl<'_> {
             ReindexOf::Index => self.reindex_index(reindex),
             ReindexOf::Table => self.reindex_table(reindex),
             ReindexOf::Schema => {
-                let name = simple(&reindex.name);
                 let view = self.view();
-                let found =
-                    view.schema_named(&name).ok_or_else(|| super::schema::no_schema(&name))?;
+                let found = existing_schema(&view, &simple(&reindex.name))?;
                 view.need_owner(found.oid)
             }
             // REINDEX SYSTEM is about the tables of the catalog alone.
@@ -69,8 +69,7 @@ impl Ddl<'_> {
     fn reindex_index(&mut self, reindex: &Reindex) -> SqlResult<()> {
         let found = self.find_any(reindex)?;
         let Relation::Index(table, oid) = &found else {
-            let message = format!("\"{}\" is not an index", found.name());
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+            return Err(not_of_kind(found.name(), "an index"));
         };
         self.view().need_owner(*oid)?;
 
@@ -91,8 +90,7 @@ impl Ddl<'_> {
     fn reindex_table(&mut self, reindex: &Reindex) -> SqlResult<()> {
         let found = self.find_any(reindex)?;
         let Relation::Table(table) = &found else {
-            let message = format!("\"{}\" is not a table or materialized view", found.name());
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+            return Err(not_of_kind(found.name(), "a table or materialized view"));
         };
         self.view().need_owner(table.oid)?;
 
@@ -108,12 +106,7 @@ impl Ddl<'_> {
     /// The table or index that is named; those of `pg_catalog` are always made anew together.
     fn find_any(&mut self, reindex: &Reindex) -> SqlResult<Relation> {
         let found = self.find(&reindex.name)?;
-        let is_catalog = match &found {
-            Relation::Table(table) | Relation::Index(table, _) => table.kind == TableKind::Virtual,
-            Relation::View(view) => view.oid <= types::BUILT_IN_MAX,
-            Relation::Sequence(_) => false,
-        };
-        match is_catalog && reindex.is_concurrent {
+        match is_catalog(&found) && reindex.is_concurrent {
             true => Err(catalogs()),
             false => Ok(found),
         }
@@ -129,8 +122,7 @@ impl Ddl<'_> {
                 "cannot reindex exclusion constraint index \"{schema}.{}\" concurrently, skipping",
                 index.name
             );
-            let warning = SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, message);
-            self.shared.notices.lock().push(warning.with_severity(Severity::Warning));
+            self.warn(sqlstate::FEATURE_NOT_SUPPORTED, message);
         }
 
         // This holds for a table without any index, too.
@@ -161,4 +153,13 @@ impl Ddl<'_> {
 
 fn catalogs() -> SqlError {
     SqlError::not_supported("cannot reindex system catalogs concurrently")
+}
+
+/// True for a relation of `pg_catalog` and the other built-in schemas.
+fn is_catalog(relation: &Relation) -> bool {
+    match relation {
+        Relation::Table(table) | Relation::Index(table, _) => table.kind == TableKind::Virtual,
+        Relation::View(view) => view.oid <= types::BUILT_IN_MAX,
+        Relation::Sequence(_) => false,
+    }
 }

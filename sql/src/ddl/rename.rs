@@ -2,6 +2,7 @@
 
 use super::Ddl;
 use super::columns::{check_column_name, constraint_exists, has_constraint};
+use super::messages::no_part_of_table;
 use crate::session::errors::name_taken;
 use crate::session::quote;
 use catalog::{ColumnId, NameKind, Oid, Table};
@@ -51,10 +52,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         if !has_constraint(&old, from) {
-            return Err(SqlError::new(
-                sqlstate::UNDEFINED_OBJECT,
-                format!("constraint \"{from}\" for table \"{}\" does not exist", old.name),
-            ));
+            return Err(no_part_of_table("constraint", from, &old.name));
         }
 
         let has_index = old.indexes.iter().any(|i| i.is_constraint && i.name == from);

@@ -2,7 +2,6 @@
 
 use super::Ddl;
 use super::load::Load;
-use crate::session::errors;
 use base::layout::{PRIMARY_INDEX, table_span};
 use base::{BoxFuture, KvError};
 use catalog::layout::{IndexEntry, RowReader, row_span};
@@ -107,12 +106,12 @@ impl Ddl<'_> {
 
     pub(super) fn duplicate(&self, table: &Table, error: KvError) -> SqlError {
         let KvError::KeyExists { key } = &error else {
-            return errors::from_kv(error, &self.view.catalog);
+            return self.kv(error);
         };
         let id = base::layout::split_key(key).map_or(PRIMARY_INDEX, |(_, index, _)| index);
         match table.index(id) {
             Some(index) => self.not_unique(table, index, key),
-            None => errors::from_kv(error, &self.view.catalog),
+            None => self.kv(error),
         }
     }
 }

@@ -1,7 +1,10 @@
 //! The schema in which a new object goes.
 
 use super::Ddl;
+use super::schema::{default_schema, existing_schema};
+use crate::access::refused;
 use crate::session::names::qualified;
+use crate::session::quote;
 use catalog::acl::right;
 use catalog::{Schema, Table};
 use sqlparser::ast::ObjectName;
@@ -13,6 +16,11 @@ impl Ddl<'_> {
     pub(crate) fn schema_name(&mut self, table: &Table) -> String {
         let view = self.view();
         view.catalog.schema(table.schema).map(|s| s.name.clone()).unwrap_or_default()
+    }
+
+    /// The name of a table or of one of its indexes as SQL writes it, with the schema in front.
+    pub(super) fn quoted_in_schema(&mut self, table: &Table, name: &str) -> String {
+        format!("{}.{}", quote::identifier(&self.schema_name(table)), quote::identifier(name))
     }
 
     /// Schema and name of a relation that is named.
@@ -47,11 +55,7 @@ impl Ddl<'_> {
 
         // Only the built-in schemas belong to no database.
         if schema.database == 0 {
-            return Err(SqlError::new(
-                sqlstate::INSUFFICIENT_PRIVILEGE,
-                format!("permission denied to create \"{}.{name}\"", schema.name),
-            )
-            .with_detail("System catalog modifications are currently disallowed."));
+            return Err(in_system_schema(&schema.name, &name));
         }
 
         self.view().need_of(schema.oid, right::CREATE)?;
@@ -59,19 +63,16 @@ impl Ddl<'_> {
     }
 
     /// The schema of this name, or the first one of the search path.
-    fn schema_to_fill(&mut self, name: Option<&str>) -> SqlResult<Arc<Schema>> {
-        let view = self.view();
+    pub(super) fn schema_to_fill(&mut self, name: Option<&str>) -> SqlResult<Arc<Schema>> {
         match name {
-            Some(schema) => view.schema_named(schema).cloned().ok_or_else(|| {
-                let message = format!("schema \"{schema}\" does not exist");
-                SqlError::new(sqlstate::UNDEFINED_SCHEMA, message)
-            }),
-            None => view.creation_schema().cloned().ok_or_else(|| {
-                SqlError::new(
-                    sqlstate::UNDEFINED_SCHEMA,
-                    "no schema has been selected to create in",
-                )
-            }),
+            Some(name) => existing_schema(&self.view(), name),
+            None => default_schema(&self.view()),
         }
     }
+}
+
+/// The error for a new object in a built-in schema.
+fn in_system_schema(schema: &str, name: &str) -> SqlError {
+    refused(format!("permission denied to create \"{schema}.{name}\""))
+        .with_detail("System catalog modifications are currently disallowed.")
 }

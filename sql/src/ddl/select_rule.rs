@@ -3,8 +3,8 @@
 use super::Ddl;
 use super::rule::{OF_VIEW, check_list, columns_of};
 use crate::depend::{Address, RELATION};
+use crate::session::internal;
 use crate::session::names::fold;
-use crate::session::{internal, quote};
 use catalog::{Relation, Table};
 use grammar::utility::rule::CreateRule;
 use sqlparser::ast::{CreateView, Ident, Query, Statement, ViewColumnDef};
@@ -59,8 +59,7 @@ impl Ddl<'_> {
         }
 
         let view = self.view();
-        let schema = quote::identifier(&self.schema_name(table));
-        let query = format!("SELECT 1 FROM ONLY {schema}.{} LIMIT 1", quote::identifier(name));
+        let query = format!("SELECT 1 FROM ONLY {} LIMIT 1", self.quoted_in_schema(table, name));
         let rows = internal::query(self.shared, self.tx, &view, &query).await?;
         let because = match table {
             _ if !rows.is_empty() => "it is not empty",

@@ -1,13 +1,15 @@
 //! Temporary tables live in a schema of the session's own, which goes with the session.
 
 use super::Ddl;
+use super::related::{parents_of, tables_needing};
+use super::table_facts::refers_to;
 use crate::access::refused;
 use crate::depend::{Address, RELATION, SCHEMA};
 use crate::session::Session;
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use catalog::acl::right;
-use catalog::{CatalogSnapshot, Descriptor, OnCommit, Schema, Table};
+use catalog::{CatalogSnapshot, OnCommit, Schema, Table};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use types::{SqlError, SqlResult};
@@ -16,20 +18,17 @@ impl Ddl<'_> {
     /// The session's schema for temporary tables, made when there is none yet.
     pub(super) async fn temporary_schema(&mut self) -> SqlResult<Arc<Schema>> {
         let name = self.shared.temp_schema_name();
-        match self.view().schema_named(&name).cloned() {
-            Some(schema) => Ok(schema),
-            None => {
-                let view = self.view();
-                view.need_of(self.shared.database, right::TEMPORARY).map_err(|_| {
-                    let database = &self.shared.database_name;
-                    refused(format!(
-                        "permission denied to create temporary tables in database \"{database}\""
-                    ))
-                })?;
-                self.new_schema(name).await
-            }
+        if let Some(schema) = self.view().schema_named(&name) {
+            return Ok(schema.clone());
         }
+        let allowed = self.view().need_of(self.shared.database, right::TEMPORARY);
+        allowed.map_err(|_| no_temporary_tables(&self.shared.database_name))?;
+        self.new_schema(name).await
     }
+}
+
+fn no_temporary_tables(database: &str) -> SqlError {
+    refused(format!("permission denied to create temporary tables in database \"{database}\""))
 }
 
 /// Does what ON COMMIT says of temporary tables, as the last part of a transaction.
@@ -71,16 +70,14 @@ pub(crate) async fn end_temporary(shared: &Arc<Shared>, tx: &mut Transaction) ->
 
 /// Rows come by the table's own name, or by that of a table above it.
 fn is_written(tx: &Transaction, catalog: &CatalogSnapshot, table: &Table) -> bool {
-    let mut parents = table.parents.iter().filter_map(|parent| catalog.table(*parent));
-    tx.written.contains(&table.oid) || parents.any(|parent| is_written(tx, catalog, parent))
+    tx.written.contains(&table.oid)
+        || parents_of(catalog, table).any(|parent| is_written(tx, catalog, parent))
 }
 
 /// Rows must not stay without those that they refer to.
 fn check_emptied_together(catalog: &CatalogSnapshot, table: &Table) -> SqlResult<()> {
-    for object in catalog.referencing(table.oid) {
-        let Descriptor::Table(child) = object else { continue };
-        let refers = child.foreign_keys.iter().any(|key| key.references == table.oid);
-        if refers && child.on_commit != OnCommit::DeleteRows {
+    for child in tables_needing(catalog, table.oid) {
+        if refers_to(child, table.oid) && child.on_commit != OnCommit::DeleteRows {
             let message = "unsupported ON COMMIT and foreign key combination";
             return Err(SqlError::not_supported(message).with_detail(format!(
                 "Table \"{}\" references \"{}\", but they do not have the same ON COMMIT setting.",

@@ -1,6 +1,8 @@
 //! TRUNCATE: the tables get new, empty storage.
 
 use super::Ddl;
+use super::related::children_of;
+use super::table_facts::refers_to;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, Statistics, Table, TableLock, TriggerTiming, statistics};
 use query::bind::CatalogView;
@@ -44,11 +46,7 @@ impl Ddl<'_> {
                     self.view().need_of(table.oid, right::TRUNCATE)?;
                     // A partitioned table has no rows of its own.
                     if target.only && table.is_partitioned() {
-                        let message = "cannot truncate only a partitioned table";
-                        return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_hint(
-                            "Do not specify the ONLY keyword, or use TRUNCATE ONLY on the \
-                             partitions directly.",
-                        ));
+                        return Err(only_partitioned());
                     }
                     if !target.only {
                         self.add_children(&table, &mut tables);
@@ -67,8 +65,7 @@ impl Ddl<'_> {
     /// The tables below a table, except temporary ones of other sessions.
     fn add_children(&mut self, table: &Table, tables: &mut Vec<Arc<Table>>) {
         let view = self.view();
-        let children = table.children.iter().filter_map(|oid| view.catalog.table(*oid));
-        for child in children.filter(|child| !view.is_anothers(child)) {
+        for child in children_of(&view.catalog, table).filter(|child| !view.is_anothers(child)) {
             self.add_children(child, tables);
             tables.push(child.clone());
         }
@@ -94,19 +91,7 @@ impl Ddl<'_> {
 
     /// RESTART IDENTITY: the sequences of a table begin anew.
     async fn restart_sequences(&mut self, oid: Oid) -> SqlResult<()> {
-        let owned: Vec<Oid> = self
-            .view()
-            .catalog
-            .referencing(oid)
-            .filter_map(|object| match object {
-                Descriptor::Sequence(s) if s.owned_by.is_some_and(|o| o.table == oid) => {
-                    Some(s.oid)
-                }
-                _ => None,
-            })
-            .collect();
-
-        for sequence in owned {
+        for sequence in self.sequences_of(oid) {
             // The right to TRUNCATE is not enough for the sequences.
             self.view().need_owner(sequence)?;
             let old = self.lock(sequence).await?;
@@ -127,7 +112,7 @@ impl Ddl<'_> {
         // The list grows while it is read: what refers to an added table has to be added too.
         while let Some(table) = tables.get(at).cloned() {
             at += 1;
-            let refers = |other: &&Arc<Table>| refers_to(other, &table);
+            let refers = |other: &&Arc<Table>| refers_to(other, table.oid);
             let referring = view.catalog.referencing(table.oid).filter_map(|object| match object {
                 Descriptor::Table(other) => Some(other),
                 _ => None,
@@ -141,7 +126,7 @@ impl Ddl<'_> {
                 if !cascade {
                     // A partition is referenced by way of the whole table.
                     let is_whole =
-                        |known: &&Arc<Table>| !known.is_partition() && refers_to(other, known);
+                        |known: &&Arc<Table>| !known.is_partition() && refers_to(other, known.oid);
                     let referenced = tables.iter().find(is_whole).unwrap_or(&table);
                     return Err(still_referenced(referenced, other));
                 }
@@ -179,19 +164,18 @@ impl Ddl<'_> {
     }
 }
 
-fn refers_to(other: &Table, table: &Table) -> bool {
-    other.foreign_keys.iter().any(|key| key.references == table.oid)
-}
-
 /// The error of a TRUNCATE without CASCADE. `other` has a foreign key to the table.
 fn still_referenced(table: &Table, other: &Table) -> SqlError {
-    SqlError::new(
-        sqlstate::FEATURE_NOT_SUPPORTED,
-        "cannot truncate a table referenced in a foreign key constraint",
+    let (table, other) = (&table.name, &other.name);
+    let hint = format!("Truncate table \"{other}\" at the same time, or use TRUNCATE ... CASCADE.");
+    SqlError::not_supported("cannot truncate a table referenced in a foreign key constraint")
+        .with_detail(format!("Table \"{other}\" references \"{table}\"."))
+        .with_hint(hint)
+}
+
+fn only_partitioned() -> SqlError {
+    let message = "cannot truncate only a partitioned table";
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_hint(
+        "Do not specify the ONLY keyword, or use TRUNCATE ONLY on the partitions directly.",
     )
-    .with_detail(format!("Table \"{}\" references \"{}\".", other.name, table.name))
-    .with_hint(format!(
-        "Truncate table \"{}\" at the same time, or use TRUNCATE ... CASCADE.",
-        other.name
-    ))
 }

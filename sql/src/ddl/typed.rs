@@ -2,6 +2,7 @@
 
 use super::Ddl;
 use super::data_type::Found;
+use super::messages::not_of_kind;
 use catalog::{Attribute, Column, Table, Type, TypeBody};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ObjectName};
 use std::sync::Arc;
@@ -51,8 +52,7 @@ impl Ddl<'_> {
                 ty.oid
             }
             None if table.of_type == 0 => {
-                let message = format!("\"{}\" is not a typed table", table.name);
-                return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+                return Err(not_of_kind(&table.name, "a typed table"));
             }
             None => 0,
         };

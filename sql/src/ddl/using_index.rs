@@ -2,7 +2,9 @@
 
 use super::Ddl;
 use super::constraints::second_key;
+use super::messages::no_object;
 use super::rewrite::Same;
+use super::table_facts::has_primary_key;
 use crate::session::names::fold;
 use base::codec::Direction;
 use catalog::{Index, IndexColumn, Oid, Relation, Table};
@@ -25,7 +27,7 @@ impl Ddl<'_> {
         }
         let named = fold(&using.index_name);
         let index = self.usable_index(&old, &named)?;
-        if is_primary && old.indexes.iter().any(|index| index.is_primary) {
+        if is_primary && has_primary_key(&old) {
             return Err(second_key(&old));
         }
 
@@ -75,16 +77,12 @@ impl Ddl<'_> {
         let view = self.view();
 
         // PostgreSQL asks first whether there is such an index at all, then whose it is.
-        let owner = match view.catalog.relation(table.schema, name) {
-            Some(Relation::Index(owner, _)) => owner.oid,
-            _ => {
-                let message = format!("index \"{name}\" does not exist");
-                return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
-            }
+        let Some(Relation::Index(owner, _)) = view.catalog.relation(table.schema, name) else {
+            return Err(no_object("index", name));
         };
 
         let found = table.all_indexes().find(|index| index.name == name);
-        let Some(index) = found.filter(|_| owner == table.oid) else {
+        let Some(index) = found.filter(|_| owner.oid == table.oid) else {
             let message = format!("index \"{name}\" does not belong to table \"{}\"", table.name);
             return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         };

@@ -2,10 +2,9 @@
 
 use super::Ddl;
 use crate::session::names::fold;
-use catalog::Relation;
 use grammar::Utility;
 use sqlparser::ast::{Ident, ObjectName};
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// Runs such a statement.
@@ -115,8 +114,7 @@ impl Ddl<'_> {
                     return Err(SqlError::not_supported(format!("{what} {refused}")));
                 }
                 if self.is_there(table, *if_exists)? {
-                    let found = self.find_table(table)?;
-                    self.view().need_owner(found.oid)?;
+                    let found = self.find_owned_table(table)?;
                     self.alter_constraint(found.oid, &fold(constraint), *modes).await?;
                 }
             }
@@ -130,25 +128,22 @@ impl Ddl<'_> {
         match utility {
             Utility::AlterIndex { name, if_exists, change } => {
                 if self.is_there(name, *if_exists)? {
-                    let found = self.find(name)?;
-                    self.view().need_owner(found.oid())?;
+                    let found = self.find_owned(name)?;
                     self.alter_index(found, change).await?;
                 }
             }
             Utility::AttachIndex { name, if_exists, partition } => {
                 if self.is_there(name, *if_exists)? {
-                    let found = self.find(name)?;
-                    self.view().need_owner(found.oid())?;
+                    let found = self.find_owned(name)?;
                     self.attach_index(found, partition).await?;
                 }
             }
             Utility::SetSchema { tag, name, if_exists, schema } => {
                 if self.is_there(name, *if_exists)? {
-                    let found = self.find(name)?;
-                    if *tag == "ALTER SEQUENCE" {
-                        check_sequence(&found)?;
-                    }
-                    self.view().need_owner(found.oid())?;
+                    let found = match *tag == "ALTER SEQUENCE" {
+                        true => self.find_owned_sequence(name)?,
+                        false => self.find_owned(name)?,
+                    };
                     self.move_to_schema(&found, &fold(schema)).await?;
                 }
             }
@@ -190,21 +185,7 @@ impl Ddl<'_> {
         if !self.is_there(name, if_exists)? {
             return Ok(());
         }
-        let found = self.find(name)?;
-
-        // ALTER SEQUENCE may name sequences only, while ALTER TABLE may name any relation.
-        check_sequence(&found)?;
-        self.view().need_owner(found.oid())?;
+        let found = self.find_owned_sequence(name)?;
         self.rename_relation(&found, fold(to)).await
-    }
-}
-
-fn check_sequence(found: &Relation) -> SqlResult<()> {
-    match found {
-        Relation::Sequence(_) => Ok(()),
-        other => {
-            let message = format!("\"{}\" is not a sequence", other.name());
-            Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
-        }
     }
 }

@@ -1,9 +1,10 @@
 //! What WITH (…) says about a view.
 
+use super::messages::{invalid_option_value, unknown_parameter};
 use crate::session::names::{fold, simple};
 use catalog::{CheckOption, View};
 use sqlparser::ast::{Ident, SqlOption};
-use types::{Settings, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Settings, SqlError, SqlResult, SqlType};
 
 /// Options that are true or false: whether conditions from outside may see rows that the view leaves out,
 /// and whether its tables are read as the role that runs the statement.
@@ -31,14 +32,13 @@ pub(super) fn set(view: &mut View, options: &[SqlOption]) -> SqlResult<()> {
             continue;
         }
         if !FLAGS.contains(&name.as_str()) {
-            return Err(unknown(&name));
+            return Err(unknown_parameter(&name));
         }
 
         // All forms of a Boolean are accepted: `on`, `yes`, `1`.
         let parsed = types::text::parse(SqlType::BOOL, &value, &Settings::default());
         if parsed.is_err() {
-            let message = format!("invalid value for boolean option \"{name}\": {value}");
-            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+            return Err(invalid_option_value("boolean", &name, &value));
         }
 
         // An option that is set again replaces the older one.
@@ -63,19 +63,11 @@ fn take(view: &mut View, name: &str) {
     view.options.retain(|option| option.split('=').next() != Some(name));
 }
 
-fn unknown(name: &str) -> SqlError {
-    let message = format!("unrecognized parameter \"{name}\"");
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-}
-
 fn check_option(value: &str) -> SqlResult<CheckOption> {
     match value {
         "local" => Ok(CheckOption::Local),
         "cascaded" => Ok(CheckOption::Cascaded),
-        other => Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            format!("invalid value for enum option \"check_option\": {other}"),
-        )
-        .with_detail("Valid values are \"local\" and \"cascaded\".")),
+        other => Err(invalid_option_value("enum", "check_option", other)
+            .with_detail("Valid values are \"local\" and \"cascaded\".")),
     }
 }

@@ -1,7 +1,6 @@
 //! Descriptors are written, replaced and removed.
 
 use super::Ddl;
-use crate::session::errors;
 use catalog::{Descriptor, Oid, Table, store};
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
@@ -39,7 +38,7 @@ impl Ddl<'_> {
         };
         let created = store::create(&mut self.tx.txn, &mut self.tx.changes, descriptor).await;
         self.tx.changed();
-        created.map_err(|error| errors::from_catalog(error, &self.view.catalog))?;
+        created.map_err(|error| self.catalog_error(error))?;
 
         // No other session finds the name of the type. Later changes of it are drafts, as those of any type.
         made_type.into_iter().for_each(types::define);
@@ -79,7 +78,7 @@ impl Ddl<'_> {
         self.note_needs(&mut new);
         let replaced = store::replace(&mut self.tx.txn, &mut self.tx.changes, old, new).await;
         self.tx.changed();
-        replaced.map_err(|error| errors::from_catalog(error, &self.view.catalog))
+        replaced.map_err(|error| self.catalog_error(error))
     }
 
     /// Replaces a locked table.

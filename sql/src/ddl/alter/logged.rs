@@ -1,8 +1,10 @@
 //! SET LOGGED and SET UNLOGGED.
 
 use crate::ddl::Ddl;
+use crate::ddl::related::tables_needing;
+use crate::ddl::table_facts::refers_to;
 use crate::session::view::SessionView;
-use catalog::{Descriptor, Table, TableKind};
+use catalog::{Table, TableKind};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -42,27 +44,21 @@ impl Ddl<'_> {
 /// A table of the other kind that a foreign key ties to this one.
 fn in_the_way(view: &SessionView, old: &Table, unlogged: bool) -> Option<String> {
     // PostgreSQL empties unlogged tables after a crash: logged rows would lose their parents.
-    let oid = old.oid;
-    let unlogged_at = |oid| view.catalog.table(oid).is_some_and(|t: &Arc<Table>| t.is_unlogged);
-    let mut parents = old.foreign_keys.iter().map(|key| key.references);
+    // SET LOGGED asks what this table refers to, SET UNLOGGED what refers to it.
+    let found = if unlogged { logged_child(view, old) } else { unlogged_parent(view, old) };
+    found.map(|table| table.name.clone())
+}
+
+/// Another table that is logged and refers to this one.
+fn logged_child<'v>(view: &'v SessionView, table: &Table) -> Option<&'v Table> {
+    let mut others = tables_needing(&view.catalog, table.oid);
+    others.find(|other| other.oid != table.oid && !other.is_unlogged && refers_to(other, table.oid))
+}
+
+/// Another table that is unlogged and that this one refers to.
+fn unlogged_parent<'v>(view: &'v SessionView, table: &Table) -> Option<&'v Table> {
+    let parents = table.foreign_keys.iter().filter_map(|key| view.catalog.table(key.references));
 
     // A key of the table to itself is no obstacle: both ends change at once.
-    let parent = parents.find(|parent| *parent != oid && unlogged_at(*parent));
-    let refers = |other: &&catalog::Descriptor| match other {
-        Descriptor::Table(other) => {
-            let mut keys = other.foreign_keys.iter();
-            other.oid != oid && !other.is_unlogged && keys.any(|key| key.references == oid)
-        }
-        _ => false,
-    };
-    let child = view.catalog.referencing(oid).find(refers);
-
-    // SET LOGGED asks what this table refers to, SET UNLOGGED what refers to it.
-    match unlogged {
-        true => child.map(|child| child.name().to_owned()),
-        false => {
-            let parent = parent.and_then(|parent| view.catalog.table(parent));
-            parent.map(|parent| parent.name.clone())
-        }
-    }
+    parents.map(Arc::as_ref).find(|parent| parent.oid != table.oid && parent.is_unlogged)
 }

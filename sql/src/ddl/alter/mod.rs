@@ -12,6 +12,7 @@ mod other;
 mod refused;
 mod rename_relation;
 
+use super::messages::system_catalog;
 use super::passes::{Step, steps};
 use super::writers::lets_others_write;
 use super::{Ddl, fence};
@@ -32,10 +33,7 @@ impl Ddl<'_> {
         let table = match found {
             // For example `ALTER TABLE pg_class …`.
             catalog::Relation::Table(table) if table.kind == TableKind::Virtual => {
-                return Err(SqlError::new(
-                    sqlstate::INSUFFICIENT_PRIVILEGE,
-                    format!("permission denied: \"{}\" is a system catalog", table.name),
-                ));
+                return Err(system_catalog(&table.name));
             }
             catalog::Relation::Table(table) if table.materialized.is_none() => table,
             // PostgreSQL lets ALTER TABLE rename other relations and their columns, too.
@@ -105,4 +103,9 @@ pub(super) fn shown_text(value: &types::Datum) -> String {
         types::Datum::Text(text) => text.to_string(),
         _ => "null".to_owned(),
     }
+}
+
+/// The values of a row of texts as the detail of an error lists them.
+pub(super) fn shown_values(row: &[types::Datum]) -> String {
+    row.iter().map(shown_text).collect::<Vec<_>>().join(", ")
 }

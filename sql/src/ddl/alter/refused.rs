@@ -1,16 +1,16 @@
 //! The errors of ALTER TABLE for relations that are no tables.
 
+use crate::ddl::messages::{action_refused, not_of_kind, unsupported_for};
 use catalog::Relation;
 use grammar::{StorageChange, storage_change};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation};
-use types::{SqlError, sqlstate};
+use types::SqlError;
 
 /// `ALTER action ADD COLUMN cannot be performed on relation "v"`.
 pub(super) fn no_table(relation: &Relation, operation: &AlterTableOperation) -> SqlError {
-    let refused = |message| SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
     let name = relation.name();
     let Some(action) = action(operation) else {
-        return refused(format!("\"{name}\" is not a table"));
+        return not_of_kind(name, "a table");
     };
 
     // A materialized view is stored as a table.
@@ -20,8 +20,7 @@ pub(super) fn no_table(relation: &Relation, operation: &AlterTableOperation) -> 
         Relation::Sequence(_) => "sequences",
         Relation::Index(..) => "indexes",
     };
-    refused(format!("ALTER action {action} cannot be performed on relation \"{name}\""))
-        .with_detail(format!("This operation is not supported for {kinds}."))
+    unsupported_for(kinds, action_refused(action, name))
 }
 
 /// What PostgreSQL calls an operation.

@@ -3,7 +3,9 @@
 use crate::ddl::Ddl;
 use crate::ddl::columns::{check_not_inside, is_made_of, next_value_of};
 use crate::ddl::place::unplaced;
+use crate::ddl::rename::column_exists;
 use crate::ddl::rewrite::{Changed, RowChange};
+use crate::ddl::type_kinds::default_of_domain;
 use crate::session::names::fold;
 use crate::session::stored::expression_text;
 use catalog::{Descriptor, Table};
@@ -11,7 +13,7 @@ use query::exec::{Kv, RowExpr};
 use sqlparser::ast::ColumnDef;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 
 impl Ddl<'_> {
     /// Other tables may have columns whose values are rows of this one: those would stay as they are.
@@ -21,10 +23,7 @@ impl Ddl<'_> {
             if let Some(column) =
                 other.visible_columns().find(|column| is_made_of(column.ty.oid, table.row_type))
             {
-                return Err(SqlError::not_supported(format!(
-                    "cannot alter table \"{}\" because column \"{}.{}\" uses its row type",
-                    table.name, other.name, column.name
-                )));
+                return Err(row_type_in_use(&table.name, &other.name, &column.name));
             }
         }
         Ok(())
@@ -44,9 +43,7 @@ impl Ddl<'_> {
             (None, Some(default), _) => default.clone(),
             (None, None, Some(sequence)) => next_value_of(sequence),
             (None, None, None) => {
-                let domain = types::domain_of(column.ty.oid);
-                let default = domain.and_then(|domain| domain.default.clone());
-                default.unwrap_or_else(|| "NULL".to_owned())
+                default_of_domain(column.ty.oid).unwrap_or_else(|| "NULL".to_owned())
             }
         };
         let expr = self.row_expression(old, &format!("({text})"))?;
@@ -125,16 +122,19 @@ impl Ddl<'_> {
 
     /// False, with a notice, for a column that is there and that the statement names with IF NOT EXISTS.
     fn is_new_column(&self, old: &Table, name: &str, if_not_exists: bool) -> SqlResult<bool> {
-        if old.column_named(name).is_some() {
-            let message = format!("column \"{name}\" of relation \"{}\" already exists", old.name);
-
-            // `ADD COLUMN IF NOT EXISTS a` keeps a column `a` of any type.
-            if if_not_exists {
-                self.notice(sqlstate::DUPLICATE_COLUMN, format!("{message}, skipping"));
-                return Ok(false);
-            }
-            return Err(SqlError::new(sqlstate::DUPLICATE_COLUMN, message));
+        if old.column_named(name).is_none() {
+            return Ok(true);
         }
-        Ok(true)
+
+        // `ADD COLUMN IF NOT EXISTS a` keeps a column `a` of any type.
+        self.skip_if_not_exists(column_exists(name, &old.name), if_not_exists)?;
+        Ok(false)
     }
+}
+
+/// The error for a change of a table whose rows are the values of a column of `other`.
+fn row_type_in_use(table: &str, other: &str, column: &str) -> SqlError {
+    SqlError::not_supported(format!(
+        "cannot alter table \"{table}\" because column \"{other}.{column}\" uses its row type"
+    ))
 }

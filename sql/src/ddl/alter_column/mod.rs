@@ -15,7 +15,7 @@ use super::column_source::check_alterable;
 use super::place::unplaced;
 use super::rewrite::contains_nulls;
 use crate::session::quote;
-use catalog::{Descriptor, Identity, Oid, Table};
+use catalog::{ColumnId, Descriptor, Identity, Oid, Table};
 use functions::Volatility;
 use grammar::References;
 use sqlparser::ast::{AlterColumnOperation, GeneratedAs, SequenceOptions};
@@ -60,16 +60,7 @@ impl Ddl<'_> {
     async fn drop_not_null(&mut self, old: &Arc<Table>, position: usize) -> SqlResult<()> {
         let column = &old.columns[position];
 
-        // Such keys identify rows, so none of their columns may be NULL.
-        let mut indexes = old.indexes.iter().filter(|index| index.has_column(column.id));
-        let place = if old.is_key_column(column.id) {
-            Some("a primary key")
-        } else if indexes.any(|index| index.is_replica_identity) {
-            Some("index used as replica identity")
-        } else {
-            None
-        };
-        if let Some(place) = place {
+        if let Some(place) = identifying_key(old, column.id) {
             let message = format!("column \"{}\" is in {place}", column.name);
             return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
         }
@@ -121,17 +112,29 @@ impl Ddl<'_> {
 /// that are volatile.
 pub(crate) fn is_volatile(default: &str) -> bool {
     let is_name = |c: char| c.is_alphanumeric() || c == '_';
-    let calls = |word: &str| {
-        let named = functions::lookup(&word.to_lowercase());
-        named.iter().any(|function| function.volatility == Volatility::Volatile)
-    };
+    let mut words = default.split(|c| !is_name(c)).filter(|word| !word.is_empty());
 
     // A function of a user counts as volatile, whatever its definition says.
-    !References::of(default).functions.is_empty()
-        || default.split(|c| !is_name(c)).filter(|word| !word.is_empty()).any(calls)
+    !References::of(default).functions.is_empty() || words.any(names_volatile_function)
+}
+
+/// True for the name of a built-in function that is volatile.
+fn names_volatile_function(word: &str) -> bool {
+    let named = functions::lookup(&word.to_lowercase());
+    named.iter().any(|function| function.volatility == Volatility::Volatile)
 }
 
 /// A type as SQL text.
 pub(super) fn type_text(ty: SqlType) -> String {
     types::format_type(ty.oid, ty.typmod)
+}
+
+/// The key of a column that keeps it NOT NULL, as the error names it.
+fn identifying_key(table: &Table, column: ColumnId) -> Option<&'static str> {
+    // Such keys identify rows, so none of their columns may be NULL.
+    if table.is_key_column(column) {
+        return Some("a primary key");
+    }
+    let mut indexes = table.indexes.iter().filter(|index| index.has_column(column));
+    indexes.any(|index| index.is_replica_identity).then_some("index used as replica identity")
 }

@@ -4,6 +4,7 @@ use crate::ddl::Ddl;
 use crate::ddl::alter::missing_column;
 use crate::ddl::inherit::inherited_columns;
 use crate::ddl::rewrite::{Changed, RowChange, changed};
+use crate::ddl::table_facts::is_computed_from;
 use crate::depend::Address;
 use crate::session::stored;
 use catalog::{ColumnId, Index, Oid, StatisticsObject, Table};
@@ -21,12 +22,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let Some(column) = old.column_named(name).cloned() else {
-            let error = missing_column(name, &old.name);
-            if if_exists {
-                self.skip(&error.message);
-                return Ok(());
-            }
-            return Err(error);
+            return self.skip_if_exists(missing_column(name, &old.name), if_exists);
         };
 
         // Rows of the table may be values of other columns, of which an expression reads this field.
@@ -79,13 +75,7 @@ fn without_column(before: &Table, id: ColumnId, indexes: &[u16], checks: &[Oid])
     table.foreign_keys.retain(|key| !key.columns.contains(&id));
     table.checks.retain(|check| !checks.contains(&check.oid));
 
-    // `CREATE STATISTICS s ON (a + b), c FROM t` also needs `a` and `b`, which are not in its
-    // list of columns.
-    let in_expressions = |object: &StatisticsObject| {
-        let mut texts = object.expressions.iter().map(|expression| &expression.text);
-        texts.any(|text| stored::columns_in(text, before).contains(&id))
-    };
-    table.statistics.retain(|o| !o.columns.contains(&id) && !in_expressions(o));
+    table.statistics.retain(|object| !needs_column(before, object, id));
 
     // The column keeps its number, and has the name that PostgreSQL gives to dropped ones.
     for column in table.columns.iter_mut().filter(|c| c.id == id) {
@@ -103,23 +93,16 @@ fn without_column(before: &Table, id: ColumnId, indexes: &[u16], checks: &[Oid])
 /// Numbers of the indexes and OIDs of the checks that a column is a part of.
 fn parts_with(table: &Table, column: ColumnId) -> (Vec<u16>, Vec<Oid>) {
     let indexes = table.indexes.iter().filter(|index| is_about(table, index, column));
-    let reads = |stored: &str| stored::columns_in(stored, table).contains(&column);
-    let checks = table.checks.iter().filter(|check| reads(&check.expr)).map(|check| check.oid);
-    (indexes.map(|index| index.id).collect(), checks.collect())
+    let checks = table.checks.iter().filter(|check| reads(&check.expr, table, column));
+    (indexes.map(|index| index.id).collect(), checks.map(|check| check.oid).collect())
 }
 
 /// True when an index cannot be without a column.
 fn is_about(table: &Table, index: &Index, column: ColumnId) -> bool {
-    let reads = |stored: &str| stored::columns_in(stored, table).contains(&column);
-    // An index on an expression has a column of its own, computed from others.
-    let is_computed = |id: ColumnId| {
-        let own = table.column(id).filter(|own| own.is_hidden);
-        own.and_then(|own| own.generated.as_deref()).is_some_and(reads)
-    };
-    index.predicate.as_deref().is_some_and(reads)
+    index.predicate.as_deref().is_some_and(|predicate| reads(predicate, table, column))
         || index.has_column(column)
         || index.include.contains(&column)
-        || index.columns.iter().any(|key| is_computed(key.column))
+        || index.columns.iter().any(|key| is_computed_from(table, key.column, column))
 }
 
 /// Makes room for the row id of a table that has lost its primary key.
@@ -130,4 +113,17 @@ impl RowChange for FreshRowIds {
         row.push(Datum::Null);
         changed(Ok(row))
     }
+}
+
+/// True when a statistics object cannot be without a column.
+fn needs_column(table: &Table, object: &StatisticsObject, column: ColumnId) -> bool {
+    // `CREATE STATISTICS s ON (a + b), c FROM t` also needs `a` and `b`, which are not in its
+    // list of columns.
+    object.columns.contains(&column)
+        || object.expressions.iter().any(|expression| reads(&expression.text, table, column))
+}
+
+/// True when a stored expression of the table reads the column.
+fn reads(text: &str, table: &Table, column: ColumnId) -> bool {
+    stored::columns_in(text, table).contains(&column)
 }

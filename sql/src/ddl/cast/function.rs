@@ -7,7 +7,7 @@ use functions::postgres::recorded;
 use grammar::utility::CastMethod;
 use grammar::utility::function::RoutineKind;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlResult, SqlType, oid};
 
 impl Ddl<'_> {
     /// The function that a cast calls, if it calls one.
@@ -28,8 +28,7 @@ impl Ddl<'_> {
         // Only a function that is told the length can have something to do then.
         let is_told_length = called.as_ref().is_some_and(|f| f.argument_types().len() > 1);
         if source == target && !is_told_length {
-            let message = "source data type and target data type are the same";
-            return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
+            return Err(invalid("source data type and target data type are the same"));
         }
         Ok(called)
     }

@@ -6,23 +6,22 @@ mod function;
 
 pub(super) use function::is_binary_coercible;
 
+use super::type_kinds::is_string_type;
 use super::{Ddl, is_missing};
 use crate::access::refused;
 use crate::depend::{Address, CAST};
+use crate::session::view::SessionView;
 use catalog::{Cast, CastApplies, Header, Oid};
 use grammar::utility::{CastMethod, CastTypes, CastUse};
 use query::bind::data_type;
 use std::sync::Arc;
-use types::{Severity, SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// A cast changes how a type behaves, so its maker has to own one of the two.
     fn need_one_of(&mut self, source: Oid, target: Oid) -> SqlResult<()> {
         let view = self.view();
-        let owns = |ty: &Oid| {
-            let object = view.catalog.object_with(*ty);
-            object.is_some_and(|object| view.current().has(object.header().owner))
-        };
+        let owns = |ty: &Oid| owns_type(&view, *ty);
         if view.is_superuser || self.extension.is_some() || [source, target].iter().any(owns) {
             return Ok(());
         }
@@ -84,8 +83,7 @@ impl Ddl<'_> {
 
         // Built-in casts have no descriptors, so the catalog does not list them.
         if is_there || types::cast::in_catalog(source, target).is_some() {
-            let shown = format!("{} to type {}", types::sql_name(source), types::sql_name(target));
-            let message = format!("cast from type {shown} already exists");
+            let message = format!("{} already exists", described(source, target));
             return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
         }
         Ok(())
@@ -100,8 +98,7 @@ impl Ddl<'_> {
             _ => return,
         };
         let message = format!("cast will be ignored because the {which} data type is a domain");
-        let warning = SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
-        self.shared.notices.lock().push(warning.with_severity(Severity::Warning));
+        self.warn(sqlstate::WRONG_OBJECT_TYPE, message);
     }
 
     /// WITHOUT FUNCTION: values of both types have to have the same form.
@@ -110,22 +107,14 @@ impl Ddl<'_> {
         if !self.view().is_superuser {
             return Err(refused("must be superuser to create a cast WITHOUT FUNCTION"));
         }
-        let [from, to] = [source, target].map(types::type_by_oid);
-        let is_alike = from.zip(to).is_some_and(|(from, to)| {
-            (from.len, from.by_value, from.align) == (to.len, to.by_value, to.align)
-        });
-        if !is_alike {
+        if !have_same_layout(source, target) {
             return Err(invalid("source and target data types are not physically compatible"));
         }
 
         // PostgreSQL compares the layouts alone. Here the bytes also have to mean the same in both
         // types.
         let is_own = [source, target].iter().any(|ty| types::own_base_type(*ty).is_some());
-        let (source, target) = (types::base_oid(source), types::base_oid(target));
-        let is_text = |ty: Oid| types::type_by_oid(ty).is_some_and(|info| info.category == 'S');
-        let has_same_form =
-            types::cast::has_same_bytes(source, target) || is_text(source) && is_text(target);
-        match is_own && has_same_form {
+        match is_own && have_same_form(source, target) {
             true => Ok(()),
             false => {
                 let message = "this cast WITHOUT FUNCTION is not supported";
@@ -143,10 +132,7 @@ impl Ddl<'_> {
         let found = match self.cast_of(types) {
             Ok(found) => found,
             // IF EXISTS covers types that do not exist, too.
-            Err(error) if if_exists && is_missing(&error) => {
-                self.skip(&error.message);
-                return Ok(());
-            }
+            Err(error) if is_missing(&error) => return self.skip_if_exists(error, if_exists),
             Err(error) => return Err(error),
         };
         self.view().need_owner(found.oid)?;
@@ -158,8 +144,7 @@ impl Ddl<'_> {
         let (source, target) = self.types_of(types)?;
         let found = self.view().catalog.cast(self.shared.database, source, target).cloned();
         found.ok_or_else(|| {
-            let (source, target) = (types::sql_name(source), types::sql_name(target));
-            let message = format!("cast from type {source} to type {target} does not exist");
+            let message = format!("{} does not exist", described(source, target));
             SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
         })
     }
@@ -174,4 +159,29 @@ impl Ddl<'_> {
 
 fn invalid(message: &str) -> SqlError {
     SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message)
+}
+
+/// False for built-in types, which have no descriptor with an owner.
+fn owns_type(view: &SessionView, ty: Oid) -> bool {
+    let object = view.catalog.object_with(ty);
+    object.is_some_and(|object| view.current().has(object.header().owner))
+}
+
+/// True when PostgreSQL keeps the values of both types in the same way in memory.
+fn have_same_layout(source: Oid, target: Oid) -> bool {
+    let [from, to] = [source, target].map(types::type_by_oid);
+    from.zip(to).is_some_and(|(from, to)| {
+        (from.len, from.by_value, from.align) == (to.len, to.by_value, to.align)
+    })
+}
+
+/// True when the bytes of a value mean the same in both types.
+fn have_same_form(source: Oid, target: Oid) -> bool {
+    let (source, target) = (types::base_oid(source), types::base_oid(target));
+    types::cast::has_same_bytes(source, target) || is_string_type(source) && is_string_type(target)
+}
+
+/// A cast as messages name it.
+fn described(source: Oid, target: Oid) -> String {
+    format!("cast from type {} to type {}", types::sql_name(source), types::sql_name(target))
 }

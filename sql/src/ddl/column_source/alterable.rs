@@ -1,5 +1,6 @@
 //! What ALTER COLUMN cannot do to identity and generated columns.
 
+use crate::ddl::messages::needs_integer_type;
 use catalog::{Column, Table};
 use sqlparser::ast::AlterColumnOperation;
 use types::{SqlError, SqlResult, SqlState, SqlType, sqlstate};
@@ -48,10 +49,7 @@ fn check_takes_identity(table: &Table, column: &Column) -> SqlResult<()> {
     // The values of an identity column come from a sequence, which counts in integers.
     let is_integer = [SqlType::INT2, SqlType::INT4, SqlType::INT8].contains(&column.ty);
     if !is_integer {
-        return Err(SqlError::new(
-            sqlstate::INVALID_PARAMETER_VALUE,
-            "identity column type must be smallint, integer, or bigint",
-        ));
+        return Err(needs_integer_type("identity column"));
     }
 
     // ADD GENERATED does not look at the rows, so NOT NULL has to hold already.

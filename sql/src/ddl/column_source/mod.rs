@@ -9,6 +9,7 @@ pub(super) use alterable::check_alterable;
 
 use super::Ddl;
 use super::alter::missing_column;
+use super::related::has_children;
 use crate::session::names::fold;
 use catalog::{Column, Identity, Oid, Table};
 use grammar::utility::{SourceChange, TableChange};
@@ -47,8 +48,7 @@ impl Ddl<'_> {
         column: &Ident,
         change: &SourceChange,
     ) -> SqlResult<()> {
-        let found = self.find_table(&table.name)?;
-        self.view().need_owner(found.oid)?;
+        let found = self.find_owned_table(&table.name)?;
         let old = self.lock_table(found.oid).await?;
         let name = fold(column);
         if let SourceChange::DropExpression { .. } = change {
@@ -91,13 +91,10 @@ impl Ddl<'_> {
         if !has_source {
             let message =
                 format!("column \"{}\" of relation \"{}\" is not {kind}", column.name, table.name);
-            if if_exists {
-                self.skip(&message);
-                return Ok(false);
-            }
-            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+            let missing = SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
+            self.skip_if_exists(missing, if_exists)?;
         }
-        Ok(true)
+        Ok(has_source)
     }
 
     /// Changes the sequence of an identity column.
@@ -125,7 +122,7 @@ impl Ddl<'_> {
         is_only: bool,
     ) -> SqlResult<()> {
         let view = self.view();
-        if is_only && table.children.iter().any(|child| view.catalog.table(*child).is_some()) {
+        if is_only && has_children(&view.catalog, table) {
             let message = "ALTER TABLE / DROP EXPRESSION must be applied to child tables too";
             return Err(SqlError::not_supported(message));
         }

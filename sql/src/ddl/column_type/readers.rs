@@ -3,9 +3,10 @@
 use crate::ddl::Ddl;
 use crate::ddl::constraints::check_key_types;
 use crate::ddl::operator_class_name;
+use crate::ddl::related::tables_needing;
 use crate::depend::{Address, FUNCTION, Graph, POLICY, RELATION, RULE, TRIGGER, describe};
 use crate::session::stored;
-use catalog::{Column, Descriptor, Table};
+use catalog::{Column, Table};
 use query::bind::Stored;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
@@ -47,16 +48,10 @@ impl Ddl<'_> {
             let expr = grammar::parse_expression(default)?;
 
             // PostgreSQL has an error of its own for a default that does not fit.
-            self.check_expression(&expr, None, Stored::Default, column.ty).map_err(|error| {
-                if error.code != sqlstate::DATATYPE_MISMATCH {
-                    return error;
-                }
-                let message = format!(
-                    "default for column \"{}\" cannot be cast automatically to type {}",
-                    column.name,
-                    types::format_type(column.ty.oid, -1)
-                );
-                SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
+            let checked = self.check_expression(&expr, None, Stored::Default, column.ty);
+            checked.map_err(|error| match error.code {
+                sqlstate::DATATYPE_MISMATCH => default_not_assignable(column),
+                _ => error,
             })?;
         }
 
@@ -94,10 +89,8 @@ impl Ddl<'_> {
         // Foreign keys in both directions are concerned. The catalog still has this table with the
         // old type, so the new descriptor takes its place.
         let view = self.view();
-        let referring = view.catalog.referencing(table.oid).filter_map(|object| match object {
-            Descriptor::Table(child) if child.oid != table.oid => Some(&**child),
-            _ => None,
-        });
+        let referring =
+            tables_needing(&view.catalog, table.oid).filter(|child| child.oid != table.oid);
         for child in referring.chain([table]) {
             for key in &child.foreign_keys {
                 let parent = if key.references == table.oid {
@@ -129,14 +122,20 @@ fn check_generated_readers(table: &Table, column: &Column) -> SqlResult<()> {
                 return Err(SqlError::not_supported(message)
                     .with_hint("Drop the index, and create it again afterwards."));
             }
-            return Err(SqlError::not_supported(
-                "cannot alter type of a column used by a generated column",
-            )
-            .with_detail(format!(
-                "Column \"{}\" is used by generated column \"{}\".",
-                column.name, other.name
-            )));
+            return Err(used_by_generated(&column.name, &other.name));
         }
     }
     Ok(())
+}
+
+fn default_not_assignable(column: &Column) -> SqlError {
+    let (name, ty) = (&column.name, types::format_type(column.ty.oid, -1));
+    let message =
+        format!("default for column \"{name}\" cannot be cast automatically to type {ty}");
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
+}
+
+fn used_by_generated(column: &str, generated: &str) -> SqlError {
+    SqlError::not_supported("cannot alter type of a column used by a generated column")
+        .with_detail(format!("Column \"{column}\" is used by generated column \"{generated}\"."))
 }

@@ -57,6 +57,11 @@ impl ColumnPlan {
             span: Span::empty(),
         }
     }
+
+    /// True for DEFAULT, and for SERIAL, which stands for one.
+    fn has_default(&self) -> bool {
+        self.is_serial || self.default.is_some()
+    }
 }
 
 impl Ddl<'_> {

@@ -1,6 +1,7 @@
 //! Names of columns and constraints that a table has already.
 
 use crate::ddl::names::free_name;
+use crate::ddl::table_facts::constraints_of;
 use crate::session::names::fold;
 use catalog::Table;
 use types::{SqlError, SqlResult, sqlstate};
@@ -51,7 +52,5 @@ pub(in crate::ddl) fn constraint_exists(name: &str, table: &Table) -> SqlError {
 
 /// True when the table has a constraint with this name.
 pub(in crate::ddl) fn has_constraint(table: &Table, name: &str) -> bool {
-    table.checks.iter().any(|c| c.name == name)
-        || table.foreign_keys.iter().any(|f| f.name == name)
-        || table.indexes.iter().any(|i| i.is_constraint && i.name == name)
+    constraints_of(table).any(|(known, _)| known == name)
 }

@@ -4,10 +4,12 @@ use super::ColumnPlan;
 use super::beside::beside_column;
 use crate::ddl::Ddl;
 use crate::ddl::collation::collation_of;
+use crate::ddl::messages::needs_integer_type;
 use crate::ddl::place::placed;
+use crate::ddl::type_kinds::is_integer_type;
 use catalog::Identity;
 use sqlparser::ast::{ColumnOption, Expr, GeneratedAs, SequenceOptions};
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) fn column_option(
@@ -40,7 +42,7 @@ impl Ddl<'_> {
 
     /// DEFAULT, with the collation that may stand behind it.
     fn default_option(&self, table: &str, plan: &mut ColumnPlan, expr: &Expr) -> SqlResult<()> {
-        if plan.is_serial || plan.default.is_some() {
+        if plan.has_default() {
             let error = column_error("multiple default values specified", table, plan);
             // SERIAL's own default stands nowhere.
             return Err(placed(error, self.sql, |p| p.word(plan.span, "DEFAULT", 1)));
@@ -82,9 +84,8 @@ impl Ddl<'_> {
         plan: &ColumnPlan,
         option: &ColumnOption,
     ) -> SqlResult<()> {
-        let has_default = plan.is_serial || plan.default.is_some();
-        let sources = match (has_default, plan.column.identity.is_some(), plan.generated.is_some())
-        {
+        let is_identity = plan.column.identity.is_some();
+        let sources = match (plan.has_default(), is_identity, plan.generated.is_some()) {
             (true, true, _) => "both default and identity specified",
             (true, _, true) => "both default and generation expression specified",
             (_, true, true) => "both identity and generation expression specified",
@@ -111,13 +112,8 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        let is_integer =
-            [SqlType::INT2.oid, SqlType::INT4.oid, SqlType::INT8.oid].contains(&plan.column.ty.oid);
-        if !is_integer {
-            return Err(SqlError::new(
-                sqlstate::INVALID_PARAMETER_VALUE,
-                "identity column type must be smallint, integer, or bigint",
-            ));
+        if !is_integer_type(plan.column.ty.oid) {
+            return Err(needs_integer_type("identity column"));
         }
 
         plan.column.identity = Some(match generated_as {

@@ -2,6 +2,7 @@
 
 use super::names::check_column_name;
 use crate::ddl::Ddl;
+use crate::ddl::messages::column_named_twice;
 use crate::ddl::names::free_relation_name;
 use crate::ddl::sequence::{apply_options, new_sequence};
 use crate::session::names::fold;
@@ -22,10 +23,7 @@ impl Ddl<'_> {
         mut column: Column,
     ) -> SqlResult<usize> {
         if table.column_named(&column.name).is_some() {
-            return Err(SqlError::new(
-                sqlstate::DUPLICATE_COLUMN,
-                format!("column \"{}\" specified more than once", column.name),
-            ));
+            return Err(column_named_twice(&column.name));
         }
 
         // Not only definitions name columns, queries do too: CREATE TABLE t AS SELECT 1 AS xmin.

@@ -3,9 +3,11 @@
 use crate::ddl::Ddl;
 use crate::ddl::alter::missing_column;
 use crate::ddl::data_type::Found;
+use crate::ddl::messages::unsupported_for;
+use crate::ddl::names::exact_name;
 use crate::session::names::parts;
 use catalog::{Descriptor, PartComment, Relation, Table, TypeBody, View};
-use sqlparser::ast::{Ident, ObjectName};
+use sqlparser::ast::ObjectName;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -24,8 +26,7 @@ impl Ddl<'_> {
         }
 
         // `COMMENT ON COLUMN s.t.a`: the last name is the column's, the others are the table's.
-        let idents: Vec<Ident> = names.iter().map(|n| Ident::with_quote('"', n)).collect();
-        let name = ObjectName::from(idents);
+        let name = exact_name(&names);
         let found = match self.find(&name) {
             Err(error) if error.code == sqlstate::UNDEFINED_TABLE => {
                 return self.comment_on_field(&name, &column, text, error).await;
@@ -43,8 +44,7 @@ impl Ddl<'_> {
                     Relation::Index(..) => "indexes",
                     _ => "sequences",
                 };
-                Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
-                    .with_detail(format!("This operation is not supported for {kind}.")))
+                Err(unsupported_for(kind, message))
             }
         }
     }

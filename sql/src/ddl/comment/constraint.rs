@@ -2,6 +2,8 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::data_type::Found;
+use crate::ddl::messages::{no_part_of_table, not_of_kind};
+use crate::ddl::table_facts::constraints_of;
 use crate::session::names::fold;
 use catalog::{Descriptor, PartComment, Relation, Table, TypeBody};
 use sqlparser::ast::{Ident, ObjectName};
@@ -18,10 +20,7 @@ impl Ddl<'_> {
         let name = fold(constraint);
         let found = match self.find_type(domain)? {
             Found::Type(ty) if matches!(ty.body, TypeBody::Domain(_)) => ty.oid,
-            _ => {
-                let message = format!("\"{domain}\" is not a domain");
-                return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
-            }
+            _ => return Err(not_of_kind(&domain.to_string(), "a domain")),
         };
         self.view().need_owner(found)?;
 
@@ -49,10 +48,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let name = fold(constraint);
         let found = self.find(table)?;
-        let missing = SqlError::new(
-            sqlstate::UNDEFINED_OBJECT,
-            format!("constraint \"{name}\" for table \"{}\" does not exist", found.name()),
-        );
+        let missing = no_part_of_table("constraint", &name, found.name());
 
         // Constraints of domains have a command of their own.
         let Relation::Table(table) = &found else { return Err(missing) };
@@ -69,9 +65,5 @@ impl Ddl<'_> {
 }
 
 fn constraint_oid(table: &Table, name: &str) -> Option<u32> {
-    let checks = table.checks.iter().map(|check| (&check.name, check.oid));
-    let keys = table.foreign_keys.iter().map(|key| (&key.name, key.oid));
-    let indexes = table.indexes.iter().filter(|index| index.is_constraint);
-    let indexes = indexes.map(|index| (&index.name, index.constraint_oid));
-    checks.chain(keys).chain(indexes).find(|(known, _)| *known == name).map(|(_, oid)| oid)
+    constraints_of(table).find(|(known, _)| *known == name).map(|(_, oid)| oid)
 }

@@ -10,12 +10,14 @@ mod space;
 
 use super::data_type::Found;
 use super::drop::plain_name;
+use super::messages::{not_of_kind, with_article};
+use super::table_facts::is_materialized_view;
 use super::{Ddl, object_word};
 use crate::access::refused;
 use catalog::{Oid, Relation};
 use grammar::utility::Commented;
 use sqlparser::ast::{CommentObject, ObjectName, ObjectType};
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     pub(super) async fn comment(
@@ -39,10 +41,7 @@ impl Ddl<'_> {
             CommentObject::Type | CommentObject::Domain => match self.find_type(name)? {
                 Found::Type(ty) => self.set_comment(ty.oid, text).await,
                 // Only a type with a descriptor of its own can keep a comment.
-                Found::Other(_) => {
-                    let message = format!("must be owner of type {name}");
-                    Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message))
-                }
+                Found::Other(_) => Err(refused(format!("must be owner of type {name}"))),
             },
             // It is built in: there is nothing to keep a comment with.
             CommentObject::Extension if plain_name(name) == "plpgsql" => {
@@ -69,12 +68,8 @@ impl Ddl<'_> {
             Commented::MaterializedView(name) => {
                 let found = self.find(name)?;
 
-                // A materialized view is stored as a table.
-                let is_meant =
-                    matches!(&found, Relation::Table(table) if table.materialized.is_some());
-                if !is_meant {
-                    let message = format!("\"{}\" is not a materialized view", found.name());
-                    return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+                if !is_materialized_view(&found) {
+                    return Err(not_of_kind(found.name(), "a materialized view"));
                 }
                 self.set_comment(found.oid(), text).await
             }
@@ -111,9 +106,7 @@ impl Ddl<'_> {
 
         // `COMMENT ON TABLE v` is an error for a view, though `ALTER TABLE v RENAME` is none.
         if actual != kind {
-            let article = if kind == ObjectType::Index { "an" } else { "a" };
-            let message = format!("\"{}\" is not {article} {}", found.name(), object_word(kind));
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+            return Err(not_of_kind(found.name(), &with_article(object_word(kind))));
         }
 
         match &found {

@@ -2,10 +2,11 @@
 
 use crate::access::refused;
 use crate::ddl::Ddl;
+use crate::ddl::messages::{no_database, no_object};
 use crate::ddl::schema::no_schema;
 use catalog::Role;
 use sqlparser::ast::CommentObject;
-use types::{Severity, SqlError, SqlResult, sqlstate};
+use types::{Severity, SqlResult};
 
 impl Ddl<'_> {
     pub(super) async fn comment_on_extension(
@@ -13,11 +14,7 @@ impl Ddl<'_> {
         name: &str,
         text: Option<String>,
     ) -> SqlResult<()> {
-        let found = self.view().catalog.extension(self.shared.database, name).cloned();
-        let found = found.ok_or_else(|| {
-            let message = format!("extension \"{name}\" does not exist");
-            SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
-        })?;
+        let found = self.installed_extension(name).ok_or_else(|| no_object("extension", name))?;
         self.set_comment(found.oid, text).await
     }
 
@@ -37,25 +34,17 @@ impl Ddl<'_> {
             CommentObject::Database => match view.catalog.database_named(name) {
                 Some(database) => database.oid,
                 None => {
-                    let message = format!("database \"{name}\" does not exist");
-
                     // A dump may name the database by its old name. A warning lets the restore go
                     // on, as in PostgreSQL.
-                    let warning = SqlError::new(sqlstate::UNDEFINED_DATABASE, message);
-                    self.shared.notices.lock().push(warning.with_severity(Severity::Warning));
+                    self.tell(Severity::Warning, no_database(name));
                     return Ok(());
                 }
             },
             // Roles have no owner: PostgreSQL asks for CREATEROLE instead.
-            _ => match view.catalog.role_named(name) {
-                Some(role) => {
-                    return self.comment_on_role(role, text).await;
-                }
-                None => {
-                    let message = format!("role \"{name}\" does not exist");
-                    return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
-                }
-            },
+            _ => {
+                let role = view.catalog.role_named(name).ok_or_else(|| no_object("role", name))?;
+                return self.comment_on_role(role, text).await;
+            }
         };
 
         self.set_comment(found, text).await

@@ -2,6 +2,7 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::columns::has_constraint;
+use crate::ddl::table_facts::{constraints_of, find_check};
 use crate::depend::{Address, CONSTRAINT};
 use catalog::{Check, ForeignKey, Table, TableLock};
 use std::sync::Arc;
@@ -59,7 +60,7 @@ impl Ddl<'_> {
         self.fence_as(oid, TableLock::ShareUpdateExclusive).await?;
         let table = self.lock_table(oid).await?;
 
-        if let Some(check) = table.checks.iter().find(|check| check.name == name) {
+        if let Some(check) = find_check(&table, name) {
             return self.validate_with_children(&table, check).await;
         }
 
@@ -76,15 +77,9 @@ impl Ddl<'_> {
 
         // Keys with an index are always valid.
         if has_constraint(&table, name) {
-            let message = format!(
-                "constraint \"{name}\" of relation \"{}\" is not a foreign key or check constraint",
-                table.name
-            );
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+            return Err(not_constraint_of_kind(&table, name, "foreign key or check"));
         }
-        let message =
-            format!("constraint \"{name}\" of relation \"{}\" does not exist", table.name);
-        Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message))
+        Err(no_constraint(&table, name))
     }
 
     /// VALIDATE CONSTRAINT for a CHECK.
@@ -117,13 +112,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let known = self.lock_table(oid).await?;
         if !has_constraint(&known, name) {
-            let message =
-                format!("constraint \"{name}\" of relation \"{}\" does not exist", known.name);
-            if if_exists {
-                self.skip(&message);
-                return Ok(());
-            }
-            return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
+            return self.skip_if_exists(no_constraint(&known, name), if_exists);
         }
 
         // The referenced table loses its part of the constraint, too.
@@ -135,12 +124,8 @@ impl Ddl<'_> {
         }
 
         // Dependencies know a constraint by its OID, not by its name.
-        let checks = known.checks.iter().map(|check| (check.oid, &check.name));
-        let keys = known.foreign_keys.iter().map(|key| (key.oid, &key.name));
-        let indexes = known.indexes.iter().filter(|index| index.is_constraint);
-        let indexes = indexes.map(|index| (index.constraint_oid, &index.name));
-        let named = checks.chain(keys).chain(indexes).filter(|(_, known)| *known == name);
-        let named: Vec<_> = named.map(|(oid, _)| Address::new(CONSTRAINT, oid)).collect();
+        let named = constraints_of(&known).filter(|(known, _)| *known == name);
+        let named: Vec<_> = named.map(|(_, oid)| Address::new(CONSTRAINT, oid)).collect();
         self.drop_with_dependents(&named, cascade).await
     }
 }
@@ -148,19 +133,19 @@ impl Ddl<'_> {
 /// The error for a foreign key that is missing.
 fn no_foreign_key(old: &Table, name: &str) -> SqlError {
     // PostgreSQL has another error for a constraint that exists but is of another kind.
-    let is_other = old.checks.iter().any(|check| check.name == name)
-        || old.indexes.iter().any(|index| index.is_constraint && index.name == name);
-    let table = &old.name;
-    match is_other {
-        true => SqlError::new(
-            sqlstate::WRONG_OBJECT_TYPE,
-            format!(
-                "constraint \"{name}\" of relation \"{table}\" is not a foreign key constraint"
-            ),
-        ),
-        false => SqlError::new(
-            sqlstate::UNDEFINED_OBJECT,
-            format!("constraint \"{name}\" of relation \"{table}\" does not exist"),
-        ),
+    match has_constraint(old, name) {
+        true => not_constraint_of_kind(old, name, "foreign key"),
+        false => no_constraint(old, name),
     }
+}
+
+fn no_constraint(table: &Table, name: &str) -> SqlError {
+    let message = format!("constraint \"{name}\" of relation \"{}\" does not exist", table.name);
+    SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+}
+
+fn not_constraint_of_kind(table: &Table, name: &str, kind: &str) -> SqlError {
+    let message =
+        format!("constraint \"{name}\" of relation \"{}\" is not a {kind} constraint", table.name);
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
 }

@@ -42,8 +42,7 @@ impl Ddl<'_> {
         let no_inherit = check.no_inherit;
         table.checks.push(Check { oid, name, expr, no_inherit, ..Check::default() });
 
-        // PostgreSQL checks in the order of the names, which decides about the error.
-        table.checks.sort_by(|a, b| a.name.cmp(&b.name));
+        sort_checks(table);
         Ok(())
     }
 
@@ -55,9 +54,7 @@ impl Ddl<'_> {
         };
         if let Some(known) = table.checks.iter_mut().find(is_same) {
             known.is_inherited = false;
-            let message =
-                format!("merging constraint \"{}\" with inherited definition", known.name);
-            self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
+            self.notice_merged_check(&known.name);
             return true;
         }
         false
@@ -90,20 +87,22 @@ impl Ddl<'_> {
 
         // The tables below this one check their own rows.
         let sql = format!("SELECT 1 FROM ONLY {name} WHERE NOT ({}) LIMIT 1", check.expr);
-        let (constraint, relation) = (check.name.clone(), table.name.clone());
         let schema = self.schema_name(table);
 
-        self.expect_no_rows(&sql, |_| {
-            SqlError::new(
-                sqlstate::CHECK_VIOLATION,
-                format!(
-                    "check constraint \"{constraint}\" of relation \"{relation}\" is violated by \
-                     some row"
-                ),
-            )
-            .with_table(schema, relation)
-            .with_constraint(constraint.clone())
-        })
-        .await
+        self.expect_no_rows(&sql, |_| violated(&check.name, &schema, &table.name)).await
     }
+}
+
+/// Puts the checks of a table in the order in which rows are held to them.
+pub(in crate::ddl) fn sort_checks(table: &mut Table) {
+    // PostgreSQL checks in the order of the names, which decides about the error.
+    table.checks.sort_by(|a, b| a.name.cmp(&b.name));
+}
+
+/// The error for a check that a row of the table does not satisfy.
+fn violated(check: &str, schema: &str, table: &str) -> SqlError {
+    let message =
+        format!("check constraint \"{check}\" of relation \"{table}\" is violated by some row");
+    let error = SqlError::new(sqlstate::CHECK_VIOLATION, message);
+    error.with_table(schema, table).with_constraint(check)
 }

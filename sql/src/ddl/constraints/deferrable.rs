@@ -2,11 +2,13 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::alter::shown_text;
+use crate::ddl::messages::{duplicated_key, duplicates_in_index};
 use crate::ddl::rename::quoted_names;
 use crate::ddl::rewrite::contains_nulls;
+use crate::ddl::table_facts::only_keyword;
 use catalog::{Index, Table};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// A unique key whose index does not find duplicates: the rows that are there are asked.
@@ -20,9 +22,7 @@ impl Ddl<'_> {
         let columns: Vec<_> = index.columns.iter().map(|key| key.column).collect();
         let names = quoted_names(&table, &columns);
 
-        // The rows of a partitioned table are in its partitions, while other children have keys of their own.
-        let only = if table.is_partitioned() { "" } else { "ONLY " };
-        let rows = format!("{only}{}", self.view().display_name(old.oid));
+        let rows = format!("{}{}", only_keyword(&table), self.view().display_name(old.oid));
         self.forbid_duplicates(&rows, &names, index).await?;
 
         // As in PostgreSQL, which builds the index first.
@@ -63,14 +63,7 @@ impl Ddl<'_> {
 
         self.expect_no_rows(&sql, |row| {
             let values: Vec<String> = row.iter().map(shown_text).collect();
-            let message = format!("could not create unique index \"{}\"", index.name);
-            SqlError::new(sqlstate::UNIQUE_VIOLATION, message)
-                .with_detail(format!(
-                    "Key ({})=({}) is duplicated.",
-                    names.join(", "),
-                    values.join(", ")
-                ))
-                .with_constraint(&index.name)
+            duplicates_in_index(&index.name).with_detail(duplicated_key(names, &values))
         })
         .await
     }

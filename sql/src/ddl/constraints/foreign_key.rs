@@ -97,20 +97,17 @@ impl Ddl<'_> {
 
 /// The columns of a foreign key in its own table.
 fn referring_columns(table: &Table, names: &[String]) -> SqlResult<Vec<Column>> {
-    names
-        .iter()
-        .map(|name| table.column_named(name).cloned().ok_or_else(|| missing_key_column_fk(name)))
-        .collect()
+    names.iter().map(|name| foreign_key_column(table, name).cloned()).collect()
+}
+
+/// A column that a foreign key names, at either of its ends.
+pub(super) fn foreign_key_column<'t>(table: &'t Table, name: &str) -> SqlResult<&'t Column> {
+    table.column_named(name).ok_or_else(|| missing_key_column_fk(name))
 }
 
 /// A foreign key refers to rows that last as long as its own.
 fn check_kept_alike(table: &Table, parent: &Table) -> SqlResult<()> {
-    let rank = |table: &Table| match (table.kind, table.is_unlogged) {
-        (TableKind::Temporary, _) => 2,
-        (_, true) => 1,
-        _ => 0,
-    };
-    let message = match (rank(table), rank(parent)) {
+    let message = match (transience(table), transience(parent)) {
         (0, 1..) => "constraints on permanent tables may reference only permanent tables",
         (1, 2..) => {
             "constraints on unlogged tables may reference only permanent or unlogged tables"
@@ -133,7 +130,7 @@ fn set_columns(
 
     let mut out = Vec::new();
     for name in columns_set_on_delete(key) {
-        let column = table.column_named(name).ok_or_else(|| missing_key_column_fk(name))?;
+        let column = foreign_key_column(table, name)?;
         if !own.iter().any(|own| own.id == column.id) {
             let message = format!(
                 "column \"{name}\" referenced in ON DELETE SET action must be part of foreign key"
@@ -167,7 +164,7 @@ fn action(action: Option<&ReferentialAction>) -> ForeignKeyAction {
     }
 }
 
-pub(super) fn missing_key_column_fk(name: &str) -> SqlError {
+fn missing_key_column_fk(name: &str) -> SqlError {
     if is_system_column(name) {
         return SqlError::not_supported("system columns cannot be used in foreign keys");
     }
@@ -190,4 +187,13 @@ fn check_generated(key: &ForeignKeyConstraint, own: &[Column]) -> SqlResult<()> 
     let message =
         format!("invalid {event} action for foreign key constraint containing generated column");
     Err(SqlError::new(sqlstate::SYNTAX_ERROR, message))
+}
+
+/// How soon a table loses its rows: 0 never, 1 with a crash, 2 with the session.
+fn transience(table: &Table) -> u8 {
+    match (table.kind, table.is_unlogged) {
+        (TableKind::Temporary, _) => 2,
+        (_, true) => 1,
+        _ => 0,
+    }
 }

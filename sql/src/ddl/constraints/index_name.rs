@@ -3,8 +3,9 @@
 use crate::ddl::Ddl;
 use crate::ddl::columns::{constraint_exists, has_constraint};
 use crate::ddl::names::free_relation_name;
+use crate::session::errors::name_taken;
 use crate::session::names::fold;
-use catalog::{ColumnId, IndexColumn, Table};
+use catalog::{ColumnId, IndexColumn, NameKind, Table};
 use query::bind::output_name;
 use sqlparser::ast::Ident;
 use std::collections::BTreeSet;
@@ -46,8 +47,7 @@ impl Ddl<'_> {
         // Constraints of the same statement are not in the catalog yet; their names are in
         // `taken`.
         if self.view().catalog.relation(table.schema, &name).is_some() || taken.contains(&name) {
-            let kind = catalog::NameKind::Relation;
-            return Err(crate::session::errors::name_taken(kind, &name));
+            return Err(name_taken(NameKind::Relation, &name));
         }
 
         // A plain index may have the name of a check or a foreign key.
@@ -76,12 +76,9 @@ pub(crate) fn index_column_names(
 ) -> Vec<String> {
     let mut names: Vec<String> = Vec::new();
     for column in columns.filter_map(|id| table.column(id)) {
-        // The name of a hidden column is the text of its expression.
         let name = match column.is_hidden {
-            true => match grammar::parse_expression(&column.name).map(|expr| output_name(&expr)) {
-                Ok(name) if name != "?column?" => name,
-                _ => "expr".to_owned(),
-            },
+            // The name of a hidden column is the text of its expression.
+            true => expression_name(&column.name),
             false => column.name.clone(),
         };
 
@@ -92,4 +89,12 @@ pub(crate) fn index_column_names(
         names.push(free.unwrap_or(name));
     }
     names
+}
+
+/// What an index calls its column for an expression.
+fn expression_name(text: &str) -> String {
+    match grammar::parse_expression(text).map(|expr| output_name(&expr)) {
+        Ok(name) if name != "?column?" => name,
+        _ => "expr".to_owned(),
+    }
 }

@@ -6,6 +6,7 @@ use super::key_columns::{KeyKind, include_columns, require_values};
 use super::modes;
 use crate::ddl::inherit::check_covers_partition_key;
 use crate::ddl::place::placed;
+use crate::ddl::table_facts::has_primary_key;
 use crate::ddl::{Ddl, storage_options};
 use catalog::{IndexMethod, Table};
 use grammar::node;
@@ -25,7 +26,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let place = |e| self.place_constraint(e, &key.columns, "PRIMARY");
         let columns = self.key_columns(table, &key.columns, KeyKind::Primary).map_err(place)?;
-        if table.indexes.iter().any(|index| index.is_primary) {
+        if has_primary_key(table) {
             return Err(self.place_constraint(second_key(table), &key.columns, "PRIMARY"));
         }
 

@@ -4,7 +4,7 @@ use crate::ddl::Ddl;
 use crate::ddl::columns::is_system_column;
 use crate::ddl::index::direction_of;
 use crate::session::names::fold;
-use catalog::{IndexColumn, IndexMethod, Table};
+use catalog::{Column, ColumnId, IndexColumn, IndexMethod, Table};
 use sqlparser::ast::{Expr, Ident};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -47,11 +47,10 @@ impl Ddl<'_> {
             let Expr::Identifier(ident) = &column.column.expr else {
                 return Err(SqlError::not_supported("indexes on expressions are not supported"));
             };
-            let name = fold(ident);
-            let found = table.column_named(&name).ok_or_else(|| missing_key_column(&name))?;
+            let found = named_in_key(table, ident)?;
 
             if out.iter().any(|c| c.column == found.id) {
-                return Err(kind.column_twice(&name));
+                return Err(kind.column_twice(&fold(ident)));
             }
 
             // Fails for a type whose values have no order.
@@ -67,17 +66,14 @@ impl Ddl<'_> {
 }
 
 /// Ids of INCLUDE columns.
-pub(in crate::ddl) fn include_columns(
-    table: &Table,
-    idents: &[Ident],
-) -> SqlResult<Vec<catalog::ColumnId>> {
-    idents
-        .iter()
-        .map(|ident| {
-            let name = fold(ident);
-            table.column_named(&name).map(|c| c.id).ok_or_else(|| missing_key_column(&name))
-        })
-        .collect()
+pub(in crate::ddl) fn include_columns(table: &Table, idents: &[Ident]) -> SqlResult<Vec<ColumnId>> {
+    idents.iter().map(|ident| named_in_key(table, ident).map(|column| column.id)).collect()
+}
+
+/// A column that a key or its INCLUDE names.
+pub(in crate::ddl) fn named_in_key<'t>(table: &'t Table, ident: &Ident) -> SqlResult<&'t Column> {
+    let name = fold(ident);
+    table.column_named(&name).ok_or_else(|| missing_key_column(&name))
 }
 
 /// Columns of a primary key have values.

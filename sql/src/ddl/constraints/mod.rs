@@ -19,13 +19,13 @@ mod key_columns;
 mod referenced;
 mod validate_key;
 
-pub(super) use check::never_inherited;
+pub(super) use check::{never_inherited, sort_checks};
 pub(super) use index_name::column_names;
 pub(crate) use index_name::index_column_names;
 pub(super) use index_plan::IndexPlan;
 pub(super) use key::second_key;
 pub(super) use key_columns::{
-    KEY_COLUMNS_MAX, include_columns, missing_key_column, too_many_columns,
+    KEY_COLUMNS_MAX, include_columns, missing_key_column, named_in_key, too_many_columns,
 };
 pub(super) use referenced::check_key_types;
 

@@ -1,11 +1,11 @@
 //! The columns that a foreign key refers to.
 
-use super::foreign_key::missing_key_column_fk;
+use super::foreign_key::foreign_key_column;
 use crate::session::names::fold;
 use catalog::{Column, Index, Table};
 use sqlparser::ast::Ident;
 use types::cast::CastContext;
-use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlState, SqlType, sqlstate};
 
 pub(super) fn referenced_columns(
     parent: &Table,
@@ -15,14 +15,8 @@ pub(super) fn referenced_columns(
         return primary_key_of(parent);
     }
 
-    let ids: Vec<_> = named
-        .iter()
-        .map(|ident| {
-            let name = fold(ident);
-            let found = parent.column_named(&name).map(|c| c.id);
-            found.ok_or_else(|| missing_key_column_fk(&name))
-        })
-        .collect::<Result<_, _>>()?;
+    let id_of = |ident| foreign_key_column(parent, &fold(ident)).map(|column| column.id);
+    let ids = named.iter().map(id_of).collect::<SqlResult<Vec<_>>>()?;
 
     check_has_key(parent, &ids)?;
     Ok(ids)
@@ -30,13 +24,7 @@ pub(super) fn referenced_columns(
 
 /// A foreign key needs a key that keeps the referenced columns unique.
 fn check_has_key(parent: &Table, ids: &[catalog::ColumnId]) -> SqlResult<()> {
-    // The order of the columns does not matter.
-    let covers = |index: &&Index| {
-        index.promises_unique()
-            && index.predicate.is_none()
-            && index.columns.len() == ids.len()
-            && ids.iter().all(|id| index.has_column(*id))
-    };
+    let covers = |index: &&Index| keeps_unique(index, ids);
 
     // One key that is not deferrable is enough: the foreign key refers to that one.
     let mut covering = parent.indexes.iter().filter(covers).peekable();
@@ -45,25 +33,16 @@ fn check_has_key(parent: &Table, ids: &[catalog::ColumnId]) -> SqlResult<()> {
     }
 
     if parent.indexes.iter().find(covers).is_none() {
-        return Err(SqlError::new(
-            sqlstate::INVALID_FOREIGN_KEY,
-            format!(
-                "there is no unique constraint matching given keys for referenced table \"{}\"",
-                parent.name
-            ),
-        ));
+        let what = "unique constraint matching given keys";
+        return Err(no_key(parent, sqlstate::INVALID_FOREIGN_KEY, what));
     }
     Ok(())
 }
 
 /// What a foreign key without a list of columns refers to.
 fn primary_key_of(parent: &Table) -> SqlResult<Vec<catalog::ColumnId>> {
-    let key = parent.indexes.iter().find(|index| index.is_primary).ok_or_else(|| {
-        SqlError::new(
-            sqlstate::UNDEFINED_OBJECT,
-            format!("there is no primary key for referenced table \"{}\"", parent.name),
-        )
-    })?;
+    let key = parent.indexes.iter().find(|index| index.is_primary);
+    let key = key.ok_or_else(|| no_key(parent, sqlstate::UNDEFINED_OBJECT, "primary key"))?;
 
     // Rows may share a deferrable key until the end of a transaction, so no key can refer to
     // it.
@@ -71,6 +50,10 @@ fn primary_key_of(parent: &Table) -> SqlResult<Vec<catalog::ColumnId>> {
         return Err(deferrable_key(parent, "primary key"));
     }
     Ok(key.columns.iter().map(|c| c.column).collect())
+}
+
+fn no_key(parent: &Table, code: SqlState, what: &str) -> SqlError {
+    SqlError::new(code, format!("there is no {what} for referenced table \"{}\"", parent.name))
 }
 
 fn deferrable_key(parent: &Table, what: &str) -> SqlError {
@@ -134,4 +117,13 @@ fn is_comparable(own: SqlType, other: SqlType) -> bool {
         // Arrays are compared with arrays of the same type alone.
         || types::element_of(own).is_none()
             && types::cast::context(own, other) == Some(CastContext::Implicit)
+}
+
+/// True for an index that keeps exactly these columns unique in all rows.
+fn keeps_unique(index: &Index, ids: &[catalog::ColumnId]) -> bool {
+    // The order of the columns does not matter.
+    index.promises_unique()
+        && index.predicate.is_none()
+        && index.columns.len() == ids.len()
+        && ids.iter().all(|id| index.has_column(*id))
 }

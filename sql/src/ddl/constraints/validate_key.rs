@@ -1,8 +1,9 @@
 //! Foreign keys of a table with rows: each row needs its parent row.
 
 use crate::ddl::Ddl;
-use crate::ddl::alter::shown_text;
+use crate::ddl::alter::shown_values;
 use crate::ddl::rename::quoted_names;
+use crate::ddl::table_facts::{joined_names, only_keyword};
 use crate::session::view::SessionView;
 use catalog::{ForeignKey, Table};
 use std::sync::Arc;
@@ -46,16 +47,8 @@ impl Ddl<'_> {
             is_null.join(" AND ")
         );
 
-        let message = format!(
-            "insert or update on table \"{}\" violates foreign key constraint \"{}\"",
-            table.name, key.name
-        );
-        self.expect_no_rows(&sql, |_| {
-            SqlError::new(sqlstate::FOREIGN_KEY_VIOLATION, message)
-                .with_detail("MATCH FULL does not allow mixing of null and nonnull key values.")
-                .with_constraint(key.name.clone())
-        })
-        .await
+        let detail = "MATCH FULL does not allow mixing of null and nonnull key values.";
+        self.expect_no_rows(&sql, |_| violation(table, key).with_detail(detail)).await
     }
 }
 
@@ -67,28 +60,17 @@ fn no_parent_row(
     row: &[Datum],
 ) -> SqlError {
     // The detail of the error has the names without quotes.
-    let columns: Vec<&str> = key
-        .columns
-        .iter()
-        .filter_map(|id| table.column(*id).map(|column| column.name.as_str()))
-        .collect();
-    let (columns, table_name) = (columns.join(", "), table.name.clone());
-    let values: Vec<String> = row.iter().map(shown_text).collect();
-    SqlError::new(
-        sqlstate::FOREIGN_KEY_VIOLATION,
-        format!(
-            "insert or update on table \"{table_name}\" violates foreign key constraint \
-             \"{}\"",
-            key.name
-        ),
-    )
-    .with_detail(format!(
-        "Key ({columns})=({}) is not present in table \"{}\".",
-        values.join(", "),
-        parent.name
-    ))
-    .with_table(schema, table_name)
-    .with_constraint(key.name.clone())
+    let (columns, values) = (joined_names(table, &key.columns, ", "), shown_values(row));
+    let detail = format!("Key ({columns})=({values}) is not present in table \"{}\".", parent.name);
+    violation(table, key).with_detail(detail).with_table(schema, &table.name)
+}
+
+/// The error for a row that breaks a foreign key, without its detail.
+fn violation(table: &Table, key: &ForeignKey) -> SqlError {
+    let (table, key) = (&table.name, &key.name);
+    let message =
+        format!("insert or update on table \"{table}\" violates foreign key constraint \"{key}\"");
+    SqlError::new(sqlstate::FOREIGN_KEY_VIOLATION, message).with_constraint(key)
 }
 
 /// A query for the key of a row without its parent row. Both tables come with the columns of their
@@ -106,7 +88,7 @@ fn lonely_rows(
 
     // The referenced rows are those of the table itself, but a partitioned table has them in
     // its partitions.
-    let only = if parent.is_partitioned() { "" } else { "ONLY " };
+    let only = only_keyword(parent);
     format!(
         "SELECT {} FROM ONLY {} c WHERE {} AND NOT EXISTS (SELECT 1 FROM {only}{} p WHERE {}) LIMIT 1",
         shown.join(", "),

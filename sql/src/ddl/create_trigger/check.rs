@@ -1,5 +1,6 @@
 //! What PostgreSQL refuses in CREATE TRIGGER.
 
+use crate::ddl::messages::{system_catalog, unsupported_for};
 use catalog::Relation;
 use grammar::utility::trigger::{CreateTrigger, Event, Timing};
 use types::{SqlError, SqlResult, sqlstate};
@@ -9,13 +10,11 @@ pub(super) fn check_relation(relation: &Relation, create: &CreateTrigger) -> Sql
     let name = relation.name();
     let is_instead = create.timing == Timing::InsteadOf;
     let (message, detail) = match relation {
-        Relation::Table(table) if table.materialized.is_some() => (
-            format!("relation \"{name}\" cannot have triggers"),
-            "This operation is not supported for materialized views.",
-        ),
+        Relation::Table(table) if table.materialized.is_some() => {
+            return Err(triggers_refused(name, "materialized views"));
+        }
         Relation::Table(table) if table.kind == catalog::TableKind::Virtual => {
-            let message = format!("permission denied: \"{name}\" is a system catalog");
-            return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
+            return Err(system_catalog(name));
         }
         Relation::Table(_) if is_instead => {
             (format!("\"{name}\" is a table"), "Tables cannot have INSTEAD OF triggers.")
@@ -32,17 +31,15 @@ pub(super) fn check_relation(relation: &Relation, create: &CreateTrigger) -> Sql
             (format!("\"{name}\" is a view"), "Views cannot have TRUNCATE triggers.")
         }
         Relation::Table(_) | Relation::View(_) => return Ok(()),
-        Relation::Sequence(_) => (
-            format!("relation \"{name}\" cannot have triggers"),
-            "This operation is not supported for sequences.",
-        ),
-        Relation::Index(..) => (
-            format!("relation \"{name}\" cannot have triggers"),
-            "This operation is not supported for indexes.",
-        ),
+        Relation::Sequence(_) => return Err(triggers_refused(name, "sequences")),
+        Relation::Index(..) => return Err(triggers_refused(name, "indexes")),
     };
 
     Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_detail(detail))
+}
+
+fn triggers_refused(relation: &str, kinds: &str) -> SqlError {
+    unsupported_for(kinds, format!("relation \"{relation}\" cannot have triggers"))
 }
 
 /// Transition tables hold the rows of one table, of which a trigger for rows of a family would not know it.

@@ -7,7 +7,8 @@ mod check;
 mod written;
 
 use super::Ddl;
-use super::attached::{Attached, taken};
+use super::attached::{attached_named, taken};
+use super::stored::bind_context;
 use crate::session::language;
 use crate::session::names::{fold, parts};
 use catalog::acl::right;
@@ -16,7 +17,7 @@ use check::{check_family, check_form, check_relation};
 use functions::postgres::{Proc, procs};
 use grammar::utility::function::{FunctionName, RoutineKind};
 use grammar::utility::trigger::CreateTrigger;
-use query::bind::{self, BindContext};
+use query::bind;
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, oid, sqlstate};
@@ -68,7 +69,7 @@ impl Ddl<'_> {
     /// The OID of the new trigger: that of the one it replaces, or a new one.
     async fn trigger_oid(&mut self, create: &CreateTrigger, relation: &Relation) -> SqlResult<Oid> {
         let name = fold(&create.name);
-        let existing = Trigger::list(relation).iter().find(|known| known.name == name);
+        let existing = attached_named::<Trigger>(relation, &name);
 
         // A partition has the triggers of the tables above it, under the same names.
         if let (None, Relation::Table(table)) = (existing, relation)
@@ -77,11 +78,7 @@ impl Ddl<'_> {
             if !create.or_replace {
                 return Err(taken::<Trigger>(&name, relation));
             }
-            let message = format!(
-                "trigger \"{name}\" for relation \"{}\" is an internal or a child trigger",
-                table.name
-            );
-            return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
+            return Err(not_replaceable(&name, &table.name));
         }
         match existing {
             None => self.new_oid().await,
@@ -136,8 +133,7 @@ impl Ddl<'_> {
             return Ok(None);
         };
         let (view, settings) = (self.view(), self.shared.settings());
-        let context =
-            BindContext { sql: self.sql, catalog: &*view, settings: &settings, param_types: &[] };
+        let context = bind_context(self.sql, &*view, &settings);
         bind::check_trigger_condition(condition, table, trigger, &context)?;
         self.stored_condition(condition, table).map(Some)
     }
@@ -150,4 +146,11 @@ fn built_in(path: &[String]) -> Option<&'static Proc> {
         return None;
     }
     procs().iter().find(|proc| proc.name == *name && proc.args.is_empty())
+}
+
+/// OR REPLACE cannot replace a trigger that a partition has from a table above it.
+fn not_replaceable(name: &str, table: &str) -> SqlError {
+    let message =
+        format!("trigger \"{name}\" for relation \"{table}\" is an internal or a child trigger");
+    SqlError::new(sqlstate::DUPLICATE_OBJECT, message)
 }

@@ -1,5 +1,7 @@
 //! What CREATE TRIGGER says of the trigger itself.
 
+use crate::ddl::alter::missing_column;
+use crate::ddl::messages::column_named_twice;
 use crate::session::names::fold;
 use catalog::{Table, Trigger, TriggerTiming};
 use grammar::utility::trigger::{CreateTrigger, Event, Timing, TransitionTable};
@@ -75,14 +77,9 @@ fn assigned_columns(table: &Table, names: &[Ident]) -> SqlResult<Vec<catalog::Co
     let mut columns = Vec::with_capacity(names.len());
     for ident in names {
         let name = fold(ident);
-        let Some(column) = table.column_named(&name) else {
-            let message =
-                format!("column \"{name}\" of relation \"{}\" does not exist", table.name);
-            return Err(SqlError::new(sqlstate::UNDEFINED_COLUMN, message));
-        };
+        let column = table.column_named(&name).ok_or_else(|| missing_column(&name, &table.name))?;
         if columns.contains(&column.id) {
-            let message = format!("column \"{name}\" specified more than once");
-            return Err(SqlError::new(sqlstate::DUPLICATE_COLUMN, message));
+            return Err(column_named_twice(&name));
         }
         columns.push(column.id);
     }

@@ -3,9 +3,9 @@
 use super::super::Ddl;
 use super::find::Found;
 use super::labels;
-use crate::session::errors::name_taken;
+use crate::access::refused;
 use crate::session::names::fold;
-use catalog::{Descriptor, NameKind, Type, TypeBody};
+use catalog::{Descriptor, Type, TypeBody};
 use sqlparser::ast::{AlterType, AlterTypeAddValue, AlterTypeOperation, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -74,8 +74,7 @@ impl Ddl<'_> {
                     .with_hint("Use ALTER TABLE instead."))
             }
             Found::Other(oid) => {
-                let message = format!("must be owner of type {}", types::format_type(oid, -1));
-                Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message))
+                Err(refused(format!("must be owner of type {}", types::format_type(oid, -1))))
             }
         }
     }
@@ -113,9 +112,7 @@ impl Ddl<'_> {
     }
 
     pub(in crate::ddl) async fn rename_type(&mut self, ty: &Type, name: String) -> SqlResult<()> {
-        if self.view().catalog.named(NameKind::Type, ty.schema, &name).is_some() {
-            return Err(name_taken(NameKind::Type, &name));
-        }
+        self.check_type_is_new(ty.schema, &name)?;
 
         // The type of its arrays follows: `_mood` becomes `_feeling`.
         let array_name = self.array_name(ty.schema, &name);

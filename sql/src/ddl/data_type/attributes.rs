@@ -3,10 +3,11 @@
 use super::super::columns::{check_not_inside, is_made_of};
 use super::super::{Ddl, missing_relation};
 use super::Found;
+use crate::ddl::messages::{not_of_kind, type_in_use};
+use crate::ddl::rename::column_exists;
 use crate::depend::{Address, TYPE};
-use crate::session::errors::name_taken;
 use crate::session::names::fold;
-use catalog::{CompositeBody, Descriptor, NameKind, Type, TypeBody};
+use catalog::{CompositeBody, Descriptor, Type, TypeBody};
 use grammar::utility::TypeChange;
 use sqlparser::ast::{DataType, Ident, ObjectName};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
@@ -71,8 +72,7 @@ impl Ddl<'_> {
             _ => None,
         };
         let Some(TypeBody::Composite(body)) = body else {
-            let message = format!("\"{}\" is not a composite type", ty.name);
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+            return Err(not_of_kind(&ty.name, "a composite type"));
         };
 
         let mut body = body.clone();
@@ -114,22 +114,13 @@ impl Ddl<'_> {
         name: &str,
         if_exists: bool,
     ) -> SqlResult<bool> {
-        match position(body, name) {
-            Some(at) => {
-                body.attributes.remove(at);
-                Ok(true)
-            }
-            None => {
-                let message = missing(name, Some(&ty.name));
-                if !if_exists {
-                    return Err(message);
-                }
-
-                // IF EXISTS turns the error into a notice.
-                self.skip(&message.message);
-                Ok(false)
-            }
-        }
+        let Some(at) = position(body, name) else {
+            // IF EXISTS turns the error into a notice.
+            self.skip_if_exists(missing(name, Some(&ty.name)), if_exists)?;
+            return Ok(false);
+        };
+        body.attributes.remove(at);
+        Ok(true)
     }
 
     /// ADD ATTRIBUTE.
@@ -140,12 +131,7 @@ impl Ddl<'_> {
         name: &Ident,
         data_type: &DataType,
     ) -> SqlResult<()> {
-        let taken = body.attributes.iter().any(|known| known.name == fold(name));
-        if taken {
-            let (column, relation) = (fold(name), &ty.name);
-            let message = format!("column \"{column}\" of relation \"{relation}\" already exists");
-            return Err(SqlError::new(sqlstate::DUPLICATE_COLUMN, message));
-        }
+        check_field_is_new(ty, body, &fold(name))?;
         self.add_attribute(body, name, data_type)?;
         let added = body.attributes.last().map_or(SqlType::UNKNOWN, |added| added.ty);
 
@@ -164,11 +150,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         // PostgreSQL's error for RENAME names no relation.
         let at = position(body, from).ok_or_else(|| missing(from, None))?;
-        if position(body, &to).is_some() {
-            let relation = &ty.name;
-            let message = format!("column \"{to}\" of relation \"{relation}\" already exists");
-            return Err(SqlError::new(sqlstate::DUPLICATE_COLUMN, message));
-        }
+        check_field_is_new(ty, body, &to)?;
         self.rename_field((ty.oid, Address::new(TYPE, ty.oid)), from, &to).await?;
         body.attributes[at].name = to;
         Ok(())
@@ -196,10 +178,7 @@ impl Ddl<'_> {
             if let Some(column) =
                 table.stored_columns().find(|column| is_made_of(column.ty.oid, ty.oid))
             {
-                return Err(SqlError::not_supported(format!(
-                    "cannot alter type \"{}\" because column \"{}.{}\" uses it",
-                    ty.name, table.name, column.name
-                )));
+                return Err(type_in_use(&ty.name, &table.name, &column.name));
             }
         }
         Ok(())
@@ -211,9 +190,7 @@ impl Ddl<'_> {
         if schema == ty.schema {
             return Ok(());
         }
-        if self.view().catalog.named(NameKind::Type, schema, &ty.name).is_some() {
-            return Err(name_taken(NameKind::Type, &ty.name));
-        }
+        self.check_type_is_new(schema, &ty.name)?;
         self.change_type(ty, |ty| {
             ty.header.schema = schema;
             Ok(())
@@ -229,4 +206,11 @@ fn position(body: &CompositeBody, name: &str) -> Option<usize> {
 fn missing(name: &str, relation: Option<&str>) -> SqlError {
     let of = relation.map(|relation| format!(" of relation \"{relation}\"")).unwrap_or_default();
     SqlError::new(sqlstate::UNDEFINED_COLUMN, format!("column \"{name}\"{of} does not exist"))
+}
+
+fn check_field_is_new(ty: &Type, body: &CompositeBody, name: &str) -> SqlResult<()> {
+    match position(body, name) {
+        Some(_) => Err(column_exists(name, &ty.name)),
+        None => Ok(()),
+    }
 }

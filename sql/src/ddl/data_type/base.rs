@@ -4,13 +4,16 @@
 use super::super::Ddl;
 use super::Found;
 use super::layout::set_layout;
+use crate::access::refused;
+use crate::ddl::function::is_switched_on;
+use crate::ddl::messages::conflicting_options;
 use crate::session::language::internal_function;
 use crate::session::names::fold;
 use catalog::{BaseBody, Descriptor, Oid, Type, TypeBody};
 use grammar::utility::aggregate::AggregateValue;
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{Severity, SqlError, SqlResult, TypeInfo, oid, sqlstate};
+use types::{SqlError, SqlResult, TypeInfo, oid, sqlstate};
 
 /// What the statement says.
 #[derive(Default)]
@@ -38,20 +41,14 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         // PostgreSQL gives raw bytes to the functions of a base type, so a wrong one can crash it.
         if !self.view().is_superuser {
-            let message = "must be superuser to create a base type";
-            return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
+            return Err(refused("must be superuser to create a base type"));
         }
 
         // The functions name the type, so it is there before them.
         let known = match self.find_type(name) {
             Ok(Found::Type(known)) => known,
             Ok(Found::Other(_)) => return Err(duplicate(name, "already exists")),
-            Err(_) => {
-                return Err(duplicate(name, "does not exist").with_hint(
-                    "Create the type as a shell type, then create its I/O functions, then do a \
-                     full CREATE TYPE.",
-                ));
-            }
+            Err(_) => return Err(no_shell(name)),
         };
 
         // Only a shell type can still get its functions.
@@ -72,10 +69,7 @@ impl Ddl<'_> {
         for (option, value) in options {
             let option = fold(option);
             let text = value.text.as_deref();
-
-            // `PASSEDBYVALUE` alone says the same as `PASSEDBYVALUE = true`.
-            let is_on =
-                !matches!(text.map(str::to_lowercase).as_deref(), Some("false" | "off" | "0"));
+            let is_on = is_switched_on(text);
 
             match option.as_str() {
                 "input" => out.functions[0] = value.name.as_ref(),
@@ -97,14 +91,12 @@ impl Ddl<'_> {
                 "analyze" | "subscript" | "delimiter" | "element" => {}
                 other => {
                     let message = format!("type attribute \"{other}\" not recognized");
-                    let warning = SqlError::new(sqlstate::SYNTAX_ERROR, message);
-                    self.shared.notices.lock().push(warning.with_severity(Severity::Warning));
+                    self.warn(sqlstate::SYNTAX_ERROR, message);
                     continue;
                 }
             }
             if seen.contains(&option) {
-                let message = "conflicting or redundant options";
-                return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+                return Err(conflicting_options());
             }
             seen.push(option);
         }
@@ -222,4 +214,12 @@ fn duplicate(name: &ObjectName, what: &str) -> SqlError {
 
 pub(super) fn invalid(message: impl Into<String>) -> SqlError {
     SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message)
+}
+
+/// The error for a base type that has no shell yet.
+fn no_shell(name: &ObjectName) -> SqlError {
+    duplicate(name, "does not exist").with_hint(
+        "Create the type as a shell type, then create its I/O functions, then do a full CREATE \
+         TYPE.",
+    )
 }

@@ -2,13 +2,14 @@
 
 use super::super::Ddl;
 use super::labels;
+use crate::ddl::messages::column_named_twice;
 use crate::session::errors::name_taken;
 use crate::session::names::{NAME_BYTES_MAX, fold};
 use catalog::{Attribute, BaseBody, CompositeBody, Header, NameKind, Oid, Type, TypeBody};
 use sqlparser::ast::{
     Ident, ObjectName, UserDefinedTypeCompositeAttributeDef, UserDefinedTypeRepresentation,
 };
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn create_type(
@@ -17,9 +18,7 @@ impl Ddl<'_> {
         representation: Option<&UserDefinedTypeRepresentation>,
     ) -> SqlResult<()> {
         let (schema, name) = self.schema_for(name, false).await?;
-        if self.view().catalog.named(NameKind::Type, schema.oid, &name).is_some() {
-            return Err(name_taken(NameKind::Type, &name));
-        }
+        self.check_type_is_new(schema.oid, &name)?;
 
         let body = match representation {
             Some(UserDefinedTypeRepresentation::Enum { labels }) => {
@@ -38,6 +37,14 @@ impl Ddl<'_> {
             }
         };
         self.new_type(schema.oid, &name, body).await.map(|_| ())
+    }
+
+    /// Fails if the schema has a type of this name.
+    pub(super) fn check_type_is_new(&mut self, schema: Oid, name: &str) -> SqlResult<()> {
+        match self.view().catalog.named(NameKind::Type, schema, name) {
+            Some(_) => Err(name_taken(NameKind::Type, name)),
+            None => Ok(()),
+        }
     }
 
     /// Writes a type and makes it known to this process: no other session can use it before the
@@ -97,8 +104,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let name = fold(name);
         if body.attributes.iter().any(|known| known.name == name) {
-            let message = format!("column \"{name}\" specified more than once");
-            return Err(SqlError::new(sqlstate::DUPLICATE_COLUMN, message));
+            return Err(column_named_twice(&name));
         }
         let ty = self.part_type(data_type)?;
         super::super::columns::check_column_type(&name, ty)?;

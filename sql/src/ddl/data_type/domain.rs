@@ -3,10 +3,11 @@
 use super::super::Ddl;
 use super::super::columns::is_made_of;
 use super::find::Found;
-use crate::session::errors::name_taken;
+use crate::ddl::messages::type_in_use;
+use crate::ddl::type_kinds::default_of_domain;
 use crate::session::names::fold;
 use crate::session::query::catalog_changed;
-use catalog::{DomainBody, NameKind, Oid, Table, Type, TypeBody};
+use catalog::{DomainBody, Oid, Table, Type, TypeBody};
 use grammar::utility::{DomainChange, DomainCommand, DomainPart};
 use query::bind::Stored;
 use sqlparser::ast::{DataType, Expr, ObjectName};
@@ -36,9 +37,7 @@ impl Ddl<'_> {
         parts: &[DomainPart],
     ) -> SqlResult<()> {
         let (schema, name) = self.schema_for(name, false).await?;
-        if self.view().catalog.named(NameKind::Type, schema.oid, &name).is_some() {
-            return Err(name_taken(NameKind::Type, &name));
-        }
+        self.check_type_is_new(schema.oid, &name)?;
 
         let base = self.part_type(base)?;
         if types::type_by_oid(base.oid).is_none_or(|info| info.category == 'P') {
@@ -47,7 +46,7 @@ impl Ddl<'_> {
         }
 
         // A domain over a domain has its default unless it has one of its own.
-        let default = types::domain_of(base.oid).and_then(|domain| domain.default.clone());
+        let default = default_of_domain(base.oid);
         let mut body = DomainBody {
             base,
             is_not_null: false,
@@ -134,12 +133,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         // The values that are there were written without this rule.
         if is_not_null && !body.is_not_null {
-            self.check_columns(ty, "value IS NULL", |table, column| {
-                let message =
-                    format!("column \"{column}\" of table \"{table}\" contains null values");
-                SqlError::new(sqlstate::NOT_NULL_VIOLATION, message)
-            })
-            .await?;
+            self.check_columns(ty, "value IS NULL", null_found).await?;
         }
         self.change_domain(ty, |body| body.is_not_null = is_not_null).await
     }
@@ -181,10 +175,7 @@ impl Ddl<'_> {
         let view = self.view();
         for table in view.catalog.tables() {
             if let Some(column) = table.visible_columns().find(|column| is_nested(column.ty)) {
-                return Err(SqlError::not_supported(format!(
-                    "cannot alter type \"{}\" because column \"{}.{}\" uses it",
-                    ty.name, table.name, column.name
-                )));
+                return Err(type_in_use(&ty.name, &table.name, &column.name));
             }
         }
         Ok(())
@@ -217,4 +208,10 @@ fn of_tables(what: &str) -> SqlError {
         false => format!("{what} constraints not possible for domains"),
     };
     SqlError::new(sqlstate::SYNTAX_ERROR, message)
+}
+
+/// The error of SET NOT NULL for a column of the domain.
+fn null_found(table: &str, column: &str) -> SqlError {
+    let message = format!("column \"{column}\" of table \"{table}\" contains null values");
+    SqlError::new(sqlstate::NOT_NULL_VIOLATION, message)
 }

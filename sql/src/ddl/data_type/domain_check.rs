@@ -2,6 +2,7 @@
 
 use super::super::Ddl;
 use super::super::names::free_name;
+use crate::ddl::stored::bind_context;
 use crate::session::names::fold;
 use crate::session::quote;
 use catalog::{DomainBody, DomainCheck, Type};
@@ -35,13 +36,8 @@ impl Ddl<'_> {
         name: &str,
         if_exists: bool,
     ) -> SqlResult<()> {
-        if !body.checks.iter().any(|check| check.name == name) {
-            let error = no_constraint(ty, name);
-            if if_exists {
-                self.skip(&error.message);
-                return Ok(());
-            }
-            return Err(error);
+        if !has_check(body, name) {
+            return self.skip_if_exists(no_constraint(ty, name), if_exists);
         }
         self.change_domain(ty, |body| body.checks.retain(|c| c.name != name)).await
     }
@@ -53,10 +49,10 @@ impl Ddl<'_> {
         from: &str,
         to: &str,
     ) -> SqlResult<()> {
-        if !body.checks.iter().any(|check| check.name == from) {
+        if !has_check(body, from) {
             return Err(no_constraint(ty, from));
         }
-        if body.checks.iter().any(|check| check.name == to) {
+        if has_check(body, to) {
             let message = format!("constraint \"{to}\" for domain {} already exists", ty.name);
             return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
         }
@@ -90,14 +86,7 @@ impl Ddl<'_> {
     }
 
     async fn check_condition(&mut self, ty: &Type, condition: &str) -> SqlResult<()> {
-        self.check_columns(ty, &format!("NOT ({condition})"), |table, column| {
-            let message = format!(
-                "column \"{column}\" of table \"{table}\" contains values that violate the new \
-                 constraint"
-            );
-            SqlError::new(sqlstate::CHECK_VIOLATION, message)
-        })
-        .await
+        self.check_columns(ty, &format!("NOT ({condition})"), violated).await
     }
 
     /// Fails if a column of the domain has a value of which the condition is true.
@@ -112,12 +101,10 @@ impl Ddl<'_> {
             // No other session may write a value under the old conditions while the rows are read,
             // nor later.
             self.fence(table.oid).await?;
-            let schema = self.schema_name(&table);
             let sql = format!(
-                "SELECT 1 FROM (SELECT {} AS value FROM {}.{}) rows WHERE {condition} LIMIT 1",
+                "SELECT 1 FROM (SELECT {} AS value FROM {}) rows WHERE {condition} LIMIT 1",
                 quote::identifier(&column),
-                quote::identifier(&schema),
-                quote::identifier(&table.name),
+                self.quoted_in_schema(&table, &table.name),
             );
             self.expect_no_rows(&sql, |_| violation(&table.name, &column)).await?;
         }
@@ -130,7 +117,7 @@ impl Ddl<'_> {
         domain: &str,
         check: &DomainCondition,
     ) -> SqlResult<()> {
-        let is_taken = |name: &str| body.checks.iter().any(|check| check.name == name);
+        let is_taken = |name: &str| has_check(body, name);
         let name = match &check.name {
             Some(name) => fold(name),
             None => free_name((domain, "", "check"), is_taken),
@@ -143,8 +130,7 @@ impl Ddl<'_> {
 
         // Only the text is kept. It is bound here to find its errors, and names what is not built in.
         let (base, view, settings) = (body.base, self.view(), self.shared.settings());
-        let context =
-            BindContext { sql: self.sql, catalog: &*view, settings: &settings, param_types: &[] };
+        let context = bind_context(self.sql, &*view, &settings);
         bind_domain_condition(&check.condition, base, &context)?;
         let parts = |context: &BindContext<'_>| bind::parts_of_domain_condition(base, context);
         let condition = self.kept_text(&check.condition, parts)?;
@@ -162,4 +148,16 @@ impl Ddl<'_> {
 fn no_constraint(ty: &Type, name: &str) -> SqlError {
     let message = format!("constraint \"{name}\" of domain \"{}\" does not exist", ty.name);
     SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+}
+
+fn has_check(body: &DomainBody, name: &str) -> bool {
+    body.checks.iter().any(|check| check.name == name)
+}
+
+/// The error for a column of the domain with a value that a new condition does not allow.
+fn violated(table: &str, column: &str) -> SqlError {
+    let message = format!(
+        "column \"{column}\" of table \"{table}\" contains values that violate the new constraint"
+    );
+    SqlError::new(sqlstate::CHECK_VIOLATION, message)
 }

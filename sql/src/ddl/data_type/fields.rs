@@ -64,13 +64,9 @@ impl Ddl<'_> {
         let is_new = |user: &Descriptor| before.iter().all(|known| known.oid() != user.oid());
         let Some(user) = self.broken_users(ty).into_iter().find(is_new) else { return Ok(()) };
 
-        let (ty, user) = (&ty.name, user.name());
-        let message = format!(
-            "cannot alter type \"{ty}\" because the definition of \"{user}\" needs its fields as they are"
-        );
-        Err(SqlError::not_supported(message).with_hint(
-            "Drop that default, constraint, view or function, and create it again afterwards.",
-        ))
+        let hint =
+            "Drop that default, constraint, view or function, and create it again afterwards.";
+        Err(fields_needed(&ty.name, user.name()).with_hint(hint))
     }
 
     /// Texts name the fields that they read. They are bound while the field still has its old name.
@@ -99,4 +95,10 @@ impl Ddl<'_> {
         }
         Ok(())
     }
+}
+
+fn fields_needed(ty: &str, user: &str) -> SqlError {
+    SqlError::not_supported(format!(
+        "cannot alter type \"{ty}\" because the definition of \"{user}\" needs its fields as they are"
+    ))
 }

@@ -1,12 +1,14 @@
 //! Types by name, and DROP TYPE.
 
 use super::super::{Ddl, is_missing};
+use crate::ddl::messages::{no_object, not_of_kind, required_by_system};
+use crate::ddl::schema::{check_schema_exists, reaches_built_in};
 use crate::depend::{Address, TYPE};
 use catalog::{Oid, Type, TypeBody};
 use query::bind::CatalogView;
 use sqlparser::ast::{DataType, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType};
 
 /// What a name of a type stands for.
 pub(in crate::ddl) enum Found {
@@ -21,17 +23,7 @@ impl Ddl<'_> {
     pub(in crate::ddl) fn find_type(&mut self, name: &ObjectName) -> SqlResult<Found> {
         let (schema, simple) = self.qualified(name)?;
         let view = self.view();
-        let missing = || {
-            let message = format!("type \"{name}\" does not exist");
-            SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
-        };
-
-        if let Some(schema) = &schema
-            && view.schema_named(schema).is_none()
-        {
-            let message = format!("schema \"{schema}\" does not exist");
-            return Err(SqlError::new(sqlstate::UNDEFINED_SCHEMA, message));
-        }
+        check_schema_exists(&view, schema.as_deref())?;
 
         // A role without USAGE on the schema must not learn what is in it.
         if let Some(schema) = &schema {
@@ -41,9 +33,9 @@ impl Ddl<'_> {
         // A name without a schema means a built-in type first, as `pg_catalog` comes first in the
         // search path.
         let built_in = types::type_by_name(&simple).map(|info| info.oid);
-        let built_in = built_in.filter(|_| schema.as_deref().is_none_or(|s| s == "pg_catalog"));
+        let built_in = built_in.filter(|_| reaches_built_in(schema.as_deref()));
         let found = built_in.or_else(|| view.find_type(schema.as_deref(), &simple));
-        let found = found.ok_or_else(missing)?;
+        let found = found.ok_or_else(|| no_object("type", &name.to_string()))?;
         Ok(match view.catalog.get::<Type>(found) {
             Some(found) => Found::Type(found.clone()),
             None => Found::Other(found),
@@ -61,8 +53,7 @@ impl Ddl<'_> {
     fn type_to_drop(&mut self, name: &ObjectName, found: Found, domains: bool) -> SqlResult<Oid> {
         match found {
             Found::Type(ty) if domains && !matches!(ty.body, TypeBody::Domain(_)) => {
-                let message = format!("\"{name}\" is not a domain");
-                Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
+                Err(not_of_kind(&name.to_string(), "a domain"))
             }
             Found::Type(ty) => {
                 self.view().need_owner_to_drop(ty.oid)?;
@@ -104,7 +95,5 @@ impl Ddl<'_> {
 
 /// Built-in types cannot be dropped.
 fn needed_by_all(ty: Oid) -> SqlError {
-    let name = types::format_type(ty, -1);
-    let message = format!("cannot drop type {name} because it is required by the database system");
-    SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message)
+    required_by_system(&format!("type {}", types::format_type(ty, -1)))
 }

@@ -6,11 +6,6 @@ use types::{SqlError, SqlResult, sqlstate};
 
 /// How values lie in memory; nothing here depends on it but what `pg_type` shows.
 pub(super) fn set_layout(body: &mut BaseBody, said: &Said<'_>) -> SqlResult<()> {
-    let wrong = |what: &str, text: &str| {
-        let message = format!("{what} \"{text}\" not recognized");
-        SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-    };
-
     if let Some(length) = said.length {
         body.len = match length.to_lowercase().as_str() {
             // -1 means that each value has a length of its own.
@@ -20,11 +15,13 @@ pub(super) fn set_layout(body: &mut BaseBody, said: &Said<'_>) -> SqlResult<()> 
     }
     if let Some(alignment) = said.alignment {
         let alignment = alignment.to_lowercase();
-        body.align = align_letter(&alignment).ok_or_else(|| wrong("alignment", &alignment))?;
+        body.align =
+            align_letter(&alignment).ok_or_else(|| not_recognized("alignment", &alignment))?;
     }
     if let Some(storage) = said.storage {
         let storage = storage.to_lowercase();
-        body.storage = storage_letter(&storage).ok_or_else(|| wrong("storage", &storage))?;
+        body.storage =
+            storage_letter(&storage).ok_or_else(|| not_recognized("storage", &storage))?;
     }
     if let Some(category) = said.category {
         // Only the first letter counts, as in PostgreSQL.
@@ -54,7 +51,8 @@ fn align_letter(name: &str) -> Option<u8> {
     }
 }
 
-fn storage_letter(name: &str) -> Option<u8> {
+/// The letter that the catalog has for a word behind STORAGE.
+pub(in crate::ddl) fn storage_letter(name: &str) -> Option<u8> {
     match name {
         "plain" => Some(b'p'),
         "external" => Some(b'e'),
@@ -62,4 +60,9 @@ fn storage_letter(name: &str) -> Option<u8> {
         "main" => Some(b'm'),
         _ => None,
     }
+}
+
+fn not_recognized(what: &str, text: &str) -> SqlError {
+    let message = format!("{what} \"{text}\" not recognized");
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }

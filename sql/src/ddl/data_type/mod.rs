@@ -17,3 +17,4 @@ mod texts;
 mod users;
 
 pub(super) use find::Found;
+pub(super) use layout::storage_letter;

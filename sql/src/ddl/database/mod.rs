@@ -8,6 +8,7 @@ mod remove;
 
 use super::Ddl;
 use super::drop::plain_name;
+use super::messages::no_database;
 use crate::access::refused;
 use crate::session::errors::name_taken;
 use catalog::{Database, Descriptor, Header, NameKind, public_schema};
@@ -32,12 +33,7 @@ impl Ddl<'_> {
         self.view().need_membership(owner)?;
 
         if self.view().catalog.database_named(&name).is_some() {
-            if !if_not_exists {
-                return Err(name_taken(NameKind::Database, &name));
-            }
-            let message = format!("database \"{name}\" already exists, skipping");
-            self.notice(sqlstate::DUPLICATE_DATABASE, message);
-            return Ok(());
+            return self.skip_if_not_exists(name_taken(NameKind::Database, &name), if_not_exists);
         }
 
         let header = Header::new(self.new_oid().await?, 0, name).owned_by(owner);
@@ -59,11 +55,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         to: &ObjectName,
     ) -> SqlResult<()> {
-        let (name, to) = (plain_name(name), plain_name(to));
-        let Some(database) = self.view().catalog.database_named(&name).cloned() else {
-            let message = format!("database \"{name}\" does not exist");
-            return Err(SqlError::new(sqlstate::UNDEFINED_DATABASE, message));
-        };
+        let database = self.existing_database(&plain_name(name))?;
         self.view().need_owner(database.oid)?;
 
         // PostgreSQL asks the owner for CREATEDB, too.
@@ -79,7 +71,7 @@ impl Ddl<'_> {
         let mut new = self.lock(database.oid).await?;
         let old = new.clone();
         if let Descriptor::Database(database) = &mut new {
-            Arc::make_mut(database).name = to;
+            Arc::make_mut(database).name = plain_name(to);
         }
         self.replace(&old, new).await
     }
@@ -90,11 +82,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         options: &[DatabaseOption],
     ) -> SqlResult<()> {
-        let name = plain_name(name);
-        let Some(database) = self.view().catalog.database_named(&name).cloned() else {
-            let message = format!("database \"{name}\" does not exist");
-            return Err(SqlError::new(sqlstate::UNDEFINED_DATABASE, message));
-        };
+        let database = self.existing_database(&plain_name(name))?;
         self.view().need_owner(database.oid)?;
 
         // All options are checked on a copy before anything is locked.
@@ -114,6 +102,10 @@ impl Ddl<'_> {
             database.is_template = changed.is_template;
         }
         if new == old { Ok(()) } else { self.replace(&old, new).await }
+    }
+
+    pub(super) fn existing_database(&mut self, name: &str) -> SqlResult<Arc<Database>> {
+        self.view().catalog.database_named(name).cloned().ok_or_else(|| no_database(name))
     }
 
     fn check_may_create_databases(&mut self, refusal: &str) -> SqlResult<()> {

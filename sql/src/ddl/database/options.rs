@@ -1,6 +1,7 @@
 //! The options of CREATE and ALTER DATABASE.
 
 use crate::ddl::Ddl;
+use crate::ddl::messages::{conflicting_options, invalid_connection_limit, no_object};
 use crate::session::guc;
 use catalog::{Database, Oid};
 use grammar::utility::DatabaseOption;
@@ -12,17 +13,14 @@ impl Ddl<'_> {
     pub(super) fn check_options(&mut self, options: &[DatabaseOption]) -> SqlResult<Oid> {
         let mut owner = self.view().role;
         for (at, (name, value)) in options.iter().enumerate() {
-            if options[..at].iter().any(|(other, _)| other == name) {
-                let message = "conflicting or redundant options";
-                return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
-            }
+            check_not_among(name, &options[..at])?;
 
             // `TEMPLATE = DEFAULT` asks for what each database has.
             let Some(value) = value else { continue };
             match name.as_str() {
                 "owner" => {
                     let role = self.view().catalog.role_named(value).map(|role| role.oid);
-                    owner = role.ok_or_else(|| missing("role", value))?;
+                    owner = role.ok_or_else(|| no_object("role", value))?;
                 }
                 "encoding" => check_encoding(value)?,
                 "locale" | "lc_collate" | "lc_ctype" if !matches!(&**value, "C" | "POSIX") => {
@@ -33,7 +31,9 @@ impl Ddl<'_> {
                 "template" if !matches!(&**value, "template0" | "template1") => {
                     return Err(self.no_template(value));
                 }
-                "tablespace" if value != "pg_default" => return Err(missing("tablespace", value)),
+                "tablespace" if value != "pg_default" => {
+                    return Err(no_object("tablespace", value));
+                }
                 // All databases have these values, so a statement may ask for them.
                 "locale" | "lc_collate" | "lc_ctype" | "template" | "tablespace" | "strategy" => {}
                 "locale_provider" if value == "libc" => {}
@@ -44,10 +44,7 @@ impl Ddl<'_> {
                     let message = format!("{option} {value} of a database is not supported");
                     return Err(SqlError::not_supported(message));
                 }
-                other => {
-                    let message = format!("option \"{other}\" not recognized");
-                    return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
-                }
+                other => return Err(unknown_option(other)),
             }
         }
 
@@ -71,19 +68,15 @@ pub(super) fn with_options(database: &Database, options: &[DatabaseOption]) -> S
     let mut changed = database.clone();
     for (at, (name, value)) in options.iter().enumerate() {
         // `CONNECTION LIMIT 5 CONNECTION LIMIT 5` is an error too, though both say the same.
-        if options[..at].iter().any(|(other, _)| other == name) {
-            let message = "conflicting or redundant options";
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
-        }
+        check_not_among(name, &options[..at])?;
         match (name.as_str(), value) {
             ("tablespace", Some(place)) if place != "pg_default" => {
-                return Err(missing("tablespace", place));
+                return Err(no_object("tablespace", place));
             }
             // There is one tablespace, and the database is in it already.
             ("tablespace", _) => {}
             (option, value) if !set_option(&mut changed, option, value.as_deref())? => {
-                let message = format!("option \"{option}\" not recognized");
-                return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+                return Err(unknown_option(option));
             }
             _ => {}
         }
@@ -106,17 +99,7 @@ pub(super) fn set_option(
     match name {
         "allow_connections" => database.is_closed = !is_on(true)?,
         "is_template" => database.is_template = is_on(false)?,
-        "connection limit" => {
-            let limit = value.unwrap_or("-1");
-            let number = limit.parse::<i32>().ok().filter(|limit| *limit >= -1);
-            let number = number.ok_or_else(|| {
-                let message = format!("invalid connection limit: {limit}");
-                SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
-            })?;
-
-            // -1 means no limit, which the descriptor keeps as none.
-            database.connection_limit = Some(number).filter(|limit| *limit >= 0);
-        }
+        "connection limit" => database.connection_limit = connection_limit(value.unwrap_or("-1"))?,
         _ => return Ok(false),
     }
     Ok(true)
@@ -145,6 +128,22 @@ fn check_encoding(name: &str) -> SqlResult<()> {
     Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message))
 }
 
-fn missing(what: &str, name: &str) -> SqlError {
-    SqlError::new(sqlstate::UNDEFINED_OBJECT, format!("{what} \"{name}\" does not exist"))
+/// Each option may be given once.
+fn check_not_among(name: &str, earlier: &[DatabaseOption]) -> SqlResult<()> {
+    match earlier.iter().any(|(other, _)| other == name) {
+        true => Err(conflicting_options()),
+        false => Ok(()),
+    }
+}
+
+fn unknown_option(name: &str) -> SqlError {
+    SqlError::new(sqlstate::SYNTAX_ERROR, format!("option \"{name}\" not recognized"))
+}
+
+fn connection_limit(limit: &str) -> SqlResult<Option<i32>> {
+    let number = limit.parse::<i32>().ok().filter(|limit| *limit >= -1);
+    let number = number.ok_or_else(|| invalid_connection_limit(limit))?;
+
+    // -1 means no limit, which the descriptor keeps as none.
+    Ok(Some(number).filter(|limit| *limit >= 0))
 }

@@ -2,6 +2,7 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::drop::plain_name;
+use crate::ddl::messages::no_database;
 use crate::session::errors;
 use catalog::{Database, Descriptor};
 use sqlparser::ast::ObjectName;
@@ -24,11 +25,7 @@ impl Ddl<'_> {
         for name in names {
             let name = plain_name(name);
             let Some(database) = self.view().catalog.database_named(&name).cloned() else {
-                let message = format!("database \"{name}\" does not exist");
-                if !if_exists {
-                    return Err(SqlError::new(sqlstate::UNDEFINED_DATABASE, message));
-                }
-                self.skip(&message);
+                self.skip_if_exists(no_database(&name), if_exists)?;
                 continue;
             };
             self.check_may_drop(&database, force).await?;
@@ -78,13 +75,10 @@ impl Ddl<'_> {
                 Err(error) => return Err(errors::from_kv(error, &engine.catalog().current())),
             };
 
-            let others = match users {
-                1 => "There is 1 other session using the database.".to_owned(),
-                n => format!("There are {n} other sessions using the database."),
-            };
             let message =
                 format!("database \"{}\" is being accessed by other users", database.name);
-            return Err(SqlError::new(sqlstate::OBJECT_IN_USE, message).with_detail(others));
+            let error = SqlError::new(sqlstate::OBJECT_IN_USE, message);
+            return Err(error.with_detail(other_sessions(users)));
         }
     }
 
@@ -119,5 +113,13 @@ impl Ddl<'_> {
             self.remove(&old);
         }
         Ok(())
+    }
+}
+
+/// The detail of the error for a database in use.
+fn other_sessions(count: usize) -> String {
+    match count {
+        1 => "There is 1 other session using the database.".to_owned(),
+        n => format!("There are {n} other sessions using the database."),
     }
 }

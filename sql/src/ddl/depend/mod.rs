@@ -132,11 +132,8 @@ impl Ddl<'_> {
             [] => {}
             [one] => self.notice(code, one),
             many => {
-                let notice =
-                    SqlError::new(code, format!("drop cascades to {} other objects", many.len()))
-                        .with_severity(Severity::Notice)
-                        .with_detail(listed(many));
-                self.shared.notices.lock().push(notice);
+                let message = format!("drop cascades to {} other objects", many.len());
+                self.tell(Severity::Notice, SqlError::new(code, message).with_detail(listed(many)));
             }
         }
     }

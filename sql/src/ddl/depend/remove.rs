@@ -1,7 +1,7 @@
 //! Removal of objects and of parts that have no descriptor of their own.
 
 use crate::ddl::Ddl;
-use crate::ddl::inherit::drop_copies;
+use crate::ddl::inherit::drop_with_copies;
 use crate::depend::{
     Address, CAST, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, FUNCTION, Graph, OPERATOR,
     OPERATOR_CLASS, POLICY, RELATION, RULE, SCHEMA, STATISTICS, TRIGGER, TYPE, UNKNOWN,
@@ -87,8 +87,7 @@ impl Ddl<'_> {
             return self.remove_index(table, index.oid).await;
         }
         let mut new = (*old).clone();
-        new.foreign_keys.retain(|key| key.oid != constraint);
-        drop_copies(&mut new, constraint);
+        drop_with_copies(&mut new, constraint);
         new.checks.retain(|check| check.oid != constraint);
         self.replace_table(&old, new).await.map(|_| ())
     }

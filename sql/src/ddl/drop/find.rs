@@ -1,5 +1,7 @@
 //! The relations that DROP names.
 
+use crate::ddl::messages::{not_of_kind, system_catalog, with_article};
+use crate::ddl::schema::check_schema_exists;
 use crate::ddl::{Ddl, is_missing, object_word};
 use catalog::{Relation, TableKind};
 use sqlparser::ast::{ObjectName, ObjectType};
@@ -44,13 +46,10 @@ impl Ddl<'_> {
     /// The notice of DROP … IF EXISTS for a relation that is missing.
     fn skip_missing(&mut self, word: &str, schema: Option<&str>, relation: &str) {
         // PostgreSQL names the schema in the notice if that is what is missing.
-        let missing = match schema {
-            Some(s) if self.view().schema_named(s).is_none() => {
-                format!("schema \"{s}\" does not exist")
-            }
-            _ => format!("{word} \"{relation}\" does not exist"),
-        };
-        self.skip(&missing);
+        match check_schema_exists(&self.view(), schema) {
+            Err(missing) => self.skip(&missing.message),
+            Ok(()) => self.skip(&format!("{word} \"{relation}\" does not exist")),
+        }
     }
 }
 
@@ -58,10 +57,7 @@ impl Ddl<'_> {
 fn kind_of(found: &Relation) -> SqlResult<ObjectType> {
     Ok(match found {
         Relation::Table(table) if table.kind == TableKind::Virtual => {
-            return Err(SqlError::new(
-                sqlstate::INSUFFICIENT_PRIVILEGE,
-                format!("permission denied: \"{}\" is a system catalog", table.name),
-            ));
+            return Err(system_catalog(&table.name));
         }
         Relation::Table(table) if table.materialized.is_some() => ObjectType::MaterializedView,
         Relation::Table(_) => ObjectType::Table,
@@ -73,16 +69,7 @@ fn kind_of(found: &Relation) -> SqlResult<ObjectType> {
 
 /// The error for a relation of another kind than the statement says.
 fn wrong_kind(relation: &str, kind: ObjectType, actual: ObjectType) -> SqlError {
-    let word = object_word(kind);
-    let article = |word: &str| if word.starts_with(['a', 'e', 'i', 'o']) { "an" } else { "a" };
-    SqlError::new(
-        sqlstate::WRONG_OBJECT_TYPE,
-        format!("\"{relation}\" is not {} {word}", article(word)),
-    )
-    .with_hint(format!(
-        "Use DROP {} to remove {} {}.",
-        object_word(actual).to_uppercase(),
-        article(object_word(actual)),
-        object_word(actual)
-    ))
+    let actual = object_word(actual);
+    let hint = format!("Use DROP {} to remove {}.", actual.to_uppercase(), with_article(actual));
+    not_of_kind(relation, &with_article(object_word(kind))).with_hint(hint)
 }

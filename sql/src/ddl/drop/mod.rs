@@ -4,14 +4,16 @@
 
 mod find;
 
+use super::messages::no_object;
+use super::related::owned_sequences;
 use super::{Ddl, object_word};
 use crate::depend::{Address, RELATION};
 use crate::session::names::{parts, simple};
 use base::layout::PRIMARY_INDEX;
-use catalog::{ColumnId, Descriptor, Oid, Relation, TableKind};
+use catalog::{ColumnId, Oid, Relation, TableKind};
 use grammar::node::is_concurrent_drop;
 use sqlparser::ast::{ObjectName, ObjectType, Statement};
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     pub(super) async fn drop_statement(&mut self, statement: &Statement) -> SqlResult<String> {
@@ -36,8 +38,7 @@ impl Ddl<'_> {
             _ => {
                 // There are no objects of other kinds.
                 let name = names.first().map(ToString::to_string).unwrap_or_default();
-                let message = format!("{word} \"{name}\" does not exist");
-                return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
+                return Err(no_object(word, &name));
             }
         }
 
@@ -110,23 +111,13 @@ impl Ddl<'_> {
         column: Option<ColumnId>,
     ) -> SqlResult<()> {
         let view = self.view();
-        let owned: Vec<Oid> = view
-            .catalog
-            .referencing(table)
-            .filter_map(|object| match object {
-                Descriptor::Sequence(s) => Some(s),
-                _ => None,
-            })
-            .filter(|s| {
-                s.owned_by.is_some_and(|o| {
-                    o.table == table && column.is_none_or(|column| column == o.column)
-                })
-            })
-            .map(|s| s.oid)
-            .collect();
+        let mut owned = owned_sequences(&view.catalog, table);
+        if let Some(column) = column {
+            owned.retain(|sequence| sequence.owned_by.is_some_and(|owner| owner.column == column));
+        }
 
         for sequence in owned {
-            let old = self.lock(sequence).await?;
+            let old = self.lock(sequence.oid).await?;
             self.remove(&old);
         }
         Ok(())

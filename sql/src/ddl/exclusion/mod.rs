@@ -5,8 +5,8 @@
 mod rows;
 
 use super::Ddl;
-use super::constraints::{IndexPlan, column_names, include_columns, missing_key_column, modes};
-use super::index::named_method;
+use super::constraints::{IndexPlan, column_names, include_columns, modes, named_in_key};
+use super::index::{method_lacks, named_method};
 use crate::session::names::fold;
 use catalog::{IndexMethod, Table};
 use query::bind::Stored;
@@ -92,20 +92,12 @@ impl Ddl<'_> {
 
         let shown = format!("{operator}({shown},{shown})");
         if !COMMUTATIVE.contains(&operator) {
-            let message = format!("operator {shown} is not commutative");
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
-                .with_detail("Only commutative operators can be used in exclusion constraints."));
+            return Err(not_commutative(&shown));
         }
 
         // These methods can search for equal keys only.
         if matches!(method, IndexMethod::Btree | IndexMethod::Hash) && operator != "=" {
-            let family = operator_family(ty.oid);
-            let message =
-                format!("operator {shown} is not a member of operator family \"{family}\"");
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_detail(
-                "The exclusion operator must be related to the index operator class for the \
-                 constraint.",
-            ));
+            return Err(not_in_family(&shown, &operator_family(ty.oid)));
         }
         Ok(())
     }
@@ -116,10 +108,8 @@ fn exclusion_keys(table: &Table, constraint: &ExcludeConstraint) -> SqlResult<Ve
         constraint.elements.iter().map(|element| element.column.clone()).collect();
     // PostgreSQL's error for a missing column is that of keys here, not that of expressions.
     for key in &keys {
-        if let Expr::Identifier(name) = &key.column.expr
-            && table.column_named(&fold(name)).is_none()
-        {
-            return Err(missing_key_column(&fold(name)));
+        if let Expr::Identifier(name) = &key.column.expr {
+            named_in_key(table, name)?;
         }
     }
     Ok(keys)
@@ -134,9 +124,7 @@ fn exclusion_method(constraint: &ExcludeConstraint) -> SqlResult<IndexMethod> {
 
     // Indexes of these methods cannot look for single rows.
     if matches!(method, IndexMethod::Gin | IndexMethod::Brin) {
-        let name = method.name();
-        let message = format!("access method \"{name}\" does not support exclusion constraints");
-        return Err(SqlError::not_supported(message));
+        return Err(method_lacks(method, "exclusion constraints"));
     }
     Ok(method)
 }
@@ -157,4 +145,16 @@ fn operator_family(ty: Oid) -> String {
         oid::DATE | oid::TIMESTAMP | oid::TIMESTAMPTZ => "datetime_ops".to_owned(),
         _ => format!("{}_ops", types::sql_name(ty)),
     }
+}
+
+fn not_commutative(operator: &str) -> SqlError {
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, format!("operator {operator} is not commutative"))
+        .with_detail("Only commutative operators can be used in exclusion constraints.")
+}
+
+fn not_in_family(operator: &str, family: &str) -> SqlError {
+    let message = format!("operator {operator} is not a member of operator family \"{family}\"");
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_detail(
+        "The exclusion operator must be related to the index operator class for the constraint.",
+    )
 }

@@ -1,10 +1,11 @@
 //! EXCLUDE constraints of a table with rows: no two of these may conflict.
 
 use crate::ddl::Ddl;
-use crate::ddl::alter::shown_text;
+use crate::ddl::alter::shown_values;
+use crate::ddl::table_facts::joined_names;
 use crate::session::exclusion::elements;
 use crate::session::stored::expression_text;
-use catalog::{Index, Table};
+use catalog::{ColumnId, Index, Table};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -77,23 +78,17 @@ impl Ddl<'_> {
 
 /// The error for two rows of which the constraint excludes one. `row`: the key of each.
 fn rows_in_conflict(table: &Table, index: &Index, row: &[Datum]) -> SqlError {
-    let columns: Vec<&str> = index
-        .columns
-        .iter()
-        .filter_map(|key| table.column(key.column).map(|column| column.name.as_str()))
-        .collect();
-
-    let columns = columns.join(", ");
-    let shown: Vec<String> = row.iter().map(shown_text).collect();
+    let columns: Vec<ColumnId> = index.columns.iter().map(|key| key.column).collect();
+    let columns = joined_names(table, &columns, ", ");
 
     // The query returns the values of one row, then those of the other.
-    let (one, other) = shown.split_at(shown.len() / 2);
+    let (one, other) = row.split_at(row.len() / 2);
     let message = format!("could not create exclusion constraint \"{}\"", index.name);
     SqlError::new(sqlstate::EXCLUSION_VIOLATION, message)
         .with_detail(format!(
             "Key ({columns})=({}) conflicts with key ({columns})=({}).",
-            one.join(", "),
-            other.join(", ")
+            shown_values(one),
+            shown_values(other)
         ))
         .with_constraint(&index.name)
 }

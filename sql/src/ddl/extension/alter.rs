@@ -1,7 +1,9 @@
 //! ALTER EXTENSION.
 
-use super::{AVAILABLE, PLPGSQL};
+use super::PLPGSQL;
+use super::available::available_named;
 use crate::ddl::Ddl;
+use crate::ddl::messages::no_object;
 use crate::session::names::fold;
 use catalog::{DependencyKind, Descriptor, Extension, Oid};
 use grammar::utility::ExtensionChange;
@@ -15,7 +17,7 @@ impl Ddl<'_> {
         change: &ExtensionChange,
     ) -> SqlResult<()> {
         let name = fold(name);
-        let found = self.view().catalog.extension(self.shared.database, &name).cloned();
+        let found = self.installed_extension(&name);
         if let Some(found) = &found {
             self.view().need_owner(found.oid)?;
         }
@@ -35,17 +37,13 @@ impl Ddl<'_> {
                 let message = format!("extension \"{name}\" does not support SET SCHEMA");
                 Err(SqlError::not_supported(message))
             }
-            (_, None) => {
-                let message = format!("extension \"{name}\" does not exist");
-                Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message))
-            }
+            (_, None) => Err(no_object("extension", &name)),
         }
     }
 
     /// There is one release of each extension, so UPDATE finds it installed.
     fn update_extension(&self, name: &str, installed: &str, wanted: Option<&str>) -> SqlResult<()> {
-        let newest = AVAILABLE.iter().find(|available| available.name == name);
-        let newest = newest.map_or(installed, |available| available.release);
+        let newest = available_named(name).map_or(installed, |available| available.release);
         let wanted = wanted.unwrap_or(newest);
         if wanted == installed {
             let message =
@@ -68,12 +66,7 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        let is_member = |object: &&Descriptor| {
-            let mut needs = object.header().dependencies.iter();
-            needs.any(|needed| {
-                needed.kind == DependencyKind::Extension && needed.object == extension.oid
-            })
-        };
+        let is_member = |object: &&Descriptor| is_part_of(object, extension.oid);
         let view = self.view();
         let members = view.catalog.referencing(extension.oid).filter(is_member);
 
@@ -88,4 +81,10 @@ impl Ddl<'_> {
         }
         Ok(())
     }
+}
+
+/// True for an object that the extension has made.
+fn is_part_of(object: &Descriptor, extension: Oid) -> bool {
+    let mut needs = object.header().dependencies.iter();
+    needs.any(|needed| needed.kind == DependencyKind::Extension && needed.object == extension)
 }

@@ -96,3 +96,7 @@ pub(crate) const PLPGSQL: Available = Available {
 
 /// OID of `plpgsql` in `pg_extension`.
 pub(crate) const PLPGSQL_OID: Oid = 13_559;
+
+pub(super) fn available_named(name: &str) -> Option<&'static Available> {
+    AVAILABLE.iter().find(|available| available.name == name)
+}

@@ -9,14 +9,15 @@ pub(crate) use available::{AVAILABLE, PLPGSQL, PLPGSQL_OID};
 pub(super) use classes::{CLASSES, FIRST};
 
 use super::Ddl;
+use super::messages::no_object;
 use crate::access::refused;
 use crate::depend::{Address, EXTENSION};
+use crate::session::errors::name_taken;
 use crate::session::names::fold;
-use crate::session::view::SessionView;
-use available::Available;
+use available::{Available, available_named};
 use catalog::acl::right;
 use catalog::{
-    CodedBody, Dependency, DependencyKind, Descriptor, Extension, Header, Oid, Schema, TypeBody,
+    CodedBody, Dependency, DependencyKind, Descriptor, Extension, Header, NameKind, Oid, TypeBody,
 };
 use grammar::{Parsed, ParsedStatement, Utility};
 use sqlparser::ast::{CreateExtension, DropExtension, ObjectName, ReferentialAction, Statement};
@@ -39,38 +40,21 @@ fn check_release(available: &Available, create: &CreateExtension) -> SqlResult<(
     Ok(())
 }
 
-/// The schema that the statement names, or that new objects go to.
-fn schema_of(view: &SessionView, create: &CreateExtension) -> SqlResult<Arc<Schema>> {
-    match &create.schema {
-        Some(schema) => {
-            let schema = fold(schema);
-            let found = view.schema_named(&schema).cloned();
-            found.ok_or_else(|| super::schema::no_schema(&schema))
-        }
-        None => view.creation_schema().cloned().ok_or_else(|| {
-            let message = "no schema has been selected to create in";
-            SqlError::new(sqlstate::UNDEFINED_SCHEMA, message)
-        }),
-    }
-}
-
 impl Ddl<'_> {
+    /// The extension of this name in the session's database.
+    pub(super) fn installed_extension(&mut self, name: &str) -> Option<Arc<Extension>> {
+        self.view().catalog.extension(self.shared.database, name).cloned()
+    }
+
     pub(super) async fn create_extension(&mut self, create: &CreateExtension) -> SqlResult<()> {
         let name = fold(&create.name);
         let database = self.shared.database;
-        if name == PLPGSQL.name || self.view().catalog.extension(database, &name).is_some() {
-            let message = format!("extension \"{name}\" already exists");
-            if !create.if_not_exists {
-                return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
-            }
-            self.notice(sqlstate::DUPLICATE_OBJECT, message + ", skipping");
-            return Ok(());
+        if name == PLPGSQL.name || self.installed_extension(&name).is_some() {
+            let taken = name_taken(NameKind::Extension, &name);
+            return self.skip_if_not_exists(taken, create.if_not_exists);
         }
 
-        let Some(available) = AVAILABLE.iter().find(|available| available.name == name) else {
-            return Err(not_available(&name));
-        };
-
+        let available = available_named(&name).ok_or_else(|| not_available(&name))?;
         check_release(available, create)?;
 
         let view = self.view();
@@ -81,7 +65,7 @@ impl Ddl<'_> {
             .map_err(|_| refused(format!("permission denied to create extension \"{name}\"")))?;
 
         // All objects of the extension are made in this schema.
-        let schema = schema_of(&view, create)?;
+        let schema = self.schema_to_fill(create.schema.as_ref().map(fold).as_deref())?;
 
         let extension = Extension {
             header: Header::new(self.new_oid().await?, schema.oid, name.clone())
@@ -163,19 +147,12 @@ impl Ddl<'_> {
                 let message = "cannot drop extension plpgsql because other objects depend on it";
                 return Err(SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message));
             }
-            let found = self.view().catalog.extension(self.shared.database, &name).cloned();
-            match found {
+            match self.installed_extension(&name) {
                 Some(found) => {
                     self.view().need_owner(found.oid)?;
                     named.push(Address::new(EXTENSION, found.oid));
                 }
-                None => {
-                    let message = format!("extension \"{name}\" does not exist");
-                    if !drop.if_exists {
-                        return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
-                    }
-                    self.skip(&message);
-                }
+                None => self.skip_if_exists(no_object("extension", &name), drop.if_exists)?,
             }
         }
 

@@ -2,7 +2,7 @@
 
 use super::aggregate_options::{Said, said, type_of};
 use super::aggregate_part::{Part, needs_of_parts};
-use super::{Ddl, already_exists, invalid};
+use super::{Ddl, already_exists, invalid, with_same_signature};
 use catalog::{
     Aggregate, Descriptor, Function, FunctionKind, FunctionVolatility, Header, Oid, Parameter,
     ParameterMode,
@@ -10,7 +10,7 @@ use catalog::{
 use grammar::utility::aggregate::CreateAggregate;
 use grammar::utility::function::{self, Mode};
 use std::sync::Arc;
-use types::{Severity, SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn create_aggregate(
@@ -66,26 +66,12 @@ impl Ddl<'_> {
 
     /// The options of the statement. Warnings about unknown ones come before any error.
     fn aggregate_options<'c>(&self, create: &'c CreateAggregate) -> SqlResult<Said<'c>> {
-        let mut unknown = Vec::new();
-        let said = said(create, |warning| unknown.push(warning));
-        for warning in unknown {
-            let warning = SqlError::new(sqlstate::SYNTAX_ERROR, warning);
-            self.shared.notices.lock().push(warning.with_severity(Severity::Warning));
-        }
-        said
+        said(create, |warning| self.warn(sqlstate::SYNTAX_ERROR, warning))
     }
 
     /// Creates the aggregate, or replaces the one with the same arguments.
     async fn keep_aggregate(&mut self, mut function: Function, or_replace: bool) -> SqlResult<()> {
-        let view = self.view();
-        let inputs = function.argument_types();
-        let known = view
-            .catalog
-            .functions_named(function.schema, &function.name)
-            .find(|known| known.argument_types() == inputs)
-            .map(|known| known.oid);
-
-        let Some(known) = known else {
+        let Some(known) = with_same_signature(&self.view(), &function) else {
             function.oid = self.new_oid().await?;
             return self.create(Descriptor::Function(Arc::new(function))).await;
         };

@@ -1,6 +1,7 @@
 //! The options of CREATE AGGREGATE.
 
 use super::invalid;
+use crate::ddl::messages::no_object;
 use catalog::Parallel;
 use grammar::utility::aggregate::{AggregateValue, CreateAggregate};
 use sqlparser::ast::{DataType, Ident, ObjectName};
@@ -78,9 +79,8 @@ pub(super) fn said<'a>(
     let mut out = Said::default();
     for (option, value) in &create.options {
         let text = value.text.as_deref();
+        let is_on = is_switched_on(text);
 
-        // `HYPOTHETICAL` alone says the same as `HYPOTHETICAL = true`.
-        let is_on = !matches!(text.map(str::to_lowercase).as_deref(), Some("false" | "off" | "0"));
         match name_of(option).as_str() {
             "sfunc" | "sfunc1" => out.step = value.name.as_ref(),
             "stype" | "stype1" => out.state = Some(value),
@@ -121,9 +121,7 @@ pub(super) fn said<'a>(
 /// The type that a value names.
 pub(super) fn type_of(value: &AggregateValue) -> SqlResult<&DataType> {
     let shown = value.text.as_deref().unwrap_or_default();
-    value.ty.as_ref().ok_or_else(|| {
-        SqlError::new(sqlstate::UNDEFINED_OBJECT, format!("type \"{shown}\" does not exist"))
-    })
+    value.ty.as_ref().ok_or_else(|| no_object("type", shown))
 }
 
 fn name_of(option: &Ident) -> String {
@@ -152,4 +150,10 @@ fn modify(option: &str, text: Option<&str>) -> SqlResult<char> {
             format!("parameter \"{option}\" must be READ_ONLY, SHAREABLE, or READ_WRITE"),
         )),
     }
+}
+
+/// The value of a Boolean option of CREATE AGGREGATE or CREATE TYPE.
+pub(in crate::ddl) fn is_switched_on(text: Option<&str>) -> bool {
+    // `HYPOTHETICAL` alone says the same as `HYPOTHETICAL = true`, and so for `PASSEDBYVALUE`.
+    !matches!(text.map(str::to_lowercase).as_deref(), Some("false" | "off" | "0"))
 }

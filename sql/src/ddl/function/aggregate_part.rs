@@ -2,8 +2,9 @@
 
 use super::Ddl;
 use super::aggregate::unsupported;
-use super::aggregate_state::is_general;
 use crate::ddl::cast::is_binary_coercible;
+use crate::ddl::schema::{reaches_built_in, searched_schemas};
+use crate::ddl::type_kinds::{is_pseudo_type, is_string_type, type_list};
 use crate::depend::FUNCTION;
 use catalog::{Dependency, Oid};
 use functions::postgres::procs;
@@ -25,15 +26,12 @@ impl Ddl<'_> {
     fn candidates(&mut self, name: &ObjectName) -> Vec<(Oid, Vec<Oid>, Oid)> {
         let view = self.view();
         let Ok((schema, simple)) = self.qualified(name) else { return Vec::new() };
-        let schemas = match &schema {
-            Some(schema) => view.schema_named(schema).map(|found| found.oid).into_iter().collect(),
-            None => view.path.clone(),
-        };
+        let schemas = searched_schemas(&view, schema.as_deref());
         let written =
             schemas.iter().flat_map(|schema| view.catalog.functions_named(*schema, &simple));
         let written = written.map(|found| (found.oid, found.argument_types(), found.returns));
 
-        let is_builtin = schema.as_deref().is_none_or(|schema| schema == "pg_catalog");
+        let is_builtin = reaches_built_in(schema.as_deref());
         let named = procs().iter().filter(|proc| is_builtin && proc.name == simple);
         written.chain(named.map(|proc| (proc.oid, proc.arg_types.to_vec(), proc.returns))).collect()
     }
@@ -45,12 +43,6 @@ impl Ddl<'_> {
         arguments: &[Oid],
         missing: SqlError,
     ) -> SqlResult<(Oid, Oid)> {
-        let converts = || {
-            let types: Vec<String> = arguments.iter().map(|ty| types::sql_name(*ty)).collect();
-            let message =
-                format!("function {name}({}) requires run-time type coercion", types.join(", "));
-            SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
-        };
         let candidates = self.candidates(name);
         for (oid, declared, returns) in &candidates {
             let Some(returns) = returned(declared, *returns, arguments) else { continue };
@@ -59,7 +51,7 @@ impl Ddl<'_> {
             let common = returned(declared, oid::ANYCOMPATIBLE, arguments);
             let mut pairs = declared.iter().zip(arguments);
             if pairs.any(|(to, from)| *to == oid::ANYCOMPATIBLE && common != Some(*from)) {
-                return Err(converts());
+                return Err(needs_conversion(name, arguments));
             }
             return Ok((*oid, returns));
         }
@@ -80,7 +72,7 @@ impl Ddl<'_> {
         let takes = |(_, declared, _): &(Oid, Vec<Oid>, Oid)| {
             fits(arguments, declared, |from, to| can_coerce(from, to, CastContext::Implicit))
         };
-        Err(if candidates.iter().any(takes) { converts() } else { missing })
+        Err(if candidates.iter().any(takes) { needs_conversion(name, arguments) } else { missing })
     }
 
     /// A function that the aggregate is made of.
@@ -109,7 +101,7 @@ impl Ddl<'_> {
 fn fits(arguments: &[Oid], declared: &[Oid], converts: impl Fn(Oid, Oid) -> bool) -> bool {
     let mut pairs = arguments.iter().zip(declared);
     declared.len() == arguments.len()
-        && !declared.iter().any(|ty| is_general(*ty))
+        && !declared.iter().any(|ty| is_pseudo_type(*ty))
         && pairs.all(|(from, to)| converts(*from, *to))
 }
 
@@ -129,6 +121,12 @@ impl Part {
 
 /// Values of these types are stored alike.
 pub(super) fn are_texts(a: Oid, b: Oid) -> bool {
-    let is_text = |ty: Oid| types::type_by_oid(ty).is_some_and(|info| info.category == 'S');
-    is_text(a) && is_text(b)
+    is_string_type(a) && is_string_type(b)
+}
+
+/// The error for a function that takes the arguments only after a conversion.
+fn needs_conversion(name: &ObjectName, arguments: &[Oid]) -> SqlError {
+    let arguments = type_list(arguments);
+    let message = format!("function {name}({arguments}) requires run-time type coercion");
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
 }

@@ -4,6 +4,7 @@ use super::aggregate_options::{Moving, Said, type_of};
 use super::aggregate_part::{Part, are_texts};
 use super::{Ddl, invalid};
 use crate::ddl::cast::is_binary_coercible;
+use crate::ddl::type_kinds::is_pseudo_type;
 use catalog::{Aggregate, Oid};
 use sqlparser::ast::ObjectName;
 use types::{SqlError, SqlResult, SqlType, TypeKind, oid, sqlstate};
@@ -20,8 +21,7 @@ impl Ddl<'_> {
         // PostgreSQL asks for USAGE on the types of the state and of the arguments.
         [state].iter().chain(inputs).try_for_each(|ty| self.view().need_type(*ty))?;
 
-        // The transition function takes the state so far and the values of one row.
-        let arguments: Vec<Oid> = [state].into_iter().chain(inputs.iter().copied()).collect();
+        let arguments = step_arguments(state, inputs);
         let step = self.part(step, &arguments)?;
         check_returned(&step, state, "transition")?;
 
@@ -55,7 +55,7 @@ impl Ddl<'_> {
         };
         let state = self.type_named(type_of(state)?)?.oid;
         check_state(state, inputs, "moving-aggregate transition")?;
-        let arguments: Vec<Oid> = [state].into_iter().chain(inputs.iter().copied()).collect();
+        let arguments = step_arguments(state, inputs);
 
         let step = self.part(step, &arguments)?;
         check_returned(&step, state, "transition")?;
@@ -121,9 +121,7 @@ impl Ddl<'_> {
 
 /// A state of a polymorphic type takes it from an argument.
 fn check_state(state: Oid, inputs: &[Oid], what: &str) -> SqlResult<()> {
-    let is_polymorphic = |ty: &Oid| {
-        types::type_by_oid(*ty).is_some_and(|info| info.category == 'P') && *ty != oid::INTERNAL
-    };
+    let is_polymorphic = |ty: &Oid| is_pseudo_type(*ty) && *ty != oid::INTERNAL;
     if !is_polymorphic(&state) || inputs.iter().any(is_polymorphic) {
         return Ok(());
     }
@@ -143,11 +141,11 @@ fn check_returned(part: &Part, wanted: Oid, what: &str) -> SqlResult<()> {
 /// A strict step without a first state takes the first row's value for it.
 fn begins_with_first(state: Oid, inputs: &[Oid]) -> bool {
     inputs.first().is_some_and(|first| {
-        is_general(*first) || is_general(state) || is_binary_coercible(*first, state)
+        is_pseudo_type(*first) || is_pseudo_type(state) || is_binary_coercible(*first, state)
     })
 }
 
-/// True for polymorphic types.
-pub(super) fn is_general(ty: Oid) -> bool {
-    types::type_by_oid(ty).is_some_and(|info| info.category == 'P')
+fn step_arguments(state: Oid, inputs: &[Oid]) -> Vec<Oid> {
+    // The transition function takes the state so far and the values of one row.
+    [state].into_iter().chain(inputs.iter().copied()).collect()
 }

@@ -1,6 +1,7 @@
 //! ALTER and DROP.
 
-use super::Ddl;
+use super::{Ddl, with_same_signature};
+use crate::ddl::type_kinds::type_list;
 use crate::depend::{Address, FUNCTION};
 use crate::session::names::fold;
 use crate::session::view::SessionView;
@@ -86,15 +87,12 @@ impl Ddl<'_> {
 
 /// Functions with other arguments may have the same name.
 fn check_free(view: &SessionView, new: &Function) -> SqlResult<()> {
-    let arguments = new.argument_types();
-    let is_same = |other: &Arc<Function>| other.argument_types() == arguments;
-    if !view.catalog.functions_named(new.schema, &new.name).any(is_same) {
+    if with_same_signature(view, new).is_none() {
         return Ok(());
     }
 
-    let shown: Vec<String> = arguments.iter().map(|ty| types::sql_name(*ty)).collect();
     let schema = view.catalog.schema(new.schema).map_or("", |schema| &schema.name);
-    let (name, shown) = (&new.name, shown.join(", "));
+    let (name, shown) = (&new.name, type_list(&new.argument_types()));
     let message = format!("function {name}({shown}) already exists in schema \"{schema}\"");
     Err(SqlError::new(sqlstate::DUPLICATE_FUNCTION, message))
 }

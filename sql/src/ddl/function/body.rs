@@ -3,6 +3,8 @@
 use super::invalid;
 use crate::access::{built_in, refused};
 use crate::ddl::Ddl;
+use crate::ddl::messages::no_object;
+use crate::ddl::type_kinds::is_pseudo_type;
 use crate::ddl::view::kept_as;
 use crate::session::language::{EXTENSION, INTERNAL, internal_function, is_language};
 use catalog::{Function, Oid, ViewSource};
@@ -84,18 +86,13 @@ impl Ddl<'_> {
 fn no_language(name: &str) -> SqlError {
     match name {
         "c" => SqlError::not_supported("functions in language \"c\" are not supported"),
-        _ => {
-            SqlError::new(sqlstate::UNDEFINED_OBJECT, format!("language \"{name}\" does not exist"))
-        }
+        _ => no_object("language", name),
     }
 }
 
 /// A body that is bound when it is written needs to know the types of its parameters.
 pub(super) fn check_not_polymorphic(function: &Function) -> SqlResult<()> {
-    let is_polymorphic = |ty: Oid| {
-        types::type_by_oid(ty).is_some_and(|info| info.category == 'P')
-            && !matches!(ty, oid::RECORD | oid::VOID)
-    };
+    let is_polymorphic = |ty: Oid| is_pseudo_type(ty) && !matches!(ty, oid::RECORD | oid::VOID);
     match function.argument_types().into_iter().any(is_polymorphic) {
         true => Err(invalid(
             "SQL function with unquoted function body cannot have polymorphic arguments",
@@ -108,10 +105,6 @@ pub(super) fn check_not_polymorphic(function: &Function) -> SqlResult<()> {
 pub(super) fn keep_names(function: &mut Function, uses: Vec<Uses>) -> SqlResult<()> {
     // Only these statements are printed from what they mean. Others show their text, which has to read well.
     let statements = function_body(&function.body)?;
-    let is_printed = |parsed: &Parsed| {
-        use Statement::{Delete, Insert, Query, Update};
-        matches!(parsed.node(), Some(Query(_) | Insert(_) | Update(_) | Delete(_)))
-    };
     let printed = statements.iter().zip(&uses).filter(|(parsed, _)| is_printed(parsed));
 
     let body = &function.body;
@@ -130,4 +123,10 @@ pub(super) fn keep_names(function: &mut Function, uses: Vec<Uses>) -> SqlResult<
         }
     }
     Ok(())
+}
+
+/// True for a statement of a body that is printed from what it means.
+fn is_printed(parsed: &Parsed) -> bool {
+    use Statement::{Delete, Insert, Query, Update};
+    matches!(parsed.node(), Some(Query(_) | Insert(_) | Update(_) | Delete(_)))
 }

@@ -1,6 +1,9 @@
 //! Functions as ALTER and DROP name them.
 
 use super::Ddl;
+use crate::ddl::messages::with_article;
+use crate::ddl::schema::{check_schema_exists, searched_schemas};
+use crate::ddl::type_kinds::type_list;
 use catalog::{Function, FunctionKind, Oid};
 use grammar::utility::function::{FunctionName, Mode, RoutineKind};
 use sqlparser::ast::ObjectName;
@@ -48,16 +51,13 @@ impl Ddl<'_> {
     }
 
     /// The schema that stands in front of a name, or the search path.
-    fn schemas_to_search(&mut self, schema: Option<&str>) -> SqlResult<Vec<Oid>> {
+    pub(in crate::ddl) fn schemas_to_search(
+        &mut self,
+        schema: Option<&str>,
+    ) -> SqlResult<Vec<Oid>> {
         let view = self.view();
-        let Some(schema) = schema else { return Ok(view.path.clone()) };
-        match view.schema_named(schema) {
-            Some(schema) => Ok(vec![schema.oid]),
-            None => {
-                let message = format!("schema \"{schema}\" does not exist");
-                Err(SqlError::new(sqlstate::UNDEFINED_SCHEMA, message))
-            }
-        }
+        check_schema_exists(&view, schema)?;
+        Ok(searched_schemas(&view, schema))
     }
 
     /// Types of the arguments that a statement names; `None` if it names none.
@@ -93,7 +93,6 @@ fn the_one(
     };
 
     let shown = shown(&name.name, types);
-    let word = kind.word();
     match found {
         [] => Err(no_function(kind, name, &shown, types.is_none())),
         // An aggregate is a function too, but PostgreSQL has commands of its own for it.
@@ -103,17 +102,11 @@ fn the_one(
                 .with_hint("Use DROP AGGREGATE to drop aggregate functions."))
         }
         [first, ..] if !wanted(first) => {
-            let word = plain_word(kind);
-            let article = if word == "aggregate" { "an" } else { "a" };
-            let message = format!("{shown} is not {article} {word}");
+            let message = format!("{shown} is not {}", with_article(plain_word(kind)));
             Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
         }
         // With arguments there may still be one in each schema; the search path decides.
-        [_, _, ..] if is_ambiguous => Err(SqlError::new(
-            sqlstate::AMBIGUOUS_FUNCTION,
-            format!("{word} name \"{}\" is not unique", name.name),
-        )
-        .with_hint(format!("Specify the argument list to select the {word} unambiguously."))),
+        [_, _, ..] if is_ambiguous => Err(not_unique(kind.word(), &name.name)),
         [first, ..] => Ok(first.clone()),
     }
 }
@@ -141,6 +134,11 @@ fn plain_word(kind: RoutineKind) -> &'static str {
 
 fn shown(name: &ObjectName, types: Option<&[Oid]>) -> String {
     let Some(types) = types else { return name.to_string() };
-    let types: Vec<String> = types.iter().map(|ty| types::sql_name(*ty)).collect();
-    format!("{name}({})", types.join(", "))
+    format!("{name}({})", type_list(types))
+}
+
+/// The error for a name without arguments that several functions have.
+fn not_unique(word: &str, name: &ObjectName) -> SqlError {
+    SqlError::new(sqlstate::AMBIGUOUS_FUNCTION, format!("{word} name \"{name}\" is not unique"))
+        .with_hint(format!("Specify the argument list to select the {word} unambiguously."))
 }

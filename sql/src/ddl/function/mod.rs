@@ -13,11 +13,14 @@ mod polymorphic;
 mod replace;
 mod shell;
 
-use super::Ddl;
+pub(super) use aggregate_options::is_switched_on;
+
+use super::{Ddl, missing_relation};
 use crate::session::identity::set_parameter;
 use crate::session::language::{check_body, needs_of_body, type_of_column, uses_of_body};
 use crate::session::names::parts;
 use crate::session::session::make_view;
+use crate::session::view::SessionView;
 use body::{check_not_polymorphic, keep_names};
 use catalog::{Descriptor, Function, FunctionKind, Header, Oid, Parameter, ParameterMode};
 use grammar::utility::function::{CreateFunction, column_of};
@@ -50,12 +53,7 @@ impl Ddl<'_> {
         self.check_shells(&function)?;
 
         let view = self.view();
-        let types = function.argument_types();
-        let existing = view
-            .catalog
-            .functions_named(schema.oid, &function.name)
-            .find(|known| known.argument_types() == types)
-            .map(|known| known.oid);
+        let existing = with_same_signature(&view, &function);
 
         // The names in such a body are bound now, so it is known what they need.
         if function.is_sql_body {
@@ -120,8 +118,7 @@ impl Ddl<'_> {
         let (path, shown) = (parts(column), column.to_string());
         let Some(found) = type_of_column(&view, &path)? else {
             let table = path.split_last().map_or_else(String::new, |(_, path)| path.join("."));
-            let message = format!("relation \"{table}\" does not exist");
-            return Err(SqlError::new(sqlstate::UNDEFINED_TABLE, message));
+            return Err(missing_relation(None, &table));
         };
 
         // Parameters have no length: with a column of `varchar(5)` the type is `varchar`.
@@ -196,4 +193,11 @@ fn check_order(parameters: &[Parameter]) -> SqlResult<()> {
         has_default |= parameter.default.is_some();
     }
     Ok(())
+}
+
+/// The OID of the function that has the schema, the name and the arguments of this one.
+fn with_same_signature(view: &SessionView, function: &Function) -> Option<Oid> {
+    let arguments = function.argument_types();
+    let mut named = view.catalog.functions_named(function.schema, &function.name);
+    named.find(|known| known.argument_types() == arguments).map(|known| known.oid)
 }

@@ -1,6 +1,7 @@
 //! What CREATE and ALTER FUNCTION say besides parameters, result and body.
 
 use super::{Ddl, invalid};
+use crate::access::refused;
 use crate::session::names::fold;
 use catalog::{Function, FunctionKind, FunctionVolatility, Parallel};
 use grammar::utility::function::FunctionOption;
@@ -29,10 +30,7 @@ impl Ddl<'_> {
         match option {
             // PostgreSQL may call a leakproof function with rows that a policy hides.
             FunctionOption::Leakproof(true) if !self.view().is_superuser => {
-                return Err(SqlError::new(
-                    sqlstate::INSUFFICIENT_PRIVILEGE,
-                    "only superuser can define a leakproof function",
-                ));
+                return Err(refused("only superuser can define a leakproof function"));
             }
             FunctionOption::Language(name) => function.language = fold(name),
             FunctionOption::Volatility(kind) => function.volatility = volatility(*kind),

@@ -2,6 +2,7 @@
 
 use super::super::alter_column::type_text;
 use super::{Ddl, invalid};
+use crate::ddl::type_kinds::is_pseudo_type;
 use crate::session::names::fold;
 use catalog::{Parameter, ParameterMode, UnknownFields};
 use grammar::utility::function;
@@ -59,7 +60,7 @@ impl Ddl<'_> {
         }
 
         // Its type is known with the other arguments of a call.
-        if is_pseudo(ty) {
+        if is_pseudo_type(ty.oid) {
             return Ok(default.to_string());
         }
         let text = self.default_text(default, ty)?;
@@ -79,11 +80,6 @@ fn mode_of(written: Mode) -> ParameterMode {
     }
 }
 
-/// True for types that stand for several others.
-fn is_pseudo(ty: SqlType) -> bool {
-    types::type_by_oid(ty.oid).is_some_and(|info| info.category == 'P')
-}
-
 /// What may not stand together in one list of parameters.
 fn check_parameter(
     before: &[Parameter],
@@ -91,10 +87,7 @@ fn check_parameter(
     mode: ParameterMode,
     ty: SqlType,
 ) -> SqlResult<()> {
-    // An input and an output may share a name.
-    let clashes = |other: &Parameter| {
-        (other.mode.is_input() && mode.is_input()) || (other.mode.is_output() && mode.is_output())
-    };
+    let clashes = |other: &Parameter| have_same_direction(other.mode, mode);
     if !name.is_empty() && before.iter().any(|other| other.name == name && clashes(other)) {
         return Err(invalid(format!("parameter name \"{name}\" used more than once")));
     }
@@ -114,4 +107,10 @@ fn check_parameter(
         return Err(invalid(format!("SQL function cannot accept type {ty}")));
     }
     Ok(())
+}
+
+/// True for two parameters that need different names.
+fn have_same_direction(one: ParameterMode, other: ParameterMode) -> bool {
+    // An input and an output may share a name.
+    (one.is_input() && other.is_input()) || (one.is_output() && other.is_output())
 }

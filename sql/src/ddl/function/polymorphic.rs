@@ -1,7 +1,7 @@
 //! Results whose type follows from that of the arguments.
 
 use catalog::{Oid, Parameter};
-use types::{SqlError, SqlResult, oid, sqlstate};
+use types::{SqlError, SqlResult, oid};
 
 /// Types that stand for any others, in two families: those of one family are decided together.
 const FAMILIES: [&[Oid]; 2] = [
@@ -35,16 +35,16 @@ pub(super) fn check_result(returns: Oid, parameters: &[Parameter]) -> SqlResult<
         if inputs().any(|parameter| deciding.contains(&parameter.ty.oid)) {
             continue;
         }
-        let message = "cannot determine result data type";
-        let detail = format!(
-            "A result of type {} requires at least one input of type {}.",
-            types::sql_name(ty),
-            listed(deciding)
-        );
-        let error = SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message);
-        return Err(error.with_detail(detail));
+        return Err(undecided_result(ty, deciding));
     }
     Ok(())
+}
+
+/// The error for a result whose type no argument tells. `deciding`: the types that could tell it.
+fn undecided_result(ty: Oid, deciding: &[Oid]) -> SqlError {
+    let (ty, deciding) = (types::sql_name(ty), listed(deciding));
+    let detail = format!("A result of type {ty} requires at least one input of type {deciding}.");
+    super::invalid("cannot determine result data type").with_detail(detail)
 }
 
 /// `a or b`; `a, b, or c`.

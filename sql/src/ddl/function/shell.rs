@@ -26,12 +26,11 @@ impl Ddl<'_> {
 
     /// An input function may come before the type that it makes: then there is a shell of that from now on.
     pub(super) async fn make_shell_of_result(&mut self, create: &CreateFunction) -> SqlResult<()> {
-        let is_internal = |option: &FunctionOption| matches!(option, FunctionOption::Language(name) if fold(name) == INTERNAL);
         let Some(returns) = create.returns.as_ref() else { return Ok(()) };
         let DataType::Custom(name, modifiers) = &returns.ty else { return Ok(()) };
 
         // Only functions in the language `internal` can read the values of a new type.
-        if !modifiers.is_empty() || !create.options.iter().any(is_internal) {
+        if !modifiers.is_empty() || !create.options.iter().any(is_language_internal) {
             return Ok(());
         }
 
@@ -43,7 +42,7 @@ impl Ddl<'_> {
         let message = format!("type \"{name}\" is not yet defined");
         let notice = SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
             .with_detail("Creating a shell type definition.");
-        self.shared.notices.lock().push(notice.with_severity(Severity::Notice));
+        self.tell(Severity::Notice, notice);
         self.create_type(name, None).await
     }
 
@@ -65,4 +64,8 @@ impl Ddl<'_> {
 
 fn is_shell(ty: SqlType) -> bool {
     types::own_base_type(ty.oid).is_some_and(|base| base.code == 0)
+}
+
+fn is_language_internal(option: &FunctionOption) -> bool {
+    matches!(option, FunctionOption::Language(name) if fold(name) == INTERNAL)
 }

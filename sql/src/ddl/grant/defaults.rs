@@ -4,7 +4,7 @@ use super::super::Ddl;
 use super::change::Change;
 use super::{invalid, wanted};
 use crate::access::acl_kind;
-use crate::ddl::schema::no_schema;
+use crate::ddl::schema::existing_schema;
 use crate::session::names::fold;
 use catalog::acl::AclKind;
 use catalog::{AclItem, DefaultAcl, Descriptor, Oid, Role, UnknownFields};
@@ -29,13 +29,8 @@ impl Ddl<'_> {
 
         let wanted = wanted::of(&grant.privileges, &grant.on)?;
         let acl_kind = meant(kind);
-        let privileges = if wanted.is_all { acl_kind.all() } else { wanted.whole };
-        let change = Change {
-            is_grant: grant.is_grant,
-            grant_option: grant.grant_option,
-            cascade: grant.cascade,
-            grantees: grantees.to_vec(),
-        };
+        let privileges = wanted.for_whole(acl_kind);
+        let change = Change::of(grant, grantees.to_vec());
 
         // Without FOR ROLE the list is for objects of the current role.
         let owners = match owners {
@@ -58,8 +53,7 @@ impl Ddl<'_> {
     fn places_meant(&mut self, schemas: &[Ident]) -> SqlResult<Vec<Oid>> {
         let mut places = Vec::with_capacity(schemas.len().max(1));
         for name in schemas.iter().map(fold) {
-            let found = self.view().schema_named(&name).map(|schema| schema.oid);
-            places.push(found.ok_or_else(|| no_schema(&name))?);
+            places.push(existing_schema(&self.view(), &name)?.oid);
         }
 
         if places.is_empty() {

@@ -25,6 +25,11 @@ impl Ddl<'_> {
         found.map_err(to_sql)?.ok_or_else(|| missing(oid))
     }
 
+    fn save_large_object(&mut self, oid: Oid, object: &LargeObject) {
+        let at = self.large_object(oid);
+        store::save(&mut self.tx.txn, at, object);
+    }
+
     pub(super) async fn grant_on_large_object(
         &mut self,
         oid: Oid,
@@ -36,7 +41,7 @@ impl Ddl<'_> {
 
         // An object without a list of its own has the usual privileges.
         let acl = object.acl.clone().unwrap_or_else(|| kind.default(object.owner));
-        let privileges = if wanted.is_all { kind.all() } else { wanted.whole };
+        let privileges = wanted.for_whole(kind);
 
         let grantor = self.best_grantor(&acl, object.owner, privileges);
         let view = self.view();
@@ -48,8 +53,7 @@ impl Ddl<'_> {
         let allowed = allowed.ok_or_else(|| refused(format!("permission denied for {name}")))?;
 
         object.acl = Some(change.applied(&acl, object.owner, grantor.role, allowed)?);
-        let at = self.large_object(oid);
-        store::save(&mut self.tx.txn, at, &object);
+        self.save_large_object(oid, &object);
         Ok(())
     }
 
@@ -66,8 +70,7 @@ impl Ddl<'_> {
         // What the old owner has granted counts as granted by the new one.
         object.acl = object.acl.map(|acl| acl::with_owner(&acl, object.owner, owner));
         object.owner = owner;
-        let at = self.large_object(oid);
-        store::save(&mut self.tx.txn, at, &object);
+        self.save_large_object(oid, &object);
         Ok(())
     }
 
@@ -78,8 +81,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let mut object = self.owned_large_object(oid).await?;
         object.comment = text;
-        let at = self.large_object(oid);
-        store::save(&mut self.tx.txn, at, &object);
+        self.save_large_object(oid, &object);
         Ok(())
     }
 

@@ -37,12 +37,7 @@ impl Ddl<'_> {
 
         let targets = self.grant_targets(&grant.on)?;
         let wanted = wanted::of(&grant.privileges, &grant.on)?;
-        let change = Change {
-            is_grant: grant.is_grant,
-            grant_option: grant.grant_option,
-            cascade: grant.cascade,
-            grantees,
-        };
+        let change = Change::of(grant, grantees);
 
         // Large objects are not in the catalog, so `targets` has none of them.
         if let GrantTarget::LargeObjects(oids) = &grant.on {

@@ -4,14 +4,15 @@ use super::super::Ddl;
 use crate::access::built_in::{FUNCTIONS, LANGUAGES, TYPES, language};
 use crate::ddl::data_type::Found;
 use crate::ddl::drop::plain_name;
-use crate::ddl::schema::no_schema;
+use crate::ddl::messages::{no_object, not_of_kind};
+use crate::ddl::schema::existing_schema;
 use crate::session::names::fold;
 use catalog::{Descriptor, Function, FunctionKind, Oid, Relation, TypeBody};
 use functions::postgres::{Proc, procs};
 use grammar::utility::function::{FunctionName, RoutineKind};
 use grammar::utility::grant::{GrantKind, GrantTarget};
 use sqlparser::ast::{Ident, ObjectName};
-use types::{SqlError, SqlResult, SqlState, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// An object whose privileges change.
 #[derive(Clone, Copy, Debug)]
@@ -57,9 +58,8 @@ impl Ddl<'_> {
     fn targets_in(&mut self, kind: GrantKind, schemas: &[Ident]) -> SqlResult<Vec<Target>> {
         let mut out = Vec::new();
         for name in schemas {
-            let name = fold(name);
             let view = self.view();
-            let schema = view.schema_named(&name).ok_or_else(|| no_schema(&name))?.oid;
+            let schema = existing_schema(&view, &fold(name))?.oid;
             let is_meant =
                 |object: &&Descriptor| object.header().schema == schema && is_of_kind(object, kind);
             let found = view.catalog.objects().filter(is_meant);
@@ -72,23 +72,17 @@ impl Ddl<'_> {
         match kind {
             GrantKind::Table | GrantKind::Sequence => self.relation_target(kind, name),
             GrantKind::Schema => {
-                let name = plain_name(name);
-                let found = self.view().schema_named(&name).map(|schema| schema.oid);
-                found.map(Target::Object).ok_or_else(|| no_schema(&name))
+                Ok(Target::Object(existing_schema(&self.view(), &plain_name(name))?.oid))
             }
             GrantKind::Database => {
-                let name = plain_name(name);
-                match self.view().catalog.database_named(&name) {
-                    Some(database) => Ok(Target::Object(database.oid)),
-                    None => Err(missing(sqlstate::UNDEFINED_DATABASE, "database", &name)),
-                }
+                Ok(Target::Object(self.existing_database(&plain_name(name))?.oid))
             }
             GrantKind::Type | GrantKind::Domain => self.type_target(kind, name),
             GrantKind::Language => language_target(&plain_name(name)),
             GrantKind::Tablespace => match plain_name(name).as_str() {
                 // These are PostgreSQL's own tablespaces. Here they do not say where rows are.
                 "pg_default" | "pg_global" => Ok(Target::Free),
-                name => Err(missing(sqlstate::UNDEFINED_OBJECT, "tablespace", name)),
+                name => Err(no_object("tablespace", name)),
             },
             GrantKind::Parameter => {
                 Err(SqlError::not_supported("privileges for parameters are not supported"))
@@ -98,11 +92,9 @@ impl Ddl<'_> {
             }
             GrantKind::ForeignDataWrapper => {
                 let name = plain_name(name);
-                Err(missing(sqlstate::UNDEFINED_OBJECT, "foreign-data wrapper", &name))
+                Err(no_object("foreign-data wrapper", &name))
             }
-            GrantKind::ForeignServer => {
-                Err(missing(sqlstate::UNDEFINED_OBJECT, "server", &plain_name(name)))
-            }
+            GrantKind::ForeignServer => Err(no_object("server", &plain_name(name))),
             GrantKind::Function | GrantKind::Procedure | GrantKind::Routine => {
                 Err(SqlError::internal("functions are named with their arguments"))
             }
@@ -117,8 +109,7 @@ impl Ddl<'_> {
             }
             // TABLE may name a sequence too, but SEQUENCE names nothing else.
             found if kind == GrantKind::Sequence && !matches!(found, Relation::Sequence(_)) => {
-                let message = format!("\"{}\" is not a sequence", found.name());
-                Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
+                Err(not_of_kind(found.name(), "a sequence"))
             }
             found => Ok(Target::Object(found.oid())),
         }
@@ -130,8 +121,7 @@ impl Ddl<'_> {
             Found::Type(ty)
                 if kind == GrantKind::Domain && !matches!(ty.body, TypeBody::Domain(_)) =>
             {
-                let message = format!("\"{}\" is not a domain", ty.name);
-                Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
+                Err(not_of_kind(&ty.name, "a domain"))
             }
             Found::Type(ty) => Ok(Target::Object(ty.oid)),
             // An array type has the privileges of the type of its elements.
@@ -162,23 +152,18 @@ impl Ddl<'_> {
 }
 
 fn language_target(name: &str) -> SqlResult<Target> {
-    match name {
-        name if language(name).is_some() => {
-            Ok(Target::BuiltIn(LANGUAGES, language(name).unwrap_or_default()))
-        }
-        name @ ("c" | "internal") => {
-            let message = format!("language \"{name}\" is not trusted");
-            Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_detail(
-                "GRANT and REVOKE are not allowed on untrusted languages, because only \
-                 superusers can use untrusted languages.",
-            ))
-        }
-        name => Err(missing(sqlstate::UNDEFINED_OBJECT, "language", name)),
+    match language(name) {
+        Some(oid) => Ok(Target::BuiltIn(LANGUAGES, oid)),
+        None if matches!(name, "c" | "internal") => Err(not_trusted(name)),
+        None => Err(no_object("language", name)),
     }
 }
 
-fn missing(code: SqlState, what: &str, name: &str) -> SqlError {
-    SqlError::new(code, format!("{what} \"{name}\" does not exist"))
+fn not_trusted(language: &str) -> SqlError {
+    let message = format!("language \"{language}\" is not trusted");
+    let detail = "GRANT and REVOKE are not allowed on untrusted languages, because only \
+                  superusers can use untrusted languages.";
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_detail(detail)
 }
 
 fn fold_last(name: &ObjectName) -> String {

@@ -15,6 +15,13 @@ pub(super) struct Wanted {
     pub(super) columns: Vec<(String, u32)>,
 }
 
+impl Wanted {
+    /// The privileges for an object of this kind as a whole.
+    pub(super) fn for_whole(&self, kind: AclKind) -> u32 {
+        if self.is_all { kind.all() } else { self.whole }
+    }
+}
+
 /// What a statement asks for, if objects of the kind have it.
 pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> SqlResult<Wanted> {
     let kind = kind_of(on);
@@ -39,7 +46,7 @@ pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> SqlResult<Wanted>
         // `SELECT` is for the whole table, `SELECT (a)` for a column.
         if columns.is_empty() {
             if right & possible == 0 {
-                return Err(invalid(format!("invalid privilege type {name} for {word}")));
+                return Err(invalid_privilege(&name, word));
             }
             wanted.whole |= right;
             continue;
@@ -50,7 +57,7 @@ pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> SqlResult<Wanted>
             return Err(invalid("column privileges are only valid for relations"));
         }
         if right & AclKind::Column.all() == 0 {
-            return Err(invalid(format!("invalid privilege type {name} for column")));
+            return Err(invalid_privilege(&name, "column"));
         }
         wanted.columns.extend(columns.iter().map(|column| (fold(column), right)));
     }
@@ -95,4 +102,9 @@ fn possible(kind: GrantKind) -> (&'static str, u32) {
         }
         GrantKind::LargeObject => ("large object", AclKind::LargeObject.all()),
     }
+}
+
+/// The error for a privilege that objects of a kind do not have.
+pub(super) fn invalid_privilege(name: &str, kind: &str) -> SqlError {
+    invalid(format!("invalid privilege type {name} for {kind}"))
 }

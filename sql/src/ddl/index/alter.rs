@@ -1,5 +1,6 @@
 //! ALTER INDEX.
 
+use crate::ddl::messages::not_of_kind;
 use crate::ddl::{Ddl, storage_options};
 use crate::session::names::fold;
 use catalog::{ColumnId, Oid, Table};
@@ -18,8 +19,7 @@ impl Ddl<'_> {
             return self.rename_relation(&found, fold(to)).await;
         }
         let catalog::Relation::Index(table, index) = found else {
-            let message = format!("\"{}\" is not an index", found.name());
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+            return Err(not_of_kind(found.name(), "an index"));
         };
         let old = self.lock_table(table.oid).await?;
         let mut new = (*old).clone();
@@ -66,16 +66,18 @@ impl Ddl<'_> {
         };
 
         if !column.is_hidden {
-            let message = format!(
-                "cannot alter statistics on non-expression column \"{}\" of index \"{name}\"",
-                column.name
-            );
-            return Err(SqlError::not_supported(message)
-                .with_hint("Alter statistics on table column instead."));
+            return Err(not_an_expression(&column.name, name));
         }
 
         // -1 stands for the default target.
         column.statistics_target = i32::try_from(target).ok().filter(|target| *target >= 0);
         Ok(())
     }
+}
+
+fn not_an_expression(column: &str, index: &str) -> SqlError {
+    let message = format!(
+        "cannot alter statistics on non-expression column \"{column}\" of index \"{index}\""
+    );
+    SqlError::not_supported(message).with_hint("Alter statistics on table column instead.")
 }

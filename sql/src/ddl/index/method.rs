@@ -1,8 +1,9 @@
 //! Access methods and what they can do.
 
+use crate::ddl::messages::no_object;
 use catalog::IndexMethod;
 use sqlparser::ast::{CreateIndex, IndexType};
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 pub(super) fn method(using: Option<&IndexType>) -> SqlResult<IndexMethod> {
     Ok(match using {
@@ -20,10 +21,7 @@ pub(super) fn method(using: Option<&IndexType>) -> SqlResult<IndexMethod> {
 pub(in crate::ddl) fn named_method(name: &str) -> SqlResult<IndexMethod> {
     use IndexMethod::{Brin, Btree, Gin, Gist, Hash, Spgist};
     let found = [Btree, Hash, Gin, Gist, Spgist, Brin].into_iter().find(|m| m.name() == name);
-    found.ok_or_else(|| {
-        let message = format!("access method \"{name}\" does not exist");
-        SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
-    })
+    found.ok_or_else(|| no_object("access method", name))
 }
 
 /// Fails unless there is an access method of this name.
@@ -47,10 +45,12 @@ pub(super) fn check_abilities(method: IndexMethod, create: &CreateIndex) -> SqlR
     ];
 
     match lacks.iter().find(|(is_asked, _)| *is_asked) {
-        Some((_, what)) => Err(SqlError::not_supported(format!(
-            "access method \"{}\" does not support {what}",
-            method.name()
-        ))),
+        Some((_, what)) => Err(method_lacks(method, what)),
         None => Ok(()),
     }
+}
+
+/// The error for what indexes of an access method cannot do.
+pub(in crate::ddl) fn method_lacks(method: IndexMethod, what: &str) -> SqlError {
+    SqlError::not_supported(format!("access method \"{}\" does not support {what}", method.name()))
 }

@@ -12,7 +12,7 @@ mod method;
 
 pub(super) use key::direction_of;
 pub(crate) use method::check_method;
-pub(super) use method::named_method;
+pub(super) use method::{method_lacks, named_method};
 
 use super::constraints::{IndexPlan, column_names, include_columns};
 use super::inherit::check_covers_partition_key;
@@ -32,8 +32,7 @@ impl Ddl<'_> {
     pub(super) async fn create_index(&mut self, create: &CreateIndex) -> SqlResult<()> {
         let method = method(create.using.as_ref())?;
         check_abilities(method, create)?;
-        let found = self.find_stored(&create.table_name)?;
-        self.view().need_owner(found.oid)?;
+        let found = self.find_owned_stored(&create.table_name)?;
         self.view().need_of(found.schema, right::CREATE)?;
         if create.concurrently && found.is_partitioned() {
             let message =

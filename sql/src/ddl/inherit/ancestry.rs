@@ -1,5 +1,6 @@
 //! INHERITS and PARTITION OF: the tables that a new one inherits from.
 
+use super::errors::{cannot_inherit_from, inherited_twice};
 use crate::ddl::Ddl;
 use catalog::{PartitionBound, Table, TableKind};
 use sqlparser::ast::CreateTable;
@@ -18,16 +19,13 @@ pub(in crate::ddl) struct Ancestry {
 /// Whether the table can be a parent behind INHERITS, beside the parents that are known already.
 fn check_may_inherit(create: &CreateTable, found: &Table, parents: &[Arc<Table>]) -> SqlResult<()> {
     if found.is_partitioned() {
-        let message = format!("cannot inherit from partitioned table \"{}\"", found.name);
-        return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+        return Err(cannot_inherit_from("partitioned table", found));
     }
     if found.is_partition() {
-        let message = format!("cannot inherit from partition \"{}\"", found.name);
-        return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+        return Err(cannot_inherit_from("partition", found));
     }
     if parents.iter().any(|known| known.oid == found.oid) {
-        let message = format!("relation \"{}\" would be inherited from more than once", found.name);
-        return Err(SqlError::new(sqlstate::DUPLICATE_TABLE, message));
+        return Err(inherited_twice(found));
     }
     check_persistence(create.temporary, found)
 }
@@ -78,11 +76,7 @@ impl Ddl<'_> {
         self.check_settled("CREATE TABLE .. PARTITION OF", found)?;
         check_persistence(create.temporary, found)?;
         if create.temporary && found.kind != TableKind::Temporary {
-            let message = format!(
-                "cannot create a temporary relation as partition of permanent relation \"{}\"",
-                found.name
-            );
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+            return Err(other_persistence("temporary", "permanent", found));
         }
         Ok(())
     }
@@ -92,12 +86,16 @@ fn check_persistence(is_temporary: bool, parent: &Table) -> SqlResult<()> {
     if is_temporary || parent.kind != TableKind::Temporary {
         return Ok(());
     }
-    let message = match parent.is_partitioned() {
-        true => format!(
-            "cannot create a permanent relation as partition of temporary relation \"{}\"",
-            parent.name
-        ),
-        false => format!("cannot inherit from temporary relation \"{}\"", parent.name),
-    };
-    Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
+    Err(match parent.is_partitioned() {
+        true => other_persistence("permanent", "temporary", parent),
+        false => cannot_inherit_from("temporary relation", parent),
+    })
+}
+
+/// The error for a partition that would last longer or shorter than its table.
+fn other_persistence(own: &str, other: &str, parent: &Table) -> SqlError {
+    let name = &parent.name;
+    let message =
+        format!("cannot create a {own} relation as partition of {other} relation \"{name}\"");
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
 }

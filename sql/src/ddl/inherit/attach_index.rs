@@ -2,6 +2,8 @@
 //! ATTACH PARTITION, by which each partition gets its own. Dumps make indexes in this way.
 
 use crate::ddl::Ddl;
+use crate::ddl::messages::{action_refused, unsupported_for};
+use crate::ddl::related::children_of;
 use base::BoxFuture;
 use catalog::{Index, Oid, Relation, Table};
 use sqlparser::ast::ObjectName;
@@ -42,12 +44,8 @@ impl Ddl<'_> {
 
         // Only the index of a partitioned table has parts.
         if !above.is_partitioned() {
-            let message = format!(
-                "ALTER action ATTACH PARTITION cannot be performed on relation \"{}\"",
-                parent.name
-            );
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
-                .with_detail("This operation is not supported for indexes."));
+            let message = action_refused("ATTACH PARTITION", &parent.name);
+            return Err(unsupported_for("indexes", message));
         }
 
         let (table, index) = match self.find(name)? {
@@ -129,12 +127,7 @@ impl Ddl<'_> {
         Box::pin(async move {
             let view = self.view();
             let old = self.lock_table(table).await?;
-            let has_own = |partition: &&Arc<Table>| {
-                let mut own = partition.indexes.iter();
-                own.any(|own| own.parent == index && !own.lacks_partitions)
-            };
-            let mut partitions = old.children.iter().filter_map(|oid| view.catalog.table(*oid));
-            if !partitions.all(|partition| has_own(&partition)) {
+            if !children_of(&view.catalog, &old).all(|partition| has_whole_part(partition, index)) {
                 return Ok(());
             }
 
@@ -159,9 +152,17 @@ impl Ddl<'_> {
         let view = self.view();
         let Some((_, index)) = view.catalog.index(index) else { return Ok(()) };
         let Some((_, above)) = view.catalog.index(index.parent) else { return Ok(()) };
-        let message =
-            format!("cannot drop index {} because index {} requires it", index.name, above.name);
-        Err(SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message)
-            .with_hint(format!("You can drop index {} instead.", above.name)))
+        Err(required_by_index(&index.name, &above.name))
     }
+}
+
+/// True when a partition has its part of an index of the table above, and so have all below it.
+fn has_whole_part(partition: &Table, index: Oid) -> bool {
+    partition.indexes.iter().any(|own| own.parent == index && !own.lacks_partitions)
+}
+
+fn required_by_index(index: &str, above: &str) -> SqlError {
+    let message = format!("cannot drop index {index} because index {above} requires it");
+    SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message)
+        .with_hint(format!("You can drop index {above} instead."))
 }

@@ -3,6 +3,8 @@
 use super::bound_place::{different, overlapping};
 use crate::ddl::Ddl;
 use crate::ddl::place::placed;
+use crate::ddl::related::children_of;
+use crate::ddl::table_facts::is_default_partition;
 use crate::views::partition_text::condition_in;
 use catalog::{BoundKind, BoundValue, PartitionBound, PartitionKey, Table};
 use query::partition::Bound;
@@ -12,15 +14,7 @@ use types::{SqlError, SqlResult, sqlstate};
 
 /// `FROM (10) TO (10)` holds no row.
 fn empty_range(bound: &PartitionBound, name: &str) -> SqlError {
-    let list = |values: &[BoundValue]| {
-        let texts = values.iter().map(|value| match value.kind {
-            BoundKind::MinValue => "MINVALUE",
-            BoundKind::MaxValue => "MAXVALUE",
-            _ => value.text.as_str(),
-        });
-        texts.collect::<Vec<_>>().join(", ")
-    };
-
+    let list = |values: &[BoundValue]| values.iter().map(value_text).collect::<Vec<_>>().join(", ");
     let message = format!("empty range bound specified for partition \"{name}\"");
     let detail = format!(
         "Specified lower bound ({}) is greater than or equal to upper bound ({}).",
@@ -28,6 +22,15 @@ fn empty_range(bound: &PartitionBound, name: &str) -> SqlError {
         list(&bound.to)
     );
     SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message).with_detail(detail)
+}
+
+/// A value of a range bound as an error shows it.
+fn value_text(value: &BoundValue) -> &str {
+    match value.kind {
+        BoundKind::MinValue => "MINVALUE",
+        BoundKind::MaxValue => "MAXVALUE",
+        _ => &value.text,
+    }
 }
 
 /// A partition to which rows of a new one could belong as well, and its bound.
@@ -82,8 +85,7 @@ impl Ddl<'_> {
         }
 
         let view = self.view();
-        let others: Vec<Arc<Table>> =
-            parent.children.iter().filter_map(|oid| view.catalog.table(*oid).cloned()).collect();
+        let others: Vec<Arc<Table>> = children_of(&view.catalog, parent).cloned().collect();
         check_modulus(&bound, &others)?;
 
         if let Some((other, known)) = overlapped(&new, key, &others)? {
@@ -92,9 +94,7 @@ impl Ddl<'_> {
         }
 
         // Rows that the default partition holds may belong to the new one.
-        let default =
-            others.iter().find(|other| other.bound.as_ref().is_some_and(|b| b.is_default));
-        if let Some(default) = default {
+        if let Some(default) = others.iter().find(|other| is_default_partition(other)) {
             self.keep_default_apart(parent, default, &bound).await?;
         }
         Ok(bound)
@@ -128,20 +128,8 @@ impl Ddl<'_> {
         let condition = crate::views::describe::expression(&view, &stored, Some(default), false);
         let name = view.display_name(default.oid);
         let sql = format!("SELECT 1 FROM {name} WHERE {condition} LIMIT 1");
-        let name = default.name.clone();
         let schema = self.schema_name(default);
-
-        self.expect_no_rows(&sql, |_| {
-            SqlError::new(
-                sqlstate::CHECK_VIOLATION,
-                format!(
-                    "updated partition constraint for default partition \"{name}\" would be \
-                     violated by some row"
-                ),
-            )
-            .with_table(schema, name)
-        })
-        .await
+        self.expect_no_rows(&sql, |_| row_in_default(&schema, &default.name)).await
     }
 }
 
@@ -160,20 +148,25 @@ fn check_modulus(bound: &PartitionBound, others: &[Arc<Table>]) -> SqlResult<()>
         if low == 0 || high % low == 0 {
             continue;
         }
-        let message =
-            "every hash partition modulus must be a factor of the next larger modulus".to_owned();
-        let (name, new) = (&other.name, bound.modulus);
-        let detail = match new < modulus {
-            true => format!(
-                "The new modulus {new} is not a factor of {modulus}, the modulus of existing partition \
-                 \"{name}\"."
-            ),
-            false => format!(
-                "The new modulus {new} is not divisible by {modulus}, the modulus of existing partition \
-                 \"{name}\"."
-            ),
-        };
+        let message = "every hash partition modulus must be a factor of the next larger modulus";
+        let detail = moduli_differ(bound.modulus, modulus, &other.name);
         return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message).with_detail(detail));
     }
     Ok(())
+}
+
+/// The error for a row of the default partition that would belong to the new one.
+fn row_in_default(schema: &str, name: &str) -> SqlError {
+    let message = format!(
+        "updated partition constraint for default partition \"{name}\" would be violated by some row"
+    );
+    SqlError::new(sqlstate::CHECK_VIOLATION, message).with_table(schema, name)
+}
+
+/// The detail of the error for a new modulus that does not go together with that of a partition.
+fn moduli_differ(new: u32, known: u32, partition: &str) -> String {
+    let how = if new < known { "a factor of" } else { "divisible by" };
+    format!(
+        "The new modulus {new} is not {how} {known}, the modulus of existing partition \"{partition}\"."
+    )
 }

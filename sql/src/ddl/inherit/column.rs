@@ -1,5 +1,6 @@
 //! The part of a column that the tables below its own have.
 
+use crate::ddl::related::children_of;
 use crate::depend::Address;
 use catalog::{CatalogSnapshot, Oid, Table};
 
@@ -24,8 +25,7 @@ fn collect(
 ) {
     losing.push(table.oid);
 
-    // Dropped children are still in the list.
-    for child in table.children.iter().filter_map(|oid| catalog.table(*oid)) {
+    for child in children_of(catalog, table) {
         if losing.contains(&child.oid) {
             continue;
         }

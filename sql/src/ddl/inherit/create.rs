@@ -1,7 +1,12 @@
 //! What CREATE TABLE takes over from the tables that it inherits from.
 
+use super::errors::conflicting_check;
 use crate::ddl::Ddl;
 use crate::ddl::alter_column::type_text;
+use crate::ddl::constraints::sort_checks;
+use crate::ddl::rename::missing_column;
+use crate::ddl::table_facts::inheritable_checks;
+use crate::session::names::fold;
 use catalog::{Check, Descriptor, Oid, Table};
 use grammar::renumbered;
 use sqlparser::ast::{ColumnDef, DataType, Expr};
@@ -26,9 +31,7 @@ impl Ddl<'_> {
             if *first == default.as_str() || own.contains(&column.name.as_str()) {
                 continue;
             }
-            let message = format!("column \"{}\" inherits conflicting default values", column.name);
-            return Err(SqlError::new(sqlstate::INVALID_COLUMN_DEFINITION, message)
-                .with_hint("To resolve the conflict, specify a default explicitly."));
+            return Err(conflicting_defaults(&column.name));
         }
         Ok(())
     }
@@ -40,11 +43,8 @@ impl Ddl<'_> {
         if def.data_type != DataType::Unspecified {
             return Ok(def.clone());
         }
-        let name = crate::session::names::fold(&def.name);
-        let column = table.column_named(&name).ok_or_else(|| {
-            let message = format!("column \"{name}\" does not exist");
-            SqlError::new(sqlstate::UNDEFINED_COLUMN, message)
-        })?;
+        let name = fold(&def.name);
+        let column = table.column_named(&name).ok_or_else(|| missing_column(&name))?;
 
         // The parser makes the form in which a definition names this type.
         let cast = grammar::parse_expression(&format!("NULL::{}", type_text(column.ty)))?;
@@ -60,14 +60,12 @@ impl Ddl<'_> {
         table: &mut Table,
         parent: &Table,
     ) -> SqlResult<()> {
-        for check in parent.checks.iter().filter(|check| !check.no_inherit) {
+        for check in inheritable_checks(parent) {
             let expr = in_child(&check.expr, parent, table)?;
             let (relation, is_partition) = (table.name.clone(), table.is_partition());
             if let Some(known) = table.checks.iter_mut().find(|known| known.name == check.name) {
                 join_check(known, check, (&expr, &relation), is_partition)?;
-                let message =
-                    format!("merging constraint \"{}\" with inherited definition", check.name);
-                self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
+                self.notice_merged_check(&check.name);
                 continue;
             }
 
@@ -82,8 +80,7 @@ impl Ddl<'_> {
             });
         }
 
-        // PostgreSQL checks in the order of the names, which decides about the error.
-        table.checks.sort_by(|a, b| a.name.cmp(&b.name));
+        sort_checks(table);
         Ok(())
     }
 
@@ -127,11 +124,11 @@ fn join_check(
 ) -> SqlResult<()> {
     // The tables below need the inherited check too, which NO INHERIT would prevent.
     if known.no_inherit {
-        let message = format!(
-            "constraint \"{}\" conflicts with inherited constraint on relation \"{relation}\"",
-            check.name
-        );
-        return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
+        return Err(conflicting_check(
+            &check.name,
+            "inherited",
+            &format!("relation \"{relation}\""),
+        ));
     }
     // A partition has nothing of its own.
     known.is_inherited |= is_partition;
@@ -157,4 +154,10 @@ pub(in crate::ddl) fn in_child(stored: &str, parent: &Table, child: &Table) -> S
     renumbered(stored, there).ok_or_else(|| {
         SqlError::internal(format!("\"{}\" lacks a column of \"{}\"", child.name, parent.name))
     })
+}
+
+fn conflicting_defaults(column: &str) -> SqlError {
+    let message = format!("column \"{column}\" inherits conflicting default values");
+    SqlError::new(sqlstate::INVALID_COLUMN_DEFINITION, message)
+        .with_hint("To resolve the conflict, specify a default explicitly.")
 }

@@ -3,8 +3,12 @@
 //! ALTER TABLE changes the named table first. What has changed is then read from its two descriptors, before
 //! and after, and done to each child: a new column, another name, a dropped index.
 
+use super::errors::not_with_only;
 use super::only::check_only;
 use crate::ddl::Ddl;
+use crate::ddl::related::{children_of, has_children, parents_of};
+use crate::ddl::table_facts::find_check_by_oid;
+use crate::session::view::SessionView;
 use base::BoxFuture;
 use catalog::{Check, Column, Oid, Table};
 use sqlparser::ast::{AlterTableOperation, Expr};
@@ -36,8 +40,7 @@ impl Ddl<'_> {
         usings: &[(String, &Expr)],
     ) -> SqlResult<()> {
         let (oid, view) = (before.oid, self.view());
-        // Dropped children are still in the list.
-        if !before.children.iter().any(|child| view.catalog.table(*child).is_some()) {
+        if !has_children(&view.catalog, &before) {
             return Ok(());
         }
 
@@ -89,7 +92,7 @@ impl Ddl<'_> {
             !column.is_dropped && after.column(column.id).is_none_or(|now| now.is_dropped)
         };
         let lost: Vec<&Column> = before.columns.iter().filter(is_lost).collect();
-        let is_lost = |check: &&Check| !after.checks.iter().any(|now| now.oid == check.oid);
+        let is_lost = |check: &&Check| find_check_by_oid(after, check.oid).is_none();
         let checks: Vec<&Check> = before.checks.iter().filter(is_lost).collect();
         let has_lost = !lost.is_empty() || !checks.is_empty();
 
@@ -121,8 +124,7 @@ impl Ddl<'_> {
         let was_free = |column: &&Column| before.column(column.id).is_some_and(|c| !c.is_not_null);
         for column in after.visible_columns().filter(|c| c.is_not_null).filter(was_free) {
             // Only partitions have to follow: another child may have NULL there.
-            let children = after.children.iter().filter_map(|oid| view.catalog.table(*oid));
-            for child in children.filter(|_| after.is_partitioned()) {
+            for child in children_of(&view.catalog, after).filter(|_| after.is_partitioned()) {
                 if child.column_named(&column.name).is_none_or(|own| own.is_not_null) {
                     continue;
                 }
@@ -132,9 +134,7 @@ impl Ddl<'_> {
                     "Column \"{}\" of relation \"{}\" is not already NOT NULL.",
                     column.name, child.name
                 );
-                return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message)
-                    .with_detail(detail)
-                    .with_hint("Do not specify the ONLY keyword."));
+                return Err(not_with_only(message).with_detail(detail));
             }
         }
         Ok(())
@@ -150,22 +150,11 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let view = self.view();
 
-        // A table and all that it inherits from.
-        let line = |of: &Table| -> BTreeSet<Oid> {
-            let mut above = vec![of.oid];
-            let mut at = 0;
-            while let Some(oid) = above.get(at).copied() {
-                at += 1;
-                above.extend(view.catalog.table(oid).iter().flat_map(|table| &table.parents));
-            }
-            above.into_iter().collect()
-        };
-
-        let own = line(parent);
-        let others = table.parents.iter().filter_map(|oid| view.catalog.table(*oid));
+        let own = line_of(&view, parent);
+        let others = parents_of(&view.catalog, table);
         let mut others = others.filter(|other| other.column_named(column).is_some());
         // Parents with a common ancestor change together.
-        if others.all(|other| !line(other).is_disjoint(&own)) {
+        if others.all(|other| !line_of(&view, other).is_disjoint(&own)) {
             return Ok(());
         }
 
@@ -181,7 +170,17 @@ impl Ddl<'_> {
     /// Whether a table that this one inherits from has a column of this name.
     pub(in crate::ddl) fn is_in_a_parent(&mut self, table: &Table, column: &str) -> bool {
         let view = self.view();
-        let mut parents = table.parents.iter().filter_map(|oid| view.catalog.table(*oid));
-        parents.any(|parent| parent.column_named(column).is_some())
+        parents_of(&view.catalog, table).any(|parent| parent.column_named(column).is_some())
     }
+}
+
+/// A table and all that it inherits from.
+fn line_of(view: &SessionView, table: &Table) -> BTreeSet<Oid> {
+    let mut above = vec![table.oid];
+    let mut at = 0;
+    while let Some(oid) = above.get(at).copied() {
+        at += 1;
+        above.extend(view.catalog.table(oid).iter().flat_map(|table| &table.parents));
+    }
+    above.into_iter().collect()
 }

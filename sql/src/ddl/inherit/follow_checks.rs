@@ -4,8 +4,10 @@ use super::create::in_child;
 use super::refusals::check_mergeable;
 use crate::ddl::Ddl;
 use crate::ddl::columns::{constraint_exists, has_constraint};
+use crate::ddl::constraints::sort_checks;
+use crate::ddl::table_facts::{find_check, find_check_by_oid, inheritable_checks};
 use catalog::{Check, Oid, Table};
-use types::{SqlResult, sqlstate};
+use types::SqlResult;
 
 impl Ddl<'_> {
     pub(super) async fn follow_checks(
@@ -15,16 +17,16 @@ impl Ddl<'_> {
         child: Oid,
     ) -> SqlResult<()> {
         // Checks that are gone, or have another name.
-        for check in before.checks.iter().filter(|check| !check.no_inherit) {
-            let now = after.checks.iter().find(|now| now.oid == check.oid);
+        for check in inheritable_checks(before) {
+            let now = find_check_by_oid(after, check.oid);
             if now.is_some_and(|now| now.name == check.name) {
                 continue;
             }
             self.change_check(check, now, child).await?;
         }
 
-        for check in after.checks.iter().filter(|check| !check.no_inherit) {
-            if before.checks.iter().any(|known| known.oid == check.oid) {
+        for check in inheritable_checks(after) {
+            if find_check_by_oid(before, check.oid).is_some() {
                 continue;
             }
             self.add_inherited_check(after, check, child).await?;
@@ -44,7 +46,7 @@ impl Ddl<'_> {
         match now {
             Some(now) => {
                 // Over another parent the child may have the new name already.
-                let is_here = old.checks.iter().any(|known| known.name == check.name);
+                let is_here = find_check(&old, &check.name).is_some();
                 if is_here && has_constraint(&old, &now.name) {
                     return Err(constraint_exists(&now.name, &old));
                 }
@@ -66,12 +68,10 @@ impl Ddl<'_> {
         child: Oid,
     ) -> SqlResult<()> {
         let old = self.lock_table(child).await?;
-        if let Some(known) = old.checks.iter().find(|known| known.name == check.name) {
+        if let Some(known) = find_check(&old, &check.name) {
             let is_same = self.say_the_same((&known.expr, &old), (&check.expr, after))?;
             check_mergeable(known, check, is_same, &old.name)?;
-            let message =
-                format!("merging constraint \"{}\" with inherited definition", check.name);
-            self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
+            self.notice_merged_check(&check.name);
 
             // A partition has nothing of its own.
             if old.is_partition() {
@@ -91,7 +91,7 @@ impl Ddl<'_> {
         let oid = self.new_oid().await?;
         let own = Check { oid, expr, is_inherited: true, ..check.clone() };
         new.checks.push(own.clone());
-        new.checks.sort_by(|a, b| a.name.cmp(&b.name));
+        sort_checks(&mut new);
         let new = self.replace_table(&old, new).await?;
 
         // NOT VALID leaves out the rows of the children, too.

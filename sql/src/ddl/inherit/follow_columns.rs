@@ -1,11 +1,12 @@
 //! What ALTER TABLE does to columns is done to those of the children, too.
 
 use super::create::in_child;
+use super::errors::check_same_type;
 use crate::ddl::Ddl;
 use crate::ddl::column_type::NewType;
 use catalog::{Column, ColumnId, Oid, Table};
 use sqlparser::ast::Expr;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn follow_columns(
@@ -139,25 +140,9 @@ impl Ddl<'_> {
     }
 
     fn join_existing(&mut self, child: &Table, known: &Column, column: &Column) -> SqlResult<()> {
-        if known.ty != column.ty {
-            let message = format!(
-                "child table \"{}\" has different type for column \"{}\"",
-                child.name, column.name
-            );
-            return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
-        }
-        if known.collation != column.collation {
-            let message = format!(
-                "child table \"{}\" has different collation for column \"{}\"",
-                child.name, column.name
-            );
-            return Err(SqlError::new(sqlstate::COLLATION_MISMATCH, message));
-        }
-
-        let message = format!(
-            "merging definition of column \"{}\" for child \"{}\"",
-            column.name, child.name
-        );
+        check_same_type(column, child, known)?;
+        let (column, child) = (&column.name, &child.name);
+        let message = format!("merging definition of column \"{column}\" for child \"{child}\"");
         self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
         Ok(())
     }

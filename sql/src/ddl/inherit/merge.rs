@@ -173,12 +173,10 @@ fn check_kept_alike(what: &str, one: &Column, other: &Column, storage: u8) -> Sq
         return conflict(sqlstate::DATATYPE_MISMATCH, what, "storage parameter", pair);
     }
 
-    let compression = |letter| if letter == b'l' { "lz4" } else { "pglz" };
-
     // A definition without COMPRESSION goes together with each method.
     let is_said = one.compression != 0 && other.compression != 0;
     if is_said && one.compression != other.compression {
-        let pair = (compression(one.compression), compression(other.compression));
+        let pair = (compression_word(one.compression), compression_word(other.compression));
         return conflict(sqlstate::DATATYPE_MISMATCH, "column", "compression method", pair);
     }
     Ok(())
@@ -192,6 +190,11 @@ fn storage_word(letter: u8) -> &'static str {
         b'm' => "MAIN",
         _ => "EXTENDED",
     }
+}
+
+/// The word of SET COMPRESSION for a letter.
+fn compression_word(letter: u8) -> &'static str {
+    if letter == b'l' { "lz4" } else { "pglz" }
 }
 
 fn type_conflict(what: &str, name: &str, one: &Column, other: &Column) -> SqlError {

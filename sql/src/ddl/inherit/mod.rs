@@ -6,6 +6,7 @@
 //! * `attach`: tables that become or cease to be partitions.
 //! * `attach_index`: indexes that a partitioned table has before its partitions do.
 //! * `column`: a column that the tables below lose with their parent.
+//! * `errors`: those that CREATE TABLE and ALTER TABLE have in common.
 //! * `family`: changes of a table that its children follow.
 //! * `index`: indexes and foreign keys of partitions.
 //! * `parent`: tables that become or cease to be children.
@@ -20,6 +21,7 @@ mod bound;
 mod bound_place;
 mod column;
 mod create;
+mod errors;
 mod family;
 mod follow_checks;
 mod follow_columns;
@@ -37,4 +39,4 @@ mod unreferenced;
 pub(super) use column::inherited_columns;
 pub(super) use create::in_child;
 pub(super) use index::check_covers_partition_key;
-pub(super) use reference::drop_copies;
+pub(super) use reference::drop_with_copies;

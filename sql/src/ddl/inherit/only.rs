@@ -1,54 +1,39 @@
 //! ALTER TABLE ONLY: some changes cannot be made to a table and not to its children.
 
+use super::errors::not_with_only;
+use crate::ddl::table_facts::{find_check_by_oid, inheritable_checks};
 use catalog::{Check, Table};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Some changes cannot be made to a table and not to its children.
 pub(super) fn check_only(before: &Table, after: &Table) -> SqlResult<()> {
-    let invalid = |message: &str| Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
-
     // A child has all columns of its parent.
     if after.columns.iter().any(|column| !column.is_hidden && before.column(column.id).is_none()) {
         return invalid("column must be added to child tables too");
     }
-    let is_renamed = |check: &&Check| {
-        let known = before.checks.iter().find(|known| known.oid == check.oid);
-        !check.no_inherit && known.is_some_and(|known| known.name != check.name)
-    };
-    if let Some(check) = after.checks.iter().find(is_renamed) {
-        let known = before.checks.iter().find(|known| known.oid == check.oid);
-        let name = known.map_or(&check.name, |known| &known.name);
+    if let Some(name) = inheritable_checks(after).find_map(|check| former_name(before, check)) {
         return invalid(&format!(
             "inherited constraint \"{name}\" must be renamed in child tables too"
         ));
     }
 
     // A child has all checks of its parent, too.
-    let is_new = |check: &&Check| !before.checks.iter().any(|known| known.oid == check.oid);
-    if after.checks.iter().filter(is_new).any(|check| !check.no_inherit) {
+    if has_check_beyond(after, before) {
         return invalid("constraint must be added to child tables too");
     }
 
     // A partition cannot have what the partitioned table is without.
-    let is_kept = |check: &Check| after.checks.iter().any(|now| now.oid == check.oid);
-    let loses_check = before.checks.iter().any(|check| !check.no_inherit && !is_kept(check));
-    let loses_values = after.columns.iter().any(|column| {
-        let was_not_null = before.column(column.id).is_some_and(|old| old.is_not_null);
-        was_not_null && !column.is_not_null && !column.is_dropped
-    });
-    if after.is_partitioned() && (loses_check || loses_values) {
+    let loses_constraint = has_check_beyond(before, after) || loses_not_null(before, after);
+    if after.is_partitioned() && loses_constraint {
         let message =
             "cannot remove constraint from only the partitioned table when partitions exist";
-        return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message)
-            .with_hint("Do not specify the ONLY keyword."));
+        return Err(not_with_only(message));
     }
 
     check_only_columns(before, after)
 }
 
 fn check_only_columns(before: &Table, after: &Table) -> SqlResult<()> {
-    let invalid = |message: &str| Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
-
     for column in after.columns.iter().filter(|column| !column.is_hidden) {
         let Some(old) = before.column(column.id) else { continue };
 
@@ -75,4 +60,28 @@ fn check_only_columns(before: &Table, after: &Table) -> SqlResult<()> {
         }
     }
     Ok(())
+}
+
+fn invalid(message: &str) -> SqlResult<()> {
+    Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message))
+}
+
+/// The name that a check had before the change, if that was another one.
+fn former_name<'t>(before: &'t Table, check: &Check) -> Option<&'t String> {
+    find_check_by_oid(before, check.oid)
+        .map(|known| &known.name)
+        .filter(|name| **name != check.name)
+}
+
+/// True when `table` has a check for its children that `other`, another state of it, lacks.
+fn has_check_beyond(table: &Table, other: &Table) -> bool {
+    inheritable_checks(table).any(|check| find_check_by_oid(other, check.oid).is_none())
+}
+
+/// True when a column that stays has lost its NOT NULL.
+fn loses_not_null(before: &Table, after: &Table) -> bool {
+    after.columns.iter().any(|column| {
+        let was_not_null = before.column(column.id).is_some_and(|old| old.is_not_null);
+        was_not_null && !column.is_not_null && !column.is_dropped
+    })
 }

@@ -1,17 +1,21 @@
 //! INHERIT and NO INHERIT: a table takes over another parent, or gives one up.
 
 use super::attach::check_triggers;
+use super::errors::{
+    cannot_inherit_from, check_same_type, conflicting_check, inherited_twice, weakness,
+};
 use crate::ddl::Ddl;
+use crate::ddl::related::parents_of;
+use crate::ddl::table_facts::inheritable_checks;
 use catalog::{Check, Column, Oid, Table, TableKind};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlState, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// `ALTER TABLE child INHERIT parent`.
     pub(in crate::ddl) async fn inherit(&mut self, child: Oid, name: &ObjectName) -> SqlResult<()> {
-        let parent = self.find_table(name)?;
-        self.view().need_owner(parent.oid)?;
+        let parent = self.find_owned_table(name)?;
         let parent = self.lock_table(parent.oid).await?;
         let child = self.lock_table(child).await?;
 
@@ -59,8 +63,7 @@ impl Ddl<'_> {
             let own =
                 child.columns.iter_mut().find(|own| own.is_visible() && own.name == column.name);
             let Some(own) = own else {
-                let message = format!("child table is missing column \"{}\"", column.name);
-                return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
+                return Err(missing_in_child("column", &column.name));
             };
             check_same_column(column, &known, own)?;
             self.check_generation((parent, column), (&known, own))?;
@@ -70,10 +73,9 @@ impl Ddl<'_> {
         }
 
         // Queries on the parent read the rows of the child, so its checks have to hold for them.
-        for check in parent.checks.iter().filter(|check| !check.no_inherit) {
+        for check in inheritable_checks(parent) {
             let Some(own) = child.checks.iter_mut().find(|own| own.name == check.name) else {
-                let message = format!("child table is missing constraint \"{}\"", check.name);
-                return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
+                return Err(missing_in_child("constraint", &check.name));
             };
             let is_same = self.say_the_same((&own.expr, &known), (&check.expr, parent))?;
             check_same_check(check, &known.name, own, is_same)?;
@@ -111,12 +113,9 @@ impl Ddl<'_> {
         let mut above = vec![parent.clone()];
         while let Some(table) = above.pop() {
             if table.oid == child.oid {
-                let message = "circular inheritance not allowed";
-                let detail =
-                    format!("\"{}\" is already a child of \"{}\".", parent.name, child.name);
-                return Err(SqlError::new(sqlstate::DUPLICATE_TABLE, message).with_detail(detail));
+                return Err(circular(parent, child));
             }
-            above.extend(table.parents.iter().filter_map(|oid| view.catalog.table(*oid).cloned()));
+            above.extend(parents_of(&view.catalog, &table).cloned());
         }
         Ok(())
     }
@@ -127,7 +126,7 @@ fn check_can_join(parent: &Table, child: &Table) -> SqlResult<()> {
 
     // A partition needs bounds, so it joins by ATTACH PARTITION only.
     if parent.is_partitioned() {
-        return wrong(format!("cannot inherit from partitioned table \"{}\"", parent.name));
+        return Err(cannot_inherit_from("partitioned table", parent));
     }
     if parent.is_partition() {
         return wrong("cannot inherit from a partition".to_owned());
@@ -141,63 +140,48 @@ fn check_can_join(parent: &Table, child: &Table) -> SqlResult<()> {
 
     // A temporary table ends with its session, but its children would stay.
     if parent.kind == TableKind::Temporary && child.kind != TableKind::Temporary {
-        return wrong(format!("cannot inherit from temporary relation \"{}\"", parent.name));
+        return Err(cannot_inherit_from("temporary relation", parent));
     }
     if child.parents.contains(&parent.oid) {
-        let message =
-            format!("relation \"{}\" would be inherited from more than once", parent.name);
-        return Err(SqlError::new(sqlstate::DUPLICATE_TABLE, message));
+        return Err(inherited_twice(parent));
     }
     Ok(())
 }
 
 /// A column of a child has to be like the parent's.
 fn check_same_column(column: &Column, child: &Table, own: &Column) -> SqlResult<()> {
-    let mismatch =
-        |code: SqlState, message: String| -> SqlResult<()> { Err(SqlError::new(code, message)) };
-    let name = &child.name;
-    let differs = |what: &str| {
-        format!("child table \"{name}\" has different {what} for column \"{}\"", column.name)
-    };
-    if own.ty != column.ty {
-        return mismatch(sqlstate::DATATYPE_MISMATCH, differs("type"));
-    }
-    if own.collation != column.collation {
-        return mismatch(sqlstate::COLLATION_MISMATCH, differs("collation"));
-    }
+    check_same_type(column, child, own)?;
 
     // Queries on the parent must find no NULL in this column.
     if column.is_not_null && !own.is_not_null {
         let message = format!("column \"{}\" in child table must be marked NOT NULL", column.name);
-        return mismatch(sqlstate::DATATYPE_MISMATCH, message);
+        return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
     }
     Ok(())
 }
 
 /// A check of a child has to be like the parent's. `name`: the child's; `is_same`: both conditions say the same.
 fn check_same_check(check: &Check, name: &str, own: &Check, is_same: bool) -> SqlResult<()> {
-    let mismatch =
-        |code: SqlState, message: String| -> SqlResult<()> { Err(SqlError::new(code, message)) };
     if !is_same {
         let message = format!(
             "child table \"{name}\" has different definition for check constraint \"{}\"",
             check.name
         );
-        return mismatch(sqlstate::DATATYPE_MISMATCH, message);
+        return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
     }
 
     // The child would not keep what the parent promises for all rows below it.
-    let conflict = match (own.no_inherit, own.is_not_valid && !check.is_not_valid) {
-        (true, _) => Some("non-inherited"),
-        (_, true) => Some("NOT VALID"),
-        _ => None,
-    };
-    if let Some(kind) = conflict {
-        let message = format!(
-            "constraint \"{}\" conflicts with {kind} constraint on child table \"{name}\"",
-            check.name
-        );
-        return mismatch(sqlstate::INVALID_OBJECT_DEFINITION, message);
+    match weakness(own, check) {
+        Some(kind) => Err(conflicting_check(&check.name, kind, &format!("child table \"{name}\""))),
+        None => Ok(()),
     }
-    Ok(())
+}
+
+fn missing_in_child(kind: &str, name: &str) -> SqlError {
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, format!("child table is missing {kind} \"{name}\""))
+}
+
+fn circular(parent: &Table, child: &Table) -> SqlError {
+    let detail = format!("\"{}\" is already a child of \"{}\".", parent.name, child.name);
+    SqlError::new(sqlstate::DUPLICATE_TABLE, "circular inheritance not allowed").with_detail(detail)
 }

@@ -36,8 +36,9 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::TOO_MANY_COLUMNS, message));
         }
         if strategy == PartitionStrategy::List && elements.len() > 1 {
-            let message = "cannot use \"list\" partition strategy with more than one column";
-            return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
+            return Err(invalid(
+                "cannot use \"list\" partition strategy with more than one column",
+            ));
         }
 
         let mut parts = Vec::with_capacity(elements.len());
@@ -87,7 +88,6 @@ impl Ddl<'_> {
     }
 
     fn key_part(&mut self, table: &Table, element: &Expr) -> SqlResult<PartitionKeyPart> {
-        let invalid = |message: String| SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message);
         let element = match element {
             // Expressions stand in parentheses of their own: `RANGE ((a + b))`.
             Expr::Nested(inner) => inner.as_ref(),
@@ -103,16 +103,14 @@ impl Ddl<'_> {
 
         // The expression is checked like that of an index, but the error names the partition key.
         let ty = ty.map_err(|error| match error.message.contains("must be marked IMMUTABLE") {
-            true => {
-                invalid("functions in partition key expression must be marked IMMUTABLE".to_owned())
-            }
+            true => invalid("functions in partition key expression must be marked IMMUTABLE"),
             false => error,
         })?;
         let text = self.stored_text(element, Some(table), ty)?;
         // A text constant has another error of its own.
         let is_text = matches!(element, Expr::Value(_)) && ty == SqlType::TEXT;
         if grammar::referenced_columns(&text).is_empty() && !is_text {
-            return Err(invalid("cannot use constant expression as partition key".to_owned()));
+            return Err(invalid("cannot use constant expression as partition key"));
         }
         let unknown = UnknownFields::default();
         Ok(PartitionKeyPart { column: 0, expression: Some(text), ty, hash: 0, unknown })
@@ -149,7 +147,6 @@ fn check_pseudo_type(part: &PartitionKeyPart, element: &Expr, number: usize) -> 
 
 /// A part of the key that is a column.
 fn key_column(table: &Table, name: &str) -> SqlResult<PartitionKeyPart> {
-    let invalid = |message: String| SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message);
     if is_system_column(name) && table.column_named(name).is_none() {
         return Err(invalid(format!("cannot use system column \"{name}\" in partition key")));
     }
@@ -161,9 +158,7 @@ fn key_column(table: &Table, name: &str) -> SqlResult<PartitionKeyPart> {
     // PostgreSQL chooses the partition before it computes generated columns.
     if column.generated.is_some() {
         let detail = format!("Column \"{name}\" is a generated column.");
-        return Err(
-            invalid("cannot use generated column in partition key".to_owned()).with_detail(detail)
-        );
+        return Err(invalid("cannot use generated column in partition key").with_detail(detail));
     }
     let unknown = UnknownFields::default();
     Ok(PartitionKeyPart { column: column.id, expression: None, ty: column.ty, hash: 0, unknown })
@@ -192,4 +187,8 @@ fn no_operator_class(ty: SqlType, method: &str) -> SqlError {
         "You must specify a {method} operator class or define a default {method} operator class for the \
          data type."
     ))
+}
+
+fn invalid(message: impl Into<String>) -> SqlError {
+    SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message)
 }

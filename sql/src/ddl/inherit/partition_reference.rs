@@ -3,6 +3,7 @@
 use super::reference::drop_copies;
 use crate::ddl::Ddl;
 use crate::ddl::columns::{constraint_name, has_constraint};
+use crate::ddl::table_facts::joined_names;
 use catalog::{ColumnId, ForeignKey, Oid, Table};
 use std::sync::Arc;
 use types::SqlResult;
@@ -20,14 +21,8 @@ impl Ddl<'_> {
         let mut table = (*old).clone();
 
         // The same column may have another number in the partition.
-        let mut columns = Vec::with_capacity(key.columns.len());
-        for column in &key.columns {
-            columns.push(self.copy_of(&mut table, parent, *column)?);
-        }
-        let mut on_delete_columns = Vec::with_capacity(key.on_delete_columns.len());
-        for column in &key.on_delete_columns {
-            on_delete_columns.push(self.copy_of(&mut table, parent, *column)?);
-        }
+        let columns = self.copies_of(&mut table, parent, &key.columns)?;
+        let on_delete_columns = self.copies_of(&mut table, parent, &key.on_delete_columns)?;
 
         // A key that says the same, and holds for all rows, becomes the counterpart.
         let is_same = |own: &&mut ForeignKey| says_same(own, key, &columns);
@@ -55,9 +50,7 @@ fn free_name(table: &Table, key: &ForeignKey, columns: &[ColumnId]) -> SqlResult
     if !has_constraint(table, &key.name) {
         return Ok(key.name.clone());
     }
-    let names = columns.iter().filter_map(|id| table.column(*id));
-    let label = names.map(|column| column.name.as_str()).collect::<Vec<_>>().join("_");
-    constraint_name(table, None, (&label, "fkey"))
+    chosen_key_name(table, columns)
 }
 
 /// Whether a key of a partition, with its own numbers for the columns, says the same as that of the
@@ -71,4 +64,9 @@ fn says_same(own: &ForeignKey, key: &ForeignKey, columns: &[ColumnId]) -> bool {
         && own.references == key.references
         && own.referenced_columns == key.referenced_columns
         && (own.on_delete, own.on_update) == (key.on_delete, key.on_update)
+}
+
+/// The name that PostgreSQL chooses for a foreign key over these columns: `t_a_b_fkey`.
+pub(super) fn chosen_key_name(table: &Table, columns: &[ColumnId]) -> SqlResult<String> {
+    constraint_name(table, None, (&joined_names(table, columns, "_"), "fkey"))
 }

@@ -142,10 +142,9 @@ impl Ddl<'_> {
         edge: &PartitionBoundValue,
         target: (&str, SqlType),
     ) -> SqlResult<BoundValue> {
-        let limit = |kind| Ok(BoundValue { kind, text: String::new() });
         match edge {
-            PartitionBoundValue::MinValue => limit(BoundKind::MinValue),
-            PartitionBoundValue::MaxValue => limit(BoundKind::MaxValue),
+            PartitionBoundValue::MinValue => Ok(without_text(BoundKind::MinValue)),
+            PartitionBoundValue::MaxValue => Ok(without_text(BoundKind::MaxValue)),
             PartitionBoundValue::Expr(value) => {
                 let value = self.bound_value(value, target).await?;
 
@@ -167,7 +166,7 @@ impl Ddl<'_> {
     ) -> SqlResult<BoundValue> {
         // `FOR VALUES IN (NULL)` is a valid bound: a partition by LIST can hold these rows.
         if matches!(value, Expr::Value(value) if value.value == Value::Null) {
-            return Ok(BoundValue { kind: BoundKind::Null, text: String::new() });
+            return Ok(without_text(BoundKind::Null));
         }
 
         self.check_expression(value, None, Stored::Bound, ty)
@@ -175,7 +174,7 @@ impl Ddl<'_> {
 
         let (text, view) = (value.to_string(), self.view());
         match internal::value_in_column(self.shared, self.tx, &view, &text, ty).await? {
-            Datum::Null => Ok(BoundValue { kind: BoundKind::Null, text: String::new() }),
+            Datum::Null => Ok(without_text(BoundKind::Null)),
             value => {
                 // Default settings: every session must read the stored text in the same way.
                 let text = types::text::to_string(&value, ty, &Settings::default());
@@ -195,4 +194,9 @@ fn wrong_type(error: SqlError, column: &str, ty: SqlType) -> SqlError {
     let place = error.position;
     let error = SqlError::new(sqlstate::DATATYPE_MISMATCH, message);
     place.into_iter().fold(error, SqlError::with_position)
+}
+
+/// NULL, MINVALUE or MAXVALUE.
+fn without_text(kind: BoundKind) -> BoundValue {
+    BoundValue { kind, text: String::new() }
 }

@@ -6,8 +6,9 @@
 //! fk_a_fkey1 ──► pk1     fk_a_fkey2 ──► pk2 ◄── fk_a_fkey3 ──► pk2a
 //! ```
 
+use super::partition_reference::chosen_key_name;
 use crate::ddl::Ddl;
-use crate::ddl::columns::constraint_name;
+use crate::ddl::related::children_of;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, ForeignKey, Oid, Table};
 use query::partition::Partitions;
@@ -86,7 +87,7 @@ impl Ddl<'_> {
 
             // Those of partitions belong to it too.
             let view = self.view();
-            for child in old.children.iter().filter_map(|oid| view.catalog.table(*oid)) {
+            for child in children_of(&view.catalog, &old) {
                 let own = child.foreign_keys.iter().find(|own| own.parent == key);
                 if let Some(own) = own {
                     self.set_modes(child.oid, own.oid, modes).await?;
@@ -114,10 +115,8 @@ impl Ddl<'_> {
             referenced_columns.push(partition.column_named(name).ok_or_else(lost)?.id);
         }
 
-        let columns = key.columns.iter().filter_map(|id| table.column(*id));
-        let label = columns.map(|column| column.name.as_str()).collect::<Vec<_>>().join("_");
         // Each copy has a name of its own, as in PostgreSQL.
-        let name = constraint_name(table, None, (&label, "fkey"))?;
+        let name = chosen_key_name(table, &key.columns)?;
         let oid = self.new_oid().await?;
         let (references, parent) = (partition.oid, key.oid);
         let copy = ForeignKey { oid, name, references, referenced_columns, parent, ..key.clone() };
@@ -185,8 +184,14 @@ fn set_modes_in(table: &mut Table, key: Oid, modes: (bool, bool)) {
     }
 }
 
+/// Drops a foreign key together with its copies.
+pub(in crate::ddl) fn drop_with_copies(table: &mut Table, key: Oid) {
+    table.foreign_keys.retain(|other| other.oid != key);
+    drop_copies(table, key);
+}
+
 /// Drops the copies of a foreign key.
-pub(in crate::ddl) fn drop_copies(table: &mut Table, key: Oid) {
+pub(super) fn drop_copies(table: &mut Table, key: Oid) {
     let mut waiting = vec![key];
     while let Some(key) = waiting.pop() {
         let copies = table.foreign_keys.iter().filter(|copy| copy.parent == key);
@@ -208,8 +213,7 @@ pub(super) fn referring(catalog: &CatalogSnapshot, table: Oid) -> Vec<(Arc<Table
 
 /// The partitions of a table in the order of what they hold.
 fn partitions(catalog: &CatalogSnapshot, table: &Table) -> SqlResult<Vec<Arc<Table>>> {
-    let children = table.children.iter().filter_map(|oid| catalog.table(*oid).cloned());
-    let children: Vec<Arc<Table>> = children.collect();
+    let children: Vec<Arc<Table>> = children_of(catalog, table).cloned().collect();
     let Some(partitions) = Partitions::of(table, &children)? else { return Ok(Vec::new()) };
     Ok(partitions.in_order().into_iter().map(|place| children[place].clone()).collect())
 }

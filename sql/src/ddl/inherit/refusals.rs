@@ -1,7 +1,10 @@
 //! What ALTER TABLE refuses on tables that are part of a family.
 
+use super::errors::{conflicting_check, weakness};
 use crate::ddl::Ddl;
 use crate::ddl::columns::is_system_column;
+use crate::ddl::related::{children_of, has_children, parents_of};
+use crate::ddl::table_facts::inheritable_checks;
 use crate::session::names::fold;
 use catalog::{Check, Column, Table};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ColumnOption, ColumnOptionDef};
@@ -55,7 +58,7 @@ impl Ddl<'_> {
     /// Why a column has to stay NOT NULL.
     fn needs_not_null(&mut self, table: &Table, name: &str) -> Option<String> {
         let view = self.view();
-        let mut parents = table.parents.iter().filter_map(|oid| view.catalog.table(*oid));
+        let mut parents = parents_of(&view.catalog, table);
 
         // A primary key comes first, and has an error of its own.
         let is_key = table.column_named(name).is_some_and(|own| table.is_key_column(own.id));
@@ -87,11 +90,8 @@ impl Ddl<'_> {
     /// True for a check that a parent has as well, even if the table has declared it itself.
     fn is_check_of_parent(&mut self, table: &Table, name: &str) -> bool {
         let view = self.view();
-        let mut parents = table.parents.iter().filter_map(|oid| view.catalog.table(*oid));
-        let has = |table: &Table| {
-            table.checks.iter().any(|check| check.name == name && !check.no_inherit)
-        };
-        has(table) && parents.any(|parent| has(parent))
+        let has = |table: &Table| inheritable_checks(table).any(|check| check.name == name);
+        has(table) && parents_of(&view.catalog, table).any(|parent| has(parent))
     }
 
     /// ADD COLUMN: a partition has the columns of the table above, and each identity column a sequence of its own.
@@ -106,15 +106,8 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
         }
 
-        // Dropped children may still be in the list.
-        let view = self.view();
-        let has_children = table.children.iter().any(|oid| view.catalog.table(*oid).is_some());
-        let is_identity = |option: &ColumnOptionDef| {
-            matches!(option.option, ColumnOption::Generated { generation_expr: None, .. })
-        };
-
         // Each table needs a sequence of its own for an identity column.
-        if has_children && column_def.options.iter().any(is_identity) {
+        if has_children(&self.view().catalog, table) && column_def.options.iter().any(is_identity) {
             let message = "cannot recursively add identity column to table that has child tables";
             return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
         }
@@ -140,7 +133,7 @@ impl Ddl<'_> {
 
         // The tables below lose the column too, or get it with the new type.
         let view = self.view();
-        for child in table.children.iter().filter_map(|oid| view.catalog.table(*oid)) {
+        for child in children_of(&view.catalog, table) {
             self.check_partition_key(child, operation)?;
         }
         if let Some(column) = key_column(table, &names) {
@@ -201,13 +194,13 @@ pub(super) fn check_mergeable(
     }
 
     // The inherited check has to hold for all rows, also in the tables below.
-    let kind = match (known.no_inherit, known.is_not_valid && !new.is_not_valid) {
-        (true, _) => "non-inherited",
-        (_, true) => "NOT VALID",
-        _ => return Ok(()),
-    };
-    let message = format!(
-        "constraint \"{name}\" conflicts with {kind} constraint on relation \"{relation}\""
-    );
-    Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message))
+    match weakness(known, new) {
+        Some(kind) => Err(conflicting_check(name, kind, &format!("relation \"{relation}\""))),
+        None => Ok(()),
+    }
+}
+
+/// True for GENERATED … AS IDENTITY.
+fn is_identity(option: &ColumnOptionDef) -> bool {
+    matches!(option.option, ColumnOption::Generated { generation_expr: None, .. })
 }

@@ -1,9 +1,10 @@
 //! Rows of a partition that leaves its table must not be referred to by way of that.
 
-use super::reference::{drop_copies, referring};
+use super::reference::{drop_with_copies, referring};
 use crate::ddl::Ddl;
-use crate::ddl::alter::shown_text;
+use crate::ddl::alter::shown_values;
 use crate::ddl::rename::quoted_names;
+use crate::ddl::table_facts::{joined_names, only_keyword};
 use crate::session::view::SessionView;
 use catalog::{ForeignKey, Table};
 use std::sync::Arc;
@@ -26,8 +27,7 @@ impl Ddl<'_> {
         for (table, key) in copies {
             let old = self.lock_table(table.oid).await?;
             let mut new = (*old).clone();
-            drop_copies(&mut new, key.oid);
-            new.foreign_keys.retain(|other| other.oid != key.oid);
+            drop_with_copies(&mut new, key.oid);
             self.replace_table(&old, new).await?;
         }
         Ok(())
@@ -41,8 +41,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let sql = references(&self.view(), table, key, partition);
 
-        let columns = key.columns.iter().filter_map(|id| table.column(*id));
-        let columns = columns.map(|column| column.name.as_str()).collect::<Vec<_>>().join(", ");
+        let columns = joined_names(table, &key.columns, ", ");
         let schema = self.schema_name(table);
 
         self.expect_no_rows(&sql, |row| {
@@ -50,7 +49,7 @@ impl Ddl<'_> {
                 "removing partition \"{}\" violates foreign key constraint \"{}\"",
                 partition.name, key.name
             );
-            let values = row.iter().map(shown_text).collect::<Vec<_>>().join(", ");
+            let values = shown_values(row);
             let detail = format!(
                 "Key ({columns})=({values}) is still referenced from table \"{}\".",
                 table.name
@@ -74,7 +73,7 @@ fn references(view: &SessionView, table: &Table, key: &ForeignKey, partition: &T
 
     // The key of a plain table does not bind the tables that inherit from it, so they are left
     // out. All rows of a partitioned table are in its partitions.
-    let only = if table.is_partitioned() { "" } else { "ONLY " };
+    let only = only_keyword(table);
 
     format!(
         "SELECT {} FROM {only}{} c JOIN {} p ON {} LIMIT 1",

@@ -2,6 +2,7 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::constraints::never_inherited;
+use crate::ddl::table_facts::find_check;
 use catalog::{Check, PartComment, Table};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
@@ -28,7 +29,7 @@ impl Ddl<'_> {
         }
 
         if has_comments
-            && let Some(own) = table.checks.iter().find(|own| own.name == check.name)
+            && let Some(own) = find_check(table, &check.name)
             && let Some(comment) = PartComment::find(&source.constraint_comments, check.oid)
         {
             let (own, comment) = (own.oid, Some(comment.to_owned()));

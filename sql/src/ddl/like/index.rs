@@ -2,6 +2,7 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::constraints::{IndexPlan, column_names, second_key};
+use crate::ddl::table_facts::has_primary_key;
 use catalog::{ColumnId, Index, IndexColumn, Table};
 use std::collections::BTreeSet;
 use types::{SqlError, SqlResult, SqlType};
@@ -34,7 +35,7 @@ impl Ddl<'_> {
         let (columns, include) = self.copy_key(table, source, index)?;
 
         // `CREATE TABLE u (a int PRIMARY KEY, LIKE t INCLUDING INDEXES)` may name two.
-        if index.is_primary && table.indexes.iter().any(|own| own.is_primary) {
+        if index.is_primary && has_primary_key(table) {
             return Err(second_key(table));
         }
         // Only a primary key that is not deferrable is the one by which rows are stored.
@@ -67,7 +68,7 @@ impl Ddl<'_> {
     }
 
     /// The columns of an index and those of its INCLUDE, as columns of the new table.
-    fn copy_key(
+    pub(in crate::ddl) fn copy_key(
         &mut self,
         table: &mut Table,
         source: &Table,
@@ -79,15 +80,21 @@ impl Ddl<'_> {
             columns.push(IndexColumn { column, ..*key });
         }
 
-        let mut include = Vec::with_capacity(index.include.len());
-        for column in &index.include {
-            include.push(self.copy_of(table, source, *column)?);
-        }
-        Ok((columns, include))
+        Ok((columns, self.copies_of(table, source, &index.include)?))
+    }
+
+    /// The columns of the new table that stand for these of the source.
+    pub(in crate::ddl) fn copies_of(
+        &mut self,
+        table: &mut Table,
+        source: &Table,
+        columns: &[ColumnId],
+    ) -> SqlResult<Vec<ColumnId>> {
+        columns.iter().map(|column| self.copy_of(table, source, *column)).collect()
     }
 
     /// The column of the new table that stands for one of the source; expressions get a new one.
-    pub(in crate::ddl) fn copy_of(
+    fn copy_of(
         &mut self,
         table: &mut Table,
         source: &Table,

@@ -29,10 +29,7 @@ impl Ddl<'_> {
         object: &StatisticsObject,
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<StatisticsObject> {
-        let mut columns = Vec::with_capacity(object.columns.len());
-        for column in &object.columns {
-            columns.push(self.copy_of(table, source, *column)?);
-        }
+        let mut columns = self.copies_of(table, source, &object.columns)?;
 
         // PostgreSQL forms the name of the copy from the new table and the columns.
         let named = |id: &ColumnId| source.column(*id).map(|column| column.name.as_str());

@@ -4,6 +4,9 @@
 
 mod options;
 
+use super::messages::{required_by_system, syntax_error_near};
+use super::schema::{reaches_built_in, searched_schemas, split_schema};
+use super::type_kinds::type_list;
 use super::{Ddl, is_missing};
 use crate::depend::{Address, OPERATOR};
 use crate::session::names::parts;
@@ -22,8 +25,7 @@ impl Ddl<'_> {
         let (schema, name) = self.schema_for(&create.name, false).await?;
         check_symbol(&name)?;
         if create.function.0.is_empty() {
-            let message = "operator function must be specified";
-            return Err(SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message));
+            return Err(invalid("operator function must be specified"));
         }
         let (left, right) = self.operands(create)?;
 
@@ -84,17 +86,9 @@ impl Ddl<'_> {
     ) -> SqlResult<(Oid, Oid)> {
         let view = self.view();
         let names = parts(name);
-        let (schema, simple) = match names.as_slice() {
-            [schema, name] => (Some(schema.as_str()), name),
-            [name] => (None, name),
-            _ => return Err(SqlError::new(sqlstate::SYNTAX_ERROR, "improper qualified name")),
-        };
-        let schemas = match schema {
-            Some(schema) => view.schema_named(schema).map(|found| found.oid).into_iter().collect(),
-            None => view.path.clone(),
-        };
+        let (schema, simple) = split_schema(&names)?;
 
-        for schema in schemas {
+        for schema in searched_schemas(&view, schema) {
             let mut written = view.catalog.functions_named(schema, simple);
             if let Some(found) = written.find(|found| found.argument_types() == arguments) {
                 return Ok((found.oid, found.returns));
@@ -104,10 +98,9 @@ impl Ddl<'_> {
         // Built-in functions are in `pg_catalog`, which a name without a schema reaches too.
         let is_builtin = |proc: &&Proc| proc.name == simple && proc.arg_types == arguments;
         let found = procs().iter().find(is_builtin);
-        let found = found.filter(|_| schema.is_none_or(|schema| schema == "pg_catalog"));
+        let found = found.filter(|_| reaches_built_in(schema));
         found.map(|proc| (proc.oid, proc.returns)).ok_or_else(|| {
-            let types: Vec<String> = arguments.iter().map(|ty| types::sql_name(*ty)).collect();
-            let message = format!("function {name}({}) does not exist", types.join(", "));
+            let message = format!("function {name}({}) does not exist", type_list(arguments));
             SqlError::new(sqlstate::UNDEFINED_FUNCTION, message)
         })
     }
@@ -161,14 +154,7 @@ impl Ddl<'_> {
         operands: (Oid, Oid),
     ) -> SqlResult<Arc<Operator>> {
         let (schema, symbol) = self.qualified(name)?;
-        let view = self.view();
-        let schemas: Vec<Oid> = match &schema {
-            Some(schema) => match view.schema_named(schema) {
-                Some(schema) => vec![schema.oid],
-                None => return Err(super::schema::no_schema(schema)),
-            },
-            None => view.path.clone(),
-        };
+        let schemas = self.schemas_to_search(schema.as_deref())?;
 
         if let Some(found) =
             schemas.into_iter().find_map(|schema| self.find_operator(schema, &symbol, operands))
@@ -180,11 +166,7 @@ impl Ddl<'_> {
         let shown = |ty: Oid| if ty == 0 { "none".to_owned() } else { types::sql_name(ty) };
         let (left, right) = (shown(operands.0), shown(operands.1));
         if functions::operator(&symbol, operands.0, operands.1).is_some() {
-            let message = format!(
-                "cannot drop operator {symbol}({left},{right}) because it is required by the \
-                 database system"
-            );
-            return Err(SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message));
+            return Err(required_by_system(&format!("operator {symbol}({left},{right})")));
         }
 
         let written = parts(name).join(".");
@@ -198,18 +180,15 @@ impl Ddl<'_> {
 
 /// The error for an operator without a right operand.
 fn no_right_operand(left: Oid) -> SqlError {
-    let (message, detail) = match left {
-        0 => ("operator argument types must be specified", None),
-        _ => (
-            "operator right argument type must be specified",
-            Some("Postfix operators are not supported."),
-        ),
-    };
-    let error = SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message);
-    match detail {
-        Some(detail) => error.with_detail(detail),
-        None => error,
+    match left {
+        0 => invalid("operator argument types must be specified"),
+        _ => invalid("operator right argument type must be specified")
+            .with_detail("Postfix operators are not supported."),
     }
+}
+
+fn invalid(message: impl Into<String>) -> SqlError {
+    SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message)
 }
 
 fn check_symbol(symbol: &str) -> SqlResult<()> {
@@ -218,6 +197,5 @@ fn check_symbol(symbol: &str) -> SqlResult<()> {
     if is_made && symbol != "=>" {
         return Ok(());
     }
-    let message = format!("syntax error at or near \"{symbol}\"");
-    Err(SqlError::new(sqlstate::SYNTAX_ERROR, message))
+    Err(syntax_error_near(symbol))
 }

@@ -1,10 +1,11 @@
 //! What CREATE OPERATOR says besides operands and function.
 
+use super::invalid;
 use crate::ddl::Ddl;
 use catalog::{Descriptor, Oid, Operator};
 use sqlparser::ast::{ObjectName, OperatorOption};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, oid, sqlstate};
+use types::{SqlResult, oid};
 
 impl Ddl<'_> {
     pub(super) fn set_operator_option(
@@ -14,13 +15,8 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         // MERGES and HASHES are about joins with `a = b`: two operands, and a boolean result.
         let is_test = operator.left != 0 && operator.returns == oid::BOOL;
-        let refuse = |what: &str| {
-            let message = match operator.left {
-                0 => format!("only binary operators can {what}"),
-                _ => format!("only boolean operators can {what}"),
-            };
-            Err(SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message))
-        };
+        let kind = if operator.left == 0 { "binary" } else { "boolean" };
+        let refuse = |what: &str| Err(invalid(format!("only {kind} operators can {what}")));
 
         match option {
             OperatorOption::Commutator(_) if operator.left == 0 => {

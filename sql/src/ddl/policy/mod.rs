@@ -5,6 +5,7 @@
 mod parts;
 
 use super::Ddl;
+use super::messages::no_part_of_table;
 use crate::session::names::{self, fold};
 use catalog::{Oid, Policy, Table};
 use grammar::utility::policy::{PolicyCommand, PolicyParts};
@@ -27,7 +28,7 @@ impl Ddl<'_> {
                 let table = self.table_with_policies(table).await?;
                 let (name, to) = (fold(name), fold(to));
                 // Names of policies are unique within a table.
-                if table.policies.iter().any(|policy| policy.name == to) {
+                if policy_named(&table, &to).is_some() {
                     return Err(taken(&to, &table));
                 }
                 self.change_policy(&table, &name, |policy| policy.name = to).await
@@ -45,8 +46,7 @@ impl Ddl<'_> {
 
     /// A table that the session's role owns. It is locked, so that its policies stay as they are.
     async fn table_with_policies(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
-        let table = self.find_table(name)?;
-        self.view().need_owner(table.oid)?;
+        let table = self.find_owned_table(name)?;
         self.keep_writers_out(&table).await?;
         self.lock_table(table.oid).await
     }
@@ -73,7 +73,7 @@ impl Ddl<'_> {
         policy.using = self.condition(parts.using.as_ref(), &table)?;
         policy.check = self.condition(parts.check.as_ref(), &table)?;
 
-        if table.policies.iter().any(|known| known.name == policy.name) {
+        if policy_named(&table, &policy.name).is_some() {
             return Err(taken(&policy.name, &table));
         }
 
@@ -89,8 +89,7 @@ impl Ddl<'_> {
         name: &str,
         parts: &PolicyParts,
     ) -> SqlResult<()> {
-        let known = table.policies.iter().find(|policy| policy.name == name);
-        let mut policy = known.cloned().ok_or_else(|| missing(name, table))?;
+        let mut policy = policy_named(table, name).cloned().ok_or_else(|| missing(name, table))?;
         check_parts(policy.command, parts)?;
 
         // What the statement does not mention stays as it is.
@@ -142,7 +141,7 @@ impl Ddl<'_> {
         };
 
         self.view().need_owner_as("relation", table.oid)?;
-        match table.policies.iter().find(|policy| policy.name == name) {
+        match policy_named(&table, name) {
             Some(policy) => self.remove_policy(table.oid, policy.oid).await,
             None if if_exists => {
                 self.skip(&format!("policy \"{name}\" for relation \"{written}\" does not exist"));
@@ -172,12 +171,15 @@ impl Ddl<'_> {
     }
 }
 
+fn policy_named<'t>(table: &'t Table, name: &str) -> Option<&'t Policy> {
+    table.policies.iter().find(|policy| policy.name == name)
+}
+
 fn taken(name: &str, table: &Table) -> SqlError {
     let message = format!("policy \"{name}\" for table \"{}\" already exists", table.name);
     SqlError::new(sqlstate::DUPLICATE_OBJECT, message)
 }
 
 fn missing(name: &str, table: &Table) -> SqlError {
-    let message = format!("policy \"{name}\" for table \"{}\" does not exist", table.name);
-    SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+    no_part_of_table("policy", name, &table.name)
 }

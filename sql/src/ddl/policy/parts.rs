@@ -3,7 +3,6 @@
 use crate::ddl::Ddl;
 use crate::ddl::place::{placed, unplaced};
 use crate::session::names::fold;
-use crate::session::quote;
 use catalog::acl::EVERYBODY;
 use catalog::{Condition, Oid, PolicyCommand as Command, Table, UnknownFields};
 use grammar::utility::policy::PolicyParts;
@@ -38,7 +37,7 @@ impl Ddl<'_> {
                 let message = "ignoring specified roles other than PUBLIC";
                 let warning = SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
                     .with_hint("All roles are members of the PUBLIC role.");
-                self.shared.notices.lock().push(warning.with_severity(Severity::Warning));
+                self.tell(Severity::Warning, warning);
             }
             return Ok(vec![EVERYBODY]);
         }
@@ -59,8 +58,7 @@ impl Ddl<'_> {
 
         // It is kept as the query of a view is: with what it reads, and with the search path of
         // now.
-        let schema = self.schema_name(table);
-        let name = format!("{}.{}", quote::identifier(&schema), quote::identifier(&table.name));
+        let name = self.quoted_in_schema(table, &table.name);
         let text = format!("SELECT 1 FROM {name} WHERE ({condition})");
         let Statement::Query(query) = grammar::parse_statement(&text)? else {
             return Err(SqlError::internal("a condition is not one"));

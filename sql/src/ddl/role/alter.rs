@@ -4,9 +4,8 @@ use super::super::Ddl;
 use super::create::check_once;
 use super::for_superusers;
 use crate::access::refused;
-use crate::session::errors::name_taken;
 use crate::session::md5;
-use catalog::{NameKind, Role};
+use catalog::Role;
 use grammar::utility::role::{RoleName, RoleOption};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -17,8 +16,7 @@ impl Ddl<'_> {
         options: &[RoleOption],
     ) -> SqlResult<()> {
         check_once(options)?;
-        let role = self.role_named(name)?;
-        Self::check_not_predefined(&role)?;
+        let role = self.alterable_role(name)?;
         self.check_may_alter(&role, options)?;
 
         let mut new = Role::clone(&role);
@@ -65,8 +63,7 @@ impl Ddl<'_> {
     }
 
     pub(super) async fn rename_role(&mut self, name: &RoleName, to: &RoleName) -> SqlResult<()> {
-        let role = self.role_named(name)?;
-        Self::check_not_predefined(&role)?;
+        let role = self.alterable_role(name)?;
 
         // After SET ROLE the session has a current role besides the one that it began with.
         let identity = self.shared.guc.lock().derived().identity;
@@ -78,13 +75,9 @@ impl Ddl<'_> {
         }
 
         let to = self.new_role_name(to)?;
-        if self.view().catalog.role_named(&to).is_some() {
-            return Err(name_taken(NameKind::Role, &to));
-        }
+        self.check_role_is_new(&to)?;
 
-        if role.is_superuser && !self.view().is_superuser {
-            return Err(for_superusers("rename superusers"));
-        }
+        self.check_may_change_role(&role, "rename superusers")?;
         if !self.may_create_roles() {
             return Err(refused("permission denied to rename role"));
         }

@@ -3,13 +3,14 @@
 use super::super::Ddl;
 use super::for_superusers;
 use crate::access::refused;
+use crate::ddl::messages::{conflicting_options, invalid_connection_limit};
 use crate::session::errors::name_taken;
 use crate::session::{md5, scram_verifier};
 use catalog::{Descriptor, Header, NameKind, Role};
 use grammar::utility::role::{RoleName, RoleOption};
 use std::mem::discriminant;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_role(
@@ -21,9 +22,7 @@ impl Ddl<'_> {
         let name = self.new_role_name(name)?;
         check_once(options)?;
         self.check_may_create(options)?;
-        if self.view().catalog.role_named(&name).is_some() {
-            return Err(name_taken(NameKind::Role, &name));
-        }
+        self.check_role_is_new(&name)?;
 
         let header = Header::new(0, 0, name);
 
@@ -37,6 +36,13 @@ impl Ddl<'_> {
         self.create(Descriptor::Role(role.clone())).await?;
 
         self.add_memberships(&role, options).await
+    }
+
+    pub(super) fn check_role_is_new(&mut self, name: &str) -> SqlResult<()> {
+        match self.view().catalog.role_named(name) {
+            Some(_) => Err(name_taken(NameKind::Role, name)),
+            None => Ok(()),
+        }
     }
 
     /// A membership needs both roles to exist.
@@ -103,15 +109,7 @@ impl Ddl<'_> {
             RoleOption::Password(password) => {
                 role.password = self.stored_password(password, &role.name)
             }
-            RoleOption::ValidUntil(until) => {
-                // A time without a zone is one of the session's time zone.
-                let settings = self.shared.settings();
-                role.valid_until = match types::text::parse(SqlType::TIMESTAMPTZ, until, &settings)?
-                {
-                    Datum::Timestamptz(micros) => Some(micros),
-                    _ => None,
-                };
-            }
+            RoleOption::ValidUntil(until) => role.valid_until = self.end_of_validity(until)?,
             // Memberships are added once the role exists. PostgreSQL ignores SYSID.
             RoleOption::MemberOf(_)
             | RoleOption::Members(_)
@@ -122,15 +120,20 @@ impl Ddl<'_> {
         Ok(())
     }
 
+    /// The time behind VALID UNTIL.
+    fn end_of_validity(&self, text: &str) -> SqlResult<Option<i64>> {
+        // A time without a zone is one of the session's time zone.
+        match types::text::parse(SqlType::TIMESTAMPTZ, text, &self.shared.settings())? {
+            Datum::Timestamptz(micros) => Ok(Some(micros)),
+            _ => Ok(None),
+        }
+    }
+
     /// What is kept of a password.
     fn stored_password(&self, password: &Option<String>, role: &str) -> Option<String> {
         let password = password.as_ref()?;
 
-        // The hash of an empty password stands for an empty password, too.
-        let is_empty = password.is_empty()
-            || *password == md5::stored("", role)
-            || scram_verifier::is_verifier_of(password, "");
-        if is_empty {
+        if is_empty_password(password, role) {
             let message = "empty string is not a valid password, clearing password";
             self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
             return None;
@@ -156,10 +159,7 @@ fn connection_limit(limit: i64) -> SqlResult<Option<i32>> {
         // -1 means no limit.
         Ok(-1) => Ok(None),
         Ok(limit) if limit >= 0 => Ok(Some(limit)),
-        _ => {
-            let message = format!("invalid connection limit: {limit}");
-            Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message))
-        }
+        _ => Err(invalid_connection_limit(&limit.to_string())),
     }
 }
 
@@ -167,9 +167,15 @@ fn connection_limit(limit: i64) -> SqlResult<Option<i32>> {
 pub(super) fn check_once(options: &[RoleOption]) -> SqlResult<()> {
     for (at, option) in options.iter().enumerate() {
         if options[..at].iter().any(|other| discriminant(other) == discriminant(option)) {
-            let message = "conflicting or redundant options";
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+            return Err(conflicting_options());
         }
     }
     Ok(())
+}
+
+fn is_empty_password(password: &str, role: &str) -> bool {
+    // The hash of an empty password stands for an empty password, too.
+    password.is_empty()
+        || password == md5::stored("", role)
+        || scram_verifier::is_verifier_of(password, "")
 }

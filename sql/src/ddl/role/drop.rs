@@ -2,9 +2,9 @@
 
 use super::super::Ddl;
 use super::find::no_role;
-use super::for_superusers;
 use super::needs::needs_of;
 use crate::access::refused;
+use crate::ddl::messages::required_by_system;
 use crate::session::names::fold;
 use catalog::Role;
 use grammar::utility::role::RoleName;
@@ -56,10 +56,7 @@ impl Ddl<'_> {
                     self.check_may_drop_role(&role)?;
                     dropped.push(role);
                 }
-                Err(_) if if_exists => {
-                    self.skip(&format!("role \"{}\" does not exist", fold(ident)));
-                }
-                Err(_) => return Err(no_role(&fold(ident))),
+                Err(_) => self.skip_if_exists(no_role(&fold(ident)), if_exists)?,
             }
         }
         Ok(dropped)
@@ -76,18 +73,10 @@ impl Ddl<'_> {
         if role.oid == identity.session {
             return in_use("session user cannot be dropped");
         }
-        if role.is_superuser && !self.view().is_superuser {
-            return Err(for_superusers("drop superusers"));
-        }
+        self.check_may_change_role(role, "drop superusers")?;
 
         match role.name.starts_with("pg_") || role.oid == catalog::POSTGRES_ROLE {
-            true => Err(SqlError::new(
-                sqlstate::DEPENDENT_OBJECTS_STILL_EXIST,
-                format!(
-                    "cannot drop role {} because it is required by the database system",
-                    role.name
-                ),
-            )),
+            true => Err(required_by_system(&format!("role {}", role.name))),
             false => Ok(()),
         }
     }

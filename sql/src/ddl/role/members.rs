@@ -5,7 +5,7 @@ use super::for_superusers;
 use crate::access::refused;
 use catalog::{Membership, Oid, PG_DATABASE_OWNER, Role, Through};
 use std::sync::Arc;
-use types::{Severity, SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Makes roles members of another one. Without a grantor it is the session's role.
@@ -84,8 +84,7 @@ impl Ddl<'_> {
             if known.is_none_or(|known| membership(&known, role).is_none()) {
                 let message =
                     format!("role \"{}\" is not a member of role \"{}\"", member.name, role.name);
-                let warning = SqlError::new(sqlstate::WARNING, message);
-                self.shared.notices.lock().push(warning.with_severity(Severity::Warning));
+                self.warn(sqlstate::WARNING, message);
                 continue;
             }
 

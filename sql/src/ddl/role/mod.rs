@@ -13,7 +13,7 @@ mod settings;
 use super::Ddl;
 use crate::access::refused;
 use catalog::{Descriptor, Role};
-use grammar::utility::role::RoleCommand;
+use grammar::utility::role::{RoleCommand, RoleName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -83,6 +83,21 @@ impl Ddl<'_> {
     pub(super) fn may_create_roles(&mut self) -> bool {
         let view = self.view();
         view.catalog.role(view.role).is_some_and(|role| role.is_superuser || role.can_create_role)
+    }
+
+    /// An existing role that ALTER ROLE can change.
+    fn alterable_role(&mut self, name: &RoleName) -> SqlResult<Arc<Role>> {
+        let role = self.role_named(name)?;
+        Self::check_not_predefined(&role)?;
+        Ok(role)
+    }
+
+    /// Only a superuser can change a superuser. `what`: the change, as the error names it.
+    fn check_may_change_role(&mut self, role: &Role, what: &str) -> SqlResult<()> {
+        match role.is_superuser && !self.view().is_superuser {
+            true => Err(for_superusers(what)),
+            false => Ok(()),
+        }
     }
 
     /// PostgreSQL's own roles stay as they are.

@@ -42,13 +42,7 @@ impl Ddl<'_> {
         let owned = self.owned_by(&roles, false);
         let catalog = self.view().catalog.clone();
         let objects = owned.iter().filter_map(|oid| catalog.object(*oid));
-        let alone = objects.filter(|object| match object {
-            // It goes with its column.
-            Descriptor::Sequence(sequence) => {
-                !sequence.owned_by.is_some_and(|column| owned.contains(&column.table))
-            }
-            _ => true,
-        });
+        let alone = objects.filter(|object| !goes_with_table(object, &owned));
         let named: Vec<Address> =
             alone.map(|object| Address::new(object.class(), object.oid())).collect();
         self.drop_with_dependents(&named, cascade).await
@@ -160,4 +154,11 @@ fn without(acl: &[AclItem], owner: Oid, role: Oid) -> Vec<AclItem> {
         }
     }
     acl
+}
+
+/// True for the sequence of a column of one of these tables.
+fn goes_with_table(object: &Descriptor, tables: &[Oid]) -> bool {
+    // It goes with its column.
+    let Descriptor::Sequence(sequence) = object else { return false };
+    sequence.owned_by.is_some_and(|column| tables.contains(&column.table))
 }

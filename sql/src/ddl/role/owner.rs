@@ -3,7 +3,8 @@
 use super::super::{Ddl, object_word};
 use crate::access::refused;
 use crate::ddl::drop::plain_name;
-use crate::ddl::schema::no_schema;
+use crate::ddl::related::{linked_to_table, owned_sequences};
+use crate::ddl::schema::existing_schema;
 use catalog::acl::{right, with_owner};
 use catalog::{AclItem, Descriptor, Oid, Relation, Role};
 use grammar::utility::role::{Owned, RoleName};
@@ -20,17 +21,10 @@ impl Ddl<'_> {
                 self.operator_named(name, operands)?.oid
             }
             Owned::Object { kind: ObjectType::Schema, name, .. } => {
-                let name = plain_name(name);
-                let found = self.view().schema_named(&name).map(|schema| schema.oid);
-                found.ok_or_else(|| no_schema(&name))?
+                existing_schema(&self.view(), &plain_name(name))?.oid
             }
             Owned::Object { kind: ObjectType::Database, name, .. } => {
-                let name = plain_name(name);
-                let found = self.view().catalog.database_named(&name).map(|found| found.oid);
-                found.ok_or_else(|| {
-                    let message = format!("database \"{name}\" does not exist");
-                    SqlError::new(sqlstate::UNDEFINED_DATABASE, message)
-                })?
+                self.existing_database(&plain_name(name))?.oid
             }
             Owned::Object { kind: ObjectType::Type, name, .. } => self.own_type(name)?.oid,
             // Tables, views and sequences have further rules.
@@ -64,10 +58,7 @@ impl Ddl<'_> {
 
         // PostgreSQL warns and does nothing.
         if matches!(relation, Relation::Index(..)) {
-            let message = format!("cannot change owner of index \"{}\"", relation.name());
-            let warning = SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
-                .with_hint("Change the ownership of the index's table, instead.");
-            self.shared.notices.lock().push(warning.with_severity(Severity::Warning));
+            self.tell(Severity::Warning, index_owner_unchanged(relation.name()));
             return Ok(());
         }
 
@@ -80,11 +71,8 @@ impl Ddl<'_> {
         if let Relation::Sequence(sequence) = relation
             && let Some(owned) = sequence.owned_by
         {
-            let view = self.view();
-            let table = view.catalog.table(owned.table).map_or("", |table| &table.name);
-            let name = &sequence.name;
-            let message = format!("cannot change owner of sequence \"{name}\"");
-            let detail = format!("Sequence \"{name}\" is linked to table \"{table}\".");
+            let message = format!("cannot change owner of sequence \"{}\"", sequence.name);
+            let detail = linked_to_table(&self.view().catalog, sequence, owned.table);
             return Err(SqlError::not_supported(message).with_detail(detail));
         }
         Ok(())
@@ -132,15 +120,8 @@ impl Ddl<'_> {
     }
 
     /// The sequences of a table's columns.
-    fn sequences_of(&mut self, table: Oid) -> Vec<Oid> {
-        let view = self.view();
-        let owned = view.catalog.referencing(table).filter(|other| match other {
-            Descriptor::Sequence(sequence) => {
-                sequence.owned_by.is_some_and(|owned| owned.table == table)
-            }
-            _ => false,
-        });
-        owned.map(Descriptor::oid).collect()
+    pub(in crate::ddl) fn sequences_of(&mut self, table: Oid) -> Vec<Oid> {
+        owned_sequences(&self.view().catalog, table).iter().map(|sequence| sequence.oid).collect()
     }
 
     /// Gives an object to another role, with the sequences of its columns.
@@ -208,4 +189,9 @@ fn may_name(kind: ObjectType, relation: &Relation) -> bool {
         Relation::View(_) => matches!(kind, ObjectType::Table | ObjectType::View),
         Relation::Sequence(_) => matches!(kind, ObjectType::Table | ObjectType::Sequence),
     }
+}
+
+fn index_owner_unchanged(index: &str) -> SqlError {
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, format!("cannot change owner of index \"{index}\""))
+        .with_hint("Change the ownership of the index's table, instead.")
 }

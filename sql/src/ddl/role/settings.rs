@@ -3,6 +3,7 @@
 use super::super::Ddl;
 use super::for_superusers;
 use crate::access::refused;
+use crate::ddl::preset::kept_name;
 use crate::session::guc;
 use crate::session::identity::check_may_set;
 use crate::session::names::{fold, parts};
@@ -11,7 +12,7 @@ use grammar::utility::PresetOf;
 use grammar::utility::function::FunctionOption;
 use grammar::utility::role::RoleName;
 use sqlparser::ast::Ident;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     pub(super) async fn configure_role(
@@ -29,8 +30,7 @@ impl Ddl<'_> {
             return self.change_preset(&of, change).await;
         };
 
-        let role = self.role_named(name)?;
-        Self::check_not_predefined(&role)?;
+        let role = self.alterable_role(name)?;
         self.check_may_configure(&role)?;
 
         let database = self.database_meant(database)?;
@@ -57,30 +57,19 @@ impl Ddl<'_> {
         };
         self.check_setting(&name, value.as_deref())?;
 
-        // The name is kept as the list of parameters writes it, in whatever case the statement
-        // does.
-        let name = guc::parameter(&name).map_or(name, |parameter| parameter.name.to_owned());
+        let name = kept_name(name);
         self.change_role(&role, |role| set(&mut role.settings, database, name, value)).await
     }
 
     /// The database behind IN DATABASE. 0 stands for all databases.
     fn database_meant(&mut self, database: Option<&Ident>) -> SqlResult<Oid> {
         let Some(name) = database.map(fold) else { return Ok(0) };
-        match self.view().catalog.database_named(&name) {
-            Some(database) => Ok(database.oid),
-            None => {
-                let message = format!("database \"{name}\" does not exist");
-                Err(SqlError::new(sqlstate::UNDEFINED_DATABASE, message))
-            }
-        }
+        Ok(self.existing_database(&name)?.oid)
     }
 
     fn check_may_configure(&mut self, role: &Role) -> SqlResult<()> {
-        let view = self.view();
-        if role.is_superuser && !view.is_superuser {
-            return Err(for_superusers("alter superusers"));
-        }
-        match role.oid == view.role || self.may_create_roles() {
+        self.check_may_change_role(role, "alter superusers")?;
+        match role.oid == self.view().role || self.may_create_roles() {
             true => Ok(()),
             false => Err(refused("permission denied")),
         }

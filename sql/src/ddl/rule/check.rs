@@ -1,5 +1,6 @@
 //! Which relations may have rules, and what a rule may return.
 
+use crate::ddl::messages::unsupported_for;
 use catalog::Relation;
 use grammar::utility::rule::CreateRule;
 use query::bind::{BoundRule, OutputColumn};
@@ -8,16 +9,15 @@ use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Which relations may have rules.
 pub(super) fn check_relation(relation: &Relation) -> SqlResult<()> {
-    let detail = match relation {
+    let kinds = match relation {
         Relation::Table(table) if table.materialized.is_some() => {
             return Err(SqlError::not_supported("rules on materialized views are not supported"));
         }
         Relation::Table(_) | Relation::View(_) => return Ok(()),
-        Relation::Sequence(_) => "This operation is not supported for sequences.",
-        Relation::Index(..) => "This operation is not supported for indexes.",
+        Relation::Sequence(_) => "sequences",
+        Relation::Index(..) => "indexes",
     };
-    let message = format!("relation \"{}\" cannot have rules", relation.name());
-    Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_detail(detail))
+    Err(unsupported_for(kinds, format!("relation \"{}\" cannot have rules", relation.name())))
 }
 
 pub(super) fn returns(statement: &Statement) -> bool {

@@ -9,7 +9,7 @@ mod text;
 pub(super) use check::{check_list, columns_of};
 
 use super::Ddl;
-use super::attached::{Attached, taken};
+use super::attached::{attached_named, taken};
 use crate::depend::{Address, RULE};
 use crate::session::names::fold;
 use catalog::{Oid, Relation, Rule, RuleEvent, TriggerFiring};
@@ -34,7 +34,7 @@ impl Ddl<'_> {
                     return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
                 }
                 let to = fold(to);
-                if to == OF_VIEW || Rule::list(&relation).iter().any(|rule| rule.name == to) {
+                if to == OF_VIEW || attached_named::<Rule>(&relation, &to).is_some() {
                     return Err(taken::<Rule>(&to, &relation));
                 }
                 let renamed = |rule: &mut Rule| rule.name.clone_from(&to);
@@ -52,8 +52,7 @@ impl Ddl<'_> {
     }
 
     async fn create_rule(&mut self, create: &CreateRule) -> SqlResult<()> {
-        let relation = self.find(&create.table)?;
-        self.view().need_owner(relation.oid())?;
+        let relation = self.find_owned(&create.table)?;
         check_relation(&relation)?;
 
         let name = fold(&create.name);
@@ -77,7 +76,7 @@ impl Ddl<'_> {
         rule.actions = self.rule_actions(create, &relation, event)?;
 
         // Dependencies know a rule by its OID, so a replaced one keeps it.
-        match Rule::list(&relation).iter().find(|known| known.name == rule.name) {
+        match attached_named::<Rule>(&relation, &rule.name) {
             Some(known) if create.or_replace => rule.oid = known.oid,
             Some(_) => return Err(taken::<Rule>(&rule.name, &relation)),
             None => rule.oid = self.new_oid().await?,
@@ -99,8 +98,7 @@ impl Ddl<'_> {
     }
 
     fn find_rule(&mut self, name: &Ident, table: &ObjectName) -> SqlResult<(Relation, Oid)> {
-        let (relation, name) = (self.find(table)?, fold(name));
-        self.view().need_owner(relation.oid())?;
+        let (relation, name) = (self.find_owned(table)?, fold(name));
 
         // The query of a view is not in its list of rules.
         if let Relation::View(view) = &relation
@@ -108,12 +106,7 @@ impl Ddl<'_> {
         {
             return Ok((relation.clone(), view.rule_oid));
         }
-        let found = Rule::list(&relation).iter().find(|rule| rule.name == name);
-        let oid = found.map(|rule| rule.oid).ok_or_else(|| {
-            let message =
-                format!("rule \"{name}\" for relation \"{}\" does not exist", relation.name());
-            SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
-        })?;
+        let oid = existing_rule(&relation, &name)?;
         Ok((relation, oid))
     }
 
@@ -153,14 +146,8 @@ impl Ddl<'_> {
             other => return Err(SqlError::internal(format!("{other} is about no rule"))),
         };
 
-        let name = fold(name);
-        let Some(rule) = Rule::list(relation).iter().find(|rule| rule.name == name) else {
-            let message =
-                format!("rule \"{name}\" for relation \"{}\" does not exist", relation.name());
-            return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
-        };
-
-        self.change_rule(relation.oid(), rule.oid, |rule| rule.firing = firing).await
+        let oid = existing_rule(relation, &fold(name))?;
+        self.change_rule(relation.oid(), oid, |rule| rule.firing = firing).await
     }
 
     async fn change_rule(
@@ -176,4 +163,13 @@ impl Ddl<'_> {
         })
         .await
     }
+}
+
+/// The OID of the rule of a relation that has this name.
+fn existing_rule(relation: &Relation, name: &str) -> SqlResult<Oid> {
+    attached_named::<Rule>(relation, name).map(|rule| rule.oid).ok_or_else(|| {
+        let message =
+            format!("rule \"{name}\" for relation \"{}\" does not exist", relation.name());
+        SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+    })
 }

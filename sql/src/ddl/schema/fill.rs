@@ -63,8 +63,7 @@ impl Ddl<'_> {
         self.shared.guc.lock().act_for(owner);
         self.tx.changed();
         let filled = self.fill_schema(name, elements).await;
-        self.shared.guc.lock().rollback_to(&before);
-        self.tx.changed();
+        self.take_back(&before);
         filled
     }
 

@@ -1,13 +1,21 @@
 //! CREATE, ALTER and DROP SCHEMA.
 //!
 //! * `fill`: CREATE SCHEMA with objects in it.
+//! * `lookup`: existing schemas, and those in which a name is looked for.
 //! * `move_to`: ALTER … SET SCHEMA.
 
 mod fill;
+mod lookup;
 mod move_to;
+
+pub(super) use lookup::{
+    check_schema_exists, default_schema, existing_schema, reaches_built_in, searched_schemas,
+    split_schema, temporary_schema_oid,
+};
 
 use super::Ddl;
 use super::drop::plain_name;
+use super::messages::required_by_system;
 use crate::depend::{Address, SCHEMA};
 use crate::session::errors::name_taken;
 use crate::session::names::fold;
@@ -34,12 +42,7 @@ impl Ddl<'_> {
         check_not_reserved(&name)?;
 
         if self.view().schema_named(&name).is_some() {
-            if !if_not_exists {
-                return Err(name_taken(NameKind::Schema, &name));
-            }
-            let message = format!("schema \"{name}\" already exists, skipping");
-            self.notice(sqlstate::DUPLICATE_SCHEMA, message);
-            return Ok(());
+            return self.skip_if_not_exists(name_taken(NameKind::Schema, &name), if_not_exists);
         }
 
         self.new_schema(name).await.map(|_| ())
@@ -56,10 +59,7 @@ impl Ddl<'_> {
     }
 
     pub(super) async fn alter_schema(&mut self, alter: &AlterSchema) -> SqlResult<()> {
-        let name = plain_name(&alter.name);
-        let Some(schema) = self.view().schema_named(&name).cloned() else {
-            return Err(no_schema(&name));
-        };
+        let schema = existing_schema(&self.view(), &plain_name(&alter.name))?;
         self.view().need_owner(schema.oid)?;
 
         for operation in &alter.operations {
@@ -103,19 +103,11 @@ impl Ddl<'_> {
         for name in names {
             let name = plain_name(name);
             let Some(schema) = self.view().schema_named(&name).cloned() else {
-                if !if_exists {
-                    return Err(no_schema(&name));
-                }
-                self.skip(&format!("schema \"{name}\" does not exist"));
+                self.skip_if_exists(no_schema(&name), if_exists)?;
                 continue;
             };
             if schema.database == 0 {
-                return Err(SqlError::new(
-                    sqlstate::DEPENDENT_OBJECTS_STILL_EXIST,
-                    format!(
-                        "cannot drop schema {name} because it is required by the database system"
-                    ),
-                ));
+                return Err(required_by_system(&format!("schema {name}")));
             }
 
             self.view().need_owner(schema.oid)?;

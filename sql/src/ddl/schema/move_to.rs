@@ -1,8 +1,9 @@
 //! ALTER … SET SCHEMA.
 
-use super::no_schema;
+use super::{existing_schema, temporary_schema_oid};
 use crate::access::denied;
 use crate::ddl::Ddl;
+use crate::ddl::related::{linked_to_table, owned_sequences};
 use crate::session::view::SessionView;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, Relation};
@@ -14,8 +15,8 @@ impl Ddl<'_> {
     /// objects there.
     pub(in crate::ddl) fn new_schema_of(&mut self, from: Oid, name: &str) -> SqlResult<Oid> {
         let view = self.view();
-        let target = view.schema_named(name).ok_or_else(|| no_schema(name))?;
-        let temporary = view.schema_named("pg_temp").map(|schema| schema.oid);
+        let target = existing_schema(&view, name)?;
+        let temporary = temporary_schema_oid(&view);
 
         // Where nothing moves, no rights are needed.
         if from == target.oid {
@@ -82,15 +83,9 @@ impl Ddl<'_> {
         if let Relation::Sequence(sequence) = relation
             && let Some(owner) = sequence.owned_by
         {
-            let view = self.view();
-            let table = view.catalog.table(owner.table).map_or("", |table| &table.name);
-            return Err(SqlError::not_supported(
-                "cannot move an owned sequence into another schema",
-            )
-            .with_detail(format!(
-                "Sequence \"{}\" is linked to table \"{table}\".",
-                sequence.name
-            )));
+            let message = "cannot move an owned sequence into another schema";
+            let detail = linked_to_table(&self.view().catalog, sequence, owner.table);
+            return Err(SqlError::not_supported(message).with_detail(detail));
         }
         Ok(())
     }
@@ -100,11 +95,6 @@ impl Ddl<'_> {
 fn moved_with(view: &SessionView, relation: &Relation) -> Vec<Oid> {
     // The sequences of SERIAL and IDENTITY columns have descriptors of their own. Indexes have none.
     let mut moved = vec![relation.oid()];
-    moved.extend(view.catalog.referencing(relation.oid()).filter_map(|object| match object {
-        Descriptor::Sequence(s) if s.owned_by.is_some_and(|o| o.table == relation.oid()) => {
-            Some(s.oid)
-        }
-        _ => None,
-    }));
+    moved.extend(owned_sequences(&view.catalog, relation.oid()).iter().map(|owned| owned.oid));
     moved
 }

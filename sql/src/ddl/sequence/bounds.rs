@@ -1,5 +1,7 @@
 //! The values that a sequence can have: those of its type, and MINVALUE and MAXVALUE.
 
+use crate::ddl::messages::needs_integer_type;
+use crate::ddl::type_kinds::is_integer_type;
 use catalog::Sequence;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -28,12 +30,11 @@ pub(super) fn change_type(sequence: &mut Sequence, ty: SqlType) -> SqlResult<()>
 }
 
 pub(super) fn check_type(sequence: &Sequence) -> SqlResult<()> {
-    if [oid::INT2, oid::INT4, oid::INT8].contains(&sequence.ty.oid) {
+    if is_integer_type(sequence.ty.oid) {
         return Ok(());
     }
     let is_identity = sequence.owned_by.is_some_and(|owner| owner.is_identity);
-    let what = if is_identity { "identity column" } else { "sequence" };
-    Err(invalid(format!("{what} type must be smallint, integer, or bigint")))
+    Err(needs_integer_type(if is_identity { "identity column" } else { "sequence" }))
 }
 
 /// Sets MINVALUE and MAXVALUE: `None` without the option, `Some(None)` for its NO.

@@ -10,14 +10,15 @@ mod owner;
 pub(super) use options::{apply_options, new_sequence};
 
 use super::Ddl;
+use super::messages::not_of_kind;
 use super::place::placed;
 use crate::session::functions::sequence::state;
 use bounds::{change_type, check_restart};
-use catalog::{Descriptor, Oid, Sequence};
+use catalog::{Descriptor, Oid, Relation, Sequence};
 use query::bind;
 use sqlparser::ast::{ObjectName, SequenceOptions, Spanned};
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType};
 
 impl Ddl<'_> {
     pub(super) async fn create_sequence(
@@ -57,18 +58,18 @@ impl Ddl<'_> {
         if !self.is_there(name, if_exists)? {
             return Ok(());
         }
-        let oid = match self.find(name)? {
-            catalog::Relation::Sequence(sequence) => sequence.oid,
-            other => {
-                return Err(SqlError::new(
-                    sqlstate::WRONG_OBJECT_TYPE,
-                    format!("\"{}\" is not a sequence", other.name()),
-                ));
-            }
-        };
+        let found = self.find_owned_sequence(name)?;
+        self.change_sequence(found.oid(), options, restart).await
+    }
 
-        self.view().need_owner(oid)?;
-        self.change_sequence(oid, options, restart).await
+    /// An existing sequence that the session's role has to own.
+    pub(super) fn find_owned_sequence(&mut self, name: &ObjectName) -> SqlResult<Relation> {
+        let found = self.find(name)?;
+
+        // ALTER SEQUENCE may name sequences only, while ALTER TABLE may name any relation.
+        check_sequence(&found)?;
+        self.view().need_owner(found.oid())?;
+        Ok(found)
     }
 
     /// Gives a sequence other options, and a new counter if it restarts.
@@ -139,7 +140,7 @@ impl Ddl<'_> {
             let op = base::api::increment::IncrementOp::Set { value: at, is_called: false };
             let key = catalog::layout::sequence_key(sequence);
             let set = self.shared.engine.client().increment(key, op).await;
-            set.map_err(|e| crate::session::errors::from_kv(e, &self.view.catalog))?;
+            set.map_err(|e| self.kv(e))?;
         }
         Ok(())
     }
@@ -151,5 +152,12 @@ impl Ddl<'_> {
             _ => None,
         });
         ty.transpose()
+    }
+}
+
+fn check_sequence(found: &Relation) -> SqlResult<()> {
+    match found {
+        Relation::Sequence(_) => Ok(()),
+        other => Err(not_of_kind(other.name(), "a sequence")),
     }
 }

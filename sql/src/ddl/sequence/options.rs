@@ -1,9 +1,10 @@
 //! The options of a sequence.
 
 use super::bounds::{bounds, check_type, invalid, set_bounds};
+use crate::ddl::messages::syntax_error_near;
 use catalog::{Header, Oid, Sequence, UnknownFields};
 use sqlparser::ast::{Expr, SequenceOptions, UnaryOperator};
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlResult, SqlType};
 
 /// A sequence with the defaults of its type.
 pub(in crate::ddl) fn new_sequence(oid: Oid, schema: Oid, name: &str, ty: SqlType) -> Sequence {
@@ -98,7 +99,5 @@ fn integer(expr: &Expr) -> SqlResult<i64> {
         other => (false, other),
     };
     let text = if negative { format!("-{expr}") } else { expr.to_string() };
-    text.parse().map_err(|_| {
-        SqlError::new(sqlstate::SYNTAX_ERROR, format!("syntax error at or near \"{text}\""))
-    })
+    text.parse().map_err(|_| syntax_error_near(&text))
 }

@@ -2,6 +2,8 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::alter::missing_column;
+use crate::ddl::names::exact_name;
+use crate::ddl::related::linked_to_table;
 use crate::session::names::parts;
 use catalog::{OwnedBy, Sequence};
 use sqlparser::ast::{ObjectName, SequenceOptions};
@@ -32,10 +34,8 @@ impl Ddl<'_> {
         let Some(owner) = sequence.owned_by.filter(|owner| owner.is_identity) else {
             return Ok(());
         };
-        let view = self.view();
-        let table = view.catalog.table(owner.table).map_or("", |table| &table.name);
         let message = "cannot change ownership of identity sequence";
-        let detail = format!("Sequence \"{}\" is linked to table \"{table}\".", sequence.name);
+        let detail = linked_to_table(&self.view().catalog, sequence, owner.table);
         Err(SqlError::not_supported(message).with_detail(detail))
     }
 
@@ -68,9 +68,7 @@ impl Ddl<'_> {
                 .with_hint("Specify OWNED BY table.column or OWNED BY NONE."));
         }
 
-        // With quotes the names are found exactly as they are here.
-        let idents = names.iter().map(|n| sqlparser::ast::Ident::with_quote('"', n));
-        let table = self.find_table(&ObjectName::from(idents.collect::<Vec<_>>()))?;
+        let table = self.find_table(&exact_name(&names))?;
         let found =
             table.column_named(&column).ok_or_else(|| missing_column(&column, &table.name))?;
         Ok(Some(OwnedBy { table: table.oid, column: found.id, is_identity: false }))

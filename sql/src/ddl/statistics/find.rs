@@ -2,11 +2,12 @@
 
 use crate::access::not_owner;
 use crate::ddl::Ddl;
-use crate::ddl::schema::no_schema;
+use crate::ddl::messages::no_object;
+use crate::ddl::schema::{existing_schema, temporary_schema_oid};
 use catalog::{NameKind, Oid, StatisticsObject};
 use query::bind::CatalogView;
 use sqlparser::ast::ObjectName;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// A statistics object has an owner of its own.
@@ -40,13 +41,13 @@ impl Ddl<'_> {
         let view = self.view();
         let schemas: Vec<Oid> = match &schema {
             Some(schema) => {
-                let found = view.schema_named(schema).ok_or_else(|| no_schema(schema))?;
+                let found = existing_schema(&view, schema)?;
                 view.check_schema(schema)?;
                 vec![found.oid]
             }
             // Plain names are not looked for among temporary objects.
             None => {
-                let temporary = view.schema_named("pg_temp").map(|schema| schema.oid);
+                let temporary = temporary_schema_oid(&view);
                 view.path.iter().copied().filter(|schema| Some(*schema) != temporary).collect()
             }
         };
@@ -58,9 +59,7 @@ impl Ddl<'_> {
             let found = objects.find(|known| known.schema == schema && known.name == plain)?;
             Some((table, found.oid))
         };
-        schemas.into_iter().find_map(named).ok_or_else(|| {
-            let message = format!("statistics object \"{name}\" does not exist");
-            SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
-        })
+        let found = schemas.into_iter().find_map(named);
+        found.ok_or_else(|| no_object("statistics object", &name.to_string()))
     }
 }

@@ -26,8 +26,7 @@ impl Ddl<'_> {
             let message = "CREATE STATISTICS only supports relation names in the FROM clause";
             return Err(SqlError::not_supported(message));
         };
-        let found = self.find_stored(relation)?;
-        self.view().need_owner(found.oid)?;
+        let found = self.find_owned_stored(relation)?;
         let old = self.lock_table(found.oid).await?;
         let (columns, expressions) = self.statistics_parts(&old, &create.elements)?;
 

@@ -2,6 +2,7 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::columns::SYSTEM_COLUMNS;
+use crate::ddl::rename::missing_column;
 use crate::session::names::fold;
 use catalog::{ColumnId, StatisticsExpression, Table};
 use query::bind::Stored;
@@ -32,8 +33,7 @@ impl Ddl<'_> {
             if let Expr::Identifier(name) = element {
                 let column = column_of(table, &fold(name))?;
                 if columns.contains(&column) {
-                    let message = "duplicate column name in statistics definition";
-                    return Err(SqlError::new(sqlstate::DUPLICATE_COLUMN, message));
+                    return Err(listed_twice("column name"));
                 }
                 columns.push(column);
                 continue;
@@ -44,8 +44,7 @@ impl Ddl<'_> {
             // The kept texts are compared: `a+b` and `(a + b)` are the same expression.
             if expressions.iter().any(|known: &StatisticsExpression| known.text == expression.text)
             {
-                let message = "duplicate expression in statistics definition";
-                return Err(SqlError::new(sqlstate::DUPLICATE_COLUMN, message));
+                return Err(listed_twice("expression"));
             }
             expressions.push(expression);
         }
@@ -105,8 +104,7 @@ fn column_of(table: &Table, name: &str) -> SqlResult<ColumnId> {
         let message = "statistics creation on system columns is not supported";
         return Err(SqlError::not_supported(message));
     }
-    let message = format!("column \"{name}\" does not exist");
-    Err(SqlError::new(sqlstate::UNDEFINED_COLUMN, message))
+    Err(missing_column(name))
 }
 
 fn named_kinds(names: &[Ident]) -> SqlResult<String> {
@@ -128,4 +126,8 @@ fn named_kinds(names: &[Ident]) -> SqlResult<String> {
 
     // The catalog lists the kinds in this order, whatever the order of the statement.
     Ok(ALL_KINDS.chars().filter(|kind| wanted.contains(kind)).collect())
+}
+
+fn listed_twice(what: &str) -> SqlError {
+    SqlError::new(sqlstate::DUPLICATE_COLUMN, format!("duplicate {what} in statistics definition"))
 }

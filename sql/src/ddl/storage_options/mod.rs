@@ -8,6 +8,7 @@ mod known;
 mod value;
 
 use super::Ddl;
+use super::messages::unknown_parameter;
 use crate::session::guc::parse_bool;
 use crate::session::names::{parts, simple};
 use catalog::{IndexMethod, Oid};
@@ -111,7 +112,7 @@ fn set(options: &mut Vec<String>, changes: &[SqlOption], known: Parameters) -> S
             return Err(invalid(format!("parameter \"{name}\" specified more than once")));
         }
         let Some((_, kind)) = known.iter().find(|(known, _)| *known == name) else {
-            return Err(invalid(format!("unrecognized parameter \"{name}\"")));
+            return Err(unknown_parameter(&name));
         };
         check(&name, &value, *kind)?;
 
@@ -131,7 +132,7 @@ fn name_of(key: &ObjectName) -> SqlResult<Option<String>> {
         [] => Ok(Some(name)),
         [space] if space == "toast" => match is_of_toast(&name) {
             true => Ok(None),
-            false => Err(invalid(format!("unrecognized parameter \"{name}\""))),
+            false => Err(unknown_parameter(&name)),
         },
         spaces => {
             let space = spaces.join(".");

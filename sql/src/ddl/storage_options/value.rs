@@ -2,6 +2,7 @@
 
 use super::invalid;
 use super::known::Kind::{self, Bool, Int, Real, Word};
+use crate::ddl::messages::invalid_option_value;
 use crate::session::guc::parse_bool;
 use sqlparser::ast::{Expr, Value};
 use types::{SqlError, SqlResult};
@@ -20,30 +21,20 @@ pub(super) fn text_of(value: &Expr) -> String {
 }
 
 pub(super) fn check(name: &str, value: &str, kind: Kind) -> SqlResult<()> {
+    let wrong = |kind| invalid_option_value(kind, name, value);
     let is_within = match kind {
         Bool if parse_bool(value).is_some() => true,
-        Bool => {
-            return Err(invalid(format!("invalid value for boolean option \"{name}\": {value}")));
-        }
+        Bool => return Err(wrong("boolean")),
         Word(words) if words.contains(&value) => true,
-        Word(_) => {
-            return Err(invalid(format!("invalid value for enum option \"{name}\": {value}")));
+        Word(_) => return Err(wrong("enum")),
+        Int(least, most) => {
+            let number: i64 = value.parse().map_err(|_| wrong("integer"))?;
+            (least..=most).contains(&number)
         }
-        Int(least, most) => match value.parse::<i64>() {
-            Ok(number) => (least..=most).contains(&number),
-            Err(_) => {
-                let message = format!("invalid value for integer option \"{name}\": {value}");
-                return Err(invalid(message));
-            }
-        },
-        Real(least, most) => match value.parse::<f64>() {
-            Ok(number) => (least..=most).contains(&number),
-            Err(_) => {
-                let message =
-                    format!("invalid value for floating point option \"{name}\": {value}");
-                return Err(invalid(message));
-            }
-        },
+        Real(least, most) => {
+            let number: f64 = value.parse().map_err(|_| wrong("floating point"))?;
+            (least..=most).contains(&number)
+        }
     };
 
     match is_within {

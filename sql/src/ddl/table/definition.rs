@@ -2,13 +2,14 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::columns::ColumnPlan;
+use crate::ddl::messages::column_named_twice;
 use crate::session::names::fold;
 use catalog::{Sequence, Table};
 use grammar::node::Like;
 use sqlparser::ast::{ColumnDef, CreateTable, TableConstraint};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// The tables that LIKE names, with the clauses.
@@ -127,8 +128,7 @@ pub(super) fn check_named_once(columns: &[ColumnDef]) -> SqlResult<()> {
     for (at, def) in columns.iter().enumerate() {
         let name = fold(&def.name);
         if columns[at + 1..].iter().any(|other| fold(&other.name) == name) {
-            let message = format!("column \"{name}\" specified more than once");
-            return Err(SqlError::new(sqlstate::DUPLICATE_COLUMN, message));
+            return Err(column_named_twice(&name));
         }
     }
     Ok(())

@@ -2,6 +2,7 @@
 
 use crate::ddl::place::placed;
 use crate::ddl::{Ddl, storage_options};
+use crate::session::errors::name_taken;
 use catalog::{Header, NameKind, OnCommit, Schema, Table, TableKind};
 use sqlparser::ast::{CreateTable, CreateTableOptions, Spanned};
 use std::sync::Arc;
@@ -79,13 +80,7 @@ impl Ddl<'_> {
         if self.view().catalog.relation(schema, name).is_none() {
             return Ok(false);
         }
-        if !if_not_exists {
-            return Err(crate::session::errors::name_taken(NameKind::Relation, name));
-        }
-        self.notice(
-            sqlstate::DUPLICATE_TABLE,
-            format!("relation \"{name}\" already exists, skipping"),
-        );
+        self.skip_if_not_exists(name_taken(NameKind::Relation, name), if_not_exists)?;
         Ok(true)
     }
 

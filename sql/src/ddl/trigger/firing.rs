@@ -1,12 +1,13 @@
 //! ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
 
 use crate::ddl::Ddl;
+use crate::ddl::messages::no_part_of_table;
 use crate::session::names::fold;
 use catalog::{Descriptor, Oid, Trigger, TriggerFiring};
 use grammar::utility::trigger::{Firing, TriggerChoice};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
@@ -15,8 +16,7 @@ impl Ddl<'_> {
         table: &ObjectName,
         changes: &[(Firing, TriggerChoice)],
     ) -> SqlResult<()> {
-        let table = self.find_table(table)?;
-        self.view().need_owner(table.oid)?;
+        let table = self.find_owned_table(table)?;
         for (firing, choice) in changes {
             self.fire_chosen(table.oid, *firing, choice).await?;
         }
@@ -54,9 +54,7 @@ impl Ddl<'_> {
         // Without a name the change is for all triggers.
         let is_meant = |trigger: &Trigger| name.as_ref().is_none_or(|n| *n == trigger.name);
         if name.is_some() && !table.triggers.iter().any(is_meant) {
-            let (name, table) = (name.unwrap_or_default(), &table.name);
-            let message = format!("trigger \"{name}\" for table \"{table}\" does not exist");
-            return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
+            return Err(no_part_of_table("trigger", &name.unwrap_or_default(), &table.name));
         }
 
         let firing = firing_of(firing);

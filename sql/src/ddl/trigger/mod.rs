@@ -9,7 +9,8 @@ mod of_truncate;
 pub(super) use firing::firing_of;
 
 use super::Ddl;
-use super::attached::{Attached, taken};
+use super::attached::{attached_named, taken};
+use super::messages::no_part_of_table;
 use crate::depend::{Address, TRIGGER};
 use crate::session::names::fold;
 use crate::views::trigger::copied_oid;
@@ -45,7 +46,7 @@ impl Ddl<'_> {
         verb: &str,
     ) -> SqlResult<(Relation, Oid)> {
         let (relation, name) = (self.find(table)?, fold(name));
-        let found = Trigger::list(&relation).iter().find(|trigger| trigger.name == name);
+        let found = attached_named::<Trigger>(&relation, &name);
 
         // PostgreSQL has a copy of the trigger with each partition and does not drop or rename it.
         // Here only the table above has the trigger.
@@ -55,11 +56,7 @@ impl Ddl<'_> {
             return Err(of_table_above(&name, (&table.name, &above.name), verb));
         }
 
-        let oid = found.map(|trigger| trigger.oid).ok_or_else(|| {
-            let table = relation.name();
-            let message = format!("trigger \"{name}\" for table \"{table}\" does not exist");
-            SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
-        })?;
+        let oid = found.ok_or_else(|| no_part_of_table("trigger", &name, relation.name()))?.oid;
 
         // PostgreSQL reports a missing trigger before it asks for the owner.
         self.view().need_owner(relation.oid())?;
@@ -89,7 +86,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let (relation, oid) = self.find_trigger(name, table, "rename")?;
         let to = fold(to);
-        if Trigger::list(&relation).iter().any(|trigger| trigger.name == to) {
+        if attached_named::<Trigger>(&relation, &to).is_some() {
             return Err(taken::<Trigger>(&to, &relation));
         }
         self.change_attached(relation.oid(), |triggers: &mut Vec<Trigger>| {
@@ -139,19 +136,19 @@ impl Ddl<'_> {
 
 /// The error for a trigger that a partition has from a table above it.
 fn of_table_above(name: &str, (table, above): (&str, &str), verb: &str) -> SqlError {
-    let message = match verb {
-        "drop" => format!(
-            "cannot drop trigger {name} on table {table} because trigger {name} on table \
-             {above} requires it"
-        ),
-        verb => format!("cannot {verb} trigger \"{name}\" on table \"{table}\""),
-    };
-    match verb {
-        "drop" => SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message)
-            .with_hint(format!("You can drop trigger {name} on table {above} instead.")),
-        _ => SqlError::internal(message)
-            .with_hint(format!("Rename the trigger on the partitioned table \"{above}\" instead.")),
+    if verb == "drop" {
+        return required_by_trigger_above(name, table, above);
     }
+    SqlError::internal(format!("cannot {verb} trigger \"{name}\" on table \"{table}\""))
+        .with_hint(format!("Rename the trigger on the partitioned table \"{above}\" instead."))
+}
+
+fn required_by_trigger_above(name: &str, table: &str, above: &str) -> SqlError {
+    let whole = format!("trigger {name} on table {above}");
+    let message =
+        format!("cannot drop trigger {name} on table {table} because {whole} requires it");
+    SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message)
+        .with_hint(format!("You can drop {whole} instead."))
 }
 
 /// Whether UPDATE OF or WHEN of a trigger names a column of its table.

@@ -16,10 +16,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         for table in tables {
             // The code of a trigger may name the columns of the table, though TRUNCATE gives it no row.
-            let field =
-                |column: &Column| Field { name: column.name.as_str().into(), ty: column.ty };
-            let row_type =
-                Arc::new(RowType { fields: table.visible_columns().map(field).collect() });
+            let row_type = row_type_of(table);
             let runs = |trigger: &&Trigger| trigger.on_truncate && trigger.timing == timing;
             for trigger in table.triggers.iter().filter(runs) {
                 self.fire_one(table, trigger, row_type.clone()).await?;
@@ -63,4 +60,9 @@ impl Ddl<'_> {
         let fired = language::fire(&view, &firing, self.tx).await;
         fired.map_err(|error| self.failed(error)).map(|_| ())
     }
+}
+
+fn row_type_of(table: &Table) -> Arc<RowType> {
+    let field = |column: &Column| Field { name: column.name.as_str().into(), ty: column.ty };
+    Arc::new(RowType { fields: table.visible_columns().map(field).collect() })
 }

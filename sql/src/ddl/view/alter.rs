@@ -1,33 +1,28 @@
 //! ALTER VIEW.
 
+use crate::ddl::messages::not_of_kind;
 use crate::ddl::place::unplaced;
+use crate::ddl::table_facts::is_materialized_view;
 use crate::ddl::{Ddl, alter, missing_relation, rename, view_options};
 use crate::session::names::{fold, simple};
 use catalog::{Descriptor, View};
 use query::bind::Stored;
 use sqlparser::ast::{AlterColumnOperation, AlterView, AlterViewOperation};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     pub(in crate::ddl) async fn alter_view(&mut self, alter: &AlterView) -> SqlResult<()> {
         if !self.is_there(&alter.name, alter.if_exists)? {
             return Ok(());
         }
-        let found = self.find(&alter.name)?;
-        self.view().need_owner(found.oid())?;
-
-        // The catalog has a materialized view as a table with a query.
-        let is_materialized =
-            matches!(&found, catalog::Relation::Table(table) if table.materialized.is_some());
+        let found = self.find_owned(&alter.name)?;
+        let is_materialized = is_materialized_view(&found);
 
         // PostgreSQL renames columns of views of the other kind, too.
         let is_any_kind = matches!(alter.operation, AlterViewOperation::RenameColumn { .. });
-        let wrong_kind = || {
-            let kind = if alter.materialized { "materialized view" } else { "view" };
-            let message = format!("\"{}\" is not a {kind}", found.name());
-            SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
-        };
+        let kind = if alter.materialized { "a materialized view" } else { "a view" };
+        let wrong_kind = || not_of_kind(found.name(), kind);
         if is_materialized != alter.materialized && !is_any_kind {
             return Err(wrong_kind());
         }
@@ -88,10 +83,7 @@ impl Ddl<'_> {
                 self.default_text(value, ty)?
             }
             AlterColumnOperation::DropDefault => None,
-            _ => {
-                let message = format!("\"{}\" is not a table", view.name);
-                return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
-            }
+            _ => return Err(not_of_kind(&view.name, "a table")),
         };
 
         let set = |new: &mut View| {

@@ -10,6 +10,8 @@ mod text;
 
 pub(super) use text::kept_as;
 
+use super::messages::{column_named_twice, not_of_kind};
+use super::type_kinds::column_type_for;
 use super::{Ddl, view_options};
 use crate::session::errors::name_taken;
 use crate::session::names::fold;
@@ -17,7 +19,7 @@ use catalog::{Descriptor, Header, NameKind, View, ViewColumn};
 use query::bind::BoundView;
 use sqlparser::ast::{CreateTableOptions, CreateView};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_view(&mut self, create: &CreateView) -> SqlResult<()> {
@@ -78,9 +80,7 @@ impl Ddl<'_> {
                 self.notice(sqlstate::DUPLICATE_TABLE, message);
                 Ok(())
             }
-            Some(_) if create.or_replace => {
-                Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, format!("\"{name}\" is not a view")))
-            }
+            Some(_) if create.or_replace => Err(not_of_kind(&name, "a view")),
             Some(_) => Err(name_taken(NameKind::Relation, &name)),
             None => {
                 view.oid = self.new_oid().await?;
@@ -99,15 +99,9 @@ impl Ddl<'_> {
 
 /// The columns of a new view: those of its query, under the names that CREATE VIEW gives them.
 pub(super) fn columns_of(create: &CreateView, bound: &BoundView) -> SqlResult<Vec<ViewColumn>> {
-    let mut columns: Vec<ViewColumn> = bound
-        .output
-        .iter()
-        .map(|column| {
-            // A text constant without a type becomes a text.
-            let ty = if column.ty.oid == oid::UNKNOWN { SqlType::TEXT } else { column.ty };
-            ViewColumn::new(&*column.name, ty)
-        })
-        .collect();
+    let outputs = bound.output.iter();
+    let mut columns: Vec<ViewColumn> =
+        outputs.map(|output| ViewColumn::new(&*output.name, column_type_for(output.ty))).collect();
     if create.columns.len() > columns.len() {
         return Err(SqlError::new(
             sqlstate::SYNTAX_ERROR,
@@ -128,10 +122,7 @@ pub(super) fn columns_of(create: &CreateView, bound: &BoundView) -> SqlResult<Ve
 fn check_names_differ(columns: &[ViewColumn]) -> SqlResult<()> {
     for (at, column) in columns.iter().enumerate() {
         if columns[at + 1..].iter().any(|other| other.name == column.name) {
-            return Err(SqlError::new(
-                sqlstate::DUPLICATE_COLUMN,
-                format!("column \"{}\" specified more than once", column.name),
-            ));
+            return Err(column_named_twice(&column.name));
         }
     }
     Ok(())

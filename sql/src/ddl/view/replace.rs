@@ -65,11 +65,7 @@ fn check_replacement(old: &View, new: &View) -> SqlResult<()> {
     // Views over this one rely on the place and the type of each column.
     for (old, new) in old.columns.iter().zip(&new.columns) {
         if old.name != new.name {
-            let message =
-                format!("cannot change name of view column \"{}\" to \"{}\"", old.name, new.name);
-            return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message).with_hint(
-                "Use ALTER VIEW ... RENAME COLUMN ... to change name of view column instead.",
-            ));
+            return Err(column_renamed(&old.name, &new.name));
         }
         if old.ty != new.ty {
             return wrong(format!(
@@ -79,4 +75,10 @@ fn check_replacement(old: &View, new: &View) -> SqlResult<()> {
         }
     }
     Ok(())
+}
+
+fn column_renamed(old: &str, new: &str) -> SqlError {
+    let message = format!("cannot change name of view column \"{old}\" to \"{new}\"");
+    SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message)
+        .with_hint("Use ALTER VIEW ... RENAME COLUMN ... to change name of view column instead.")
 }

@@ -2,10 +2,10 @@
 
 use crate::copy::creates_table;
 use crate::ddl::Ddl;
-use crate::ddl::stored::relation_constant;
+use crate::ddl::stored::{bind_context, relation_constant};
 use crate::session::quote;
 use query::bind::notes::{Meaning, spliced};
-use query::bind::{self, BindContext, BoundView, Command};
+use query::bind::{self, BoundView, Command};
 use sqlparser::ast::{Query, Statement};
 use std::ops::Range;
 use types::{SqlError, SqlResult};
@@ -20,8 +20,7 @@ impl Ddl<'_> {
         let settings = self.shared.settings();
 
         // As the user wrote it, so that errors have their place.
-        let context =
-            BindContext { sql: self.sql, catalog: &*view, settings: &settings, param_types: &[] };
+        let context = bind_context(self.sql, &*view, &settings);
         let statement = Statement::Query(Box::new(query.clone()));
         let bound = bind::bind_definition(&statement, &context)?;
 
@@ -36,8 +35,7 @@ impl Ddl<'_> {
         let Ok(Statement::Query(query)) = grammar::parse_statement(&text) else {
             return Err(cannot_be_kept());
         };
-        let context =
-            BindContext { sql: &text, catalog: &*view, settings: &settings, param_types: &[] };
+        let context = bind_context(&text, &*view, &settings);
         let bound = bind::bind_view(&query, &[], &context).map_err(|_| cannot_be_kept())?;
         let edits: Vec<_> =
             bound.places.iter().filter_map(|(place, what)| kept_as(&text, place, what)).collect();
@@ -48,12 +46,9 @@ impl Ddl<'_> {
 /// The text of a query from which the parser reads the same query again.
 fn readable_text(sql: &str, query: &Query) -> String {
     let text = query.to_string();
-    let is_same = |text: &String| match grammar::parse_statement(text) {
-        Ok(Statement::Query(read)) => *read == *query,
-        _ => false,
-    };
+
     // Some forms are read from the user's own text alone.
-    match is_same(&text) {
+    match is_read_as(&text, query) {
         true => text,
         false => grammar::defining_query(sql, query).unwrap_or(text),
     }
@@ -65,11 +60,6 @@ pub(in crate::ddl) fn kept_as(
     place: &Range<usize>,
     what: &Meaning,
 ) -> Option<(Range<usize>, String)> {
-    let column = |(table, column): &(String, String)| match table.as_str() {
-        "" => quote::identifier(column),
-        table => format!("{}.{}", quote::identifier(table), quote::identifier(column)),
-    };
-
     let kept = match what {
         Meaning::Column(_) | Meaning::Source(_) | Meaning::Field(..) => return None,
         Meaning::Literal(value) => crate::session::quote::literal(value),
@@ -80,7 +70,7 @@ pub(in crate::ddl) fn kept_as(
             return Some(relation_constant(text, place, *oid));
         }
         // Columns that a table gets later must not become columns of the view.
-        Meaning::Star(columns) => columns.iter().map(column).collect::<Vec<_>>().join(", "),
+        Meaning::Star(columns) => columns.iter().map(column_text).collect::<Vec<_>>().join(", "),
     };
     Some((place.clone(), kept))
 }
@@ -88,4 +78,17 @@ pub(in crate::ddl) fn kept_as(
 /// The query has been bound as it was written; its printed form, which is stored, says less.
 fn cannot_be_kept() -> SqlError {
     SqlError::not_supported("this form of query is not supported in views")
+}
+
+/// A column as a query names it: behind its table, if that has a name.
+fn column_text((table, column): &(String, String)) -> String {
+    match table.as_str() {
+        "" => quote::identifier(column),
+        table => format!("{}.{}", quote::identifier(table), quote::identifier(column)),
+    }
+}
+
+/// True when the parser makes this query of the text.
+fn is_read_as(text: &str, query: &Query) -> bool {
+    matches!(grammar::parse_statement(text), Ok(Statement::Query(read)) if *read == *query)
 }

@@ -7,7 +7,9 @@ mod support;
 
 use super::Ddl;
 use super::index::named_method;
-use super::operator_class::builtin_default;
+use super::operator_class::{builtin_default, no_class};
+use super::schema::{searched_schemas, split_schema};
+use crate::access::refused;
 use crate::depend::{Address, OPERATOR_CLASS};
 use crate::session::names::{fold, parts};
 use crate::session::view::SessionView;
@@ -29,11 +31,7 @@ impl Ddl<'_> {
         let input = query::bind::data_type(&create.for_type, &*view)?.oid;
         let (schema, name) = self.schema_for(&create.name, false).await?;
         if find_in(&view.catalog, schema.oid, method, &name).is_some() {
-            let message = format!(
-                "operator class \"{name}\" for access method \"{}\" already exists",
-                method.name()
-            );
-            return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
+            return Err(class_exists(method, &name));
         }
 
         if create.default {
@@ -68,16 +66,7 @@ impl Ddl<'_> {
                     self.view().need_owner_to_drop(class.oid)?;
                     named.push(Address::new(OPERATOR_CLASS, class.oid));
                 }
-                None => {
-                    let missing = format!(
-                        "operator class \"{name}\" does not exist for access method \"{}\"",
-                        method.name()
-                    );
-                    if !drop.if_exists {
-                        return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, missing));
-                    }
-                    self.skip(&missing);
-                }
+                None => self.skip_if_exists(no_class(method, &name.to_string()), drop.if_exists)?,
             }
         }
 
@@ -93,16 +82,9 @@ impl Ddl<'_> {
     ) -> SqlResult<Option<Arc<OperatorClass>>> {
         let view = self.view();
         let names = parts(name);
-        let (schemas, simple) = match names.as_slice() {
-            [schema, name] => {
-                (view.schema_named(schema).map(|s| s.oid).into_iter().collect(), name)
-            }
-            [name] => (view.path.clone(), name),
-            _ => return Err(SqlError::new(sqlstate::SYNTAX_ERROR, "improper qualified name")),
-        };
-        let mut found =
-            schemas.into_iter().filter_map(|s| find_in(&view.catalog, s, method, simple));
-        Ok(found.next())
+        let (schema, simple) = split_schema(&names)?;
+        let schemas = searched_schemas(&view, schema);
+        Ok(schemas.into_iter().find_map(|schema| find_in(&view.catalog, schema, method, simple)))
     }
 }
 
@@ -113,8 +95,7 @@ fn check_may_create(
 ) -> SqlResult<()> {
     // A class with errors could spoil indexes, so PostgreSQL asks for a superuser.
     if !view.is_superuser {
-        let message = "must be superuser to create an operator class";
-        return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
+        return Err(refused("must be superuser to create an operator class"));
     }
     if !method.is_stored() || create.family.is_some() {
         let method = method.name();
@@ -172,4 +153,11 @@ pub(super) fn find_in(
     // Names of several methods may be the same; there are few classes.
     catalog.named(NameKind::OperatorClass, schema, name)?;
     catalog.all::<OperatorClass>().find(is_meant).cloned()
+}
+
+fn class_exists(method: IndexMethod, name: &str) -> SqlError {
+    let method = method.name();
+    let message =
+        format!("operator class \"{name}\" for access method \"{method}\" already exists");
+    SqlError::new(sqlstate::DUPLICATE_OBJECT, message)
 }

@@ -24,7 +24,7 @@ impl Ddl<'_> {
                 let message = format!(
                     "storage type cannot be different from data type for access method \"{method}\""
                 );
-                return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
+                return invalid(&message);
             }
         };
 
@@ -68,8 +68,6 @@ impl Ddl<'_> {
         arguments: usize,
         is_usual: bool,
     ) -> SqlResult<()> {
-        let invalid =
-            |message: &str| Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
         if arguments != 2 {
             return invalid("btree comparison functions must have two arguments");
         }
@@ -105,8 +103,7 @@ impl Ddl<'_> {
 /// Function 2 of hash takes a value and a seed.
 fn set_hash(class: &mut OperatorClass, function: Oid, returns: Oid) -> SqlResult<()> {
     if returns != oid::INT8 {
-        let message = "hash function 2 must return bigint";
-        return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
+        return invalid("hash function 2 must return bigint");
     }
 
     // 0 stands for the hash function that the type has by itself.
@@ -123,4 +120,8 @@ pub(super) fn is_usual(item: &OperatorClassItem) -> bool {
     let usual = ["<", "<=", "=", ">=", ">"].into_iter().zip(1..);
     let mut usual = usual.filter(|(_, number)| number == strategy_number);
     usual.next().is_some_and(|(name, _)| names.last().is_some_and(|known| known == name))
+}
+
+fn invalid(message: &str) -> SqlResult<()> {
+    Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message))
 }

@@ -1,12 +1,13 @@
 //! Where a text names a field, and where it has constants.
 
 use super::{Over, Text};
+use crate::ddl::stored::bind_context;
 use crate::session::language::uses_of_body;
 use crate::session::quote;
 use crate::session::view::SessionView;
 use query::bind::kept_places::{self, Places};
 use query::bind::notes::{Meaning, spliced};
-use query::bind::{self, BindContext, CatalogView, FieldOf, RuleOf};
+use query::bind::{self, CatalogView, FieldOf, RuleOf};
 use std::ops::Range;
 use types::{Settings, SqlResult};
 
@@ -16,8 +17,7 @@ impl Text<'_> {
         let has_star = self.text.contains(".*");
         if let (Over::Query(query), true) = (&self.over, has_star) {
             let settings = Settings::default();
-            let context =
-                BindContext { sql: "", catalog: view, settings: &settings, param_types: &[] };
+            let context = bind_context("", view, &settings);
             return field.is_in_view(query, &context).unwrap_or(false);
         }
         !self.places(view, field).is_empty()
@@ -63,12 +63,7 @@ impl Text<'_> {
             _ => &view.path_names,
         };
         let (catalog, settings) = (view.with_search_path(path), Settings::default());
-        let context = BindContext {
-            sql: self.text.as_str(),
-            catalog: &*catalog,
-            settings: &settings,
-            param_types: &[],
-        };
+        let context = bind_context(self.text.as_str(), &*catalog, &settings);
         match &self.over {
             Over::Table(table, target) => {
                 kept_places::in_expression(Some(table), *target, &context)

@@ -17,7 +17,7 @@ impl Ddl<'_> {
         change: &Change,
     ) -> SqlResult<()> {
         let kind = built_in::kind(class);
-        let privileges = if wanted.is_all { kind.all() } else { wanted.whole };
+        let privileges = wanted.for_whole(kind);
         let view = self.view();
         let acl = view.built_in_acl(class, oid);
 

@@ -4,7 +4,7 @@ use super::Change;
 use crate::ddl::Ddl;
 use catalog::acl::{self, AclKind};
 use catalog::{AclItem, Descriptor, Oid};
-use types::{Severity, SqlError, SqlState, sqlstate};
+use types::sqlstate;
 
 /// As whom a role grants, and those of the privileges that it may grant.
 pub(in crate::ddl::grant) struct Grantor {
@@ -81,10 +81,5 @@ impl Ddl<'_> {
             self.warn(code, format!("not all privileges {done} for {shown}"));
         }
         Some(allowed)
-    }
-
-    pub(super) fn warn(&self, code: SqlState, message: String) {
-        let warning = SqlError::new(code, message).with_severity(Severity::Warning);
-        self.shared.notices.lock().push(warning);
     }
 }

@@ -7,6 +7,7 @@ mod object;
 use super::invalid;
 use catalog::acl::{self, AclChange, AclError, EVERYBODY};
 use catalog::{AclItem, Oid};
+use grammar::utility::grant::Grant;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// What a statement does to every list.
@@ -20,6 +21,11 @@ pub(super) struct Change {
 }
 
 impl Change {
+    pub(super) fn of(grant: &Grant, grantees: Vec<Oid>) -> Change {
+        let &Grant { is_grant, grant_option, cascade, .. } = grant;
+        Change { is_grant, grant_option, cascade, grantees }
+    }
+
     /// A list after the change of these privileges.
     pub(super) fn applied(
         &self,

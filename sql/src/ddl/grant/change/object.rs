@@ -3,9 +3,9 @@
 use super::Change;
 use crate::access::{acl_kind, acl_of, denied, word};
 use crate::ddl::Ddl;
+use crate::ddl::grant::columns;
 use crate::ddl::grant::target::Target;
-use crate::ddl::grant::wanted::Wanted;
-use crate::ddl::grant::{columns, invalid};
+use crate::ddl::grant::wanted::{Wanted, invalid_privilege};
 use catalog::acl::{AclKind, RIGHTS};
 use catalog::{AclItem, Descriptor, TableKind};
 use types::{SqlError, SqlResult, sqlstate};
@@ -92,6 +92,6 @@ impl Ddl<'_> {
             return Ok(wanted.whole & all);
         }
         let name = RIGHTS[beyond.trailing_zeros() as usize].1;
-        Err(invalid(format!("invalid privilege type {name} for table")))
+        Err(invalid_privilege(name, "table"))
     }
 }

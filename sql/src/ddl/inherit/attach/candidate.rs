@@ -1,6 +1,8 @@
 //! Which tables can become partitions.
 
 use crate::ddl::Ddl;
+use crate::ddl::messages::action_refused;
+use crate::ddl::related::has_children;
 use catalog::{Relation, Table, TableKind};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
@@ -25,10 +27,7 @@ impl Ddl<'_> {
         match self.find(name)? {
             Relation::Table(child) if child.materialized.is_none() => Ok(child),
             other => {
-                let name = other.name();
-                let message = format!(
-                    "ALTER action ATTACH PARTITION cannot be performed on relation \"{name}\""
-                );
+                let message = action_refused("ATTACH PARTITION", other.name());
                 Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
             }
         }
@@ -54,10 +53,7 @@ impl Ddl<'_> {
             return wrong("cannot attach inheritance child as partition".to_owned());
         }
 
-        // Dropped children are still in the list.
-        let view = self.view();
-        let mut children = child.children.iter().filter_map(|oid| view.catalog.table(*oid));
-        if children.next().is_some() && !child.is_partitioned() {
+        if has_children(&self.view().catalog, child) && !child.is_partitioned() {
             return wrong("cannot attach inheritance parent as partition".to_owned());
         }
         match differs_in_duration(parent, child) {

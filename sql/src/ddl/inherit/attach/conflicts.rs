@@ -2,6 +2,7 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::attached::taken;
+use crate::ddl::table_facts::refers_to;
 use catalog::{Relation, Table, Trigger};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -12,10 +13,10 @@ pub(in crate::ddl::inherit) fn check_triggers(
     what: &str,
     place: &str,
 ) -> SqlResult<()> {
-    let has_tables = |trigger: &&Trigger| {
-        trigger.is_for_rows && (trigger.old_table.is_some() || trigger.new_table.is_some())
+    let found = child.triggers.iter().find(|trigger| has_row_transitions(trigger));
+    let Some(trigger) = found else {
+        return Ok(());
     };
-    let Some(trigger) = child.triggers.iter().find(has_tables) else { return Ok(()) };
     let (trigger, child) = (&trigger.name, &child.name);
     let message = format!("trigger \"{trigger}\" prevents table \"{child}\" from becoming {what}");
     let detail = format!("ROW triggers with transition tables are not supported {place}.");
@@ -51,13 +52,8 @@ impl Ddl<'_> {
         let mut below = child.children.clone();
         while let Some(oid) = below.pop() {
             let Some(table) = view.catalog.table(oid) else { continue };
-            if parent.foreign_keys.iter().any(|key| key.references == oid) {
-                let message = format!(
-                    "cannot ALTER TABLE \"{}\" because it is being used by active queries in this \
-                     session",
-                    table.name
-                );
-                return Err(SqlError::new(sqlstate::OBJECT_IN_USE, message));
+            if refers_to(parent, oid) {
+                return Err(in_use(&table.name));
             }
             below.extend(&table.children);
         }
@@ -78,4 +74,15 @@ impl Ddl<'_> {
         }
         Ok(())
     }
+}
+
+fn has_row_transitions(trigger: &Trigger) -> bool {
+    trigger.is_for_rows && (trigger.old_table.is_some() || trigger.new_table.is_some())
+}
+
+fn in_use(table: &str) -> SqlError {
+    let message = format!(
+        "cannot ALTER TABLE \"{table}\" because it is being used by active queries in this session"
+    );
+    SqlError::new(sqlstate::OBJECT_IN_USE, message)
 }

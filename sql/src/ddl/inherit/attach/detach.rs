@@ -2,6 +2,8 @@
 
 use super::check_partitioned;
 use crate::ddl::Ddl;
+use crate::ddl::related::{children_of, parents_of};
+use crate::ddl::table_facts::is_default_partition;
 use catalog::{Oid, Table};
 use sqlparser::ast::{DetachPartitionMode, ObjectName};
 use std::sync::Arc;
@@ -22,8 +24,8 @@ impl Ddl<'_> {
             let view = self.view();
 
             // A detach changes the bounds of the default partition, which needs a lock.
-            let mut partitions = parent.children.iter().filter_map(|oid| view.catalog.table(*oid));
-            if partitions.any(|p| p.bound.as_ref().is_some_and(|bound| bound.is_default)) {
+            let mut partitions = children_of(&view.catalog, &parent);
+            if partitions.any(|partition| is_default_partition(partition)) {
                 let message =
                     "cannot detach partitions concurrently when a default partition exists";
                 return Err(SqlError::new(state, message));
@@ -68,8 +70,7 @@ impl Ddl<'_> {
 
         // The table still inherits what it has from another parent.
         let view = self.view();
-        let others: Vec<&Arc<Table>> =
-            new.parents.iter().filter_map(|oid| view.catalog.table(*oid)).collect();
+        let others: Vec<&Arc<Table>> = parents_of(&view.catalog, &new).collect();
         for column in &mut new.columns {
             column.is_inherited &= others.iter().any(|o| o.column_named(&column.name).is_some());
         }

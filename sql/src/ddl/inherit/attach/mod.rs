@@ -66,13 +66,12 @@ impl Ddl<'_> {
         let condition = crate::views::describe::expression(&view, &stored, Some(partition), false);
         let name = view.display_name(partition.oid);
         let sql = format!("SELECT 1 FROM {name} WHERE NOT ({condition}) LIMIT 1");
-        let name = partition.name.clone();
         let schema = self.schema_name(partition);
-        self.expect_no_rows(&sql, |_| {
-            let message =
-                format!("partition constraint of relation \"{name}\" is violated by some row");
-            SqlError::new(sqlstate::CHECK_VIOLATION, message).with_table(schema, name)
-        })
-        .await
+        self.expect_no_rows(&sql, |_| row_out_of_bounds(&schema, &partition.name)).await
     }
+}
+
+fn row_out_of_bounds(schema: &str, name: &str) -> SqlError {
+    let message = format!("partition constraint of relation \"{name}\" is violated by some row");
+    SqlError::new(sqlstate::CHECK_VIOLATION, message).with_table(schema, name)
 }

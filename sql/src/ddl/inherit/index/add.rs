@@ -2,9 +2,11 @@
 
 use super::covers::check_covers_partition_key;
 use crate::ddl::Ddl;
+use crate::ddl::constraints::second_key;
+use crate::ddl::table_facts::has_primary_key;
 use catalog::{Index, Oid, Table};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 impl Ddl<'_> {
     pub(super) async fn add_partition_index(
@@ -32,10 +34,8 @@ impl Ddl<'_> {
             return self.replace_table(&old, table).await.map(|_| ());
         }
 
-        if index.is_primary && table.indexes.iter().any(|own| own.is_primary) {
-            let message =
-                format!("multiple primary keys for table \"{}\" are not allowed", table.name);
-            return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
+        if index.is_primary && has_primary_key(&table) {
+            return Err(second_key(&table));
         }
 
         // Rows are not stored by a deferrable key, since they may have the same one for a while.

@@ -35,16 +35,7 @@ impl Ddl<'_> {
         index: &Index,
     ) -> SqlResult<Counterpart> {
         // The same column may have another number in the partition.
-        let mut columns = Vec::with_capacity(index.columns.len());
-        for key in &index.columns {
-            let column = self.copy_of(table, parent, key.column)?;
-            columns.push(IndexColumn { column, ..*key });
-        }
-
-        let mut include = Vec::with_capacity(index.include.len());
-        for column in &index.include {
-            include.push(self.copy_of(table, parent, *column)?);
-        }
+        let (columns, include) = self.copy_key(table, parent, index)?;
 
         let mut predicate = match &index.predicate {
             Some(stored) => Some(self.restated(stored, parent, table, SqlType::BOOL)?),

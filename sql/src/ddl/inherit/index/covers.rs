@@ -13,11 +13,7 @@ pub(in crate::ddl) fn check_covers_partition_key(
     for part in table.partition_key.iter().flat_map(|key| &key.parts) {
         // An expression in the partition key has no column.
         let Some(column) = table.column(part.column) else {
-            let message = format!("unsupported {word} constraint with partition key definition");
-            let detail = format!(
-                "{word} constraints cannot be used when partition keys include expressions."
-            );
-            return Err(SqlError::not_supported(message).with_detail(detail));
+            return Err(key_has_expression(word));
         };
         if columns.iter().any(|key| key.column == column.id) {
             continue;
@@ -31,4 +27,11 @@ pub(in crate::ddl) fn check_covers_partition_key(
         return Err(SqlError::not_supported(message).with_detail(detail));
     }
     Ok(())
+}
+
+fn key_has_expression(word: &str) -> SqlError {
+    let message = format!("unsupported {word} constraint with partition key definition");
+    let detail =
+        format!("{word} constraints cannot be used when partition keys include expressions.");
+    SqlError::not_supported(message).with_detail(detail)
 }

@@ -8,7 +8,7 @@ mod covers;
 
 pub(in crate::ddl) use covers::check_covers_partition_key;
 
-use super::reference::drop_copies;
+use super::reference::drop_with_copies;
 use crate::ddl::Ddl;
 use base::BoxFuture;
 use catalog::{Oid, Table};
@@ -79,8 +79,7 @@ impl Ddl<'_> {
             let mut new = (*old).clone();
             let gone = new.foreign_keys.iter().filter(|key| is_gone(key.parent));
             for key in gone.map(|key| key.oid).collect::<Vec<_>>() {
-                new.foreign_keys.retain(|other| other.oid != key);
-                drop_copies(&mut new, key);
+                drop_with_copies(&mut new, key);
             }
             self.replace_table(&old, new).await?;
         }

@@ -1,0 +1,52 @@
+//! Errors about families of tables that several statements have in common.
+
+use catalog::{Check, Column, Table};
+use types::{SqlError, SqlResult, SqlState, sqlstate};
+
+/// The error for a parent of a kind that can have no children. `kind`: `partitioned table`.
+pub(super) fn cannot_inherit_from(kind: &str, parent: &Table) -> SqlError {
+    let message = format!("cannot inherit from {kind} \"{}\"", parent.name);
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
+}
+
+pub(super) fn inherited_twice(parent: &Table) -> SqlError {
+    let message = format!("relation \"{}\" would be inherited from more than once", parent.name);
+    SqlError::new(sqlstate::DUPLICATE_TABLE, message)
+}
+
+/// The error for a change that ONLY does not allow on a partitioned table.
+pub(super) fn not_with_only(message: &str) -> SqlError {
+    SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message)
+        .with_hint("Do not specify the ONLY keyword.")
+}
+
+/// A column of a child has the type and the collation of the parent's.
+pub(super) fn check_same_type(column: &Column, child: &Table, own: &Column) -> SqlResult<()> {
+    if own.ty != column.ty {
+        return Err(column_differs(sqlstate::DATATYPE_MISMATCH, "type", child, column));
+    }
+    if own.collation != column.collation {
+        return Err(column_differs(sqlstate::COLLATION_MISMATCH, "collation", child, column));
+    }
+    Ok(())
+}
+
+fn column_differs(code: SqlState, what: &str, child: &Table, column: &Column) -> SqlError {
+    let (child, column) = (&child.name, &column.name);
+    let message = format!("child table \"{child}\" has different {what} for column \"{column}\"");
+    SqlError::new(code, message)
+}
+
+/// How a check of a child promises less than the parent's, as errors say it.
+pub(super) fn weakness(own: &Check, of_parent: &Check) -> Option<&'static str> {
+    if own.no_inherit {
+        return Some("non-inherited");
+    }
+    (own.is_not_valid && !of_parent.is_not_valid).then_some("NOT VALID")
+}
+
+/// The error for a check that cannot become one with another check of its name. `place`: `relation "t"`.
+pub(super) fn conflicting_check(name: &str, kind: &str, place: &str) -> SqlError {
+    let message = format!("constraint \"{name}\" conflicts with {kind} constraint on {place}");
+    SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message)
+}
