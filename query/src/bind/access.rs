@@ -62,6 +62,14 @@ pub(super) fn role_of(view: &View) -> Option<Oid> {
     (!is_on(view, "security_invoker")).then_some(view.owner)
 }
 
+impl Access {
+    /// The column at this place is read.
+    pub(super) fn add_read(&mut self, place: usize) {
+        self.privileges |= right::SELECT;
+        self.read.insert(place);
+    }
+}
+
 impl Accesses {
     pub(super) fn add(&mut self, relation: Oid, privileges: u32) -> usize {
         let acts_for = self.acts_for;
@@ -133,15 +141,13 @@ impl Binder<'_> {
         }
         let accesses = &mut *accesses;
         for (access, place) in accesses.columns.get(&id).into_iter().flatten() {
-            let access = &mut accesses.list[*access];
-            access.privileges |= right::SELECT;
-            access.read.insert(*place);
+            accesses.list[*access].add_read(*place);
         }
     }
 
     /// The whole row of a table reference is read.
     pub(super) fn note_read_row(&self, item: &Item) {
-        item.columns.iter().filter(|column| !column.system).for_each(|c| self.note_read(c.id));
+        item.own_columns().for_each(|c| self.note_read(c.id));
     }
 
     /// The rows of a table reference are found for a statement that writes to them, which by itself

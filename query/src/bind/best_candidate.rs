@@ -23,7 +23,7 @@ pub(super) fn select(
         let good = |n: usize| {
             actual[n] != oid::UNKNOWN
                 && (is_same(arg(i, n), actual[n])
-                    || (category(arg(i, n)) == category(actual[n]) && is_preferred(arg(i, n))))
+                    || is_preferred_in(arg(i, n), category(actual[n])))
         };
         (0..actual.len()).filter(|&n| good(n)).count()
     };
@@ -90,10 +90,7 @@ fn by_category(signatures: &[Signature], left: Vec<usize>, actual: &[Oid]) -> Ve
     for n in (0..actual.len()).filter(|&n| actual[n] == oid::UNKNOWN) {
         let Some(chosen) = literal_category(signatures, &left, n) else { return left };
         // If some candidates take the preferred type of the category, the others are dropped.
-        let some_preferred = left.iter().any(|&i| {
-            let ty = signatures[i].args[n];
-            category(ty) == chosen && is_preferred(ty)
-        });
+        let some_preferred = left.iter().any(|&i| is_preferred_in(signatures[i].args[n], chosen));
         rules.push((n, chosen, some_preferred));
     }
 
@@ -131,4 +128,8 @@ fn literal_category(signatures: &[Signature], left: &[usize], n: usize) -> Optio
 
 fn is_polymorphic_mismatch(ty: Oid) -> bool {
     is_polymorphic(ty) && ty == oid::ANYENUM
+}
+
+fn is_preferred_in(ty: Oid, wanted: char) -> bool {
+    category(ty) == wanted && is_preferred(ty)
 }

@@ -40,6 +40,13 @@ pub struct OutputColumn {
     pub attnum: i16,
 }
 
+impl OutputColumn {
+    /// A column that comes from no table.
+    pub(super) fn computed(name: String, ty: SqlType) -> OutputColumn {
+        OutputColumn { name, ty, table_oid: 0, attnum: 0 }
+    }
+}
+
 /// A bound statement.
 #[derive(Clone, Debug)]
 pub struct Bound {

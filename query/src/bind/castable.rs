@@ -9,13 +9,7 @@ pub fn can_coerce(from: Oid, to: Oid, context: CastContext) -> bool {
     if from == to || from == oid::UNKNOWN || is_polymorphic(to) {
         return true;
     }
-    if to == oid::RECORD && from == oid::RECORD {
-        return true;
-    }
-    match coercion(from, to) {
-        Some(needed) => needed <= context,
-        None => false,
-    }
+    coercion(from, to).is_some_and(|needed| needed <= context)
 }
 
 /// The weakest context in which a conversion is allowed.
@@ -25,7 +19,7 @@ pub(super) fn coercion(from: Oid, to: Oid) -> Option<CastContext> {
     }
     // An array does not become a vector by its elements, as in PostgreSQL: every operator for
     // arrays would have a rival.
-    if matches!(to, oid::OIDVECTOR | oid::INT2VECTOR) && types::element_of(from).is_some() {
+    if is_vector(to) && types::element_of(from).is_some() {
         return None;
     }
     if let Some(context) = cast::context(from, to) {
@@ -62,4 +56,19 @@ pub(super) fn category(ty: Oid) -> char {
 /// Is it the preferred type of its category?
 pub(super) fn is_preferred(ty: Oid) -> bool {
     type_by_oid(ty).is_some_and(|info| info.preferred)
+}
+
+/// Pseudo-types, such as `record` and `anyelement`: each stands for values of many types.
+pub(super) fn is_general(ty: Oid) -> bool {
+    category(ty) == 'P'
+}
+
+/// `int2vector` and `oidvector`: arrays that always have one dimension.
+pub(super) fn is_vector(ty: Oid) -> bool {
+    matches!(ty, oid::INT2VECTOR | oid::OIDVECTOR)
+}
+
+/// Records and arrays of them: the binder keeps the number of their row type in the modifier.
+pub(super) fn holds_records(ty: Oid) -> bool {
+    matches!(ty, oid::RECORD | oid::RECORD_ARRAY)
 }

@@ -268,6 +268,11 @@ impl HostFunction {
         self.code.as_ref().is_some_and(|code| code.states.is_some())
     }
 
+    /// True for a procedure: only CALL runs it.
+    pub(super) fn is_procedure(&self) -> bool {
+        self.code.as_ref().is_some_and(|code| code.is_procedure)
+    }
+
     /// The names and types of the fields of what it returns, when that is a row.
     pub fn row_type(&self) -> Option<RowType> {
         let field = |(name, ty): &(String, SqlType)| Field { name: name.as_str().into(), ty: *ty };

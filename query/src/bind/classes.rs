@@ -3,6 +3,7 @@
 
 use super::{Binder, TypeOrder};
 use sqlparser::tokenizer::Span;
+use std::fmt::Display;
 use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What an operator class of a type offers.
@@ -18,13 +19,11 @@ enum Class {
 impl Binder<'_> {
     /// For ORDER BY.
     pub(super) fn check_order(&self, ty: SqlType, span: Span) -> SqlResult<()> {
-        if self.class_of(ty) == Class::Order {
+        if self.has_order(ty) {
             return Ok(());
         }
-        let message = format!("could not identify an ordering operator for type {}", ty.name());
-        Err(self
-            .error_at(span, sqlstate::UNDEFINED_FUNCTION, message)
-            .with_hint("Use an explicit ordering operator or modify the query."))
+        let error = self.place(unidentified("an ordering operator", ty.name()), span);
+        Err(error.with_hint("Use an explicit ordering operator or modify the query."))
     }
 
     /// For GROUP BY, DISTINCT and UNION.
@@ -32,18 +31,16 @@ impl Binder<'_> {
         if self.class_of(ty) != Class::Nothing {
             return Ok(());
         }
-        let message = format!("could not identify an equality operator for type {}", ty.name());
-        Err(self.error_at(span, sqlstate::UNDEFINED_FUNCTION, message))
+        Err(self.place(unidentified("an equality operator", ty.name()), span))
     }
 
     /// For DISTINCT in an aggregate, which sorts the values.
     pub(super) fn check_distinct(&self, ty: SqlType, span: Span) -> SqlResult<()> {
         match self.class_of(ty) {
             Class::Equality => {
-                let ty = SqlType::new(ty.oid);
-                let message = format!("could not identify an ordering operator for type {ty}");
+                let error = unidentified("an ordering operator", SqlType::new(ty.oid));
                 Err(self
-                    .error_at(span, sqlstate::UNDEFINED_FUNCTION, message)
+                    .place(error, span)
                     .with_detail("Aggregates with DISTINCT must be able to sort their inputs."))
             }
             _ => self.check_equality(ty, span),
@@ -61,11 +58,7 @@ impl Binder<'_> {
         };
 
         match row_type.fields.iter().find(|field| self.class_within(field.ty) < wanted) {
-            Some(field) => {
-                let ty = field.ty.name();
-                let message = format!("could not identify {what} for type {ty}");
-                Err(SqlError::new(sqlstate::UNDEFINED_FUNCTION, message))
-            }
+            Some(field) => Err(unidentified(what, field.ty.name())),
             None => Ok(()),
         }
     }
@@ -102,11 +95,7 @@ impl Binder<'_> {
         }
         match types::fields_of(ty.oid) {
             Some(row) => row.fields.iter().all(|field| self.is_hashable(field.ty)),
-            // PostgreSQL has no hash functions for these types.
-            None => !matches!(
-                ty.oid,
-                oid::MONEY | oid::BIT | oid::VARBIT | oid::TSVECTOR | oid::TSQUERY
-            ),
+            None => !lacks_hash_function(ty.oid),
         }
     }
 
@@ -162,4 +151,14 @@ fn class_of_plain(ty: Oid) -> Class {
         oid::XID | oid::ACLITEM => Class::Equality,
         _ => Class::Order,
     }
+}
+
+fn lacks_hash_function(ty: Oid) -> bool {
+    // PostgreSQL has no hash functions for these types.
+    matches!(ty, oid::MONEY | oid::BIT | oid::VARBIT | oid::TSVECTOR | oid::TSQUERY)
+}
+
+/// The error for a type that has no such operator or function.
+fn unidentified(what: &str, ty: impl Display) -> SqlError {
+    SqlError::new(sqlstate::UNDEFINED_FUNCTION, format!("could not identify {what} for type {ty}"))
 }

@@ -1,16 +1,15 @@
 //! Conversions between types: how an expression gets one.
 
 use super::Binder;
-use super::castable::{can_coerce, is_polymorphic};
+use super::castable::{can_coerce, holds_records, is_general, is_polymorphic};
+use super::errors::few_or_many;
 use super::expr::call_name::CallName;
+use super::make_expr::{cast_expr, int4};
 use super::reg_constant::resolve_reg_constant;
 use crate::plan::expr::{Expr, ExprKind};
-use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 use types::cast::CastContext;
-use types::{
-    Datum, Oid, RowType, SqlError, SqlResult, SqlType, is_reg, oid, sqlstate, type_by_oid,
-};
+use types::{Datum, Oid, RowType, SqlError, SqlResult, SqlType, is_reg, oid, sqlstate};
 
 impl Binder<'_> {
     /// Converts, or `None` when there is no such conversion in the context.
@@ -27,8 +26,7 @@ impl Binder<'_> {
         if from.oid == to.oid {
             // Another length or precision still needs a cast: `name::varchar(3)`. So does `name::varchar`, which has
             // none: CREATE TABLE … AS takes it for its column. The modifiers of records tell their fields, and stay.
-            let is_record = matches!(from.oid, oid::RECORD | oid::RECORD_ARRAY);
-            let is_written = context == CastContext::Explicit && !is_record;
+            let is_written = context == CastContext::Explicit && !holds_records(from.oid);
             let keeps = to.typmod == from.typmod || (to.typmod < 0 && !is_written);
             return Ok(Some(if keeps { expr } else { self.cast_to(expr, to, context)? }));
         }
@@ -68,8 +66,7 @@ impl Binder<'_> {
 
     /// A value taken for one of another type that has the same form; general types take any.
     pub(super) fn relabelled(&mut self, expr: Expr, to: SqlType) -> SqlResult<Expr> {
-        let is_general = type_by_oid(to.oid).is_some_and(|info| info.category == 'P');
-        match is_general || expr.ty.oid == to.oid {
+        match is_general(to.oid) || expr.ty.oid == to.oid {
             true => Ok(expr),
             false => self.cast_to(expr, to, CastContext::Explicit),
         }
@@ -92,11 +89,10 @@ impl Binder<'_> {
         // The function may ask for the type modifier, and for whether the cast was written.
         let wanted = self.context.catalog.function(function).map_or(1, |found| found.args.len());
         let is_written = Datum::Bool(context == CastContext::Explicit);
-        let modifier = Expr::constant(Datum::Int4(to.typmod), SqlType::INT4);
-        let mut args = vec![expr, modifier, Expr::constant(is_written, SqlType::BOOL)];
+        let mut args = vec![expr, int4(to.typmod), Expr::constant(is_written, SqlType::BOOL)];
         args.truncate(wanted);
 
-        let name = CallName { oid: Some(function), ..CallName::plain("cast", Span::empty()) };
+        let name = CallName::of_oid(function, "cast");
         let converted = self.call(&name, args)?;
         match converted.ty.oid == to.oid && to.typmod < 0 {
             true => Ok(converted),
@@ -119,8 +115,7 @@ impl Binder<'_> {
 
         // For example `ROW(1)::t`, where the table t has two columns.
         if values.len() != fields.len() {
-            let few = values.len() < fields.len();
-            let amount = if few { "few" } else { "many" };
+            let amount = few_or_many(values.len(), fields.len());
             return Err(problem(self, format!("Input has too {amount} columns.")));
         }
         let mut bound = Vec::with_capacity(values.len());
@@ -154,62 +149,52 @@ impl Binder<'_> {
                 return Ok(Expr::constant(value, to));
             }
         }
-        Ok(Expr::new(ExprKind::Cast { arg: Box::new(expr), explicit }, to))
+        Ok(cast_expr(expr, to, explicit))
     }
 
     /// Converts without being asked to.
     pub fn implicit(&mut self, expr: Expr, to: SqlType) -> SqlResult<Expr> {
         let from = expr.ty;
-        match self.try_coerce(expr, to, CastContext::Implicit)? {
-            Some(expr) => Ok(expr),
-            None => Err(self.cannot_cast(from, to)),
-        }
+        self.try_coerce(expr, to, CastContext::Implicit)?.ok_or_else(|| self.cannot_cast(from, to))
     }
 
     /// Converts because the user said so.
     pub fn explicit(&mut self, expr: Expr, to: SqlType) -> SqlResult<Expr> {
         let from = expr.ty;
-        match self.try_coerce(expr, to, CastContext::Explicit)? {
-            Some(expr) => Ok(expr),
-            None => Err(self.cannot_cast(from, to)),
-        }
+        self.try_coerce(expr, to, CastContext::Explicit)?.ok_or_else(|| self.cannot_cast(from, to))
     }
 
     /// Converts to the type of the column that is assigned to.
     pub fn assign(&mut self, expr: Expr, to: SqlType, column: &str) -> SqlResult<Expr> {
         let from = expr.ty;
-        match self.try_coerce(expr, to, CastContext::Assignment)? {
-            Some(expr) => Ok(expr),
-            None => Err(SqlError::new(
-                sqlstate::DATATYPE_MISMATCH,
-                format!(
-                    "column \"{column}\" is of type {} but expression is of type {}",
-                    self.type_name(to),
-                    self.type_name(from)
-                ),
-            )
-            .with_hint("You will need to rewrite or cast the expression.")),
-        }
+        let assigned = self.try_coerce(expr, to, CastContext::Assignment)?;
+        assigned.ok_or_else(|| self.cannot_assign(from, to, column))
     }
 
     /// A condition: must be boolean.
     pub fn boolean(&mut self, expr: Expr, what: &str) -> SqlResult<Expr> {
         let from = expr.ty;
-        match self.try_coerce(expr, SqlType::BOOL, CastContext::Assignment)? {
-            Some(expr) => Ok(expr),
-            None => Err(SqlError::new(
-                sqlstate::DATATYPE_MISMATCH,
-                format!(
-                    "argument of {what} must be type boolean, not type {}",
-                    self.type_name(from)
-                ),
-            )),
-        }
+        let condition = self.try_coerce(expr, SqlType::BOOL, CastContext::Assignment)?;
+        condition.ok_or_else(|| self.not_boolean(from, what))
     }
 
     fn cannot_cast(&self, from: SqlType, to: SqlType) -> SqlError {
         let (from, to) = (self.type_name(from), self.type_name(to));
         SqlError::new(sqlstate::CANNOT_COERCE, format!("cannot cast type {from} to {to}"))
+    }
+
+    fn cannot_assign(&self, from: SqlType, to: SqlType, column: &str) -> SqlError {
+        let (to, from) = (self.type_name(to), self.type_name(from));
+        let message =
+            format!("column \"{column}\" is of type {to} but expression is of type {from}");
+        SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
+            .with_hint("You will need to rewrite or cast the expression.")
+    }
+
+    fn not_boolean(&self, ty: SqlType, what: &str) -> SqlError {
+        let ty = self.type_name(ty);
+        let message = format!("argument of {what} must be type boolean, not type {ty}");
+        SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
     }
 
     /// A type as messages call it: without its schema if the session finds it so.

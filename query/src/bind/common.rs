@@ -8,7 +8,7 @@ use types::cast::CastContext::Implicit;
 use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A type as it takes part in the choice: a domain is what it is declared over.
-fn plain(ty: Oid) -> Oid {
+pub(super) fn plain(ty: Oid) -> Oid {
     types::plain_type(SqlType::new(ty)).oid
 }
 
@@ -30,16 +30,27 @@ pub(super) fn common_type(types: &[Oid]) -> Result<Oid, (Oid, Oid)> {
             return Err((chosen, next));
         }
 
-        // A type gives way to another one that all its values can become, unless it is the
-        // preferred type of its category.
-        if !is_preferred(chosen)
-            && can_coerce(chosen, next, Implicit)
-            && !can_coerce(next, chosen, Implicit)
-        {
+        if gives_way(chosen, next) {
             chosen = next;
         }
     }
     Ok(chosen)
+}
+
+fn gives_way(chosen: Oid, next: Oid) -> bool {
+    // A type gives way to another one that all its values can become, unless it is the
+    // preferred type of its category.
+    !is_preferred(chosen)
+        && can_coerce(chosen, next, Implicit)
+        && !can_coerce(next, chosen, Implicit)
+}
+
+/// The modifier that the common type of these expressions has.
+fn common_typmod(exprs: &[&Expr], chosen: Oid) -> i32 {
+    // A modifier survives when all agree on it.
+    let Some(first) = exprs.first() else { return -1 };
+    let agrees = |e: &&Expr| e.ty.oid == chosen && e.ty.typmod == first.ty.typmod;
+    if exprs.iter().all(agrees) { first.ty.typmod } else { -1 }
 }
 
 impl Binder<'_> {
@@ -50,15 +61,7 @@ impl Binder<'_> {
         if let Some(&bad) = types.iter().find(|&&t| !can_coerce(t, chosen, Implicit)) {
             return Err(mismatch_conversion(what, bad, chosen));
         }
-        // A modifier survives when all agree on it.
-        let mut typmods = exprs.iter().filter(|e| e.ty.oid == chosen).map(|e| e.ty.typmod);
-        let typmod = match typmods.next() {
-            Some(first) if exprs.iter().all(|e| e.ty.oid == chosen && e.ty.typmod == first) => {
-                first
-            }
-            _ => -1,
-        };
-        Ok(SqlType { oid: chosen, typmod })
+        Ok(SqlType { oid: chosen, typmod: common_typmod(exprs, chosen) })
     }
 
     /// Brings expressions to their common type.

@@ -19,7 +19,7 @@ impl Binder<'_> {
         columns: &[(ColId, usize)],
     ) -> SqlResult<()> {
         // Notes and records are about the text of the query alone, which is not run.
-        if self.notes.is_some() || self.is_recording() {
+        if self.is_only_described() {
             return Ok(());
         }
 
@@ -28,7 +28,7 @@ impl Binder<'_> {
             let Some(position) = table.position(computed.id) else { continue };
             let found = columns.iter().find(|(_, at)| *at == position);
             let (Some((column, _)), Some(text)) = (found, &computed.generated) else { continue };
-            let scope = Scope { items: vec![item.clone()], ..Scope::default() };
+            let scope = Scope::of(vec![item.clone()]);
             let expr = self.table_expression(text, &scope)?;
             self.computed.push((expr, *column));
         }
@@ -37,10 +37,10 @@ impl Binder<'_> {
 
     /// The expressions of the table's statistics objects, by which conditions on them are recognised.
     pub(super) fn analysed_expressions(&mut self, table: &Table, item: &Item) -> Vec<Expr> {
-        if self.notes.is_some() || self.is_recording() {
+        if self.is_only_described() {
             return Vec::new();
         }
-        let scope = Scope { items: vec![item.clone()], ..Scope::default() };
+        let scope = Scope::of(vec![item.clone()]);
         let texts = table.statistics.iter().flat_map(|object| &object.expressions);
         let bound = texts.map(|expression| {
             let mut expr = self.table_expression(&expression.text, &scope)?;

@@ -53,13 +53,18 @@ pub fn check_domain_value(
 
         // NULL passes, as in every CHECK.
         if matches!(holds, Datum::Bool(false)) {
-            let shown = types::type_in_sight(type_oid, settings);
-            let message = format!("value for domain {shown} violates check constraint \"{name}\"");
-            let error = SqlError::new(sqlstate::CHECK_VIOLATION, message).with_constraint(name);
-            return Err(types::about_domain(error, type_oid, settings));
+            return Err(violation(type_oid, name, settings));
         }
     }
     Ok(())
+}
+
+/// The error for a value that does not satisfy the constraint of this name.
+fn violation(type_oid: Oid, name: &str, settings: &Settings) -> SqlError {
+    let shown = types::type_in_sight(type_oid, settings);
+    let message = format!("value for domain {shown} violates check constraint \"{name}\"");
+    let error = SqlError::new(sqlstate::CHECK_VIOLATION, message).with_constraint(name);
+    types::about_domain(error, type_oid, settings)
 }
 
 fn conditions(domain: &'static Domain) -> SqlResult<Arc<Vec<Condition>>> {
@@ -102,8 +107,7 @@ pub fn bind_domain_condition(
 ) -> SqlResult<Expr> {
     let mut binder = Binder::new(context);
     let scope = binder.domain_value(base);
-    let clause = Clause::Stored(Stored::Check);
-    binder.levels.push(Level { clause, ..Level::default() });
+    binder.push_level(Clause::Stored(Stored::Check));
     let mut bound = binder.condition(ast, "CHECK", &scope)?;
 
     // The only column is the value itself, which is in the first slot when the condition runs.
@@ -135,7 +139,7 @@ impl Binder<'_> {
 
         // A condition says `value`, and never a table name in front of it.
         let item = Item::new(String::new(), vec![value]);
-        Scope { items: vec![item], ..Scope::default() }
+        Scope::of(vec![item])
     }
 }
 

@@ -1,5 +1,6 @@
 //! EXPLAIN and its options.
 
+use super::errors::syntax_error;
 use super::{Binder, Bound, Command};
 use sqlparser::ast::{self, Statement};
 use types::{SqlError, SqlResult, sqlstate};
@@ -93,7 +94,7 @@ impl Binder<'_> {
                 let code = sqlstate::INVALID_PARAMETER_VALUE;
                 Err(self.error_at(option.name.span, code, message))
             }
-            None => Err(SqlError::new(sqlstate::SYNTAX_ERROR, "format requires a parameter")),
+            None => Err(syntax_error("format requires a parameter")),
         }
     }
 }
@@ -109,10 +110,7 @@ fn switch(option: &ast::UtilityOption, name: &str) -> SqlResult<bool> {
     match value(option).as_deref() {
         None | Some("true" | "on" | "1") => Ok(true),
         Some("false" | "off" | "0") => Ok(false),
-        Some(_) => {
-            let message = format!("{name} requires a Boolean value");
-            Err(SqlError::new(sqlstate::SYNTAX_ERROR, message))
-        }
+        Some(_) => Err(syntax_error(format!("{name} requires a Boolean value"))),
     }
 }
 

@@ -8,15 +8,17 @@
 //! ```
 
 use super::Binder;
+use super::columns::{column_ids, visible_position};
+use super::make_expr::oid_constant;
 use super::query::{BoundQuery, with_columns};
 use super::scope::Item;
 use crate::partition::Limits;
-use crate::plan::expr::{ColId, Expr};
+use crate::plan::expr::ColId;
 use crate::plan::rel::{Get, Rel, SetOp, SetOpKind};
 use catalog::descriptor::Table;
 use sqlparser::ast::TableInheritance;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 /// A table reference whose rows come from several tables.
 #[derive(Clone, Debug)]
@@ -67,7 +69,7 @@ impl Binder<'_> {
     pub(super) fn with_children(&mut self, get: Get, item: &Item) -> SqlResult<Rel> {
         // Each row tells which table it lies in, and its key there.
         let table_oid = self.new_column("tableoid", SqlType::OID);
-        let row_key = self.new_column("?key?", SqlType::BYTEA);
+        let row_key = self.new_row_key();
 
         // A parent without columns has rows all the same.
         let first = item.columns.first().map_or(table_oid, |column| column.id);
@@ -102,7 +104,7 @@ impl Binder<'_> {
         self.note_limits(&table, &columns)?;
 
         let oid = self.new_column("tableoid", SqlType::OID);
-        let key = self.new_column("?key?", SqlType::BYTEA);
+        let key = self.new_row_key();
         let ids = columns.iter().map(|(column, _)| *column).chain([oid, key]).collect();
         let scan = Get {
             alias: table.name.clone(),
@@ -114,7 +116,7 @@ impl Binder<'_> {
             lock: None,
             table: table.clone(),
         };
-        let value = Expr::constant(Datum::Oid(table.oid), SqlType::OID);
+        let value = oid_constant(table.oid);
         Ok((with_columns(Rel::Get(scan), vec![(oid, value)]), ids))
     }
 
@@ -130,13 +132,11 @@ impl Binder<'_> {
         // them.
         for (_, position) in shown {
             let wanted = &get.table.columns[*position];
-            let here = table.columns.iter().position(|c| c.is_visible() && c.name == wanted.name);
+            let here = visible_position(table, &wanted.name);
             let here = here.ok_or_else(|| lacks_column(table, &wanted.name))?;
-            let column = self.new_column(&wanted.name, wanted.ty);
-            let meta = &mut self.columns[column.0 as usize];
-            meta.relation.clone_from(&table.name);
+            let column = self.new_column_of(&table.name, &wanted.name, wanted.ty);
             // Conditions of partial indexes know columns by their numbers.
-            meta.origin = Some((table.oid, table.columns[here].attnum));
+            self.meta_mut(column).origin = Some((table.oid, table.columns[here].attnum));
             columns.push((column, here));
         }
         Ok(columns)
@@ -232,12 +232,9 @@ impl Binder<'_> {
             *id = self.new_column(&column.name, column.ty);
         }
 
-        let branch = |part: BoundQuery| {
-            let columns = part.output.iter().map(|(id, _)| *id).collect();
-            (part.rel, columns)
-        };
+        let branch = |part: BoundQuery| (part.rel, column_ids(&part.output));
         let branches = parts.into_iter().map(branch).collect();
-        let columns = output.iter().map(|(id, _)| *id).collect();
+        let columns = column_ids(&output);
         BoundQuery { rel: self.append(branches, columns), output }
     }
 }

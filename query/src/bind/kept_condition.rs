@@ -1,8 +1,8 @@
 //! Conditions that the catalog keeps as queries: those of rules and of policies.
 
-use super::query::{Clause, Level};
+use super::Binder;
+use super::query::Clause;
 use super::scope::{Item, Scope};
-use super::{BindContext, Binder};
 use crate::plan::expr::Expr;
 use catalog::{Condition, Oid};
 use sqlparser::ast::{Select, SetExpr, Statement};
@@ -28,18 +28,13 @@ impl Binder<'_> {
 
         // Its names mean what they meant when it was made.
         let catalog = self.context.catalog.with_search_path(&condition.search_path);
-        let context = BindContext {
-            sql: &condition.query,
-            catalog: catalog.as_ref(),
-            settings: self.context.settings,
-            param_types: &[],
-        };
+        let context = self.context.for_text(&condition.query, catalog.as_ref());
 
         self.inside(&context, |inner| {
             inner.sources = &condition.sources;
             inner.accesses.get_mut().acts_for = acts_for;
-            let scope = Scope { items: rows(inner, &select)?, ..Scope::default() };
-            inner.levels.push(Level { clause: Clause::Where, ..Level::default() });
+            let scope = Scope::of(rows(inner, &select)?);
+            inner.push_level(Clause::Where);
             inner.condition(selection, word, &scope)
         })
     }

@@ -2,15 +2,15 @@
 //! field was renamed. The text is always that of the context.
 
 use super::notes::{Meaning, Notes};
-use super::query::{Clause, Level};
+use super::query::Clause;
 use super::scope::Scope;
+use super::stored::parse_query;
 use super::uses::bind_view;
 use super::{BindContext, Binder};
 use catalog::{Table, View};
-use sqlparser::ast::Statement;
 use std::ops::Range;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlType};
+use types::{SqlResult, SqlType};
 
 /// Places of a text in their order, with what stands there.
 pub type Places = Vec<(Range<usize>, Meaning)>;
@@ -22,10 +22,7 @@ pub fn in_expression(
     context: &BindContext<'_>,
 ) -> SqlResult<Places> {
     let mut binder = Binder::new(context);
-    let mut scope = Scope::default();
-    if let Some(table) = table {
-        scope.items.push(binder.table_item(table, &table.name, &[], None)?.0);
-    }
+    let scope = binder.table_scope(table)?;
     binder.places(&scope, target)
 }
 
@@ -45,15 +42,13 @@ pub fn in_condition(base: SqlType, context: &BindContext<'_>) -> SqlResult<Place
 
 /// Those of the query of a view.
 pub fn in_view(view: &View, context: &BindContext<'_>) -> SqlResult<Places> {
-    let Statement::Query(query) = grammar::parse_statement(context.sql)? else {
-        return Err(SqlError::internal("the query of a view is another statement"));
-    };
+    let query = parse_query(context.sql, "the query of a view is another statement")?;
     Ok(bind_view(&query, &view.sources, context)?.places)
 }
 
 impl Binder<'_> {
     fn places(&mut self, scope: &Scope<'_>, target: Option<SqlType>) -> SqlResult<Places> {
-        self.levels.push(Level { clause: Clause::Select, ..Level::default() });
+        self.push_level(Clause::Select);
         Ok(self.noted(scope, target)?.places())
     }
 

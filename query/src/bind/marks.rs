@@ -5,11 +5,14 @@
 //! [`Binder::place_marks`] then adds them to the scans below.
 
 use super::Binder;
+use super::errors::unsupported_system_column;
 use super::inherit::Inherited;
+use super::make_expr::{null_test, null_when};
+use super::make_rel::add_columns;
 use super::scope::Item;
-use crate::plan::expr::{ColId, Expr, ExprKind};
+use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{Get, Rel, Update};
-use types::{Datum, SqlError, SqlResult, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// The column that tells that a table reference has a row.
 #[derive(Clone, Copy, Debug)]
@@ -23,25 +26,19 @@ pub(super) struct Mark {
 impl Binder<'_> {
     /// The value, or NULL where an outer join has found no row of the table reference.
     pub(super) fn if_present(&mut self, item: &Item, value: Expr) -> Expr {
-        let first = item.columns.first().map(|column| column.id);
+        let first = item.first_id();
         let Some(first) = first.filter(|first| self.facts.nullable.contains(first)) else {
             return value;
         };
 
         // All columns of a row that exists may be NULL, so another column has to tell.
         let mark = self.mark(first);
-        let ty = value.ty;
-        let is_missing =
-            Expr::new(ExprKind::IsNull(Box::new(self.column_expr(mark)), false), SqlType::BOOL);
-        let whens = vec![(is_missing, Expr::null(ty))];
-        Expr::new(ExprKind::Case { whens, otherwise: Some(Box::new(value)) }, ty)
+        null_when(null_test(self.column_expr(mark), false), value)
     }
 
     /// These table references may come without a row from here on.
     pub(super) fn note_nullable(&mut self, items: &[Item]) {
-        self.facts
-            .nullable
-            .extend(items.iter().filter_map(|item| item.columns.first()).map(|c| c.id));
+        self.facts.nullable.extend(items.iter().filter_map(Item::first_id));
     }
 
     /// The mark of the table reference whose first column this is.
@@ -71,7 +68,7 @@ impl Binder<'_> {
 
     /// The marks of a table reference, which a grouped query has to group by like its columns.
     pub(super) fn marks_of(&self, item: &Item) -> impl Iterator<Item = ColId> {
-        let first = item.columns.first().map(|column| column.id);
+        let first = item.first_id();
         self.marks.iter().filter(move |mark| Some(mark.first) == first).map(|mark| mark.column)
     }
 
@@ -87,7 +84,7 @@ impl Binder<'_> {
     pub(super) fn check_marks(&self) -> SqlResult<()> {
         match self.marks.iter().all(|mark| mark.is_placed) {
             true => Ok(()),
-            false => Err(SqlError::not_supported("system column \"ctid\" is not supported here")),
+            false => Err(unsupported_system_column("ctid")),
         }
     }
 }
@@ -135,7 +132,6 @@ fn place_above(rel: &mut Rel, mark: &Mark) -> bool {
         Rel::Update(_) => return false,
         _ => Expr::constant(Datum::Bytea(Default::default()), SqlType::BYTEA),
     };
-    let input = Box::new(std::mem::replace(rel, Rel::Unit));
-    *rel = Rel::Extend { input, exprs: vec![(mark.column, value)] };
+    add_columns(rel, vec![(mark.column, value)]);
     true
 }

@@ -10,18 +10,23 @@ mod castable;
 pub mod catalog_view;
 mod classes;
 mod coerce;
+mod columns;
 mod common;
 mod computed;
 mod dml;
 mod domain;
+mod errors;
 mod explain;
 mod expr;
 mod facts;
 mod fields;
 mod guard;
 mod inherit;
+mod item;
 mod kept_condition;
 pub mod kept_places;
+mod make_expr;
+mod make_rel;
 mod marks;
 mod names;
 pub mod notes;
@@ -46,6 +51,7 @@ mod statement;
 mod stored;
 mod stored_parts;
 mod suggest;
+mod syntax;
 mod system;
 mod target_access;
 mod trigger;
@@ -91,6 +97,7 @@ use crate::plan::expr::{ColId, Expr};
 use facts::TableFacts;
 use grammar::Locator;
 use sqlparser::ast;
+use sqlparser::tokenizer::Span;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use types::{Datum, Oid, RowType, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -137,7 +144,7 @@ pub struct Binder<'a> {
     /// The partitions of partitioned tables that were looked at, by the table's OID.
     partitions: Vec<(Oid, Arc<Partitions>)>,
     /// Where literals of undecided type stand, by the address of their text.
-    literals: rustc_hash::FxHashMap<usize, sqlparser::tokenizer::Span>,
+    literals: rustc_hash::FxHashMap<usize, Span>,
     /// What names stand for, where DDL wants to know it.
     notes: Option<notes::Notes>,
     /// The relations that names stand for in the query of a view.
@@ -271,6 +278,11 @@ impl<'a> Binder<'a> {
 
     fn data_type_of(&self, ty: &ast::DataType) -> SqlResult<SqlType> {
         data_type(ty, self.context.catalog)
+    }
+
+    /// The name of a schema for errors and notes; empty if there is none.
+    fn schema_name(&self, schema: Oid) -> String {
+        self.context.catalog.schema_name(schema).unwrap_or_default()
     }
 
     /// The type of a parameter, growing the list when it is met for the first time.

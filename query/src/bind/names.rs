@@ -1,6 +1,7 @@
 //! Names of output columns that have no alias, as PostgreSQL chooses them.
 
 use super::scope::fold;
+use super::syntax::last_name;
 use sqlparser::ast::{self, Expr, FunctionArguments, SelectItem, SetExpr};
 
 /// The name of an output column; `?column?` when the expression suggests none.
@@ -26,8 +27,8 @@ fn name_of(expr: &Expr) -> Option<(String, u8)> {
             .or_else(|| name_of(root)),
         Expr::Function(f) => {
             // `pg_catalog.now()` is called `now`.
-            let name = f.name.0.last().and_then(|part| part.as_ident())?;
-            strong(grammar::plain_name(&fold(name)))
+            let name = last_name(&f.name)?;
+            strong(grammar::plain_name(&name))
         }
         Expr::Nested(inner) | Expr::Collate { expr: inner, .. } => name_of(inner),
         // `a::text` is called `a`, and `'1'::text` is called `text`.
@@ -96,21 +97,24 @@ fn type_name(ty: &ast::DataType) -> Option<String> {
             | ast::ArrayElemTypeDef::Qualified(element, _),
         ) => type_name(element),
         ast::DataType::Custom(name, _) => {
-            let name = name.0.last()?.as_ident().map(fold)?;
+            let name = last_name(name)?;
             Some(grammar::plain_name(&name).to_owned())
         }
         // `SELECT 'a'::char(1)` has a column named `bpchar` in PostgreSQL.
         ast::DataType::Character(_) | ast::DataType::Char(_) => Some("bpchar".to_owned()),
         ast::DataType::Interval { .. } => Some("interval".to_owned()),
         other => {
-            // Modifiers stand in the middle of some names: `timestamp(3) with time zone`.
-            let name = other.to_string().to_lowercase();
-            let bare = match (name.find('('), name.find(')')) {
-                (Some(from), Some(to)) => format!("{}{}", &name[..from], &name[to + 1..]),
-                _ => name,
-            };
+            let bare = without_modifiers(other.to_string().to_lowercase());
             types::type_by_name(&bare).map(|info| info.name.to_owned())
         }
+    }
+}
+
+fn without_modifiers(name: String) -> String {
+    // Modifiers stand in the middle of some names: `timestamp(3) with time zone`.
+    match (name.find('('), name.find(')')) {
+        (Some(from), Some(to)) => format!("{}{}", &name[..from], &name[to + 1..]),
+        _ => name,
     }
 }
 

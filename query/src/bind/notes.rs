@@ -2,7 +2,9 @@
 //! kept, so that the text goes on to mean the same objects when these get other names.
 
 use super::Binder;
+use super::columns::sorted_once;
 use super::scope::fold;
+use super::syntax::idents;
 use crate::plan::expr::ColId;
 use catalog::ViewSource;
 use sqlparser::ast;
@@ -79,18 +81,12 @@ impl Notes {
 
     /// The operators of users that the statement uses.
     pub fn operators(&self) -> Vec<Oid> {
-        let mut operators = self.operators.borrow().clone();
-        operators.sort_unstable();
-        operators.dedup();
-        operators
+        sorted_once(self.operators.borrow().clone())
     }
 
     /// The constraints that make GROUP BY enough.
     pub fn keys(&self) -> Vec<Oid> {
-        let mut keys = self.keys.borrow().clone();
-        keys.sort_unstable();
-        keys.dedup();
-        keys
+        sorted_once(self.keys.borrow().clone())
     }
 
     /// The types of the relations whose whole rows the statement reads.
@@ -160,9 +156,9 @@ impl Binder<'_> {
     pub(super) fn note_value(&self, text: &str, value: &Datum, ty: SqlType) {
         if self.notes.is_some()
             && (is_ambiguous(ty.oid) || types::has_labels(ty.oid))
-            && let Some(span) = self.literals.get(&(text.as_ptr() as usize))
+            && let Some(span) = self.literal_span(text)
         {
-            self.note(*span, *span, || {
+            self.note(span, span, || {
                 Meaning::Literal(types::text::to_string(value, ty, &Settings::default()))
             });
         }
@@ -181,7 +177,7 @@ impl Binder<'_> {
             ) => self.note_type(element),
             ast::DataType::Custom(name, _) => {
                 let Ok(found) = self.data_type_of(ty) else { return };
-                let idents: Vec<&ast::Ident> = name.0.iter().filter_map(|p| p.as_ident()).collect();
+                let idents: Vec<&ast::Ident> = idents(name).collect();
 
                 // Built-in types keep their names.
                 if let (Some(first), Some(last)) = (idents.first(), idents.last())
@@ -198,9 +194,9 @@ impl Binder<'_> {
     /// Notes the relation that a `regclass` constant names.
     pub(super) fn note_relation(&self, text: &str, relation: Oid) {
         if self.notes.is_some()
-            && let Some(span) = self.literals.get(&(text.as_ptr() as usize))
+            && let Some(span) = self.literal_span(text)
         {
-            self.note(*span, *span, || Meaning::Relation(relation));
+            self.note(span, span, || Meaning::Relation(relation));
         }
     }
 }

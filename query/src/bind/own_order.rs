@@ -6,12 +6,14 @@
 
 use super::Binder;
 use super::catalog_view::{HostFunction, TypeOrder};
+use super::make_expr::oid_constant;
+use super::make_rel::add_columns;
 use crate::optimize::each_rel;
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{Aggregation, Rel, SetOpKind, SortKey};
 use functions::Volatility;
 use std::sync::Arc;
-use types::{Datum, Oid, SqlType, oid};
+use types::{Oid, SqlType, oid};
 
 /// The session's function for a key.
 pub const ORDER_KEY: &str = "order_key";
@@ -69,7 +71,7 @@ impl Binder<'_> {
         }
     }
 
-    fn sort_by_keys(&mut self, input: &mut Box<Rel>, keys: &mut [SortKey]) {
+    fn sort_by_keys(&mut self, input: &mut Rel, keys: &mut [SortKey]) {
         for key in keys {
             if let Some(order) = self.order_key(&key.expr) {
                 let column = self.computed_below(input, order);
@@ -78,7 +80,7 @@ impl Binder<'_> {
         }
     }
 
-    fn equal_values(&mut self, input: &mut Box<Rel>, columns: &mut [ColId]) {
+    fn equal_values(&mut self, input: &mut Rel, columns: &mut [ColId]) {
         for column in columns {
             let value = self.order_value(&self.column_expr(*column));
             if let Some(value) = value {
@@ -94,10 +96,9 @@ impl Binder<'_> {
     }
 
     /// Adds a column to the rows of an operator.
-    fn computed_below(&mut self, input: &mut Box<Rel>, value: Expr) -> ColId {
+    fn computed_below(&mut self, input: &mut Rel, value: Expr) -> ColId {
         let column = self.new_column("?order?", value.ty);
-        let rows = std::mem::replace(input.as_mut(), Rel::Unit);
-        **input = Rel::Extend { input: Box::new(rows), exprs: vec![(column, value)] };
+        add_columns(input, vec![(column, value)]);
         column
     }
 
@@ -116,7 +117,7 @@ impl Binder<'_> {
             volatility: Volatility::Stable,
             ..HostFunction::new("sharddb", name, &[expr.ty.oid, oid::OID], returns)
         };
-        let args = vec![expr.clone(), Expr::constant(Datum::Oid(compare), SqlType::OID)];
+        let args = vec![expr.clone(), oid_constant(compare)];
         Some(Expr::new(ExprKind::Host(Arc::new(function), args), returns))
     }
 

@@ -1,13 +1,15 @@
 //! Where errors stand in the text of a statement.
 
 use super::Binder;
+use super::expr::place_at;
 use super::operand_end::operand_end;
 use crate::plan::expr::{Expr, ExprKind};
-use types::{Datum, SqlError};
+use sqlparser::tokenizer::Span;
+use types::{Datum, SqlError, SqlState};
 
 impl Binder<'_> {
     /// The position of an identifier.
-    pub fn at(&self, span: sqlparser::tokenizer::Span) -> Option<u32> {
+    pub fn at(&self, span: Span) -> Option<u32> {
         if self.view_depth > 0 {
             return None;
         }
@@ -15,25 +17,17 @@ impl Binder<'_> {
     }
 
     /// An error at an identifier or literal.
-    pub fn error_at(
-        &self,
-        span: sqlparser::tokenizer::Span,
-        code: types::SqlState,
-        message: impl Into<String>,
-    ) -> SqlError {
+    pub fn error_at(&self, span: Span, code: SqlState, message: impl Into<String>) -> SqlError {
         self.place(SqlError::new(code, message), span)
     }
 
     /// Adds a position to an error that has none.
-    pub fn place(&self, error: SqlError, span: sqlparser::tokenizer::Span) -> SqlError {
-        match self.at(span) {
-            Some(position) if error.position.is_none() => error.with_position(position),
-            _ => error,
-        }
+    pub fn place(&self, error: SqlError, span: Span) -> SqlError {
+        place_at(error, self.at(span))
     }
 
     /// The position of the operator that follows an operand: the tokenizer's tree does not keep it.
-    pub fn operator_position(&self, left: sqlparser::tokenizer::Span) -> Option<u32> {
+    pub fn operator_position(&self, left: Span) -> Option<u32> {
         self.at(left)?;
         let from = self.locator.byte(left.end);
         let skipped = operand_end(self.context.sql.get(from..)?);
@@ -41,7 +35,7 @@ impl Binder<'_> {
     }
 
     /// The position of the nearest word or symbol in front of an expression.
-    pub fn position_before(&self, span: sqlparser::tokenizer::Span, what: &str) -> Option<u32> {
+    pub fn position_before(&self, span: Span, what: &str) -> Option<u32> {
         self.at(span)?;
         let before = self.context.sql.get(..self.locator.byte(span.start))?;
         // Folding keeps the places of bytes: what is searched for is ASCII.
@@ -51,12 +45,7 @@ impl Binder<'_> {
 
     /// The positions of a word or symbol behind an expression and of what follows it. `skipped`: how many of
     /// the same kind stand in front of it.
-    pub fn positions_behind(
-        &self,
-        span: sqlparser::tokenizer::Span,
-        what: &str,
-        skipped: usize,
-    ) -> Option<(u32, u32)> {
+    pub fn positions_behind(&self, span: Span, what: &str, skipped: usize) -> Option<(u32, u32)> {
         self.at(span)?;
         let sql = self.context.sql;
         let from = self.locator.byte(span.end);
@@ -68,32 +57,31 @@ impl Binder<'_> {
     }
 
     /// Remembers where a literal of undecided type stands: its type is decided elsewhere.
-    pub fn note_literal(&mut self, expr: &Expr, span: sqlparser::tokenizer::Span) {
+    pub fn note_literal(&mut self, expr: &Expr, span: Span) {
         if let ExprKind::Const(Datum::Text(text)) = &expr.kind {
             self.literals.insert(text.as_ptr() as usize, span);
         }
     }
 
+    /// Where the literal stands whose text this is.
+    pub(super) fn literal_span(&self, text: &str) -> Option<Span> {
+        self.literals.get(&(text.as_ptr() as usize)).copied()
+    }
+
     /// Adds the position of a literal to the error about it.
     pub fn place_literal(&self, error: SqlError, text: &str) -> SqlError {
-        match self.literals.get(&(text.as_ptr() as usize)) {
-            Some(span) => self.place(error, *span),
+        match self.literal_span(text) {
+            Some(span) => self.place(error, span),
             None => error,
         }
     }
 
     /// The position of the opening parenthesis in front of a subquery.
-    pub fn parenthesis_before(
-        &self,
-        error: SqlError,
-        span: sqlparser::tokenizer::Span,
-    ) -> SqlError {
+    pub fn parenthesis_before(&self, error: SqlError, span: Span) -> SqlError {
         let Some(inside) = self.at(span) else { return error };
         let upto = self.locator.byte(span.start);
         let before = self.context.sql.get(..upto).unwrap_or_default();
-        match before.rfind('(') {
-            Some(byte) => error.with_position(self.locator.position_of_byte(byte)),
-            None => error.with_position(inside),
-        }
+        let parenthesis = before.rfind('(').map(|byte| self.locator.position_of_byte(byte));
+        error.with_position(parenthesis.unwrap_or(inside))
     }
 }

@@ -10,17 +10,23 @@
 //! ```
 
 use super::Binder;
+use super::errors::infinite_recursion;
 use super::guard::Guard;
-use super::scope::{Item, ScopeColumn};
+use super::scope::Item;
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::PolicyCheck;
 use catalog::{Condition, Policy, PolicyCommand, Table};
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
     /// True for texts that are written down or printed: they are bound for everybody.
     pub(super) fn is_kept(&self) -> bool {
-        self.is_definition || self.notes.is_some() || self.is_recording()
+        self.is_definition || self.is_only_described()
+    }
+
+    /// True while notes or records are made of a text: its plan is not run.
+    pub(super) fn is_only_described(&self) -> bool {
+        self.notes.is_some() || self.is_recording()
     }
 
     /// The policies of a table that count for the role as which it is looked at; `None`: all rows are free.
@@ -141,28 +147,13 @@ impl Binder<'_> {
     ) -> SqlResult<Expr> {
         // A policy that reads its own table would apply to itself without end.
         if self.guarded.contains(&table.oid) {
-            let message =
-                format!("infinite recursion detected in policy for relation \"{}\"", table.name);
-            return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
+            return Err(infinite_recursion("policy", &table.name));
         }
 
         // The policy knows the columns by number, since they may have other names by now.
         let visible = columns.iter().filter(|(_, at)| table.columns[*at].is_visible());
-        let numbers: Vec<u32> = visible.clone().map(|(_, at)| table.columns[*at].id).collect();
-        let shown = visible.map(|(id, at)| {
-            let column = &table.columns[*at];
-            let (name, ty) = (column.name.clone(), column.ty);
-            ScopeColumn::new(name, *id, ty)
-        });
-
-        let below = Item {
-            name: table.name.clone(),
-            schema: None,
-            columns: shown.collect(),
-            qualified_only: false,
-            table: Some(table.oid),
-            view: None,
-        };
+        let numbers: Vec<u32> = visible.map(|(_, at)| table.columns[*at].id).collect();
+        let below = Item::of_table(table, columns);
 
         // What its subqueries read is read with the rights of the role that reads the table.
         let acts_for = self.accesses.get_mut().acts_for;

@@ -1,6 +1,7 @@
 //! What the polymorphic types of a signature stand for in a call.
 
 use super::castable::can_coerce;
+use super::common::plain;
 use super::resolve::is_same;
 use types::cast::CastContext::Implicit;
 use types::{Oid, SqlError, SqlResult, oid, sqlstate};
@@ -35,6 +36,11 @@ impl Polymorphic {
         }
     }
 
+    /// The same; a type of which the call tells nothing stays as it is declared.
+    pub(super) fn or_declared(&self, declared: Oid) -> Oid {
+        self.actual(declared).unwrap_or(declared)
+    }
+
     /// Notes the range type that an argument tells; `None` when it contradicts the others.
     fn add_range(&mut self, range: Oid) -> Option<()> {
         match self.range {
@@ -62,7 +68,6 @@ impl Polymorphic {
     /// Notes the type of one more argument; `None` when it contradicts the others.
     fn add_element(&mut self, element: Oid) -> Option<()> {
         // All arguments of type `anyelement`, and the elements of `anyarray`, have the same type.
-        let plain = |ty: Oid| types::plain_type(types::SqlType::new(ty)).oid;
         match self.element {
             Some(known) if known == element => {}
             Some(known) if plain(known) != plain(element) => return None,
@@ -83,7 +88,7 @@ pub(super) fn polymorphic(declared: &[Oid], actual: &[Oid]) -> Option<Polymorphi
         }
         // A domain counts as itself where any single value may stand, and else as what it is declared over.
         let own = from;
-        let from = types::plain_type(types::SqlType::new(from)).oid;
+        let from = plain(from);
         if types::is_extension_code(to) && is_same(to, from) {
             out.coded = Some(from);
             continue;

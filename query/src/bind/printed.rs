@@ -1,12 +1,13 @@
 //! Stored expressions and queries, bound again to be printed.
 
-use super::query::{Clause, Level};
+use super::query::Clause;
 use super::scope::Scope;
+use super::stored::parse_query;
 use super::written::Recorder;
 use super::{BindContext, Binder, Bound, Command, OutputColumn};
 use crate::print::{self, Style};
 use catalog::{Condition, Table, View, ViewSource};
-use sqlparser::ast::{self, Statement};
+use sqlparser::ast;
 use types::{SqlError, SqlResult};
 
 /// A stored expression, which is the context's text. `table`: whose columns it may read.
@@ -16,22 +17,16 @@ pub fn print_expression(
     style: &Style<'_>,
 ) -> SqlResult<String> {
     let ast = grammar::parse_expression(context.sql)?;
-    let mut binder = Binder::new(context);
-    binder.recorder = Some(Recorder::default());
+    let mut binder = Binder::recording(context);
     binder.is_stored = true;
 
     // The text was checked when it was kept. A select list allows whatever may be in it.
-    binder.levels.push(Level { clause: Clause::Select, ..Level::default() });
-    let mut scope = Scope::default();
-
-    if let Some(table) = table {
-        scope.items.push(binder.table_item(table, &table.name, &[], None)?.0);
-    }
+    binder.push_level(Clause::Select);
+    let scope = binder.table_scope(table)?;
     let bound = binder.expr(&ast, &scope)?;
     let bound = binder.decided(bound)?;
     let written = binder.recorded();
-    let columns = scope.items.iter().flat_map(|item| &item.columns);
-    let columns: Vec<_> = columns.map(|column| (column.id, column.name.clone())).collect();
+    let columns: Vec<_> = scope.columns().map(|column| (column.id, column.name.clone())).collect();
     let table = table.map(|table| table.name.as_str());
     Ok(print::expression(&bound, table, &columns, &written, style))
 }
@@ -43,10 +38,8 @@ pub fn bind_view_query(view: &View, context: &BindContext<'_>) -> SqlResult<Boun
 
     // The policies of the tables below count here as in any query.
     binder.guard(&mut rel);
-    let output = item.columns.into_iter().map(|column| {
-        let (name, ty) = (column.name, column.ty);
-        (column.id, OutputColumn { name, ty, table_oid: 0, attnum: 0 })
-    });
+    let output = item.columns.into_iter();
+    let output = output.map(|column| (column.id, OutputColumn::computed(column.name, column.ty)));
 
     let (accesses, functions) = binder.accesses.get_mut().take();
     Ok(Bound {
@@ -64,9 +57,7 @@ pub fn bind_view_query(view: &View, context: &BindContext<'_>) -> SqlResult<Boun
 /// For each column of a view the relation and column whose values it shows; zeros for computed ones. The view's
 /// query is the context's text.
 pub fn view_origins(view: &View, context: &BindContext<'_>) -> SqlResult<Vec<(types::Oid, i16)>> {
-    let Statement::Query(query) = grammar::parse_statement(context.sql)? else {
-        return Err(SqlError::internal("a view without a query"));
-    };
+    let query = parse_query(context.sql, "a view without a query")?;
     let mut binder = Binder::new(context);
     binder.sources = &view.sources;
     let bound = binder.top_query(&query, &Scope::default())?;
@@ -96,17 +87,19 @@ fn recorded_query(
     sources: &[ViewSource],
     context: &BindContext<'_>,
 ) -> SqlResult<(print::tree::Query, print::tree::Written)> {
-    let Statement::Query(query) = grammar::parse_statement(context.sql)? else {
-        return Err(SqlError::internal("a kept text is no query"));
-    };
-    let mut binder = Binder::new(context);
+    let query = parse_query(context.sql, "a kept text is no query")?;
+    let mut binder = Binder::recording(context);
     binder.sources = sources;
-    binder.recorder = Some(Recorder::default());
     let query = binder.written_query(&query)?;
     Ok((query, binder.recorded()))
 }
 
-impl Binder<'_> {
+impl<'a> Binder<'a> {
+    /// A binder that records how the text was written, so that it can be printed.
+    pub(super) fn recording(context: &'a BindContext<'a>) -> Self {
+        Binder { recorder: Some(Recorder::default()), ..Binder::new(context) }
+    }
+
     pub(super) fn written_query(&mut self, query: &ast::Query) -> SqlResult<print::tree::Query> {
         self.top_query(query, &Scope::default())?;
         let recorded = self.recorder.as_mut().and_then(Recorder::pop_query);

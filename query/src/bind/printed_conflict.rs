@@ -2,8 +2,9 @@
 
 use super::Binder;
 use super::dml::RuleRows;
-use super::printed_parts::{table_reference, typed_literal, unprintable, without_default};
-use super::scope::fold;
+use super::printed_parts::{
+    assigned_name, printed_name, table_reference, typed_literal, without_default,
+};
 use crate::print::tree::{Conflict, ConflictTarget};
 use catalog::Table;
 use grammar::node::arbiter_elements;
@@ -27,11 +28,7 @@ impl Binder<'_> {
         };
         let (mut assigned, mut values) = (Vec::new(), Vec::new());
         for assignment in &update.assignments {
-            let ast::AssignmentTarget::ColumnName(column) = &assignment.target else {
-                return Err(unprintable());
-            };
-            let column = column.0.last().and_then(|part| part.as_ident()).map(fold);
-            let column = self.present_name(name, table, column.ok_or_else(unprintable)?)?;
+            let column = self.present_name(name, table, assigned_name(assignment)?)?;
             let ty = table.column_named(&column).map(|column| column.ty);
             let (value, is_default) = without_default(&assignment.value);
             assigned.push((column, is_default));
@@ -55,8 +52,7 @@ impl Binder<'_> {
         Ok(match &on.conflict_target {
             None => ConflictTarget::Nothing,
             Some(ast::ConflictTarget::OnConstraint(name)) => {
-                let name = name.0.last().and_then(|part| part.as_ident()).map(fold);
-                ConflictTarget::Constraint(name.ok_or_else(unprintable)?)
+                ConflictTarget::Constraint(printed_name(name)?)
             }
             Some(ast::ConflictTarget::Columns { columns, predicate }) => {
                 // Where not all of them are columns, the elements come with the condition.

@@ -2,7 +2,9 @@
 
 use super::Binder;
 use super::dml::{RuleRows, rule_table};
-use super::printed_parts::{table_reference, typed_literal, unprintable, without_default};
+use super::printed_parts::{
+    printed_name, table_reference, typed_literal, unprintable, without_default,
+};
 use super::scope::fold;
 use crate::print::tree::{Action, Conflict, Inserted};
 use catalog::Table;
@@ -20,8 +22,7 @@ impl Binder<'_> {
         let table = rule_table(&found).ok_or_else(unprintable)?;
         let mut columns = Vec::with_capacity(insert.columns.len());
         for column in &insert.columns {
-            let column = column.0.last().and_then(|part| part.as_ident()).map(fold);
-            columns.push(self.present_name(name, &table, column.ok_or_else(unprintable)?)?);
+            columns.push(self.present_name(name, &table, printed_name(column)?)?);
         }
 
         let (source, width) = match &insert.source {

@@ -2,6 +2,7 @@
 
 use super::Binder;
 use super::dml::RuleRows;
+use super::syntax::last_name;
 use crate::print::tree::Query;
 use catalog::Table;
 use sqlparser::ast::{self, Expr, SelectItem, SetExpr, Statement, TableFactor, TableWithJoins};
@@ -98,6 +99,19 @@ pub(super) fn without_default(value: &Expr) -> (Expr, bool) {
     match super::dml::is_default(value) {
         true => (Expr::value(ast::Value::Null), true),
         false => (value.clone(), false),
+    }
+}
+
+/// The name of a column or a constraint.
+pub(super) fn printed_name(name: &ast::ObjectName) -> SqlResult<String> {
+    last_name(name).ok_or_else(unprintable)
+}
+
+/// The column of `SET column = …`.
+pub(super) fn assigned_name(assignment: &ast::Assignment) -> SqlResult<String> {
+    match &assignment.target {
+        ast::AssignmentTarget::ColumnName(name) => printed_name(name),
+        ast::AssignmentTarget::Tuple(_) => Err(unprintable()),
     }
 }
 

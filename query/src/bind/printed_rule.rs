@@ -1,22 +1,21 @@
 //! The texts of rules, bound again to be printed. The printer knows queries, so the parts of a statement that
 //! writes are bound as those of a query over the same tables.
 
-use super::dml::{RuleRows, has_row, rule_table};
-use super::printed_parts::{unprintable, without_default};
-use super::scope::{Item, fold};
-use super::written::Recorder;
+use super::columns::column_numbers;
+use super::dml::{RuleRows, has_row, rule_table, tables_beside};
+use super::item::QualifiedName;
+use super::printed_parts::{assigned_name, unprintable, without_default};
+use super::query::is_write;
+use super::scope::Item;
+use super::syntax::deleted_from;
 use super::{BindContext, Binder, Parameters, Relation};
-use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
 use crate::print::tree::Action;
 use crate::print::{self, Style};
 use catalog::{Condition, RuleEvent, Table, ViewSource};
-use sqlparser::ast::{self, FromTable, SelectItem, SetExpr, Statement, TableFactor};
+use sqlparser::ast::{self, SelectItem, Statement, TableFactor};
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
-
-/// A column with its name, and what stands in front of that.
-type QualifiedName = (ColId, (Option<String>, String));
 
 /// A text of a rule of this relation, which is the context's: a statement, or the condition of a rule for an
 /// event.
@@ -28,9 +27,8 @@ pub fn print_rule_text(
     style: &Style<'_>,
 ) -> SqlResult<String> {
     let statement = grammar::parse_statement(context.sql)?;
-    let mut binder = Binder::new(context);
+    let mut binder = Binder::recording(context);
     binder.sources = &text.sources;
-    binder.recorder = Some(Recorder::default());
 
     let Some(table) = rule_table(relation) else {
         return Err(SqlError::internal("a relation without rules"));
@@ -58,9 +56,8 @@ pub fn print_body_statement<'a>(
     context: &'a BindContext<'a>,
     style: &Style<'_>,
 ) -> SqlResult<String> {
-    let mut binder = Binder::new(context);
+    let mut binder = Binder::recording(context);
     binder.sources = sources;
-    binder.recorder = Some(Recorder::default());
     let (function, names) = (parameters.function.clone(), parameters.names.clone());
     binder.parameters = Some(parameters);
 
@@ -75,17 +72,7 @@ impl Binder<'_> {
     fn written_action(&mut self, statement: &Statement, rows: &RuleRows) -> SqlResult<Action> {
         match statement {
             // `WITH … INSERT`: the printer knows no WITH in front of these, and must not leave them out.
-            Statement::Query(query)
-                if matches!(
-                    *query.body,
-                    SetExpr::Insert(_)
-                        | SetExpr::Update(_)
-                        | SetExpr::Delete(_)
-                        | SetExpr::Merge(_)
-                ) =>
-            {
-                Err(unprintable())
-            }
+            Statement::Query(query) if is_write(query) => Err(unprintable()),
             Statement::Query(query) => {
                 self.given = Some(rows.clone());
                 Ok(Action::Query(self.written_query(query)?))
@@ -104,14 +91,13 @@ impl Binder<'_> {
         table: &Arc<Table>,
         condition_of: Option<RuleEvent>,
     ) -> SqlResult<(RuleRows, Vec<QualifiedName>)> {
-        let numbers: Vec<u32> = table.visible_columns().map(|column| column.id).collect();
+        let numbers = column_numbers(table);
         let (mut items, mut ids, mut names) = (Vec::new(), Vec::new(), Vec::new());
 
         // The text may read both rows. Their columns are printed with `old` or `new` in front.
         for name in ["old", "new"] {
             let (item, columns) = self.row_columns(table, name)?;
-            let shown = item.columns.iter();
-            names.extend(shown.map(|c| (c.id, (Some(name.to_owned()), c.name.clone()))));
+            names.extend(item.qualified_names());
             ids.extend(columns);
             let qualified_only = condition_of.is_none_or(|event| !has_row(event, name));
             let item = Item { qualified_only, table: None, schema: None, ..item };
@@ -135,12 +121,7 @@ impl Binder<'_> {
 
         // The target is printed as the first table of FROM.
         let mut from = vec![update.table.clone()];
-        if let Some(
-            ast::UpdateTableFromKind::AfterSet(more) | ast::UpdateTableFromKind::BeforeSet(more),
-        ) = &update.from
-        {
-            from.extend(more.iter().cloned());
-        }
+        from.extend_from_slice(tables_beside(update));
 
         let target = update.table.clone();
         let query = self.parts_as_query(values, from, update.selection.clone(), rows)?;
@@ -157,12 +138,8 @@ impl Binder<'_> {
     ) -> SqlResult<(Vec<(String, bool)>, Vec<SelectItem>)> {
         let (mut assigned, mut values) = (Vec::new(), Vec::new());
         for assignment in &update.assignments {
-            let ast::AssignmentTarget::ColumnName(name) = &assignment.target else {
-                return Err(unprintable());
-            };
-            let name = name.0.last().and_then(|part| part.as_ident()).map(fold);
+            let name = assigned_name(assignment)?;
             let (value, is_default) = without_default(&assignment.value);
-            let name = name.ok_or_else(unprintable)?;
             assigned.push((self.present_name(target, table, name)?, is_default));
             values.push(SelectItem::UnnamedExpr(value));
         }
@@ -170,9 +147,9 @@ impl Binder<'_> {
     }
 
     fn written_delete(&mut self, delete: &ast::Delete, rows: &RuleRows) -> SqlResult<Action> {
-        let (FromTable::WithFromKeyword(from) | FromTable::WithoutKeyword(from)) = &delete.from;
+        let from = deleted_from(delete);
         let target = from.first().cloned().ok_or_else(unprintable)?;
-        let mut from = from.clone();
+        let mut from = from.to_vec();
         from.extend(delete.using.iter().flatten().cloned());
         let query = self.parts_as_query(Vec::new(), from, delete.selection.clone(), rows)?;
         let returning = self.written_returning(delete.returning.as_ref(), target, rows)?;

@@ -1,6 +1,7 @@
 //! Names with a table in front: `table.column`, `schema.table.column`.
 
 use super::Binder;
+use super::errors::invalid_reference;
 use super::notes::Meaning;
 use super::scope::{Item, Scope, ScopeColumn, fold};
 use super::suggest::with_suggestion;
@@ -93,17 +94,9 @@ impl Binder<'_> {
         };
 
         // The nearest query level that has the table wins, as for columns.
-        let mut level = Some(scope);
-        while let Some(current) = level {
-            let mut matches = current.items.iter().filter(|item| {
-                item.name == table
-                    && match (&schema, &item.schema) {
-                        (None, _) => true,
-                        (Some(wanted), Some(is)) => wanted == is,
-                        (Some(_), None) => false,
-                    }
-            });
-
+        for level in scope.levels() {
+            let mut matches =
+                level.items.iter().filter(|item| item.is_named(schema.as_deref(), &table));
             if let Some(item) = matches.next() {
                 if matches.next().is_some() {
                     return Err(self.error_at(
@@ -114,36 +107,26 @@ impl Binder<'_> {
                 }
                 return Ok(item);
             }
-            level = current.outer;
         }
         Err(self.missing_from(prefix, &table, scope))
     }
 
     fn missing_from(&self, prefix: &[Ident], table: &str, scope: &Scope<'_>) -> SqlError {
-        // An alias hides the table's own name: say so.
-        let aliased = scope.items.iter().find(|item| {
-            item.table.is_some_and(|oid| {
-                self.context.catalog.table_by_oid(oid).is_some_and(|t| t.name == table)
-            })
-        });
+        let (span, code) = (prefix[0].span, sqlstate::UNDEFINED_TABLE);
 
-        match aliased {
-            Some(item) => self
-                .error_at(
-                    prefix[0].span,
-                    sqlstate::UNDEFINED_TABLE,
-                    format!("invalid reference to FROM-clause entry for table \"{table}\""),
-                )
-                .with_hint(format!(
-                    "Perhaps you meant to reference the table alias \"{}\".",
-                    item.name
-                )),
+        // An alias hides the table's own name: say so.
+        let Some(item) = scope.items.iter().find(|item| self.refers_to(item, table)) else {
             // For example `SELECT t.a` without a FROM clause.
-            None => self.error_at(
-                prefix[0].span,
-                sqlstate::UNDEFINED_TABLE,
-                format!("missing FROM-clause entry for table \"{table}\""),
-            ),
-        }
+            let message = format!("missing FROM-clause entry for table \"{table}\"");
+            return self.error_at(span, code, message);
+        };
+        let hint = format!("Perhaps you meant to reference the table alias \"{}\".", item.name);
+        self.error_at(span, code, invalid_reference(table)).with_hint(hint)
+    }
+
+    /// Whether a table reference reads the table of this name, under whatever alias.
+    fn refers_to(&self, item: &Item, name: &str) -> bool {
+        let table = item.table.and_then(|oid| self.context.catalog.table_by_oid(oid));
+        table.is_some_and(|table| table.name == name)
     }
 }

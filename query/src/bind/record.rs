@@ -6,6 +6,7 @@
 use super::Binder;
 use super::query::all_fields_of;
 use super::scope::{Item, Scope, ScopeColumn};
+use super::syntax::idents;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::print::tree::Form;
 use catalog::{Oid, Table};
@@ -40,6 +41,13 @@ impl Binder<'_> {
         Expr::new(ExprKind::Row(row_type, values), ty)
     }
 
+    /// The record that `ROW(…)` makes of values.
+    pub(super) fn unnamed_record(&mut self, values: Vec<Expr>) -> Expr {
+        // The fields have no names but `f1`, `f2` and so on.
+        let row_type = RowType::unnamed(values.iter().map(|value| value.ty));
+        self.record(row_type, values)
+    }
+
     /// `ROW(…)`. `t.*` in it stands for all columns of `t`.
     pub(super) fn row(
         &mut self,
@@ -68,16 +76,13 @@ impl Binder<'_> {
 
                     let item = self.wildcard_item(name, scope)?;
                     self.note_read_row(item);
-                    let columns = item.columns.iter().filter(|c| !c.system);
-                    values.extend(columns.map(|c| Expr::column(c.id, c.ty)));
+                    values.extend(item.values());
                 }
                 other => return Err(SqlError::not_supported(format!("ROW({other})"))),
             }
         }
 
-        // The fields have no names but `f1`, `f2` and so on.
-        let row_type = RowType::unnamed(values.iter().map(|value| value.ty));
-        Ok(self.record(row_type, values))
+        Ok(self.unnamed_record(values))
     }
 
     /// The table reference in front of `.*`.
@@ -86,7 +91,7 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         scope: &'s Scope<'s>,
     ) -> SqlResult<&'s Item> {
-        let idents: Vec<ast::Ident> = name.0.iter().filter_map(|p| p.as_ident().cloned()).collect();
+        let idents: Vec<ast::Ident> = idents(name).cloned().collect();
         self.check_database(&idents, "*")?;
         self.qualifier(&idents, scope)
     }
@@ -101,7 +106,7 @@ impl Binder<'_> {
         if self.wildcard_item(name, scope).is_ok() {
             return Ok(None);
         }
-        let idents: Vec<ast::Ident> = name.0.iter().filter_map(|p| p.as_ident().cloned()).collect();
+        let idents: Vec<ast::Ident> = idents(name).cloned().collect();
         match self.parameter_named(&idents) {
             Some(parameter) => Ok(Some(parameter)),
             None => self.variable(&idents),
@@ -121,17 +126,16 @@ impl Binder<'_> {
     /// that returns one plain value is that value.
     pub fn whole_row(&mut self, item: &Item) -> Expr {
         self.note_read_row(item);
-        let seen = || item.columns.iter().filter(|c| !c.system);
-        let first = seen().next().map(|column| column.id);
+        let first = item.own_columns().next().map(|column| column.id);
 
         // The whole row also has the columns that are newer than the view.
         let added = self.facts.added.iter().filter(|(known, _)| Some(*known) == first);
         let added: Vec<ScopeColumn> = added.map(|(_, column)| column.clone()).collect();
-        let columns: Vec<&ScopeColumn> = seen().chain(&added).collect();
+        let columns: Vec<&ScopeColumn> = item.own_columns().chain(&added).collect();
         if let [only] = columns.as_slice()
             && self.facts.plain_functions.contains(&only.id)
         {
-            return Expr::column(only.id, only.ty);
+            return only.value();
         }
         let table = item.table.and_then(|oid| self.context.catalog.table_by_oid(oid));
         let row = self.row_value(table.as_deref(), item.table.or(item.view), &columns);
@@ -164,8 +168,7 @@ impl Binder<'_> {
                 Field { name: name.into(), ty: column.ty }
             })
             .collect();
-        let values: Vec<Expr> =
-            columns.iter().map(|column| Expr::column(column.id, column.ty)).collect();
+        let values: Vec<Expr> = columns.iter().map(|column| column.value()).collect();
 
         // The rows of a stored relation have a type of their own.
         let own = relation.and_then(|relation| self.context.catalog.row_type(relation));

@@ -1,6 +1,7 @@
 //! Names of objects as constants: `'t'::regclass` is the OID of t.
 
 use super::Binder;
+use super::errors::{undefined_collation, undefined_schema};
 use crate::plan::expr::Expr;
 use std::sync::Arc;
 use types::{Array, Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -59,27 +60,18 @@ pub fn no_such_object(catalog: &dyn super::CatalogView, reg_type: Oid, text: &st
     if let Some(end) = unquoted(text, '.') {
         let schema = folded_name(&text[..end]);
         if reg_type != oid::REGOPERATOR && !catalog.schema_exists(&schema) {
-            let message = format!("schema \"{schema}\" does not exist");
-            return SqlError::new(sqlstate::UNDEFINED_SCHEMA, message);
+            return undefined_schema(&schema);
         }
     }
 
-    // These are shown as they were looked up, a type without its length: `'Nix(3)'` is `nix`.
-    let text = match reg_type {
-        oid::REGTYPE => folded_name(&text[..unquoted(text, '(').unwrap_or(text.len())]),
-        oid::REGCLASS | oid::REGROLE | oid::REGNAMESPACE | oid::REGCOLLATION => folded_name(text),
-        _ => text.to_owned(),
-    };
+    let text = shown_name(reg_type, text);
     let (code, what) = match reg_type {
         oid::REGCLASS => (sqlstate::UNDEFINED_TABLE, "relation"),
         oid::REGTYPE => (sqlstate::UNDEFINED_OBJECT, "type"),
         oid::REGROLE => (sqlstate::UNDEFINED_OBJECT, "role"),
         oid::REGNAMESPACE => (sqlstate::UNDEFINED_SCHEMA, "schema"),
         // PostgreSQL names the encoding, as a collation may exist for some encodings only.
-        oid::REGCOLLATION => {
-            let message = format!("collation \"{text}\" for encoding \"UTF8\" does not exist");
-            return SqlError::new(sqlstate::UNDEFINED_OBJECT, message);
-        }
+        oid::REGCOLLATION => return undefined_collation(&text),
         oid::REGOPER | oid::REGOPERATOR => {
             let message = format!("operator does not exist: {text}");
             return SqlError::new(sqlstate::UNDEFINED_FUNCTION, message);
@@ -87,6 +79,16 @@ pub fn no_such_object(catalog: &dyn super::CatalogView, reg_type: Oid, text: &st
         _ => (sqlstate::UNDEFINED_FUNCTION, "function"),
     };
     SqlError::new(code, format!("{what} \"{text}\" does not exist"))
+}
+
+/// The name of a missing object as the error shows it.
+fn shown_name(reg_type: Oid, text: &str) -> String {
+    // These are shown as they were looked up, a type without its length: `'Nix(3)'` is `nix`.
+    match reg_type {
+        oid::REGTYPE => folded_name(&text[..unquoted(text, '(').unwrap_or(text.len())]),
+        oid::REGCLASS | oid::REGROLE | oid::REGNAMESPACE | oid::REGCOLLATION => folded_name(text),
+        _ => text.to_owned(),
+    }
 }
 
 impl Binder<'_> {

@@ -2,7 +2,8 @@
 //! PostgreSQL's rules (`func_select_candidate`).
 
 use super::best_candidate::select;
-use super::castable::can_coerce;
+use super::castable::{can_coerce, is_general};
+use super::common::plain;
 use super::polymorphic::polymorphic;
 use types::cast::CastContext::Implicit;
 use types::{Oid, oid};
@@ -51,8 +52,7 @@ pub(super) type WrittenCasts<'a> = &'a dyn Fn(Oid, Oid) -> bool;
 /// Chooses by the types of the actual arguments.
 pub(super) fn choose(signatures: &[Signature], actual: &[Oid], casts: WrittenCasts<'_>) -> Choice {
     // A domain is called with as what it is declared over.
-    let plain = |ty: &Oid| types::plain_type(types::SqlType::new(*ty)).oid;
-    let actual: Vec<Oid> = actual.iter().map(plain).collect();
+    let actual: Vec<Oid> = actual.iter().copied().map(plain).collect();
     let actual = actual.as_slice();
     let exact = |s: &Signature| s.args.iter().zip(actual).all(|(a, b)| is_same(*a, *b));
     if let Some(found) = signatures.iter().position(|s| !s.expanded && exact(s)) {
@@ -103,11 +103,10 @@ fn fits_one(from: Oid, to: Oid) -> bool {
 /// The type that a function returns for arguments of just the types that it declares, but for polymorphic
 /// ones; `None` when it does not take them.
 pub fn returned(declared: &[Oid], returns: Oid, actual: &[Oid]) -> Option<Oid> {
-    let is_general = |ty: Oid| types::type_by_oid(ty).is_some_and(|info| info.category == 'P');
     let takes = |(to, from): (&Oid, &Oid)| to == from || is_general(*to) && fits_one(*from, *to);
     if declared.len() != actual.len() || !declared.iter().zip(actual).all(takes) {
         return None;
     }
     let stands_for = polymorphic(declared, actual)?;
-    Some(stands_for.actual(returns).unwrap_or(returns))
+    Some(stands_for.or_declared(returns))
 }

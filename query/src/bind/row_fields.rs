@@ -14,14 +14,7 @@ impl Binder<'_> {
 
         // For example `(1).a`.
         if !is_row(record.ty) {
-            return Err(self.error_at(
-                name.span,
-                sqlstate::WRONG_OBJECT_TYPE,
-                format!(
-                    "column notation .{wanted} applied to type {}, which is not a composite type",
-                    record.ty.name()
-                ),
-            ));
+            return Err(self.place(not_composite(&wanted, record.ty), name.span));
         }
 
         let row_type = self.row_type(record.ty);
@@ -63,10 +56,8 @@ impl Binder<'_> {
         let wanted = super::scope::fold(name);
 
         // Mostly there is no function of this name, and then the row need not be looked at.
-        let is_known = !self.context.catalog.host_functions(None, &wanted).is_empty()
-            || !functions::lookup(&wanted).is_empty();
         let name = CallName::plain(&wanted, name.span);
-        if !is_known || !self.takes_row(&name, row)? {
+        if !self.has_function(&name) || !self.takes_row(&name, row)? {
             return Ok(None);
         }
         self.call(&name, vec![row.clone()]).map(Some)
@@ -97,8 +88,14 @@ impl Binder<'_> {
 
 /// Whether values of the type have fields.
 fn is_row(ty: SqlType) -> bool {
-    let type_oid = types::base_oid(ty.oid);
-    type_oid == oid::RECORD || types::fields_of(type_oid).is_some()
+    types::is_row_type(types::base_oid(ty.oid))
+}
+
+fn not_composite(field: &str, ty: SqlType) -> SqlError {
+    let ty = ty.name();
+    let message =
+        format!("column notation .{field} applied to type {ty}, which is not a composite type");
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
 }
 
 /// A field of a record; of one that is put together here the value itself.

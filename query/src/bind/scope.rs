@@ -1,11 +1,12 @@
 //! Names in sight at one place of a query, and their lookup.
 
+use super::errors::{ambiguous_column, undefined_column};
 use super::notes::Meaning;
-use super::query::Clause;
 use super::suggest::with_suggestion;
 use super::{Binder, Stored};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use sqlparser::ast::Ident;
+use std::collections::BTreeSet;
 use types::{Oid, SqlResult, SqlType, sqlstate};
 
 /// What the FROM clause of one query level offers, and the levels around it.
@@ -60,6 +61,11 @@ impl ScopeColumn {
     pub(super) fn new(name: String, id: ColId, ty: SqlType) -> ScopeColumn {
         ScopeColumn { name, id, ty, merged: false, system: false }
     }
+
+    /// The expression that reads it.
+    pub(super) fn value(&self) -> Expr {
+        Expr::column(self.id, self.ty)
+    }
 }
 
 /// What stands for the rows of `CREATE TABLE t ()`, so that `tableoid` and its kin are found: the key that each table
@@ -82,35 +88,49 @@ impl<'a> Scope<'a> {
     pub fn inside(outer: &'a Scope<'a>) -> Scope<'a> {
         Scope { items: Vec::new(), outer: Some(outer), level: outer.level }
     }
+
+    /// These table references, with no query around them.
+    pub(super) fn of(items: Vec<Item>) -> Scope<'a> {
+        Scope { items, ..Scope::default() }
+    }
+
+    /// This level and those around it, the nearest first.
+    pub(super) fn levels(&self) -> impl Iterator<Item = &Scope<'a>> {
+        std::iter::successors(Some(self), |scope| scope.outer)
+    }
+
+    /// The columns of all table references of this level.
+    pub(super) fn columns(&self) -> impl Iterator<Item = &ScopeColumn> {
+        self.items.iter().flat_map(|item| &item.columns)
+    }
+
+    /// Whether one of these columns belongs to this level.
+    pub(super) fn has_any(&self, used: &BTreeSet<ColId>) -> bool {
+        self.items.iter().any(|item| item.has_any(used))
+    }
 }
 
 impl Binder<'_> {
     /// A plain name: a column of this level or of one around it.
     pub fn column(&mut self, ident: &Ident, scope: &Scope<'_>) -> SqlResult<Expr> {
-        match self.find_column(ident, scope)? {
-            Some(expr) => Ok(expr),
-            None => {
-                // A table's name alone is its whole row.
-                let name = fold(ident);
-                if let Some(item) = find_item(scope, &name) {
-                    self.no_row_in_stored(ident)?;
-                    return Ok(self.whole_row(item));
-                }
-
-                // A name that is neither a column nor a table may be a variable of the code around.
-                if let Some(variable) = self.variable(std::slice::from_ref(ident))? {
-                    return Ok(variable);
-                }
-
-                self.no_column_in_default(ident)?;
-                let error = self.error_at(
-                    ident.span,
-                    sqlstate::UNDEFINED_COLUMN,
-                    format!("column \"{name}\" does not exist"),
-                );
-                Err(with_suggestion(error, None, &name, scope))
-            }
+        if let Some(column) = self.find_column(ident, scope)? {
+            return Ok(column);
         }
+
+        // A table's name alone is its whole row.
+        let name = fold(ident);
+        if let Some(item) = find_item(scope, &name) {
+            self.no_row_in_stored(ident)?;
+            return Ok(self.whole_row(item));
+        }
+
+        // A name that is neither a column nor a table may be a variable of the code around.
+        if let Some(variable) = self.variable(std::slice::from_ref(ident))? {
+            return Ok(variable);
+        }
+
+        self.no_column_in_default(ident)?;
+        Err(with_suggestion(self.place(undefined_column(&name), ident.span), None, &name, scope))
     }
 
     /// A plain name, `None` when there is no such column.
@@ -124,8 +144,7 @@ impl Binder<'_> {
 
         // The nearest query level that has the name wins. A name is ambiguous only within one
         // level.
-        let mut level = Some(scope);
-        while let Some(current) = level {
+        for current in scope.levels() {
             if let Some(column) = self.column_here(ident, &name, current)? {
                 self.note(ident.span, ident.span, || Meaning::Column(column.id));
                 return Ok(Some(self.reference(column, ident)));
@@ -133,7 +152,6 @@ impl Binder<'_> {
             if let Some(column) = self.system_column(ident, &current.items)? {
                 return Ok(Some(column));
             }
-            level = current.outer;
         }
 
         Ok(None)
@@ -151,11 +169,7 @@ impl Binder<'_> {
         for item in level.items.iter().filter(|i| !i.qualified_only) {
             for column in item.columns.iter().filter(|c| !c.merged && c.name == name) {
                 if found.is_some_and(|f| f.id != column.id) {
-                    return Err(self.error_at(
-                        ident.span,
-                        sqlstate::AMBIGUOUS_COLUMN,
-                        format!("column reference \"{name}\" is ambiguous"),
-                    ));
+                    return Err(self.place(ambiguous_column(name), ident.span));
                 }
                 found = Some(column);
             }
@@ -165,9 +179,7 @@ impl Binder<'_> {
 
     /// A column by its number in its table, of which there is one.
     fn column_numbered(&self, attnum: i16, scope: &Scope<'_>) -> Option<Expr> {
-        let mut columns = scope.items.iter().flat_map(|item| &item.columns);
-        let found = columns.find(|column| self.has_number(column, attnum));
-        found.map(|column| Expr::column(column.id, column.ty))
+        scope.columns().find(|column| self.has_number(column, attnum)).map(ScopeColumn::value)
     }
 
     pub(super) fn has_number(&self, column: &ScopeColumn, attnum: i16) -> bool {
@@ -181,29 +193,22 @@ impl Binder<'_> {
     }
 
     pub(super) fn no_column_in_default(&self, ident: &Ident) -> SqlResult<()> {
-        match self.levels.last().map(|level| level.clause) {
-            Some(Clause::Stored(Stored::Default)) => Err(self.error_at(
-                ident.span,
-                sqlstate::FEATURE_NOT_SUPPORTED,
-                "cannot use column reference in DEFAULT expression",
-            )),
-            Some(Clause::Stored(Stored::Bound)) => Err(self.error_at(
-                ident.span,
-                sqlstate::FEATURE_NOT_SUPPORTED,
-                "cannot use column reference in partition bound expression",
-            )),
-            _ => Ok(()),
-        }
+        let message = match self.stored_clause() {
+            Some(Stored::Default) => "cannot use column reference in DEFAULT expression",
+            Some(Stored::Bound) => "cannot use column reference in partition bound expression",
+            _ => return Ok(()),
+        };
+        Err(self.error_at(ident.span, sqlstate::FEATURE_NOT_SUPPORTED, message))
     }
 
     /// Expressions that are kept with a table name its columns one by one.
     fn no_row_in_stored(&self, ident: &Ident) -> SqlResult<()> {
-        let (code, message) = match self.levels.last().map(|level| level.clause) {
-            Some(Clause::Stored(Stored::Generated)) => (
+        let (code, message) = match self.stored_clause() {
+            Some(Stored::Generated) => (
                 sqlstate::INVALID_OBJECT_DEFINITION,
                 "cannot use whole-row variable in column generation expression".to_owned(),
             ),
-            Some(Clause::Stored(stored @ (Stored::Check | Stored::Predicate))) => (
+            Some(stored @ (Stored::Check | Stored::Predicate)) => (
                 sqlstate::FEATURE_NOT_SUPPORTED,
                 format!("whole-row variables in {} are not supported", stored.words()),
             ),
@@ -215,12 +220,5 @@ impl Binder<'_> {
 
 /// The table reference of this name, at this level or around it.
 pub(super) fn find_item<'s>(scope: &'s Scope<'s>, name: &str) -> Option<&'s Item> {
-    let mut level = Some(scope);
-    while let Some(current) = level {
-        if let Some(item) = current.items.iter().find(|i| i.name == name) {
-            return Some(item);
-        }
-        level = current.outer;
-    }
-    None
+    scope.levels().flat_map(|level| &level.items).find(|item| item.name == name)
 }

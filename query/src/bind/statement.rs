@@ -81,11 +81,7 @@ impl<'a> Binder<'a> {
                 (BoundQuery { rel, output }, Command::Call)
             }
             // The session runs all other statements without a plan.
-            other => {
-                let word = other.to_string();
-                let word = word.split_whitespace().next().unwrap_or_default().to_owned();
-                return Err(SqlError::not_supported(format!("{word} cannot be planned")));
-            }
+            other => return Err(has_no_plan(other)),
         };
         Ok(TopQuery { rel: bound.rel, output: bound.output, command })
     }
@@ -93,14 +89,15 @@ impl<'a> Binder<'a> {
     /// Parameters of which nothing is known are an error; those that are only shown are text.
     pub(super) fn settle_params(&self) -> SqlResult<()> {
         // PostgreSQL refuses parameters whose type nothing in the statement tells.
-        for (i, ty) in self.params.iter().enumerate() {
-            if ty.oid == oid::UNKNOWN {
-                return Err(SqlError::new(
-                    sqlstate::INDETERMINATE_DATATYPE,
-                    format!("could not determine data type of parameter ${}", i + 1),
-                ));
-            }
-        }
-        Ok(())
+        let unknown = self.params.iter().position(|ty| ty.oid == oid::UNKNOWN);
+        let Some(at) = unknown else { return Ok(()) };
+        let message = format!("could not determine data type of parameter ${}", at + 1);
+        Err(SqlError::new(sqlstate::INDETERMINATE_DATATYPE, message))
     }
+}
+
+fn has_no_plan(statement: &Statement) -> SqlError {
+    let text = statement.to_string();
+    let word = text.split_whitespace().next().unwrap_or_default();
+    SqlError::not_supported(format!("{word} cannot be planned"))
 }

@@ -1,10 +1,11 @@
 //! What the catalog keeps as text: expressions of tables (defaults, checks, generated columns,
 //! predicates of indexes, the USING of ALTER COLUMN … TYPE) and the queries of views.
 
-use super::query::{Clause, Level};
+use super::query::Clause;
 use super::scope::Scope;
-use super::{BindContext, Binder};
+use super::{BindContext, Binder, CatalogView};
 use crate::plan::expr::{Callee, Expr, ExprKind};
+use catalog::View;
 use catalog::descriptor::Table;
 use functions::Volatility;
 use functions::postgres::{is_immutable_cast, is_immutable_function, is_immutable_operator};
@@ -71,17 +72,36 @@ pub fn check_stored(
     let mut binder = Binder::new(context);
     // What it reads is protected by policies of its own only once it runs.
     binder.is_definition = stored == Stored::Policy;
-    let mut scope = Scope::default();
-    if let Some(table) = table {
-        let (item, _) = binder.table_item(table, &table.name, &[], None)?;
-        scope.items.push(item);
-    }
+    let scope = binder.table_scope(table)?;
 
-    binder.levels.push(Level { clause: Clause::Stored(stored), ..Level::default() });
+    binder.push_level(Clause::Stored(stored));
     let bound = binder.stored_expr(expr, stored, target, &scope)?;
 
     check_immutable(&bound, stored)?;
     Ok(bound.ty)
+}
+
+/// Parses a text that has to be a query. `problem`: the internal error for another statement.
+pub(super) fn parse_query(sql: &str, problem: &str) -> SqlResult<Box<ast::Query>> {
+    match grammar::parse_statement(sql)? {
+        ast::Statement::Query(query) => Ok(query),
+        _ => Err(SqlError::internal(problem)),
+    }
+}
+
+/// Parses the query of a view.
+pub(super) fn view_query(view: &View) -> SqlResult<Box<ast::Query>> {
+    match grammar::parse_statement(&view.query)? {
+        ast::Statement::Query(query) => Ok(query),
+        _ => Err(SqlError::internal(format!("view \"{}\" is not a query", view.name))),
+    }
+}
+
+impl<'a> BindContext<'a> {
+    /// The context of a text that the catalog keeps: it has the same settings, and no parameters.
+    pub(super) fn for_text(&self, sql: &'a str, catalog: &'a dyn CatalogView) -> BindContext<'a> {
+        BindContext { sql, catalog, settings: self.settings, param_types: &[] }
+    }
 }
 
 impl Binder<'_> {
@@ -108,26 +128,28 @@ impl Binder<'_> {
             }
         })
     }
+
+    /// What an expression sees that is kept with a table, or with none.
+    pub(super) fn table_scope(&mut self, table: Option<&Table>) -> SqlResult<Scope<'static>> {
+        let Some(table) = table else { return Ok(Scope::default()) };
+        let (item, _) = self.table_item(table, &table.name, &[], None)?;
+        Ok(Scope::of(vec![item]))
+    }
 }
 
 /// Fails if an expression whose value is kept may give another result later.
 fn check_immutable(bound: &Expr, stored: Stored) -> SqlResult<()> {
     // A stored value or an index entry would be wrong as soon as the expression gave another
     // result.
-    match stored {
-        Stored::Generated if bound.any(&varies) => Err(SqlError::new(
-            sqlstate::INVALID_OBJECT_DEFINITION,
-            "generation expression is not immutable",
-        )),
-        Stored::Predicate if bound.any(&varies) => Err(SqlError::new(
-            sqlstate::INVALID_OBJECT_DEFINITION,
-            "functions in index predicate must be marked IMMUTABLE",
-        )),
-        Stored::Index if bound.any(&varies) => Err(SqlError::new(
-            sqlstate::INVALID_OBJECT_DEFINITION,
-            "functions in index expression must be marked IMMUTABLE",
-        )),
-        _ => Ok(()),
+    let message = match stored {
+        Stored::Generated => "generation expression is not immutable",
+        Stored::Predicate => "functions in index predicate must be marked IMMUTABLE",
+        Stored::Index => "functions in index expression must be marked IMMUTABLE",
+        _ => return Ok(()),
+    };
+    match bound.any(&varies) {
+        true => Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message)),
+        false => Ok(()),
     }
 }
 

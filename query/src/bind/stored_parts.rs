@@ -34,11 +34,7 @@ pub fn parts_of(
     context: &BindContext<'_>,
 ) -> SqlResult<Vec<(Range<usize>, StoredPart)>> {
     let mut binder = Binder::new(context);
-    let mut scope = Scope::default();
-    if let Some(table) = table {
-        let (item, _) = binder.table_item(table, &table.name, &[], None)?;
-        scope.items.push(item);
-    }
+    let scope = binder.table_scope(table)?;
     binder.parts(&scope, target)
 }
 

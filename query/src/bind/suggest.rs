@@ -1,5 +1,6 @@
 //! The column that a misspelt name may have meant (`parse_relation.c`).
 
+use super::errors::invalid_reference;
 use super::scope::{Item, Scope, fold};
 use sqlparser::ast;
 use types::SqlError;
@@ -21,13 +22,11 @@ pub(super) fn with_suggestion(
     scope: &Scope<'_>,
 ) -> SqlError {
     let mut best = Best { distance: DISTANCE_MAX + 1, found: Vec::new() };
-    let mut level = Some(scope);
-    while let Some(current) = level {
+    for current in scope.levels() {
         // The merged columns of JOIN USING have no table that the hint could name.
         for item in current.items.iter().filter(|item| !item.name.is_empty()) {
             best.search(item, table, name);
         }
-        level = current.outer;
     }
 
     let shown = |(table, column): &(&str, &str)| format!("\"{table}.{column}\"");
@@ -49,19 +48,17 @@ pub(super) fn with_suggestion(
 pub(super) fn with_hidden(mut error: SqlError, hidden: &[Item]) -> SqlError {
     let not_seen = "but it cannot be referenced from this part of the query.";
 
-    let table = error.message.strip_prefix("missing FROM-clause entry for table \"");
-    if let Some(table) = table.and_then(|rest| rest.strip_suffix('"'))
+    if let Some(table) = between(&error.message, "missing FROM-clause entry for table \"", "\"")
         && let Some(item) = hidden.iter().find(|item| item.name == table)
     {
         let name = &item.name;
-        error.message = format!("invalid reference to FROM-clause entry for table \"{name}\"");
+        error.message = invalid_reference(name);
         return error.with_hint(format!("There is an entry for table \"{name}\", {not_seen}"));
     }
 
-    let column = error.message.strip_prefix("column \"");
-    let column = column.and_then(|rest| rest.strip_suffix("\" does not exist"));
+    let column = between(&error.message, "column \"", "\" does not exist");
     let has_column = |item: &&Item| {
-        let mut shown = item.columns.iter().filter(|known| !known.system);
+        let mut shown = item.own_columns();
         !item.name.is_empty() && shown.any(|known| Some(known.name.as_str()) == column)
     };
     let mut found = hidden.iter().filter(has_column);
@@ -79,8 +76,7 @@ pub(super) fn with_hidden(mut error: SqlError, hidden: &[Item]) -> SqlError {
 
 /// Says so if a relation that was not found is a WITH query: itself, or one that follows.
 pub(super) fn with_later(error: SqlError, later: &[ast::Cte]) -> SqlError {
-    let name = error.message.strip_prefix("relation \"");
-    let name = name.and_then(|rest| rest.strip_suffix("\" does not exist"));
+    let name = between(&error.message, "relation \"", "\" does not exist");
     let Some(cte) = later.iter().find(|cte| name == Some(fold(&cte.alias.name).as_str())) else {
         return error;
     };
@@ -94,13 +90,18 @@ pub(super) fn with_later(error: SqlError, later: &[ast::Cte]) -> SqlError {
         .with_hint("Use WITH RECURSIVE, or re-order the WITH items to remove forward references.")
 }
 
+/// What stands in a message between its first and its last words, if it has these.
+fn between<'m>(message: &'m str, start: &str, end: &str) -> Option<&'m str> {
+    message.strip_prefix(start)?.strip_suffix(end)
+}
+
 impl<'s> Best<'s> {
     fn search(&mut self, item: &'s Item, table: Option<&str>, name: &str) {
         let penalty = table.map_or(0, |table| distance(table, &item.name));
         if penalty > self.distance {
             return;
         }
-        for column in item.columns.iter().filter(|column| !column.system) {
+        for column in item.own_columns() {
             let apart = distance(&column.name, name);
             // More than half of it differs: that would be ridiculous.
             if apart <= name.len() / 2 {

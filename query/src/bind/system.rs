@@ -1,11 +1,13 @@
 //! System columns: `tableoid`, `ctid`, `xmin`, `xmax`.
 
 use super::Binder;
+use super::errors::{ambiguous_column, unsupported_system_column};
 use super::inherit::Inherited;
+use super::make_expr::{cast_expr, function_call, oid_constant};
 use super::query::Clause;
 use super::scope::{Item, fold};
 use super::stored::Stored;
-use crate::plan::expr::{Callee, ColId, Expr, ExprKind};
+use crate::plan::expr::{ColId, Expr};
 use catalog::descriptor::{TableKind, TriggerTiming};
 use functions::ROW_VERSION;
 use sqlparser::ast::Ident;
@@ -27,18 +29,14 @@ impl Binder<'_> {
         let mut tables = items.iter().filter(|item| item.table.is_some() && !item.qualified_only);
         let Some(item) = tables.next() else { return Ok(None) };
         if tables.next().is_some() {
-            return Err(self.error_at(
-                ident.span,
-                sqlstate::AMBIGUOUS_COLUMN,
-                format!("column reference \"{name}\" is ambiguous"),
-            ));
+            return Err(self.place(ambiguous_column(&name), ident.span));
         }
         self.system_column_of(item, &name)
     }
 
     /// A system column of a table reference; `None` when it has none of this name.
     pub(super) fn system_column_of(&mut self, item: &Item, name: &str) -> SqlResult<Option<Expr>> {
-        let (Some(table), Some(first)) = (item.table, item.columns.first().map(|c| c.id)) else {
+        let (Some(table), Some(first)) = (item.table, item.first_id()) else {
             return Ok(None);
         };
 
@@ -46,8 +44,7 @@ impl Binder<'_> {
             return Ok(None);
         }
         self.check_kept(name)?;
-        let clause = self.levels.last().map(|level| level.clause);
-        if clause == Some(Clause::Trigger(TriggerTiming::Before)) && item.name == "new" {
+        if self.clause() == Clause::Trigger(TriggerTiming::Before) && item.name == "new" {
             let message = "BEFORE trigger's WHEN condition cannot reference NEW system columns";
             return Err(SqlError::not_supported(message));
         }
@@ -56,16 +53,12 @@ impl Binder<'_> {
         }
 
         let value = match name {
-            "tableoid" => Expr::constant(Datum::Oid(table), SqlType::OID),
+            "tableoid" => oid_constant(table),
             "xmin" => row_version(item),
             "xmax" => Expr::constant(Datum::Oid(0), SqlType::new(oid::XID)),
             // Rows of the catalog are made anew for each query: they have no place.
             "ctid" => Expr::null(SqlType::new(oid::TID)),
-            _ => {
-                return Err(SqlError::not_supported(format!(
-                    "system column \"{name}\" is not supported here"
-                )));
-            }
+            _ => return Err(unsupported_system_column(name)),
         };
         Ok(Some(self.if_present(item, value)))
     }
@@ -85,8 +78,7 @@ impl Binder<'_> {
             // PostgreSQL's `ctid` is the place of a row. Here the row's key takes its part.
             "ctid" if self.has_row_keys(table) => {
                 let key = self.mark(first);
-                let kind = ExprKind::Cast { arg: Box::new(self.column_expr(key)), explicit: true };
-                return Some(Expr::new(kind, SqlType::new(oid::TID)));
+                return Some(cast_expr(self.column_expr(key), SqlType::new(oid::TID), true));
             }
             _ => return None,
         };
@@ -95,9 +87,7 @@ impl Binder<'_> {
 
     /// Expressions that are kept with a table read its own columns. Only checks may ask which table it is.
     fn check_kept(&self, name: &str) -> SqlResult<()> {
-        let Some(Clause::Stored(stored)) = self.levels.last().map(|level| level.clause) else {
-            return Ok(());
-        };
+        let Some(stored) = self.stored_clause() else { return Ok(()) };
 
         // In PostgreSQL these columns change while the values stay, so that a kept result could
         // become wrong.
@@ -140,7 +130,5 @@ fn is_system_name(name: &str) -> bool {
 
 /// `xmin`: a number made of all that the row holds.
 fn row_version(item: &Item) -> Expr {
-    let columns = item.columns.iter().filter(|column| !column.system);
-    let values = columns.map(|column| Expr::column(column.id, column.ty)).collect();
-    Expr::new(ExprKind::Call(Callee::Function(&ROW_VERSION), values), SqlType::new(oid::XID))
+    function_call(&ROW_VERSION, item.values().collect(), SqlType::new(oid::XID))
 }

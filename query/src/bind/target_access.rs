@@ -2,6 +2,7 @@
 
 use super::Binder;
 use super::access::{Access, role_of};
+use super::columns::visible_position;
 use super::dml::Written;
 use super::scope::Item;
 use crate::plan::expr::ColId;
@@ -53,8 +54,7 @@ impl Binder<'_> {
         let Some(root) = self.context.catalog.table_by_oid(named) else { return };
         let there = |(place, id): (usize, ColId)| {
             let column = &table.columns[place];
-            let there =
-                root.columns.iter().position(|c| c.is_visible() && c.name == column.name)?;
+            let there = visible_position(&root, &column.name)?;
             column.is_visible().then_some((id, there))
         };
         accesses.reach(target.table, columns.filter_map(there));
@@ -110,8 +110,7 @@ impl Binder<'_> {
             let shown = shown.map(|(depth, place)| (named + depth, place));
             for (access, place) in shown.chain([(table, written.seen_place(*place))]) {
                 if let (Some(access), Some(place)) = (accesses.list.get_mut(access), place) {
-                    access.privileges |= right::SELECT;
-                    access.read.insert(place);
+                    access.add_read(place);
                 }
             }
         }
@@ -125,9 +124,17 @@ impl Binder<'_> {
 
     /// From here on relations are looked at as the table is that is written to; answers as whom they
     /// were before.
-    pub(super) fn enter_target(&mut self, written: &Written) -> Option<Oid> {
+    fn enter_target(&mut self, written: &Written) -> Option<Oid> {
         let acts_for = self.access_of(written).and_then(|access| access.acts_for);
         std::mem::replace(&mut self.accesses.get_mut().acts_for, acts_for)
+    }
+
+    /// Binds something for the role as which the target is looked at.
+    pub(super) fn as_target<T>(&mut self, to: &Written, bind: impl FnOnce(&mut Self) -> T) -> T {
+        let outer = self.enter_target(to);
+        let bound = bind(self);
+        self.accesses.get_mut().acts_for = outer;
+        bound
     }
 
     /// MERGE needs what its actions do, and no more.

@@ -2,7 +2,6 @@
 
 use super::query::{Clause, Level};
 use super::scope::{Item, Scope};
-use super::written::Recorder;
 use super::{BindContext, Binder, StoredPart};
 use crate::plan::expr::ColId;
 use crate::print::{self, Style};
@@ -41,7 +40,7 @@ pub fn check_trigger_condition(
 ) -> SqlResult<()> {
     let mut binder = Binder::new(context);
     let scope = binder.rows_in_sight(table)?;
-    binder.levels.push(Level { clause: Clause::Trigger(trigger.timing), ..Level::default() });
+    binder.push_level(Clause::Trigger(trigger.timing));
     let bound = binder.condition(condition, "WHEN", &scope)?;
     let invalid = |message: &str| Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
     if bound.has_subquery() {
@@ -50,7 +49,7 @@ pub fn check_trigger_condition(
 
     let mut used = BTreeSet::new();
     bound.free_columns(&mut used);
-    let reads = |item: &Item| item.columns.iter().any(|column| used.contains(&column.id));
+    let reads = |item: &Item| item.has_any(&used);
     let [old, new] = scope.items.as_slice() else { return Ok(()) };
     if !trigger.is_for_rows && (reads(old) || reads(new)) {
         return invalid("statement trigger's WHEN condition cannot reference column values");
@@ -108,22 +107,15 @@ pub fn print_trigger_condition(
     style: &Style<'_>,
 ) -> SqlResult<String> {
     let ast = grammar::parse_expression(context.sql)?;
-    let mut binder = Binder::new(context);
-    binder.recorder = Some(Recorder::default());
-    binder.levels.push(Level { clause: Clause::Select, ..Level::default() });
+    let mut binder = Binder::recording(context);
+    binder.push_level(Clause::Select);
     let scope = binder.rows_in_sight(table)?;
     let bound = binder.expr(&ast, &scope)?;
     let bound = binder.decided(bound)?;
     let written = binder.recorded();
 
     // The columns are printed with `old` or `new` in front.
-    let named = |item: &Item| {
-        let name = item.name.clone();
-        let columns = item.columns.iter();
-        columns.map(move |c| (c.id, (Some(name.clone()), c.name.clone()))).collect::<Vec<_>>()
-    };
-
-    let columns: Vec<_> = scope.items.iter().flat_map(named).collect();
+    let columns: Vec<_> = scope.items.iter().flat_map(Item::qualified_names).collect();
     Ok(print::qualified_expression(&bound, columns, &written, style))
 }
 
@@ -132,6 +124,6 @@ impl Binder<'_> {
     pub(super) fn rows_in_sight(&mut self, table: &Arc<Table>) -> SqlResult<Scope<'static>> {
         let (old, _) = self.row_columns(table, "old")?;
         let (new, _) = self.row_columns(table, "new")?;
-        Ok(Scope { items: vec![old, new], ..Scope::default() })
+        Ok(Scope::of(vec![old, new]))
     }
 }

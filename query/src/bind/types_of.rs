@@ -1,6 +1,8 @@
 //! Type names: from the grammar's [`DataType`] to [`SqlType`].
 
 use super::CatalogView;
+use super::errors::{qualified_name, syntax_error, undefined_schema};
+use super::syntax::folded_parts;
 use sqlparser::ast::{
     ArrayElemTypeDef, CharacterLength, DataType, ExactNumberInfo, IntervalFields, ObjectName,
     TimezoneInfo, TypeModifier,
@@ -56,12 +58,7 @@ fn number(ty: &DataType) -> SqlResult<Option<SqlType>> {
         DataType::BigInt(None) | DataType::Int8(None) => SqlType::INT8,
         // Integers have no modifiers: `int4(3)` is an error.
         DataType::Int2(Some(_)) | DataType::Int4(Some(_)) | DataType::Int8(Some(_)) => {
-            let name = ty.to_string().to_lowercase();
-            let name = name.split('(').next().unwrap_or_default();
-            return Err(SqlError::new(
-                sqlstate::SYNTAX_ERROR,
-                format!("type modifier is not allowed for type \"{name}\""),
-            ));
+            return Err(modifier_not_allowed(ty));
         }
         _ => return Ok(None),
     }))
@@ -82,12 +79,8 @@ fn named(schema: Option<&str>, name: &str, catalog: &dyn CatalogView) -> SqlResu
 
     // A missing schema is told before a missing type.
     match schema {
-        Some(schema) if !catalog.schema_exists(schema) => Err(SqlError::new(
-            sqlstate::UNDEFINED_SCHEMA,
-            format!("schema \"{schema}\" does not exist"),
-        )),
-        Some(schema) => Err(missing(&format!("{schema}.{name}"))),
-        None => Err(missing(name)),
+        Some(schema) if !catalog.schema_exists(schema) => Err(undefined_schema(schema)),
+        _ => Err(missing(&qualified_name(schema, name))),
     }
 }
 
@@ -95,12 +88,26 @@ fn missing(name: &str) -> SqlError {
     SqlError::new(sqlstate::UNDEFINED_OBJECT, format!("type \"{name}\" does not exist"))
 }
 
+fn modifier_not_allowed(ty: &DataType) -> SqlError {
+    let name = ty.to_string().to_lowercase();
+    let name = name.split('(').next().unwrap_or_default();
+    syntax_error(format!("type modifier is not allowed for type \"{name}\""))
+}
+
+#[track_caller]
+fn bad_modifier(message: impl Into<String>) -> SqlError {
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+}
+
+/// A length that is too large for a modifier stays too large for its type.
+fn saturated(length: u64) -> i32 {
+    i32::try_from(length).unwrap_or(i32::MAX)
+}
+
 fn length(len: Option<&CharacterLength>) -> SqlResult<Option<i32>> {
     match len {
         None | Some(CharacterLength::Max) => Ok(None),
-        Some(CharacterLength::IntegerLength { length, .. }) => {
-            Ok(Some(i32::try_from(*length).unwrap_or(i32::MAX)))
-        }
+        Some(CharacterLength::IntegerLength { length, .. }) => Ok(Some(saturated(*length))),
     }
 }
 
@@ -108,12 +115,11 @@ fn length(len: Option<&CharacterLength>) -> SqlResult<Option<i32>> {
 const LENGTH_MAX: i32 = 10_485_760;
 
 fn checked_length(name: &str, len: i32) -> SqlResult<i32> {
-    let bad = |text: String| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, text);
     if len < 1 {
-        return Err(bad(format!("length for type {name} must be at least 1")));
+        return Err(bad_modifier(format!("length for type {name} must be at least 1")));
     }
     if len > LENGTH_MAX {
-        return Err(bad(format!("length for type {name} cannot exceed {LENGTH_MAX}")));
+        return Err(bad_modifier(format!("length for type {name} cannot exceed {LENGTH_MAX}")));
     }
     Ok(len)
 }
@@ -133,8 +139,7 @@ fn bpchar(len: Option<i32>) -> SqlResult<SqlType> {
 }
 
 fn bits(type_oid: u32, length: Option<u64>) -> SqlResult<SqlType> {
-    let length = length.map(|length| i32::try_from(length).unwrap_or(i32::MAX));
-    let modifiers: Vec<i32> = length.into_iter().collect();
+    let modifiers: Vec<i32> = length.map(saturated).into_iter().collect();
     Ok(SqlType::with_typmod(type_oid, types::typmod::encode(type_oid, &modifiers)?))
 }
 
@@ -146,24 +151,23 @@ fn numeric(info: &ExactNumberInfo) -> SqlResult<SqlType> {
         ExactNumberInfo::PrecisionAndScale(p, s) => (*p as i64, *s),
     };
 
-    let bad = |text: String| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, text);
     if !(1..=1000).contains(&precision) {
-        return Err(bad(format!("NUMERIC precision {precision} must be between 1 and 1000")));
+        let message = format!("NUMERIC precision {precision} must be between 1 and 1000");
+        return Err(bad_modifier(message));
     }
     if !(-1000..=1000).contains(&scale) {
-        return Err(bad(format!("NUMERIC scale {scale} must be between -1000 and 1000")));
+        return Err(bad_modifier(format!("NUMERIC scale {scale} must be between -1000 and 1000")));
     }
     Ok(SqlType::numeric(precision as i32, scale as i32))
 }
 
 fn float(precision: u64) -> SqlResult<SqlType> {
-    let bad = |text: &str| Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, text));
     match precision {
-        0 => bad("precision for type float must be at least 1 bit"),
+        0 => Err(bad_modifier("precision for type float must be at least 1 bit")),
         // `float(24)` is a real. More bits need a double precision.
         1..=24 => Ok(SqlType::FLOAT4),
         25..=53 => Ok(SqlType::FLOAT8),
-        _ => bad("precision for type float must be less than 54 bits"),
+        _ => Err(bad_modifier("precision for type float must be less than 54 bits")),
     }
 }
 
@@ -247,8 +251,7 @@ fn custom(
     modifiers: &[TypeModifier],
     catalog: &dyn CatalogView,
 ) -> SqlResult<SqlType> {
-    let parts: Vec<String> =
-        name.0.iter().filter_map(|p| p.as_ident()).map(super::scope::fold).collect();
+    let parts = folded_parts(name);
     let (schema, base) = match parts.as_slice() {
         [base] => (None, base.as_str()),
         [schema, base] => (Some(schema.as_str()), base.as_str()),
@@ -260,13 +263,13 @@ fn custom(
     }
     // Serial types make sense only as columns, where CREATE TABLE takes them apart.
     let found = named(schema, base, catalog)?;
-    let number = |modifier: &TypeModifier| match modifier {
-        TypeModifier::Number(digits, _) => digits.parse::<i32>().map_err(|_| {
-            let message = format!("value \"{digits}\" is out of range for type integer");
-            SqlError::new(sqlstate::NUMERIC_VALUE_OUT_OF_RANGE, message)
-        }),
-        other => Err(SqlError::invalid_text("integer", &other.to_string())),
-    };
-    let modifiers = modifiers.iter().map(number).collect::<Result<Vec<_>, _>>()?;
+    let modifiers = modifiers.iter().map(modifier_value).collect::<Result<Vec<_>, _>>()?;
     Ok(SqlType::with_typmod(found.oid, types::typmod::encode(found.oid, &modifiers)?))
+}
+
+fn modifier_value(modifier: &TypeModifier) -> SqlResult<i32> {
+    let TypeModifier::Number(digits, _) = modifier else {
+        return Err(SqlError::invalid_text("integer", &modifier.to_string()));
+    };
+    digits.parse().map_err(|_| SqlError::text_out_of_range("integer", digits))
 }

@@ -2,6 +2,7 @@
 
 use super::Binder;
 use super::castable::is_polymorphic;
+use super::make_expr::cast_expr;
 use super::reg_constant::resolve_reg_constant;
 use crate::plan::expr::{Expr, ExprKind};
 use types::cast::{self, CastContext};
@@ -29,10 +30,7 @@ impl Binder<'_> {
             }
             // Casts of columns of undecided type (a subquery's 'literal') go through text.
             _ if to.oid == oid::UNKNOWN || is_polymorphic(to.oid) => Ok(expr),
-            kind => {
-                let expr = Expr::new(kind, SqlType::TEXT);
-                Ok(Expr::new(ExprKind::Cast { arg: Box::new(expr), explicit: true }, to))
-            }
+            kind => Ok(cast_expr(Expr::new(kind, SqlType::TEXT), to, true)),
         }
     }
 
@@ -50,14 +48,7 @@ impl Binder<'_> {
             return self.cast_to(param, to, context);
         }
 
-        match self.try_coerce(param, to, context)? {
-            Some(expr) => Ok(expr),
-            None => Err(SqlError::new(
-                sqlstate::AMBIGUOUS_PARAMETER,
-                format!("inconsistent types deduced for parameter ${}", index + 1),
-            )
-            .with_detail(format!("{} versus {}", decided.name(), to.name()))),
-        }
+        self.try_coerce(param, to, context)?.ok_or_else(|| inconsistent(index, decided, to))
     }
 
     fn literal(&mut self, text: &str, to: SqlType, context: CastContext) -> SqlResult<Expr> {
@@ -107,17 +98,14 @@ impl Binder<'_> {
         let base = constant.ty;
         // The printer shows the cast as it was written.
         if self.is_recording() {
-            return Expr::new(ExprKind::Cast { arg: Box::new(constant), explicit }, to);
+            return cast_expr(constant, to, explicit);
         }
         let ExprKind::Const(value) = constant.kind else { return constant };
         // A literal that does not fit must fail when it is evaluated, not before.
         let settings = self.context.settings;
         match cast::cast(value.clone(), base, to, explicit, settings) {
             Ok(value) => Expr::constant(value, to),
-            Err(_) => {
-                let arg = Box::new(Expr::constant(value, base));
-                Expr::new(ExprKind::Cast { arg, explicit }, to)
-            }
+            Err(_) => cast_expr(Expr::constant(value, base), to, explicit),
         }
     }
 
@@ -131,4 +119,18 @@ impl Binder<'_> {
     pub fn decided_unless_param(&mut self, expr: Expr) -> SqlResult<Expr> {
         if matches!(expr.kind, ExprKind::Param(_)) { Ok(expr) } else { self.decided(expr) }
     }
+
+    /// Converts an expression where it stands, without being asked to.
+    pub(super) fn convert_in_place(&mut self, expr: &mut Expr, to: SqlType) -> SqlResult<()> {
+        let given = std::mem::replace(expr, Expr::null(to));
+        *expr = self.implicit(given, to)?;
+        Ok(())
+    }
+}
+
+/// The error for a parameter whose uses ask for types that do not go together.
+fn inconsistent(index: usize, first: SqlType, second: SqlType) -> SqlError {
+    let message = format!("inconsistent types deduced for parameter ${}", index + 1);
+    let detail = format!("{} versus {}", first.name(), second.name());
+    SqlError::new(sqlstate::AMBIGUOUS_PARAMETER, message).with_detail(detail)
 }

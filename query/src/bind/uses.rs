@@ -84,14 +84,8 @@ impl Binder<'_> {
         let notes = self.notes.take().unwrap_or_default();
         let used = used_columns(rel, notes.whole_rows());
         let (places, operators, keys) = (notes.places(), notes.operators(), notes.keys());
-        let sources = notes.sources().into_iter().map(|(mut source, ids)| {
-            // A relation that is named twice has its columns twice, one list behind the other.
-            let width = source.columns.len().max(1);
-            for (at, id) in ids.iter().enumerate() {
-                source.columns[at % width].is_used |= used.contains(id);
-            }
-            source
-        });
+        let sources = notes.sources().into_iter();
+        let sources = sources.map(|(source, ids)| with_used(source, &ids, &used));
         Uses { places, sources: sources.collect(), operators, keys }
     }
 }
@@ -120,4 +114,14 @@ fn used_columns(rel: &Rel, mut whole_rows: Vec<Oid>) -> BTreeSet<ColId> {
         _ => count(expr, 1),
     });
     reads.into_iter().filter(|(_, count)| *count > 0).map(|(id, _)| id).collect()
+}
+
+/// Marks the columns of a relation that are read. `ids`: the columns that stand for them.
+fn with_used(mut source: ViewSource, ids: &[ColId], used: &BTreeSet<ColId>) -> ViewSource {
+    // A relation that is named twice has its columns twice, one list behind the other.
+    let width = source.columns.len().max(1);
+    for (at, id) in ids.iter().enumerate() {
+        source.columns[at % width].is_used |= used.contains(id);
+    }
+    source
 }

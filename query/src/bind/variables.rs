@@ -4,8 +4,9 @@
 //! client's statements.
 
 use super::access::Access;
+use super::errors::{ambiguous_column, syntax_error};
 use super::expr::only_value;
-use super::query::{Clause, Level};
+use super::query::Clause;
 use super::scope::{Scope, fold};
 use super::{BindContext, Binder, Bound, Command, OutputColumn};
 use crate::plan::expr::{Expr, ExprKind};
@@ -13,7 +14,7 @@ use crate::plan::rel::Rel;
 use grammar::node;
 use sqlparser::ast::{self, Ident, Statement};
 use std::sync::Arc;
-use types::{RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{RowType, SqlError, SqlResult, SqlType, oid};
 
 /// The variables that a statement may name.
 pub trait Variables: Send + Sync {
@@ -72,7 +73,7 @@ pub fn bind_part(
     let ty = whole.ty;
     let column = binder.new_column("value", ty);
     let rel = Rel::Project { input: Box::new(below), exprs: vec![(column, whole)] };
-    let meta = OutputColumn { name: "value".to_owned(), ty, table_oid: 0, attnum: 0 };
+    let meta = OutputColumn::computed("value".to_owned(), ty);
 
     // Expressions in the target, such as subscripts, may need privileges too.
     let (more, called) = binder.accesses.get_mut().take();
@@ -115,7 +116,7 @@ impl Binder<'_> {
         let mut bound = self.statement(value)?;
         let [(column, meta)] = bound.output.as_slice() else {
             let message = format!("assignment source returned {} columns", bound.output.len());
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+            return Err(syntax_error(message));
         };
 
         let value = Expr::column(*column, meta.ty);
@@ -143,10 +144,9 @@ impl Binder<'_> {
             return Err(SqlError::internal("the target of an assignment has no steps"));
         };
 
-        self.levels.push(Level { clause: Clause::Select, ..Level::default() });
-        let whole = self.with_part(before, &steps, value, ident, &Scope::default());
-        self.levels.pop();
-        whole
+        self.in_level(Clause::Select, |b| {
+            b.with_part(before, &steps, value, ident, &Scope::default())
+        })
     }
 
     /// A variable that names stand for, with the fields behind it.
@@ -188,9 +188,8 @@ impl Binder<'_> {
             return Ok(variable);
         }
         let name = idents.iter().map(fold).collect::<Vec<_>>().join(".");
-        let message = format!("column reference \"{name}\" is ambiguous");
         Err(self
-            .error_at(idents[0].span, sqlstate::AMBIGUOUS_COLUMN, message)
+            .place(ambiguous_column(&name), idents[0].span)
             .with_detail("It could refer to either a PL/pgSQL variable or a table column."))
     }
 }

@@ -1,6 +1,7 @@
 //! Policies for statements that write: what is asked of the rows that they find, and of new ones.
 
 use super::Binder;
+use super::columns::with_places;
 use super::dml::Written;
 use crate::plan::expr::ColId;
 use crate::plan::rel::{MergePolicies, PolicyCheck};
@@ -19,7 +20,7 @@ impl Binder<'_> {
         returns: bool,
     ) -> SqlResult<Vec<PolicyCheck>> {
         let Some(policies) = self.policies(table)? else { return Ok(Vec::new()) };
-        let columns: Vec<(ColId, usize)> = new.iter().copied().zip(0..).collect();
+        let columns = with_places(new);
         let command = PolicyCommand::Insert;
         let mut checks = self.policy_checks(table, &policies, command, false, &columns)?;
 
@@ -55,14 +56,10 @@ impl Binder<'_> {
         let table: Arc<Table> = written.seen().clone();
         let seen = |(id, place): &(ColId, usize)| Some((*id, written.seen_place(*place)?));
         let old: Vec<(ColId, usize)> = old.iter().filter_map(seen).collect();
-        let new: Vec<(ColId, usize)> =
-            new.iter().copied().zip(0..).filter_map(|column| seen(&column)).collect();
+        let new: Vec<(ColId, usize)> = with_places(new).iter().filter_map(seen).collect();
         let reads = returning.is_some_and(reads_rows)
             || self.access_of(written).is_some_and(|a| a.privileges & right::SELECT != 0);
-        let outer = self.enter_target(written);
-        let checks = self.write_checks(&table, command, &old, &new, reads);
-        self.accesses.get_mut().acts_for = outer;
-        checks
+        self.as_target(written, |binder| binder.write_checks(&table, command, &old, &new, reads))
     }
 
     fn write_checks(
@@ -100,8 +97,7 @@ impl Binder<'_> {
         new: &[ColId],
     ) -> SqlResult<(Vec<PolicyCheck>, Vec<PolicyCheck>)> {
         let Some(policies) = self.policies(table)? else { return Ok(Default::default()) };
-        let columns = |ids: &[ColId]| ids.iter().copied().zip(0..).collect::<Vec<_>>();
-        let (old, new) = (columns(old), columns(new));
+        let (old, new) = (with_places(old), with_places(new));
 
         // The row in the way has to be visible and may be changed, or the statement fails.
         let update = PolicyCommand::Update;
@@ -120,7 +116,7 @@ impl Binder<'_> {
         new: &[ColId],
     ) -> SqlResult<MergePolicies> {
         let Some(policies) = self.policies(table)? else { return Ok(MergePolicies::default()) };
-        let columns: Vec<(ColId, usize)> = new.iter().copied().zip(0..).collect();
+        let columns = with_places(new);
         let mut checks = |command: PolicyCommand, using: bool| {
             self.policy_checks(table, &policies, command, using, &columns)
         };

@@ -58,13 +58,14 @@ impl Binder<'_> {
 
     /// A call that is written with words between its arguments.
     pub(crate) fn special(&mut self, call: Expr, special: Special) -> Expr {
-        let args = match &call.kind {
-            ExprKind::Call(_, args) | ExprKind::Host(_, args) if self.is_recording() => {
-                args.clone()
-            }
-            _ => return call,
-        };
+        let Some(args) = self.recorded_args(&call) else { return call };
         self.formed(call, || Form::Special(special, args))
+    }
+
+    /// The arguments of a call, if it is one and the printer wants to know them.
+    pub(super) fn recorded_args(&self, call: &Expr) -> Option<Vec<Expr>> {
+        let (ExprKind::Call(_, args) | ExprKind::Host(_, args)) = &call.kind else { return None };
+        self.is_recording().then(|| args.clone())
     }
 
     /// Says what a column stands for that the binder makes anyway.
@@ -132,8 +133,7 @@ impl Binder<'_> {
         // The plan has converted the literals of UNION, but what is printed has not changed yet.
         for ((_, expr), ty) in select.outputs.iter_mut().zip(types) {
             if expr.ty.oid == oid::UNKNOWN {
-                let undecided = std::mem::replace(expr, Expr::null(*ty));
-                *expr = self.implicit(undecided, *ty)?;
+                self.convert_in_place(expr, *ty)?;
             }
         }
         Ok(())

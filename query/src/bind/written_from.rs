@@ -18,7 +18,7 @@ impl Binder<'_> {
     ) {
         let Some(recorder) = &mut self.recorder else { return };
         let named = alias.map_or(0, |alias| alias.columns.len());
-        let shown = item.columns.iter().filter(|column| !column.system).enumerate();
+        let shown = item.own_columns().enumerate();
         let columns = shown.map(|(at, column)| {
             // Columns that the alias does not name are printed as the table calls them now.
             let own = own.and_then(|(_, names)| names.get(at)).filter(|_| at >= named);
@@ -46,19 +46,23 @@ impl Binder<'_> {
 
     /// ONLY in front of the last table reference.
     pub(super) fn record_only(&mut self) {
-        if let Some(recorder) = &mut self.recorder
-            && let Some(FromItem::Reference(reference)) = recorder.from.last_mut()
-        {
+        if let Some(reference) = self.last_reference() {
             reference.is_only = true;
         }
     }
 
     /// TABLESAMPLE behind the last table reference.
     pub(super) fn record_sample(&mut self, sample: impl FnOnce() -> Sample) {
-        if let Some(recorder) = &mut self.recorder
-            && let Some(FromItem::Reference(reference)) = recorder.from.last_mut()
-        {
+        if let Some(reference) = self.last_reference() {
             reference.sample = Some(sample());
+        }
+    }
+
+    /// The item of FROM that was recorded last, unless it is a join.
+    fn last_reference(&mut self) -> Option<&mut Reference> {
+        match self.recorder.as_mut()?.from.last_mut()? {
+            FromItem::Reference(reference) => Some(reference),
+            FromItem::Join(_) => None,
         }
     }
 

@@ -97,8 +97,7 @@ fn is_not_null(known: &Expr, wanted: &Expr) -> bool {
     let ExprKind::IsNull(arg, true) = &wanted.kind else { return false };
 
     // Of a row, IS NOT NULL asks that no field is NULL. Rows with such fields can still be equal.
-    let ty = types::base_oid(arg.ty.oid);
-    if ty == types::oid::RECORD || types::fields_of(ty).is_some() {
+    if types::is_row_type(types::base_oid(arg.ty.oid)) {
         return false;
     }
 

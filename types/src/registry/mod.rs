@@ -147,6 +147,11 @@ pub fn fields_of(type_oid: Oid) -> Option<&'static Arc<RowType>> {
     }
 }
 
+/// True for `record` and for composite types. A domain over one is neither: see [`base_oid`].
+pub fn is_row_type(type_oid: Oid) -> bool {
+    type_oid == oid::RECORD || fields_of(type_oid).is_some()
+}
+
 /// The definition of a composite type.
 pub(crate) fn composite(type_oid: Oid) -> Option<&'static Composite> {
     match shape_of(type_oid)? {

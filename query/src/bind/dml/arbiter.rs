@@ -3,8 +3,11 @@
 use super::target;
 use super::written::Written;
 use crate::bind::Binder;
-use crate::bind::query::{Clause, Level};
+use crate::bind::columns::sorted_once;
+use crate::bind::errors::undefined_column;
+use crate::bind::query::Clause;
 use crate::bind::scope::{Scope, fold};
+use crate::bind::syntax::last_name;
 use crate::optimize::{fold_expr, follows};
 use crate::plan::expr::Expr;
 use crate::plan::same::same_expr;
@@ -41,8 +44,7 @@ impl Binder<'_> {
         let is_meant = |index: &&Index| match &on.conflict_target {
             None => true,
             Some(ast::ConflictTarget::OnConstraint(name)) => {
-                name.0.last().and_then(|part| part.as_ident()).map(fold).as_ref()
-                    == Some(&index.name)
+                last_name(name).as_ref() == Some(&index.name)
             }
             Some(ast::ConflictTarget::Columns { .. }) => false,
         };
@@ -58,7 +60,7 @@ impl Binder<'_> {
 
         // The conflict with a deferrable constraint may show only at the end of the transaction.
         if let Some(index) = meant.find(|index| index.is_deferrable) {
-            let schema = self.context.catalog.schema_name(table.schema).unwrap_or_default();
+            let schema = self.schema_name(table.schema);
             return Err(no_deferrable()
                 .with_table(schema, table.name.clone())
                 .with_constraint(index.name.clone()));
@@ -96,11 +98,7 @@ impl Binder<'_> {
         }
 
         if found.is_empty() {
-            return Err(SqlError::new(
-                sqlstate::INVALID_COLUMN_REFERENCE,
-                "there is no unique or exclusion constraint matching the ON CONFLICT \
-                 specification",
-            ));
+            return Err(no_matching_constraint());
         }
         Ok(found)
     }
@@ -114,18 +112,14 @@ impl Binder<'_> {
         let mut wanted = Vec::with_capacity(columns.len());
         for ident in columns {
             // PostgreSQL points at the parenthesis in front of the columns.
-            let position = self.assigned_column(written, ident).map_err(|_| {
-                let message = format!("column \"{}\" does not exist", fold(ident));
-                let error = SqlError::new(sqlstate::UNDEFINED_COLUMN, message);
-                self.parenthesis_before(error, ident.span)
-            })?;
+            let position = self
+                .assigned_column(written, ident)
+                .map_err(|_| self.parenthesis_before(undefined_column(&fold(ident)), ident.span))?;
             wanted.push(written.table.columns[position].id);
         }
 
         // The order does not matter: `ON CONFLICT (b, a)` means an index on `(a, b)` too.
-        wanted.sort_unstable();
-        wanted.dedup();
-        Ok(wanted)
+        Ok(sorted_once(wanted))
     }
 
     /// The columns of `ON CONFLICT (a, lower(b))`; an expression has one if it has an index.
@@ -136,8 +130,7 @@ impl Binder<'_> {
         alias: &str,
     ) -> SqlResult<Vec<ColumnId>> {
         let table = &written.table;
-        let (item, _) = self.row_columns(table, alias)?;
-        let scope = Scope { items: vec![written.row_then(item)], ..Scope::default() };
+        let scope = self.row_scope(written, alias)?;
         let mut wanted = Vec::with_capacity(elements.len());
         let mut is_complete = true;
         for element in elements {
@@ -151,11 +144,14 @@ impl Binder<'_> {
             wanted.extend(found);
         }
 
-        wanted.sort_unstable();
-        wanted.dedup();
-
         // No index can match an element without a column.
-        Ok(if is_complete { wanted } else { Vec::new() })
+        Ok(if is_complete { sorted_once(wanted) } else { Vec::new() })
+    }
+
+    /// What the conflict target sees: a row of the table.
+    fn row_scope(&mut self, written: &Written, alias: &str) -> SqlResult<Scope<'static>> {
+        let (item, _) = self.row_columns(&written.table, alias)?;
+        Ok(Scope::of(vec![written.row_then(item)]))
     }
 
     /// The hidden columns that hold an expression.
@@ -166,10 +162,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<Vec<ColumnId>> {
         // The parts of an index are bound like conditions: without aggregates and windows.
-        self.levels.push(Level { clause: Clause::Where, ..Level::default() });
-        let bound = self.expr(element, scope);
-        self.levels.pop();
-        let bound = bound?;
+        let bound = self.in_level(Clause::Where, |binder| binder.expr(element, scope))?;
         let mut found = Vec::new();
 
         // An expression with an index has a hidden column, which holds its values.
@@ -193,8 +186,7 @@ impl Binder<'_> {
         written: &Written,
         alias: &str,
     ) -> SqlResult<Vec<u16>> {
-        let (item, _) = self.row_columns(&written.table, alias)?;
-        let scope = Scope { items: vec![written.row_then(item)], ..Scope::default() };
+        let scope = self.row_scope(written, alias)?;
         let given = self.given_conditions(predicate, &scope)?;
 
         let mut found = Vec::new();
@@ -220,19 +212,14 @@ impl Binder<'_> {
         predicate: Option<&ast::Expr>,
         scope: &Scope<'_>,
     ) -> SqlResult<Vec<Expr>> {
-        let mut given = Vec::new();
-        if let Some(predicate) = predicate {
-            self.levels.push(Level { clause: Clause::Where, ..Level::default() });
-            // PostgreSQL takes a value of any type here; one that is not a boolean matches no index.
-            let bound = self.expr(predicate, scope);
-            self.levels.pop();
-            let mut bound = bound?;
+        let Some(predicate) = predicate else { return Ok(Vec::new()) };
 
-            // Folded constants make equal conditions look alike.
-            fold_expr(&mut bound, self.context.settings);
-            given = bound.into_conjuncts();
-        }
-        Ok(given)
+        // PostgreSQL takes a value of any type here; one that is not a boolean matches no index.
+        let mut bound = self.in_level(Clause::Where, |binder| binder.expr(predicate, scope))?;
+
+        // Folded constants make equal conditions look alike.
+        fold_expr(&mut bound, self.context.settings);
+        Ok(bound.into_conjuncts())
     }
 }
 
@@ -240,20 +227,13 @@ impl Binder<'_> {
 fn constraint_named(table: &Table, name: &str) -> SqlResult<Vec<u16>> {
     let is_named =
         |i: &&Index| i.arbitrates() && (i.is_constraint || i.is_exclusion()) && i.name == name;
-    table.indexes.iter().find(is_named).map(|i| vec![i.id]).ok_or_else(|| {
-        SqlError::new(
-            sqlstate::UNDEFINED_OBJECT,
-            format!("constraint \"{name}\" for table \"{}\" does not exist", table.name),
-        )
-    })
+    let index = table.indexes.iter().find(is_named).ok_or_else(|| no_constraint(table, name))?;
+    Ok(vec![index.id])
 }
 
 /// The columns of an index, in the order of their ids.
 fn indexed(index: &Index) -> Vec<ColumnId> {
-    let mut columns: Vec<ColumnId> = index.columns.iter().map(|column| column.column).collect();
-    columns.sort_unstable();
-    columns.dedup();
-    columns
+    sorted_once(index.columns.iter().map(|column| column.column).collect())
 }
 
 fn no_deferrable() -> SqlError {
@@ -261,4 +241,15 @@ fn no_deferrable() -> SqlError {
         sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE,
         "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters",
     )
+}
+
+fn no_constraint(table: &Table, name: &str) -> SqlError {
+    let message = format!("constraint \"{name}\" for table \"{}\" does not exist", table.name);
+    SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+}
+
+fn no_matching_constraint() -> SqlError {
+    let message =
+        "there is no unique or exclusion constraint matching the ON CONFLICT specification";
+    SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, message)
 }

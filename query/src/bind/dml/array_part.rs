@@ -1,8 +1,10 @@
 //! Elements and slices of arrays: `SET a[1] = …`, `SET a[1:2] = …`.
 
+use super::part::has_slice;
 use crate::bind::Binder;
+use crate::bind::make_expr::{function_call, int4};
 use crate::bind::scope::{Scope, fold};
-use crate::plan::expr::{Callee, Expr, ExprKind};
+use crate::plan::expr::{Expr, ExprKind};
 use functions::{ARRAY_ASSIGN, ARRAY_ASSIGN_SLICE};
 use grammar::node::Step;
 use sqlparser::ast;
@@ -19,7 +21,7 @@ impl Binder<'_> {
         column: &ast::Ident,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let is_slice = subscripts.iter().any(|step| matches!(step, Step::Slice(..)));
+        let is_slice = has_slice(subscripts);
         let value = match rest {
             [] => value,
             _ if is_slice => {
@@ -60,7 +62,7 @@ impl Binder<'_> {
             match step {
                 // As in PostgreSQL, `[n]` beside a slice means `[1:n]`.
                 Step::Index(index) if is_slice => {
-                    args.push(Expr::constant(types::Datum::Int4(1), SqlType::INT4));
+                    args.push(int4(1));
                     args.push(self.array_bound(index, scope)?);
                 }
                 Step::Index(index) => args.push(self.array_bound(index, scope)?),
@@ -78,6 +80,6 @@ impl Binder<'_> {
         }
 
         let function = if is_slice { &ARRAY_ASSIGN_SLICE } else { &ARRAY_ASSIGN };
-        Ok(Expr::new(ExprKind::Call(Callee::Function(function), args), ty))
+        Ok(function_call(function, args, ty))
     }
 }

@@ -1,8 +1,9 @@
 //! SET in UPDATE and ON CONFLICT: values for columns and for parts of them.
 
 use super::written::Written;
-use super::{generated_only, is_default, target};
+use super::{generated_only, identity_only, is_default, target};
 use crate::bind::Binder;
+use crate::bind::errors::syntax_error;
 use crate::bind::expr::plain_call::plain_args;
 use crate::bind::scope::Scope;
 use crate::plan::expr::{Expr, ExprKind};
@@ -10,9 +11,6 @@ use catalog::{Column, Identity};
 use grammar::node::Step;
 use sqlparser::ast::{self, Spanned};
 use types::{SqlError, SqlResult, sqlstate};
-
-const MULTIPLE_SOURCE: &str =
-    "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression";
 
 impl Binder<'_> {
     /// `SET column = value, (a, b) = (x, y)`: positions and values.
@@ -60,12 +58,7 @@ impl Binder<'_> {
         }
 
         let values = self.written_values(value, names.len())?;
-        if names.len() != values.len() {
-            return Err(SqlError::new(
-                sqlstate::SYNTAX_ERROR,
-                "number of columns does not match number of values",
-            ));
-        }
+        check_value_count(names.len(), values.len())?;
         for (name, value) in names.iter().zip(values) {
             self.assign_one(name, value, written, scope, out)?;
         }
@@ -83,22 +76,16 @@ impl Binder<'_> {
             ast::Expr::Tuple(values) => values.iter().collect::<Vec<_>>(),
             ast::Expr::Function(f) => plain_args(f)?,
             // `(a, b) = (1)`: parentheses around one value do not make a row.
-            ast::Expr::Nested(inner) if count > 1 => {
-                return Err(self.error_at(
-                    inner.span(),
-                    sqlstate::FEATURE_NOT_SUPPORTED,
-                    MULTIPLE_SOURCE,
-                ));
-            }
+            ast::Expr::Nested(inner) if count > 1 => return Err(self.no_row_source(inner)),
             ast::Expr::Nested(inner) => vec![inner.as_ref()],
-            other => {
-                return Err(self.error_at(
-                    other.span(),
-                    sqlstate::FEATURE_NOT_SUPPORTED,
-                    MULTIPLE_SOURCE,
-                ));
-            }
+            other => return Err(self.no_row_source(other)),
         })
+    }
+
+    fn no_row_source(&self, value: &ast::Expr) -> SqlError {
+        let message =
+            "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression";
+        self.error_at(value.span(), sqlstate::FEATURE_NOT_SUPPORTED, message)
     }
 
     /// Assigns a value to a column or to a part of one.
@@ -147,10 +134,7 @@ impl Binder<'_> {
 
         // The defaults of the table's columns are not those of the view's.
         match written.named_default(position) {
-            Some(default) => {
-                let expr = self.table_expression(default, &Scope::default())?;
-                self.assign(expr, column.ty, &column.name)
-            }
+            Some(default) => self.stored_default(default, column),
             None => Ok(Expr::null(column.ty)),
         }
     }
@@ -164,10 +148,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
         out: &mut Vec<(usize, Expr)>,
     ) -> SqlResult<()> {
-        if names.len() != values.len() {
-            let message = "number of columns does not match number of values";
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
-        }
+        check_value_count(names.len(), values.len())?;
 
         for (name, value) in names.iter().zip(values) {
             let (ident, steps) = target(name)?;
@@ -219,9 +200,15 @@ fn check_assigned_once(
     }
 }
 
+fn check_value_count(columns: usize, values: usize) -> SqlResult<()> {
+    match columns == values {
+        true => Ok(()),
+        false => Err(syntax_error("number of columns does not match number of values")),
+    }
+}
+
 pub(super) fn assigned_twice(column: &Column) -> SqlError {
-    let message = format!("multiple assignments to same column \"{}\"", column.name);
-    SqlError::new(sqlstate::SYNTAX_ERROR, message)
+    syntax_error(format!("multiple assignments to same column \"{}\"", column.name))
 }
 
 /// Generated columns take no values but their own.
@@ -232,11 +219,7 @@ fn check_updatable(column: &Column) -> SqlResult<()> {
 
     // INSERT can overrule this with OVERRIDING SYSTEM VALUE, but UPDATE cannot.
     if column.identity == Some(Identity::Always) {
-        let name = &column.name;
-        let message = format!("column \"{name}\" can only be updated to DEFAULT");
-        let detail =
-            format!("Column \"{name}\" is an identity column defined as GENERATED ALWAYS.");
-        return Err(SqlError::new(sqlstate::GENERATED_ALWAYS, message).with_detail(detail));
+        return Err(identity_only(column, "updated"));
     }
     Ok(())
 }

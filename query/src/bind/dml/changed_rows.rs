@@ -3,7 +3,8 @@
 use super::rule_rows::{RuleRows, seen_as};
 use super::written::Written;
 use crate::bind::Binder;
-use crate::bind::query::{Clause, Level, with_columns};
+use crate::bind::make_rel::extended;
+use crate::bind::query::Clause;
 use crate::bind::scope::{Item, Scope, fold};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
@@ -43,7 +44,7 @@ impl Binder<'_> {
         outer: &Scope<'_>,
     ) -> SqlResult<RuleRows> {
         let given = self.given.take();
-        self.levels.push(Level { clause: Clause::From, ..Level::default() });
+        self.push_level(Clause::From);
         let mut scope = self.level_scope(outer);
         let (mut rel, old) = self.old_rows(target, written, &mut scope)?;
 
@@ -73,10 +74,7 @@ impl Binder<'_> {
 
         self.place_marks(&mut rel);
         self.levels.pop();
-        if !computed.is_empty() {
-            rel = with_columns(rel, computed);
-        }
-        Ok(RuleRows { rel, items })
+        Ok(RuleRows { rel: extended(rel, computed), items })
     }
 
     /// The rows of the target as they are, if something reads them. What the statement sees of them

@@ -2,8 +2,9 @@
 
 use super::written::Written;
 use crate::bind::Binder;
+use crate::bind::make_expr::{function_call, oid_constant};
 use crate::bind::scope::{Scope, fold};
-use crate::plan::expr::{Callee, ColId, Expr, ExprKind};
+use crate::plan::expr::{ColId, Expr};
 use functions::CURSOR_ROW;
 use grammar::node::Node;
 use sqlparser::ast;
@@ -31,9 +32,8 @@ impl Binder<'_> {
         let cursor = variable.filter(|name| name.ty.oid == oid::REFCURSOR).unwrap_or(named);
 
         // The row of a cursor is known only when the statement runs.
-        let table = Expr::constant(Datum::Oid(written.table.oid), SqlType::OID);
-        let call = ExprKind::Call(Callee::Function(&CURSOR_ROW), vec![cursor, table]);
-        let wanted = Expr::new(call, SqlType::BYTEA);
+        let table = oid_constant(written.table.oid);
+        let wanted = function_call(&CURSOR_ROW, vec![cursor, table], SqlType::BYTEA);
         self.operator("=", Expr::column(row_key, SqlType::BYTEA), wanted)
     }
 }

@@ -3,12 +3,14 @@
 use super::doing::Doing;
 use super::written::{Verb, Written};
 use crate::bind::Binder;
-use crate::bind::query::{BoundQuery, Clause, Level};
+use crate::bind::columns::with_places;
+use crate::bind::query::{BoundQuery, Clause};
 use crate::bind::scope::{Item, Scope, fold};
+use crate::bind::syntax::deleted_from;
 use crate::plan::expr::ColId;
 use crate::plan::rel::{Delete, Rel};
 use catalog::PolicyCommand;
-use sqlparser::ast::{self, FromTable, TableFactor};
+use sqlparser::ast::{self, TableFactor};
 use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
@@ -26,9 +28,8 @@ impl Binder<'_> {
         outer: &Scope<'_>,
     ) -> SqlResult<BoundQuery> {
         let given = self.given.take();
-        let (FromTable::WithFromKeyword(from) | FromTable::WithoutKeyword(from)) = &delete.from;
         let Some(TableFactor::Table { name, alias, inheritance, .. }) =
-            from.first().map(|f| &f.relation)
+            deleted_from(delete).first().map(|f| &f.relation)
         else {
             return Err(SqlError::not_supported("DELETE needs a table"));
         };
@@ -65,16 +66,13 @@ impl Binder<'_> {
         let (rows, item, row_key, old) = self.found_rows(written, &shown)?;
 
         // Policies and rules look at the stored row, whatever a view shows of it.
-        let found: Vec<_> = old.iter().copied().zip(0..).collect();
+        let found = with_places(&old);
         self.found_item = Some(item.clone());
         let (rows, item) = self.through(written, rows, item, true)?;
 
-        self.levels.push(Level { clause: Clause::From, ..Level::default() });
         let target = (written, row_key);
-        let bound = self.delete_parts(delete, rows, item, target, outer);
-
-        self.levels.pop();
-        let (input, items) = bound?;
+        let (input, items) =
+            self.in_level(Clause::From, |b| b.delete_parts(delete, rows, item, target, outer))?;
 
         // No new row is written: the policies only decide which rows are found.
         let returning = delete.returning.as_deref();
@@ -83,7 +81,7 @@ impl Binder<'_> {
         let (mut target, _) = self.write_target(&table, &shown)?;
         written.fit(&mut target);
         let rel = Rel::Delete(Box::new(Delete { target, input, row_key, old }));
-        let returned = Scope { items, outer: None, level: self.levels.len() };
+        let returned = self.write_scope(items);
         self.returning(rel, delete.returning.as_deref(), &returned)
     }
 

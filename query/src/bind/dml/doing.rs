@@ -2,6 +2,7 @@
 
 use super::written::Verb;
 use crate::bind::scope::fold;
+use crate::bind::syntax::deleted_from;
 use sqlparser::ast::{self, SelectItem, TableFactor, TableObject};
 use std::ops::ControlFlow;
 
@@ -23,22 +24,19 @@ impl<'a> Doing<'a> {
     }
 
     pub(super) fn target(self) -> Option<&'a ast::ObjectName> {
-        let factor = match self {
-            Doing::Insert(insert) => match &insert.table {
-                TableObject::TableName(name) => return Some(name),
-                _ => return None,
-            },
-            Doing::Update(update) => &update.table.relation,
-            Doing::Delete(delete) => {
-                let (ast::FromTable::WithFromKeyword(from) | ast::FromTable::WithoutKeyword(from)) =
-                    &delete.from;
-                &from.first()?.relation
-            }
-        };
+        if let Doing::Insert(ast::Insert { table: TableObject::TableName(name), .. }) = self {
+            return Some(name);
+        }
+        let TableFactor::Table { name, .. } = self.changed_table()? else { return None };
+        Some(name)
+    }
 
-        match factor {
-            TableFactor::Table { name, .. } => Some(name),
-            _ => None,
+    /// The target of UPDATE or DELETE, which is written like an item of FROM.
+    fn changed_table(self) -> Option<&'a TableFactor> {
+        match self {
+            Doing::Insert(_) => None,
+            Doing::Update(update) => Some(&update.table.relation),
+            Doing::Delete(delete) => Some(&deleted_from(delete).first()?.relation),
         }
     }
 
@@ -52,22 +50,11 @@ impl<'a> Doing<'a> {
 
     /// The name by which the statement refers to the target.
     pub(super) fn alias(self) -> Option<String> {
-        let alias = match self {
-            Doing::Insert(insert) => {
-                return insert.table_alias.as_ref().map(|alias| fold(&alias.alias));
-            }
-            Doing::Update(update) => &update.table.relation,
-            Doing::Delete(delete) => {
-                let (ast::FromTable::WithFromKeyword(from) | ast::FromTable::WithoutKeyword(from)) =
-                    &delete.from;
-                &from.first()?.relation
-            }
-        };
-
-        match alias {
-            TableFactor::Table { alias: Some(alias), .. } => Some(fold(&alias.name)),
-            _ => None,
+        if let Doing::Insert(insert) = self {
+            return insert.table_alias.as_ref().map(|alias| fold(&alias.alias));
         }
+        let TableFactor::Table { alias, .. } = self.changed_table()? else { return None };
+        alias.as_ref().map(|alias| fold(&alias.name))
     }
 
     /// Whether it decides by rows: `WHERE true` does not.

@@ -134,9 +134,7 @@ impl Binder<'_> {
         name: &ast::ObjectName,
     ) -> SqlResult<(Relation, String)> {
         let (schema, relation, span) = self.relation_name(name)?;
-        let known = self.source(schema.as_deref(), &relation);
-        let known = known.and_then(|known| self.context.catalog.relation_by_oid(known.oid));
-        let found = match known {
+        let found = match self.known_relation(schema.as_deref(), &relation) {
             Some(found) => found,
             None => self.find_relation(schema.as_deref(), &relation, span)?,
         };

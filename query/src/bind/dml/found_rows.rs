@@ -21,10 +21,8 @@ impl Binder<'_> {
         let mut visible = Vec::with_capacity(table.columns.len());
         for column in &table.columns {
             // Stored rows keep a place for dropped columns, so these need an id too.
-            let id = self.new_column(&column.name, column.ty);
-            let meta = &mut self.columns[id.0 as usize];
-            meta.relation = alias.to_owned();
-            meta.origin = column.is_visible().then_some((table.oid, column.attnum));
+            let id = self.new_column_of(alias, &column.name, column.ty);
+            self.meta_mut(id).origin = column.is_visible().then_some((table.oid, column.attnum));
             ids.push(id);
             if column.is_visible() {
                 visible.push(ScopeColumn::new(column.name.clone(), id, column.ty));
@@ -58,7 +56,7 @@ impl Binder<'_> {
         let (item, ids) = self.row_columns(table, alias)?;
 
         // By its key the write finds the stored row again.
-        let key = self.new_column("?key?", SqlType::BYTEA);
+        let key = self.new_row_key();
         let stored = table.columns.iter().zip(&ids).enumerate();
         let columns: Vec<(ColId, usize)> =
             stored.filter(|(_, (c, _))| !c.is_dropped).map(|(i, (_, id))| (*id, i)).collect();
@@ -95,7 +93,7 @@ impl Binder<'_> {
         };
         // Rows of a view have no keys.
         let (rel, item) = self.view(view, alias, &[], None)?;
-        let key = self.new_column("?key?", SqlType::BYTEA);
+        let key = self.new_row_key();
         let rel = with_columns(rel, vec![(key, Expr::null(SqlType::BYTEA))]);
         let old = item.columns.iter().map(|column| column.id).collect();
         Ok((rel, item, key, old))

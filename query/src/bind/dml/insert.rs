@@ -5,6 +5,7 @@ use super::doing::Doing;
 use super::target;
 use super::written::{Verb, Written};
 use crate::bind::Binder;
+use crate::bind::make_rel::with_ctes;
 use crate::bind::query::BoundQuery;
 use crate::bind::scope::{Item, Scope, fold};
 use crate::plan::expr::ColId;
@@ -58,7 +59,7 @@ impl Binder<'_> {
 
         // RETURNING may ask what has become of a row.
         let updates = conflict.as_ref().is_some_and(|conflict| conflict.update.is_some());
-        let first = item.columns.first().map(|first| first.id).filter(|_| returns);
+        let first = item.first_id().filter(|_| returns);
         let (replaced, placed) = self.told_columns(first, updates, routes.is_some());
 
         let rows = Insert { target, input, values, conflict, routes, replaced, placed };
@@ -66,11 +67,9 @@ impl Binder<'_> {
 
         // RETURNING sees the row as the named view shows it.
         let (rel, item) = self.through(&written, rel, item, false)?;
-        let returned = Scope { items: vec![item], outer: None, level: self.levels.len() };
+        let returned = self.write_scope(vec![item]);
         let mut bound = self.returning(rel, insert.returning.as_deref(), &returned)?;
-        if !ctes.is_empty() {
-            bound.rel = Rel::With { ctes, body: Box::new(bound.rel) };
-        }
+        bound.rel = with_ctes(bound.rel, ctes);
         Ok(bound)
     }
 
@@ -91,10 +90,8 @@ impl Binder<'_> {
         target.view_checks = view_checks;
 
         // Through a view, policies count for the role that the view acts as.
-        let outer = self.enter_target(written);
-        let policies = self.insert_policies(table, &target.new, returns);
-        self.accesses.get_mut().acts_for = outer;
-        target.policy_checks = policies?;
+        target.policy_checks =
+            self.as_target(written, |binder| binder.insert_policies(table, &target.new, returns))?;
         target.policy_checks.extend(waiting);
         Ok((target, item))
     }
@@ -138,9 +135,7 @@ impl Binder<'_> {
             // Parts may name a column again: `INSERT INTO t (a[1], a[2])`.
             if out.contains(&position) && steps.is_empty() {
                 // A view may show a column of its table under two names.
-                let named = |other: &ast::ObjectName| target(other).map(|(other, _)| fold(other));
-                let same = columns.iter().filter_map(|other| named(other).ok());
-                if same.filter(|other| *other == fold(ident)).count() < 2 {
+                if times_named(columns, ident) < 2 {
                     return Err(assigned_twice(&written.table.columns[position]));
                 }
                 return Err(self.error_at(
@@ -153,4 +148,10 @@ impl Binder<'_> {
         }
         Ok(out)
     }
+}
+
+/// How often a column list has this name.
+fn times_named(columns: &[ast::ObjectName], name: &ast::Ident) -> usize {
+    let named = columns.iter().filter_map(|other| target(other).ok());
+    named.filter(|(other, _)| fold(other) == fold(name)).count()
 }

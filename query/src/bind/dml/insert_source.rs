@@ -1,8 +1,9 @@
 //! Where the rows of an INSERT come from: VALUES, a query, or the defaults alone.
 
 use super::part_values::taken;
-use super::target;
+use super::rule_rows::given_rows;
 use super::written::Written;
+use super::{has_parts, target};
 use crate::bind::Binder;
 use crate::bind::query::{BoundQuery, all_fields_of};
 use crate::bind::scope::Scope;
@@ -11,6 +12,7 @@ use crate::plan::rel::{Cte, Rel};
 use crate::plan::walk::deep;
 use grammar::node::Step;
 use sqlparser::ast::{self, SetExpr, Spanned};
+use sqlparser::tokenizer::Span;
 use types::{SqlResult, SqlType, sqlstate};
 
 /// The positions of the columns that values go to, and the targets as they are written: `a`, `a[1]`, `a.b`.
@@ -51,7 +53,7 @@ impl Binder<'_> {
     ) -> SqlResult<(Rel, Vec<Expr>)> {
         // `INSERT INTO t DEFAULT VALUES`.
         let Some(source) = &insert.source else {
-            let given = self.given.take().map_or(Rel::Unit, |given| given.rel);
+            let given = given_rows(self.given.take());
             return Ok((given, self.row_values(insert.overriding, written, &[], Vec::new())?));
         };
 
@@ -62,7 +64,6 @@ impl Binder<'_> {
             && source.fetch.is_none()
             && !has_all_fields(source);
         let targets = insert.columns.iter().map(target).collect::<Result<Vec<_>, _>>()?;
-        let has_parts = targets.iter().any(|(_, steps)| !steps.is_empty());
 
         // A row with a function that returns a set, or with `name.*`, becomes a SELECT.
         let as_select = self.single_row_query(source)?;
@@ -70,7 +71,7 @@ impl Binder<'_> {
         let inner = Scope { items: Vec::new(), ..*scope };
         let places = (columns, targets.as_slice());
         let rows = match source.body.as_ref() {
-            SetExpr::Values(values) if plain && !has_parts => {
+            SetExpr::Values(values) if plain && !has_parts(&targets) => {
                 return self.insert_values(insert, values, written, columns, scope);
             }
             SetExpr::Values(values) if plain => match values.rows.as_slice() {
@@ -136,7 +137,11 @@ impl Binder<'_> {
     }
 
     /// Literals of undecided type in a query's output take the types of the columns they go to.
-    fn decide_output(&mut self, mut bound: BoundQuery, types: &[SqlType]) -> SqlResult<BoundQuery> {
+    pub(in crate::bind) fn decide_output(
+        &mut self,
+        mut bound: BoundQuery,
+        types: &[SqlType],
+    ) -> SqlResult<BoundQuery> {
         for ((id, column), ty) in bound.output.iter_mut().zip(types) {
             if column.ty.oid == types::oid::UNKNOWN {
                 // In `INSERT INTO t SELECT '2024-12-01'`, the column decides that this is a date.
@@ -152,7 +157,7 @@ impl Binder<'_> {
         have: usize,
         want: usize,
         named: &[ast::ObjectName],
-        at: impl Fn() -> sqlparser::tokenizer::Span,
+        at: impl Fn() -> Span,
     ) -> SqlResult<()> {
         // Without a column list there may be fewer values: the other columns get their defaults.
         let message = if have > want {

@@ -1,13 +1,13 @@
 //! The values of a new row: those that are given, and defaults.
 
 use super::written::Written;
-use super::{generated_only, is_default};
+use super::{generated_only, identity_only, is_default};
 use crate::bind::Binder;
 use crate::bind::scope::Scope;
 use crate::plan::expr::Expr;
 use catalog::{Identity, Table};
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 impl Binder<'_> {
     pub(super) fn insert_value(
@@ -43,15 +43,8 @@ impl Binder<'_> {
 
         // Both forms of OVERRIDING allow a value; with USER it is ignored later.
         if column.identity == Some(Identity::Always) && overriding.is_none() {
-            return Err(SqlError::new(
-                sqlstate::GENERATED_ALWAYS,
-                format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name),
-            )
-            .with_detail(format!(
-                "Column \"{}\" is an identity column defined as GENERATED ALWAYS.",
-                column.name
-            ))
-            .with_hint("Use OVERRIDING SYSTEM VALUE to override."));
+            return Err(identity_only(column, "inserted")
+                .with_hint("Use OVERRIDING SYSTEM VALUE to override."));
         }
         Ok(())
     }
@@ -95,7 +88,6 @@ impl Binder<'_> {
         };
         // It is a value like any other.
         self.check_generated(None, &written.table, position)?;
-        let expr = self.table_expression(default, &Scope::default())?;
-        self.assign(expr, column.ty, &column.name)
+        self.stored_default(default, column)
     }
 }

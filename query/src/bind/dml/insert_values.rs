@@ -1,14 +1,18 @@
 //! INSERT … VALUES: each value gets its column's type on the spot.
 
+use super::rule_rows::{for_each_given, given_items, given_rows};
 use super::written::Written;
 use crate::bind::Binder;
-use crate::bind::query::{Clause, Level};
+use crate::bind::errors::unequal_lists;
+use crate::bind::query::Clause;
 use crate::bind::scope::Scope;
+use crate::bind::syntax::width_of;
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use catalog::Table;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlResult, sqlstate};
+use sqlparser::tokenizer::Span;
+use types::SqlResult;
 
 impl Binder<'_> {
     /// VALUES: each value gets its column's type on the spot.
@@ -22,18 +26,15 @@ impl Binder<'_> {
     ) -> SqlResult<(Rel, Vec<Expr>)> {
         // The action of a rule may use its rows here: `INSERT INTO log VALUES (new.a)`.
         let rows_given = self.given.take();
-        let items = rows_given.iter().flat_map(|given| given.items.iter().cloned()).collect();
-        let inner = Scope { items, ..*scope };
+        let inner = Scope { items: given_items(rows_given.as_ref()), ..*scope };
         let values = self.spelled_out(values, &inner);
-        let width = values.rows.first().map_or(0, |r| r.content.len());
+        let width = width_of(&values);
         if insert.columns.is_empty() {
             written.check_first(width)?;
         }
 
         // The error points to the first value that has no column.
-        let spare = |i: usize| {
-            values.rows[0].content.get(i).map_or(sqlparser::tokenizer::Span::empty(), |e| e.span())
-        };
+        let spare = |i: usize| values.rows[0].content.get(i).map_or(Span::empty(), |e| e.span());
         self.check_width(width, columns.len(), &insert.columns, || spare(columns.len()))?;
 
         let mut rows = self.typed_rows(insert, &values, written, columns, &inner)?;
@@ -44,18 +45,15 @@ impl Binder<'_> {
         if rows.len() == 1 {
             // One row: its expressions are the values, nothing has to flow.
             let row = rows.swap_remove(0);
-            let input = rows_given.map_or(Rel::Unit, |given| given.rel);
+            let input = given_rows(rows_given);
             return Ok((input, self.row_values(insert.overriding, written, given, row)?));
         }
 
         // Several rows flow through the plan: their values are columns of the input.
         let (ids, exprs) = self.fresh_columns(&written.table, given);
-        let mut input = Rel::Values { columns: ids, rows };
 
         // A rule inserts all of them for each row that it is run for.
-        if let Some(given) = rows_given {
-            input = given.with(input);
-        }
+        let input = for_each_given(rows_given, Rel::Values { columns: ids, rows });
         Ok((input, self.row_values(insert.overriding, written, given, exprs)?))
     }
 
@@ -68,17 +66,14 @@ impl Binder<'_> {
         columns: &[usize],
         scope: &Scope<'_>,
     ) -> SqlResult<Vec<Vec<Expr>>> {
-        let width = values.rows.first().map_or(0, |r| r.content.len());
+        let width = width_of(values);
         let mut rows = Vec::with_capacity(values.rows.len());
         for row in &values.rows {
             if row.content.len() != width {
-                return Err(SqlError::new(
-                    sqlstate::SYNTAX_ERROR,
-                    "VALUES lists must all be the same length",
-                ));
+                return Err(unequal_lists());
             }
 
-            self.levels.push(Level { clause: Clause::Values, ..Level::default() });
+            self.push_level(Clause::Values);
             let bound = row
                 .content
                 .iter()

@@ -1,12 +1,14 @@
 //! Parts of `jsonb` documents: `SET document['key'][0] = …`.
 
 use crate::bind::Binder;
+use crate::bind::errors::no_json_slices;
+use crate::bind::make_expr::{function_call, int8, text_array};
 use crate::bind::scope::Scope;
-use crate::plan::expr::{Callee, Expr, ExprKind};
+use crate::plan::expr::{Expr, ExprKind};
 use functions::JSONB_ASSIGN;
 use grammar::node::Step;
 use sqlparser::ast::Spanned;
-use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlResult, SqlType, oid};
 
 impl Binder<'_> {
     /// `document['key'][0] = value`; NULL is an empty document.
@@ -34,11 +36,9 @@ impl Binder<'_> {
         let bit =
             |(at, (_, is_number)): (usize, &(Expr, bool))| i64::from(*is_number) << at.min(62);
         let positions = path.iter().enumerate().map(bit).fold(0, |all, bit| all | bit);
-        let positions = Expr::constant(types::Datum::Int8(positions), SqlType::INT8);
         let steps = path.into_iter().map(|(step, _)| step).collect();
-        let steps = Expr::new(ExprKind::Array(steps, false), SqlType::new(oid::TEXT_ARRAY));
-        let args = vec![before, steps, positions, value];
-        Ok(Expr::new(ExprKind::Call(Callee::Function(&JSONB_ASSIGN), args), SqlType::JSONB))
+        let args = vec![before, text_array(steps), int8(positions), value];
+        Ok(function_call(&JSONB_ASSIGN, args, SqlType::JSONB))
     }
 
     /// The steps to a part of a document, each with whether it is a number.
@@ -49,10 +49,7 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<(Expr, bool)>> {
         let mut path = Vec::with_capacity(subscripts.len());
         for step in subscripts {
-            let Step::Index(index) = step else {
-                let message = "jsonb subscript does not support slices";
-                return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
-            };
+            let Step::Index(index) = step else { return Err(no_json_slices()) };
             let step = self.expr(index, scope).map_err(|e| self.place(e, index.span()))?;
             let is_number = matches!(step.ty.oid, oid::INT2 | oid::INT4 | oid::INT8);
             path.push((self.explicit(step, SqlType::TEXT)?, is_number));

@@ -2,11 +2,11 @@
 //! WHEN clause that fits says what happens.
 
 use super::merge_when::check_reachable;
-use super::spread::be_part;
+use super::spread::{be_part, keep_statement_triggers};
 use super::written::{Verb, Written};
 use crate::bind::Binder;
 use crate::bind::inherit::is_only;
-use crate::bind::query::{BoundQuery, Clause, Level};
+use crate::bind::query::{BoundQuery, Clause};
 use crate::bind::scope::{Item, Scope, fold};
 use crate::bind::suggest::with_hidden;
 use crate::plan::expr::ColId;
@@ -36,10 +36,8 @@ impl Binder<'_> {
         let (rows, item, row_key, old, table_oid) = self.merged_rows(&table, &shown, is_spread)?;
         let item = written.row_then(item);
 
-        self.levels.push(Level { clause: Clause::From, ..Level::default() });
-        let bound = self.merge_parts(merge, (rows, item), &written, outer);
-        self.levels.pop();
-        let (input, clauses) = bound?;
+        let (input, clauses) =
+            self.in_level(Clause::From, |b| b.merge_parts(merge, (rows, item), &written, outer))?;
 
         self.target = written.access;
         let (mut target, _) = self.write_target(&table, &shown)?;
@@ -102,7 +100,7 @@ impl Binder<'_> {
         // `with_children` adds the columns for the key and the table of each row to `inherited`.
         let rel = self.with_children(get, &item)?;
         match self.facts.inherited.last() {
-            Some(rows) if item.columns.iter().any(|column| !column.system) => {
+            Some(rows) if item.own_columns().next().is_some() => {
                 Ok((rel, item, rows.row_key, rows.table_oid))
             }
             _ => Err(SqlError::not_supported("MERGE into a table without columns")),
@@ -126,16 +124,10 @@ impl Binder<'_> {
             targets.push(holder);
         }
 
-        // Triggers for rows run with the tables that hold them.
-        if let Some(triggers) = &mut target.triggers {
-            triggers.list.retain(|(trigger, _)| !trigger.is_for_rows);
-        }
+        keep_statement_triggers(target);
 
         let routes = match root.is_partitioned() {
-            true => {
-                let (item, new) = self.row_columns(root, &root.name)?;
-                Some(self.routes(root, (&item, &new), None)?)
-            }
+            true => Some(self.plain_routes(root)?),
             false => None,
         };
         Ok(MergeHolders { table_oid, targets, routes })
@@ -154,9 +146,7 @@ impl Binder<'_> {
         let source = ast::TableWithJoins { relation: merge.source.clone(), joins: Vec::new() };
         let source = self.from(std::slice::from_ref(&source), &mut sources)?;
         if let Some(same) = sources.items.iter().find(|source| source.name == item.name) {
-            let message = format!("name \"{}\" specified more than once", same.name);
-            return Err(SqlError::new(sqlstate::DUPLICATE_ALIAS, message)
-                .with_detail("The name is used both as MERGE target table and data source."));
+            return Err(named_twice(&same.name));
         }
         let mut both = sources.clone();
         both.items.insert(0, item);
@@ -187,14 +177,20 @@ impl Binder<'_> {
 fn check_target(written: &Written) -> SqlResult<()> {
     // PostgreSQL 15 allows MERGE only for tables.
     if written.is_view() || written.instead.is_some() {
-        let message = format!("cannot execute MERGE on relation \"{}\"", written.name);
-        return Err(SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, message)
-            .with_detail("This operation is not supported for views."));
+        return Err(cannot_merge(written, "This operation is not supported for views."));
     }
     if !written.table.rules.is_empty() {
-        let message = format!("cannot execute MERGE on relation \"{}\"", written.name);
-        return Err(SqlError::not_supported(message)
-            .with_detail("MERGE is not supported for relations with rules."));
+        return Err(cannot_merge(written, "MERGE is not supported for relations with rules."));
     }
     Ok(())
+}
+
+fn cannot_merge(written: &Written, detail: &str) -> SqlError {
+    let message = format!("cannot execute MERGE on relation \"{}\"", written.name);
+    SqlError::not_supported(message).with_detail(detail)
+}
+
+fn named_twice(name: &str) -> SqlError {
+    SqlError::new(sqlstate::DUPLICATE_ALIAS, format!("name \"{name}\" specified more than once"))
+        .with_detail("The name is used both as MERGE target table and data source.")
 }

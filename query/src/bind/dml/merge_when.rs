@@ -1,8 +1,9 @@
 //! The WHEN clauses of MERGE.
 
-use super::target;
 use super::written::Written;
+use super::{has_parts, target};
 use crate::bind::Binder;
+use crate::bind::errors::syntax_error;
 use crate::bind::query::Clause;
 use crate::bind::scope::Scope;
 use crate::plan::expr::Expr;
@@ -11,7 +12,7 @@ use grammar::node::merge_overriding;
 use sqlparser::ast::{
     self, MergeClauseKind, MergeInsertExpr, MergeInsertKind, MergeUpdateKind, Spanned,
 };
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
     /// A WHEN clause. `scope`: the rows that it can read.
@@ -72,7 +73,7 @@ impl Binder<'_> {
 
         // `INSERT (a[1], a[2]) VALUES (…)` puts both values into one array.
         let targets = insert.columns.iter().map(target).collect::<Result<Vec<_>, _>>()?;
-        if targets.iter().any(|(_, steps)| !steps.is_empty()) {
+        if has_parts(&targets) {
             let places = (columns.as_slice(), targets.as_slice());
             let given = self.part_values(overriding, values, written, places, scope)?;
             let (positions, exprs): (Vec<usize>, Vec<Expr>) = given.into_iter().unzip();
@@ -94,10 +95,7 @@ fn merge_values(insert: &MergeInsertExpr) -> SqlResult<Option<&[ast::Expr]>> {
     match &insert.kind {
         MergeInsertKind::Values(values) => match values.rows.as_slice() {
             [row] => Ok(Some(row.content.as_slice())),
-            _ => {
-                let message = "MERGE inserts one row at a time";
-                Err(SqlError::new(sqlstate::SYNTAX_ERROR, message))
-            }
+            _ => Err(syntax_error("MERGE inserts one row at a time")),
         },
         _ => Ok(None),
     }
@@ -109,7 +107,7 @@ pub(super) fn check_reachable(clauses: &[ast::MergeClause]) -> SqlResult<()> {
     for when in clauses {
         if settled.contains(&when.clause_kind) {
             let message = "unreachable WHEN clause specified after unconditional WHEN clause";
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+            return Err(syntax_error(message));
         }
         if when.predicate.is_none() {
             settled.push(when.clause_kind);

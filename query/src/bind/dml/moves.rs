@@ -1,7 +1,7 @@
 //! Rows and the partitions that they belong to: what an UPDATE may move, and what the tables above
 //! say.
 
-use super::written::Written;
+use super::written::{Verb, Written};
 use crate::bind::Binder;
 use crate::bind::scope::Item;
 use crate::plan::expr::Expr;
@@ -30,8 +30,7 @@ impl Binder<'_> {
 
         // The routes are the same for all partitions, so they are made once.
         if routes.is_none() {
-            let (item, new) = self.row_columns(&root, &root.name)?;
-            *routes = Some(self.routes(&root, (&item, &new), None)?);
+            *routes = Some(self.plain_routes(&root)?);
         }
         Ok(routes.clone())
     }
@@ -45,10 +44,7 @@ impl Binder<'_> {
     ) -> bool {
         let mut lower = table.clone();
         // A trigger may change what no assignment does.
-        let changes = |trigger: &Trigger| {
-            trigger.is_for_rows && trigger.on_update && trigger.timing == TriggerTiming::Before
-        };
-        let mut may_leave = self.triggers_of(table).iter().any(changes);
+        let mut may_leave = self.may_change_rows(table, Verb::Update);
 
         // A row can leave the partition only if part of a partition key changes, at any level
         // above.
@@ -60,6 +56,14 @@ impl Binder<'_> {
             lower = parent;
         }
         may_leave
+    }
+
+    /// Whether a trigger of the table runs before each row is written, and so may change it.
+    pub(super) fn may_change_rows(&self, table: &Arc<Table>, verb: Verb) -> bool {
+        let changes = |trigger: &Trigger| {
+            trigger.is_for_rows && verb.is_of(trigger) && trigger.timing == TriggerTiming::Before
+        };
+        self.triggers_of(table).iter().any(changes)
     }
 
     /// What the partitioned tables above a partition say of its rows. `below`: only those above that table.

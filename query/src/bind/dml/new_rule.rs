@@ -2,11 +2,12 @@
 
 use super::rule_rows::{RuleRows, rule_table};
 use crate::bind::catalog_view::Relation;
+use crate::bind::columns::{numbered_in_table, source_columns};
 use crate::bind::notes::Notes;
 use crate::bind::scope::Item;
 use crate::bind::{BindContext, Binder, Command, OutputColumn, Uses};
 use crate::plan::rel::Rel;
-use catalog::{RuleEvent, SourceColumn, Table, ViewSource};
+use catalog::{RuleEvent, Table, ViewSource};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -51,11 +52,7 @@ pub fn bind_rule(
 
     let bound = binder.statement(statement).map_err(in_set_operation)?;
     let uses = binder.uses(&bound.rel);
-    let reads = |name: &str| {
-        let rows = uses.sources.iter().filter(|s| s.qualifier.is_none() && s.name == name);
-        rows.flat_map(|source| &source.columns).any(|column| column.is_used)
-    };
-    let (reads_old, reads_new) = (reads("old"), reads("new"));
+    let (reads_old, reads_new) = (reads_row(&uses.sources, "old"), reads_row(&uses.sources, "new"));
     let output = bound.output.into_iter().map(|(_, column)| column).collect();
     Ok(BoundRule { uses, output, command: bound.command, reads_old, reads_new })
 }
@@ -70,19 +67,8 @@ impl Binder<'_> {
 
             // The rows are noted like relations, so that the rule survives new names of the columns.
             let shown = item.columns.iter().map(|column| column.id).collect();
-            let known = table.visible_columns().map(|column| SourceColumn {
-                id: column.id,
-                name: column.name.clone(),
-                ..SourceColumn::default()
-            });
-            let source = ViewSource {
-                name: name.to_owned(),
-                oid: table.oid,
-                columns: known.collect(),
-                ..ViewSource::default()
-            };
             if let Some(notes) = &mut self.notes {
-                notes.add_source(source, shown);
+                notes.add_source(row_source(table, name), shown);
             }
 
             // A condition may say `a` in place of `new.a`, if the event has such a row.
@@ -115,4 +101,16 @@ pub(in crate::bind) fn has_row(event: RuleEvent, name: &str) -> bool {
         RuleEvent::Update => true,
         RuleEvent::Delete => name == "old",
     }
+}
+
+/// `old` or `new` as a relation that the text of a rule names.
+fn row_source(table: &Table, name: &str) -> ViewSource {
+    let columns = source_columns(numbered_in_table(table));
+    ViewSource { name: name.to_owned(), oid: table.oid, columns, ..ViewSource::default() }
+}
+
+/// Whether a text with these sources reads a column of `old` or `new`.
+pub(super) fn reads_row(sources: &[ViewSource], name: &str) -> bool {
+    let rows = sources.iter().filter(|source| source.qualifier.is_none() && source.name == name);
+    rows.flat_map(|source| &source.columns).any(|column| column.is_used)
 }

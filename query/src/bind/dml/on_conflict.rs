@@ -1,14 +1,15 @@
 //! INSERT … ON CONFLICT.
 
-use super::through::spell_out;
+use super::through::{spell_out, view_check};
 use super::written::Written;
 use crate::bind::Binder;
-use crate::bind::query::{Clause, Level};
+use crate::bind::errors::syntax_error;
+use crate::bind::query::Clause;
 use crate::bind::scope::{Item, Scope};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{Conflict, ConflictUpdate, PolicyCheck, Target};
 use sqlparser::ast;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
     /// ON CONFLICT: the indexes that it is about, and what happens to the row in the way. `target` has
@@ -37,11 +38,7 @@ impl Binder<'_> {
             return Ok(Some(Conflict { indexes, update: None }));
         };
         if on.conflict_target.is_none() {
-            return Err(SqlError::new(
-                sqlstate::SYNTAX_ERROR,
-                "ON CONFLICT DO UPDATE requires inference specification or constraint name",
-            )
-            .with_hint("For example, ON CONFLICT (column_name)."));
+            return Err(needs_target());
         }
 
         let mut update = self.conflict_update(update, written, alias, &target.new)?;
@@ -67,7 +64,7 @@ impl Binder<'_> {
     ) -> SqlResult<ConflictUpdate> {
         // SET and WHERE see the row in the way by the table's name, the new one as `excluded`.
         let (scope, computed, [old, excluded]) = self.conflict_rows(written, alias)?;
-        self.levels.push(Level { clause: Clause::Set, ..Level::default() });
+        self.push_level(Clause::Set);
         let mut assignments = self.assignments(&update.assignments, written, &scope);
 
         // An error in SET is told before one in WHERE.
@@ -88,10 +85,8 @@ impl Binder<'_> {
         spelled?;
 
         // Through a view, policies count for the role that the view acts as.
-        let outer = self.enter_target(written);
-        let policies = self.conflict_policies(&written.table, &old, new);
-        self.accesses.get_mut().acts_for = outer;
-        let (old_policies, new_policies) = policies?;
+        let (old_policies, new_policies) =
+            self.as_target(written, |binder| binder.conflict_policies(&written.table, &old, new))?;
         Ok(ConflictUpdate {
             old_policies,
             new_policies,
@@ -115,8 +110,7 @@ impl Binder<'_> {
         let (excluded_item, more) = self.shown(written, excluded_item)?;
         computed.extend(more);
         let excluded_item = Item { qualified_only: true, ..excluded_item };
-        let level = self.levels.len();
-        let scope = Scope { items: vec![old_item, excluded_item], outer: None, level };
+        let scope = self.write_scope(vec![old_item, excluded_item]);
         Ok((scope, computed, [old, excluded]))
     }
 }
@@ -129,11 +123,11 @@ fn asked_by_views(target: &Target) -> Vec<PolicyCheck> {
 
     // The rows of a partitioned table are written to its partitions, which do not know the view.
     let routed = target.view_checks.iter().filter(|_| target.table.is_partitioned());
-    let routed = routed.map(|(view, condition)| PolicyCheck {
-        view: Some(view.clone()),
-        policy: None,
-        condition: condition.clone(),
-        using: false,
-    });
+    let routed = routed.map(|(view, condition)| view_check(view.clone(), condition.clone()));
     waiting.chain(routed).collect()
+}
+
+fn needs_target() -> SqlError {
+    syntax_error("ON CONFLICT DO UPDATE requires inference specification or constraint name")
+        .with_hint("For example, ON CONFLICT (column_name).")
 }

@@ -1,9 +1,11 @@
 //! Values that go to a part of a column: `SET a[1] = …`, `INSERT INTO t (a[1:2]) …`.
 
 use crate::bind::Binder;
+use crate::bind::errors::no_subscripts;
 use crate::bind::expr::call_name::CallName;
+use crate::bind::make_expr::function_call;
 use crate::bind::scope::{Scope, fold};
-use crate::plan::expr::{Callee, Expr, ExprKind};
+use crate::plan::expr::{Expr, ExprKind};
 use functions::POINT_ASSIGN;
 use grammar::node::Step;
 use sqlparser::ast;
@@ -20,9 +22,8 @@ impl Binder<'_> {
             return found.map_or(ty, |found| self.part_type(found, rest));
         }
 
-        // Subscripts in a row belong together: one for each dimension.
-        let count = steps.iter().take_while(|step| !matches!(step, Step::Field(_))).count();
-        let is_slice = steps[..count].iter().any(|step| matches!(step, Step::Slice(..)));
+        let count = count_subscripts(steps);
+        let is_slice = has_slice(&steps[..count]);
         match types::element_of(ty.oid) {
             Some(element) if count > 0 && !is_slice => {
                 self.part_type(SqlType::with_typmod(element, ty.typmod), &steps[count..])
@@ -37,7 +38,7 @@ impl Binder<'_> {
         let name = fold(column);
         let target = scope.items.first()?;
         let found = target.columns.iter().find(|column| column.name == name)?;
-        Some(Expr::column(found.id, found.ty))
+        Some(found.value())
     }
 
     /// A value with another part in it. `before` is the whole value so far.
@@ -59,8 +60,7 @@ impl Binder<'_> {
             return self.with_field(before, field, &steps[1..], value, column, scope);
         }
 
-        // Subscripts in a row belong together: one for each dimension.
-        let count = steps.iter().take_while(|step| !matches!(step, Step::Field(_))).count();
+        let count = count_subscripts(steps);
         let (subscripts, rest) = steps.split_at(count);
         if ty.oid == oid::JSONB {
             return self.with_json_part(before, subscripts, value, scope);
@@ -76,13 +76,10 @@ impl Binder<'_> {
         if let (oid::POINT, [Step::Index(index)]) = (ty.oid, subscripts) {
             let number = self.assign(value, SqlType::FLOAT8, &name)?;
             let args = vec![before, number, self.array_bound(index, scope)?];
-            return Ok(Expr::new(ExprKind::Call(Callee::Function(&POINT_ASSIGN), args), ty));
+            return Ok(function_call(&POINT_ASSIGN, args, ty));
         }
         let Some(element) = types::element_of(ty.oid) else {
-            let ty = ty.name();
-            let message =
-                format!("cannot subscript type {ty} because it does not support subscripting");
-            return Err(self.error_at(column.span, sqlstate::DATATYPE_MISMATCH, message));
+            return Err(self.place(no_subscripts(ty), column.span));
         };
 
         let element = SqlType::with_typmod(element, ty.typmod);
@@ -159,4 +156,14 @@ impl Binder<'_> {
         let whole = call("hstore.concat", vec![before, pair.clone()])?;
         Ok(Expr::new(ExprKind::Coalesce(vec![whole, pair]), ty))
     }
+}
+
+/// How many of the first steps are subscripts.
+fn count_subscripts(steps: &[Step<'_>]) -> usize {
+    // Subscripts in a row belong together: one for each dimension.
+    steps.iter().take_while(|step| !matches!(step, Step::Field(_))).count()
+}
+
+pub(super) fn has_slice(subscripts: &[Step<'_>]) -> bool {
+    subscripts.iter().any(|step| matches!(step, Step::Slice(..)))
 }

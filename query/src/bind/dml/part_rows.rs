@@ -2,16 +2,20 @@
 
 use super::insert_source::Places;
 use super::is_default;
+use super::rule_rows::{for_each_given, given_items};
 use super::written::Written;
-use crate::bind::query::{BoundQuery, Clause, Level};
+use crate::bind::columns::column_ids;
+use crate::bind::errors::unequal_lists;
+use crate::bind::query::{BoundQuery, Clause};
 use crate::bind::scope::Scope;
+use crate::bind::syntax::width_of;
 use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use grammar::node::Step;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
     /// The rows, each value of the type of the part that it goes to.
@@ -25,8 +29,7 @@ impl Binder<'_> {
     ) -> SqlResult<BoundQuery> {
         // The action of a rule may use its rows in the values: `VALUES (new.a), (old.a)`.
         let rows_given = self.given.take();
-        let items = rows_given.iter().flat_map(|given| given.items.iter().cloned()).collect();
-        let inner = Scope { items, ..*scope };
+        let inner = Scope { items: given_items(rows_given.as_ref()), ..*scope };
         let places = || columns.iter().zip(targets);
         let wanted: Vec<SqlType> = places()
             .map(|(column, (_, steps))| self.part_type(written.table.columns[*column].ty, steps))
@@ -34,10 +37,9 @@ impl Binder<'_> {
 
         let mut rows = Vec::with_capacity(values.rows.len());
         for row in &values.rows {
-            let first = values.rows.first().map_or(0, |first| first.content.len());
+            let first = width_of(values);
             if row.content.len() != first {
-                let message = "VALUES lists must all be the same length";
-                return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+                return Err(unequal_lists());
             }
             let place = || row.content.first().map_or(Span::empty(), Spanned::span);
             self.check_width(first, columns.len(), &insert.columns, place)?;
@@ -48,15 +50,11 @@ impl Binder<'_> {
 
         // The caller builds the values of whole columns from these parts.
         let output = self.part_columns(&wanted, written, columns);
-        let columns = output.iter().map(|(id, _)| *id).collect();
+        let columns = column_ids(&output);
         let rel = Rel::Values { columns, rows };
 
         // A rule inserts all of them once for each row that it is run for.
-        let rel = match rows_given {
-            Some(given) => given.with(rel),
-            None => rel,
-        };
-        Ok(BoundQuery { rel, output })
+        Ok(BoundQuery { rel: for_each_given(rows_given, rel), output })
     }
 
     /// Columns for values of these types.
@@ -68,10 +66,7 @@ impl Binder<'_> {
     ) -> Vec<(ColId, OutputColumn)> {
         let mut output = Vec::with_capacity(wanted.len());
         for (ty, column) in wanted.iter().zip(columns) {
-            let name = &written.table.columns[*column].name;
-            let id = self.new_column(name, *ty);
-            let column = OutputColumn { name: name.clone(), ty: *ty, table_oid: 0, attnum: 0 };
-            output.push((id, column));
+            output.push(self.new_output(&written.table.columns[*column].name, *ty));
         }
         output
     }
@@ -85,7 +80,7 @@ impl Binder<'_> {
         (columns, targets): Places<'_>,
         scope: &Scope<'_>,
     ) -> SqlResult<Vec<Expr>> {
-        self.levels.push(Level { clause: Clause::Values, ..Level::default() });
+        self.push_level(Clause::Values);
         let mut bound = Vec::with_capacity(row.len());
         for (value, (column, (ident, steps))) in row.iter().zip(columns.iter().zip(targets)) {
             // A whole column takes its value as in any INSERT, DEFAULT included.

@@ -2,9 +2,10 @@
 
 use super::insert_source::Places;
 use super::part_rows::check_part_value;
+use super::rule_rows::{given_items, given_rows};
 use super::written::Written;
 use crate::bind::Binder;
-use crate::bind::query::{Clause, Level};
+use crate::bind::query::Clause;
 use crate::bind::scope::Scope;
 use crate::plan::expr::Expr;
 use crate::plan::rel::Rel;
@@ -25,17 +26,16 @@ impl Binder<'_> {
         self.check_width(row.len(), places.0.len(), &insert.columns, || values.span())?;
 
         let rows_given = self.given.take();
-        let items = rows_given.iter().flat_map(|given| given.items.iter().cloned()).collect();
-        let inner = Scope { items, ..*scope };
+        let inner = Scope { items: given_items(rows_given.as_ref()), ..*scope };
 
-        self.levels.push(Level { clause: Clause::Values, ..Level::default() });
-        let given = self.part_values(insert.overriding, row, written, places, &inner);
-        self.levels.pop();
+        let given = self.in_level(Clause::Values, |binder| {
+            binder.part_values(insert.overriding, row, written, places, &inner)
+        })?;
 
-        let (positions, exprs): (Vec<usize>, Vec<Expr>) = given?.into_iter().unzip();
+        let (positions, exprs): (Vec<usize>, Vec<Expr>) = given.into_iter().unzip();
         self.note_written(written, &positions, true);
         let values = self.row_values(insert.overriding, written, &positions, exprs)?;
-        Ok((rows_given.map_or(Rel::Unit, |given| given.rel), values))
+        Ok((given_rows(rows_given), values))
     }
 
     /// The values of a row that go to columns and parts of them, by position.

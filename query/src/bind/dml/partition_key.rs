@@ -1,24 +1,24 @@
 //! The partition key of a table, over the rows of others and in words.
 
 use crate::bind::expr::call_name::CallName;
+use crate::bind::make_expr::{int8, null_test};
 use crate::bind::scope::{Item, Scope};
 use crate::bind::{BindContext, Binder, HostFunction, print_expression};
 use crate::plan::expr::{Expr, ExprKind};
 use crate::print::Style;
 use catalog::descriptor::{Oid, PartitionKey, PartitionKeyPart, Table};
 use functions::quote_identifier;
-use sqlparser::tokenizer::Span;
-use types::{Datum, Settings, SqlError, SqlResult, SqlType};
+use types::{Settings, SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
     /// The hash that a function of a user makes of a part of a partition key; NULL of NULL.
     pub(in crate::bind) fn hashed_by(&mut self, function: Oid, value: Expr) -> SqlResult<Expr> {
         // PostgreSQL uses one seed for the hashes of all partition keys.
-        let seed = Expr::constant(Datum::Int8(functions::PARTITION_SEED as i64), SqlType::INT8);
-        let is_null = ExprKind::IsNull(Box::new(value.clone()), false);
-        let name = CallName { oid: Some(function), ..CallName::plain("hash", Span::empty()) };
+        let seed = int8(functions::PARTITION_SEED as i64);
+        let is_null = null_test(value.clone(), false);
+        let name = CallName::of_oid(function, "hash");
         let hash = self.call(&name, vec![value, seed])?;
-        let whens = vec![(Expr::new(is_null, SqlType::BOOL), Expr::null(SqlType::INT8))];
+        let whens = vec![(is_null, Expr::null(SqlType::INT8))];
         let kind = ExprKind::Case { whens, otherwise: Some(Box::new(hash)) };
         Ok(Expr::new(kind, SqlType::INT8))
     }
@@ -101,7 +101,7 @@ impl Binder<'_> {
                     row_of.column_named(&column.name).map(|column| column.attnum)
                 };
                 let text = grammar::renumbered(stored, there).ok_or_else(lacks)?;
-                let scope = Scope { items: vec![item.clone()], ..Scope::default() };
+                let scope = Scope::of(vec![item.clone()]);
                 self.table_expression(&text, &scope)?
             }
         })

@@ -1,7 +1,7 @@
 //! Partitions of the table that a statement writes to.
 
 use super::spread::be_part;
-use super::written::Written;
+use super::written::{Verb, Written};
 use crate::bind::Binder;
 use crate::bind::inherit::is_only;
 use crate::bind::scope::Item;
@@ -9,7 +9,7 @@ use crate::partition::Partitions;
 use crate::plan::expr::ColId;
 use crate::plan::rel::Conflict;
 use crate::plan::routes::{Fork, Leaf, Next, PlaceInNamed, Routes};
-use catalog::descriptor::{Oid, Table, Trigger, TriggerTiming};
+use catalog::descriptor::{Oid, Table};
 use sqlparser::ast::TableInheritance;
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
@@ -51,6 +51,12 @@ impl Binder<'_> {
         Ok(Arc::new(routes))
     }
 
+    /// The same for rows with columns of their own, and without ON CONFLICT.
+    pub(super) fn plain_routes(&mut self, table: &Arc<Table>) -> SqlResult<Arc<Routes>> {
+        let (item, new) = self.row_columns(table, &table.name)?;
+        self.routes(table, (&item, &new), None)
+    }
+
     /// Adds a partitioned table and all below it; its place among the forks. `indexes`: for each index of the
     /// root the one that belongs to it here.
     fn add_fork(
@@ -67,7 +73,7 @@ impl Binder<'_> {
         // A fork takes its place before those below it, so the root is the first one.
         let place = routes.forks.len();
         let key = self.partition_key(table, root, row.0)?;
-        let schema = self.context.catalog.schema_name(table.schema).unwrap_or_default();
+        let schema = self.schema_name(table.schema);
         let names = Arc::new((schema, self.key_names(table)?));
         routes.forks.push(Fork { table: table.clone(), names, partitions, key, next: Vec::new() });
 
@@ -101,10 +107,7 @@ impl Binder<'_> {
         let (mut target, item) = self.free_target(table, &table.name)?;
         be_part(&mut target, root);
         // The way from the root decides about all below it, unless a trigger changes the row there.
-        let changes = |trigger: &Trigger| {
-            trigger.is_for_rows && trigger.on_insert && trigger.timing == TriggerTiming::Before
-        };
-        let mut may_leave = self.triggers_of(table).iter().any(changes);
+        let mut may_leave = self.may_change_rows(table, Verb::Insert);
 
         // DO UPDATE must not take a row out of its partition either.
         if let Some(update) = conflict.and_then(|conflict| conflict.update.as_ref()) {
@@ -152,11 +155,9 @@ impl Binder<'_> {
 
 /// The indexes of a partition that belong to those of the table above.
 fn indexes_below(indexes: &[(u16, Oid)], child: &Table) -> Vec<(u16, Oid)> {
-    indexes
-        .iter()
-        .filter_map(|(id, parent)| {
-            let own = child.indexes.iter().find(|index| index.parent == *parent)?;
-            Some((*id, own.oid))
-        })
-        .collect()
+    let below = |(id, parent): &(u16, Oid)| {
+        let own = child.indexes.iter().find(|index| index.parent == *parent)?;
+        Some((*id, own.oid))
+    };
+    indexes.iter().filter_map(below).collect()
 }

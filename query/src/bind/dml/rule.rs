@@ -13,13 +13,14 @@ use super::rule_action::Acted;
 use super::ruled::{
     Ruled, check_conflict, check_exception, check_in_with, exception, replaces, ruled,
 };
+use crate::bind::errors::infinite_recursion;
 use crate::bind::query::BoundQuery;
 use crate::bind::scope::{Item, Scope, ScopeColumn};
 use crate::bind::{Binder, OutputColumn, Relation};
 use crate::plan::expr::ColId;
 use crate::plan::rel::{Rel, Told};
 use catalog::{Rule, RuleEvent};
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
     /// The statement as the rules of its target rewrite it; `None` when there are no such rules.
@@ -41,9 +42,7 @@ impl Binder<'_> {
         let followed = self.followed.len();
         for Ruled { oid, name, .. } in &levels {
             if self.followed.contains(&(*oid, verb.event())) {
-                let message =
-                    format!("infinite recursion detected in rules for relation \"{name}\"");
-                return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
+                return Err(infinite_recursion("rules", name));
             }
             self.followed.push((*oid, verb.event()));
         }
@@ -208,7 +207,7 @@ impl Binder<'_> {
             false => (rel, item),
         };
         item.name = doing.alias().unwrap_or(item.name);
-        let scope = Scope { items: vec![item], outer: None, level: self.levels.len() };
+        let scope = self.write_scope(vec![item]);
         self.returning(rel, doing.returning(), &scope)
     }
 }

@@ -1,12 +1,13 @@
 //! The actions of a rule, bound over the rows that they are run for.
 
 use super::doing::Doing;
+use super::new_rule::reads_row;
 use super::rule_rows::RuleRows;
-use super::ruled::{Ruled, exception};
+use super::ruled::{Ruled, always_replaces, exception};
+use crate::bind::Binder;
 use crate::bind::query::BoundQuery;
 use crate::bind::scope::Scope;
-use crate::bind::{BindContext, Binder};
-use catalog::{Condition, Rule, RuleEvent, ViewSource};
+use catalog::{Condition, Rule, RuleEvent};
 use sqlparser::ast::{SelectItem, Statement};
 use types::{SqlError, SqlResult};
 
@@ -61,7 +62,7 @@ impl Binder<'_> {
         let is_like = rule.is_instead && event_of(&statement) == Some(doing.verb().event());
 
         // Only an unconditional INSTEAD rule answers RETURNING. Other actions return nothing.
-        let is_wanted = doing.returning().is_some() && rule.is_instead && rule.condition.is_none();
+        let is_wanted = doing.returning().is_some() && always_replaces(rule);
 
         let list = returning_of(&mut statement).filter(|list| list.is_some());
         let returns = is_wanted && list.is_some();
@@ -83,14 +84,9 @@ impl Binder<'_> {
     ) -> SqlResult<BoundQuery> {
         // Names mean what they meant when the rule was made.
         let catalog = self.context.catalog.with_search_path(&action.search_path);
-        let context = BindContext {
-            sql: &action.query,
-            catalog: catalog.as_ref(),
-            settings: self.context.settings,
-            param_types: &[],
-        };
+        let context = self.context.for_text(&action.query, catalog.as_ref());
 
-        let numbers: Vec<u32> = ruled.columns.iter().map(|(id, _)| *id).collect();
+        let numbers = ruled.numbers();
         self.inside(&context, |inner| {
             inner.sources = &action.sources;
             inner.accesses.get_mut().acts_for = ruled.acts_for;
@@ -129,11 +125,7 @@ impl Binder<'_> {
 }
 
 fn reads_rows(text: &Condition) -> bool {
-    let is_row = |source: &&ViewSource| {
-        source.qualifier.is_none() && matches!(source.name.as_str(), "old" | "new")
-    };
-    let rows = text.sources.iter().filter(is_row);
-    rows.flat_map(|source| &source.columns).any(|column| column.is_used)
+    reads_row(&text.sources, "old") || reads_row(&text.sources, "new")
 }
 
 /// The event that a statement is for others.

@@ -3,12 +3,15 @@
 use super::doing::Doing;
 use super::ruled::Ruled;
 use super::simple_view::rows_of;
+use super::through::columns_then;
 use super::update::tables_beside;
 use super::written::Written;
 use crate::bind::Binder;
 use crate::bind::catalog_view::Relation;
+use crate::bind::make_rel::with_ctes;
 use crate::bind::query::{cross, with_columns};
 use crate::bind::scope::{Item, Scope};
+use crate::bind::syntax::deleted_from;
 use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
 use catalog::Table;
@@ -48,6 +51,24 @@ impl RuleRows {
     }
 }
 
+/// `old` and `new`, if the statement is the action of a rule.
+pub(in crate::bind) fn given_items(given: Option<&RuleRows>) -> Vec<Item> {
+    given.map_or_else(Vec::new, |given| given.items.clone())
+}
+
+/// The rows that a rule runs a statement for; a single one for any other statement.
+pub(super) fn given_rows(given: Option<RuleRows>) -> Rel {
+    given.map_or(Rel::Unit, |given| given.rel)
+}
+
+/// These rows, once for each row that a rule runs the statement for.
+pub(in crate::bind) fn for_each_given(given: Option<RuleRows>, rel: Rel) -> Rel {
+    match given {
+        Some(given) => given.with(rel),
+        None => rel,
+    }
+}
+
 impl Binder<'_> {
     /// The rows that a statement is about to write. `needs_target`: the action or a
     /// condition reads them.
@@ -72,10 +93,8 @@ impl Binder<'_> {
                 self.changed_rows(from, parts, &written, outer)
             }
             Doing::Delete(delete) => {
-                let (ast::FromTable::WithFromKeyword(from) | ast::FromTable::WithoutKeyword(from)) =
-                    &delete.from;
                 let more = delete.using.as_deref().unwrap_or_default();
-                let from = (from.first().filter(|_| needs_target), more);
+                let from = (deleted_from(delete).first().filter(|_| needs_target), more);
                 self.changed_rows(from, (delete.selection.as_ref(), &[]), &written, outer)
             }
         }
@@ -99,11 +118,8 @@ impl Binder<'_> {
         let (item, ids) = self.new_row(written)?;
 
         // The values become columns, which the action reads as `new`.
-        let mut rel = with_columns(input, ids.into_iter().zip(values).collect());
-        if !ctes.is_empty() {
-            rel = Rel::With { ctes, body: Box::new(rel) };
-        }
-        Ok(RuleRows { rel, items: vec![item] })
+        let rel = with_columns(input, ids.into_iter().zip(values).collect());
+        Ok(RuleRows { rel: with_ctes(rel, ctes), items: vec![item] })
     }
 
     /// Columns for the values of a new row, by position; reading them needs no privilege.
@@ -117,15 +133,9 @@ impl Binder<'_> {
 
     /// `old` or `new` with the names that the columns had when the rule was made.
     pub(in crate::bind) fn known_row(&self, item: &Item, numbers: &[u32]) -> Item {
-        let Some(known) = self.source(None, &item.name) else { return item.clone() };
-
         // Columns are known by id, since they may have other names by now.
-        let named = |column: &catalog::SourceColumn| {
-            let at = numbers.iter().position(|number| *number == column.id)?;
-            let name = column.name.clone();
-            Some(crate::bind::scope::ScopeColumn { name, ..item.columns.get(at)?.clone() })
-        };
-        Item { columns: known.columns.iter().filter_map(named).collect(), ..item.clone() }
+        let columns = columns_then(self.source(None, &item.name), item, numbers);
+        Item { columns, ..item.clone() }
     }
 }
 
@@ -140,6 +150,6 @@ pub(in crate::bind) fn rule_table(relation: &Relation) -> Option<Arc<Table>> {
 
 /// A row under the name that rules have for it.
 pub(super) fn seen_as(name: &str, item: &Item) -> Item {
-    let columns = item.columns.iter().filter(|column| !column.system).cloned().collect();
+    let columns = item.own_columns().cloned().collect();
     Item { qualified_only: true, ..Item::new(name.to_owned(), columns) }
 }

@@ -3,6 +3,7 @@
 use super::doing::Doing;
 use super::exception::Exception;
 use crate::bind::catalog_view::Relation;
+use crate::bind::columns::{numbered_in_table, numbered_in_view};
 use catalog::{Condition, Oid, Rule, RuleEvent};
 use sqlparser::ast::{self, Statement};
 use types::{SqlError, SqlResult};
@@ -21,25 +22,24 @@ pub(super) struct Ruled {
     pub(super) columns: Vec<(u32, String)>,
 }
 
+impl Ruled {
+    /// Ids of its columns, in order.
+    pub(super) fn numbers(&self) -> Vec<u32> {
+        self.columns.iter().map(|(id, _)| *id).collect()
+    }
+}
+
 /// A relation that has rules. `name`: by which the statement names it.
 pub(super) fn ruled(relation: Relation, name: Option<String>) -> Option<Ruled> {
     let is_below = name.is_none();
-    let own_name = match &relation {
-        Relation::Table(table) => table.name.clone(),
-        Relation::View(view) => view.name.clone(),
-        Relation::Sequence(sequence) => sequence.name.clone(),
-    };
-    let name = name.unwrap_or(own_name);
+    let name = name.unwrap_or_else(|| own_name(&relation).to_owned());
 
-    // The columns of a view have no ids but their positions, from 1.
     let (oid, rules, acts_for, columns) = match &relation {
         Relation::Table(table) if !table.rules.is_empty() => {
-            let columns = table.visible_columns().map(|c| (c.id, c.name.clone())).collect();
-            (table.oid, table.rules.clone(), Some(table.owner), columns)
+            (table.oid, table.rules.clone(), Some(table.owner), numbered_in_table(table))
         }
         Relation::View(view) if !view.rules.is_empty() => {
-            let columns = (1..).zip(&view.columns).map(|(at, c)| (at, c.name.clone())).collect();
-            (view.oid, view.rules.clone(), Some(view.owner), columns)
+            (view.oid, view.rules.clone(), Some(view.owner), numbered_in_view(view))
         }
         // Most relations have no rules, and sequences cannot have any.
         _ => return None,
@@ -48,14 +48,26 @@ pub(super) fn ruled(relation: Relation, name: Option<String>) -> Option<Ruled> {
     Some(Ruled { relation, oid, name, is_below, rules, acts_for, columns })
 }
 
+fn own_name(relation: &Relation) -> &str {
+    match relation {
+        Relation::Table(table) => &table.name,
+        Relation::View(view) => &view.name,
+        Relation::Sequence(sequence) => &sequence.name,
+    }
+}
+
 pub(super) fn exception(condition: &Condition, ruled: &Ruled) -> Exception {
-    let numbers = ruled.columns.iter().map(|(id, _)| *id).collect();
-    Exception { condition: condition.clone(), numbers, acts_for: ruled.acts_for }
+    Exception { condition: condition.clone(), numbers: ruled.numbers(), acts_for: ruled.acts_for }
 }
 
 /// Whether a rule takes the place of the whole statement.
 pub(super) fn replaces(rules: &[Rule]) -> bool {
-    rules.iter().any(|rule| rule.is_instead && rule.condition.is_none())
+    rules.iter().any(always_replaces)
+}
+
+/// True for an INSTEAD rule without a condition.
+pub(super) fn always_replaces(rule: &Rule) -> bool {
+    rule.is_instead && rule.condition.is_none()
 }
 
 /// A conditional rule leaves rows to the statement, which has to be possible then.
@@ -108,14 +120,11 @@ pub(super) fn check_in_with(levels: &[Ruled]) -> SqlResult<()> {
         (false, [_]) => return Ok(()),
 
         // Several queries would come of one. The first that is no plain replacement is to blame.
-        _ => {
-            let is_partial = |rule: &Rule| !rule.is_instead || rule.condition.is_some();
-            match actions.iter().find(|(rule, _)| is_partial(rule)) {
-                Some((rule, _)) if rule.is_instead => "conditional DO INSTEAD",
-                Some(_) => "DO ALSO",
-                None => "multi-statement DO INSTEAD",
-            }
-        }
+        _ => match actions.iter().find(|(rule, _)| !always_replaces(rule)) {
+            Some((rule, _)) if rule.is_instead => "conditional DO INSTEAD",
+            Some(_) => "DO ALSO",
+            None => "multi-statement DO INSTEAD",
+        },
     };
 
     Err(SqlError::not_supported(format!(

@@ -3,11 +3,14 @@
 use super::rule_rows::rule_table;
 use super::written::{Layer, Verb, Written};
 use crate::bind::catalog_view::Relation;
+use crate::bind::columns::{column_numbers, view_numbers};
 use crate::bind::inherit::is_only;
 use crate::bind::scope::ScopeColumn;
+use crate::bind::stored::view_query;
+use crate::bind::syntax::has_group_by;
 use crate::bind::{BindContext, Binder};
 use catalog::{Column, Oid, Table, TableKind, View};
-use sqlparser::ast::{self, SetExpr, Statement, TableFactor};
+use sqlparser::ast::{self, SetExpr, TableFactor};
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
 
@@ -32,7 +35,7 @@ pub fn shown_relation(
     let below = binder.inside_view(view, |inner| inner.only_source(&select)).ok()?;
     let table = rule_table(&below)?;
     let (item, _) = binder.row_columns(&table, &table.name).ok()?;
-    let numbers: Vec<u32> = table.visible_columns().map(|column| column.id).collect();
+    let numbers = column_numbers(&table);
     let layer = Layer { view: view.clone(), select, places: Vec::new() };
     let shown = binder.layer(Verb::Update, &layer, &item, &numbers).ok()?.item;
     let place = |column: &ScopeColumn| item.columns.iter().position(|known| known.id == column.id);
@@ -45,10 +48,10 @@ impl Binder<'_> {
         // Nothing of the row is used but its names: what its expressions ask for is forgotten.
         let marks = self.marks.len();
         let (mut item, ids) = self.row_columns(&written.table, &written.name)?;
-        let mut numbers: Vec<u32> = written.table.visible_columns().map(|c| c.id).collect();
+        let mut numbers = column_numbers(&written.table);
         for at in 0..written.layers.len() {
             item = self.layer(written.verb, &written.layers[at], &item, &numbers)?.item;
-            numbers = (1..=item.columns.len() as u32).collect();
+            numbers = view_numbers(&item);
             let position = |column: &ScopeColumn| ids.iter().position(|id| *id == column.id);
             written.layers[at].places = item.columns.iter().map(position).collect();
         }
@@ -66,8 +69,7 @@ impl Binder<'_> {
             return Err(SqlError::internal("a view without a table"));
         };
         let (schema, relation, span) = self.relation_name(name)?;
-        let known = self.source(schema.as_deref(), &relation);
-        match known.and_then(|known| self.context.catalog.relation_by_oid(known.oid)) {
+        match self.known_relation(schema.as_deref(), &relation) {
             Some(found) => Ok(found),
             None => self.find_relation(schema.as_deref(), &relation, span),
         }
@@ -100,10 +102,7 @@ const NOT_ONE_TABLE: &str = "that do not select from a single table or view";
 /// The SELECT of a view over one relation, or why the view is more than that.
 #[allow(clippy::type_complexity)]
 pub(super) fn simple_select(view: &View) -> SqlResult<Result<Box<ast::Select>, &'static str>> {
-    let Statement::Query(query) = grammar::parse_statement(&view.query)? else {
-        return Err(SqlError::internal(format!("view \"{}\" is not a query", view.name)));
-    };
-    let ast::Query { with, body, limit_clause, fetch, .. } = *query;
+    let ast::Query { with, body, limit_clause, fetch, .. } = *view_query(view)?;
     let select = match *body {
         SetExpr::Select(select) => select,
         SetExpr::SetOperation { .. } => {
@@ -122,11 +121,6 @@ pub(super) fn simple_select(view: &View) -> SqlResult<Result<Box<ast::Select>, &
 
 /// Why the rows of a SELECT are not those of one relation.
 fn refusal(select: &ast::Select, has_with: bool, is_limited: bool) -> Option<&'static str> {
-    let is_grouped = match &select.group_by {
-        ast::GroupByExpr::Expressions(exprs, _) => !exprs.is_empty(),
-        ast::GroupByExpr::All(_) => true,
-    };
-
     // Rows of a function cannot be written to.
     let is_one_table = match select.from.as_slice() {
         [from] => {
@@ -140,7 +134,7 @@ fn refusal(select: &ast::Select, has_with: bool, is_limited: bool) -> Option<&'s
     // As in PostgreSQL, the first reason that applies is told.
     let reasons = [
         (select.distinct.is_some(), "containing DISTINCT"),
-        (is_grouped, "containing GROUP BY"),
+        (has_group_by(select), "containing GROUP BY"),
         (select.having.is_some(), "containing HAVING"),
         (has_with, "containing WITH"),
         (is_limited, "containing LIMIT or OFFSET"),

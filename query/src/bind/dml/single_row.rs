@@ -4,10 +4,11 @@
 use crate::bind::Binder;
 use crate::bind::expr::call_name::{CallName, call_name};
 use crate::bind::query::all_fields_of;
+use crate::bind::stored::parse_query;
 use functions::Body;
-use sqlparser::ast::{self, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Statement};
+use sqlparser::ast::{self, SelectItem, SelectItemQualifiedWildcardKind, SetExpr};
 use std::ops::ControlFlow;
-use types::{SqlError, SqlResult};
+use types::SqlResult;
 
 impl Binder<'_> {
     /// The SELECT in the place of such a VALUES, if only a SELECT can stand for it.
@@ -27,9 +28,7 @@ impl Binder<'_> {
         }
 
         // The parsed text provides all fields of a SELECT; only its list is replaced.
-        let Statement::Query(mut select) = grammar::parse_statement("SELECT 1")? else {
-            return Err(SqlError::internal("a SELECT is a query"));
-        };
+        let mut select = parse_query("SELECT 1", "a SELECT is a query")?;
         if let SetExpr::Select(select) = select.body.as_mut() {
             select.projection = row.content.iter().map(item).collect();
         }
@@ -51,14 +50,9 @@ impl Binder<'_> {
     }
 
     fn returns_set(&self, name: &CallName) -> bool {
-        let catalog = self.context.catalog;
-        let written = match name.oid {
-            Some(oid) => catalog.function(oid).into_iter().collect(),
-            None => catalog.host_functions(name.schema.as_deref(), &name.name),
-        };
-        let built_in = functions::lookup(&name.name).iter();
-        written.iter().any(|function| function.returns_set)
-            || built_in.into_iter().any(|function| matches!(function.body, Body::Set(_)))
+        let mut built_in = functions::lookup(&name.name).iter();
+        self.host_functions_meant(name).iter().any(|function| function.returns_set)
+            || built_in.any(|function| matches!(function.body, Body::Set(_)))
     }
 }
 

@@ -25,10 +25,7 @@ impl Binder<'_> {
         }
         let mut target = self.bare_target(&written.table, Vec::new())?;
 
-        // Triggers for rows run with the tables that hold them.
-        if let Some(triggers) = &mut target.triggers {
-            triggers.list.retain(|(trigger, _)| !trigger.is_for_rows);
-        }
+        keep_statement_triggers(&mut target);
         let rel = Rel::Spread(Box::new(SpreadWrite { target, input: writes.rel, assigned }));
         Ok(BoundQuery { rel, ..writes })
     }
@@ -59,5 +56,13 @@ pub(super) fn be_part(target: &mut Target, root: &Table) {
     };
     if root.triggers.iter().any(sees_rows) {
         target.seen_by = Some(PlaceInNamed::new(&target.table, root));
+    }
+}
+
+/// Leaves a table whose rows lie in others only its triggers for the statement.
+pub(super) fn keep_statement_triggers(target: &mut Target) {
+    // Triggers for rows run with the tables that hold them.
+    if let Some(triggers) = &mut target.triggers {
+        triggers.list.retain(|(trigger, _)| !trigger.is_for_rows);
     }
 }

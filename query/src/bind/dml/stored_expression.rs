@@ -1,10 +1,10 @@
 //! Expressions that the catalog keeps as text: defaults, and the predicates of indexes.
 
-use crate::bind::Binder;
-use crate::bind::scope::{Item, Scope, ScopeColumn};
+use crate::bind::scope::{Item, Scope};
+use crate::bind::{Binder, unknown_text};
 use crate::plan::expr::{ColId, Expr};
 use catalog::descriptor::{Column, Table};
-use types::{Datum, SqlResult, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     /// An expression that the catalog keeps as text, over a table's columns.
@@ -28,6 +28,18 @@ impl Binder<'_> {
         bound
     }
 
+    /// The same for a condition. `what`: the word by which errors call it.
+    pub fn table_condition(&mut self, sql: &str, what: &str, scope: &Scope<'_>) -> SqlResult<Expr> {
+        let expr = self.table_expression(sql, scope)?;
+        self.boolean(expr, what)
+    }
+
+    /// A default that the catalog keeps as text, as a value for this column.
+    pub(super) fn stored_default(&mut self, sql: &str, column: &Column) -> SqlResult<Expr> {
+        let expr = self.table_expression(sql, &Scope::default())?;
+        self.assign(expr, column.ty, &column.name)
+    }
+
     /// What is true of the rows in the partial indexes of a table, over its columns in a query.
     pub(in crate::bind) fn index_predicates(
         &mut self,
@@ -39,27 +51,13 @@ impl Binder<'_> {
             return Ok(Vec::new());
         }
 
-        let visible = columns.iter().filter(|(_, at)| table.columns[*at].is_visible());
-        let column = |(id, at): &(ColId, usize)| {
-            let (name, ty) = (table.columns[*at].name.clone(), table.columns[*at].ty);
-            ScopeColumn::new(name, *id, ty)
-        };
-        let item = Item {
-            name: table.name.clone(),
-            schema: None,
-            columns: visible.map(column).collect(),
-            qualified_only: false,
-            table: Some(table.oid),
-            view: None,
-        };
-        let scope = Scope { items: vec![item], ..Scope::default() };
+        let scope = Scope::of(vec![Item::of_table(table, columns)]);
 
         // The planner may use a partial index if the query's conditions imply these.
         let mut out = Vec::new();
         for index in &table.indexes {
             if let Some(sql) = &index.predicate {
-                let expr = self.table_expression(sql, &scope)?;
-                out.push((index.id, self.boolean(expr, "WHERE")?));
+                out.push((index.id, self.table_condition(sql, "WHERE", &scope)?));
             }
         }
         Ok(out)
@@ -81,17 +79,16 @@ impl Binder<'_> {
                     Some(sql) => sql.clone(),
                     None => return self.implicit(Expr::null(SqlType::UNKNOWN), column.ty),
                 },
-                None => {
-                    // A base type may have a default of its own, as text.
-                    let base = types::own_base_type(column.ty.oid);
-                    let default = base.and_then(|base| base.default.as_deref());
-                    let text = default.map_or(Datum::Null, |text| Datum::Text(text.into()));
-                    let literal = Expr::constant(text, SqlType::UNKNOWN);
-                    return self.implicit(literal, column.ty);
-                }
+                None => return self.implicit(type_default(column.ty), column.ty),
             },
         };
-        let expr = self.table_expression(&sql, &Scope::default())?;
-        self.assign(expr, column.ty, &column.name)
+        self.stored_default(&sql, column)
     }
+}
+
+/// The default of a type that is no domain, as a literal.
+fn type_default(ty: SqlType) -> Expr {
+    // A base type may have a default of its own, as text.
+    let default = types::own_base_type(ty.oid).and_then(|base| base.default.as_deref());
+    default.map_or_else(|| Expr::null(SqlType::UNKNOWN), unknown_text)
 }

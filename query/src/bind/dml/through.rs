@@ -2,7 +2,9 @@
 
 use super::written::{Layer, Verb, Written};
 use crate::bind::Binder;
-use crate::bind::query::{Clause, Level, OutputExpr, with_columns};
+use crate::bind::columns::{column_numbers, view_numbers};
+use crate::bind::make_rel::extended;
+use crate::bind::query::{Clause, OutputExpr};
 use crate::bind::scope::{Item, Scope, ScopeColumn, fold};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{PolicyCheck, Rel};
@@ -24,6 +26,13 @@ pub(super) struct Shown {
     pub(super) item: Item,
 }
 
+impl Shown {
+    /// Puts what the views below compute into what this one computes.
+    fn spell_out_computed(&mut self, below: &[(ColId, Expr)]) -> SqlResult<()> {
+        self.computed.iter_mut().try_for_each(|(_, expr)| spell_out(expr, below))
+    }
+}
+
 impl Binder<'_> {
     /// Rows of the table as the target shows them; `item` has the table's visible columns. With
     /// `is_filtered` only the rows that the views show.
@@ -38,19 +47,17 @@ impl Binder<'_> {
         item = written.as_seen(item);
 
         // Views know columns by number, since names may have changed.
-        let mut numbers: Vec<u32> = written.seen().visible_columns().map(|c| c.id).collect();
+        let mut numbers = column_numbers(written.seen());
         for (at, layer) in written.layers.iter().enumerate() {
             let shown = self.layer(written.verb, layer, &item, &numbers)?;
             if is_filtered {
                 rel = rel.filter(shown.predicate);
             }
-            if !shown.computed.is_empty() {
-                rel = with_columns(rel, shown.computed);
-            }
+            rel = extended(rel, shown.computed);
             item = shown.item;
 
             // Columns of a view are numbered from 1.
-            numbers = (1..=item.columns.len() as u32).collect();
+            numbers = view_numbers(&item);
             self.note_target_view(written, written.layers.len() - 1 - at, &item);
         }
 
@@ -73,16 +80,15 @@ impl Binder<'_> {
         let name = item.name.clone();
         let mut computed: Vec<(ColId, Expr)> = Vec::new();
         let mut item = written.as_seen(item);
-        let mut numbers: Vec<u32> = written.seen().visible_columns().map(|c| c.id).collect();
+        let mut numbers = column_numbers(written.seen());
         for (at, layer) in written.layers.iter().enumerate() {
             let mut shown = self.layer(written.verb, layer, &item, &numbers)?;
 
             // A view may use what the one below it computes.
-            let mut values = shown.computed.iter_mut().map(|(_, expr)| expr);
-            values.try_for_each(|expr| spell_out(expr, &computed))?;
+            shown.spell_out_computed(&computed)?;
             computed.extend(shown.computed);
             item = shown.item;
-            numbers = (1..=item.columns.len() as u32).collect();
+            numbers = view_numbers(&item);
             self.note_target_view(written, written.layers.len() - 1 - at, &item);
         }
 
@@ -102,34 +108,27 @@ impl Binder<'_> {
         let marks = self.marks.len();
         let mut computed: Vec<(ColId, Expr)> = Vec::new();
         let mut item = written.as_seen(item.clone());
-        let mut numbers: Vec<u32> = written.seen().visible_columns().map(|c| c.id).collect();
+        let mut numbers = column_numbers(written.seen());
         for (at, layer) in written.layers.iter().enumerate() {
             let mut shown = self.layer(written.verb, layer, &item, &numbers)?;
 
             // Columns that the view below computes are none of the row.
             spell_out(&mut shown.predicate, &computed)?;
-            let mut values = shown.computed.iter_mut().map(|(_, expr)| expr);
-            values.try_for_each(|expr| spell_out(expr, &computed))?;
+            shown.spell_out_computed(&computed)?;
 
             let is_checked = is_checked(&written.layers[at..]);
             let view = layer.view.name.clone();
 
             // Only the checks of policies can run subqueries, so such a condition joins them.
             if is_checked && shown.predicate.has_subquery() {
-                let condition = shown.predicate;
-                waiting.push(PolicyCheck {
-                    view: Some(view),
-                    policy: None,
-                    condition,
-                    using: false,
-                });
+                waiting.push(view_check(view, shown.predicate));
             } else if is_checked && !shown.predicate.is_true_const() {
                 out.push((view, shown.predicate));
             }
 
             computed.extend(shown.computed);
             item = shown.item;
-            numbers = (1..=item.columns.len() as u32).collect();
+            numbers = view_numbers(&item);
         }
         // Computed columns that no condition names need nothing of the row.
         self.marks.truncate(marks);
@@ -166,9 +165,8 @@ impl Binder<'_> {
         numbers: &[u32],
     ) -> SqlResult<(Expr, Vec<OutputExpr>)> {
         let Layer { view, select, .. } = layer;
-        let scope =
-            Scope { items: vec![self.named_below(select, below, numbers)?], ..Scope::default() };
-        self.levels.push(Level { clause: Clause::Where, ..Level::default() });
+        let scope = Scope::of(vec![self.named_below(select, below, numbers)?]);
+        self.push_level(Clause::Where);
         let predicate = match &select.selection {
             Some(selection) => self.condition(selection, "WHERE", &scope)?,
             None => Expr::bool(true),
@@ -252,8 +250,17 @@ fn is_checked(layers: &[Layer]) -> bool {
         || layers.iter().any(is_cascaded)
 }
 
+/// The condition of a view WITH CHECK OPTION, to be checked among the policies for new rows.
+pub(super) fn view_check(view: String, condition: Expr) -> PolicyCheck {
+    PolicyCheck { view: Some(view), policy: None, condition, using: false }
+}
+
 /// The columns of a relation by the names of the time when the view over it was made.
-fn columns_then(known: Option<&ViewSource>, below: &Item, numbers: &[u32]) -> Vec<ScopeColumn> {
+pub(super) fn columns_then(
+    known: Option<&ViewSource>,
+    below: &Item,
+    numbers: &[u32],
+) -> Vec<ScopeColumn> {
     match known {
         None => below.columns.clone(),
         // The view's query knows the columns by the names of the time when the view was made.

@@ -3,7 +3,8 @@
 use super::doing::Doing;
 use super::written::{Verb, Written};
 use crate::bind::Binder;
-use crate::bind::query::{BoundQuery, Clause, Level};
+use crate::bind::columns::with_places;
+use crate::bind::query::{BoundQuery, Clause};
 use crate::bind::scope::{Item, Scope, fold};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{Rel, Target, Update};
@@ -66,16 +67,15 @@ impl Binder<'_> {
         let (rows, item, row_key, old) = self.found_rows(written, &shown)?;
 
         // Policies and rules look at the stored row, whatever a view shows of it.
-        let found: Vec<_> = old.iter().copied().zip(0..).collect();
+        let found = with_places(&old);
         self.found_item = Some(item.clone());
         let (rows, item) = self.through(written, rows, item, true)?;
         let from = tables_beside(update);
 
-        self.levels.push(Level { clause: Clause::From, ..Level::default() });
         let target = (written, row_key);
-        let bound = self.update_parts(update, from, rows, item, target, outer);
-        self.levels.pop();
-        let (input, assignments, items) = bound?;
+        let parts =
+            |binder: &mut Self| binder.update_parts(update, from, rows, item, target, outer);
+        let (input, assignments, items) = self.in_level(Clause::From, parts)?;
         self.target = written.access;
         let returning = update.returning.as_deref();
         let (target, new_item) = self.update_target(written, &shown, &found, returning)?;
@@ -93,7 +93,7 @@ impl Binder<'_> {
         // RETURNING sees the new row first, then the tables of FROM.
         let mut visible = vec![new_item];
         visible.extend(items.into_iter().skip(1));
-        let returned = Scope { items: visible, outer: None, level: self.levels.len() };
+        let returned = self.write_scope(visible);
         self.returning(rel, update.returning.as_deref(), &returned)
     }
 
@@ -170,7 +170,7 @@ impl Binder<'_> {
 }
 
 /// The tables of `UPDATE … FROM`.
-pub(super) fn tables_beside(update: &ast::Update) -> &[ast::TableWithJoins] {
+pub(in crate::bind) fn tables_beside(update: &ast::Update) -> &[ast::TableWithJoins] {
     match &update.from {
         None => &[][..],
         Some(

@@ -29,7 +29,7 @@ impl Binder<'_> {
         alias: &str,
     ) -> SqlResult<(Target, Item)> {
         let (item, new) = self.row_columns(table, alias)?;
-        let scope = Scope { items: vec![item.clone()], ..Scope::default() };
+        let scope = Scope::of(vec![item.clone()]);
         let mut target = self.bare_target(table, new)?;
 
         // Besides GENERATED ALWAYS AS columns these are the hidden ones of indexed expressions.
@@ -41,15 +41,14 @@ impl Binder<'_> {
         }
 
         for check in &table.checks {
-            let expr = self.table_expression(&check.expr, &scope)?;
-            target.checks.push((check.name.clone(), self.boolean(expr, "CHECK")?));
+            let condition = self.table_condition(&check.expr, "CHECK", &scope)?;
+            target.checks.push((check.name.clone(), condition));
         }
 
         // A partial index has entries only for rows that its WHERE accepts.
         for index in &table.indexes {
             if let Some(sql) = &index.predicate {
-                let expr = self.table_expression(sql, &scope)?;
-                target.predicates.push((index.id, self.boolean(expr, "WHERE")?));
+                target.predicates.push((index.id, self.table_condition(sql, "WHERE", &scope)?));
             }
         }
 
@@ -67,7 +66,7 @@ impl Binder<'_> {
     pub(super) fn bare_target(&mut self, table: &Arc<Table>, new: Vec<ColId>) -> SqlResult<Target> {
         Ok(Target {
             table: table.clone(),
-            schema: self.context.catalog.schema_name(table.schema).unwrap_or_default(),
+            schema: self.schema_name(table.schema),
             new,
             // The caller adds what the row itself decides.
             generated: Vec::new(),
@@ -115,15 +114,12 @@ impl Binder<'_> {
         let (old, mut columns) = self.row_columns(table, "old")?;
         let (new, more) = self.row_columns(table, "new")?;
         columns.extend(more);
-        let scope = Scope { items: vec![old, new], ..Scope::default() };
+        let scope = Scope::of(vec![old, new]);
 
         let mut list = Vec::with_capacity(triggers.len());
         for trigger in triggers {
             let condition = match &trigger.condition {
-                Some(sql) => {
-                    let condition = self.table_expression(sql, &scope)?;
-                    Some(self.boolean(condition, "WHEN")?)
-                }
+                Some(sql) => Some(self.table_condition(sql, "WHEN", &scope)?),
                 None => None,
             };
             list.push((trigger, condition));

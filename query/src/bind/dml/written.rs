@@ -2,6 +2,7 @@
 
 use super::assign::assigned_twice;
 use super::spread::be_part;
+use crate::bind::columns::{column_numbers, visible_position};
 use crate::bind::scope::{Item, ScopeColumn, key_column};
 use crate::bind::target_access::TargetAccess;
 use crate::plan::rel::Target;
@@ -57,8 +58,12 @@ pub(super) struct Layer {
 impl Layer {
     /// The default that the view has for a column of the table.
     fn default_of(&self, position: usize) -> Option<&str> {
-        let place = self.places.iter().position(|at| *at == Some(position))?;
-        self.view.columns.get(place)?.default.as_deref()
+        self.view.columns.get(self.place_of(position)?)?.default.as_deref()
+    }
+
+    /// The place in the view of a column of the table.
+    fn place_of(&self, position: usize) -> Option<usize> {
+        self.places.iter().position(|at| *at == Some(position))
     }
 }
 
@@ -95,7 +100,7 @@ impl Verb {
         view.triggers.iter().any(|trigger| is_instead(trigger) && self.is_of(trigger))
     }
 
-    fn is_of(self, trigger: &Trigger) -> bool {
+    pub(super) fn is_of(self, trigger: &Trigger) -> bool {
         match self {
             Verb::Insert => trigger.on_insert,
             Verb::Update => trigger.on_update,
@@ -130,8 +135,7 @@ impl Written {
 
     /// For each view, the one that the statement names first: the place in it of a column of the table.
     pub(in crate::bind) fn places_of(&self, position: usize) -> Vec<Option<usize>> {
-        let place = |layer: &Layer| layer.places.iter().position(|at| *at == Some(position));
-        self.layers.iter().rev().map(place).collect()
+        self.layers.iter().rev().map(|layer| layer.place_of(position)).collect()
     }
 
     /// The default that INSERT through views gives a column of the table: that of the outermost view that has
@@ -168,9 +172,8 @@ impl Written {
     pub(super) fn position(&self, name: &str) -> SqlResult<Option<usize>> {
         let Some(name) = self.present_name(name) else { return Ok(None) };
         if !self.is_view() {
-            let columns = &self.table.columns;
             let is_seen = self.seen().column_named(name).is_some();
-            return Ok(columns.iter().position(|c| is_seen && c.is_visible() && c.name == name));
+            return Ok(visible_position(&self.table, name).filter(|_| is_seen));
         }
         match self.columns.iter().find(|(known, _)| known == name) {
             Some((_, Some(position))) => Ok(Some(*position)),
@@ -211,7 +214,7 @@ impl Written {
         if self.then.is_none() || self.is_view() {
             return item;
         }
-        let numbers: Vec<u32> = self.seen().visible_columns().map(|column| column.id).collect();
+        let numbers = column_numbers(self.seen());
         self.as_then(item, &numbers)
     }
 
@@ -227,10 +230,7 @@ impl Written {
         }
 
         // The same columns stand in other places there.
-        let there = |position: usize| {
-            let name = &self.table.columns[position].name;
-            table.columns.iter().position(|c| c.is_visible() && c.name == *name)
-        };
+        let there = |position: usize| visible_position(&table, &self.table.columns[position].name);
         let mut layers = self.layers.clone();
         for place in layers.iter_mut().flat_map(|layer| &mut layer.places) {
             *place = place.and_then(there);
@@ -248,7 +248,7 @@ impl Written {
     pub(in crate::bind) fn seen_place(&self, place: usize) -> Option<usize> {
         let Some(root) = &self.root else { return Some(place) };
         let column = self.table.columns.get(place).filter(|column| column.is_visible())?;
-        root.columns.iter().position(|c| c.is_visible() && c.name == column.name)
+        visible_position(root, &column.name)
     }
 
     /// True for triggers that what is done to the target may fire.

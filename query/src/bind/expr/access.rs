@@ -2,14 +2,16 @@
 
 use super::call_name::CallName;
 use super::in_list::unnest;
+use crate::bind::errors::{no_json_slices, no_subscripts, syntax_error};
+use crate::bind::make_expr::{function_call, int4, text_array};
 use crate::bind::scope::{Scope, find_item, fold};
 use crate::bind::{Binder, can_coerce};
-use crate::plan::expr::{Callee, Expr, ExprKind};
+use crate::plan::expr::{Expr, ExprKind};
 use functions::{ARRAY_SLICE, NAME_ELEMENT};
 use sqlparser::ast::{self, AccessExpr, Spanned, Subscript};
 use sqlparser::tokenizer::Span;
 use types::cast::CastContext;
-use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn field_access(
@@ -32,11 +34,7 @@ impl Binder<'_> {
                 }
                 AccessExpr::Subscript(_) => {
                     // Subscripts in a row belong together: one for each dimension.
-                    let is_subscript = |access: &AccessExpr| match access {
-                        AccessExpr::Subscript(subscript) => Some(subscript.clone()),
-                        AccessExpr::Dot(_) => None,
-                    };
-                    let subscripts: Vec<Subscript> = rest.iter().map_while(is_subscript).collect();
+                    let subscripts = leading_subscripts(rest);
                     value = self.subscript(value, &subscripts, root.span(), scope)?;
                     rest = &rest[subscripts.len()..];
                 }
@@ -99,8 +97,7 @@ impl Binder<'_> {
         // A `name` is an array of single characters to PostgreSQL.
         if let (oid::NAME, [Subscript::Index { index }]) = (value.ty.oid, subscripts) {
             let args = vec![value, self.array_bound(index, scope)?];
-            let call = ExprKind::Call(Callee::Function(&NAME_ELEMENT), args);
-            return Ok(Expr::new(call, SqlType::new(oid::CHAR)));
+            return Ok(function_call(&NAME_ELEMENT, args, SqlType::new(oid::CHAR)));
         }
 
         // The value of a key.
@@ -132,14 +129,7 @@ impl Binder<'_> {
         }
 
         let Some(element) = types::element_of(base).or(fixed) else {
-            return Err(self.error_at(
-                span,
-                sqlstate::DATATYPE_MISMATCH,
-                format!(
-                    "cannot subscript type {} because it does not support subscripting",
-                    value.ty.name()
-                ),
-            ));
+            return Err(self.place(no_subscripts(value.ty), span));
         };
 
         if is_slice {
@@ -182,33 +172,21 @@ impl Binder<'_> {
     ) -> SqlResult<Expr> {
         let mut path = Vec::with_capacity(subscripts.len());
         for subscript in subscripts {
-            let Subscript::Index { index } = subscript else {
-                return Err(SqlError::new(
-                    sqlstate::DATATYPE_MISMATCH,
-                    "jsonb subscript does not support slices",
-                ));
-            };
+            let Subscript::Index { index } = subscript else { return Err(no_json_slices()) };
 
             let step = self.expr(index, scope)?;
 
             // A step is a key of an object or a place in a list.
             let becomes = |ty| can_coerce(step.ty.oid, ty, CastContext::Implicit);
             if !becomes(oid::INT4) && !becomes(oid::TEXT) {
-                return Err(self
-                    .error_at(
-                        index.span(),
-                        sqlstate::DATATYPE_MISMATCH,
-                        format!("subscript type {} is not supported", step.ty.name()),
-                    )
-                    .with_hint("jsonb subscript must be coercible to either integer or text."));
+                return Err(self.place(bad_json_subscript(step.ty), index.span()));
             }
 
             path.push(self.explicit(step, SqlType::TEXT)?);
         }
 
         // The operator takes all steps as one array of texts.
-        let path = Expr::new(ExprKind::Array(path, false), SqlType::new(oid::TEXT_ARRAY));
-        self.operator("#>", value, path)
+        self.operator("#>", value, text_array(path))
     }
 
     /// `array[from:to]`, one pair of bounds for each dimension. One slice makes slices of all: a
@@ -223,32 +201,28 @@ impl Binder<'_> {
 
         // The function takes two bounds for each dimension. Extreme numbers mean that there is
         // none.
-        let constant = |n: i32| Expr::constant(Datum::Int4(n), SqlType::INT4);
         let mut args = vec![value];
         for subscript in subscripts {
             let (lower, upper) = match subscript {
-                Subscript::Index { index } => (constant(1), self.array_bound(index, scope)?),
+                Subscript::Index { index } => (int4(1), self.array_bound(index, scope)?),
                 Subscript::Slice { lower_bound, upper_bound, stride: None } => {
                     let lower = lower_bound.as_ref().map(|e| self.array_bound(e, scope));
                     let upper = upper_bound.as_ref().map(|e| self.array_bound(e, scope));
                     let (lower, upper) = (lower.transpose()?, upper.transpose()?);
                     (
-                        lower.unwrap_or_else(|| constant(i32::MIN)),
-                        upper.unwrap_or_else(|| constant(i32::MAX)),
+                        lower.unwrap_or_else(|| int4(i32::MIN)),
+                        upper.unwrap_or_else(|| int4(i32::MAX)),
                     )
                 }
                 // `a[1:9:2]`: the parser accepts a step, PostgreSQL does not.
                 other => {
-                    return Err(SqlError::new(
-                        sqlstate::SYNTAX_ERROR,
-                        format!("syntax error at or near \"{other}\""),
-                    ));
+                    return Err(syntax_error(format!("syntax error at or near \"{other}\"")));
                 }
             };
             args.extend([lower, upper]);
         }
 
-        Ok(Expr::new(ExprKind::Call(Callee::Function(&ARRAY_SLICE), args), ty))
+        Ok(function_call(&ARRAY_SLICE, args, ty))
     }
 
     pub(crate) fn array_bound(&mut self, index: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
@@ -273,4 +247,18 @@ fn too_many_dimensions(count: usize) -> SqlError {
         "number of array dimensions ({count}) exceeds the maximum allowed ({DIMENSIONS_MAX})"
     );
     SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message)
+}
+
+fn leading_subscripts(chain: &[AccessExpr]) -> Vec<Subscript> {
+    let subscript = |access: &AccessExpr| match access {
+        AccessExpr::Subscript(subscript) => Some(subscript.clone()),
+        AccessExpr::Dot(_) => None,
+    };
+    chain.iter().map_while(subscript).collect()
+}
+
+fn bad_json_subscript(ty: SqlType) -> SqlError {
+    let message = format!("subscript type {} is not supported", ty.name());
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
+        .with_hint("jsonb subscript must be coercible to either integer or text.")
 }

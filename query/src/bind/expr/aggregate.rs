@@ -4,12 +4,12 @@ use super::arguments::Args;
 use super::call::sort_key;
 use super::call_name::CallName;
 use super::plain_call::plain_args;
+use crate::bind::make_expr::is_among;
 use crate::bind::query::Clause;
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, HostFunction};
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::{AggregateCall, SortKey};
-use crate::plan::same::same_expr;
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments, Spanned};
 use std::sync::Arc;
 use types::{SqlResult, sqlstate};
@@ -38,10 +38,8 @@ impl Binder<'_> {
         is_written: bool,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let saved = self.enter(Clause::AggregateArgument);
-        let bound = self.aggregate_parts(call, name, is_written, scope);
-        self.leave(saved);
-        let (bound, function) = bound?;
+        let parts = |binder: &mut Self| binder.aggregate_parts(call, name, is_written, scope);
+        let (bound, function) = self.in_clause(Clause::AggregateArgument, parts)?;
         Ok(value_of(self.place_aggregate(call, name, scope, bound)?, function))
     }
 
@@ -87,10 +85,9 @@ impl Binder<'_> {
             }
             false => (self.resolve_aggregate(name, args, star)?, None),
         };
-        let saved = self.enter(Clause::Filter);
-        let filter = call.filter.as_ref().map(|filter| self.condition(filter, "FILTER", scope));
-        self.leave(saved);
-        let filter = filter.transpose()?;
+        let filter = self.in_clause(Clause::Filter, |binder| {
+            call.filter.as_ref().map(|filter| binder.condition(filter, "FILTER", scope)).transpose()
+        })?;
         if let Some(function) = &over_rows {
             self.note_called(function.oid);
         }
@@ -118,14 +115,14 @@ impl Binder<'_> {
         items: &[ast::OrderByExpr],
         scope: &Scope<'_>,
     ) -> SqlResult<Vec<SortKey>> {
-        let mut order = Vec::new();
-        for item in items {
-            let expr = self.expr(&item.expr, scope)?;
-            self.check_order(expr.ty, item.expr.span())?;
-            let expr = self.decided(expr)?;
-            order.push(sort_key(expr, &item.options));
-        }
-        Ok(order)
+        items.iter().map(|item| self.sort_item(item, scope)).collect()
+    }
+
+    /// An item of the ORDER BY of an aggregate or a window.
+    pub fn sort_item(&mut self, item: &ast::OrderByExpr, scope: &Scope<'_>) -> SqlResult<SortKey> {
+        let expr = self.expr(&item.expr, scope)?;
+        self.check_order(expr.ty, item.expr.span())?;
+        Ok(sort_key(self.decided(expr)?, &item.options))
     }
 
     /// Fails if an aggregate with DISTINCT orders by something else than its arguments.
@@ -136,8 +133,7 @@ impl Binder<'_> {
         items: &[ast::OrderByExpr],
     ) -> SqlResult<()> {
         // The rows that DISTINCT takes for one may differ in every other value.
-        let is_argument = |key: &SortKey| args.iter().any(|arg| same_expr(arg, &key.expr));
-        if let Some(at) = order.iter().position(|key| !is_argument(key)) {
+        if let Some(at) = order.iter().position(|key| !is_among(&key.expr, args)) {
             return Err(self.error_at(
                 items[at].expr.span(),
                 sqlstate::INVALID_COLUMN_REFERENCE,

@@ -2,6 +2,7 @@
 
 use super::call_name::CallName;
 use crate::bind::Binder;
+use crate::bind::make_expr::columns_read;
 use crate::bind::query::Clause;
 use crate::bind::scope::Scope;
 use crate::plan::expr::{ColId, Expr};
@@ -46,10 +47,8 @@ impl Binder<'_> {
     /// one where it stands. In `SELECT (SELECT sum(t.id)) FROM t` it is the outer query's. Also tells
     /// whether it is given an aggregate of that level.
     fn owner(&self, aggregate: &AggregateCall, scope: &Scope<'_>) -> (usize, bool) {
-        let mut used = BTreeSet::new();
         let exprs = aggregate.args[aggregate.direct..].iter().chain(&aggregate.filter);
-        exprs.for_each(|expr| expr.free_columns(&mut used));
-        aggregate.order.iter().for_each(|key| key.expr.free_columns(&mut used));
+        let used = columns_read(exprs.chain(aggregate.order.iter().map(|key| &key.expr)));
         let owner = self.owner_of(&used, scope);
         (owner, self.aggregates_in(owner, &used))
     }
@@ -62,8 +61,7 @@ impl Binder<'_> {
         name: &CallName,
         scope: &Scope<'_>,
     ) -> SqlResult<()> {
-        let mut used = BTreeSet::new();
-        aggregate.args[..aggregate.direct].iter().for_each(|arg| arg.free_columns(&mut used));
+        let used = columns_read(&aggregate.args[..aggregate.direct]);
         if used.is_empty() || self.owner_of(&used, scope) <= owner {
             return Ok(());
         }
@@ -74,21 +72,17 @@ impl Binder<'_> {
 
     /// Whether an aggregate of a query level is among the columns.
     fn aggregates_in(&self, level: usize, used: &BTreeSet<ColId>) -> bool {
-        let level = self.levels.get(level);
-        level.is_some_and(|level| level.aggregates.iter().any(|(column, _)| used.contains(column)))
+        self.levels.get(level).is_some_and(|level| level.has_aggregate_in(used))
     }
 
     /// The innermost query level that has one of these columns, or the present one.
     pub(in crate::bind) fn owner_of(&self, used: &BTreeSet<ColId>, scope: &Scope<'_>) -> usize {
         let here = self.levels.len().saturating_sub(1);
-        let offers = |scope: &Scope<'_>| {
-            scope.items.iter().flat_map(|item| &item.columns).any(|c| used.contains(&c.id))
-        };
-        if offers(scope) || self.aggregates_in(here, used) {
+        if scope.has_any(used) || self.aggregates_in(here, used) {
             return here;
         }
-        let around = std::iter::successors(scope.outer, |scope| scope.outer);
-        let is_owner = |scope: &&Scope<'_>| offers(scope) || self.aggregates_in(scope.level, used);
-        around.into_iter().find(is_owner).map_or(here, |scope| scope.level)
+        let is_owner =
+            |scope: &&Scope<'_>| scope.has_any(used) || self.aggregates_in(scope.level, used);
+        scope.levels().skip(1).find(is_owner).map_or(here, |scope| scope.level)
     }
 }

@@ -4,6 +4,7 @@
 use super::call_name::CallName;
 use super::plain_call::plain_arg;
 use crate::bind::Binder;
+use crate::bind::errors::qualified_name;
 use crate::bind::resolve::Signature;
 use crate::bind::scope::{Scope, fold};
 use crate::plan::expr::Expr;
@@ -54,7 +55,7 @@ impl Args {
     }
 
     /// How many have no name.
-    fn positional(&self) -> usize {
+    pub(super) fn positional(&self) -> usize {
         self.values.len() - self.names.len()
     }
 
@@ -117,8 +118,7 @@ impl Args {
         let types = self.values.iter().map(|value| value.ty.name());
         let args: Vec<String> =
             prefixes.zip(types).map(|(prefix, ty)| format!("{prefix}{ty}")).collect();
-        let schema = name.schema.as_ref().map(|schema| format!("{schema}.")).unwrap_or_default();
-        format!("{schema}{}({})", name.name, args.join(", "))
+        format!("{}({})", qualified_name(name.schema.as_deref(), &name.name), args.join(", "))
     }
 }
 

@@ -2,12 +2,15 @@
 
 use super::call_name::CallName;
 use crate::bind::Binder;
+use crate::bind::castable::category;
+use crate::bind::errors::sets_not_allowed;
+use crate::bind::make_expr::{function_call, type_oids};
 use crate::bind::polymorphic::{Polymorphic, check_known, polymorphic};
-use crate::plan::expr::{Callee, Expr, ExprKind};
+use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::FunctionSource;
 use crate::print::tree::Form;
 use functions::{Body, Function};
-use types::{Oid, SqlError, SqlResult, SqlType, oid};
+use types::{Oid, SqlResult, SqlType, oid};
 
 impl Binder<'_> {
     pub(super) fn build_call(
@@ -27,7 +30,7 @@ impl Binder<'_> {
             arg.ty = SqlType::new(types::oid::UNKNOWN);
         }
 
-        let returns = poly.actual(function.returns).unwrap_or(function.returns);
+        let returns = poly.or_declared(function.returns);
         // A record has the fields of the one that it stands for.
         let same = bound.iter().zip(declared).find(|(arg, declared)| {
             (returns, arg.ty.oid, **declared) == (oid::RECORD, oid::RECORD, oid::ANYELEMENT)
@@ -42,7 +45,7 @@ impl Binder<'_> {
             }
             _ => {}
         }
-        Ok(Expr::new(ExprKind::Call(Callee::Function(function), bound), ty))
+        Ok(function_call(function, bound, ty))
     }
 
     /// Brings arguments to their declared types; what polymorphic types stand for.
@@ -51,7 +54,7 @@ impl Binder<'_> {
         args: Vec<Expr>,
         declared: &[Oid],
     ) -> SqlResult<(Vec<Expr>, Polymorphic)> {
-        let actual: Vec<Oid> = args.iter().map(|a| a.ty.oid).collect();
+        let actual = type_oids(&args);
         check_known(declared, &actual)?;
         let poly = polymorphic(declared, &actual).unwrap_or_default();
         let bound = args.into_iter().zip(declared);
@@ -82,10 +85,7 @@ impl Binder<'_> {
 
         // Only in some clauses may one row become several.
         let Some(level) = self.levels.last_mut().filter(|l| l.clause.allows_sets()) else {
-            let clause = self.levels.last().map_or("this context", |l| l.clause.words());
-            return Err(SqlError::not_supported(format!(
-                "set-returning functions are not allowed in {clause}"
-            )));
+            return Err(sets_not_allowed(self.clause().words()));
         };
         level.sets.push((column, function, args));
         Ok(Expr::column(column, ty))
@@ -107,8 +107,7 @@ impl Binder<'_> {
         let to = SqlType::new(to);
 
         // The text of a row has to be asked for by a cast.
-        let is_row = arg.ty.oid == oid::RECORD || types::fields_of(arg.ty.oid).is_some();
-        if is_row && types::type_by_oid(to.oid).is_some_and(|info| info.category == 'S') {
+        if types::is_row_type(arg.ty.oid) && category(to.oid) == 'S' {
             return Ok(None);
         }
 

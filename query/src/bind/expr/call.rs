@@ -32,7 +32,7 @@ impl Binder<'_> {
 
         // A stored text that names a function by its OID means one of a user, and no built-in one.
         let is_plain = name.oid.is_none();
-        if is_plain && name.schema.as_deref().is_none_or(|s| s == "pg_catalog") {
+        if is_plain && name.may_be_in_pg_catalog() {
             if let Some(expr) = self.keyword_call(call, &name, scope)? {
                 return Ok(expr);
             }
@@ -55,7 +55,7 @@ impl Binder<'_> {
     /// The positional arguments of a call.
     pub fn call_args(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Vec<Expr>> {
         let FunctionArguments::List(list) = &call.args else {
-            return plain_args(call)?.into_iter().map(|arg| self.expr(arg, scope)).collect();
+            return self.exprs(&plain_args(call)?, scope);
         };
         let mut args = Vec::with_capacity(list.args.len());
         for arg in &list.args {
@@ -82,7 +82,7 @@ impl Binder<'_> {
         span: Span,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let args = args.iter().map(|arg| self.expr(arg, scope)).collect::<Result<Vec<_>, _>>()?;
+        let args = self.exprs(args, scope)?;
         self.call_named(name, args, span)
     }
 

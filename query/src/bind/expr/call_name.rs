@@ -1,9 +1,11 @@
 //! The name of a called function, and what it says by itself.
 
+use crate::bind::errors::too_many_dots;
 use crate::bind::scope::fold;
+use crate::bind::syntax::idents;
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
-use types::{Oid, SqlError, SqlResult, sqlstate};
+use types::{Oid, SqlResult};
 
 /// A call's name, taken apart.
 #[derive(Clone, Debug)]
@@ -22,11 +24,21 @@ impl CallName {
     pub(crate) fn plain(name: &str, span: Span) -> CallName {
         CallName { schema: None, name: name.to_owned(), span, end: span, oid: None }
     }
+
+    /// The name of the function with this OID. `shown`: what errors call it.
+    pub(crate) fn of_oid(oid: Oid, shown: &str) -> CallName {
+        CallName { oid: Some(oid), ..CallName::plain(shown, Span::empty()) }
+    }
+
+    /// True unless another schema than `pg_catalog` stands in front of the name.
+    pub(crate) fn may_be_in_pg_catalog(&self) -> bool {
+        self.schema.as_deref().is_none_or(|schema| schema == "pg_catalog")
+    }
 }
 
 /// Takes a function's name apart.
 pub(crate) fn call_name(name: &ast::ObjectName) -> SqlResult<CallName> {
-    let idents: Vec<&ast::Ident> = name.0.iter().filter_map(|p| p.as_ident()).collect();
+    let idents: Vec<&ast::Ident> = idents(name).collect();
     match idents.as_slice() {
         [ident] => {
             let name = fold(ident);
@@ -40,10 +52,7 @@ pub(crate) fn call_name(name: &ast::ObjectName) -> SqlResult<CallName> {
             end: ident.span,
             ..CallName::plain(&fold(ident), schema.span)
         }),
-        _ => Err(SqlError::new(
-            sqlstate::SYNTAX_ERROR,
-            format!("improper qualified name (too many dotted names): {name}"),
-        )),
+        _ => Err(too_many_dots(name)),
     }
 }
 

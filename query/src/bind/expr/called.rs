@@ -3,6 +3,7 @@
 use super::arguments::Parameters;
 use super::call_name::{CallName, is_builtin};
 use super::host_call::{coded_function, session_function};
+use crate::bind::resolve::{self, Choice, Signature};
 use crate::bind::{Binder, HostFunction};
 use functions::{Body, Function};
 use std::sync::Arc;
@@ -31,6 +32,11 @@ impl Called {
             Called::Host(f) => (f.variadic, f.defaults.len()),
         };
         Parameters { types: self.types(), variadic, defaults }
+    }
+
+    /// True for a function whose last parameter is `VARIADIC "any"`.
+    pub(super) fn takes_any(&self) -> bool {
+        self.parameters().variadic && self.types().last() == Some(&types::oid::ANY)
     }
 
     /// The name of a parameter.
@@ -63,7 +69,7 @@ impl Binder<'_> {
             let found = builtin.or_else(|| self.context.catalog.function(oid).map(Called::Host));
             return found.into_iter().collect();
         }
-        let mut host = self.context.catalog.host_functions(name.schema.as_deref(), &name.name);
+        let mut host = self.host_functions_named(name);
         let builtin = match is_builtin(name) {
             true => functions::lookup(&name.name),
             false => &[],
@@ -77,15 +83,9 @@ impl Binder<'_> {
         if is_bound && builtin.iter().any(|function| function.proc.is_some()) {
             host.retain(|function| function.code.is_none());
         }
-        let is_host = |f: &Function| {
-            let own = host.iter().filter(|h| h.code.is_none());
-            // Further parameters of a declaration without code have defaults.
-            let is_missing = matches!(f.body, Body::Missing);
-            own.into_iter().any(|h| h.args == f.args || is_missing && f.args.starts_with(&h.args))
-        };
 
         let mut out: Vec<Called> = Vec::with_capacity(builtin.len() + host.len());
-        for function in builtin.iter().filter(|f| !is_host(f)) {
+        for function in builtin.iter().filter(|f| !is_replaced(f, &host)) {
             out.push(built_in(function));
         }
 
@@ -102,6 +102,29 @@ impl Binder<'_> {
         }
         out
     }
+
+    /// The functions of the session and of users that have this name.
+    pub(super) fn host_functions_named(&self, name: &CallName) -> Vec<Arc<HostFunction>> {
+        self.context.catalog.host_functions(name.schema.as_deref(), &name.name)
+    }
+
+    /// The same, or the one whose OID a stored text has in the name.
+    pub(in crate::bind) fn host_functions_meant(&self, name: &CallName) -> Vec<Arc<HostFunction>> {
+        match name.oid {
+            Some(oid) => self.context.catalog.function(oid).into_iter().collect(),
+            None => self.host_functions_named(name),
+        }
+    }
+
+    /// Whether any function has this name, whatever its parameters are.
+    pub(in crate::bind) fn has_function(&self, name: &CallName) -> bool {
+        !functions::lookup(&name.name).is_empty() || !self.host_functions_named(name).is_empty()
+    }
+
+    /// Chooses among overloads. Implicit casts of users count too.
+    pub(super) fn choose(&self, signatures: &[Signature], actual: &[Oid]) -> Choice {
+        resolve::choose(signatures, actual, &|from, to| self.casts_implicitly(from, to))
+    }
 }
 
 /// A built-in function, which the session may have to run.
@@ -115,6 +138,14 @@ fn built_in(function: &'static Function) -> Called {
         }
         _ => Called::Builtin(function),
     }
+}
+
+/// Whether one of the session's own functions comes in place of a built-in one.
+fn is_replaced(function: &Function, host: &[Arc<HostFunction>]) -> bool {
+    let mut own = host.iter().filter(|h| h.code.is_none());
+    // Further parameters of a declaration without code have defaults.
+    let is_missing = matches!(function.body, Body::Missing);
+    own.any(|h| h.args == function.args || is_missing && function.args.starts_with(&h.args))
 }
 
 pub(super) fn schema_of(function: &Called) -> &str {

@@ -8,7 +8,10 @@
 use super::operator::place_at;
 use crate::bind::Binder;
 use crate::bind::catalog_view::Relation;
-use crate::bind::scope::{Scope, fold};
+use crate::bind::errors::undefined_collation;
+use crate::bind::make_expr::{function_call, oid_constant};
+use crate::bind::scope::Scope;
+use crate::bind::syntax::{first_ident, folded_parts, last_name};
 use crate::plan::expr::{Callee, ColId, Expr, ExprKind, SubqueryKind};
 use crate::print::tree::Form;
 use functions::COLLATED;
@@ -63,14 +66,7 @@ impl Derived {
             std::cmp::Ordering::Greater => self,
             std::cmp::Ordering::Less => other,
             _ if is_same => self,
-            _ if self.source == Source::Written => {
-                let message = format!(
-                    "collation mismatch between explicit collations \"{}\" and \"{}\"",
-                    name_of(self.collation),
-                    name_of(other.collation)
-                );
-                return Err(SqlError::new(sqlstate::COLLATION_MISMATCH, message));
-            }
+            _ if self.source == Source::Written => return Err(mismatch(self, other)),
             // What a column was given on purpose counts more than the default.
             _ if self.collation == DEFAULT => other,
             _ if other.collation == DEFAULT => self,
@@ -87,7 +83,7 @@ impl Binder<'_> {
         collation: &ast::ObjectName,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let name = collation.0.last().and_then(|part| part.as_ident()).map(fold);
+        let name = last_name(collation);
         let known = COLLATIONS.iter().find(|(known, ..)| Some(*known) == name.as_deref());
         let Some((name, collation, _)) = known else {
             return Err(self.no_collation(collation));
@@ -106,25 +102,18 @@ impl Binder<'_> {
         if !self.asks_collation {
             return Ok(arg);
         }
-        let (arg, collation) =
-            (self.decided(arg)?, Expr::constant(Datum::Oid(*collation), SqlType::OID));
+        let arg = self.decided(arg)?;
         let ty = arg.ty;
-        Ok(Expr::new(ExprKind::Call(Callee::Function(&COLLATED), vec![arg, collation]), ty))
+        Ok(function_call(&COLLATED, vec![arg, oid_constant(*collation)], ty))
     }
 
     fn no_collation(&self, collation: &ast::ObjectName) -> SqlError {
-        let names = collation.0.iter().filter_map(|part| part.as_ident()).map(fold);
-        let name = names.collect::<Vec<_>>().join(".");
-        let message = format!("collation \"{name}\" for encoding \"UTF8\" does not exist");
-        let error = SqlError::new(sqlstate::UNDEFINED_OBJECT, message);
+        let error = undefined_collation(&folded_parts(collation).join("."));
 
         // PostgreSQL points at the word COLLATE.
-        let first = collation.0.first().and_then(|part| part.as_ident());
+        let first = first_ident(collation);
         let position = first.and_then(|first| self.position_before(first.span, "collate"));
-        match position {
-            Some(position) => error.with_position(position),
-            None => error,
-        }
+        place_at(error, position)
     }
 
     /// `COLLATION FOR (a)`.
@@ -148,11 +137,8 @@ impl Binder<'_> {
         if !self.asks_collation || own_collation(self.meta(column).ty) == 0 {
             return Ok(());
         }
-        let mut all = NOTHING;
-        for value in values {
-            all = all.with(self.derived(value)?)?;
-        }
-        self.columns[column.0 as usize].collation = Some(all.collation);
+        let all = self.combined(values)?;
+        self.meta_mut(column).collation = Some(all.collation);
         Ok(())
     }
 
@@ -195,11 +181,13 @@ impl Binder<'_> {
         operands: impl IntoIterator<Item = &'e Expr>,
         own: Oid,
     ) -> SqlResult<Derived> {
-        let mut all = NOTHING;
-        for operand in operands {
-            all = all.with(self.derived(operand)?)?;
-        }
+        let all = self.combined(operands)?;
         Ok(if all.source == Source::Nothing { Derived::implicit(own) } else { all })
+    }
+
+    /// The collation that these values have together.
+    fn combined<'e>(&self, values: impl IntoIterator<Item = &'e Expr>) -> SqlResult<Derived> {
+        values.into_iter().try_fold(NOTHING, |all, value| all.with(self.derived(value)?))
     }
 
     fn collation_of_column(&self, column: ColId, own: Oid) -> SqlResult<Derived> {
@@ -220,15 +208,16 @@ impl Binder<'_> {
         if let Some(collation) = meta.collation {
             return Ok(Derived::implicit(collation));
         }
-        let table = meta.origin.and_then(|(table, _)| self.context.catalog.relation_by_oid(table));
-        let given = match (table, meta.origin) {
-            (Some(Relation::Table(table)), Some((_, number))) => {
-                let found = table.columns.iter().find(|column| column.attnum == number);
-                found.map_or(0, |column| column.collation)
-            }
-            _ => 0,
-        };
+        let given = meta.origin.and_then(|origin| self.declared_collation(origin)).unwrap_or(0);
         Ok(Derived::implicit(if given == 0 { own } else { given }))
+    }
+
+    /// The collation that a column has in the definition of its table.
+    fn declared_collation(&self, (table, number): (Oid, i16)) -> Option<Oid> {
+        let Relation::Table(table) = self.context.catalog.relation_by_oid(table)? else {
+            return None;
+        };
+        table.columns.iter().find(|column| column.attnum == number).map(|column| column.collation)
     }
 }
 
@@ -240,6 +229,12 @@ fn own_collation(ty: SqlType) -> Oid {
 fn not_collatable(ty: SqlType) -> SqlError {
     let message = format!("collations are not supported by type {}", ty.name());
     SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
+}
+
+fn mismatch(a: Derived, b: Derived) -> SqlError {
+    let (a, b) = (name_of(a.collation), name_of(b.collation));
+    let message = format!("collation mismatch between explicit collations \"{a}\" and \"{b}\"");
+    SqlError::new(sqlstate::COLLATION_MISMATCH, message)
 }
 
 fn name_of(collation: Oid) -> &'static str {

@@ -2,6 +2,7 @@
 
 use super::operator::place_at;
 use crate::bind::Binder;
+use crate::bind::make_expr::and_or;
 use crate::bind::scope::Scope;
 use crate::plan::expr::{Expr, ExprKind};
 use grammar::node::Node;
@@ -23,8 +24,7 @@ impl Binder<'_> {
             let fields = pairs.into_iter().map(|(a, b)| self.distinct_values(a, b, negated));
             let fields = fields.collect::<Result<Vec<_>, _>>();
             let fields = fields.map_err(|e| place_at(e, position))?;
-            let kind = if negated { ExprKind::And(fields) } else { ExprKind::Or(fields) };
-            return Ok(Expr::new(kind, SqlType::BOOL));
+            return Ok(and_or(negated, fields));
         }
 
         let a = self.expr(a, scope)?;
@@ -54,8 +54,7 @@ impl Binder<'_> {
                 self.between(arg, negated, low, high, scope)?,
                 self.between(arg, negated, high, low, scope)?,
             ];
-            let kind = if negated { ExprKind::And(parts) } else { ExprKind::Or(parts) };
-            return Ok(Expr::new(kind, SqlType::BOOL));
+            return Ok(and_or(negated, parts));
         }
 
         // PostgreSQL makes two comparisons of BETWEEN, and evaluates the operand in each of them. The first one
@@ -64,8 +63,7 @@ impl Binder<'_> {
         let first = self.compared(None, arg, first, low, scope)?;
         let second = self.compared(None, arg, second, high, scope)?;
         let parts = vec![first, second];
-        let kind = if negated { ExprKind::Or(parts) } else { ExprKind::And(parts) };
-        Ok(Expr::new(kind, SqlType::BOOL))
+        Ok(and_or(!negated, parts))
     }
 
     pub(super) fn like(
@@ -108,7 +106,7 @@ impl Binder<'_> {
     }
 }
 
-fn two(args: Vec<Expr>) -> SqlResult<Box<[Expr; 2]>> {
+pub(super) fn two(args: Vec<Expr>) -> SqlResult<Box<[Expr; 2]>> {
     <[Expr; 2]>::try_from(args)
         .map(Box::new)
         .map_err(|_| SqlError::internal("operator without two operands"))

@@ -1,9 +1,10 @@
 //! The operator that a symbol means for the types of its operands.
 
+use crate::bind::common::plain;
 use crate::bind::resolve::{self, Choice};
 use crate::bind::{Binder, WrittenOperator};
 use functions::{self, Operator};
-use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, oid, sqlstate};
 
 impl Binder<'_> {
     /// The function behind an operator of a user, if the operands mean that and no built-in one. `left` is 0 for an
@@ -28,8 +29,7 @@ impl Binder<'_> {
             (known, oid::UNKNOWN) if !is_prefix => (known, known),
             both => both,
         };
-        let codes = (types::code_of(both.0), types::code_of(both.1));
-        if functions::operator(symbol, codes.0, codes.1).is_some() {
+        if is_built_in(symbol, both) {
             return None;
         }
 
@@ -52,10 +52,7 @@ impl Binder<'_> {
         (left, right): (Oid, Oid),
     ) -> Vec<WrittenOperator> {
         // What is kept was bound once, and means the same whatever the search path is now.
-        let codes = (types::code_of(left), types::code_of(right));
-        let is_anywhere = schema.is_none()
-            && self.is_stored
-            && functions::operator(symbol, codes.0, codes.1).is_none();
+        let is_anywhere = schema.is_none() && self.is_stored && !is_built_in(symbol, (left, right));
         match is_anywhere {
             true => self.context.catalog.all_operators(symbol),
             false => self.context.catalog.operators(schema, symbol),
@@ -80,11 +77,9 @@ impl Binder<'_> {
             .filter_map(|operands| resolve::spread(&operands[skipped..], false, 2 - skipped))
             .collect();
 
-        let casts = &|from, to| self.casts_implicitly(from, to);
-
         // The built-in operators come first in the list, so a place behind them is that of a user's
         // operator.
-        match resolve::choose(&signatures, &[left, right][skipped..], casts) {
+        match self.choose(&signatures, &[left, right][skipped..]) {
             Choice::One(at) => {
                 let chosen = written.get(at.checked_sub(builtin.len())?)?;
                 self.note_operator(chosen.oid);
@@ -107,8 +102,7 @@ pub(super) fn operator_by_casts(
     casts: resolve::WrittenCasts<'_>,
 ) -> SqlResult<&'static Operator> {
     // A domain is compared as what it is declared over.
-    let plain = |ty: Oid| types::code_of(types::plain_type(SqlType::new(ty)).oid);
-    let (left, right) = (plain(left), plain(right));
+    let (left, right) = (types::code_of(plain(left)), types::code_of(plain(right)));
     // One side undecided: first try the other side's type for both.
     let (a, b) = match (left == oid::UNKNOWN, right == oid::UNKNOWN) {
         (true, false) => (right, right),
@@ -139,13 +133,7 @@ pub(super) fn no_operator(symbol: &str, left: Option<Oid>, right: Oid, choice: C
 
     // For example `'1' + '2'`: many operators fit two literals without a type.
     if choice == Choice::Ambiguous {
-        return SqlError::new(
-            sqlstate::AMBIGUOUS_FUNCTION,
-            format!("operator is not unique: {shown}"),
-        )
-        .with_hint(
-            "Could not choose a best candidate operator. You might need to add explicit type casts.",
-        );
+        return ambiguous_operator(&shown);
     }
 
     // PostgreSQL speaks of one type or of several.
@@ -161,6 +149,18 @@ pub(super) fn no_operator(symbol: &str, left: Option<Oid>, right: Oid, choice: C
     };
     SqlError::new(sqlstate::UNDEFINED_FUNCTION, format!("operator does not exist: {shown}"))
         .with_hint(hint)
+}
+
+fn ambiguous_operator(shown: &str) -> SqlError {
+    let message = format!("operator is not unique: {shown}");
+    SqlError::new(sqlstate::AMBIGUOUS_FUNCTION, message).with_hint(
+        "Could not choose a best candidate operator. You might need to add explicit type casts.",
+    )
+}
+
+/// Whether a built-in operator takes exactly these types.
+fn is_built_in(symbol: &str, (left, right): (Oid, Oid)) -> bool {
+    functions::operator(symbol, types::code_of(left), types::code_of(right)).is_some()
 }
 
 #[cfg(test)]

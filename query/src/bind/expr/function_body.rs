@@ -1,9 +1,11 @@
 //! Binds the body of a function whose code is SQL.
 
 use super::inline::Parameters;
-use crate::bind::query::{BoundQuery, Clause, Level};
+use crate::bind::make_expr::int8;
+use crate::bind::query::{BoundQuery, Clause};
 use crate::bind::scope::Scope;
-use crate::bind::{BindContext, Binder, CatalogView, HostFunction};
+use crate::bind::syntax::has_group_by;
+use crate::bind::{Binder, CatalogView, HostFunction};
 use crate::optimize::is_pure;
 use crate::plan::expr::{Expr, ExprKind, Subquery, SubqueryKind};
 use crate::plan::rel::Rel;
@@ -11,7 +13,7 @@ use catalog::ViewSource;
 use functions::Volatility;
 use grammar::{Parsed, ParsedStatement};
 use sqlparser::ast::{self, SelectItem, SetExpr, Statement};
-use types::{Datum, Oid, SqlResult, SqlType};
+use types::{Oid, SqlResult};
 
 /// Longest text by which a query in place of a call is known.
 const TEXT_MAX: usize = 4 << 20;
@@ -58,12 +60,7 @@ impl Binder<'_> {
             None => self.context.catalog,
         };
 
-        let context = BindContext {
-            sql: body.text,
-            catalog,
-            settings: self.context.settings,
-            param_types: &[],
-        };
+        let context = self.context.for_text(body.text, catalog);
         let parameters = Parameters {
             function: body.name.to_owned(),
             names: body.names.clone(),
@@ -84,7 +81,7 @@ impl Binder<'_> {
 
     /// `SELECT value` without rows: the value. `None` where it needs a query after all.
     pub(in crate::bind) fn plain_value(&mut self, value: &ast::Expr) -> SqlResult<Option<Expr>> {
-        self.levels.push(Level { clause: Clause::Select, ..Level::default() });
+        self.push_level(Clause::Select);
         let bound = self.expr(value, &Scope::default());
         let level = self.levels.pop().unwrap_or_default();
         let is_plain =
@@ -101,7 +98,7 @@ impl Binder<'_> {
         }
 
         // The function returns the value of the first row, however many rows its query has.
-        let one = Some(Expr::constant(Datum::Int8(1), SqlType::INT8));
+        let one = Some(int8(1));
         let rel = Rel::Limit { input: Box::new(rel), limit: one, offset: None, ties: 0 };
         let values = self.parameters.as_ref().map(|parameters| shown(&parameters.values));
         let text = format!("{}({})", self.context.sql, values.unwrap_or_default());
@@ -134,9 +131,6 @@ pub(in crate::bind) fn only_value(query: &ast::Query) -> Option<&ast::Expr> {
     };
 
     // Only without any clause is it certain that there is one row with this value.
-    let has_groups = !matches!(&select.group_by,
-        ast::GroupByExpr::Expressions(list, _) if list.is_empty());
-
     let is_bare = query.with.is_none()
         && query.order_by.is_none()
         && query.limit_clause.is_none()
@@ -145,7 +139,7 @@ pub(in crate::bind) fn only_value(query: &ast::Query) -> Option<&ast::Expr> {
         && select.selection.is_none()
         && select.having.is_none()
         && select.distinct.is_none()
-        && !has_groups;
+        && !has_group_by(select);
     is_bare.then_some(value)
 }
 

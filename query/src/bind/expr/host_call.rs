@@ -2,6 +2,7 @@
 
 use super::arguments::Args;
 use super::call_name::CallName;
+use crate::bind::make_expr::type_oids;
 use crate::bind::polymorphic::Polymorphic;
 use crate::bind::{Binder, Code, HostFunction, States};
 use crate::plan::expr::{Expr, ExprKind};
@@ -23,10 +24,7 @@ impl Binder<'_> {
 
         let (args, poly) = self.converted(args, declared)?;
         // The code of a function sees the values of a VARIADIC parameter as one array.
-        let args = match is_repeated && function.code.is_some() {
-            true => gathered(args, function.args.len().saturating_sub(1)),
-            false => args,
-        };
+        let args = with_variadic_array(&function, args, is_repeated && function.code.is_some());
         let function = concrete(function, &args, &poly);
 
         if let Some(value) = self.internal_call(&function, &args)? {
@@ -61,7 +59,7 @@ impl Binder<'_> {
             let message = format!("aggregate function {} cannot be called here", name.name);
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
         }
-        if function.code.as_ref().is_some_and(|code| code.is_procedure) {
+        if function.is_procedure() {
             let shown = Args::from(args.to_vec()).shown(name);
             let message = format!("{shown} is a procedure");
             return Err(self
@@ -96,6 +94,16 @@ pub(super) fn gathered(mut args: Vec<Expr>, first: usize) -> Vec<Expr> {
     args
 }
 
+/// The arguments as the code of a function sees them. `is_repeated`: the call gives the last
+/// parameter value by value.
+pub(super) fn with_variadic_array(
+    function: &HostFunction,
+    args: Vec<Expr>,
+    is_repeated: bool,
+) -> Vec<Expr> {
+    if is_repeated { gathered(args, function.args.len().saturating_sub(1)) } else { args }
+}
+
 /// A function with actual types in the place of polymorphic ones.
 pub(super) fn concrete(
     function: Arc<HostFunction>,
@@ -126,7 +134,7 @@ pub(super) fn concrete(
     // The values of a VARIADIC parameter are one array by now.
     Arc::new(HostFunction {
         code,
-        args: args.iter().map(|arg| arg.ty.oid).collect(),
+        args: type_oids(args),
         variadic: false,
         returns: actual(function.returns),
         columns: columns.collect(),
@@ -152,7 +160,6 @@ pub(super) fn session_function(function: &Function) -> HostFunction {
 
 /// A built-in function whose code the session runs as that of a user's function.
 pub(super) fn coded_function(function: &Function, language: &str, text: &str) -> HostFunction {
-    let names = function.proc.map_or(&[][..], |proc| &proc.names[..]);
     let columns = function.row_type().map_or_else(Vec::new, |row| row.fields);
     let code = Code {
         language: language.to_owned(),
@@ -168,11 +175,16 @@ pub(super) fn coded_function(function: &Function, language: &str, text: &str) ->
 
     HostFunction {
         // The code may read its parameters by name.
-        names: names.iter().map(|name| (*name).to_owned()).collect(),
+        names: parameter_names(function),
         volatility: function.volatility,
         returns_set: function.returns_set(),
         columns: columns.into_iter().map(|field| (field.name.to_string(), field.ty)).collect(),
         code: Some(Arc::new(code)),
         ..session_function(function)
     }
+}
+
+pub(super) fn parameter_names(function: &Function) -> Vec<String> {
+    let names = function.proc.map_or(&[][..], |proc| &proc.names[..]);
+    names.iter().map(|name| (*name).to_owned()).collect()
 }

@@ -4,6 +4,8 @@ use super::operator::place_at;
 use super::operator_symbol::symbol;
 use super::rows::is_written_row;
 use crate::bind::common::common_type;
+use crate::bind::errors::unsupported_operator;
+use crate::bind::make_expr::and_or;
 use crate::bind::polymorphic::polymorphic;
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, can_coerce};
@@ -54,7 +56,7 @@ impl Binder<'_> {
         negated: bool,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let symbol = if negated { "<>" } else { "=" };
+        let symbol = item_symbol(negated);
         let mut parts = Vec::with_capacity(list.len());
         for item in list {
             match self.row_comparison(row, symbol, item, scope)? {
@@ -62,8 +64,7 @@ impl Binder<'_> {
                 None => return Err(SqlError::not_supported("IN over a row of other shape")),
             }
         }
-        let kind = if negated { ExprKind::And(parts) } else { ExprKind::Or(parts) };
-        Ok(Expr::new(kind, SqlType::BOOL))
+        Ok(and_or(negated, parts))
     }
 
     fn in_list(&mut self, arg: Expr, items: Vec<Expr>, negated: bool) -> SqlResult<Expr> {
@@ -124,19 +125,18 @@ impl Binder<'_> {
         items: Vec<Expr>,
         negated: bool,
     ) -> SqlResult<Expr> {
-        let symbol = if negated { "<>" } else { "=" };
+        let symbol = item_symbol(negated);
         let mut parts = Vec::with_capacity(items.len());
         for item in items {
             parts.push(self.operator(symbol, arg.clone(), item)?);
         }
-        let kind = if negated { ExprKind::And(parts) } else { ExprKind::Or(parts) };
-        Ok(Expr::new(kind, SqlType::BOOL))
+        Ok(and_or(negated, parts))
     }
 
     /// `x IN (a, b, …)` in the form that PostgreSQL keeps: items without columns are one array, the
     /// others are compared one by one.
     fn written_in_list(&mut self, arg: Expr, items: Vec<Expr>, negated: bool) -> SqlResult<Expr> {
-        let symbol = if negated { "<>" } else { "=" };
+        let symbol = item_symbol(negated);
         let reads = |item: &Expr| self.recorder.as_ref().is_some_and(|r| r.reads_columns(item));
         let (mut single, mut listed): (Vec<Expr>, Vec<Expr>) = items.into_iter().partition(reads);
 
@@ -177,9 +177,7 @@ impl Binder<'_> {
         all: bool,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let Some(symbol) = symbol(op) else {
-            return Err(SqlError::not_supported(format!("operator {op} is not supported")));
-        };
+        let symbol = symbol(op).ok_or_else(|| unsupported_operator(op))?;
 
         // `1 = ANY (SELECT …)` compares with rows, `1 = ANY (array)` with elements.
         if let ast::Expr::Subquery(query) = unnest(right) {
@@ -190,22 +188,7 @@ impl Binder<'_> {
         let arg = self.expr(left, scope)?;
         let array = self.expr(right, scope)?;
 
-        // A domain over an array counts as the array. A literal gets its type from the left
-        // operand.
-        let element = match types::element_of(types::base_oid(array.ty.oid)) {
-            Some(element) => element,
-            None if array.ty.oid == oid::UNKNOWN => oid::UNKNOWN,
-            None => {
-                return Err(place_at(
-                    SqlError::new(
-                        sqlstate::WRONG_OBJECT_TYPE,
-                        "op ANY/ALL (array) requires array on right side",
-                    ),
-                    position,
-                ));
-            }
-        };
-
+        let element = quantified_element(array.ty.oid).map_err(|e| place_at(e, position))?;
         self.quantify(&symbol, arg, (array, element), all).map_err(|e| place_at(e, position))
     }
 
@@ -228,7 +211,7 @@ impl Binder<'_> {
         let arg = self.argument(arg, op.left, &poly)?;
 
         // One cast of the array converts all elements.
-        let element = poly.actual(op.right).unwrap_or(op.right);
+        let element = poly.or_declared(op.right);
         let array_type = types::array_of(element).unwrap_or(array.ty.oid);
         let array = self.implicit(array, SqlType::new(array_type))?;
         let kind = ExprKind::AnyAll { op, arg: Box::new(arg), array: Box::new(array), all };
@@ -240,15 +223,26 @@ impl Binder<'_> {
 fn joined(before: Option<Expr>, test: Expr, negated: bool) -> Expr {
     match before {
         None => test,
-        Some(before) => {
-            let parts = vec![before, test];
-            let kind = if negated { ExprKind::And(parts) } else { ExprKind::Or(parts) };
-            Expr::new(kind, SqlType::BOOL)
-        }
+        Some(before) => and_or(negated, vec![before, test]),
     }
 }
 
-pub(super) fn unnest(expr: &ast::Expr) -> &ast::Expr {
+/// The operator by which IN or NOT IN compares with each item.
+fn item_symbol(negated: bool) -> &'static str {
+    if negated { "<>" } else { "=" }
+}
+
+/// The type of the elements of what stands behind ANY or ALL.
+fn quantified_element(array: Oid) -> SqlResult<Oid> {
+    // A domain over an array counts as the array. A literal gets its type from the left
+    // operand.
+    let of_literal = (array == oid::UNKNOWN).then_some(oid::UNKNOWN);
+    let element = types::element_of(types::base_oid(array)).or(of_literal);
+    let message = "op ANY/ALL (array) requires array on right side";
+    element.ok_or_else(|| SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
+}
+
+pub(in crate::bind) fn unnest(expr: &ast::Expr) -> &ast::Expr {
     match expr {
         ast::Expr::Nested(inner) => unnest(inner),
         other => other,

@@ -5,6 +5,8 @@
 //! have effects or see them, and functions that call themselves.
 
 use super::function_body::{Body, only_query, only_value};
+use super::host_call::parameter_names;
+use crate::bind::make_expr::{function_call, null_test, null_when};
 use crate::bind::query::BoundQuery;
 use crate::bind::scope::{Scope, fold};
 use crate::bind::{Binder, HostFunction, OutputColumn};
@@ -84,14 +86,13 @@ impl Binder<'_> {
     ) -> SqlResult<Expr> {
         // Printed queries show the call, not what the body computes.
         if self.is_recording() {
-            return Ok(Expr::new(ExprKind::Call(Callee::Function(function), args), returns));
+            return Ok(function_call(function, args, returns));
         }
 
-        let names = function.proc.map_or(&[][..], |proc| &proc.names[..]);
         let body = Body {
             oid: function.oid(),
             name: function.name,
-            names: names.iter().map(|name| (*name).to_owned()).collect(),
+            names: parameter_names(function),
             text,
             search_path: None,
             sources: &[],
@@ -235,13 +236,9 @@ fn passes_null(value: &Expr, arg: &Expr) -> bool {
 
 /// NULL where one of these arguments is.
 fn unless_null(value: Expr, args: &[&Expr]) -> Expr {
-    let is_null =
-        |arg: &&Expr| Expr::new(ExprKind::IsNull(Box::new(Expr::clone(arg)), false), SqlType::BOOL);
-    let tests: Vec<Expr> = args.iter().map(is_null).collect();
-    if tests.is_empty() {
+    if args.is_empty() {
         return value;
     }
-    let ty = value.ty;
-    let whens = vec![(Expr::new(ExprKind::Or(tests), SqlType::BOOL), Expr::null(ty))];
-    Expr::new(ExprKind::Case { whens, otherwise: Some(Box::new(value)) }, ty)
+    let tests = args.iter().map(|arg| null_test(Expr::clone(arg), false)).collect();
+    null_when(Expr::new(ExprKind::Or(tests), SqlType::BOOL), value)
 }

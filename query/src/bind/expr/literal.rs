@@ -1,10 +1,14 @@
 //! Literals, parameters, typed strings, intervals, arrays.
 
+use crate::bind::castable::is_vector;
+use crate::bind::errors::{no_array_type, syntax_error};
+use crate::bind::make_expr::{int4, int8};
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, unknown_text};
 use crate::plan::expr::{Expr, ExprKind};
 use sqlparser::ast::{self, Value};
-use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
+use sqlparser::tokenizer::Span;
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Highest number of a parameter, as the protocol counts them in 16 bits.
 const PARAM_MAX: usize = 65_535;
@@ -31,24 +35,24 @@ impl Binder<'_> {
         }
     }
 
-    fn text_literal(&mut self, text: &str, span: sqlparser::tokenizer::Span) -> Expr {
+    fn text_literal(&mut self, text: &str, span: Span) -> Expr {
         let expr = unknown_text(text);
         self.note_literal(&expr, span);
         expr
     }
 
-    fn bits(&self, base: char, digits: &str, span: sqlparser::tokenizer::Span) -> SqlResult<Expr> {
+    fn bits(&self, base: char, digits: &str, span: Span) -> SqlResult<Expr> {
         let ty = SqlType::new(oid::BIT);
         let value = types::text::parse(ty, &format!("{base}{digits}"), self.context.settings);
         Ok(Expr::constant(value.map_err(|e| self.place(e, span))?, ty))
     }
 
-    fn number(&mut self, text: &str) -> SqlResult<Expr> {
+    pub(super) fn number(&mut self, text: &str) -> SqlResult<Expr> {
         if let Ok(value) = text.parse::<i32>() {
-            return Ok(Expr::constant(Datum::Int4(value), SqlType::INT4));
+            return Ok(int4(value));
         }
         if let Ok(value) = text.parse::<i64>() {
-            return Ok(Expr::constant(Datum::Int8(value), SqlType::INT8));
+            return Ok(int8(value));
         }
 
         // As in PostgreSQL, `1.5` and numbers too large for a bigint are numerics.
@@ -56,7 +60,7 @@ impl Binder<'_> {
         Ok(Expr::constant(value, SqlType::NUMERIC))
     }
 
-    fn placeholder(&mut self, text: &str, span: sqlparser::tokenizer::Span) -> SqlResult<Expr> {
+    fn placeholder(&mut self, text: &str, span: Span) -> SqlResult<Expr> {
         let number = text.strip_prefix('$').and_then(|n| n.parse::<usize>().ok());
         // In PL/pgSQL, `$1` is a variable like others.
         if self.variables.is_some() {
@@ -81,7 +85,7 @@ impl Binder<'_> {
         }
     }
 
-    fn no_parameter(&self, text: &str, span: sqlparser::tokenizer::Span) -> SqlError {
+    fn no_parameter(&self, text: &str, span: Span) -> SqlError {
         let message = format!("there is no parameter {text}");
         self.error_at(span, sqlstate::UNDEFINED_PARAMETER, message)
     }
@@ -97,22 +101,15 @@ impl Binder<'_> {
         interval: &ast::Interval,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let fields = match (&interval.leading_field, &interval.last_field) {
-            (None, _) => None,
-            (Some(first), None) => Some(field_word(first)),
-            (Some(first), Some(last)) => {
-                Some(format!("{} to {}", field_word(first), field_word(last)))
-            }
-        };
         // `second(2)`, `day to second(2)`: the digits of the seconds that stay.
         const ALL_DIGITS: i32 = 0xffff;
         let precision = interval.fractional_seconds_precision.or(interval.leading_precision);
         let precision = precision.map_or(ALL_DIGITS, |digits| digits.min(6) as i32);
-        let to = match fields {
+        let to = match interval_words(interval) {
             None => SqlType::INTERVAL,
             Some(words) => interval_fields(&words)
                 .map(|range| SqlType::with_typmod(oid::INTERVAL, (range << 16) | precision))
-                .ok_or_else(|| SqlError::new(sqlstate::SYNTAX_ERROR, "syntax error in interval"))?,
+                .ok_or_else(|| syntax_error("syntax error in interval"))?,
         };
         let value = self.expr(&interval.value, scope)?;
         self.explicit(value, to)
@@ -120,11 +117,7 @@ impl Binder<'_> {
 
     pub(super) fn array(&mut self, elements: &[ast::Expr], scope: &Scope<'_>) -> SqlResult<Expr> {
         if elements.is_empty() {
-            return Err(SqlError::new(
-                sqlstate::INDETERMINATE_DATATYPE,
-                "cannot determine type of empty array",
-            )
-            .with_hint("Explicitly cast to the desired type, for example ARRAY[]::integer[]."));
+            return Err(empty_array());
         }
         let mut bound = Vec::with_capacity(elements.len());
         for element in elements {
@@ -175,8 +168,7 @@ impl Binder<'_> {
 
     fn finish_array(&mut self, elements: Vec<Expr>, ty: SqlType) -> SqlResult<Expr> {
         // A vector is one value, not a row of a wider array.
-        let is_vector = matches!(ty.oid, oid::INT2VECTOR | oid::OIDVECTOR);
-        if types::element_of(ty.oid).is_some() && !is_vector {
+        if types::element_of(ty.oid).is_some() && !is_vector(ty.oid) {
             return Ok(Expr::new(ExprKind::Array(elements, true), ty));
         }
         // A modifier that all elements have holds for the array too: `varchar(3)[]`.
@@ -184,16 +176,22 @@ impl Binder<'_> {
         let is_common = first.oid == ty.oid && elements.iter().all(|element| element.ty == first);
         let typmod = if is_common { first.typmod } else { -1 };
 
-        match types::array_of(ty.oid) {
-            Some(array) => {
-                let array = SqlType::with_typmod(array, typmod);
-                Ok(Expr::new(ExprKind::Array(elements, false), array))
-            }
-            None => Err(SqlError::new(
-                sqlstate::UNDEFINED_OBJECT,
-                format!("could not find array type for data type {ty}"),
-            )),
-        }
+        let array = types::array_of(ty.oid).ok_or_else(|| no_array_type(ty))?;
+        Ok(Expr::new(ExprKind::Array(elements, false), SqlType::with_typmod(array, typmod)))
+    }
+}
+
+fn empty_array() -> SqlError {
+    SqlError::new(sqlstate::INDETERMINATE_DATATYPE, "cannot determine type of empty array")
+        .with_hint("Explicitly cast to the desired type, for example ARRAY[]::integer[].")
+}
+
+/// The fields behind the text of an interval: `day`, `day to second`.
+fn interval_words(interval: &ast::Interval) -> Option<String> {
+    let first = field_word(interval.leading_field.as_ref()?);
+    match &interval.last_field {
+        None => Some(first),
+        Some(last) => Some(format!("{first} to {}", field_word(last))),
     }
 }
 

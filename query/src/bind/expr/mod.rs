@@ -38,22 +38,29 @@ mod written_call;
 pub(crate) use arguments::Args;
 pub(crate) use call::sort_key;
 pub(super) use function_body::only_value;
+pub(super) use in_list::unnest;
 pub use inline::Parameters;
 pub(super) use operator::place_at;
 
 use super::Binder;
+use super::castable::is_vector;
 use super::scope::{Scope, find_item};
 use crate::plan::expr::Expr;
 use crate::plan::walk::deep;
 use grammar::node::Node;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// Binds an expression; literals and parameters may come out with the type `unknown`.
     pub fn expr(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         self.go_on()?;
         deep(|| self.expr_inner(ast, scope))
+    }
+
+    /// Binds expressions in their order.
+    pub fn exprs(&mut self, list: &[&ast::Expr], scope: &Scope<'_>) -> SqlResult<Vec<Expr>> {
+        list.iter().map(|ast| self.expr(ast, scope)).collect()
     }
 
     fn expr_inner(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
@@ -190,7 +197,7 @@ impl Binder<'_> {
         to: SqlType,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        if !matches!(to.oid, oid::INT2VECTOR | oid::OIDVECTOR) {
+        if !is_vector(to.oid) {
             return self.array_of(items, SqlType::with_typmod(element, to.typmod), scope);
         }
         // These two have one dimension, always.

@@ -5,6 +5,8 @@ use super::find_operator::{no_operator, operator_by_casts};
 use super::in_list::unnest;
 use super::operator_symbol::{schema_of, symbol};
 use crate::bind::Binder;
+use crate::bind::errors::{undefined_schema, unsupported_operator};
+use crate::bind::make_expr::and_or;
 use crate::bind::polymorphic::{Polymorphic, polymorphic};
 use crate::bind::resolve::Choice;
 use crate::bind::scope::Scope;
@@ -12,8 +14,7 @@ use crate::plan::expr::{Callee, Expr, ExprKind};
 use crate::print::tree::Form;
 use functions::Operator;
 use sqlparser::ast::{self, BinaryOperator as B, Spanned};
-use sqlparser::tokenizer::Span;
-use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid};
 
 impl Binder<'_> {
     pub(super) fn binary(
@@ -24,14 +25,10 @@ impl Binder<'_> {
         right: &ast::Expr,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        match op {
-            B::And | B::Or => return self.logic(whole, op, scope),
-            _ => {}
+        if matches!(op, B::And | B::Or) {
+            return self.logic(whole, op, scope);
         }
-        let Some(symbol) = symbol(op) else {
-            return Err(SqlError::not_supported(format!("operator {op} is not supported")));
-        };
-
+        let symbol = symbol(op).ok_or_else(|| unsupported_operator(op))?;
         self.compared(schema_of(op), left, &symbol, right, scope)
     }
 
@@ -75,8 +72,7 @@ impl Binder<'_> {
         for part in parts.into_iter().rev() {
             bound.push(self.condition(part, what, scope)?);
         }
-        let kind = if *op == B::And { ExprKind::And(bound) } else { ExprKind::Or(bound) };
-        Ok(Expr::new(kind, SqlType::BOOL))
+        Ok(and_or(*op == B::And, bound))
     }
 
     /// `a op b` by PostgreSQL's resolution.
@@ -96,7 +92,7 @@ impl Binder<'_> {
             self.check_operators_in(schema, symbol, [a.ty.oid, b.ty.oid])?;
         }
         if let Some(function) = self.written_operator(schema, symbol, a.ty.oid, b.ty.oid) {
-            let name = CallName { oid: Some(function), ..CallName::plain(symbol, Span::empty()) };
+            let name = CallName::of_oid(function, symbol);
             let call = self.call(&name, vec![a, b])?;
             return Ok(self.as_written(call, symbol));
         }
@@ -113,12 +109,7 @@ impl Binder<'_> {
 
     /// An operator of a user as definitions show it: in the plan it is a call of its function.
     fn as_written(&mut self, call: Expr, symbol: &str) -> Expr {
-        let args = match &call.kind {
-            ExprKind::Call(_, args) | ExprKind::Host(_, args) if self.is_recording() => {
-                args.clone()
-            }
-            _ => return call,
-        };
+        let Some(args) = self.recorded_args(&call) else { return call };
         self.formed(call, || Form::Operator(symbol.to_owned(), args))
     }
 
@@ -130,8 +121,7 @@ impl Binder<'_> {
         [left, right]: [Oid; 2],
     ) -> SqlResult<()> {
         if !self.context.catalog.schema_exists(schema) {
-            let message = format!("schema \"{schema}\" does not exist");
-            return Err(SqlError::new(sqlstate::UNDEFINED_SCHEMA, message));
+            return Err(undefined_schema(schema));
         }
         match self.context.catalog.operators(Some(schema), symbol).is_empty() {
             true => {
@@ -176,7 +166,7 @@ impl Binder<'_> {
         let actual = [a.ty.oid, b.ty.oid];
         let poly = polymorphic(&declared, &actual).unwrap_or_default();
         let args = vec![self.argument(a, op.left, &poly)?, self.argument(b, op.right, &poly)?];
-        let returns = poly.actual(op.returns).unwrap_or(op.returns);
+        let returns = poly.or_declared(op.returns);
         Ok((args, SqlType::new(returns)))
     }
 

@@ -1,11 +1,12 @@
 //! Functions with words between their arguments: `position(a IN b)`, `a AT TIME ZONE b`.
 
+use crate::bind::make_expr::int4;
 use crate::bind::scope::{Scope, fold};
 use crate::bind::{Binder, unknown_text};
 use crate::plan::expr::Expr;
 use crate::print::tree::Special;
 use sqlparser::ast::{self, Spanned};
-use types::{Datum, SqlResult, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     pub(super) fn phrase(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
@@ -80,7 +81,7 @@ impl Binder<'_> {
         match (from, length) {
             // `substring(x FOR n)` begins with the first character.
             (None, Some(_)) => {
-                args.push(Expr::constant(Datum::Int4(1), SqlType::INT4));
+                args.push(int4(1));
             }
             (Some(from), _) => args.push(self.expr(from, scope)?),
             (None, None) => {}

@@ -4,6 +4,7 @@ use super::aggregate::aggregate_modifiers;
 use super::arguments::Args;
 use super::call_name::CallName;
 use crate::bind::Binder;
+use crate::bind::errors::unsupported_argument;
 use crate::bind::resolve::Choice;
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments};
 use types::{SqlError, SqlResult, sqlstate};
@@ -24,10 +25,7 @@ impl Binder<'_> {
         };
 
         // One that does not exist is missed first.
-        let catalog = self.context.catalog;
-        let is_known = !functions::lookup(&name.name).is_empty()
-            || !catalog.host_functions(name.schema.as_deref(), &name.name).is_empty();
-        if !is_known {
+        if !self.has_function(name) {
             // Without a star, the call fails later, when its arguments are known.
             return match star {
                 true => {
@@ -63,7 +61,7 @@ pub(crate) fn plain_arg(arg: &FunctionArg) -> SqlResult<&ast::Expr> {
     match arg {
         FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Ok(expr),
         FunctionArg::Named { arg: FunctionArgExpr::Expr(expr), .. } => Ok(expr),
-        other => Err(SqlError::not_supported(format!("argument is not supported: {other}"))),
+        other => Err(unsupported_argument(other)),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Conditions with a syntax of their own: IS NULL, IN, BETWEEN, LIKE, `= ANY`.
 
 use crate::bind::Binder;
+use crate::bind::make_expr::null_test;
 use crate::bind::scope::Scope;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::print::tree::Form;
@@ -52,7 +53,7 @@ impl Binder<'_> {
     fn is_null(&mut self, arg: &ast::Expr, negated: bool, scope: &Scope<'_>) -> SqlResult<Expr> {
         let arg = self.expr(arg, scope)?;
         let arg = self.decided_unless_param(arg)?;
-        Ok(Expr::new(ExprKind::IsNull(Box::new(arg), negated), SqlType::BOOL))
+        Ok(null_test(arg, negated))
     }
 
     fn is_bool(
@@ -75,7 +76,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
         let arg = self.condition(arg, what, scope)?;
-        let test = Expr::new(ExprKind::IsNull(Box::new(arg.clone()), negated), SqlType::BOOL);
+        let test = null_test(arg.clone(), negated);
         Ok(self.formed(test, || Form::Unknown { arg, negated }))
     }
 }

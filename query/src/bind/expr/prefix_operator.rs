@@ -4,20 +4,22 @@ use super::call_name::CallName;
 use super::find_operator::no_operator;
 use super::operator::place_at;
 use crate::bind::Binder;
+use crate::bind::errors::unsupported_operator;
+use crate::bind::make_expr::negation;
 use crate::bind::resolve::{self, Choice};
 use crate::bind::scope::Scope;
+use crate::bind::syntax::number_text;
 use crate::plan::expr::{Callee, Expr, ExprKind};
 use functions::Operator;
 use sqlparser::ast::{self, Spanned, UnaryOperator as U};
-use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlResult, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     pub(super) fn unary(&mut self, op: U, arg: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         let symbol = match op {
             U::Not => {
                 let arg = self.condition(arg, "NOT", scope)?;
-                return Ok(Expr::new(ExprKind::Not(Box::new(arg)), SqlType::BOOL));
+                return Ok(negation(arg));
             }
             U::Minus => {
                 // The sign belongs to the number: `-2147483648` is an integer.
@@ -31,9 +33,7 @@ impl Binder<'_> {
             U::PGSquareRoot => "|/",
             U::PGCubeRoot => "||/",
             U::PGAbs => "@",
-            other => {
-                return Err(SqlError::not_supported(format!("operator {other} is not supported")));
-            }
+            other => return Err(unsupported_operator(other)),
         };
 
         self.prefix_operator(symbol, arg, scope)
@@ -55,25 +55,16 @@ impl Binder<'_> {
 
     /// `-9223372036854775808` fits bigint only together with its sign.
     fn negative_literal(&mut self, arg: &ast::Expr) -> SqlResult<Option<Expr>> {
-        let ast::Expr::Value(value) = arg else { return Ok(None) };
-        let ast::Value::Number(text, _) = &value.value else { return Ok(None) };
-        let text = format!("-{text}");
-        if let Ok(number) = text.parse::<i32>() {
-            return Ok(Some(Expr::constant(types::Datum::Int4(number), SqlType::INT4)));
-        }
-        if let Ok(number) = text.parse::<i64>() {
-            return Ok(Some(Expr::constant(types::Datum::Int8(number), SqlType::INT8)));
-        }
+        let Some(digits) = number_text(arg) else { return Ok(None) };
 
         // A number that is too large for a bigint is a numeric.
-        let number = types::text::parse(SqlType::NUMERIC, &text, self.context.settings)?;
-        Ok(Some(Expr::constant(number, SqlType::NUMERIC)))
+        self.number(&format!("-{digits}")).map(Some)
     }
 
     fn prefix(&mut self, symbol: &str, arg: Expr) -> SqlResult<Expr> {
         // An operator of CREATE OPERATOR is a call of its function.
         if let Some(function) = self.written_operator(None, symbol, 0, arg.ty.oid) {
-            let name = CallName { oid: Some(function), ..CallName::plain(symbol, Span::empty()) };
+            let name = CallName::of_oid(function, symbol);
             return self.call(&name, vec![arg]);
         }
 
@@ -82,10 +73,7 @@ impl Binder<'_> {
             functions::operators(symbol).iter().copied().filter(|o| o.left == 0).collect();
         let signatures: Vec<_> =
             candidates.iter().filter_map(|o| resolve::spread(&[o.right], false, 1)).collect();
-        let casts = |from, to| self.casts_implicitly(from, to);
-        let choice = resolve::choose(&signatures, &[arg.ty.oid], &casts);
-
-        match choice {
+        match self.choose(&signatures, &[arg.ty.oid]) {
             Choice::One(i) => {
                 let op = candidates[i];
                 let arg = self.implicit(arg, SqlType::new(op.right))?;

@@ -3,14 +3,17 @@
 use super::arguments::Args;
 use super::call_name::{CallName, call_name};
 use super::called::Called;
-use super::host_call::gathered;
+use super::host_call::with_variadic_array;
 use super::resolve_call::{Meaning, Resolved};
-use crate::bind::query::{Clause, Level};
+use crate::bind::columns::column_ids;
+use crate::bind::make_expr::type_oids;
+use crate::bind::query::Clause;
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, HostFunction, OutputColumn};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{FunctionScan, FunctionSource, Rel};
 use sqlparser::ast;
+use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -22,10 +25,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<(Rel, Vec<(ColId, OutputColumn)>)> {
         let name = call_name(&call.name)?;
-        self.levels.push(Level { clause: Clause::Call, ..Level::default() });
-        let args = self.arguments(call, &name, scope);
-        self.levels.pop();
-        let args = args?;
+        let args = self.in_level(Clause::Call, |binder| binder.arguments(call, &name, scope))?;
 
         let (function, resolved) = self.resolve_procedure(&name, args)?;
         self.note_called(function.oid);
@@ -35,12 +35,11 @@ impl Binder<'_> {
         // The result has a column for each parameter that the procedure writes to.
         let mut output = Vec::with_capacity(function.columns.len());
         for (name, ty) in &function.columns {
-            let column = OutputColumn { name: name.clone(), ty: *ty, table_oid: 0, attnum: 0 };
-            output.push((self.new_column(name, *ty), column));
+            output.push(self.new_output(name, *ty));
         }
 
         // The scan needs a column, even if the procedure returns nothing.
-        let mut columns: Vec<ColId> = output.iter().map(|(column, _)| *column).collect();
+        let mut columns = column_ids(&output);
         if columns.is_empty() {
             columns.push(self.new_column(&function.name, function.returns));
         }
@@ -64,17 +63,14 @@ impl Binder<'_> {
         // What it only writes to is no argument.
         let is_read = |at: &usize| !function.code.iter().any(|code| code.written.contains(at));
         let (args, poly) = self.converted(resolved.args, &resolved.declared)?;
-        let args = match resolved.is_repeated {
-            true => gathered(args, function.args.len().saturating_sub(1)),
-            false => args,
-        };
+        let args = with_variadic_array(function, args, resolved.is_repeated);
         let actual = |ty: types::SqlType| poly.actual(ty.oid).map_or(ty, types::SqlType::new);
         let kept: Vec<usize> = (0..args.len()).filter(is_read).collect();
         let args: Vec<_> = kept.iter().map(|at| args[*at].clone()).collect();
 
         // The session gets values only for the parameters that the procedure reads.
         let function = HostFunction {
-            args: args.iter().map(|arg| arg.ty.oid).collect(),
+            args: type_oids(&args),
             names: kept.iter().filter_map(|at| function.names.get(*at).cloned()).collect(),
             columns: function.columns.iter().map(|(n, ty)| (n.clone(), actual(*ty))).collect(),
             ..HostFunction::clone(function)
@@ -88,34 +84,33 @@ impl Binder<'_> {
         args: Args,
     ) -> SqlResult<(Arc<HostFunction>, Resolved)> {
         let shown = args.shown(name);
-        let resolved = self.resolve_call(name, args).map_err(|mut error| {
-            // The same words for another kind of routine.
-            if error.code == sqlstate::UNDEFINED_FUNCTION {
-                error.message = error.message.replacen("function", "procedure", 1);
-                error.hint =
-                    error.hint.take().map(|hint| hint.replacen("function", "procedure", 1));
-            }
-            let is_aggregate = !functions::aggregates(&name.name).is_empty();
-            match is_aggregate && error.code == sqlstate::UNDEFINED_FUNCTION {
+        let resolved = self.resolve_call(name, args).map_err(|error| {
+            match error.code == sqlstate::UNDEFINED_FUNCTION {
+                true if functions::aggregates(&name.name).is_empty() => about_procedure(error),
                 true => self.not_a_procedure(&shown, name.span),
                 false => error,
             }
         })?;
 
         // CALL takes procedures only, and `SELECT f()` functions only.
-        let is_procedure =
-            |function: &HostFunction| function.code.as_ref().is_some_and(|code| code.is_procedure);
         if let Meaning::Call(resolved) = resolved
             && let Called::Host(function) = &resolved.function
-            && is_procedure(function)
+            && function.is_procedure()
         {
             return Ok((function.clone(), resolved));
         }
         Err(self.not_a_procedure(&shown, name.span))
     }
 
-    fn not_a_procedure(&self, shown: &str, span: sqlparser::tokenizer::Span) -> SqlError {
+    fn not_a_procedure(&self, shown: &str, span: Span) -> SqlError {
         self.error_at(span, sqlstate::WRONG_OBJECT_TYPE, format!("{shown} is not a procedure"))
             .with_hint("To call a function, use SELECT.")
     }
+}
+
+fn about_procedure(mut error: SqlError) -> SqlError {
+    // The same words for another kind of routine.
+    error.message = error.message.replacen("function", "procedure", 1);
+    error.hint = error.hint.take().map(|hint| hint.replacen("function", "procedure", 1));
+    error
 }

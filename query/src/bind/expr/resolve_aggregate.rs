@@ -5,8 +5,8 @@ use super::call::spread_all;
 use super::call_name::CallName;
 use super::plain_call::no_function;
 use crate::bind::Binder;
-use crate::bind::polymorphic::{check_known, polymorphic};
-use crate::bind::resolve::{self, Choice};
+use crate::bind::make_expr::type_oids;
+use crate::bind::resolve::Choice;
 use crate::plan::expr::Expr;
 use functions::Aggregate;
 use types::{Oid, SqlResult, SqlType, sqlstate};
@@ -21,7 +21,7 @@ impl Binder<'_> {
         args: Vec<Expr>,
         star: bool,
     ) -> SqlResult<ResolvedAggregate> {
-        let actual: Vec<Oid> = args.iter().map(|a| a.ty.oid).collect();
+        let actual = type_oids(&args);
 
         // PostgreSQL has a message of its own for `count()`.
         if args.is_empty() && !star && name.name == "count" {
@@ -43,9 +43,7 @@ impl Binder<'_> {
             actual.len(),
         );
 
-        let casts = |from, to| self.casts_implicitly(from, to);
-        let choice = resolve::choose(&signatures, &actual, &casts);
-        match choice {
+        match self.choose(&signatures, &actual) {
             Choice::One(i) => {
                 self.typed_aggregate(name, candidates[declared[i]], &signatures[i].args, args)
             }
@@ -68,17 +66,10 @@ impl Binder<'_> {
             return Err(self.place(function.missing(), name.span));
         }
 
-        let actual: Vec<Oid> = args.iter().map(|a| a.ty.oid).collect();
-        check_known(declared, &actual)?;
-
         // The parameters of many aggregates stand for any type, and the result's type
         // follows from the arguments.
-        let poly = polymorphic(declared, &actual).unwrap_or_default();
-        let mut bound = Vec::with_capacity(args.len());
-        for (arg, &declared) in args.into_iter().zip(declared) {
-            bound.push(self.argument(arg, declared, &poly)?);
-        }
-        let returns = poly.actual(function.returns).unwrap_or(function.returns);
+        let (bound, poly) = self.converted(args, declared)?;
+        let returns = poly.or_declared(function.returns);
         Ok((function, bound, SqlType::new(returns)))
     }
 }

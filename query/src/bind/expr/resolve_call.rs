@@ -7,8 +7,9 @@ use super::called::{Called, schema_of};
 use super::plain_call::{ambiguous, no_function};
 use super::written_call::WrittenArgs;
 use crate::bind::Binder;
+use crate::bind::castable::is_general;
 use crate::bind::notes::Meaning as Noted;
-use crate::bind::resolve::{self, Choice, Signature};
+use crate::bind::resolve::{Choice, Signature};
 use crate::bind::row_fields::field_at;
 use crate::bind::scope::Scope;
 use crate::plan::expr::{Expr, ExprKind};
@@ -101,9 +102,7 @@ impl Binder<'_> {
             return Ok(Meaning::Cast(cast));
         }
 
-        let casts = |from, to| self.casts_implicitly(from, to);
-        let choice = resolve::choose(&signatures, &actual, &casts);
-        match choice {
+        match self.choose(&signatures, &actual) {
             Choice::One(at) if candidates[at].is_ambiguous => {
                 Err(self.place(ambiguous(&args.shown(name)), name.span))
             }
@@ -139,13 +138,10 @@ impl Binder<'_> {
         }
 
         // VARIADIC stands in front of a value that is no array.
-        let takes_any = |function: &Called| {
-            function.parameters().variadic && function.types().last() == Some(&oid::ANY)
-        };
         let is_array = |ty: &Oid| *ty == oid::UNKNOWN || types::element_of(*ty).is_some();
         if args.variadic
             && !args.types().last().is_some_and(is_array)
-            && self.functions_named(name).iter().any(takes_any)
+            && self.functions_named(name).iter().any(Called::takes_any)
         {
             let message = "VARIADIC argument must be an array";
             return Err(self.error_at(name.span, sqlstate::DATATYPE_MISMATCH, message));
@@ -214,8 +210,7 @@ impl Binder<'_> {
             ty = types::array_of(ty).unwrap_or(bound.ty.oid);
         }
         // A default of `1.0` for an integer is one by assignment.
-        let is_general = types::type_by_oid(ty).is_some_and(|info| info.category == 'P');
-        match is_general {
+        match is_general(ty) {
             true => Ok((bound, ty)),
             false => Ok((self.assign(bound, SqlType::new(ty), "default")?, ty)),
         }

@@ -4,7 +4,9 @@ use super::in_list::unnest;
 use super::operator::place_at;
 use super::plain_call::plain_args;
 use crate::bind::Binder;
+use crate::bind::errors::{subquery_width, syntax_error};
 use crate::bind::scope::Scope;
+use crate::bind::syntax::is_word;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::print::tree::Form;
 use sqlparser::ast::{self, Spanned};
@@ -63,10 +65,7 @@ impl Binder<'_> {
     /// Two rows of different length, the first of which is this one.
     fn unequal(&self, left: &ast::Expr) -> SqlError {
         let message = "unequal number of entries in row expressions";
-        place_at(
-            SqlError::new(sqlstate::SYNTAX_ERROR, message),
-            self.operator_position(left.span()),
-        )
+        place_at(syntax_error(message), self.operator_position(left.span()))
     }
 
     /// The fields of two rows if `t.*` stands in one of them: `ROW(t.*)`.
@@ -93,12 +92,10 @@ impl Binder<'_> {
         query: &ast::Query,
         scope: &Scope<'_>,
     ) -> SqlResult<Option<Expr>> {
-        let row = row.iter().map(|item| self.expr(item, scope)).collect::<Result<Vec<_>, _>>()?;
+        let row = self.exprs(row, scope)?;
         let found = self.row_subquery(query, scope)?;
         if row.len() != found.len() {
-            let few = if found.len() < row.len() { "few" } else { "many" };
-            let message = format!("subquery has too {few} columns");
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+            return Err(subquery_width(found.len(), row.len()));
         }
         self.compare_rows(symbol, row.into_iter().zip(found).collect()).map(Some)
     }
@@ -129,15 +126,7 @@ impl Binder<'_> {
             return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
         }
 
-        match tests.pop().filter(|_| tests.is_empty()) {
-            Some(test) => Ok(test),
-            None => Err(SqlError::not_supported(format!(
-                "could not determine interpretation of row comparison operator {symbol}"
-            ))
-            .with_hint(
-                "Row comparison operators must be associated with btree operator families.",
-            )),
-        }
+        tests.pop().filter(|_| tests.is_empty()).ok_or_else(|| no_row_operator(symbol))
     }
 
     /// `(a, b) < (x, y)` and its kin.
@@ -193,12 +182,8 @@ pub(super) fn is_written_row(expr: &ast::Expr) -> bool {
 
 /// True for `ROW(…)`, which arrives as a call.
 fn is_row(call: &ast::Function) -> bool {
-    match call.name.0.as_slice() {
-        [name] => name.as_ident().is_some_and(|name| {
-            name.quote_style.is_none() && name.value.eq_ignore_ascii_case("row")
-        }),
-        _ => false,
-    }
+    let [name] = call.name.0.as_slice() else { return false };
+    name.as_ident().is_some_and(|name| is_word(name, "row"))
 }
 
 /// `a < x OR (a = x AND (b < y OR …))`.
@@ -216,4 +201,10 @@ fn lexicographic(strict: Vec<Expr>, equal: Vec<Expr>, last: Vec<Expr>) -> Expr {
         debug_assert!(i < n);
     }
     result.unwrap_or_else(|| Expr::bool(true))
+}
+
+fn no_row_operator(symbol: &str) -> SqlError {
+    let message = format!("could not determine interpretation of row comparison operator {symbol}");
+    SqlError::not_supported(message)
+        .with_hint("Row comparison operators must be associated with btree operator families.")
 }

@@ -1,15 +1,17 @@
 //! COALESCE and its kin, words like `current_date`.
 
 use super::call_name::CallName;
+use super::comparison::two;
 use super::plain_call::plain_args;
 use crate::bind::Binder;
 use crate::bind::castable::is_polymorphic;
+use crate::bind::errors::unsupported_argument;
 use crate::bind::scope::Scope;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::print::tree::Form;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
-use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Datum, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// COALESCE, NULLIF, GREATEST, LEAST and what else looks like a call but has rules of its own.
@@ -39,18 +41,12 @@ impl Binder<'_> {
                 self.row(&args, scope).map(Some)
             }
             // The parser takes `ARRAY(SELECT …)` for a call.
-            "array" => match &call.args {
-                ast::FunctionArguments::Subquery(query) => {
-                    self.array_subquery(query, scope).map(Some)
-                }
-                _ => Ok(None),
-            },
-            "exists" => match &call.args {
-                ast::FunctionArguments::Subquery(query) => {
-                    self.exists(query, false, scope).map(Some)
-                }
-                _ => Ok(None),
-            },
+            "array" => {
+                subquery_arg(call).map(|query| self.array_subquery(query, scope)).transpose()
+            }
+            "exists" => {
+                subquery_arg(call).map(|query| self.exists(query, false, scope)).transpose()
+            }
             _ => Ok(None),
         }
     }
@@ -101,9 +97,7 @@ impl Binder<'_> {
         let (args, _) = self.operator_args(eq, a, b)?;
         let is_for_all = eq.left == oid::RECORD || is_polymorphic(eq.left);
         let ty = if is_for_all && own != SqlType::UNKNOWN { own } else { args[0].ty };
-        let args = <[Expr; 2]>::try_from(args)
-            .map_err(|_| SqlError::internal("operator without two operands"))?;
-        Ok(Expr::new(ExprKind::NullIf(eq, Box::new(args)), ty))
+        Ok(Expr::new(ExprKind::NullIf(eq, two(args)?), ty))
     }
 
     /// `current_time(2)`: the start of the transaction with so many digits of its seconds.
@@ -116,9 +110,14 @@ impl Binder<'_> {
         };
 
         // All of them are the start of the transaction, with another type.
-        let now = self.call_named("now", Vec::new(), Span::empty())?;
-        let moment = self.explicit(now, SqlType::with_typmod(type_oid, digits.clamp(0, 6)))?;
+        let moment = self.now_as(SqlType::with_typmod(type_oid, digits.clamp(0, 6)))?;
         Ok(self.formed(moment, || Form::Word(format!("{}({digits})", name.to_uppercase()))))
+    }
+
+    /// The start of the transaction as a value of this type.
+    fn now_as(&mut self, ty: SqlType) -> SqlResult<Expr> {
+        let now = self.call_named("now", Vec::new(), Span::empty())?;
+        self.explicit(now, ty)
     }
 
     /// Words that are calls without parentheses.
@@ -135,22 +134,10 @@ impl Binder<'_> {
         // it.
         Ok(Some(match word {
             "current_timestamp" => call(self, "now")?,
-            "current_date" => {
-                let now = call(self, "now")?;
-                self.explicit(now, SqlType::DATE)?
-            }
-            "current_time" => {
-                let now = call(self, "now")?;
-                self.explicit(now, SqlType::new(oid::TIMETZ))?
-            }
-            "localtimestamp" => {
-                let now = call(self, "now")?;
-                self.explicit(now, SqlType::TIMESTAMP)?
-            }
-            "localtime" => {
-                let now = call(self, "now")?;
-                self.explicit(now, SqlType::TIME)?
-            }
+            "current_date" => self.now_as(SqlType::DATE)?,
+            "current_time" => self.now_as(SqlType::new(oid::TIMETZ))?,
+            "localtimestamp" => self.now_as(SqlType::TIMESTAMP)?,
+            "localtime" => self.now_as(SqlType::TIME)?,
             "current_user" | "session_user" | "current_role" | "user" => {
                 let name = if word == "session_user" { word } else { "current_user" };
                 call(self, name)?
@@ -167,9 +154,15 @@ pub(super) fn row_args(call: &ast::Function) -> SqlResult<Vec<ast::FunctionArgEx
     let ast::FunctionArguments::List(list) = &call.args else { return Ok(Vec::new()) };
     let unnamed = |arg: &ast::FunctionArg| match arg {
         ast::FunctionArg::Unnamed(arg) => Ok(arg.clone()),
-        other => Err(SqlError::not_supported(format!("argument is not supported: {other}"))),
+        other => Err(unsupported_argument(other)),
     };
     list.args.iter().map(unnamed).collect()
+}
+
+/// The query of `ARRAY(SELECT …)` or `EXISTS(SELECT …)`.
+fn subquery_arg(call: &ast::Function) -> Option<&ast::Query> {
+    let ast::FunctionArguments::Subquery(query) = &call.args else { return None };
+    Some(query)
 }
 
 /// Where the arguments of a call stand.

@@ -1,19 +1,22 @@
 //! Subqueries inside expressions.
 
-use super::super::query::{BoundQuery, Clause};
+use super::super::query::BoundQuery;
 use super::operator::place_at;
 use super::rows::{is_row_with_type, row_items};
+use crate::bind::columns::column_ids;
+use crate::bind::errors::{no_array_type, subquery_width, syntax_error};
+use crate::bind::make_expr::negation;
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, OutputColumn, Stored};
 use crate::plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use crate::plan::rel::Rel;
 use sqlparser::ast::{self, Spanned};
-use types::{RowType, SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     fn inner_query(&mut self, query: &ast::Query, scope: &Scope<'_>) -> SqlResult<BoundQuery> {
         // PostgreSQL refuses `CHECK (a IN (SELECT …))`: a change of the other table could break it.
-        if let Some(Clause::Stored(stored)) = self.levels.last().map(|level| level.clause)
+        if let Some(stored) = self.stored_clause()
             && stored != Stored::Policy
         {
             let message = format!("cannot use subquery in {}", stored.word());
@@ -27,15 +30,14 @@ impl Binder<'_> {
 
     /// The expression is kept with a table: it has no query.
     fn is_stored(&self) -> bool {
-        let clause = self.levels.last().map(|level| level.clause);
-        matches!(clause, Some(Clause::Stored(stored)) if stored != Stored::Policy)
+        self.stored_clause().is_some_and(|stored| stored != Stored::Policy)
     }
 
     fn one_column(&self, query: &ast::Query, bound: &BoundQuery) -> SqlResult<()> {
         if bound.output.len() == 1 {
             return Ok(());
         }
-        let error = SqlError::new(sqlstate::SYNTAX_ERROR, "subquery must return only one column");
+        let error = syntax_error("subquery must return only one column");
         Err(self.parenthesis_before(error, query.span()))
     }
 
@@ -56,8 +58,7 @@ impl Binder<'_> {
         // A subquery in an expression gives a single value, so its columns become the fields of a
         // record.
         let fields = output.iter().map(|(id, column)| Expr::column(*id, column.ty)).collect();
-        let row_type = RowType::unnamed(output.iter().map(|(_, column)| column.ty));
-        let record = self.record(row_type, fields);
+        let record = self.unnamed_record(fields);
         let ty = record.ty;
 
         let row = self.new_column("row", ty);
@@ -91,12 +92,8 @@ impl Binder<'_> {
         let element = bound.output[0].1.ty;
         // Arrays become parts of an array of the same type.
         let same = || types::element_of(element.oid).map(|_| element.oid);
-        let array = types::array_of(element.oid).or_else(same).ok_or_else(|| {
-            SqlError::new(
-                sqlstate::UNDEFINED_OBJECT,
-                format!("could not find array type for data type {element}"),
-            )
-        })?;
+        let array =
+            types::array_of(element.oid).or_else(same).ok_or_else(|| no_array_type(element))?;
         Ok(subquery(SubqueryKind::Array, bound, SqlType::new(array), query.to_string()))
     }
 
@@ -117,10 +114,7 @@ impl Binder<'_> {
             }
         })?;
         let exists = subquery(SubqueryKind::Exists, bound, SqlType::BOOL, query.to_string());
-        if !negated {
-            return Ok(exists);
-        }
-        Ok(Expr::new(ExprKind::Not(Box::new(exists)), SqlType::BOOL))
+        Ok(if negated { negation(exists) } else { exists })
     }
 
     pub(super) fn in_subquery(
@@ -131,10 +125,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
         let any = self.quantified(left, "=", query, false, scope)?;
-        if !negated {
-            return Ok(any);
-        }
-        Ok(Expr::new(ExprKind::Not(Box::new(any)), SqlType::BOOL))
+        Ok(if negated { negation(any) } else { any })
     }
 
     /// `left op ANY (query)` and `left op ALL (query)`; `left` may be a row.
@@ -153,10 +144,7 @@ impl Binder<'_> {
         // A row on the left needs as many columns on the right.
         let (have, want) = (bound.output.len(), operands.len());
         if have != want {
-            let few = if have < want { "few" } else { "many" };
-            let error =
-                SqlError::new(sqlstate::SYNTAX_ERROR, format!("subquery has too {few} columns"));
-            return Err(place_at(error, position));
+            return Err(place_at(subquery_width(have, want), position));
         }
 
         // The test reads the subquery's columns: it is evaluated for each of its rows.
@@ -176,7 +164,7 @@ impl Binder<'_> {
     /// of one with a type (`ROW(1, 'a')::pair`), else the value itself.
     fn row_or_value(&mut self, left: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Vec<Expr>> {
         if let Some(items) = row_items(left) {
-            return items.into_iter().map(|item| self.expr(item, scope)).collect();
+            return self.exprs(&items, scope);
         }
 
         let value = self.expr(left, scope)?;
@@ -188,7 +176,7 @@ impl Binder<'_> {
 }
 
 fn subquery(kind: SubqueryKind, bound: BoundQuery, ty: SqlType, text: String) -> Expr {
-    let columns = bound.output.iter().map(|(id, _)| *id).collect();
+    let columns = column_ids(&bound.output);
     let sub = Subquery { kind, rel: bound.rel, columns, text: text.into() };
     Expr::new(ExprKind::Subquery(Box::new(sub)), ty)
 }

@@ -4,11 +4,12 @@ use super::arguments::Args;
 use super::call_name::{CallName, is_window};
 use super::plain_call::no_function;
 use crate::bind::Binder;
+use crate::bind::make_expr::int4;
 use crate::bind::resolve::Choice;
 use crate::plan::expr::Expr;
 use crate::plan::rel::SortKey;
 use sqlparser::ast;
-use types::{Datum, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// The arguments of a call with WITHIN GROUP. `direct`: those in front of it.
@@ -88,13 +89,17 @@ impl Binder<'_> {
             let (mut pair, _) = self.unify(vec![key.expr.clone(), direct], "WITHIN GROUP")?;
             wanted.extend(pair.pop());
             found.extend(pair.pop());
-            let descending = if key.desc { functions::DESCENDING } else { 0 };
-            let nulls_first = if key.nulls_first { functions::NULLS_FIRST } else { 0 };
-            let bits = Datum::Int4(descending | nulls_first);
-            sorting.push(Expr::constant(bits, SqlType::new(oid::INT4)));
+            sorting.push(sort_flags(key));
         }
         wanted.append(&mut found);
         wanted.append(&mut sorting);
         Ok(wanted)
     }
+}
+
+/// How a key is sorted, as an argument of the aggregate.
+fn sort_flags(key: &SortKey) -> Expr {
+    let descending = if key.desc { functions::DESCENDING } else { 0 };
+    let nulls_first = if key.nulls_first { functions::NULLS_FIRST } else { 0 };
+    int4(descending | nulls_first)
 }

@@ -4,24 +4,20 @@
 use super::arguments::Args;
 use super::call_name::{CallName, is_aggregate, is_builtin};
 use super::called::Called;
-use super::host_call::{concrete, gathered};
+use super::host_call::{concrete, with_variadic_array};
 use super::resolve_aggregate::ResolvedAggregate;
 use super::resolve_call::Meaning;
+use crate::bind::make_expr::type_oids;
 use crate::bind::{Binder, HostFunction};
 use crate::plan::expr::Expr;
 use sqlparser::ast;
 use std::sync::Arc;
-use types::{Field, Oid, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// True when a name is that of such an aggregate.
     pub(crate) fn is_written_aggregate(&self, name: &CallName) -> bool {
-        let catalog = self.context.catalog;
-        let found = match name.oid {
-            Some(oid) => catalog.function(oid).into_iter().collect(),
-            None => catalog.host_functions(name.schema.as_deref(), &name.name),
-        };
-        found.iter().any(|function| function.is_aggregate())
+        self.host_functions_meant(name).iter().any(|function| function.is_aggregate())
     }
 
     /// Whether a call means such an aggregate, and no built-in one of the same name: people make `min(uuid)`.
@@ -37,12 +33,12 @@ impl Binder<'_> {
         }
 
         // The one that takes the arguments as they are comes before those that need them converted.
-        let types: Vec<Oid> = args.iter().map(|arg| arg.ty.oid).collect();
+        let types = type_oids(args);
         let built_in = functions::aggregates(&name.name);
         if star || built_in.iter().any(|aggregate| aggregate.args == types.as_slice()) {
             return false;
         }
-        let written = self.context.catalog.host_functions(name.schema.as_deref(), &name.name);
+        let written = self.host_functions_named(name);
         written.iter().any(|function| function.is_aggregate() && function.args == types)
             || self.resolve_aggregate(name, args.to_vec(), star).is_err()
     }
@@ -85,16 +81,10 @@ impl Binder<'_> {
         let (args, poly) = self.converted(resolved.args, &resolved.declared)?;
 
         // The functions of the aggregate see the values of a VARIADIC parameter as one array.
-        let args = match resolved.is_repeated {
-            true => gathered(args, function.args.len().saturating_sub(1)),
-            false => args,
-        };
+        let args = with_variadic_array(&function, args, resolved.is_repeated);
         let function = concrete(function, &args, &poly);
 
         // They find the arguments of each row in a record.
-        let field =
-            |(at, arg): (usize, &Expr)| Field { name: format!("f{}", at + 1).into(), ty: arg.ty };
-        let row_type = RowType { fields: args.iter().enumerate().map(field).collect() };
-        Ok((function, self.record(row_type, args)))
+        Ok((function, self.unnamed_record(args)))
     }
 }

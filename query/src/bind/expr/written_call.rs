@@ -5,6 +5,7 @@ use super::arguments::{Args, Fit};
 use super::called::Called;
 use super::host_call::gathered;
 use crate::bind::Binder;
+use crate::bind::make_expr::function_call;
 use crate::plan::expr::{Callee, Expr, ExprKind};
 use crate::print::tree::Form;
 use functions::{LABELLED, quote_identifier};
@@ -25,7 +26,7 @@ pub(crate) struct WrittenArgs {
 
 impl WrittenArgs {
     pub(super) fn of(function: &Called, fit: &Fit, args: &Args) -> WrittenArgs {
-        let positional = args.values.len() - args.names.len();
+        let positional = args.positional();
         let name =
             |at: usize| at.checked_sub(positional).and_then(|at| args.names.get(at).cloned());
         let places = fit.places.iter().enumerate().map(|(at, place)| (*place, name(at)));
@@ -67,7 +68,7 @@ fn labelled(label: String, value: Expr) -> Expr {
     }
     let ty = value.ty;
     let label = Expr::constant(Datum::Text(label.into()), SqlType::TEXT);
-    Expr::new(ExprKind::Call(Callee::Function(&LABELLED), vec![label, value]), ty)
+    function_call(&LABELLED, vec![label, value], ty)
 }
 
 impl Binder<'_> {

@@ -1,12 +1,13 @@
 //! The call of a function in FROM, with its arguments bound.
 
+use super::Clause;
 use super::function_shape::{Called, function_shape, with_fields};
-use super::{Clause, Level};
 use crate::bind::Binder;
 use crate::bind::expr::Args;
 use crate::bind::expr::call_name::{CallName, call_name};
 use crate::bind::names::output_name;
 use crate::bind::scope::Scope;
+use crate::bind::syntax::{first_definition, is_marked};
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::FunctionSource;
 use functions::UNNEST_SEVERAL;
@@ -30,11 +31,10 @@ pub(super) fn call_in_from<'a>(
     name: &ast::ObjectName,
     args: &'a [ast::FunctionArg],
 ) -> SqlResult<(CallName, Given<'a>)> {
-    let is_marked = |ident: &ast::Ident| ident.quote_style.is_none() && ident.value == CAST;
     let called = call_name(name)?;
     match args {
         [ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(construct))]
-            if name.0.first().and_then(|part| part.as_ident()).is_some_and(is_marked) =>
+            if is_marked(name, CAST) =>
         {
             let name = CallName::plain(&output_name(construct), called.span);
             Ok((name, Given::Construct(construct)))
@@ -54,12 +54,11 @@ impl Binder<'_> {
     ) -> SqlResult<Called> {
         // Arguments may use what stands to the left: LATERAL is implied.
         let inner = Scope::inside(scope);
-        self.levels.push(Level { clause: Clause::CallInFrom, ..Level::default() });
+        self.push_level(Clause::CallInFrom);
         let bound = self.given_args(name, args, &inner);
 
         // Only in FROM may `unnest` take several arrays.
-        let is_unnest = name.name == "unnest"
-            && name.schema.as_deref().is_none_or(|schema| schema == "pg_catalog");
+        let is_unnest = name.name == "unnest" && name.may_be_in_pg_catalog();
         if is_unnest && bound.as_ref().is_ok_and(|args| args.values.len() > 1) {
             self.levels.pop();
             return self.unnest_several(name, bound?.values);
@@ -94,7 +93,7 @@ impl Binder<'_> {
             _ if is_construct => {
                 args.values.pop().ok_or_else(|| SqlError::internal("a construct without a value"))
             }
-            Some(other) if aliases.iter().any(|alias| alias.data_type.is_some()) => {
+            Some(other) if first_definition(aliases).is_some() => {
                 self.call(&other, args.values[1..2].to_vec())
             }
             _ => self.call(name, args),
@@ -110,10 +109,7 @@ impl Binder<'_> {
     ) -> SqlResult<Args> {
         match args {
             Given::Call(args) => self.argument_list(args, name, scope),
-            Given::Values(args) => {
-                let values = args.iter().map(|arg| self.expr(arg, scope));
-                values.collect::<Result<Vec<_>, _>>().map(Into::into)
-            }
+            Given::Values(args) => self.exprs(args, scope).map(Into::into),
             Given::Construct(value) => self.expr(value, scope).map(|value| vec![value].into()),
         }
     }

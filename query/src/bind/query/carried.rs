@@ -4,11 +4,12 @@
 use super::BoundQuery;
 use super::search::Growing;
 use crate::bind::Binder;
+use crate::bind::make_expr::int8;
 use crate::bind::scope::{Scope, fold};
 use crate::plan::expr::{Expr, ExprKind};
 use grammar::node::{Cycle, Search};
 use sqlparser::ast::{self, Ident};
-use types::{Datum, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlResult, SqlType, oid, sqlstate};
 
 /// A column that rows carry along.
 pub(super) struct Carried {
@@ -63,8 +64,7 @@ impl Binder<'_> {
         Ok(match search.depth_first {
             true => Carried { name, first: path_of(key), what: What::Path(by) },
             false => {
-                let start = Expr::constant(Datum::Int8(0), SqlType::INT8);
-                let first = self.key_of(base, &by, Some(start));
+                let first = self.key_of(base, &by, Some(int8(0)));
                 Carried { name, first, what: What::Level(by) }
             }
         })
@@ -125,8 +125,7 @@ impl Binder<'_> {
         let mut out = Vec::with_capacity(names.len());
         for ident in names {
             let name = fold(ident);
-            let found = growing.columns.iter().position(|(column, _)| *column == name);
-            let error = match found {
+            let error = match growing.position(&name) {
                 // `SEARCH DEPTH FIRST BY a, a` is an error.
                 Some(at) if !out.contains(&at) => {
                     out.push(at);
@@ -150,7 +149,7 @@ impl Binder<'_> {
     /// The name of a new column, which no other may have.
     fn new_name(&self, ident: &Ident, what: &str, growing: &Growing<'_>) -> SqlResult<String> {
         let name = fold(ident);
-        if growing.columns.iter().all(|(column, _)| *column != name) {
+        if growing.position(&name).is_none() {
             return Ok(name);
         }
         let message =

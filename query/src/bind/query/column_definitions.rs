@@ -3,6 +3,7 @@
 use super::function_shape::Called;
 use crate::bind::expr::call_name::CallName;
 use crate::bind::scope::fold;
+use crate::bind::syntax::first_definition;
 use crate::bind::{Binder, HostFunction};
 use crate::plan::expr::Expr;
 use crate::plan::rel::FunctionSource;
@@ -21,7 +22,7 @@ impl Binder<'_> {
         aliases: &[ast::TableAliasColumnDef],
     ) -> SqlResult<()> {
         let any_shape = has_any_shape(&called.source);
-        let is_defined = aliases.iter().any(|alias| alias.data_type.is_some());
+        let is_defined = first_definition(aliases).is_some();
 
         // A record with known fields may have a definition as well, if it says the same.
         let is_known = !any_shape && is_defined && called.is_plain;
@@ -48,8 +49,7 @@ impl Binder<'_> {
             ));
         }
 
-        called.shape = fields.iter().map(|field| (field.name.to_string(), field.ty)).collect();
-        called.is_plain = false;
+        called.set_columns(&fields);
 
         tell_columns(called, fields);
         Ok(())
@@ -66,21 +66,15 @@ impl Binder<'_> {
         if let Some(row_type) = self.row_type(ty) {
             check_defined(&row_type, &fields)?;
         }
-        called.shape = fields.iter().map(|field| (field.name.to_string(), field.ty)).collect();
-        called.is_plain = false;
+        called.set_columns(&fields);
         Ok(())
     }
 
     /// Fails if there are definitions of columns.
     fn refuse_definition(&self, aliases: &[ast::TableAliasColumnDef]) -> SqlResult<()> {
-        match aliases.iter().find(|alias| alias.data_type.is_some()) {
-            None => Ok(()),
-            Some(alias) => Err(self.error_at(
-                alias.name.span,
-                sqlstate::SYNTAX_ERROR,
-                "a column definition list is only allowed for functions returning \"record\"",
-            )),
-        }
+        let Some(alias) = first_definition(aliases) else { return Ok(()) };
+        let message = "a column definition list is only allowed for functions returning \"record\"";
+        Err(self.error_at(alias.name.span, sqlstate::SYNTAX_ERROR, message))
     }
 }
 

@@ -1,15 +1,17 @@
 //! WITH.
 
 use super::BoundQuery;
+use crate::bind::columns::column_ids;
 use crate::bind::scope::{Scope, fold};
 use crate::bind::suggest::with_later;
+use crate::bind::syntax::aliased;
 use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::ColId;
 use crate::plan::rel::Cte;
 use sqlparser::ast::{self, SetExpr};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use types::{SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// A WITH query in sight.
 #[derive(Clone, Debug)]
@@ -49,8 +51,7 @@ impl Binder<'_> {
         let name = fold(&cte.alias.name);
         self.check_top_level(cte)?;
         let first_access = self.accesses.get_mut().count();
-        let mut number = self.next_cte;
-        self.next_cte += 1;
+        let mut number = self.new_cte_number();
 
         // RECURSIVE changes only queries that read themselves.
         let is_recursive = may_recur && reads(cte).contains(&name);
@@ -59,8 +60,7 @@ impl Binder<'_> {
 
         // The number of a recursive query is that of its last round's rows.
         if is_recursive {
-            number = self.next_cte;
-            self.next_cte += 1;
+            number = self.new_cte_number();
         }
         let columns = self.cte_columns(cte, &name, &bound.output)?;
 
@@ -77,21 +77,23 @@ impl Binder<'_> {
             is_read: false,
             accesses: first_access..self.accesses.get_mut().count(),
         });
-        let ids = bound.output.iter().map(|(id, _)| *id).collect();
+        let ids = column_ids(&bound.output);
         let is_materialized =
             matches!(cte.materialized, Some(ast::CteAsMaterialized::Materialized));
         Ok(Cte { cte: number, name, rel: bound.rel, columns: ids, is_materialized })
+    }
+
+    fn new_cte_number(&mut self) -> usize {
+        let number = self.next_cte;
+        self.next_cte += 1;
+        number
     }
 
     /// Fails for a write in the WITH clause of a subquery.
     fn check_top_level(&self, cte: &ast::Cte) -> SqlResult<()> {
         // A subquery may run several times or not at all, but a write has to run once.
         if self.depth > 1 && is_write(&cte.query) {
-            return Err(self.error_at(
-                cte.alias.name.span,
-                sqlstate::FEATURE_NOT_SUPPORTED,
-                "WITH clause containing a data-modifying statement must be at the top level",
-            ));
+            return Err(self.place(write_below_top(), cte.alias.name.span));
         }
         Ok(())
     }
@@ -209,10 +211,7 @@ impl Binder<'_> {
         }
 
         // `WITH t (a)` may name only the first columns.
-        let named = |i: usize, column: &OutputColumn| match aliases.get(i) {
-            Some(alias) => (fold(&alias.name), column.ty),
-            None => (column.name.clone(), column.ty),
-        };
+        let named = |i, column: &OutputColumn| (aliased(aliases, i, &column.name), column.ty);
         Ok(output.iter().enumerate().map(|(i, (_, c))| named(i, c)).collect())
     }
 }
@@ -221,11 +220,16 @@ pub(super) fn inner<'s>(scope: &'s Scope<'s>) -> Scope<'s> {
     Scope { items: Vec::new(), ..*scope }
 }
 
-pub(super) fn is_write(query: &ast::Query) -> bool {
+pub(in crate::bind) fn is_write(query: &ast::Query) -> bool {
     matches!(
         query.body.as_ref(),
         SetExpr::Insert(_) | SetExpr::Update(_) | SetExpr::Delete(_) | SetExpr::Merge(_)
     )
+}
+
+fn write_below_top() -> SqlError {
+    let message = "WITH clause containing a data-modifying statement must be at the top level";
+    SqlError::not_supported(message)
 }
 
 /// The relations that a WITH query reads by plain names, those of its own WITH clause left out.

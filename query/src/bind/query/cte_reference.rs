@@ -2,11 +2,13 @@
 
 use super::cte::CteEntry;
 use crate::bind::Binder;
-use crate::bind::scope::{Item, ScopeColumn, fold};
+use crate::bind::scope::{Item, ScopeColumn};
+use crate::bind::syntax::{alias_columns, aliased};
 use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
 use crate::print::tree::Source;
 use sqlparser::ast;
+use sqlparser::tokenizer::Span;
 use types::{SqlResult, sqlstate};
 
 impl Binder<'_> {
@@ -16,10 +18,8 @@ impl Binder<'_> {
         name: &str,
         alias: &str,
         table_alias: Option<&ast::TableAlias>,
-        span: sqlparser::tokenizer::Span,
+        span: Span,
     ) -> SqlResult<Option<(Rel, Item)>> {
-        let column_aliases = table_alias.map(|a| a.columns.as_slice()).unwrap_or_default();
-
         // The innermost WITH query of a name hides the others.
         let Some(entry) = self.ctes.iter_mut().rev().find(|e| e.name == name) else {
             return Ok(None);
@@ -34,7 +34,7 @@ impl Binder<'_> {
             ));
         }
 
-        let (columns, visible) = self.reference_columns(&entry, alias, column_aliases);
+        let (columns, visible) = self.reference_columns(&entry, alias, alias_columns(table_alias));
 
         let item = Item::new(alias.to_owned(), visible);
         self.record_reference(|| Source::Cte(name.to_owned()), table_alias, &item, None);
@@ -53,9 +53,8 @@ impl Binder<'_> {
         let mut columns = Vec::with_capacity(entry.columns.len());
         let mut visible = Vec::with_capacity(entry.columns.len());
         for (i, (column, ty)) in entry.columns.iter().enumerate() {
-            let column = column_aliases.get(i).map_or_else(|| column.clone(), |a| fold(&a.name));
-            let id = self.new_column(&column, *ty);
-            self.columns[id.0 as usize].relation = alias.to_owned();
+            let column = aliased(column_aliases, i, column);
+            let id = self.new_column_of(alias, &column, *ty);
             columns.push((id, i));
             visible.push(ScopeColumn::new(column, id, *ty));
         }

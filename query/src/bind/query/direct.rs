@@ -2,11 +2,11 @@
 //! group, so they use groups only.
 
 use super::grouping::Grouping;
+use crate::bind::make_expr::{int4, is_among};
 use crate::plan::expr::{Callee, ColId, Expr, ExprKind};
 use crate::plan::rel::AggregateCall;
-use crate::plan::same::same_expr;
 use std::collections::BTreeSet;
-use types::{Datum, SqlError, SqlResult, SqlType, oid};
+use types::{SqlError, SqlResult, SqlType, oid};
 
 /// The aggregates of a query, some in place of others.
 pub(super) struct Direct {
@@ -97,7 +97,7 @@ impl Grouping<'_, '_> {
 
 /// Puts NULL in the place of these expressions.
 fn forget(expr: &mut Expr, left_out: &[Expr]) {
-    if left_out.iter().any(|group| same_expr(group, expr)) {
+    if is_among(expr, left_out) {
         *expr = Expr::null(expr.ty);
         return;
     }
@@ -108,7 +108,6 @@ fn forget(expr: &mut Expr, left_out: &[Expr]) {
 fn is_number(column: ColId, number: i32) -> SqlResult<Expr> {
     let equal = functions::operator("=", oid::INT4, oid::INT4);
     let equal = equal.ok_or_else(|| SqlError::internal("integers cannot be compared"))?;
-    let number = Expr::constant(Datum::Int4(number), SqlType::INT4);
-    let args = vec![Expr::column(column, SqlType::INT4), number];
+    let args = vec![Expr::column(column, SqlType::INT4), int4(number)];
     Ok(Expr::new(ExprKind::Call(Callee::Operator(equal), args), SqlType::BOOL))
 }

@@ -2,17 +2,20 @@
 
 use crate::bind::Binder;
 use crate::bind::catalog_view::Relation;
+use crate::bind::errors::{qualified_name, too_many_dots};
 use crate::bind::scope::fold;
+use crate::bind::syntax::idents;
 use sqlparser::ast;
-use types::{SqlError, SqlResult, sqlstate};
+use sqlparser::tokenizer::Span;
+use types::{SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// Schema and name of a relation.
     pub fn relation_name(
         &self,
         name: &ast::ObjectName,
-    ) -> SqlResult<(Option<String>, String, sqlparser::tokenizer::Span)> {
-        let idents: Vec<&ast::Ident> = name.0.iter().filter_map(|p| p.as_ident()).collect();
+    ) -> SqlResult<(Option<String>, String, Span)> {
+        let idents: Vec<&ast::Ident> = idents(name).collect();
         match idents.as_slice() {
             [table] => Ok((None, fold(table), table.span)),
             [schema, table] => Ok((Some(fold(schema)), fold(table), schema.span)),
@@ -28,10 +31,7 @@ impl Binder<'_> {
                 }
                 Ok((Some(fold(schema)), fold(table), schema.span))
             }
-            _ => Err(SqlError::new(
-                sqlstate::SYNTAX_ERROR,
-                format!("improper qualified name (too many dotted names): {name}"),
-            )),
+            _ => Err(too_many_dots(name)),
         }
     }
 
@@ -40,7 +40,7 @@ impl Binder<'_> {
         &self,
         schema: Option<&str>,
         name: &str,
-        span: sqlparser::tokenizer::Span,
+        span: Span,
     ) -> SqlResult<Relation> {
         // A missing privilege for the schema is told before a missing relation.
         if let Some(schema) = schema {
@@ -52,14 +52,16 @@ impl Binder<'_> {
             return Ok(found);
         }
 
-        let shown = match schema {
-            Some(schema) => format!("{schema}.{name}"),
-            None => name.to_owned(),
-        };
+        let shown = qualified_name(schema, name);
         Err(self.error_at(
             span,
             sqlstate::UNDEFINED_TABLE,
             format!("relation \"{shown}\" does not exist"),
         ))
+    }
+
+    /// In a text that the catalog keeps: the relation that a name stood for when it was written.
+    pub fn known_relation(&self, schema: Option<&str>, name: &str) -> Option<Relation> {
+        self.context.catalog.relation_by_oid(self.source(schema, name)?.oid)
     }
 }

@@ -1,10 +1,11 @@
 //! The aggregation of a grouped query, once its expressions are rewritten.
 
-use super::grouping::Grouping;
+use super::grouping::{Grouping, grouping_error};
+use crate::bind::make_rel::{extended, sorted};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{AggregateCall, Aggregation, Rel};
 use crate::plan::same::same_expr;
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType};
 
 impl<'b, 'a> Grouping<'b, 'a> {
     /// The aggregation over `input`.
@@ -42,15 +43,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
         });
 
         // Some aggregates are chosen from several by the grouping set of the row.
-        let rel = match direct.chosen.is_empty() {
-            true => rel,
-            false => Rel::Extend { input: Box::new(rel), exprs: direct.chosen },
-        };
-
-        Ok(match keys.is_empty() {
-            true => rel,
-            false => Rel::Sort { input: Box::new(rel), keys },
-        })
+        Ok(sorted(extended(rel, direct.chosen), keys))
     }
 
     /// The types that rows are grouped by, for each grouping set.
@@ -69,17 +62,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
     fn marks(&self, args: &[Expr]) -> SqlResult<Vec<i32>> {
         let place = |arg: &Expr| {
             let place = self.groups.iter().position(|(_, group)| same_expr(group, arg));
-            place.ok_or_else(|| {
-                let error = SqlError::new(
-                    sqlstate::GROUPING_ERROR,
-                    "arguments to GROUPING must be grouping expressions of the associated query \
-                     level",
-                );
-                match arg.kind {
-                    ExprKind::Column(_, position) if position > 0 => error.with_position(position),
-                    _ => error,
-                }
-            })
+            place.ok_or_else(|| not_a_group(arg))
         };
 
         let places = args.iter().map(place).collect::<Result<Vec<usize>, _>>()?;
@@ -90,4 +73,12 @@ impl<'b, 'a> Grouping<'b, 'a> {
         // Without grouping sets, no argument is left out.
         Ok(self.sets.as_ref().map_or_else(|| vec![0], |sets| sets.iter().map(mark).collect()))
     }
+}
+
+/// The error for an argument of `grouping(…)` that the rows are not grouped by.
+fn not_a_group(arg: &Expr) -> SqlError {
+    let message =
+        "arguments to GROUPING must be grouping expressions of the associated query level";
+    let position = if let ExprKind::Column(_, position) = arg.kind { position } else { 0 };
+    grouping_error(message, position)
 }

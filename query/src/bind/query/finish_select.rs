@@ -6,7 +6,9 @@ use super::select::Clauses;
 use super::select_list::OutputExpr;
 use super::sets::SortItems;
 use crate::bind::Binder;
+use crate::bind::columns::column_ids;
 use crate::bind::expr::sort_key;
+use crate::bind::make_rel::{ascending, sorted};
 use crate::bind::scope::Scope;
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{Rel, SortKey};
@@ -27,7 +29,7 @@ impl Binder<'_> {
         let Clauses { outputs, named: mut output, keys, distinct_on, .. } = clauses;
         let mut exprs: Vec<(ColId, Expr)> = Vec::with_capacity(outputs.len());
         for ((id, column), OutputExpr { expr, .. }) in output.iter_mut().zip(outputs) {
-            self.columns[id.0 as usize].ty = expr.ty;
+            self.meta_mut(*id).ty = expr.ty;
             column.ty = expr.ty;
             exprs.push((*id, expr));
         }
@@ -45,7 +47,7 @@ impl Binder<'_> {
         let rel = Rel::Project { input: Box::new(rel), exprs };
         let mut rel = match &select.distinct {
             Some(ast::Distinct::Distinct) => {
-                let visible = output.iter().map(|(id, _)| *id).collect();
+                let visible = column_ids(&output);
                 self.distinct(select, query, rel, visible, sort)?
             }
             Some(ast::Distinct::On(_)) if !on.is_empty() => self.first_of_each(rel, on, sort)?,
@@ -101,7 +103,7 @@ impl Binder<'_> {
         }
 
         for (id, item) in visible.iter().zip(&select.projection) {
-            self.check_equality(self.columns[id.0 as usize].ty, item.span())?;
+            self.check_equality(self.meta(*id).ty, item.span())?;
         }
         Ok(sorted(Rel::Distinct { input: Box::new(rel), on: visible }, sort))
     }
@@ -124,16 +126,11 @@ impl Binder<'_> {
         // PostgreSQL sorts by all of them, so the rows come in their order.
         for id in &on {
             if !sort.iter().any(|key| is_one_of(key, &[*id])) {
-                let expr = self.column_expr(*id);
-                sort.push(SortKey { expr, desc: false, nulls_first: false });
+                sort.push(ascending(*id, self.meta(*id).ty));
             }
         }
         Ok(Rel::Distinct { input: Box::new(sorted(rel, sort)), on })
     }
-}
-
-fn sorted(rel: Rel, keys: Vec<SortKey>) -> Rel {
-    if keys.is_empty() { rel } else { Rel::Sort { input: Box::new(rel), keys } }
 }
 
 fn is_one_of(key: &SortKey, on: &[ColId]) -> bool {

@@ -28,11 +28,7 @@ impl Binder<'_> {
                 exclude: None,
             });
         };
-        let unit = match frame.units {
-            WindowFrameUnits::Rows => FrameUnit::Rows,
-            WindowFrameUnits::Range => FrameUnit::Range,
-            WindowFrameUnits::Groups => FrameUnit::Groups,
-        };
+        let unit = unit_of(frame.units);
 
         if unit == FrameUnit::Groups && order.is_empty() {
             let message = "GROUPS mode requires an ORDER BY clause";
@@ -129,6 +125,14 @@ fn misordered(start: &Bound, end: &Bound) -> Option<&'static str> {
         }
         _ => return None,
     })
+}
+
+fn unit_of(units: WindowFrameUnits) -> FrameUnit {
+    match units {
+        WindowFrameUnits::Rows => FrameUnit::Rows,
+        WindowFrameUnits::Range => FrameUnit::Range,
+        WindowFrameUnits::Groups => FrameUnit::Groups,
+    }
 }
 
 /// The type of offsets in the order of values of this type.

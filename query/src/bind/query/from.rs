@@ -2,15 +2,19 @@
 
 use super::call_in_from::Given;
 use super::join::cross;
+use super::table_item::too_many_names;
+use crate::bind::errors::syntax_error;
 use crate::bind::expr::call_name::CallName;
 use crate::bind::inherit::is_only;
 use crate::bind::scope::{Item, Scope, ScopeColumn, fold};
 use crate::bind::suggest::with_hidden;
+use crate::bind::syntax::{aliased, is_marked};
 use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use grammar::node::ROWS_FROM;
 use sqlparser::ast::{self, TableFactor};
+use sqlparser::tokenizer::Span;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
@@ -33,20 +37,11 @@ impl Binder<'_> {
     /// Two table references of a query need names of their own.
     pub(in crate::bind) fn check_aliases(&self, known: &[Item], new: &[Item]) -> SqlResult<()> {
         // Columns that JOIN USING has merged stand in an item without a name.
-        for item in new.iter().filter(|i| !i.name.is_empty()) {
-            // Tables of one name in different schemas are told apart: `FROM a.t, b.t`.
-            let clash = |k: &&Item| {
-                k.name == item.name
-                    && (k.schema == item.schema || k.schema.is_none() || item.schema.is_none())
-            };
-            if known.iter().find(clash).is_some() {
-                return Err(SqlError::new(
-                    sqlstate::DUPLICATE_ALIAS,
-                    format!("table name \"{}\" specified more than once", item.name),
-                ));
-            }
-        }
-        Ok(())
+        let mut named = new.iter().filter(|item| !item.name.is_empty());
+        let twice = named.find(|item| known.iter().any(|other| clashes(other, item)));
+        let Some(Item { name, .. }) = twice else { return Ok(()) };
+        let message = format!("table name \"{name}\" specified more than once");
+        Err(SqlError::new(sqlstate::DUPLICATE_ALIAS, message))
     }
 
     pub fn table_with_joins(
@@ -82,7 +77,7 @@ impl Binder<'_> {
 
             // The grammar passes ROWS FROM on as a function with a name of its own.
             TableFactor::Function { name, args, alias, with_ordinality, .. }
-                if name.0.first().and_then(|part| part.as_ident()).is_some_and(is_rows_from) =>
+                if is_marked(name, ROWS_FROM) =>
             {
                 self.rows_from(args, *with_ordinality, alias.as_ref(), scope)
             }
@@ -142,7 +137,7 @@ impl Binder<'_> {
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
     ) -> SqlResult<(Rel, Vec<Item>)> {
-        let name = CallName::plain("unnest", sqlparser::tokenizer::Span::empty());
+        let name = CallName::plain("unnest", Span::empty());
         let args: Vec<&ast::Expr> = arrays.iter().collect();
         self.function_rows(&name, Given::Values(&args), ordinality, alias, scope)
     }
@@ -150,8 +145,7 @@ impl Binder<'_> {
     /// `(a JOIN b …) AS alias`: one item with all columns.
     fn renamed_join(&self, items: Vec<Item>, alias: &ast::TableAlias) -> SqlResult<Item> {
         // The alias hides the names of the joined tables.
-        let shown = items.iter().flat_map(|item| &item.columns);
-        let count = shown.filter(|column| !column.system && !column.merged).count();
+        let count = items.iter().flat_map(|item| item.star_columns(false)).count();
         if count < alias.columns.len() {
             let (name, wanted) = (fold(&alias.name), alias.columns.len());
             let message = format!(
@@ -189,7 +183,7 @@ impl Binder<'_> {
                 _ => ("subquery", "SELECT"),
             };
             let message = format!("{what} in FROM must have an alias");
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message)
+            return Err(syntax_error(message)
                 .with_hint(format!("For example, FROM ({example} ...) [AS] foo.")));
         };
 
@@ -218,12 +212,7 @@ fn output_item(
 ) -> SqlResult<Item> {
     // For example `FROM (SELECT 1) AS t (a, b)`.
     if aliases.len() > output.len() {
-        let message = format!(
-            "table \"{name}\" has {} columns available but {} columns specified",
-            output.len(),
-            aliases.len()
-        );
-        return Err(SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, message));
+        return Err(too_many_names(name, output.len(), aliases.len()));
     }
 
     // Aliases may name only the first columns.
@@ -231,8 +220,7 @@ fn output_item(
         .iter()
         .enumerate()
         .map(|(i, (id, column))| {
-            let name = aliases.get(i).map_or_else(|| column.name.clone(), |a| fold(&a.name));
-            ScopeColumn::new(name, *id, column.ty)
+            ScopeColumn::new(aliased(aliases, i, &column.name), *id, column.ty)
         })
         .collect();
 
@@ -244,8 +232,10 @@ fn is_row_of_rule(item: &Item) -> bool {
     item.qualified_only && item.table.is_none() && matches!(item.name.as_str(), "old" | "new")
 }
 
-fn is_rows_from(name: &ast::Ident) -> bool {
-    name.quote_style.is_none() && name.value == ROWS_FROM
+/// Whether a name could mean both table references.
+fn clashes(a: &Item, b: &Item) -> bool {
+    // Tables of one name in different schemas are told apart: `FROM a.t, b.t`.
+    a.name == b.name && (a.schema == b.schema || a.schema.is_none() || b.schema.is_none())
 }
 
 /// The input's columns and computed ones.

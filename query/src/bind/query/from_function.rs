@@ -7,6 +7,7 @@ use super::table_item::too_many_names;
 use crate::bind::Binder;
 use crate::bind::expr::call_name::CallName;
 use crate::bind::scope::{Item, Scope, ScopeColumn, fold};
+use crate::bind::syntax::alias_columns;
 use crate::plan::expr::ColId;
 use crate::plan::rel::{FunctionScan, FunctionSource, Rel};
 use sqlparser::ast;
@@ -35,7 +36,7 @@ impl Binder<'_> {
     ) -> SqlResult<(Rel, Vec<Item>)> {
         // Without an alias, the rows go by the function's name.
         let shown = alias.map_or_else(|| name.name.clone(), |a| fold(&a.name));
-        let aliases = alias.map(|a| a.columns.as_slice()).unwrap_or_default();
+        let aliases = alias_columns(alias);
         let called = self.called(name, args, &shown, aliases, scope)?;
 
         // The function may have lost columns since a view was made.
@@ -88,8 +89,7 @@ impl Binder<'_> {
         let (mut columns, mut visible) = (Vec::with_capacity(count), Vec::with_capacity(count));
         for (i, (column, ty)) in shape.enumerate() {
             let name = aliases.get(i).map_or(column, |a| fold(&a.name));
-            let id = self.new_column(&name, ty);
-            self.columns[id.0 as usize].relation = shown.to_owned();
+            let id = self.new_column_of(shown, &name, ty);
             columns.push(id);
             visible.push(ScopeColumn::new(name, id, ty));
         }

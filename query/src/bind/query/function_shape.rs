@@ -4,13 +4,16 @@ use super::Level;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::FunctionSource;
 use catalog::Oid;
-use types::{SqlError, SqlResult, SqlType, oid};
+use types::{Field, SqlError, SqlResult, SqlType, oid};
+
+/// Names and types of columns.
+type Shape = Vec<(String, SqlType)>;
 
 /// What a call in FROM gives: its source and arguments, and names and types of its columns.
 pub(super) struct Called {
     pub(super) source: FunctionSource,
     pub(super) args: Vec<Expr>,
-    pub(super) shape: Vec<(String, SqlType)>,
+    pub(super) shape: Shape,
     /// One plain value a row: the name of the table reference stands for it.
     pub(super) is_plain: bool,
     /// The calls themselves, where they are to be printed.
@@ -19,14 +22,25 @@ pub(super) struct Called {
     pub(super) rows_of: Option<Oid>,
 }
 
+impl Called {
+    fn new(source: FunctionSource, args: Vec<Expr>, shape: Shape, is_plain: bool) -> Called {
+        Called { source, args, shape, is_plain, written: Vec::new(), rows_of: None }
+    }
+
+    /// Gives the rows a column for each of these fields.
+    pub(super) fn set_columns(&mut self, fields: &[Field]) {
+        self.shape = fields.iter().map(|field| (field.name.to_string(), field.ty)).collect();
+        self.is_plain = false;
+    }
+}
+
 /// A function of a composite type has a column for each field: `SELECT * FROM f()` for a function
 /// that `RETURNS SETOF some_table`.
 pub(super) fn with_fields(called: &mut Called) {
     let [(_, ty)] = called.shape.as_slice() else { return };
     let row_type = types::fields_of(types::base_oid(ty.oid)).filter(|_| called.is_plain);
     if let Some(row_type) = row_type {
-        called.shape = row_type.fields.iter().map(|f| (f.name.to_string(), f.ty)).collect();
-        called.is_plain = false;
+        called.set_columns(&row_type.fields);
     }
 }
 
@@ -53,19 +67,11 @@ pub(super) fn function_shape(bound: Expr, level: Level, shown: &str) -> SqlResul
             let is_plain = function.columns.is_empty();
             let shape = if is_plain { plain(function.returns) } else { function.columns.clone() };
             let source = FunctionSource::Host(function);
-            Ok(Called { source, args, shape, is_plain, written: Vec::new(), rows_of: None })
+            Ok(Called::new(source, args, shape, is_plain))
         }
         _ => {
             let shape = plain(bound.ty);
-            let source = FunctionSource::Scalar;
-            Ok(Called {
-                source,
-                args: vec![bound],
-                shape,
-                is_plain: true,
-                written: Vec::new(),
-                rows_of: None,
-            })
+            Ok(Called::new(FunctionSource::Scalar, vec![bound], shape, true))
         }
     }
 }
@@ -84,8 +90,7 @@ fn set_shape(source: FunctionSource, args: Vec<Expr>, ty: SqlType, shown: &str) 
 
     // The single column of a plain value has the name of the table reference.
     if shape.is_empty() {
-        let shape = vec![(shown.to_owned(), ty)];
-        return Called { source, args, shape, is_plain: true, written: Vec::new(), rows_of: None };
+        return Called::new(source, args, vec![(shown.to_owned(), ty)], true);
     }
-    Called { source, args, shape, is_plain, written: Vec::new(), rows_of: None }
+    Called::new(source, args, shape, is_plain)
 }

@@ -3,6 +3,7 @@
 use super::Clause;
 use super::select_list::OutputExpr;
 use crate::bind::expr::call_name::CallName;
+use crate::bind::make_expr::columns_read;
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::{ColId, Expr};
@@ -65,9 +66,6 @@ impl Binder<'_> {
         let mut groups = Groups::default();
         let mut sets: Option<Vec<Vec<usize>>> = None;
         let mut plain = Vec::new();
-        let is_sets = |item: &ast::Expr| {
-            matches!(item, ast::Expr::GroupingSets(_) | ast::Expr::Rollup(_) | ast::Expr::Cube(_))
-        };
         let has_sets = items.iter().any(is_sets);
 
         for item in items {
@@ -140,9 +138,7 @@ impl Binder<'_> {
     ) -> SqlResult<Expr> {
         let args = self.call_args(call, scope)?;
         // Like an aggregate it belongs to the query whose columns it names.
-        let mut used = BTreeSet::new();
-        args.iter().for_each(|arg| arg.free_columns(&mut used));
-        let owner = self.owner_of(&used, scope);
+        let owner = self.owner_of(&columns_read(&args), scope);
 
         // PostgreSQL allows `grouping` wherever it allows aggregates.
         let clause = self.levels.get(owner).map_or(Clause::None, |level| level.clause);
@@ -174,6 +170,11 @@ fn flat(item: &ast::Expr) -> Vec<&ast::Expr> {
     }
 }
 
+/// GROUPING SETS, ROLLUP and CUBE.
+fn is_sets(item: &ast::Expr) -> bool {
+    matches!(item, ast::Expr::GroupingSets(_) | ast::Expr::Rollup(_) | ast::Expr::Cube(_))
+}
+
 fn product(a: &[Vec<usize>], b: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let join = |x: &Vec<usize>, y: &Vec<usize>| {
         let mut out = x.clone();
@@ -193,11 +194,7 @@ fn sets_of(item: &ast::Expr) -> SqlResult<Vec<Vec<ast::Expr>>> {
             for list in lists {
                 match list.as_slice() {
                     // `GROUPING SETS (ROLLUP (a, b), CUBE (c, d))`.
-                    [
-                        inner @ (ast::Expr::GroupingSets(_)
-                        | ast::Expr::Rollup(_)
-                        | ast::Expr::Cube(_)),
-                    ] => out.extend(sets_of(inner)?),
+                    [inner] if is_sets(inner) => out.extend(sets_of(inner)?),
                     _ => out.push(list.clone()),
                 }
             }

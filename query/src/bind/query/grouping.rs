@@ -2,6 +2,7 @@
 
 use super::group::Groups;
 use crate::bind::Binder;
+use crate::bind::errors::qualified_name;
 use crate::bind::scope::Scope;
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::{Rel, WindowCall};
@@ -136,11 +137,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
             return Ok(());
         }
 
-        let meta = self.binder.meta(id);
-        let name = match self.names[item].0.as_str() {
-            "" => meta.name.clone(),
-            table => format!("{table}.{}", meta.name),
-        };
+        let name = self.shown_name(id, item);
 
         // PostgreSQL has another message for a column that a subquery reads.
         let message = match self.depth {
@@ -150,15 +147,21 @@ impl<'b, 'a> Grouping<'b, 'a> {
             ),
             _ => format!("subquery uses ungrouped column \"{name}\" from outer query"),
         };
-        let error = SqlError::new(sqlstate::GROUPING_ERROR, message);
-        Err(if position > 0 { error.with_position(position) } else { error })
+        Err(grouping_error(message, position))
+    }
+
+    /// A column as errors name it: with its table reference, if that has a name.
+    fn shown_name(&self, id: ColId, item: usize) -> String {
+        let table = Some(self.names[item].0.as_str()).filter(|table| !table.is_empty());
+        qualified_name(table, &self.binder.meta(id).name)
+    }
+
+    /// Whether every grouping set has the group at this place.
+    fn is_in_all_sets(&self, place: usize) -> bool {
+        self.sets.as_ref().is_none_or(|sets| sets.iter().all(|set| set.contains(&place)))
     }
 
     fn key_is_grouped(&self, item: usize) -> bool {
-        let is_in_all = |place: usize| {
-            self.sets.as_ref().is_none_or(|sets| sets.iter().all(|set| set.contains(&place)))
-        };
-
         let Some(oid) = self.names[item].1 else { return false };
         let Some(table) = self.binder.context.catalog.table_by_oid(oid) else { return false };
         let Some(key) = table.primary_key() else { return false };
@@ -168,7 +171,7 @@ impl<'b, 'a> Grouping<'b, 'a> {
             let Some(attnum) = table.column(k.column).map(|c| c.attnum) else { return false };
             self.groups.iter().enumerate().any(|(place, (_, group))| match group.kind {
                 ExprKind::Column(id, _) => {
-                    is_in_all(place)
+                    self.is_in_all_sets(place)
                         && self.local.contains(&(id, item))
                         && self.binder.meta(id).origin == Some((oid, attnum))
                 }
@@ -202,4 +205,10 @@ fn groups_with_columns(
         out.push((id, expr));
     }
     (out, groups.sets)
+}
+
+/// An error about a column at this position of the text; 0 if it has none.
+pub(super) fn grouping_error(message: impl Into<String>, position: u32) -> SqlError {
+    let error = SqlError::new(sqlstate::GROUPING_ERROR, message);
+    if position > 0 { error.with_position(position) } else { error }
 }

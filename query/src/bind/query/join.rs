@@ -1,9 +1,10 @@
 //! Joins.
 
-use super::from::with_columns;
+use super::Clause;
 use super::join_using::{Merged, common_names};
-use super::{Clause, Level};
 use crate::bind::Binder;
+use crate::bind::errors::invalid_reference;
+use crate::bind::make_rel::{all_pairs, extended};
 use crate::bind::scope::{Item, Scope, fold};
 use crate::bind::suggest::with_hidden;
 use crate::plan::expr::{ColId, Expr};
@@ -42,11 +43,7 @@ impl Binder<'_> {
         // row.
         let used = used_of_left(&left, &right);
         if let Some(column) = used.filter(|_| matches!(kind, JoinKind::Right | JoinKind::Full)) {
-            let table = &self.meta(column).relation;
-            let message = format!("invalid reference to FROM-clause entry for table \"{table}\"");
-            return Err(SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, message).with_detail(
-                "The combining JOIN type must be INNER or LEFT for a LATERAL reference.",
-            ));
+            return Err(lateral_in_outer_join(&self.meta(column).relation));
         }
         let lateral = used.is_some();
 
@@ -61,15 +58,11 @@ impl Binder<'_> {
     /// Adds the columns that USING has merged, which are computed above the join.
     fn with_merged(
         &mut self,
-        mut rel: Rel,
+        rel: Rel,
         items: &mut Vec<Item>,
         (item, computed): Merged,
         constraint: &JoinConstraint,
     ) -> SqlResult<Rel> {
-        if !computed.is_empty() {
-            rel = with_columns(rel, computed);
-        }
-
         if let JoinConstraint::UsingAlias(_, alias) = constraint {
             let named = named_columns(&item, alias);
             self.check_aliases(items, std::slice::from_ref(&named))?;
@@ -78,7 +71,7 @@ impl Binder<'_> {
 
         // `SELECT *` shows merged columns first.
         items.insert(0, item);
-        Ok(rel)
+        Ok(extended(rel, computed))
     }
 
     /// The condition of a join with `split` items on its left side.
@@ -95,10 +88,9 @@ impl Binder<'_> {
             JoinConstraint::On(condition) => {
                 // ON sees the two sides, but no other item of the FROM list.
                 let inner = Scope { items: items.to_vec(), ..*scope };
-                self.levels.push(Level { clause: Clause::JoinOn, ..Level::default() });
-                let bound = self.condition(condition, "JOIN/ON", &inner);
-                self.levels.pop();
-                (bound?, None)
+                let on =
+                    self.in_level(Clause::JoinOn, |b| b.condition(condition, "JOIN/ON", &inner))?;
+                (on, None)
             }
             JoinConstraint::Using(names) | JoinConstraint::UsingAlias(names, _) => {
                 let names: Vec<ast::Ident> =
@@ -137,13 +129,7 @@ fn named_columns(merged: &Item, alias: &ast::Ident) -> Item {
 pub(in crate::bind) fn cross(left: Rel, right: Rel) -> Rel {
     // `FROM a, f(a.x)` runs the function for each row of a.
     let lateral = used_of_left(&left, &right).is_some();
-    Rel::Join {
-        kind: JoinKind::Inner,
-        left: Box::new(left),
-        right: Box::new(right),
-        on: Expr::bool(true),
-        lateral,
-    }
+    all_pairs(left, right, lateral)
 }
 
 /// A column of the left side that the right one reads.
@@ -153,4 +139,9 @@ fn used_of_left(left: &Rel, right: &Rel) -> Option<ColId> {
         return None;
     }
     left.columns().into_iter().find(|column| free.contains(column))
+}
+
+fn lateral_in_outer_join(table: &str) -> SqlError {
+    SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, invalid_reference(table))
+        .with_detail("The combining JOIN type must be INNER or LEFT for a LATERAL reference.")
 }

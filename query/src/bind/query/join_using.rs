@@ -93,10 +93,7 @@ impl Binder<'_> {
                 continue;
             }
             if found.is_some() {
-                return Err(SqlError::new(
-                    sqlstate::AMBIGUOUS_COLUMN,
-                    format!("common column name \"{name}\" appears more than once in {side} table"),
-                ));
+                return Err(ambiguous_in_side(name, side));
             }
 
             // `SELECT *` shows the merged column in place of those of both sides.
@@ -105,25 +102,30 @@ impl Binder<'_> {
             found = Some((column.id, column.ty));
         }
 
-        found.ok_or_else(|| {
-            SqlError::new(
-                sqlstate::UNDEFINED_COLUMN,
-                format!(
-                    "column \"{name}\" specified in USING clause does not exist in {side} table"
-                ),
-            )
-        })
+        found.ok_or_else(|| missing_in_side(name, side))
     }
 }
 
 pub(super) fn common_names(left: &[Item], right: &[Item]) -> Vec<ast::Ident> {
-    let names = |items: &[Item]| -> Vec<String> {
-        let columns = items.iter().flat_map(|i| &i.columns).filter(|c| !c.merged && !c.system);
-        columns.map(|c| c.name.clone()).collect()
-    };
-    let right = names(right);
-    let shared = names(left).into_iter().filter(|n| right.contains(n));
+    let right: Vec<&str> = shown_names(right).collect();
+    let shared = shown_names(left).filter(|name| right.contains(name));
 
     // The names are folded already. The quotes keep `"Id"` from becoming `id`.
     shared.map(|n| ast::Ident::with_quote('"', n)).collect()
+}
+
+/// The names of the columns that `*` shows of one side.
+fn shown_names(items: &[Item]) -> impl Iterator<Item = &str> {
+    items.iter().flat_map(|item| item.star_columns(false)).map(|column| column.name.as_str())
+}
+
+fn ambiguous_in_side(name: &str, side: &str) -> SqlError {
+    let message = format!("common column name \"{name}\" appears more than once in {side} table");
+    SqlError::new(sqlstate::AMBIGUOUS_COLUMN, message)
+}
+
+fn missing_in_side(name: &str, side: &str) -> SqlError {
+    let message =
+        format!("column \"{name}\" specified in USING clause does not exist in {side} table");
+    SqlError::new(sqlstate::UNDEFINED_COLUMN, message)
 }

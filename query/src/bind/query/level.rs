@@ -1,11 +1,12 @@
 //! What is collected while the expressions of one query level are bound.
 
 use super::clause::Clause;
-use crate::bind::scope::Scope;
+use crate::bind::scope::{Item, Scope};
 use crate::bind::{Binder, Stored};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{AggregateCall, FunctionSource, WindowCall};
 use sqlparser::ast;
+use std::collections::BTreeSet;
 
 /// What is collected while the expressions of one query level are bound.
 #[derive(Default)]
@@ -21,7 +22,46 @@ pub(in crate::bind) struct Level {
     pub clause: Clause,
 }
 
+impl Level {
+    /// Whether the result of one of its aggregates is among these columns.
+    pub(in crate::bind) fn has_aggregate_in(&self, used: &BTreeSet<ColId>) -> bool {
+        self.aggregates.iter().any(|(column, _)| used.contains(column))
+    }
+}
+
 impl Binder<'_> {
+    /// Begins a query level with this clause.
+    pub fn push_level(&mut self, clause: Clause) {
+        self.levels.push(Level { clause, ..Level::default() });
+    }
+
+    /// Binds something in a query level of its own, which ends after an error too.
+    pub fn in_level<T>(&mut self, clause: Clause, bind: impl FnOnce(&mut Self) -> T) -> T {
+        self.push_level(clause);
+        let bound = bind(self);
+        self.levels.pop();
+        bound
+    }
+
+    /// Binds something as another clause of the present query level.
+    pub fn in_clause<T>(&mut self, clause: Clause, bind: impl FnOnce(&mut Self) -> T) -> T {
+        let saved = self.enter(clause);
+        let bound = bind(self);
+        self.leave(saved);
+        bound
+    }
+
+    /// The clause being bound.
+    pub fn clause(&self) -> Clause {
+        self.levels.last().map_or(Clause::None, |level| level.clause)
+    }
+
+    /// What the expression being bound is for, if the catalog keeps it.
+    pub fn stored_clause(&self) -> Option<Stored> {
+        let Clause::Stored(stored) = self.clause() else { return None };
+        Some(stored)
+    }
+
     /// Changes the clause being bound; returns the former one for [`Binder::leave`].
     pub fn enter(&mut self, clause: Clause) -> Clause {
         match self.levels.last_mut() {
@@ -31,7 +71,7 @@ impl Binder<'_> {
             }) => *kept,
             Some(level) => std::mem::replace(&mut level.clause, clause),
             None => {
-                self.levels.push(Level { clause, ..Level::default() });
+                self.push_level(clause);
                 Clause::None
             }
         }
@@ -59,6 +99,11 @@ impl Binder<'_> {
     pub fn level_scope<'s>(&self, outer: &Scope<'s>) -> Scope<'s> {
         let level = self.levels.len().saturating_sub(1);
         Scope { items: Vec::new(), outer: outer.outer, level }
+    }
+
+    /// What RETURNING and ON CONFLICT see: these rows, and no query around them.
+    pub fn write_scope(&self, items: Vec<Item>) -> Scope<'static> {
+        Scope { items, outer: None, level: self.levels.len() }
     }
 
     /// Goes back to the former clause.

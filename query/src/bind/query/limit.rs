@@ -1,7 +1,8 @@
 //! LIMIT, OFFSET and FETCH, and other clauses whose argument is a number.
 
-use super::{Clause, Level, order_items};
+use super::{Clause, order_items};
 use crate::bind::Binder;
+use crate::bind::errors::syntax_error;
 use crate::bind::scope::Scope;
 use crate::plan::expr::Expr;
 use crate::plan::rel::Rel;
@@ -59,10 +60,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
         // In a level of its own the clause is known, which allows no aggregates.
-        self.levels.push(Level { clause: Clause::Limit, ..Level::default() });
-        let expr = self.expr(ast, scope);
-        self.levels.pop();
-        let expr = expr?;
+        let expr = self.in_level(Clause::Limit, |binder| binder.expr(ast, scope))?;
         self.check_no_variables(&expr, ast, what, scope)?;
         self.argument_of(what, expr, ast, SqlType::INT8)
     }
@@ -96,9 +94,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<()> {
         // Columns of outer queries are allowed: they have one value while this query runs.
-        let used = expr.columns();
-        let mut own = scope.items.iter().flat_map(|item| &item.columns);
-        if !own.any(|column| used.contains(&column.id)) {
+        if !scope.has_any(&expr.columns()) {
             return Ok(());
         }
         Err(self.error_at(
@@ -136,5 +132,5 @@ fn check_ties(query: &ast::Query, with_ties: bool) -> SqlResult<()> {
         }
         _ => return Ok(()),
     };
-    Err(SqlError::new(sqlstate::SYNTAX_ERROR, message))
+    Err(syntax_error(message))
 }

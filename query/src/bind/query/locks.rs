@@ -108,21 +108,15 @@ impl Binder<'_> {
         let places = (0..table.columns.len()).filter(|at| table.columns[*at].is_visible());
         let columns: Vec<(ColId, usize)> = shown.iter().copied().zip(places).collect();
         self.guard_locked(&table, &columns, true)?;
-        let key_out = self.new_column("?key?", types::SqlType::BYTEA);
-        out.push(LockOf { table, scan_key: key, key, key_out, lock });
+        out.push(self.new_lock(table, key, lock));
         Ok(())
     }
 
     /// Locks the rows of a table.
     fn lock_table(&mut self, get: &mut Get, lock: RowLock, out: &mut Vec<LockOf>) -> SqlResult<()> {
-        // Of several clauses for one table the strongest lock counts, and the way to wait
-        // that waits least.
         if let Some(key) = get.row_key {
             for known in out.iter_mut().filter(|known| known.scan_key == key) {
-                known.lock.strength = known.lock.strength.max(lock.strength);
-                if patience(lock.wait) < patience(known.lock.wait) {
-                    known.lock.wait = lock.wait;
-                }
+                known.add(lock);
             }
             return Ok(());
         }
@@ -135,15 +129,19 @@ impl Binder<'_> {
         // the strength.
         self.note_locked(&get.columns);
         self.guard_locked(&get.table, &get.columns, false)?;
-        let key = self.new_column("?key?", types::SqlType::BYTEA);
+        let key = self.new_row_key();
         get.row_key = Some(key);
         self.note_row_key(get, key);
 
-        // Above the select list the key has an id of its own.
-        let key_out = self.new_column("?key?", types::SqlType::BYTEA);
-        let table = get.table.clone();
-        out.push(LockOf { table, scan_key: key, key, key_out, lock });
+        out.push(self.new_lock(get.table.clone(), key, lock));
         Ok(())
+    }
+
+    /// A lock on the rows whose keys a scan hands out in this column.
+    fn new_lock(&mut self, table: Arc<Table>, key: ColId, lock: RowLock) -> LockOf {
+        // Above the select list the key has an id of its own.
+        let key_out = self.new_row_key();
+        LockOf { table, scan_key: key, key, key_out, lock }
     }
 
     /// Locks what a view or a subquery reads: its rows have to hand out the keys.
@@ -165,7 +163,7 @@ impl Binder<'_> {
                 self.lock_gets(input, None, lock, out)?;
                 for locked in &mut out[before..] {
                     let key = self.column_expr(locked.key);
-                    locked.key = self.new_column("?key?", types::SqlType::BYTEA);
+                    locked.key = self.new_row_key();
                     exprs.push((locked.key, key));
                 }
                 return Ok(());
@@ -259,4 +257,16 @@ pub(super) struct LockOf {
     pub(super) key: ColId,
     pub(super) key_out: ColId,
     pub(super) lock: RowLock,
+}
+
+impl LockOf {
+    /// Adds what another clause asks for the same table.
+    fn add(&mut self, lock: RowLock) {
+        // Of several clauses for one table the strongest lock counts, and the way to wait
+        // that waits least.
+        self.lock.strength = self.lock.strength.max(lock.strength);
+        if patience(lock.wait) < patience(self.lock.wait) {
+            self.lock.wait = lock.wait;
+        }
+    }
 }

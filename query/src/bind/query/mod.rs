@@ -48,19 +48,21 @@ mod written_join;
 mod written_relation;
 
 pub(super) use clause::Clause;
-pub(super) use cte::CteEntry;
+pub(super) use cte::{CteEntry, is_write};
 pub(super) use from::with_columns;
 pub(super) use join::cross;
 pub(super) use level::Level;
 pub(super) use select_list::{OutputExpr, all_fields_of};
 
+use super::errors::syntax_error;
+use super::make_rel::with_ctes;
 use super::scope::Scope;
 use super::{Binder, Command, OutputColumn};
 use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
 use grammar::row_lock::RowLock;
 use sqlparser::ast::{self, SetExpr};
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 /// A bound query: the plan and which of its columns are the result.
 #[derive(Clone, Debug)]
@@ -103,7 +105,7 @@ impl Binder<'_> {
             let ctes = match &query.with {
                 Some(with) if with.recursive && matches!(*query.body, SetExpr::Merge(_)) => {
                     let message = "WITH RECURSIVE is not supported for MERGE statement";
-                    return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+                    return Err(syntax_error(message));
                 }
                 Some(with) => self.with(with, scope)?,
                 None => Vec::new(),
@@ -116,9 +118,7 @@ impl Binder<'_> {
             // The names of the WITH clause are known in this query only.
             let ctes = self.leave_with(ctes, mark);
             self.depth -= 1;
-            if !ctes.is_empty() {
-                bound.rel = Rel::With { ctes, body: Box::new(bound.rel) };
-            }
+            bound.rel = with_ctes(bound.rel, ctes);
             Ok(bound)
         })
     }

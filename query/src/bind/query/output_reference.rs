@@ -1,6 +1,9 @@
 //! Output columns that ORDER BY, GROUP BY or DISTINCT ON name, or give the numbers of.
 
+use crate::bind::errors::undefined_column;
+use crate::bind::expr::unnest;
 use crate::bind::scope::fold;
+use crate::bind::syntax::number_text;
 use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
@@ -37,11 +40,7 @@ impl Binder<'_> {
     /// The error for something else in the ORDER BY of a set operation.
     fn no_output(&self, expr: &ast::Expr) -> SqlError {
         if let ast::Expr::Identifier(name) = expr {
-            return self.error_at(
-                name.span,
-                sqlstate::UNDEFINED_COLUMN,
-                format!("column \"{}\" does not exist", fold(name)),
-            );
+            return self.place(undefined_column(&fold(name)), name.span);
         }
         self.error_at(
             expr.span(),
@@ -69,17 +68,8 @@ impl Binder<'_> {
             ast::Expr::Value(value) => self.output_numbered(value, output, clause),
             // A number below zero is a place too, though never one of the list.
             ast::Expr::UnaryOp { op: ast::UnaryOperator::Minus, expr: inner } => {
-                let mut inner = &**inner;
-                while let ast::Expr::Nested(within) = inner {
-                    inner = within;
-                }
-                match inner {
-                    ast::Expr::Value(ast::ValueWithSpan {
-                        value: ast::Value::Number(text, _),
-                        ..
-                    }) => Err(self.no_such_place(expr.span(), &format!("-{text}"), clause)),
-                    _ => Ok(None),
-                }
+                let Some(text) = number_text(unnest(inner)) else { return Ok(None) };
+                Err(self.no_such_place(expr.span(), &format!("-{text}"), clause))
             }
             _ => Ok(None),
         }
@@ -127,28 +117,21 @@ impl Binder<'_> {
             }
             // `ORDER BY $1` names no column: it sorts by one value for all rows.
             ast::Value::Placeholder(_) => Ok(None),
-            _ => Err(self.error_at(
-                value.span,
-                sqlstate::SYNTAX_ERROR,
-                format!("non-integer constant in {clause}"),
-            )),
+            _ => Err(self.non_integer(value.span, clause)),
         }
     }
 
     /// A number that is no column's place.
     fn no_such_place(&self, span: Span, text: &str, clause: &str) -> SqlError {
-        match text.parse::<i32>() {
-            Ok(_) => self.error_at(
-                span,
-                sqlstate::INVALID_COLUMN_REFERENCE,
-                format!("{clause} position {text} is not in select list"),
-            ),
-            // PostgreSQL does not take a number of more than 32 bits for an integer.
-            Err(_) => self.error_at(
-                span,
-                sqlstate::SYNTAX_ERROR,
-                format!("non-integer constant in {clause}"),
-            ),
+        // PostgreSQL does not take a number of more than 32 bits for an integer.
+        if text.parse::<i32>().is_err() {
+            return self.non_integer(span, clause);
         }
+        let message = format!("{clause} position {text} is not in select list");
+        self.error_at(span, sqlstate::INVALID_COLUMN_REFERENCE, message)
+    }
+
+    fn non_integer(&self, span: Span, clause: &str) -> SqlError {
+        self.error_at(span, sqlstate::SYNTAX_ERROR, format!("non-integer constant in {clause}"))
     }
 }

@@ -7,6 +7,7 @@ use crate::plan::expr::{ColId, Expr};
 use crate::plan::same::same_expr;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
+use std::fmt::Display;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Where a sort key comes from.
@@ -28,10 +29,7 @@ impl Binder<'_> {
         let mut keys = Vec::with_capacity(order.len());
         for item in order {
             if let Some(ast::OrderBySort::Using(operator)) = &item.options.sort {
-                let message = format!("operator {operator} is not a valid ordering operator");
-                return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_hint(
-                    "Ordering operators must be \"<\" or \">\" members of btree operator families.",
-                ));
+                return Err(no_ordering_operator(operator));
             }
 
             // A key is an output by name or number, or any expression over the input.
@@ -69,7 +67,7 @@ impl Binder<'_> {
 
     fn type_at(&self, place: &Place) -> SqlType {
         match place {
-            Place::Output(id) => self.columns[id.0 as usize].ty,
+            Place::Output(id) => self.meta(*id).ty,
             Place::Hidden(expr) => expr.ty,
         }
     }
@@ -126,7 +124,7 @@ impl Binder<'_> {
         // Unlike ORDER BY, GROUP BY prefers an input column to an output of the same name. A column
         // of an outer query is no input column.
         if let ast::Expr::Identifier(ident) = item {
-            let local = Scope { items: scope.items.clone(), ..Scope::default() };
+            let local = Scope::of(scope.items.clone());
             if let Some(found) = self.find_column(ident, &local)? {
                 return Ok(shown(found));
             }
@@ -146,28 +144,18 @@ impl Binder<'_> {
 
     /// An output that GROUP BY names has neither aggregates nor window functions.
     fn check_grouped(&self, expr: &Expr, span: Span) -> SqlResult<()> {
+        let Some(level) = self.levels.last() else { return Ok(()) };
+
         // The output may itself be an aggregate, which is known only by the column that it was
         // given.
-        let made: Vec<ColId> = self
-            .levels
-            .last()
-            .map(|l| l.aggregates.iter().map(|(c, _)| *c).collect())
-            .unwrap_or_default();
-        if expr.columns().iter().any(|c| made.contains(c)) {
-            return Err(self.error_at(
-                span,
-                sqlstate::GROUPING_ERROR,
-                "aggregate functions are not allowed in GROUP BY",
-            ));
+        let used = expr.columns();
+        if level.has_aggregate_in(&used) {
+            let message = "aggregate functions are not allowed in GROUP BY";
+            return Err(self.error_at(span, sqlstate::GROUPING_ERROR, message));
         }
-        let level = self.levels.last();
-        let windows = level.iter().flat_map(|level| &level.windows).map(|call| call.column);
-        if windows.into_iter().any(|column| expr.columns().contains(&column)) {
-            return Err(self.error_at(
-                span,
-                sqlstate::WINDOWING_ERROR,
-                "window functions are not allowed in GROUP BY",
-            ));
+        if level.windows.iter().any(|call| used.contains(&call.column)) {
+            let message = "window functions are not allowed in GROUP BY";
+            return Err(self.error_at(span, sqlstate::WINDOWING_ERROR, message));
         }
         Ok(())
     }
@@ -191,4 +179,11 @@ impl Binder<'_> {
             }
         }
     }
+}
+
+/// The error for `ORDER BY a USING operator`.
+fn no_ordering_operator(operator: impl Display) -> SqlError {
+    let message = format!("operator {operator} is not a valid ordering operator");
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
+        .with_hint("Ordering operators must be \"<\" or \">\" members of btree operator families.")
 }

@@ -1,6 +1,7 @@
 //! Functions that are nothing but window functions.
 
 use crate::bind::Binder;
+use crate::bind::castable::holds_records;
 use crate::bind::expr::Args;
 use crate::bind::expr::call_name::CallName;
 use crate::bind::expr::plain_call::no_function;
@@ -79,8 +80,7 @@ impl Binder<'_> {
             _ => None,
         };
         if let Some(arg) = count.and_then(|at| args.get_mut(at)) {
-            let given = std::mem::replace(arg, Expr::null(SqlType::INT4));
-            *arg = self.implicit(given, SqlType::INT4)?;
+            self.convert_in_place(arg, SqlType::INT4)?;
         }
 
         // In `lag(value, offset, default)`, the default stands in for the value, so both need one
@@ -97,11 +97,8 @@ impl Binder<'_> {
 
 /// The type of what a function returns that takes any type: nothing says how long it may be.
 fn unlimited(ty: SqlType) -> SqlType {
-    match ty.oid {
-        // The modifiers of records tell their fields.
-        oid::RECORD | oid::RECORD_ARRAY => ty,
-        other => SqlType::new(other),
-    }
+    // The modifiers of records tell their fields.
+    if holds_records(ty.oid) { ty } else { SqlType::new(ty.oid) }
 }
 
 /// Functions of a row's place among the others: how many arguments they take, and what they return.

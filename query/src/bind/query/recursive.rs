@@ -2,11 +2,13 @@
 
 use super::BoundQuery;
 use super::cte::{CteEntry, inner, is_write};
-use super::recursive_step::check_step;
+use super::recursive_step::{check_step, misplaced_reference};
 use super::search::Growing;
+use crate::bind::columns::column_ids;
+use crate::bind::errors::syntax_error;
+use crate::bind::make_rel::with_ctes;
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, OutputColumn};
-use crate::plan::expr::ColId;
 use crate::plan::rel::{Recursive, Rel, SetOpKind};
 use sqlparser::ast::{self, SetExpr, Spanned};
 use sqlparser::tokenizer::Span;
@@ -21,11 +23,6 @@ impl Binder<'_> {
     ) -> SqlResult<(&'q SetExpr, &'q SetExpr, bool)> {
         let invalid = |message: String| {
             Err(self.error_at(cte.alias.name.span, sqlstate::INVALID_RECURSION, message))
-        };
-        let misplaced = |place: &str| {
-            let message =
-                format!("recursive reference to query \"{name}\" must not appear {place}");
-            Err(SqlError::new(sqlstate::INVALID_RECURSION, message))
         };
 
         // The step runs any number of times, but a write has to run once.
@@ -46,10 +43,10 @@ impl Binder<'_> {
 
         // PostgreSQL allows the reference only in the step, the second part of UNION.
         if grammar::relations_read(&cte.query.with).contains(name) {
-            return misplaced("within a subquery");
+            return Err(misplaced_reference(name, "within a subquery"));
         }
         if grammar::relations_read(left).contains(name) {
-            return misplaced("within its non-recursive term");
+            return Err(misplaced_reference(name, "within its non-recursive term"));
         }
         Ok((left, right, !matches!(set_quantifier, ast::SetQuantifier::All)))
     }
@@ -109,9 +106,7 @@ impl Binder<'_> {
             }
         }
         let own = self.leave_with(own, mark);
-        if !own.is_empty() {
-            bound.rel = Rel::With { ctes: own, body: Box::new(bound.rel) };
-        }
+        bound.rel = with_ctes(bound.rel, own);
         Ok(bound)
     }
 
@@ -121,13 +116,6 @@ impl Binder<'_> {
             return Ok(());
         }
 
-        // Parentheses around a SELECT do not matter.
-        let is_plain = |mut term: &SetExpr| {
-            while let SetExpr::Query(inner) = term {
-                term = &inner.body;
-            }
-            !matches!(term, SetExpr::SetOperation { .. })
-        };
         let message = |side: &str| {
             format!("with a SEARCH or CYCLE clause, the {side} side of the UNION must be a SELECT")
         };
@@ -138,7 +126,7 @@ impl Binder<'_> {
         }
         match is_plain(step) {
             true => Ok(()),
-            false => Err(SqlError::new(sqlstate::SYNTAX_ERROR, message("right"))),
+            false => Err(syntax_error(message("right"))),
         }
     }
 
@@ -169,16 +157,15 @@ impl Binder<'_> {
             output.push((self.new_column(&column.name, column.ty), column.clone()));
         }
 
-        let columns = output.iter().map(|(id, _)| *id).collect();
+        let columns = column_ids(&output);
         self.record_set_operation((SetOpKind::Union, !distinct), &types, columns)?;
 
-        let ids = |list: &[(ColId, OutputColumn)]| list.iter().map(|(id, _)| *id).collect();
         let rel = Rel::Recursive(Box::new(Recursive {
             cte: number,
-            columns: ids(&output),
-            base_columns: ids(&first.output),
+            columns: column_ids(&output),
+            base_columns: column_ids(&first.output),
             base: first.rel,
-            step_columns: ids(&next.output),
+            step_columns: column_ids(&next.output),
             step: next.rel,
             distinct,
         }));
@@ -208,4 +195,13 @@ impl Binder<'_> {
         self.ctes.pop();
         next
     }
+}
+
+/// False for a side of the UNION that is a set operation itself.
+fn is_plain(mut term: &SetExpr) -> bool {
+    // Parentheses around a SELECT do not matter.
+    while let SetExpr::Query(inner) = term {
+        term = &inner.body;
+    }
+    !matches!(term, SetExpr::SetOperation { .. })
 }

@@ -1,6 +1,8 @@
 //! What PostgreSQL demands of the step of a recursive query.
 
 use super::BoundQuery;
+use crate::bind::castable::holds_records;
+use crate::bind::errors::syntax_error;
 use crate::bind::scope::fold;
 use crate::plan::expr::ExprKind;
 use crate::plan::rel::{JoinKind, Rel, SetOpKind};
@@ -50,6 +52,11 @@ pub(super) fn misplaced(step: &Rel, cte: usize) -> Option<&'static str> {
     found.or((references(step, cte) > 1).then_some("more than once"))
 }
 
+pub(super) fn misplaced_reference(name: &str, place: &str) -> SqlError {
+    let message = format!("recursive reference to query \"{name}\" must not appear {place}");
+    SqlError::new(sqlstate::INVALID_RECURSION, message)
+}
+
 /// Checks what PostgreSQL demands of the step of a recursive query.
 pub(super) fn check_step(
     step: &SetExpr,
@@ -64,15 +71,11 @@ pub(super) fn check_step(
         return Err(SqlError::new(sqlstate::INVALID_RECURSION, message));
     }
     if let Some(place) = misplaced(&next.rel, number) {
-        let message = format!("recursive reference to query \"{name}\" must not appear {place}");
-        return Err(SqlError::new(sqlstate::INVALID_RECURSION, message));
+        return Err(misplaced_reference(name, place));
     }
 
     if next.output.len() != first.output.len() {
-        return Err(SqlError::new(
-            sqlstate::SYNTAX_ERROR,
-            "each UNION query must have the same number of columns",
-        ));
+        return Err(syntax_error("each UNION query must have the same number of columns"));
     }
     check_types(name, first, next)
 }
@@ -86,8 +89,7 @@ fn check_types(name: &str, first: &BoundQuery, next: &BoundQuery) -> SqlResult<(
         let is_other = a.ty.oid != b.ty.oid && !is_undecided && common != Ok(a.ty.oid);
         // `varchar(5)` and all but `varchar(5)` are `varchar` together. The modifiers of records tell their
         // fields, and mean something to the binder alone.
-        let is_record = matches!(a.ty.oid, types::oid::RECORD | types::oid::RECORD_ARRAY);
-        let has_other_length = !is_record && a.ty.typmod >= 0 && a.ty != b.ty;
+        let has_other_length = !holds_records(a.ty.oid) && a.ty.typmod >= 0 && a.ty != b.ty;
         if is_other || has_other_length {
             let overall = if is_other { b.ty.oid } else { a.ty.oid };
             return Err(SqlError::new(

@@ -4,6 +4,7 @@ use crate::bind::Binder;
 use crate::bind::access::is_on;
 use crate::bind::catalog_view::Relation;
 use crate::bind::scope::{Item, ScopeColumn, fold};
+use crate::bind::syntax::alias_columns;
 use crate::plan::expr::ColId;
 use crate::plan::rel::{Get, HostRows, Rel};
 use catalog::{Sequence, Table, TableKind, View, ViewSource};
@@ -21,12 +22,6 @@ struct Reference<'r> {
     shown: String,
     /// What the query of a view knows of it.
     known: Option<&'r ViewSource>,
-}
-
-impl Reference<'_> {
-    fn column_aliases(&self) -> &[ast::TableAliasColumnDef] {
-        self.alias.map(|alias| alias.columns.as_slice()).unwrap_or_default()
-    }
 }
 
 impl Binder<'_> {
@@ -75,7 +70,7 @@ impl Binder<'_> {
         if !self.is_kept() {
             check_populated(&table)?;
         }
-        let aliases = reference.column_aliases();
+        let aliases = alias_columns(reference.alias);
         let (mut item, columns) =
             self.table_item(&table, &reference.shown, aliases, reference.known)?;
         let has_children = !is_only && !table.children.is_empty();
@@ -131,7 +126,7 @@ impl Binder<'_> {
 
     fn view_reference(&mut self, view: &View, reference: Reference<'_>) -> SqlResult<(Rel, Item)> {
         self.check_unrestricted(view)?;
-        let aliases = reference.column_aliases();
+        let aliases = alias_columns(reference.alias);
         let (mut rel, mut item) = self.view(view, &reference.shown, aliases, reference.known)?;
         // Conditions from outside must not see rows that the view hides.
         if is_on(view, "security_barrier") {
@@ -170,8 +165,7 @@ impl Binder<'_> {
         let mut columns = Vec::new();
         let mut visible = Vec::new();
         for (position, (name, ty)) in shape.into_iter().enumerate() {
-            let id = self.new_column(name, ty);
-            self.columns[id.0 as usize].relation = alias.to_owned();
+            let id = self.new_column_of(alias, name, ty);
             columns.push((id, position));
             visible.push(ScopeColumn::new(name.to_owned(), id, ty));
         }

@@ -3,12 +3,15 @@
 use super::call_in_from::call_in_from;
 use super::with_columns;
 use crate::bind::Binder;
+use crate::bind::errors::syntax_error;
+use crate::bind::make_rel::{ascending, sorted};
 use crate::bind::scope::{Item, Scope, ScopeColumn, fold};
+use crate::bind::syntax::alias_columns;
 use crate::plan::expr::{ColId, Expr, ExprKind};
-use crate::plan::rel::{JoinKind, Rel, SortKey};
+use crate::plan::rel::{JoinKind, Rel};
 use grammar::node::{RowSource, row_sources};
 use sqlparser::ast;
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
     pub(super) fn rows_from(
@@ -40,7 +43,7 @@ impl Binder<'_> {
         }
 
         let Some((rel, number)) = joined else {
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, "ROWS FROM needs a function"));
+            return Err(syntax_error("ROWS FROM needs a function"));
         };
 
         let (rel, id) = self.sorted_by_number(rel, number);
@@ -50,7 +53,7 @@ impl Binder<'_> {
         }
 
         // The alias names the columns of all functions, one after the other.
-        let aliases = alias.map(|alias| alias.columns.as_slice()).unwrap_or_default();
+        let aliases = alias_columns(alias);
         for (column, alias) in columns.iter_mut().zip(aliases) {
             column.name = fold(&alias.name);
         }
@@ -65,11 +68,8 @@ impl Binder<'_> {
     fn sorted_by_number(&mut self, rel: Rel, number: Expr) -> (Rel, ColId) {
         // A full join gives its rows in no order.
         let id = self.new_column("ordinality", SqlType::INT8);
-        let input = Box::new(with_columns(rel, vec![(id, number)]));
-        let expr = Expr::column(id, SqlType::INT8);
-        let rel =
-            Rel::Sort { input, keys: vec![SortKey { expr, desc: false, nulls_first: false }] };
-        (rel, id)
+        let rel = with_columns(rel, vec![(id, number)]);
+        (sorted(rel, vec![ascending(id, SqlType::INT8)]), id)
     }
 
     /// The rows of a function with their numbers, and its columns.

@@ -2,9 +2,11 @@
 //! chooses them one by one, as BERNOULLI does.
 
 use crate::bind::Binder;
-use crate::bind::scope::{Item, Scope, fold};
+use crate::bind::make_expr::function_call;
+use crate::bind::scope::{Item, Scope};
+use crate::bind::syntax::{first_ident, folded_parts};
 use crate::exec::eval::{Env, eval_scalar};
-use crate::plan::expr::{Callee, Expr, ExprKind};
+use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::rel::Rel;
 use crate::print::tree::Sample;
 use functions::{Function, ROW_VERSION, SAMPLE_SEED, SAMPLE_SHARE};
@@ -78,10 +80,9 @@ impl Binder<'_> {
             None => (self.call_named("random", Vec::new(), Span::empty())?, 1.0),
             Some(seed) => {
                 let mut values = vec![self.checked(&SAMPLE_SEED, seed)?];
-                let columns = item.columns.iter().filter(|column| !column.system);
-                values.extend(columns.map(|column| Expr::column(column.id, column.ty)));
-                let number = ExprKind::Call(Callee::Function(&ROW_VERSION), values);
-                let number = self.explicit(Expr::new(number, SqlType::OID), SqlType::INT8)?;
+                values.extend(item.values());
+                let number = function_call(&ROW_VERSION, values, SqlType::OID);
+                let number = self.explicit(number, SqlType::INT8)?;
                 (number, f64::from(i32::MAX))
             }
         })
@@ -89,8 +90,7 @@ impl Binder<'_> {
 
     /// The method of this name. These two belong to PostgreSQL itself; others come with extensions.
     fn sample_method(&self, name: &ObjectName) -> SqlResult<&'static str> {
-        let names: Vec<String> =
-            name.0.iter().filter_map(|part| part.as_ident()).map(fold).collect();
+        let names = folded_parts(name);
         let own = match &names[..] {
             [schema, name] if schema == "pg_catalog" => Some(name),
             [name] => Some(name),
@@ -128,8 +128,7 @@ impl Binder<'_> {
         let mut arguments = vec![argument];
         crate::optimize::fold_expr(&mut arguments[0], self.context.settings);
         let is_known = matches!(arguments[0].kind, ExprKind::Const(_));
-        let call = ExprKind::Call(Callee::Function(function), arguments);
-        let call = Expr::new(call, SqlType::FLOAT8);
+        let call = function_call(function, arguments, SqlType::FLOAT8);
 
         // A constant is wrong for a table without rows, too.
         match is_known {
@@ -144,5 +143,5 @@ impl Binder<'_> {
 
 /// Where a name begins.
 fn start(name: &ObjectName) -> Span {
-    name.0.first().and_then(|part| part.as_ident()).map_or_else(Span::empty, |part| part.span)
+    first_ident(name).map_or_else(Span::empty, |part| part.span)
 }

@@ -13,15 +13,16 @@
 use super::BoundQuery;
 use super::carried::{Carried, What, path_of};
 use super::last_round::LastRound;
+use crate::bind::Binder;
 use crate::bind::expr::find_operator::find_operator;
+use crate::bind::make_expr::int8;
+use crate::bind::make_rel::add_columns;
 use crate::bind::scope::fold;
-use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::{Expr, ExprKind};
-use crate::plan::rel::Rel;
 use grammar::node::{Cycle, Search};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
-use types::{Datum, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A WITH query that is being bound.
 pub(super) struct Growing<'a> {
@@ -31,6 +32,13 @@ pub(super) struct Growing<'a> {
     pub name: &'a str,
     /// Its columns so far.
     pub columns: &'a [(String, SqlType)],
+}
+
+impl Growing<'_> {
+    /// The place of the column with this name.
+    pub(super) fn position(&self, name: &str) -> Option<usize> {
+        self.columns.iter().position(|(column, _)| column == name)
+    }
 }
 
 impl Binder<'_> {
@@ -125,8 +133,7 @@ impl Binder<'_> {
             What::Level(by) => {
                 // The level is the first field of the last round's record.
                 let level = Expr::new(ExprKind::Field(Box::new(before), 0), SqlType::INT8);
-                let one = Expr::constant(Datum::Int8(1), SqlType::INT8);
-                let level = self.operator("+", level, one)?;
+                let level = self.operator("+", level, int8(1))?;
                 Ok(self.key_of(step, by, Some(level)))
             }
             What::Mark { columns, cycle, other } => {
@@ -153,18 +160,16 @@ impl Binder<'_> {
     ) -> Expr {
         let column = |at: &usize| Expr::column(query.output[*at].0, query.output[*at].1.ty);
         let values: Vec<Expr> = level.into_iter().chain(columns.iter().map(column)).collect();
-        self.record(RowType::unnamed(values.iter().map(|value| value.ty)), values)
+        self.unnamed_record(values)
     }
 
     pub(super) fn extend(&mut self, query: &mut BoundQuery, names: &[String], values: Vec<Expr>) {
         let mut exprs = Vec::with_capacity(values.len());
         for (name, value) in names.iter().zip(values) {
-            let (name, ty) = (name.clone(), value.ty);
-            let id = self.new_column(&name, ty);
+            let (id, column) = self.new_output(name, value.ty);
             exprs.push((id, value));
-            query.output.push((id, OutputColumn { name, ty, table_oid: 0, attnum: 0 }));
+            query.output.push((id, column));
         }
-        let input = std::mem::replace(&mut query.rel, Rel::Unit);
-        query.rel = Rel::Extend { input: Box::new(input), exprs };
+        add_columns(&mut query.rel, exprs);
     }
 }

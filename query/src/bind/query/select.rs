@@ -6,13 +6,15 @@ use super::select_list::OutputExpr;
 use super::sets::SortItems;
 use super::written::SelectParts;
 use super::{BoundQuery, Clause, Level};
+use crate::bind::dml::{for_each_given, given_items};
+use crate::bind::errors::syntax_error;
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use crate::print::tree::FromItem;
 use sqlparser::ast;
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 /// The clauses of a SELECT that compute something from its rows.
 pub(super) struct Clauses {
@@ -68,8 +70,7 @@ impl Binder<'_> {
         keep_unknown: bool,
     ) -> SqlResult<BoundQuery> {
         if select.into.is_some() {
-            let message = "SELECT ... INTO is not allowed here";
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+            return Err(syntax_error("SELECT ... INTO is not allowed here"));
         }
         let mut scope = self.level_scope(outer);
         let (mut rel, from) = self.read_from(select, &mut scope)?;
@@ -130,12 +131,9 @@ impl Binder<'_> {
         let (recorded, _) = self.recorded_marks();
         // A statement of a rule runs over `old` and `new`, too.
         let given = self.given.take();
-        scope.items.extend(given.iter().flat_map(|given| given.items.iter().cloned()));
-        let mut rel = self.from(&select.from, scope)?;
-        if let Some(given) = given {
-            rel = given.with(rel);
-        }
-        Ok((rel, self.take_from(recorded)))
+        scope.items.extend(given_items(given.as_ref()));
+        let rel = self.from(&select.from, scope)?;
+        Ok((for_each_given(given, rel), self.take_from(recorded)))
     }
 
     /// Binds the select list and what comes after WHERE.

@@ -1,9 +1,10 @@
 //! The select list and RETURNING.
 
-use super::{BoundQuery, Clause, Level};
+use super::{BoundQuery, Clause};
 use crate::bind::names::output_name;
 use crate::bind::notes::Meaning;
-use crate::bind::scope::{Item, Scope, fold};
+use crate::bind::scope::{Item, Scope, ScopeColumn, fold};
+use crate::bind::syntax::first_ident;
 use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::{ColId, Expr, ExprKind};
 use crate::plan::rel::Rel;
@@ -72,8 +73,7 @@ impl Binder<'_> {
         let record = self.expr(record, scope)?;
         let fields = self.all_fields(record);
         let fields = fields.map_err(|e| self.place(e, span))?;
-        let output = |(name, expr)| OutputExpr { name, expr };
-        Ok(fields.into_iter().map(output).collect())
+        Ok(outputs_of(fields))
     }
 
     /// The same without their names, for VALUES and ROW.
@@ -121,8 +121,7 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<OutputExpr>> {
         // In the body of a function, `name.*` may mean a variable that holds a row.
         if let Some(row) = self.row_variable(name, scope)? {
-            let output = |(name, expr)| OutputExpr { name, expr };
-            return Ok(self.all_fields(row)?.into_iter().map(output).collect());
+            return self.all_fields(row).map(outputs_of);
         }
 
         let item = self.wildcard_item(name, scope)?;
@@ -130,7 +129,7 @@ impl Binder<'_> {
         // Unlike `*`, `t.*` includes columns that JOIN USING has merged.
         let out = star(item, true).collect();
         self.note_read_row(item);
-        let first = name.0.first().and_then(|part| part.as_ident());
+        let first = first_ident(name);
         self.note_star(first.map_or(token, |i| i.span), token, &[item], true);
         Ok(out)
     }
@@ -139,19 +138,11 @@ impl Binder<'_> {
     pub(super) fn note_star(&self, from: Span, to: Span, items: &[&Item], qualified: bool) {
         let mut names = Vec::new();
         for item in items {
-            for column in item.columns.iter().filter(|c| !c.system && (qualified || !c.merged)) {
+            for column in item.star_columns(qualified) {
                 names.push((item.name.clone(), column.name.clone()));
             }
         }
-        // A merged column has no table to tell it from others of its name.
-        let clash = |a: &(String, String), b: &(String, String)| {
-            a.1 == b.1 && (a.0 == b.0 || a.0.is_empty() || b.0.is_empty())
-        };
-        let is_clear = names
-            .iter()
-            .enumerate()
-            .all(|(at, name)| !names[..at].iter().any(|other| clash(name, other)));
-        if is_clear && !names.is_empty() {
+        if is_clear(&names) && !names.is_empty() {
             self.note(from, to, || Meaning::Star(names));
         }
     }
@@ -179,10 +170,7 @@ impl Binder<'_> {
             return Ok(BoundQuery { rel, output: Vec::new() });
         };
 
-        self.levels.push(Level { clause: Clause::Returning, ..Level::default() });
-        let outputs = self.select_list(items, scope, false);
-        self.levels.pop();
-        let outputs = outputs?;
+        let outputs = self.in_level(Clause::Returning, |b| b.select_list(items, scope, false))?;
 
         // RETURNING may name `ctid` and the like, which the scans below have to hand out.
         self.place_marks(&mut rel);
@@ -205,7 +193,7 @@ impl Binder<'_> {
             };
 
             let id = self.new_column(&output.name, output.expr.ty);
-            self.columns[id.0 as usize].origin = origin;
+            self.meta_mut(id).origin = origin;
             self.note_collation(id, std::iter::once(&output.expr))?;
             let (table_oid, attnum) = origin.unwrap_or((0, 0));
             let column =
@@ -235,9 +223,21 @@ pub(in crate::bind) fn all_fields_of(expr: &ast::Expr) -> Option<ast::Expr> {
 
 /// The columns of a table reference that `*` stands for.
 fn star(item: &Item, qualified: bool) -> impl Iterator<Item = OutputExpr> {
-    let columns = item.columns.iter().filter(move |c| !c.system && (qualified || !c.merged));
-    columns.map(|column| {
-        let expr = Expr::column(column.id, column.ty);
-        OutputExpr { name: column.name.clone(), expr }
-    })
+    let output =
+        |column: &ScopeColumn| OutputExpr { name: column.name.clone(), expr: column.value() };
+    item.star_columns(qualified).map(output)
+}
+
+/// An output for each field of a record.
+fn outputs_of(fields: Vec<(String, Expr)>) -> Vec<OutputExpr> {
+    fields.into_iter().map(|(name, expr)| OutputExpr { name, expr }).collect()
+}
+
+/// Whether each of these pairs of a table and a column means one column only.
+fn is_clear(names: &[(String, String)]) -> bool {
+    // A merged column has no table to tell it from others of its name.
+    let clash = |a: &(String, String), b: &(String, String)| {
+        a.1 == b.1 && (a.0 == b.0 || a.0.is_empty() || b.0.is_empty())
+    };
+    names.iter().enumerate().all(|(at, name)| !names[..at].iter().any(|other| clash(name, other)))
 }

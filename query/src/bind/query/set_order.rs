@@ -2,6 +2,7 @@
 //! the groups that it sums up. Sets of which none holds the other follow each other.
 
 use super::grouping::Grouping;
+use crate::bind::make_rel::ascending;
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::SortKey;
 use types::SqlType;
@@ -41,10 +42,6 @@ impl Grouping<'_, '_> {
         let pairs = left_out.iter().cloned().zip(groups).flat_map(|(mark, group)| [mark, group]);
         first.iter().cloned().chain(pairs).collect()
     }
-}
-
-fn ascending(column: ColId, ty: SqlType) -> SortKey {
-    SortKey { expr: Expr::column(column, ty), desc: false, nulls_first: false }
 }
 
 /// Numbers sets so that of two with the same number one holds the other.

@@ -1,6 +1,7 @@
 //! UNION, INTERSECT, EXCEPT, and ORDER BY over their output.
 
 use super::BoundQuery;
+use crate::bind::columns::column_ids;
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::{ColId, Expr, ExprKind};
@@ -34,20 +35,19 @@ impl Binder<'_> {
         }
 
         let (output, types) = self.common_columns(&a, &b, (all, word), right)?;
-        let columns = output.iter().map(|(id, _)| *id).collect();
+        let columns = column_ids(&output);
         self.record_set_operation((kind, all), &types, columns)?;
 
         // Each side has columns of its own, so that conversions of one do not change the other.
         let a = self.coerce_output(a, &types)?;
         let b = self.coerce_output(b, &types)?;
-        let ids = |list: &[(ColId, OutputColumn)]| list.iter().map(|(id, _)| *id).collect();
         let rel = Rel::SetOp(SetOp {
             kind,
             all,
-            columns: ids(&output),
-            left_columns: ids(&a.output),
+            columns: column_ids(&output),
+            left_columns: column_ids(&a.output),
             left: Box::new(a.rel),
-            right_columns: ids(&b.output),
+            right_columns: column_ids(&b.output),
             right: Box::new(b.rel),
         });
         Ok(BoundQuery { rel, output })
@@ -72,9 +72,8 @@ impl Binder<'_> {
                 self.check_equality(ty, first_output(right))?;
             }
             types.push(ty);
-            let id = self.new_column(&x.name, ty);
+            let (id, column) = self.new_output(&x.name, ty);
             self.note_collation(id, pair.into_iter())?;
-            let column = OutputColumn { name: x.name.clone(), ty, table_oid: 0, attnum: 0 };
             output.push((id, column));
         }
         Ok((output, types))
@@ -90,17 +89,8 @@ impl Binder<'_> {
 
     /// Brings a query's output to these types. Literals and parameters that were undecided get
     /// their type in place.
-    pub fn coerce_output(
-        &mut self,
-        mut query: BoundQuery,
-        types: &[SqlType],
-    ) -> SqlResult<BoundQuery> {
-        for ((id, column), ty) in query.output.iter_mut().zip(types) {
-            if column.ty.oid == oid::UNKNOWN {
-                self.decide_in_place(&mut query.rel, *id, *ty)?;
-                column.ty = self.meta(*id).ty;
-            }
-        }
+    pub fn coerce_output(&mut self, query: BoundQuery, types: &[SqlType]) -> SqlResult<BoundQuery> {
+        let query = self.decide_output(query, types)?;
         let same = query.output.iter().zip(types).all(|((_, c), ty)| c.ty.oid == ty.oid);
 
         // Without a conversion there is no need for a projection.
@@ -134,9 +124,8 @@ impl Binder<'_> {
                 };
                 let is_literal = matches!(expr.kind, ExprKind::Const(_) | ExprKind::Param(_));
                 if expr.ty.oid == oid::UNKNOWN && is_literal {
-                    let old = std::mem::replace(expr, Expr::null(ty));
-                    *expr = self.implicit(old, ty)?;
-                    self.columns[id.0 as usize].ty = expr.ty;
+                    self.convert_in_place(expr, ty)?;
+                    self.meta_mut(id).ty = expr.ty;
                 }
                 Ok(())
             }

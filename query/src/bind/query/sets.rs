@@ -13,7 +13,9 @@
 use super::places::Place;
 use super::with_columns;
 use crate::bind::Binder;
+use crate::bind::errors::sets_not_allowed;
 use crate::bind::expr::sort_key;
+use crate::bind::make_expr::{columns_read, is_among};
 use crate::optimize::cte::is_volatile;
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::{FunctionSource, Rel, SortKey, WindowCall};
@@ -21,7 +23,7 @@ use crate::plan::same::same_expr;
 use functions::Volatility;
 use sqlparser::ast;
 use std::collections::BTreeSet;
-use types::{SqlError, SqlResult};
+use types::SqlResult;
 
 /// A function with its arguments, and the column of its values.
 pub(super) type SetCall = (ColId, FunctionSource, Vec<Expr>);
@@ -47,8 +49,7 @@ pub(super) fn split_used<'a>(
     calls: Vec<SetCall>,
     by: impl Iterator<Item = &'a Expr>,
 ) -> (Vec<SetCall>, Vec<SetCall>) {
-    let mut used = BTreeSet::new();
-    by.for_each(|expr| expr.free_columns(&mut used));
+    let mut used = columns_read(by);
     // Arguments are bound before the calls that they are given to.
     for (column, _, args) in calls.iter().rev() {
         if used.contains(column) {
@@ -110,8 +111,7 @@ impl Binder<'_> {
         // DISTINCT ON takes the first row of each group, so its expressions have to be the leading
         // keys, in any order.
         let first = by.get(..on.len()).unwrap_or_default();
-        let is_in = |list: &[Expr], expr: &Expr| list.iter().any(|other| same_expr(other, expr));
-        let leads = on.iter().all(|expr| is_in(first, expr)) && first.iter().all(|e| is_in(&on, e));
+        let leads = on.iter().all(|e| is_among(e, first)) && first.iter().all(|e| is_among(e, &on));
         if by.is_empty() || !leads || !by.iter().all(is_known) || !on.iter().all(is_known) {
             return Ok(rel);
         }
@@ -163,7 +163,7 @@ impl Binder<'_> {
 
         let same_args = |others: &[Expr]| {
             let mut pairs = args.iter().zip(others);
-            args.len() == others.len() && pairs.all(|(a, b)| crate::plan::same::same_expr(a, b))
+            args.len() == others.len() && pairs.all(|(a, b)| same_expr(a, b))
         };
 
         let level = self.levels.last()?;
@@ -180,8 +180,7 @@ impl Binder<'_> {
         if !level.sets.iter().any(|(column, ..)| used.contains(column)) {
             return Ok(());
         }
-        let message = format!("set-returning functions are not allowed in {what}");
-        Err(SqlError::not_supported(message).with_hint(
+        Err(sets_not_allowed(what).with_hint(
             "You might be able to move the set-returning function into a LATERAL FROM item.",
         ))
     }

@@ -63,10 +63,8 @@ impl Binder<'_> {
 
     /// A column for one of a table, under the name that the query has for it.
     fn table_column(&mut self, table: &Table, column: &Column, name: &str, alias: &str) -> ColId {
-        let id = self.new_column(name, column.ty);
-        let meta = &mut self.columns[id.0 as usize];
-        meta.relation = alias.to_owned();
-        meta.origin = (!column.is_hidden).then_some((table.oid, column.attnum));
+        let id = self.new_column_of(alias, name, column.ty);
+        self.meta_mut(id).origin = (!column.is_hidden).then_some((table.oid, column.attnum));
         id
     }
 }

@@ -2,7 +2,8 @@
 
 use crate::bind::Binder;
 use crate::bind::scope::{Item, Scope, find_item, fold};
-use sqlparser::ast::{Expr, Ident, ObjectName, Values};
+use crate::bind::syntax::last_ident;
+use sqlparser::ast::{Expr, Ident, Values};
 use std::borrow::Cow;
 
 impl Binder<'_> {
@@ -29,7 +30,9 @@ impl Binder<'_> {
 
     fn columns_of(&self, value: Expr, scope: &Scope<'_>) -> Vec<Expr> {
         let named = match &value {
-            Expr::QualifiedWildcard(name, token) => last(name).map(|last| (last, token.0.span)),
+            Expr::QualifiedWildcard(name, token) => {
+                last_ident(name).map(|last| (last, token.0.span))
+            }
             _ => None,
         };
         // A name that means nothing is refused where it is bound.
@@ -45,10 +48,6 @@ impl Binder<'_> {
     }
 }
 
-fn last(name: &ObjectName) -> Option<&Ident> {
-    name.0.last()?.as_ident()
-}
-
 fn visible(item: &Item) -> impl Iterator<Item = &str> {
-    item.columns.iter().filter(|column| !column.system).map(|column| column.name.as_str())
+    item.own_columns().map(|column| column.name.as_str())
 }

@@ -2,15 +2,18 @@
 
 use super::BoundQuery;
 use super::clause::Clause;
-use super::level::Level;
 use super::select_list::all_fields_of;
+use crate::bind::columns::column_ids;
+use crate::bind::dml::{for_each_given, given_items};
+use crate::bind::errors::unequal_lists;
 use crate::bind::scope::Scope;
 use crate::bind::{Binder, OutputColumn};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::rel::Rel;
 use crate::print::tree::Body;
 use sqlparser::ast::{self, Spanned};
-use types::{SqlResult, SqlType, sqlstate};
+use sqlparser::tokenizer::Span;
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     /// VALUES as a query.
@@ -21,8 +24,8 @@ impl Binder<'_> {
     ) -> SqlResult<BoundQuery> {
         // In the action of a rule it is run for each row.
         let given = self.given.take();
-        let items = given.iter().flat_map(|given| given.items.iter().cloned()).collect();
-        self.levels.push(Level { clause: Clause::Values, ..Level::default() });
+        let items = given_items(given.as_ref());
+        self.push_level(Clause::Values);
         let inner = Scope { items, ..self.level_scope(scope) };
         let scope = if given.is_some() { &inner } else { scope };
         let bound = self.value_rows(&self.spelled_out(values, scope), scope);
@@ -33,11 +36,8 @@ impl Binder<'_> {
         let output = self.unified_columns(&mut rows)?;
 
         self.record_body(|| Body::Values(rows.clone()));
-        let columns = output.iter().map(|(id, _)| *id).collect();
-        let mut rel = Rel::Values { columns, rows };
-        if let Some(given) = given {
-            rel = given.with(rel);
-        }
+        let columns = column_ids(&output);
+        let rel = for_each_given(given, Rel::Values { columns, rows });
         Ok(BoundQuery { rel, output })
     }
 
@@ -55,10 +55,9 @@ impl Binder<'_> {
                 row[i] = value;
             }
 
-            let name = format!("column{}", i + 1);
-            let id = self.new_column(&name, ty);
+            let (id, column) = self.new_output(&format!("column{}", i + 1), ty);
             self.note_collation(id, rows.iter().map(|row| &row[i]))?;
-            output.push((id, OutputColumn { name, ty, table_oid: 0, attnum: 0 }));
+            output.push((id, column));
         }
         Ok(output)
     }
@@ -70,13 +69,8 @@ impl Binder<'_> {
 
             // For example `VALUES (1, 2), (3)`.
             if rows.first().is_some_and(|first| first.len() != bound.len()) {
-                let span =
-                    row.content.first().map_or(sqlparser::tokenizer::Span::empty(), |e| e.span());
-                return Err(self.error_at(
-                    span,
-                    sqlstate::SYNTAX_ERROR,
-                    "VALUES lists must all be the same length",
-                ));
+                let span = row.content.first().map_or(Span::empty(), |e| e.span());
+                return Err(self.place(unequal_lists(), span));
             }
 
             rows.push(bound);

@@ -3,12 +3,15 @@
 
 use super::BoundQuery;
 use crate::bind::catalog_view::Relation;
+use crate::bind::columns::{numbered_in_table, numbered_in_view, source_columns};
 use crate::bind::notes::{Meaning, SourceUse};
-use crate::bind::scope::{Item, Scope, ScopeColumn, fold};
+use crate::bind::scope::{Item, Scope, ScopeColumn};
+use crate::bind::stored::view_query;
+use crate::bind::syntax::aliased;
 use crate::bind::{BindContext, Binder, OutputColumn, TEXT_WEIGHT, VIEW_DEPTH_MAX, access};
 use crate::plan::expr::ColId;
 use crate::plan::rel::Rel;
-use catalog::{Oid, Sequence, SourceColumn, Table, TableKind, View, ViewSource};
+use catalog::{Oid, Sequence, Table, TableKind, View, ViewSource};
 use sqlparser::ast::{self, Spanned};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -21,15 +24,13 @@ impl<'a> Binder<'a> {
         aliases: &[ast::TableAliasColumnDef],
         known: Option<&ViewSource>,
     ) -> SqlResult<(Rel, Item)> {
-        let ast::Statement::Query(query) = grammar::parse_statement(&view.query)? else {
-            return Err(SqlError::internal(format!("view \"{}\" is not a query", view.name)));
-        };
+        let query = view_query(view)?;
         let bound = self.inside_view(view, |inner| inner.query(&query, &Scope::default()))?;
         let BoundQuery { rel, output } = bound;
 
         // To the client a column comes from the view, whatever the view makes it of.
         for ((id, _), attnum) in output.iter().zip(1..) {
-            self.columns[id.0 as usize].origin = Some((view.oid, attnum));
+            self.meta_mut(*id).origin = Some((view.oid, attnum));
         }
 
         // If another view names this one, that view sees the columns that existed when it was made,
@@ -64,12 +65,7 @@ impl<'a> Binder<'a> {
     ) -> SqlResult<T> {
         // Names in the query mean what they meant when the view was made.
         let catalog = self.context.catalog.with_search_path(&view.search_path);
-        let context = BindContext {
-            sql: &view.query,
-            catalog: catalog.as_ref(),
-            settings: self.context.settings,
-            param_types: &[],
-        };
+        let context = self.context.for_text(&view.query, catalog.as_ref());
         self.inside(&context, |inner| {
             inner.sources = &view.sources;
             inner.accesses.get_mut().acts_for = access::role_of(view);
@@ -138,16 +134,14 @@ impl<'a> Binder<'a> {
         item: &Item,
     ) {
         if self.notes.is_some() && table.kind != TableKind::Virtual {
-            let columns: Vec<_> = table.visible_columns().map(|c| (c.id, c.name.clone())).collect();
-            self.note_source(name, (table.oid, table.schema), columns, item);
+            self.note_source(name, (table.oid, table.schema), numbered_in_table(table), item);
         }
     }
 
     /// Notes a view that a new view names.
     pub(super) fn note_view(&mut self, name: (Option<String>, String), view: &View, item: &Item) {
         if self.notes.is_some() {
-            let columns = (1..).zip(&view.columns).map(|(place, c)| (place, c.name.clone()));
-            self.note_source(name, (view.oid, view.schema), columns.collect(), item);
+            self.note_source(name, (view.oid, view.schema), numbered_in_view(view), item);
         }
     }
 
@@ -156,19 +150,12 @@ impl<'a> Binder<'a> {
     pub(super) fn note_rows_of(&mut self, row_type: Oid, ids: &[ColId]) {
         let Some(notes) = &mut self.notes else { return };
         let (oid, columns) = match self.context.catalog.relation_of_rows(row_type) {
-            Some(Relation::Table(table)) => {
-                let columns = table.visible_columns().map(|c| (c.id, c.name.clone()));
-                (table.oid, columns.collect::<Vec<_>>())
-            }
-            Some(Relation::View(view)) => {
-                let columns = (1..).zip(view.columns.iter().map(|column| column.name.clone()));
-                (view.oid, columns.collect())
-            }
+            Some(Relation::Table(table)) => (table.oid, numbered_in_table(&table)),
+            Some(Relation::View(view)) => (view.oid, numbered_in_view(&view)),
             _ => return,
         };
 
-        let column = |(id, name)| SourceColumn { id, name, ..SourceColumn::default() };
-        let columns = columns.into_iter().map(column).collect();
+        let columns = source_columns(columns);
         notes.add_source(ViewSource { oid, columns, ..ViewSource::default() }, ids.to_vec());
     }
 
@@ -193,15 +180,9 @@ impl<'a> Binder<'a> {
         if !self.notes.as_ref().is_some_and(|notes| notes.has_targets()) {
             return;
         }
-        let (named, columns): (_, Vec<(u32, String)>) = match found {
-            Relation::Table(table) => {
-                let columns = table.visible_columns().map(|c| (c.id, c.name.clone()));
-                ((table.oid, table.schema), columns.collect())
-            }
-            Relation::View(view) => {
-                let columns = (1..).zip(&view.columns).map(|(place, c)| (place, c.name.clone()));
-                ((view.oid, view.schema), columns.collect())
-            }
+        let (named, columns) = match found {
+            Relation::Table(table) => ((table.oid, table.schema), numbered_in_table(table)),
+            Relation::View(view) => ((view.oid, view.schema), numbered_in_view(view)),
             // No statement can write to a sequence like to a table.
             Relation::Sequence(_) => return,
         };
@@ -226,7 +207,7 @@ impl<'a> Binder<'a> {
             None => (from, false),
         };
         self.note(from, to, || {
-            let names = item.columns.iter().filter(|c| !c.system).map(|c| c.name.clone());
+            let names = item.own_columns().map(|c| c.name.clone());
             let columns = (!has_columns).then(|| names.collect());
             Meaning::Source(SourceUse { oid, name: item.name.clone(), columns })
         });
@@ -239,11 +220,10 @@ impl<'a> Binder<'a> {
         columns: Vec<(u32, String)>,
         item: &Item,
     ) {
-        let schema = self.context.catalog.schema_name(schema).unwrap_or_default();
+        let schema = self.schema_name(schema);
         let Some(notes) = &mut self.notes else { return };
-        let column = |(id, name)| SourceColumn { id, name, ..SourceColumn::default() };
-        let columns = columns.into_iter().map(column).collect();
-        let ids = item.columns.iter().filter(|c| !c.system).map(|c| c.id).collect();
+        let columns = source_columns(columns);
+        let ids = item.own_columns().map(|c| c.id).collect();
         let unknown = catalog::UnknownFields::default();
         notes.add_source(ViewSource { qualifier, name, oid, schema, columns, unknown }, ids);
     }
@@ -264,8 +244,7 @@ fn view_columns(
                 Some(known) if i < seen => &known.columns[i].name,
                 _ => view.columns.get(i).map_or(&column.name, |c| &c.name),
             };
-            let name = aliases.get(i).map_or_else(|| declared.clone(), |a| fold(&a.name));
-            ScopeColumn::new(name, *id, column.ty)
+            ScopeColumn::new(aliased(aliases, i, declared), *id, column.ty)
         })
         .collect()
 }

@@ -4,7 +4,7 @@ use super::Clause;
 use crate::bind::Binder;
 use crate::bind::expr::aggregate::{OverRows, value_of};
 use crate::bind::expr::call_name::{CallName, is_aggregate};
-use crate::bind::expr::sort_key;
+use crate::bind::make_expr::is_among;
 use crate::bind::scope::{Scope, fold};
 use crate::plan::expr::Expr;
 use crate::plan::rel::{AggregateCall, SortKey, WindowCall, WindowFunction};
@@ -25,7 +25,7 @@ impl Binder<'_> {
         over: &WindowType,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let clause = self.levels.last().map_or(Clause::None, |l| l.clause);
+        let clause = self.clause();
         if !clause.allows_windows() {
             let code = match clause {
                 Clause::AggregateArgument => sqlstate::GROUPING_ERROR,
@@ -36,14 +36,9 @@ impl Binder<'_> {
 
         // A window function may not stand in the arguments of another one: the clause tells them
         // so.
-        let saved = self.enter(Clause::WindowArgument);
-        let bound = self.window_parts(call, name, over, scope);
-        self.leave(saved);
-        let frame = match self.window_spec(over)?.window_frame {
-            None => FrameForm::Default,
-            Some(ast::WindowFrame { end_bound: None, .. }) => FrameForm::Start,
-            Some(_) => FrameForm::Between,
-        };
+        let bound =
+            self.in_clause(Clause::WindowArgument, |b| b.window_parts(call, name, over, scope));
+        let frame = frame_form(&self.window_spec(over)?);
 
         let (bound, over_rows) = bound?;
         let (column, ty) = (bound.column, bound.ty);
@@ -98,29 +93,17 @@ impl Binder<'_> {
     ) -> SqlResult<(Called, OverRows)> {
         // Aggregates are window functions too: `sum(a) OVER ()`.
         let is_written = self.is_written_aggregate(name);
-        let (aggregate, over_rows) = match is_written || is_aggregate(call, name) {
-            true => {
-                let (call, over_rows) = self.aggregate_parts(call, name, is_written, scope)?;
-                (Some(call), over_rows)
-            }
-            false => (None, None),
-        };
+        if !is_written && !is_aggregate(call, name) {
+            let (function, args, ty) = self.pure_window(call, name, scope)?;
+            return Ok(((function, args, None, ty), None));
+        }
 
-        let called = match aggregate {
-            None => {
-                let (function, args, ty) = self.pure_window(call, name, scope)?;
-                (function, args, None, ty)
-            }
-            Some(aggregate) => {
-                if let Some(message) = refused_over(call, &name.name, &aggregate) {
-                    let code = sqlstate::FEATURE_NOT_SUPPORTED;
-                    return Err(self.error_at(name.span, code, message));
-                }
-                let function = WindowFunction::Aggregate(aggregate.function);
-                (function, aggregate.args, aggregate.filter, aggregate.ty)
-            }
-        };
-        Ok((called, over_rows))
+        let (aggregate, over_rows) = self.aggregate_parts(call, name, is_written, scope)?;
+        if let Some(message) = refused_over(call, &name.name, &aggregate) {
+            return Err(self.error_at(name.span, sqlstate::FEATURE_NOT_SUPPORTED, message));
+        }
+        let function = WindowFunction::Aggregate(aggregate.function);
+        Ok(((function, aggregate.args, aggregate.filter, aggregate.ty), over_rows))
     }
 
     fn partition_keys(
@@ -144,14 +127,12 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<SortKey>> {
         let mut order: Vec<SortKey> = Vec::with_capacity(order_by.len());
         for item in order_by {
-            let bound = self.expr(&item.expr, scope)?;
-            self.check_order(bound.ty, item.expr.span())?;
-            let bound = self.decided(bound)?;
+            let key = self.sort_item(item, scope)?;
 
             // PostgreSQL drops a key that repeats another one. This matters to RANGE with an
             // offset, which allows a single key.
-            if !order.iter().any(|key| same_expr(&key.expr, &bound)) {
-                order.push(sort_key(bound, &item.options));
+            if !order.iter().any(|known| same_expr(&known.expr, &key.expr)) {
+                order.push(key);
             }
         }
         Ok(order)
@@ -182,6 +163,15 @@ fn misplaced(clause: Clause) -> String {
     }
 }
 
+/// How the frame of a window was written.
+fn frame_form(spec: &ast::WindowSpec) -> FrameForm {
+    match spec.window_frame {
+        None => FrameForm::Default,
+        Some(ast::WindowFrame { end_bound: None, .. }) => FrameForm::Start,
+        Some(_) => FrameForm::Between,
+    }
+}
+
 /// The windows in the order in which PostgreSQL computes them. The last one leaves the rows in its own
 /// order, in which they come where nothing else sorts them.
 ///
@@ -193,7 +183,7 @@ pub(super) fn in_order(mut windows: Vec<WindowCall>, sorted: Vec<Expr>) -> Vec<W
         call.order.iter().map(|key| &key.expr).chain(&call.partition).cloned().collect::<Vec<_>>()
     });
     for expr in sorted.into_iter().chain(windows_by) {
-        if !known.iter().any(|other| same_expr(other, &expr)) {
+        if !is_among(&expr, &known) {
             known.push(expr);
         }
     }

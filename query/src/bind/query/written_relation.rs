@@ -2,6 +2,7 @@
 
 use crate::bind::Binder;
 use crate::bind::scope::{Item, fold};
+use crate::bind::syntax::alias_columns;
 use crate::plan::expr::{ColId, Expr};
 use crate::print::tree::{OwnColumn, Source};
 use catalog::{Sequence, Table, View};
@@ -30,7 +31,7 @@ impl Binder<'_> {
             })
             .collect();
 
-        let shown = item.columns.iter().filter(|column| !column.system);
+        let shown = item.own_columns();
         let name = |id: ColId| own.iter().find(|own| own.id == id).map(|own| own.name.clone());
         let names: Vec<String> = shown.filter_map(|column| name(column.id)).collect();
         let source = Source::Relation(table.oid, own);
@@ -90,7 +91,7 @@ impl Binder<'_> {
 
         // `AS t (a int, b text)` defines the columns of a function that returns records.
         let mut definitions = Vec::new();
-        for column in alias.map(|alias| alias.columns.as_slice()).unwrap_or_default() {
+        for column in alias_columns(alias) {
             if let Some(ty) = &column.data_type {
                 definitions.push((fold(&column.name), self.data_type(ty)?));
             }
