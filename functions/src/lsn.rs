@@ -4,7 +4,7 @@ use super::errors::invalid_parameter;
 use super::native::numeric_of;
 use super::{EvalContext, Function, Operator};
 use types::oid::*;
-use types::{Datum, Numeric, Settings, SqlError, SqlResult, SqlType, lsn, numeric, sqlstate, text};
+use types::{Datum, Numeric, Settings, SqlError, SqlResult, SqlType, lsn, numeric, text};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;

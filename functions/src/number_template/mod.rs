@@ -157,7 +157,10 @@ fn float_to_char(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     // Unlike other numbers, floats without a Roman form never are an error. Zero has none either.
     let source = if template.roman && (!value.is_finite() || value.abs() >= 4000.0) {
         Numeric::from(0)
-    } else if template.roman || template.shift > 0 {
+    } else if template.roman {
+        // A float in the middle of two integers goes to the even one.
+        Numeric::from(value.round_ties_even() as i64)
+    } else if template.shift > 0 {
         numeric::parse(&format!("{value:e}")).unwrap_or(exact)
     } else {
         exact

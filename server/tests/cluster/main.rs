@@ -32,6 +32,7 @@ mod protocol;
 mod psql;
 mod sessions;
 mod shutdown;
+mod signatures;
 mod slt;
 mod split_move;
 mod start;
