@@ -40,6 +40,11 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
     // No semicolons stand between the statements.
     while parser.is_ahead(0, "create") || parser.is_ahead(0, "grant") {
+        // A schema in a schema would be read by recursion, with no limit to its depth.
+        if parser.are_ahead(0, "create schema") {
+            parser.advance_token();
+            return parser.unexpected();
+        }
         elements.push(match super::read(parser)? {
             Some(utility) => SchemaElement::Utility(Box::new(utility)),
             None => SchemaElement::Statement(Box::new(parser.parse_statement()?)),
