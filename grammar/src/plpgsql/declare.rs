@@ -138,7 +138,7 @@ impl Reader<'_> {
                 // Variables hide tables and columns of the same name.
                 let found = match self.variable_type(&path, is_row) {
                     Some(ty) => Some(ty),
-                    None => self.types.copied(&path, is_row)?,
+                    None => self.host.copied(&path, is_row)?,
                 };
                 if let Some(ty) = found {
                     return Ok(ty);
@@ -156,7 +156,7 @@ impl Reader<'_> {
         }
 
         let text = &self.text[start..self.last_end()];
-        self.types.named(text).map_err(|mut error| {
+        self.host.named(text).map_err(|mut error| {
             // The error tells a place in the type; here it has to be one in the code.
             let before = chars_before(self.text, start);
             error.position = Some(before + error.position.unwrap_or(1));

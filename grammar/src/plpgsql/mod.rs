@@ -66,12 +66,14 @@ pub enum Returning {
     SetOfParameters,
 }
 
-/// What has to be asked of the catalog while code is read.
-pub trait Types {
+/// What has to be asked of the session and its catalog while code is read.
+pub trait Host {
     /// The type of a declaration as it is written: `numeric(10, 2)`, `t.a%TYPE`, `t%ROWTYPE`.
     fn named(&self, text: &str) -> SqlResult<SqlType>;
     /// The type of `name%TYPE`, or the row of `name%ROWTYPE`. `None` if there is no such thing.
     fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<SqlType>>;
+    /// The error to stop with, once the statement is cancelled or has timed out.
+    fn interrupted(&self) -> Option<SqlError>;
 }
 
 /// An error in code. Its position, if it has one, is in the code.
@@ -83,8 +85,8 @@ pub struct Misread {
 }
 
 /// Reads code.
-pub fn read(text: &str, header: &Header, types: &dyn Types) -> Result<Code, Misread> {
-    let reader = Reader::new(text, header, types);
+pub fn read(text: &str, header: &Header, host: &dyn Host) -> Result<Code, Misread> {
+    let reader = Reader::new(text, header, host);
     let mut reader = reader.map_err(|error| Misread { error, line: 1 })?;
     reader.code().map_err(|error| Misread { error, line: reader.line() })
 }

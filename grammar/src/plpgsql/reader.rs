@@ -3,7 +3,7 @@
 use super::lexer::{self, Kind, Token};
 use super::names::Names;
 use super::tree::{Code, Conflict, Variable, is_row};
-use super::{Header, Returning, Types};
+use super::{Header, Host, Returning};
 use types::{SqlResult, SqlType};
 
 /// Code that is being read.
@@ -13,7 +13,7 @@ pub(super) struct Reader<'a> {
     /// Where lines end.
     pub(super) line_ends: Vec<usize>,
     pub at: usize,
-    pub types: &'a dyn Types,
+    pub host: &'a dyn Host,
     pub result: Returning,
     pub variables: Vec<Variable>,
     /// What names mean here.
@@ -33,11 +33,7 @@ const RESERVED: &[&str] = &[
 ];
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(
-        text: &'a str,
-        header: &Header,
-        types: &'a dyn Types,
-    ) -> SqlResult<Reader<'a>> {
+    pub(super) fn new(text: &'a str, header: &Header, host: &'a dyn Host) -> SqlResult<Reader<'a>> {
         // The function's name is a label for its parameters: `f.a`.
         let mut names = Names::default().with_label(header.name.as_deref(), false);
         let mut variables = Vec::new();
@@ -56,7 +52,7 @@ impl<'a> Reader<'a> {
             tokens: lexer::tokens(text)?,
             line_ends: text.match_indices('\n').map(|(at, _)| at).collect(),
             at: 0,
-            types,
+            host,
             result: header.result,
             variables,
             names,

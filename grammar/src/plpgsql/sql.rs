@@ -111,6 +111,11 @@ impl Reader<'_> {
 
     /// `added`: characters in front of the text that the code does not have.
     fn parse(&self, text: &str, start: usize, added: usize) -> SqlResult<Parsed> {
+        // Code may have any length, and most of the time goes into its SQL.
+        if let Some(error) = self.host.interrupted() {
+            return Err(error);
+        }
+
         let mut parsed = parse(text).map_err(|mut error| {
             // The error tells a place in this piece of SQL, but users count from the beginning of the code.
             let before = chars_before(self.text, start);

@@ -3,8 +3,8 @@ use super::*;
 /// A catalog with the built-in types.
 struct BuiltIn;
 
-impl Types for BuiltIn {
-    fn named(&self, text: &str) -> Result<SqlType, SqlError> {
+impl Host for BuiltIn {
+    fn named(&self, text: &str) -> SqlResult<SqlType> {
         let found = match text.strip_suffix("[]") {
             Some(element) => {
                 types::type_by_name(element).and_then(|info| types::array_of(info.oid))
@@ -15,8 +15,12 @@ impl Types for BuiltIn {
         found.ok_or_else(|| SqlError::internal(format!("no type {text}")))
     }
 
-    fn copied(&self, _: &[String], _: bool) -> Result<Option<SqlType>, SqlError> {
+    fn copied(&self, _: &[String], _: bool) -> SqlResult<Option<SqlType>> {
         Ok(None)
+    }
+
+    fn interrupted(&self) -> Option<SqlError> {
+        None
     }
 }
 

@@ -156,6 +156,23 @@ async fn a_long_text_is_interrupted_too() {
     assert_eq!(value(&client, "SELECT 1").await, "1");
 }
 
+/// The code of a function, and a text that code makes, are read while their statement runs.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn long_code_is_interrupted_too() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let steps = "a := 1; ".repeat(1_000_000);
+    client.batch_execute("SET statement_timeout = '1s'").await.expect("sets");
+
+    for sql in [
+        format!("DO $$ DECLARE a int; BEGIN LOOP {steps} END LOOP; END $$"),
+        "DO $$ BEGIN LOOP EXECUTE repeat('SELECT 1; ', 1000000); END LOOP; END $$".to_owned(),
+    ] {
+        let error = soon("the timeout", client.simple_query(&sql)).await.expect_err("too long");
+        assert_eq!(error.code().map(|code| code.code()), Some("57014"));
+    }
+}
+
 /// Closed terminals and log rotation send it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hangup_ends_nothing() {

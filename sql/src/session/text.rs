@@ -3,6 +3,7 @@
 
 use super::cancel::interruptible;
 use super::session::Session;
+use super::shared::Shared;
 use futures::channel::oneshot;
 use grammar::{Parsed, cut_names, parse, standard_strings};
 use std::borrow::Cow;
@@ -31,26 +32,31 @@ impl Session {
             }
             return Ok(parsed);
         }
-        Box::pin(self.parse_long(sql)).await
-    }
 
-    async fn parse_long(&mut self, sql: &Arc<str>) -> SqlResult<Vec<Parsed>> {
         // Its timeout begins here: the statement itself is not known yet.
         self.start_statement();
-
-        let (sender, receiver) = oneshot::channel();
-        let sql = sql.clone();
-        self.clock().compute(Box::new(move || {
-            // A session that was interrupted does not wait.
-            let _ = sender.send(parse(&sql));
-        }));
-
-        let parsed = async {
-            let lost = |_| Err(SqlError::internal("the text could not be read"));
-            receiver.await.unwrap_or_else(lost)
-        };
-        interruptible(&self.shared.cancel, self.clock(), parsed).await
+        Box::pin(parse_long(&self.shared, sql.clone())).await
     }
+}
+
+/// Cuts a text that a running statement has made into statements, as for EXECUTE in PL/pgSQL.
+pub(super) async fn parse_dynamic(shared: &Shared, sql: &str) -> SqlResult<Vec<Parsed>> {
+    if sql.len() < LONG_TEXT_BYTES {
+        return parse(sql);
+    }
+    Box::pin(parse_long(shared, sql.into())).await
+}
+
+async fn parse_long(shared: &Shared, sql: Arc<str>) -> SqlResult<Vec<Parsed>> {
+    let clock = shared.engine.clock();
+    let (sender, receiver) = oneshot::channel();
+    clock.compute(Box::new(move || {
+        // A session that was interrupted does not wait.
+        let _ = sender.send(parse(&sql));
+    }));
+
+    let lost = |_| Err(SqlError::internal("the text could not be read"));
+    interruptible(&shared.cancel, clock, async { receiver.await.unwrap_or_else(lost) }).await
 }
 
 fn name_too_long(written: &str, cut: &str) -> SqlError {

@@ -5,7 +5,7 @@ use crate::session::language::is_pseudo;
 use crate::session::view::SessionView;
 use crate::views::routine::Routine;
 use catalog::{Function, FunctionKind};
-use grammar::plpgsql::{self, Given, Header, Misread, Returning, Types};
+use grammar::plpgsql::{self, Given, Header, Host, Misread, Returning};
 use query::bind::{self, CatalogView, HostFunction};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -28,9 +28,9 @@ const TRIGGER_VARIABLES: &[(&str, SqlType)] = &[
 ];
 
 /// The catalog as declarations ask it.
-struct CatalogTypes<'a>(&'a SessionView);
+struct CatalogHost<'a>(&'a SessionView);
 
-impl Types for CatalogTypes<'_> {
+impl Host for CatalogHost<'_> {
     fn named(&self, text: &str) -> SqlResult<SqlType> {
         bind::data_type(&grammar::parse_data_type(text)?, self.0)
     }
@@ -69,11 +69,15 @@ impl Types for CatalogTypes<'_> {
         let field = || fields().and_then(|row| Some(row.fields[row.position(column)?].ty));
         Ok(own.or_else(field))
     }
+
+    fn interrupted(&self) -> Option<SqlError> {
+        self.0.interrupted()
+    }
 }
 
 /// The type of a column by its name and that of its table.
 pub(crate) fn type_of_column(view: &SessionView, path: &[String]) -> SqlResult<Option<SqlType>> {
-    CatalogTypes(view).copied(path, false)
+    CatalogHost(view).copied(path, false)
 }
 
 fn relation_oid(relation: &bind::Relation) -> catalog::Oid {
@@ -105,7 +109,7 @@ pub(super) fn function(
     // The notes tell later whether the program still holds.
     let noting = view.noting();
     let (header, inputs, outputs) = header(called, function);
-    let code = plpgsql::read(&function.body, &header, &CatalogTypes(&noting))?;
+    let code = plpgsql::read(&function.body, &header, &CatalogHost(&noting))?;
     let name = Routine::from(function).signature(view);
     let mut program = Program::new(code, Some(name), Some(function.clone()), &noting);
     (program.inputs, program.outputs) = (inputs, outputs);
@@ -120,7 +124,7 @@ pub(super) fn block(view: &SessionView, code: &str) -> Result<Program, Misread> 
         variables: vec![given(FOUND, SqlType::BOOL)],
         result: Returning::Nothing,
     };
-    let code = plpgsql::read(code, &header, &CatalogTypes(&noting))?;
+    let code = plpgsql::read(code, &header, &CatalogHost(&noting))?;
     Ok(Program::new(code, None, None, &noting))
 }
 

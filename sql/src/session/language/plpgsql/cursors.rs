@@ -72,7 +72,7 @@ impl Interpreter<'_> {
             }
             Opened::Query(Query::Dynamic { text, using }) => {
                 let (text, types, params) = self.dynamic(text, using).await?;
-                let (parsed, planned) = self.planned_text(&text, &types)?;
+                let (parsed, planned) = self.planned_text(&text, &types).await?;
                 (parsed, Box::pin(self.start(&planned, params)).await?, scroll)
             }
             Opened::Declared(arguments) => {

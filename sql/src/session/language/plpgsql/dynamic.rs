@@ -7,6 +7,7 @@ use super::{Interpreter, current_view, null_not_allowed};
 use crate::session::classify::{Class, classify};
 use crate::session::planning::{plan_part, plan_statement};
 use crate::session::simple::missing_parameter;
+use crate::session::text::parse_dynamic;
 use grammar::Parsed;
 use grammar::plpgsql::{Into, Place, Sql};
 use sqlparser::ast::{ObjectNamePart, Statement};
@@ -86,7 +87,7 @@ impl Interpreter<'_> {
     ) -> SqlResult<Answer> {
         // EXECUTE answers with the last statement of its text.
         let mut answer = Answer::default();
-        for parsed in grammar::parse(text)? {
+        for parsed in parse_dynamic(self.shared, text).await? {
             if let Some(error) = missing_parameter(parsed.node(), text, types.len()) {
                 return Err(error);
             }

@@ -10,6 +10,7 @@ use crate::session::language::InCode;
 use crate::session::language::columns::Columns;
 use crate::session::paused::Advances;
 use crate::session::planning::{Planned, plan_in_code, plan_statement};
+use crate::session::text::parse_dynamic;
 use crate::session::{errors, query};
 use grammar::Parsed;
 use grammar::plpgsql::Sql;
@@ -69,18 +70,18 @@ impl Interpreter<'_> {
         let line = statement_line(&text);
         self.note_place(Some(line.as_str().into()));
         let rows = async {
-            let (_, planned) = self.planned_text(&text, &types)?;
+            let (_, planned) = self.planned_text(&text, &types).await?;
             Box::pin(self.start(&planned, params)).await
         };
         rows.await.map_err(|error| in_sql(error, &text, &line))
     }
 
-    pub(super) fn planned_text(
+    pub(super) async fn planned_text(
         &mut self,
         text: &str,
         types: &[types::Oid],
     ) -> SqlResult<(Parsed, Arc<Planned>)> {
-        let mut parsed = grammar::parse(text)?;
+        let mut parsed = parse_dynamic(self.shared, text).await?;
         let (Some(parsed), None) = (parsed.pop(), parsed.pop()) else {
             let message = "cannot open multi-query plan as cursor";
             return Err(SqlError::new(sqlstate::INVALID_CURSOR_DEFINITION, message));
