@@ -95,21 +95,24 @@ pub(super) struct FloatAverage {
     count: i64,
 }
 
-impl AggState for FloatAverage {
-    fn update(&mut self, args: &[Datum], _: &EvalContext<'_>) -> SqlResult<()> {
-        let value = float_of(&args[0])?;
-
+impl FloatAverage {
+    fn add(&mut self, value: f64) -> SqlResult<()> {
         // An infinite sum is right only if one of the values was infinite.
         self.sum = check_overflow(self.sum + value, value.is_finite() && self.sum.is_finite())?;
-        self.count += 1;
         Ok(())
+    }
+}
+
+impl AggState for FloatAverage {
+    fn update(&mut self, args: &[Datum], _: &EvalContext<'_>) -> SqlResult<()> {
+        self.count += 1;
+        self.add(float_of(&args[0])?)
     }
 
     fn merge(&mut self, mut encoded: &[u8]) -> SqlResult<()> {
         self.count += take_count(&mut encoded)?;
         let bytes = encoded.try_into().map_err(|_| SqlError::internal("state of avg"))?;
-        self.sum += f64::from_le_bytes(bytes);
-        Ok(())
+        self.add(f64::from_le_bytes(bytes))
     }
 
     fn encode(&self, out: &mut Vec<u8>) {

@@ -55,18 +55,10 @@ fn trunc_zoned(name: &str, utc: i64, settings: &Settings) -> SqlResult<Datum> {
     let cut = datetime::date_trunc(name, local, "timestamp with time zone")?;
     // Parts of an hour are the same everywhere, and going through the local time would jump in
     // the hour that a clock change repeats.
-    if is_hour_or_less(name) {
+    if datetime::is_hour_or_less(name) {
         return Ok(Datum::Timestamptz(utc - (local - cut)));
     }
     datetime::timestamp_to_timestamptz(cut, settings).map(Datum::Timestamptz)
-}
-
-/// Whether a unit of `date_trunc` is the hour or a part of it.
-fn is_hour_or_less(unit: &str) -> bool {
-    let unit = unit.to_ascii_lowercase();
-    let small = ["micro", "milli", "sec", "min", "us", "ms"];
-    let is_small = small.iter().any(|prefix| unit.starts_with(prefix));
-    unit == "hour" || is_small && !unit.starts_with("millenn")
 }
 
 fn trunc_timestamptz(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {

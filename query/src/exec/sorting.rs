@@ -76,6 +76,7 @@ mod tests {
     use super::*;
     use functions::NoEnv;
     use std::sync::atomic::{AtomicUsize, Ordering as Access};
+    use types::SqlError;
 
     /// A session that is cancelled after it has been asked a few times.
     struct Cancelled(AtomicUsize);

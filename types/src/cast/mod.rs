@@ -14,7 +14,7 @@ pub use convert::cast;
 pub use same_bytes::has_same_bytes;
 
 use crate::oid::{self, Oid};
-use crate::{SqlType, code_of, element_of, fields_of, plain_type, type_by_oid};
+use crate::{SqlType, code_of, element_of, is_row_type, plain_type, type_by_oid};
 
 /// The places in which a cast applies without being written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,8 +40,7 @@ pub fn context(from: Oid, to: Oid) -> Option<CastContext> {
     }
 
     // `ROW(1, 2)` has no declared type and may become any row type.
-    let is_row = |oid| oid == oid::RECORD || fields_of(oid).is_some();
-    if is_row(from) && is_row(to) && (from == oid::RECORD || to == oid::RECORD) {
+    if is_row_type(from) && is_row_type(to) && (from == oid::RECORD || to == oid::RECORD) {
         return Some(CastContext::Implicit);
     }
 

@@ -50,7 +50,7 @@ pub use timetz::{
     timestamptz_to_timetz,
 };
 pub use trunc::{date_bin, date_trunc, date_trunc_interval};
-pub use words::Unit;
+pub use words::{Unit, is_hour_or_less};
 pub(crate) use zone::{local_offset, named_zone, posix_zone};
 pub use zone::{offset_zone, zone_of_text};
 pub use zones::{ZoneAt, abbreviations_at, zones_at};

@@ -47,6 +47,13 @@ pub enum Unit {
     Millennium,
 }
 
+/// Whether a word names the hour or a smaller unit: `hours`, `MS`.
+pub fn is_hour_or_less(word: &str) -> bool {
+    use Unit::{Hour, Microsecond, Millisecond, Minute, Second};
+    let found = unit(&word.to_ascii_lowercase());
+    matches!(found, Some(Microsecond | Millisecond | Second | Minute | Hour))
+}
+
 /// Only the first ten letters of a word count.
 const WORD_LENGTH: usize = 10;
 

@@ -109,7 +109,7 @@ fn read_other(type_oid: Oid, reader: &mut KeyReader<'_>, depth: u32) -> Result<D
         | oid::TIMETZ
         | oid::TSVECTOR
         | oid::TSQUERY => Datum::Bytea(reader.bytes()?.into()),
-        other if other == oid::RECORD || crate::fields_of(other).is_some() => {
+        other if crate::is_row_type(other) => {
             // The key does not say which types the fields have.
             return Err(CodecError("key: a record is not read back"));
         }

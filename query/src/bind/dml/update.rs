@@ -83,8 +83,11 @@ impl Binder<'_> {
         // A new value in the partition key may take the row to another partition, whose name is
         // then the answer to `RETURNING tableoid`.
         let moves = self.moves(written, &assignments, routes)?;
-        let first = new_item.columns.first().filter(|_| update.returning.is_some());
-        let placed = first.filter(|_| moves.is_some()).map(|first| self.placed_column(first.id));
+        let is_told = moves.is_some() && returning.is_some();
+
+        // RETURNING has the columns in the order of the parent, which a partition need not share.
+        let first = is_told.then(|| written.as_seen(new_item.clone()).first_id()).flatten();
+        let placed = first.map(|first| self.placed_column(first));
 
         let update_rows = Update { target, input, row_key, old, assignments, moves, placed };
         let rel = Rel::Update(Box::new(update_rows));

@@ -34,10 +34,11 @@ impl Bounds {
 
 /// Evaluates LIMIT and OFFSET.
 pub(crate) fn bounds(exprs: &LimitExprs, env: &Env<'_>) -> SqlResult<Bounds> {
-    let take = count(exprs.limit.as_ref(), env)?;
+    // OFFSET comes first, as in PostgreSQL.
     let skip = count(exprs.offset.as_ref(), env)?;
-    refuse_negative(take, "LIMIT", sqlstate::INVALID_ROW_COUNT_IN_LIMIT_CLAUSE)?;
     refuse_negative(skip, "OFFSET", sqlstate::INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE)?;
+    let take = count(exprs.limit.as_ref(), env)?;
+    refuse_negative(take, "LIMIT", sqlstate::INVALID_ROW_COUNT_IN_LIMIT_CLAUSE)?;
     Ok(Bounds { skip: skip.unwrap_or(0) as u64, take: take.map(|n| n as u64) })
 }
 

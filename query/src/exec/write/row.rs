@@ -234,7 +234,7 @@ fn check_violation(
 }
 
 /// Longest value that details show.
-const SHOWN_CHARS: usize = 64;
+const SHOWN_BYTES: usize = 64;
 
 fn failing_row(target: &WriteTarget, row: &[Datum], settings: &Settings) -> String {
     let columns = target.table.columns.iter().zip(row).filter(|(c, _)| c.is_visible());
@@ -244,10 +244,10 @@ fn failing_row(target: &WriteTarget, row: &[Datum], settings: &Settings) -> Stri
 }
 
 fn shortened(text: String) -> String {
-    match text.char_indices().nth(SHOWN_CHARS) {
-        // PostgreSQL shortens long values here too.
-        Some((cut, _)) => format!("{}...", &text[..cut]),
-        None => text,
+    // PostgreSQL shortens long values here too.
+    match text.len() > SHOWN_BYTES {
+        true => format!("{}...", &text[..text.floor_char_boundary(SHOWN_BYTES)]),
+        false => text,
     }
 }
 

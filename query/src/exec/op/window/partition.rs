@@ -73,6 +73,10 @@ impl<'a> Partition<'a> {
         if let WindowFunction::Aggregate(function) = self.call.function {
             return self.aggregate(function, out, env);
         }
+        if matches!(self.call.function, WindowFunction::Ntile) {
+            return self.ntile(out, env);
+        }
+
         for at in 0..self.count {
             env.go_on(at)?;
             out.push(self.value(at, env)?);

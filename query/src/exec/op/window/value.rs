@@ -3,6 +3,7 @@
 use super::partition::Partition;
 use crate::exec::eval::{Env, eval_row};
 use crate::plan::rel::WindowFunction;
+use functions::vector::Vector;
 use types::{Datum, SqlError, SqlResult, SqlState, sqlstate};
 
 impl Partition<'_> {
@@ -22,7 +23,6 @@ impl Partition<'_> {
                 n => first_peer as f64 / (n - 1) as f64,
             }),
             WindowFunction::CumeDist => Datum::Float8(last_peer as f64 / count as f64),
-            WindowFunction::Ntile => self.ntile(at, env)?,
             WindowFunction::Lag => self.shifted(at, -1, env)?,
             WindowFunction::Lead => self.shifted(at, 1, env)?,
             WindowFunction::FirstValue => match self.pieces(at, env)?.into_iter().next() {
@@ -34,8 +34,8 @@ impl Partition<'_> {
                 None => Datum::Null,
             },
             WindowFunction::NthValue => self.nth_value(at, env)?,
-            // `aggregate` computes these for all rows together.
-            WindowFunction::Aggregate(_) => Datum::Null,
+            // `aggregate` and `ntile` compute these for all rows together.
+            WindowFunction::Aggregate(_) | WindowFunction::Ntile => Datum::Null,
         })
     }
 
@@ -48,10 +48,25 @@ impl Partition<'_> {
         }
     }
 
-    fn ntile(&self, at: usize, env: &Env<'_>) -> SqlResult<Datum> {
-        let Datum::Int4(buckets) = self.arg(0, at, env)? else { return Ok(Datum::Null) };
-        let buckets = positive(buckets, "ntile", sqlstate::INVALID_ARGUMENT_FOR_NTILE)?;
-        Ok(Datum::Int4(bucket_of(at, self.count, buckets) as i32 + 1))
+    /// The values of `ntile` for all rows.
+    pub(super) fn ntile(&self, out: &mut Vector, env: &Env<'_>) -> SqlResult<()> {
+        // The first argument that is not NULL holds for the rest of the partition, and the first
+        // bucket begins at its row.
+        let mut begun = None;
+        for at in 0..self.count {
+            env.go_on(at)?;
+            if begun.is_none() {
+                begun = self.buckets(at, env)?.map(|buckets| (at, buckets));
+            }
+            let bucket = begun.map(|(first, buckets)| bucket_of(at - first, self.count, buckets));
+            out.push(bucket.map_or(Datum::Null, |bucket| Datum::Int4(bucket as i32 + 1)));
+        }
+        Ok(())
+    }
+
+    fn buckets(&self, at: usize, env: &Env<'_>) -> SqlResult<Option<usize>> {
+        let Datum::Int4(buckets) = self.arg(0, at, env)? else { return Ok(None) };
+        positive(buckets, "ntile", sqlstate::INVALID_ARGUMENT_FOR_NTILE).map(Some)
     }
 
     fn shifted(&self, at: usize, sign: i64, env: &Env<'_>) -> SqlResult<Datum> {
