@@ -91,8 +91,10 @@ impl Phrases for Parser<'_> {
     }
 
     fn take_temporary(&mut self) -> bool {
-        // PostgreSQL ignores these two words.
-        self.take_any(&["local", "global"]);
+        // PostgreSQL ignores these two words in front of TEMP. Elsewhere they may be names.
+        if self.is_any_ahead(1, &["temp", "temporary"]) {
+            self.take_any(&["local", "global"]);
+        }
         self.take_any(&["temp", "temporary"])
     }
 

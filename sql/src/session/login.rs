@@ -43,18 +43,18 @@ pub(super) fn check_database(
         return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
     }
 
+    if !may_connect(catalog, role, database) {
+        let message = format!("permission denied for database \"{}\"", database.name);
+        return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message)
+            .with_detail("User does not have CONNECT privilege."));
+    }
+
     let is_there = |other: &SessionInfo| other.database == database.oid;
     if !role.is_superuser && is_full(engine, database.connection_limit, is_there) {
         let message = format!("too many connections for database \"{}\"", database.name);
         return Err(SqlError::new(sqlstate::TOO_MANY_CONNECTIONS, message));
     }
-
-    if may_connect(catalog, role, database) {
-        return Ok(());
-    }
-    let message = format!("permission denied for database \"{}\"", database.name);
-    Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message)
-        .with_detail("User does not have CONNECT privilege."))
+    Ok(())
 }
 
 /// True when the sessions that count against a connection limit have reached it.

@@ -69,7 +69,7 @@ fn operator(view: &SessionView, oid: Oid) -> Option<Identity> {
     Some(Identity {
         // Operators can share a name, so PostgreSQL shows NULL in place of the name alone.
         name: None,
-        identity: format!("{}.{}({left},{right})", identifier(&schema), found.name),
+        identity: format!("{schema}.{}({left},{right})", found.name),
         arguments: vec![left, right],
         ..own
     })

@@ -64,9 +64,9 @@ impl Routine {
 
 /// A body between dollar quotes with this tag, or with a longer one.
 fn dollar_quoted(body: &str, tag: &str) -> String {
-    // The body may hold the tag itself.
+    // The body may hold the tag itself, or end with all of it but the last dollar sign.
     let mut tag = tag.to_owned();
-    while body.contains(&format!("${tag}$")) {
+    while body.contains(&format!("${tag}")) {
         tag.push('x');
     }
     format!("${tag}${body}${tag}$")

@@ -4,7 +4,7 @@ use super::super::options::CopyOptions;
 use super::*;
 use sqlparser::ast::{CopyOption, Ident};
 
-fn split(row: &[u8], csv: bool) -> Result<Fields, SqlError> {
+fn split(row: &[u8], csv: bool) -> SqlResult<Fields> {
     let format = [CopyOption::Format(Ident::new(if csv { "csv" } else { "text" }))];
     let options = CopyOptions::of(&format, None)?;
     // What is left of another row does no harm.

@@ -98,6 +98,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let found = self.find(name)?;
         let actual = match &found {
+            Relation::Table(_) if is_materialized_view(&found) => ObjectType::MaterializedView,
             Relation::Table(_) => ObjectType::Table,
             Relation::View(_) => ObjectType::View,
             Relation::Sequence(_) => ObjectType::Sequence,

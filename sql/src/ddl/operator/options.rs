@@ -23,7 +23,7 @@ impl Ddl<'_> {
                 return refuse("have commutators");
             }
             OperatorOption::Negator(_) if operator.returns != oid::BOOL => {
-                return refuse("have negators");
+                return Err(invalid("only boolean operators can have negators"));
             }
             OperatorOption::Merges if !is_test => return refuse("merge join"),
             OperatorOption::Hashes if !is_test => return refuse("hash"),

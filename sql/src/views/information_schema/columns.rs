@@ -212,7 +212,9 @@ fn time_precision(ty: SqlType) -> Datum {
     match ty.oid {
         oid::DATE => int4(0),
         oid::TIME | oid::TIMETZ | oid::TIMESTAMP | oid::TIMESTAMPTZ | oid::INTERVAL => {
-            int4(if ty.typmod >= 0 { ty.typmod & 0xffff } else { 6 })
+            // The lower half of the modifier has all bits set if no precision was given, also in
+            // `interval day`, whose upper half names the fields.
+            int4((ty.typmod & 0xffff).min(6))
         }
         _ => Datum::Null,
     }
