@@ -172,6 +172,6 @@ fn long_conditions_make_trees_of_little_depth() {
         let condition = parse_expression(&text).unwrap();
         assert!(depth(&condition) < 100);
         // Parentheses are not shown, so the order can be compared.
-        assert_eq!(condition.to_string().to_lowercase(), text);
+        assert_eq!(condition.to_string().to_ascii_lowercase(), text);
     }
 }

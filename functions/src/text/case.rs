@@ -8,7 +8,7 @@ use types::{Datum, SqlResult};
 
 /// Small letters, character by character, as C's towlower: a final sigma is no special case.
 pub(crate) fn lower_case(text: &str) -> String {
-    text.chars().map(small).collect()
+    if text.is_ascii() { text.to_ascii_lowercase() } else { text.chars().map(small).collect() }
 }
 
 fn small(c: char) -> char {

@@ -61,7 +61,7 @@ fn first_name(rest: &str) -> Result<(String, &str), &'static str> {
         None => {
             let end = rest.find(|c| !is_part(c)).unwrap_or(rest.len());
             // As in SQL, a name without quotes is in lower case.
-            Ok((rest[..end].to_lowercase(), &rest[end..]))
+            Ok((rest[..end].to_ascii_lowercase(), &rest[end..]))
         }
     }
 }

@@ -1,5 +1,6 @@
 //! `LIKE` and `ILIKE`.
 
+use super::case::lower_case;
 use super::long_escape;
 use crate::native::{bytes_of, text as text_result, text_of};
 use crate::{EvalContext, Function, Operator};
@@ -86,7 +87,7 @@ fn not_like(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
 }
 
 fn ilike_matches(args: &[Datum]) -> SqlResult<bool> {
-    let (text, pattern) = (text_of(&args[0])?.to_lowercase(), text_of(&args[1])?.to_lowercase());
+    let (text, pattern) = (lower_case(text_of(&args[0])?), lower_case(text_of(&args[1])?));
     like_matches(text.as_bytes(), pattern.as_bytes())
 }
 

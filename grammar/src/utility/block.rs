@@ -17,7 +17,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         if parser.take("language") {
             language = match parser.take_quoted() {
                 Some(name) => name,
-                None => parser.label()?.value.to_lowercase(),
+                None => parser.label()?.value.to_ascii_lowercase(),
             };
             continue;
         }

@@ -44,7 +44,9 @@ fn options(parser: &mut Parser<'_>) -> Parsed<Vec<DatabaseOption>> {
         // The name may have a blank or an underscore: CONNECTION LIMIT, CONNECTION_LIMIT.
         let option = match parser.take("connection limit") {
             true => "connection limit".to_owned(),
-            false => parser.label()?.value.to_lowercase().replace("connection_", "connection "),
+            false => {
+                parser.label()?.value.to_ascii_lowercase().replace("connection_", "connection ")
+            }
         };
 
         // The sign may be missing: `ENCODING 'UTF8'`.

@@ -69,7 +69,7 @@ impl Options {
 /// `ANALYZE`, `VERBOSE false`, `PARALLEL 2`.
 fn option(parser: &mut Parser<'_>, is_vacuum: bool, options: &mut Options) -> Parsed<()> {
     let at = parser.index();
-    let name = parser.label()?.value.to_lowercase();
+    let name = parser.label()?.value.to_ascii_lowercase();
     let name = name.as_str();
     if !is_known(name, is_vacuum) {
         let command = if is_vacuum { "VACUUM" } else { "ANALYZE" };

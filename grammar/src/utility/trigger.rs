@@ -206,7 +206,7 @@ fn argument(parser: &mut Parser<'_>) -> Parsed<String> {
         Token::DollarQuotedString(text) => text.value.clone(),
         Token::Number(number, _) => number.clone(),
         Token::Word(word) if word.quote_style.is_some() => word.value.clone(),
-        Token::Word(word) => word.value.to_lowercase(),
+        Token::Word(word) => word.value.to_ascii_lowercase(),
         _ => return parser.unexpected(),
     };
     parser.advance_token();

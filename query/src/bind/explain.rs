@@ -49,7 +49,7 @@ impl Binder<'_> {
         let mut out = ExplainOptions { analyze, verbose, costs: true, timing: true, json: false };
         let (mut times, mut counts_log) = (false, false);
         for option in options {
-            let name = option.name.value.to_lowercase();
+            let name = option.name.value.to_ascii_lowercase();
             match name.as_str() {
                 "analyze" | "analyse" => out.analyze = switch(option, &name)?,
                 "verbose" => out.verbose = switch(option, &name)?,
@@ -101,7 +101,7 @@ impl Binder<'_> {
 
 /// The value of an option in small letters.
 fn value(option: &ast::UtilityOption) -> Option<String> {
-    let text = option.arg.as_ref()?.to_string().to_lowercase();
+    let text = option.arg.as_ref()?.to_string().to_ascii_lowercase();
     Some(text.trim_matches('\'').to_owned())
 }
 

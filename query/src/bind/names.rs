@@ -104,7 +104,7 @@ fn type_name(ty: &ast::DataType) -> Option<String> {
         ast::DataType::Character(_) | ast::DataType::Char(_) => Some("bpchar".to_owned()),
         ast::DataType::Interval { .. } => Some("interval".to_owned()),
         other => {
-            let bare = without_modifiers(other.to_string().to_lowercase());
+            let bare = without_modifiers(other.to_string().to_ascii_lowercase());
             types::type_by_name(&bare).map(|info| info.name.to_owned())
         }
     }

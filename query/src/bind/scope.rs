@@ -78,8 +78,7 @@ pub(super) fn key_column(id: ColId, ty: SqlType) -> ScopeColumn {
 pub(super) fn fold(ident: &Ident) -> String {
     match ident.quote_style {
         Some(_) => ident.value.clone(),
-        None if ident.value.chars().any(char::is_uppercase) => ident.value.to_ascii_lowercase(),
-        None => ident.value.clone(),
+        None => ident.value.to_ascii_lowercase(),
     }
 }
 

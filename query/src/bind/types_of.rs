@@ -39,7 +39,7 @@ pub fn data_type(ty: &DataType, catalog: &dyn CatalogView) -> SqlResult<SqlType>
         other => match number(other)? {
             Some(number) => number,
             // Names that mean something to other databases.
-            None => named(None, &other.to_string().to_lowercase(), catalog)?,
+            None => named(None, &other.to_string().to_ascii_lowercase(), catalog)?,
         },
     })
 }
@@ -89,7 +89,7 @@ fn missing(name: &str) -> SqlError {
 }
 
 fn modifier_not_allowed(ty: &DataType) -> SqlError {
-    let name = ty.to_string().to_lowercase();
+    let name = ty.to_string().to_ascii_lowercase();
     let name = name.split('(').next().unwrap_or_default();
     syntax_error(format!("type modifier is not allowed for type \"{name}\""))
 }

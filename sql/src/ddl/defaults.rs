@@ -135,7 +135,7 @@ fn constant_call(call: &Function, view: &Arc<SessionView>) -> SqlResult<Option<C
             // A function of a user is kept by its OID instead: renaming it changes nothing
             // then.
             let is_plain = !text.contains('"') && !is_written(&call.name, view);
-            Ok(is_plain.then(|| Constant::Text(text.to_lowercase())))
+            Ok(is_plain.then(|| Constant::Text(text.to_ascii_lowercase())))
         }
         // CURRENT_DATE and its kin.
         FunctionArguments::None => Ok(Some(Constant::Text(call.to_string().to_uppercase()))),

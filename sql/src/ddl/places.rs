@@ -200,7 +200,7 @@ fn too_short(column: &Column, problem: &str) -> SqlError {
 
 /// The letter of SET STORAGE.
 fn storage(column: &Column, value: &Ident) -> SqlResult<u8> {
-    let Some(letter) = storage_letter(&fold(value).to_lowercase()) else {
+    let Some(letter) = storage_letter(&fold(value).to_ascii_lowercase()) else {
         let message = format!("invalid storage type \"{}\"", value.value);
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     };

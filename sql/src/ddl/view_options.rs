@@ -22,7 +22,7 @@ pub(super) fn set(view: &mut View, options: &[SqlOption]) -> SqlResult<()> {
         };
 
         // Quotes make no difference: `'local'` means the same as `local`.
-        let value = value.trim_matches('\'').to_lowercase();
+        let value = value.trim_matches('\'').to_ascii_lowercase();
         if name == "with_data" {
             // WITH NO DATA of a materialised view arrives as an option.
             continue;

@@ -10,7 +10,7 @@ pub(crate) const NAME_BYTES_MAX: usize = 63;
 pub(crate) fn fold(ident: &Ident) -> String {
     let mut name = match ident.quote_style {
         Some(_) => ident.value.clone(),
-        None => ident.value.to_lowercase(),
+        None => ident.value.to_ascii_lowercase(),
     };
 
     // PostgreSQL cuts longer names, and never inside of a character.

@@ -23,7 +23,7 @@ pub(crate) fn split_qualified(text: &str) -> Option<Vec<String>> {
             None => {
                 let is_end = |c: char| c == '.' || c.is_ascii_whitespace();
                 let end = rest.find(is_end).unwrap_or(rest.len());
-                (rest[..end].to_lowercase(), &rest[end..])
+                (rest[..end].to_ascii_lowercase(), &rest[end..])
             }
         };
 

@@ -94,7 +94,7 @@ fn drop_absent(shared: &Shared, kind: &str, name: &str, if_exists: bool) -> SqlR
     {
         ddl::check_method(method)?;
     }
-    let missing = format!("{} \"{name}\" does not exist", kind.to_lowercase());
+    let missing = format!("{} \"{name}\" does not exist", kind.to_ascii_lowercase());
     if !if_exists {
         let missing = match kind {
             "COLLATION" => {

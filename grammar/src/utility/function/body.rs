@@ -59,7 +59,9 @@ fn string(parser: &mut Parser<'_>) -> Parsed<String> {
 /// A language is a name or, as of old, a string.
 pub(super) fn language(parser: &mut Parser<'_>) -> Parsed<Ident> {
     match parser.ahead(0) {
-        Token::SingleQuotedString(_) => string(parser).map(|name| Ident::new(name.to_lowercase())),
+        Token::SingleQuotedString(_) => {
+            string(parser).map(|name| Ident::new(name.to_ascii_lowercase()))
+        }
         _ => parser.label(),
     }
 }

@@ -118,7 +118,7 @@ fn set(parser: &mut Parser<'_>) -> Parsed<FunctionOption> {
             }
             Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text) => text.clone(),
             Token::Word(word) if has_names && word.quote_style.is_some() => quoted(&word.value),
-            Token::Word(word) if word.quote_style.is_none() => word.value.to_lowercase(),
+            Token::Word(word) if word.quote_style.is_none() => word.value.to_ascii_lowercase(),
             Token::Word(word) => word.value.clone(),
             Token::Number(number, _) => format!("{sign}{number}"),
             _ => return parser.unexpected(),

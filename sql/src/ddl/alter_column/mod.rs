@@ -120,7 +120,7 @@ pub(crate) fn is_volatile(default: &str) -> bool {
 
 /// True for the name of a built-in function that is volatile.
 fn names_volatile_function(word: &str) -> bool {
-    let named = functions::lookup(&word.to_lowercase());
+    let named = functions::lookup(&word.to_ascii_lowercase());
     named.iter().any(|function| function.volatility == Volatility::Volatile)
 }
 

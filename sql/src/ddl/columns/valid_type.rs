@@ -6,7 +6,7 @@ use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 pub(super) fn serial_type(ty: &DataType) -> Option<SqlType> {
     let DataType::Custom(name, _) = ty else { return None };
-    match name.to_string().to_lowercase().as_str() {
+    match name.to_string().to_ascii_lowercase().as_str() {
         "serial" | "serial4" => Some(SqlType::INT4),
         "bigserial" | "serial8" => Some(SqlType::INT8),
         "smallserial" | "serial2" => Some(SqlType::INT2),

@@ -7,19 +7,19 @@ use types::{SqlError, SqlResult, sqlstate};
 /// How values lie in memory; nothing here depends on it but what `pg_type` shows.
 pub(super) fn set_layout(body: &mut BaseBody, said: &Said<'_>) -> SqlResult<()> {
     if let Some(length) = said.length {
-        body.len = match length.to_lowercase().as_str() {
+        body.len = match length.to_ascii_lowercase().as_str() {
             // -1 means that each value has a length of its own.
             "variable" => -1,
             number => number.parse().map_err(|_| invalid("invalid type internal size"))?,
         };
     }
     if let Some(alignment) = said.alignment {
-        let alignment = alignment.to_lowercase();
+        let alignment = alignment.to_ascii_lowercase();
         body.align =
             align_letter(&alignment).ok_or_else(|| not_recognized("alignment", &alignment))?;
     }
     if let Some(storage) = said.storage {
-        let storage = storage.to_lowercase();
+        let storage = storage.to_ascii_lowercase();
         body.storage =
             storage_letter(&storage).ok_or_else(|| not_recognized("storage", &storage))?;
     }

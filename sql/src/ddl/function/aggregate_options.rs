@@ -129,7 +129,7 @@ fn name_of(option: &Ident) -> String {
 }
 
 fn parallel(text: &str) -> SqlResult<Parallel> {
-    match text.to_lowercase().as_str() {
+    match text.to_ascii_lowercase().as_str() {
         "safe" => Ok(Parallel::Safe),
         "restricted" => Ok(Parallel::Restricted),
         "unsafe" => Ok(Parallel::Unsafe),
@@ -141,7 +141,7 @@ fn parallel(text: &str) -> SqlResult<Parallel> {
 }
 
 fn modify(option: &str, text: Option<&str>) -> SqlResult<char> {
-    match text.unwrap_or_default().to_lowercase().as_str() {
+    match text.unwrap_or_default().to_ascii_lowercase().as_str() {
         "read_only" => Ok('r'),
         "shareable" => Ok('s'),
         "read_write" => Ok('w'),
@@ -155,5 +155,5 @@ fn modify(option: &str, text: Option<&str>) -> SqlResult<char> {
 /// The value of a Boolean option of CREATE AGGREGATE or CREATE TYPE.
 pub(in crate::ddl) fn is_switched_on(text: Option<&str>) -> bool {
     // `HYPOTHETICAL` alone says the same as `HYPOTHETICAL = true`, and so for `PASSEDBYVALUE`.
-    !matches!(text.map(str::to_lowercase).as_deref(), Some("false" | "off" | "0"))
+    !matches!(text.map(str::to_ascii_lowercase).as_deref(), Some("false" | "off" | "0"))
 }

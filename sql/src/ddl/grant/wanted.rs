@@ -39,7 +39,7 @@ pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> SqlResult<Wanted>
 
     let (word, possible) = possible(kind);
     for (name, columns) in named {
-        let name = name.value.to_lowercase();
+        let name = name.value.to_ascii_lowercase();
         let right = right_of(&name)?;
         let name = name.to_uppercase();
 

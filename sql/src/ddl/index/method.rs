@@ -13,7 +13,7 @@ pub(super) fn method(using: Option<&IndexType>) -> SqlResult<IndexMethod> {
         Some(IndexType::GiST) => IndexMethod::Gist,
         Some(IndexType::SPGiST) => IndexMethod::Spgist,
         Some(IndexType::BRIN) => IndexMethod::Brin,
-        Some(other) => return named_method(&other.to_string().to_lowercase()),
+        Some(other) => return named_method(&other.to_string().to_ascii_lowercase()),
     })
 }
 
@@ -26,7 +26,7 @@ pub(in crate::ddl) fn named_method(name: &str) -> SqlResult<IndexMethod> {
 
 /// Fails unless there is an access method of this name.
 pub(crate) fn check_method(name: &str) -> SqlResult<()> {
-    named_method(&name.to_lowercase()).map(|_| ())
+    named_method(&name.to_ascii_lowercase()).map(|_| ())
 }
 
 /// What a method cannot do is refused, as in PostgreSQL.

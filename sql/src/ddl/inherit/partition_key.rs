@@ -118,7 +118,7 @@ impl Ddl<'_> {
 }
 
 fn strategy_of(call: &Function) -> SqlResult<PartitionStrategy> {
-    let name = call.name.to_string().to_lowercase();
+    let name = call.name.to_string().to_ascii_lowercase();
     match name.as_str() {
         "range" => Ok(PartitionStrategy::Range),
         "list" => Ok(PartitionStrategy::List),

@@ -15,7 +15,7 @@ pub(super) fn text_of(value: &Expr) -> String {
             other => other.to_string(),
         },
         // `autovacuum_enabled = off` has a word as its value.
-        Expr::Identifier(word) => word.value.to_lowercase(),
+        Expr::Identifier(word) => word.value.to_ascii_lowercase(),
         other => other.to_string(),
     }
 }

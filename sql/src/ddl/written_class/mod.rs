@@ -123,7 +123,7 @@ fn check_has_no_default(
 
 /// A type as the statement names it. The words that SQL has for a type stand for a name in `pg_catalog`.
 fn written_type(written: &DataType, ty: Oid) -> String {
-    let (written, name) = (written.to_string().to_lowercase(), types::type_by_oid(ty));
+    let (written, name) = (written.to_string().to_ascii_lowercase(), types::type_by_oid(ty));
     match name.filter(|info| ty <= types::BUILT_IN_MAX && info.name != written) {
         Some(info) => format!("pg_catalog.{}", info.name),
         None => written,

@@ -63,7 +63,7 @@ pub(crate) fn characteristic(mode: &TransactionMode) -> (&'static str, String) {
     match mode {
         mode if is_deferrable(mode) => ("default_transaction_deferrable", on_off(true)),
         TransactionMode::IsolationLevel(level) => {
-            ("default_transaction_isolation", level.to_string().to_lowercase())
+            ("default_transaction_isolation", level.to_string().to_ascii_lowercase())
         }
         TransactionMode::AccessMode(mode) => {
             let is_read_only = *mode == ast::TransactionAccessMode::ReadOnly;
