@@ -12,6 +12,7 @@
 //! for example `eval/commit_1pc.rs`. The module [`raft`] explains what happens to a command after
 //! it was proposed. [`replication`] is the border between the two halves.
 
+mod admission;
 mod call;
 pub mod command;
 mod conflict;

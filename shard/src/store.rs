@@ -19,6 +19,7 @@
 //!   again, and finds a version instead of the intent if the transaction was committed.
 //! * **Every written timestamp was drawn from the oracle.**
 
+use crate::admission::Admission;
 use crate::call::Call;
 use crate::conflict::commits::Commits;
 use crate::env::StoreEnv;
@@ -58,6 +59,7 @@ impl Store {
             wait_counts: WaitCounts::default(),
             resolving: Mutex::default(),
             commits: Commits::default(),
+            admission: Admission::default(),
         });
         Arc::new(Store { ranges: Arc::new(ReplicaSet { env, replicas: RwLock::default() }) })
     }

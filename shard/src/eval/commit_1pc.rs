@@ -91,8 +91,9 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                 let checked = request.writes.iter().filter(|write| !write::leaves_version(write));
                 call.replica.sequencer.record(checked.map(|write| &write.key), ts);
 
-                let plan = plan(call, request, ts, own_intents);
+                let (plan, begun) = (plan(call, request, ts, own_intents), call.now());
                 replicate(&call.replica, &view, latch, plan).await?;
+                call.replica.env.admission.note_commit(&request.writes, begun, call.now());
                 taken.into_iter().for_each(|taken| taken.keep());
                 return Ok(Commit1PcResponse::Committed(ts));
             }

@@ -1,6 +1,7 @@
 //! Writes rows without conditions, for bulk loads. Touches their keys.
 
 use super::write::{self, Chosen};
+use crate::admission::{admit, bytes_of};
 use crate::call::Call;
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
@@ -20,6 +21,7 @@ pub(super) async fn run(call: &Call, request: IngestRequest) -> KvResult<()> {
 
     write::check_disk(call, &writes)?;
     let keys = sorted_keys(&writes)?;
+    admit(call, bytes_of(&writes)).await;
 
     let mut conflicts = Conflicts::default();
     loop {

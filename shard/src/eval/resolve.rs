@@ -2,6 +2,7 @@
 //! keys. Reads need not wait: they find either the intent or the version.
 
 use super::latched::Latched;
+use crate::admission::admit;
 use crate::call::{Call, View, cut};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, Unlock, replicate};
@@ -71,6 +72,11 @@ async fn under(call: &Call, txn: TxnId, status: TxnStatus, mut keys: Vec<Key>) -
         let batch = &rest[..rest.len().min(KEYS_BATCH)];
         let done = first_of(call, txn, status, batch).await?;
         rest = &rest[done..];
+
+        // The command was full, so the rows are large.
+        if done < batch.len() {
+            admit(call, call.config().command_bytes_max).await;
+        }
         base::give_way(|| call.replica.env.clock.is_turn_over()).await;
     }
     Ok(())

@@ -10,6 +10,7 @@ pub(crate) mod recent;
 mod row_locks;
 mod waits;
 
+use crate::admission::Admission;
 use crate::conflict::commits::Commits;
 use crate::env::{StoreEnv, WaitReporter};
 use crate::locks::counts::WaitCounts;
@@ -40,6 +41,7 @@ pub(crate) struct Env {
     pub(crate) resolving: Mutex<BTreeMap<TxnId, Vec<Key>>>,
     /// Committed transactions whose intents reads have met.
     pub(crate) commits: Commits,
+    pub(crate) admission: Admission,
 }
 
 impl Deref for Env {

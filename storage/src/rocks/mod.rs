@@ -126,6 +126,7 @@ impl RocksEngine {
         let total = |name: &str| self.property(name).unwrap_or(0);
         DiskUsage {
             used_bytes: total("rocksdb.total-sst-files-size")
+                + total("rocksdb.total-blob-file-size")
                 + total("rocksdb.size-all-mem-tables"),
             free_bytes: self.free_bytes().unwrap_or(0),
         }

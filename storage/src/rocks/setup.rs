@@ -23,6 +23,9 @@ const FIRST_LEVEL_FILES: (i32, i32) = (48, 96);
 /// entries are deleted by then, and are written no second time.
 const SHORT_LIVED_FILES: i32 = 12;
 
+/// Values of this size and more lie in files of their own, where a keyspace asks for that.
+const LARGE_VALUE_BYTES: u64 = 64 << 10;
+
 /// Most write buffers of a keyspace: the one in use, and full ones that wait for their flush. With one
 /// less, RocksDB slows down the writes of all ranges.
 const BUFFERS_MAX: i32 = 4;
@@ -85,6 +88,7 @@ fn process_options(options: &EngineOptions, damage: Damage) -> Options {
 
     // Large files go to the disk bit by bit, so that no sync at their end takes long.
     db.set_bytes_per_sync(1 << 20);
+    db.set_wal_bytes_per_sync(1 << 20);
 
     // Little is logged: the process reports its own metrics.
     db.set_stats_dump_period_sec(0);
@@ -134,6 +138,10 @@ fn tune(keyspace: Keyspace, column: &mut Options, table: &mut BlockBasedOptions)
             // Entries are deleted soon, so compression would not be worth its time.
             column.set_compression_type(DBCompressionType::None);
             column.set_level_zero_file_num_compaction_trigger(SHORT_LIVED_FILES);
+
+            // The entries of an idle range stay, and would keep the whole files in which they lie.
+            keep_large_values_apart(column);
+            column.set_enable_blob_gc(true);
             6
         }
         Keyspace::Locks => {
@@ -148,9 +156,19 @@ fn tune(keyspace: Keyspace, column: &mut Options, table: &mut BlockBasedOptions)
             column.set_compression_type(DBCompressionType::None);
             column.set_memtable_prefix_bloom_ratio(0.1);
             column.set_memtable_whole_key_filtering(true);
+
+            // The parts of a snapshot wait here, and are all deleted together.
+            keep_large_values_apart(column);
             12
         }
     }
+}
+
+/// Compactions then write the keys of large values again, but not the values. That leaves more of the
+/// disk's time to the syncs that commits wait for.
+fn keep_large_values_apart(column: &mut Options) {
+    column.set_enable_blob_files(true);
+    column.set_min_blob_size(LARGE_VALUE_BYTES);
 }
 
 /// The key without its timestamp: what filters are asked about.

@@ -12,6 +12,7 @@
 mod evaluate;
 mod plan;
 
+use crate::admission::{admit, bytes_of};
 use crate::call::Call;
 use crate::command::proposal::replicate;
 use crate::conflict::{Conflicts, Purpose};
@@ -31,6 +32,8 @@ use storage::mvcc;
 
 pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<PrewriteResponse> {
     write::check_disk(call, &request.writes)?;
+    admit(call, bytes_of(&request.writes)).await;
+
     let record = request.staging.as_ref().map(|_| record_slot(&request.anchor));
     let latched = Latched::of(&request.writes, record);
 
@@ -66,8 +69,13 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
                 };
                 assert!(ts > floor, "an intent at {ts} would change what was read at {floor}");
 
-                let at = ts.max(allowed.standing_ts);
+                let (at, begun) = (ts.max(allowed.standing_ts), call.now());
                 replicate(&call.replica, &view, latch, plan(&request, allowed, ts)).await?;
+
+                // Without a staging record, small writes may be the rest of a load.
+                if request.staging.is_some() {
+                    call.replica.env.admission.note_commit(&request.writes, begun, call.now());
+                }
 
                 // Keep the locks that were taken on the way. Resolving the intents releases them.
                 taken.into_iter().for_each(|taken| taken.keep());
