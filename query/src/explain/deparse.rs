@@ -1,7 +1,8 @@
 //! Expressions as EXPLAIN shows them.
 
 use crate::plan::expr::{Callee, Expr, ExprKind};
-use types::{Datum, Settings, oid};
+use std::sync::Arc;
+use types::{Array, Datum, Settings, SqlType, oid};
 
 /// How slots and columns are called.
 pub(super) struct Names<'a> {
@@ -111,19 +112,15 @@ fn list(args: &[Expr], names: &Names<'_>) -> String {
 
 /// PostgreSQL shows a list of constants as one array literal.
 fn array_of(items: &[Expr], names: &Names<'_>) -> String {
-    let plain: Option<Vec<String>> = items.iter().map(element_text).collect();
-    match (plain, items.first()) {
-        (Some(texts), Some(first)) => format!("'{{{}}}'::{}[]", texts.join(","), first.ty),
-        _ => format!("ARRAY[{}]", list(items, names)),
-    }
-}
+    let values: Option<Vec<Datum>> = items.iter().map(|item| item.as_const().cloned()).collect();
+    let (Some(values), Some(first)) = (values, items.first()) else {
+        return format!("ARRAY[{}]", list(items, names));
+    };
 
-/// A constant as it stands in an array literal.
-fn element_text(item: &Expr) -> Option<String> {
-    Some(match item.as_const()? {
-        Datum::Text(text) => text.to_string(),
-        value => types::text::to_string(value, item.ty, &Settings::default()),
-    })
+    let array = Array::one_dimensional(first.ty.oid, values);
+    let ty = SqlType::new(array.type_oid());
+    let text = types::text::to_string(&Datum::Array(Arc::new(array)), ty, &Settings::default());
+    format!("'{}'::{}[]", text.replace('\'', "''"), first.ty)
 }
 
 fn constant(value: &Datum, expr: &Expr) -> String {

@@ -7,7 +7,12 @@ use types::{Oid, oid};
 /// True when evaluating a condition tells nothing but whether it holds: no error, no side effect.
 pub fn is_silent(condition: &Expr) -> bool {
     // What reads no columns says nothing about rows.
-    condition.columns().is_empty() && !condition.has_subquery() || !condition.any(&leaks)
+    condition.columns().is_empty() && !condition.has_subquery() || cannot_fail(condition)
+}
+
+/// True when no value makes an expression fail.
+pub fn cannot_fail(expr: &Expr) -> bool {
+    !expr.any(&leaks)
 }
 
 /// Whether this part of an expression may fail, or tell a value in another way.
@@ -36,7 +41,7 @@ pub(super) fn leaks(expr: &Expr) -> bool {
         ExprKind::Cast { arg, .. } => {
             // Values that only get another name cannot fail.
             let (from, to) = (arg.ty.oid, expr.ty.oid);
-            from != to && !cannot_fail(from, to)
+            from != to && !takes_all_values(from, to)
         }
         // The error of a cast, for example, may show the value.
         _ => true,
@@ -44,7 +49,7 @@ pub(super) fn leaks(expr: &Expr) -> bool {
 }
 
 /// True for casts that take every value: between texts, and to wider integers.
-fn cannot_fail(from: Oid, to: Oid) -> bool {
+fn takes_all_values(from: Oid, to: Oid) -> bool {
     let is_text = |ty: Oid| matches!(ty, oid::TEXT | oid::VARCHAR | oid::NAME | oid::BPCHAR);
     let width = |ty: Oid| match ty {
         oid::INT2 => 1,

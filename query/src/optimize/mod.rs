@@ -29,7 +29,7 @@ pub use estimate::{estimate, selectivity, table_rows, whole_rows};
 pub use fold::fold_expr;
 pub use fold::{is_immutable, is_stable_cast};
 pub use implied::follows;
-pub use leaks::is_silent;
+pub use leaks::{cannot_fail, is_silent};
 pub use selectivity::{share_of_restrictions, share_of_rows};
 pub use unnest::untied;
 

@@ -1,5 +1,6 @@
 //! The way to a table's rows that costs least: by their key, or through an index.
 
+use super::alternatives::of_ors;
 use super::keys::{Match, ROWS_PER_POINT, match_index};
 use super::restrictions::{Restriction, by_row_key, restrictions};
 use crate::optimize::{share_of_restrictions, share_of_rows, table_rows};
@@ -34,7 +35,10 @@ pub(super) fn choose(
     if let Some(found) = by_row_key(get, parts, own) {
         return Access::by_primary(found);
     }
-    let restrictions = restrictions(parts, own, &|id| get.position(id), &get.table);
+
+    // Of several restrictions of a column the first one counts, and ORs give the longer lists.
+    let mut restrictions = restrictions(parts, own, &|id| get.position(id), &get.table);
+    restrictions.extend(of_ors(get, parts, own));
     best(get, &restrictions, wanted, &|columns, unique| {
         match_index(&get.table, get.rows(), columns, unique, &restrictions)
     })
@@ -97,7 +101,10 @@ const EXPECTED_PART: f64 = 0.005;
 
 /// What a way to the rows costs, in rows that are read in their order.
 fn cost(get: &Get, restrictions: &[Restriction], access: &Access) -> f64 {
-    let used = restrictions.iter().filter(|r| access.found.used.contains(&r.part));
+    // An OR may restrict more columns than the keys have.
+    let Match { used, positions, .. } = &access.found;
+    let used =
+        restrictions.iter().filter(|r| used.contains(&r.part) && positions.contains(&r.position));
     let mut rows = table_rows(get.rows()) * share_of_restrictions(get, used, EXPECTED_PART);
 
     // A partial index has only the rows that satisfy its predicate.

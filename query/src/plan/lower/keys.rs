@@ -9,11 +9,14 @@ use catalog::descriptor::{IndexColumn, Table};
 use types::{Datum, SqlResult, SqlType};
 
 /// What the restrictions mean for one index.
+#[derive(Default)]
 pub(super) struct Match {
     /// The keys, expressions not lowered yet.
     pub(super) spec: KeySpec,
     /// Conjuncts that the keys express.
     pub(super) used: Vec<usize>,
+    /// The positions in the table of the columns that were matched.
+    pub(super) positions: Vec<usize>,
 }
 
 impl Match {
@@ -43,7 +46,7 @@ pub(super) fn match_index(
     restrictions: &[Restriction],
 ) -> Match {
     let mut spec = KeySpec::default();
-    let mut used = Vec::new();
+    let (mut used, mut positions) = (Vec::new(), Vec::new());
     let points_max = points_max(rows);
 
     let mut points = 1usize;
@@ -54,6 +57,7 @@ pub(super) fn match_index(
         let ty = table.columns[position].ty;
         let here: Vec<&Restriction> =
             restrictions.iter().filter(|r| r.position == position).collect();
+        positions.push(position);
 
         // Of several restrictions, the first one counts that does not list too many keys.
         let equal = equality(&here, points, points_max);
@@ -73,7 +77,7 @@ pub(super) fn match_index(
 
     // Only a key with all its columns names a single row.
     spec.unique = unique && spec.equal.len() == columns.len();
-    Match { spec, used }
+    Match { spec, used, positions }
 }
 
 /// How many keys may be listed for a table with so many rows.
@@ -91,7 +95,7 @@ fn equality(
     points: usize,
     points_max: usize,
 ) -> Option<(usize, Vec<Expr>, bool, usize)> {
-    here.iter().find_map(|r| {
+    here.iter().filter(|r| r.combines || points == 1).find_map(|r| {
         let (values, is_array, count) = match &r.test {
             Test::Equal(values) => (values.clone(), false, values.len()),
             Test::EqualAny(array) => (vec![array.clone()], true, elements(array)),

@@ -2,6 +2,7 @@
 
 mod access;
 mod aggregate;
+mod alternatives;
 mod expr;
 mod filter;
 mod function;

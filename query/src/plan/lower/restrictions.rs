@@ -16,6 +16,8 @@ pub struct Restriction {
     /// The column's position in the table.
     pub position: usize,
     pub test: Test,
+    /// Whether its values may be combined with several values of an earlier column of a key.
+    pub combines: bool,
 }
 
 /// What a restriction says of the column's value.
@@ -44,7 +46,7 @@ pub fn restrictions(
             && let Some(position) = column_at(column)
             && fits(table.columns[position].ty, &test)
         {
-            out.push(Restriction { part, position, test });
+            out.push(Restriction { part, position, test, combines: true });
         }
     }
     out
@@ -78,7 +80,7 @@ pub(super) fn by_row_key(get: &Get, parts: &[Expr], own: &BTreeSet<ColId>) -> Op
         };
         let row = (op.symbol == "=" && is_known(wanted)).then(|| wanted.clone())?;
         let spec = KeySpec { row: Some(row), unique: true, ..KeySpec::default() };
-        Some(Match { spec, used: vec![part] })
+        Some(Match { spec, used: vec![part], positions: Vec::new() })
     })
 }
 

@@ -2,6 +2,7 @@
 //! rows come.
 
 use super::access::{Access, choose};
+use super::alternatives::is_plain;
 use super::needed::with_read;
 use super::pushable::is_pushable;
 use super::{Lower, Needed, place, search};
@@ -196,6 +197,9 @@ fn split_by_access(get: &Get, parts: Vec<Expr>, access: &Access) -> (Vec<Expr>, 
     let (mut condition, mut rest) = (Vec::new(), Vec::new());
     for (i, part) in parts.into_iter().enumerate() {
         if access.found.used.contains(&i) {
+            if !is_plain(&part) {
+                rest.push(part.clone());
+            }
             condition.push(part);
         } else if !is_known(&part) {
             rest.push(part);

@@ -7,7 +7,7 @@ use super::search_test::Finder;
 use crate::optimize::{share_of_rows, table_rows};
 use crate::plan::expr::{ColId, Expr};
 use crate::plan::parts::conjuncts_of;
-use crate::plan::physical::{IndexSearch, KeySpec, SearchFor, SearchTest};
+use crate::plan::physical::{IndexSearch, SearchFor, SearchTest};
 use crate::plan::rel::{Get, Rel};
 use catalog::descriptor::Index;
 use std::collections::BTreeSet;
@@ -58,7 +58,7 @@ pub(super) fn find(
 
 /// The way over the whole table, which a search makes shorter.
 pub(super) fn whole_table() -> Access {
-    Access::by_primary(Match { spec: KeySpec::default(), used: Vec::new() })
+    Access::by_primary(Match::default())
 }
 
 /// A search takes as long as the comparison with so many rows.
