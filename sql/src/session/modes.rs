@@ -18,6 +18,14 @@ impl Session {
             _ => Ok(()),
         }
     }
+
+    /// SET transaction_deferrable.
+    pub(super) fn set_transaction_deferrable(&mut self, on: bool) -> SqlResult<()> {
+        match &self.state {
+            State::Implicit(open) | State::Block(open) => set_deferrable(&self.shared, open, on),
+            _ => Ok(()),
+        }
+    }
 }
 
 /// Gives an open transaction other modes.
@@ -40,7 +48,7 @@ pub(crate) fn set_modes(
                 open.is_read_only = false;
                 shared.modes.lock().is_read_only = false;
             }
-            mode if is_deferrable(mode) => shared.modes.lock().is_deferrable = true,
+            mode if is_deferrable(mode) => set_deferrable(shared, open, true)?,
             TransactionMode::IsolationLevel(level) => set_isolation(shared, &guc, open, level)?,
         }
     }
@@ -57,6 +65,21 @@ fn check_may_write(open: &Transaction) -> SqlResult<()> {
             "cannot set transaction read-write mode inside a read-only transaction",
         ));
     }
+    Ok(())
+}
+
+/// DEFERRABLE is about the first snapshot, so it has to be said before there is one.
+fn set_deferrable(shared: &Shared, open: &Transaction, on: bool) -> SqlResult<()> {
+    if !open.savepoints.is_empty() {
+        return Err(too_late(
+            "SET TRANSACTION [NOT] DEFERRABLE cannot be called within a subtransaction",
+        ));
+    }
+    if open.has_run {
+        return Err(too_late("SET TRANSACTION [NOT] DEFERRABLE must be called before any query"));
+    }
+
+    shared.modes.lock().is_deferrable = on;
     Ok(())
 }
 

@@ -40,10 +40,7 @@ impl Session {
                 let mode = transaction_mode(value.unwrap_or("read committed"))?;
                 self.set_transaction_modes(&[mode])?;
             }
-            "transaction_deferrable" => {
-                let on = is_on(name, value)?;
-                self.shared.modes.lock().is_deferrable = on;
-            }
+            "transaction_deferrable" => self.set_transaction_deferrable(is_on(name, value)?)?,
             "transaction_read_only" => {
                 let mode = if is_on(name, value)? {
                     ast::TransactionAccessMode::ReadOnly
