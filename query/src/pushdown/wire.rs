@@ -247,12 +247,14 @@ mod tests {
             (oid::UUID, [Datum::Uuid([1; 16]), Datum::Null]),
             (oid::BYTEA, [Datum::Bytea(vec![1, 2].into()), Datum::Bytea(Bytes::new())]),
         ];
+
         let mut vectors = Vec::new();
         for (ty, values) in &columns {
             let mut vector = Vector::for_type(*ty, 2);
             values.iter().for_each(|value| vector.push(value.clone()));
             vectors.push(vector);
         }
+
         let batch = decode_batch(&encode_batch(&vectors, 2)).expect("own batch");
         for (at, (_, values)) in columns.iter().enumerate() {
             assert_eq!(format!("{:?}", batch.columns[at].get(0)), format!("{:?}", values[0]));

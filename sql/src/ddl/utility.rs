@@ -58,6 +58,7 @@ impl Ddl<'_> {
             }
             Utility::Domain(command) => self.domain(command).await?,
             Utility::AlterExtension { name, change } => self.alter_extension(name, change).await?,
+
             Utility::CreateTrigger(create) => self.create_trigger(create).await?,
             Utility::DropTrigger { if_exists, name, table, cascade } => {
                 self.drop_trigger(name, table, *if_exists, *cascade).await?
@@ -65,6 +66,7 @@ impl Ddl<'_> {
             Utility::RenameTrigger { name, table, to } => {
                 self.rename_trigger(name, table, to).await?
             }
+
             Utility::CreateFunction(create) => self.create_function(create).await?,
             Utility::CreateAggregate(create) => self.create_aggregate(create).await?,
             Utility::DropFunction { kind, if_exists, functions, cascade } => {
@@ -73,6 +75,7 @@ impl Ddl<'_> {
             Utility::AlterFunction { kind, function, change } => {
                 self.alter_function(*kind, function, change).await?
             }
+
             Utility::CreateCast { types, method, applies } => {
                 self.create_cast(types, method, *applies).await?
             }
@@ -140,6 +143,7 @@ impl Ddl<'_> {
             }
             Utility::SetSchema { tag, name, if_exists, schema } => {
                 if self.is_there(name, *if_exists)? {
+                    // ALTER TABLE moves a relation of any kind, ALTER SEQUENCE only a sequence.
                     let found = match *tag == "ALTER SEQUENCE" {
                         true => self.find_owned_sequence(name)?,
                         false => self.find_owned(name)?,

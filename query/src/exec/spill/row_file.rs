@@ -161,9 +161,11 @@ mod tests {
                 oid::TEXT,
                 oid::VARCHAR,
             ];
+
             let rows = self.below(3000) as usize;
             let mut column = |_| {
                 let ty = TYPES[self.below(TYPES.len() as u64) as usize];
+                // One column in ten is a constant.
                 if self.below(10) == 0 {
                     return Arc::new(Vector::Const(self.value(ty), rows));
                 }
