@@ -167,6 +167,10 @@ async fn long_code_is_interrupted_too() {
     for sql in [
         format!("DO $$ DECLARE a int; BEGIN LOOP {steps} END LOOP; END $$"),
         "DO $$ BEGIN LOOP EXECUTE repeat('SELECT 1; ', 1000000); END LOOP; END $$".to_owned(),
+        format!(
+            "CREATE FUNCTION f() RETURNS int LANGUAGE sql AS '{}'",
+            "SELECT 1;".repeat(200_000)
+        ),
     ] {
         let error = soon("the timeout", client.simple_query(&sql)).await.expect_err("too long");
         assert_eq!(error.code().map(|code| code.code()), Some("57014"));

@@ -5,7 +5,7 @@ use super::cancel::interruptible;
 use super::session::Session;
 use super::shared::Shared;
 use futures::channel::oneshot;
-use grammar::{Parsed, cut_names, parse, standard_strings};
+use grammar::{Parsed, cut_names, function_body, parse, standard_strings};
 use std::borrow::Cow;
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, sqlstate};
@@ -35,7 +35,7 @@ impl Session {
 
         // Its timeout begins here: the statement itself is not known yet.
         self.start_statement();
-        Box::pin(parse_long(&self.shared, sql.clone())).await
+        Box::pin(parse_long(&self.shared, sql.clone(), parse)).await
     }
 }
 
@@ -44,10 +44,22 @@ pub(super) async fn parse_dynamic(shared: &Shared, sql: &str) -> SqlResult<Vec<P
     if sql.len() < LONG_TEXT_BYTES {
         return parse(sql);
     }
-    Box::pin(parse_long(shared, sql.into())).await
+    Box::pin(parse_long(shared, sql.into(), parse)).await
 }
 
-async fn parse_long(shared: &Shared, sql: Arc<str>) -> SqlResult<Vec<Parsed>> {
+/// Cuts the body of a function in SQL into statements.
+pub(super) async fn parse_body(shared: &Shared, body: &str) -> SqlResult<Vec<Parsed>> {
+    if body.len() < LONG_TEXT_BYTES {
+        return function_body(body);
+    }
+    Box::pin(parse_long(shared, body.into(), function_body)).await
+}
+
+async fn parse_long(
+    shared: &Shared,
+    sql: Arc<str>,
+    parse: fn(&str) -> SqlResult<Vec<Parsed>>,
+) -> SqlResult<Vec<Parsed>> {
     let clock = shared.engine.clock();
     let (sender, receiver) = oneshot::channel();
     clock.compute(Box::new(move || {

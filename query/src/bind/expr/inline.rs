@@ -206,10 +206,14 @@ fn declared_types(function: &HostFunction) -> Vec<SqlType> {
     }
 }
 
+/// Longer bodies are called: the binder could not pause while it reads them.
+const BODY_BYTES_MAX: usize = 64 << 10;
+
 /// True for functions in SQL that say nothing about how they run.
 fn is_inlinable(function: &HostFunction) -> bool {
     function.code.as_ref().is_some_and(|code| {
-        code.language == "sql" && code.settings.is_empty() && code.acts_for.is_none()
+        let is_plain = code.settings.is_empty() && code.acts_for.is_none();
+        code.language == "sql" && is_plain && code.body.len() < BODY_BYTES_MAX
     })
 }
 

@@ -67,13 +67,13 @@ impl Ddl<'_> {
         self.store_function(&mut function, existing, create.or_replace).await?;
 
         // It may call itself: so it has to be there.
-        self.check_code(&function)
+        self.check_code(&function).await
     }
 
     /// Checks the code of a new function, which will run with the parameters that it sets for itself.
-    fn check_code(&mut self, function: &Function) -> SqlResult<()> {
+    async fn check_code(&mut self, function: &Function) -> SqlResult<()> {
         if function.settings.is_empty() {
-            return check_body(&self.view(), function, self.sql);
+            return check_body(&self.view(), function, self.sql).await;
         }
 
         let catalog = self.view().catalog.clone();
@@ -82,10 +82,13 @@ impl Ddl<'_> {
         let set = settings.try_for_each(|setting| {
             set_parameter(self.shared, &catalog, &setting.name, Some(&setting.value), true)
         });
-        let checked = set.and_then(|()| {
-            let view = Arc::new(make_view(self.shared, Some(self.tx)));
-            check_body(&view, function, self.sql)
-        });
+        let checked = match set {
+            Ok(()) => {
+                let view = Arc::new(make_view(self.shared, Some(self.tx)));
+                check_body(&view, function, self.sql).await
+            }
+            failed => failed,
+        };
         self.shared.guc.lock().rollback_to(&before);
         checked
     }

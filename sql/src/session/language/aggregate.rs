@@ -29,7 +29,7 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     // the last state.
     let step = taking(function, [states.ty.oid].into_iter().chain(function.args.iter().copied()));
     let mut call = Call { shared, transaction, function: &step, args: Arc::new([]) };
-    let statements = Cached::of(&mut call)?;
+    let statements = Cached::of(&mut call).await?;
     let mut has_begun = states.initial.is_some();
     for row in rows {
         let Datum::Record(row) = row else { continue };
@@ -57,7 +57,7 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     if statements.len() > 1 && !(states.is_last_strict && matches!(state, Datum::Null)) {
         let last = taking(function, [states.ty.oid].into_iter());
         let mut call = Call { function: &last, args: Arc::new([state]), ..call };
-        let statements = Cached::of(&mut call)?;
+        let statements = Cached::of(&mut call).await?;
         state = first_value(run_statement(&mut call, &statements, 1).await?.1);
     }
     Ok(vec![vec![state]])

@@ -98,13 +98,13 @@ fn is_pseudo(ty: types::Oid) -> bool {
 }
 
 /// Checks a function before it is kept. `sql`: the statement that makes it.
-pub(crate) fn check_body(
+pub(crate) async fn check_body(
     view: &Arc<SessionView>,
     function: &catalog::Function,
     sql: &str,
 ) -> SqlResult<()> {
     match function.language.as_str() {
-        "sql" => sql_check::check(view, function, sql),
+        "sql" => sql_check::check(view, function, sql).await,
         "plpgsql" => plpgsql::check(view, function, sql),
         _ => Ok(()),
     }

@@ -18,7 +18,7 @@ use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 /// Runs a function's statements.
 pub(super) async fn run(mut call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     // Further calls in this transaction find the statements with their plans.
-    let statements = Cached::of(&mut call)?;
+    let statements = Cached::of(&mut call).await?;
     let mut rows = Vec::new();
     let mut types: Vec<SqlType> = Vec::new();
 
@@ -88,6 +88,7 @@ pub(crate) fn uses_of_body(
 
     let mut out = Vec::new();
     for parsed in function_body(&function.body)? {
+        view.interrupted().map_or(Ok(()), Err)?;
         let Some(statement) = planned_node(&parsed) else {
             let command = Command::from(&parsed).name();
             let message = format!("{command} is not yet supported in unquoted SQL function body");

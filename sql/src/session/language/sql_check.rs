@@ -6,36 +6,48 @@ use super::statement::{parameters, planned_node};
 use crate::session::Field;
 use crate::session::functions::host_function;
 use crate::session::planning::plan_in_function;
+use crate::session::text::parse_body;
 use crate::session::view::SessionView;
 use catalog::{Function, Oid};
-use grammar::function_body;
+use grammar::Parsed;
 use grammar::plpgsql::is_row;
-use query::bind::{HostFunction, can_coerce};
+use query::bind::{CatalogView, HostFunction, can_coerce};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
 use types::cast::CastContext;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Checks the body of a new function. `sql`: the statement that makes it, in which errors have their places.
-pub(super) fn check(view: &Arc<SessionView>, function: &Function, sql: &str) -> SqlResult<()> {
+pub(super) async fn check(
+    view: &Arc<SessionView>,
+    function: &Function,
+    sql: &str,
+) -> SqlResult<()> {
     if matches!(function.returns, oid::TRIGGER | oid::EVENT_TRIGGER) {
         let returns = types::sql_name(function.returns);
         let message = format!("SQL functions cannot return type {returns}");
         return Err(SqlError::new(sqlstate::INVALID_FUNCTION_DEFINITION, message));
     }
 
-    check_code(view, function).map_err(|mut error| {
-        // The place in the code is one in the statement that holds it. Other errors name the function.
-        error.position = error.position.and_then(|at| place_in(sql, &function.body, at));
-        match error.position.is_some() || error.context.is_some() {
-            true => error,
-            false => error.with_context(format!("SQL function \"{}\"", function.name)),
-        }
-    })
+    let statements = parse_body(&view.shared, &function.body).await;
+    statements.and_then(|statements| check_code(view, function, &statements)).map_err(
+        |mut error| {
+            // The place in the code is one in the statement that holds it. Other errors name the function.
+            error.position = error.position.and_then(|at| place_in(sql, &function.body, at));
+            match error.position.is_some() || error.context.is_some() {
+                true => error,
+                false => error.with_context(format!("SQL function \"{}\"", function.name)),
+            }
+        },
+    )
 }
 
 /// The statements can be planned, and the last one gives what the function says it returns.
-fn check_code(view: &Arc<SessionView>, function: &Function) -> SqlResult<()> {
+fn check_code(
+    view: &Arc<SessionView>,
+    function: &Function,
+    statements: &[Parsed],
+) -> SqlResult<()> {
     // Dumps turn this off: they make functions before the tables that their bodies name.
     let is_on = !view.shared.is_off("check_function_bodies");
     let declared = as_declared(view, function);
@@ -45,10 +57,10 @@ fn check_code(view: &Arc<SessionView>, function: &Function) -> SqlResult<()> {
     // The types of polymorphic parameters are known in a call only.
     let mut types = declared.args.iter().chain([&function.returns]);
     if !is_on || types.any(is_polymorphic) {
-        return function_body(&function.body).map(drop);
+        return Ok(());
     }
 
-    let last = check_statements(view, function, &declared)?;
+    let last = check_statements(view, function, &declared, statements)?;
     check_result(view, function, &declared, last.as_deref())
 }
 
@@ -63,12 +75,14 @@ fn check_statements(
     view: &Arc<SessionView>,
     function: &Function,
     declared: &HostFunction,
+    statements: &[Parsed],
 ) -> SqlResult<Option<Arc<[Field]>>> {
     let args = function.argument_types();
     let mut last = None;
 
-    for parsed in function_body(&function.body)? {
-        let Some(statement) = planned_node(&parsed) else {
+    for parsed in statements {
+        view.interrupted().map_or(Ok(()), Err)?;
+        let Some(statement) = planned_node(parsed) else {
             // Only the last statement decides the result.
             last = None;
             continue;

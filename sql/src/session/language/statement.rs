@@ -7,6 +7,7 @@ use crate::session::planning::{Planned, plan_in_function};
 use crate::session::query::next_rows;
 use crate::session::session::statement_view;
 use crate::session::shared::Shared;
+use crate::session::text::parse_body;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use crate::utility::{Code, Command, Language};
@@ -41,7 +42,7 @@ type Rows = (Vec<SqlType>, Vec<Vec<Datum>>);
 
 impl Cached {
     /// The body of the function that is called.
-    pub(super) fn of(call: &mut Call<'_>) -> SqlResult<Arc<Cached>> {
+    pub(super) async fn of(call: &mut Call<'_>) -> SqlResult<Arc<Cached>> {
         // A polymorphic function has other plans for other types of arguments.
         let key = (call.function.oid, call.function.args.clone());
         let text = call.body();
@@ -51,14 +52,14 @@ impl Cached {
         if let Some(cached) = known.get(&key).filter(|cached| cached.text == text) {
             return Ok(cached.clone());
         }
-        let cached = Arc::new(Cached::parse(text)?);
+        let cached = Arc::new(Cached::new(text, parse_body(call.shared, text).await?));
         known.insert(key, cached.clone());
         Ok(cached)
     }
 
     /// A text that is no function's body.
     pub(super) fn read(text: &str) -> SqlResult<Cached> {
-        let cached = Cached::parse(text)?;
+        let cached = Cached::new(text, function_body(text)?);
         if cached.statements.is_empty() {
             return Err(SqlError::new(types::sqlstate::SYNTAX_ERROR, "the query is empty"));
         }
@@ -66,9 +67,9 @@ impl Cached {
     }
 
     /// The statements of a text, still without plans.
-    fn parse(text: &str) -> SqlResult<Cached> {
-        let statements = function_body(text)?.into_iter().map(|s| (s, Mutex::new(None)));
-        Ok(Cached { text: text.to_owned(), statements: statements.collect() })
+    fn new(text: &str, statements: Vec<Parsed>) -> Cached {
+        let statements = statements.into_iter().map(|parsed| (parsed, Mutex::new(None)));
+        Cached { text: text.to_owned(), statements: statements.collect() }
     }
 
     pub(super) fn len(&self) -> usize {
