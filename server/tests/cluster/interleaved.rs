@@ -91,7 +91,7 @@ impl World {
             self.sessions.insert(name.to_owned(), session);
         }
         let session = self.sessions.get_mut(name).expect("it is there by now");
-        assert!(session.waiting.is_none(), "{name} still waits");
+        assert!(session.waiting.is_none(), "{name} still waits, and cannot run: {sql}");
         let (client, shown) = (session.client.clone(), name.to_owned());
         session.waiting = Some(tokio::spawn(async move { answer(&client, &shown, &sql).await }));
     }

@@ -4,7 +4,7 @@ use super::engine::Engine;
 use super::errors;
 use super::listed_session::SessionInfo;
 use super::transaction_info::Awaited;
-use catalog::{Oid, TableLock};
+use catalog::{FenceOwner, Oid, TableLock};
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -34,6 +34,9 @@ pub(crate) async fn blockers(engine: &Engine, pid: i32) -> SqlResult<Vec<i32>> {
 /// Those whose tables or advisory locks a session waits for.
 fn others(engine: &Engine, sessions: &[Arc<SessionInfo>], waiter: &SessionInfo) -> Vec<i32> {
     if let Some(owner) = engine.fence_waits().awaited_by(waiter.id) {
+        if !still_holds(engine, owner, waiter.transaction.awaited()) {
+            return Vec::new();
+        }
         let owner = sessions.iter().find(|s| owner.node == engine.node() && s.id == owner.session);
         return vec![owner.map_or(0, |session| session.process_id)];
     }
@@ -44,4 +47,12 @@ fn others(engine: &Engine, sessions: &[Arc<SessionInfo>], waiter: &SessionInfo) 
         session.id != waiter.id && session.transaction.tables().iter().any(is_in_the_way)
     });
     users.map(|session| session.process_id).collect()
+}
+
+/// False once the owner has released its fence. The waiter itself notices that only at its next look.
+fn still_holds(engine: &Engine, owner: FenceOwner, awaited: Option<Awaited>) -> bool {
+    let Some(Awaited::Table(table, lock)) = awaited else { return true };
+    let catalog = engine.catalog().current();
+    let mut fences = catalog.fences().get(&table).into_iter().flatten();
+    fences.any(|fence| fence.owner == owner && fence.lock.conflicts(lock))
 }

@@ -6,7 +6,7 @@ use crate::ddl::Ddl;
 use crate::session::circle::{LOOK_AFTER, check_circle_again};
 use crate::session::errors;
 use crate::session::query::catalog_changed;
-use crate::session::transaction_info::Awaited;
+use crate::session::transaction_info::{Awaited, Wait};
 use crate::views::partition_text::ancestors;
 use catalog::{CatalogChanges, Drain, Fence, FenceOwner, Oid, TableLock, changes, fence};
 use futures::future::{Either, select};
@@ -68,7 +68,6 @@ impl Ddl<'_> {
 
         // Noted before it is taken, so that a cancelled wait releases it.
         self.tx.fences.held.insert((table, lock), false);
-        let _shown = self.shared.transaction.wait_for(Awaited::Table(table, lock));
         self.take_turn(table, lock).await?;
 
         // It does not have to wait for itself.
@@ -86,8 +85,9 @@ impl Ddl<'_> {
     /// Takes a fence as soon as no other session keeps it out.
     async fn take_turn(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
         let mut waiting = Waiting::new(self.shared);
-        let mut is_ahead = false;
+        let (mut is_ahead, mut shown) = (false, None);
         while let Some(other) = self.try_fence(table, lock, is_ahead).await? {
+            shown.get_or_insert_with(|| self.show_wait(table, lock));
             if self.locked.contains(&table) {
                 // The other one goes on to lock the table too: run again, behind it.
                 return Err(catalog_changed());
@@ -109,6 +109,13 @@ impl Ddl<'_> {
         let engine = &self.shared.engine;
         let to_sql = |error| errors::from_kv(error, &engine.catalog().current());
         let now = engine.client().now().await.map_err(to_sql)?;
+
+        // A client that sees this wait may rely on its place in the queue. So the fence has to keep
+        // out later statements of this node first.
+        let loaded = engine.catalog().adopt(now, None).await;
+        loaded.map_err(|error| errors::from_catalog(error, &engine.catalog().current()))?;
+        let _shown = self.show_wait(table, lock);
+
         let drain = async {
             let announced = engine.catalog().announce(now, Some(Drain { table, lock })).await;
             announced.map_err(|error| errors::from_catalog(error, &engine.catalog().current()))
@@ -130,6 +137,11 @@ impl Ddl<'_> {
                 }
             }
         }
+    }
+
+    /// `pg_locks` and `pg_blocking_pids` show the wait until the answer is dropped.
+    fn show_wait(&self, table: Oid, lock: TableLock) -> Wait {
+        self.shared.transaction.wait_for(Awaited::Table(table, lock))
     }
 
     /// Fences a table that no other session knows yet. It keeps out none of them, so there is nothing to
