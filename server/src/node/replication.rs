@@ -20,9 +20,6 @@ const REPLICATION_FACTOR: usize = 3;
 /// Time limit for a stopping node to transfer its leaders.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Pause of the applier while the store must flush before it takes more of a large snapshot.
-const FLUSH_PAUSE: Duration = Duration::from_millis(20);
-
 /// The parts that replication needs.
 pub(super) struct Parts<'a> {
     pub(super) disk: Engine,
@@ -124,9 +121,8 @@ fn start_threads(
     // On a thread of its own: a large command must not delay Raft's heartbeats.
     let apply_clock = clock.clone();
     let apply = Poller::start("apply", apply_notify, clock.clone(), move || {
-        let did_work = applier.poll().map_err(|e| e.to_string())?;
-        let next_wake = applier.is_pausing().then(|| apply_clock.now() + FLUSH_PAUSE);
-        Ok(Round { did_work, next_wake })
+        let did_work = applier.poll(apply_clock.now()).map_err(|e| e.to_string())?;
+        Ok(Round { did_work, next_wake: applier.next_wake() })
     });
 
     [raft, apply]

@@ -40,6 +40,9 @@ pub struct RaftStoreConfig {
     /// A snapshot larger than this is installed in several batches of about this size. Other ranges
     /// wait for one of them at most.
     pub install_batch_bytes: u64,
+    /// Time between two of these batches. The store writes each byte several times, so at full speed
+    /// it would leave no time of the disk to commits.
+    pub install_pace: Duration,
     /// Most bytes of entries in one message, unless a single entry has more.
     pub message_bytes_max: u64,
     /// Longest command in bytes. An entry must fit into one message, and heartbeats must not wait
@@ -70,7 +73,9 @@ impl RaftStoreConfig {
             // Together these two limit a snapshot to 32 MiB a second.
             snapshot_chunk_bytes: 256 << 10,
             snapshot_pace: Duration::from_millis(8),
+            // And these two limit its installation to the same.
             install_batch_bytes: 1 << 20,
+            install_pace: Duration::from_millis(32),
             message_bytes_max: 1 << 20,
             command_bytes_max: COMMAND_BYTES_MAX,
 

@@ -225,7 +225,7 @@ impl Cluster {
     /// One poll of a node's applier.
     pub(crate) fn apply_once(&mut self, id: NodeId) {
         let node = self.nodes.get_mut(&id).expect("the node is up");
-        node.applier.poll().expect("the applier goes on");
+        node.applier.poll(self.now).expect("the applier goes on");
     }
 
     /// True when some message of a range is on its way for which `what` holds.
@@ -254,7 +254,7 @@ impl Cluster {
             let now = self.now;
             let polled = !is_paused && node.raft.poll(|| now).expect("the loop goes on").did_work;
             let is_frozen = self.frozen.contains(&id);
-            let applied = !is_frozen && node.applier.poll().expect("the applier goes on");
+            let applied = !is_frozen && node.applier.poll(now).expect("the applier goes on");
             let sent = std::mem::take(&mut *node.queue.0.lock());
             let is_busy = polled || applied || !sent.is_empty();
             for (to, messages) in sent {

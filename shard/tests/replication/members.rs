@@ -199,6 +199,24 @@ fn other_ranges_go_on_while_a_large_snapshot_is_installed() {
 }
 
 #[test]
+fn a_large_snapshot_is_installed_at_its_pace() {
+    let (mut cluster, leader, lagging) = lagging_follower(44);
+    cluster.boot(lagging);
+    cluster.step();
+    cluster.frozen.insert(lagging);
+    cluster.until("all parts are sent", |c| c.nodes[&leader].handle.stats().snapshots_sent > 0);
+    cluster.run(Duration::from_millis(100));
+
+    // The time stands still, so only one batch is due.
+    (0..1_000).for_each(|_| cluster.apply_once(lagging));
+    assert!(staged_parts(&cluster, lagging) > 1, "the snapshot is not through yet");
+
+    cluster.frozen.clear();
+    cluster.until("the snapshot is installed", |c| staged_parts(c, lagging) == 0);
+    cluster.check_ledger();
+}
+
+#[test]
 fn a_replica_that_is_removed_while_it_installs_a_snapshot_keeps_the_parts_until_then() {
     let (mut cluster, leader, lagging) = lagging_follower(40);
     cluster.boot(lagging);

@@ -200,9 +200,9 @@ impl Node {
         };
         spawn(Box::pin(drive(self.id, life.owner, site.clone(), clock.clone(), bells.0, poll)));
 
-        let poll = move |_| {
-            let did_work = applier.poll().map_err(|error| error.to_string())?;
-            Ok((did_work, None))
+        let poll = move |now| {
+            let did_work = applier.poll(now).map_err(|error| error.to_string())?;
+            Ok((did_work, applier.next_wake()))
         };
         spawn(Box::pin(drive(self.id, life.owner, site.clone(), clock, bells.1, poll)));
 

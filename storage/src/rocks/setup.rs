@@ -90,6 +90,10 @@ fn process_options(options: &EngineOptions, damage: Damage) -> Options {
     db.set_bytes_per_sync(1 << 20);
     db.set_wal_bytes_per_sync(1 << 20);
 
+    // The last reader of old files would delete them itself. For an outgoing snapshot that is the
+    // Raft loop, and the files may hold gigabytes.
+    db.set_avoid_unnecessary_blocking_io(true);
+
     // Little is logged: the process reports its own metrics.
     db.set_stats_dump_period_sec(0);
     db.set_stats_persist_period_sec(0);

@@ -21,9 +21,10 @@ use crate::raft::group::replica::RangeReplica;
 use crate::raft::handle::HandleCore;
 use crate::raft::inbox::Inbox;
 use crate::raft::snapshot::exchange::Exchange;
+use crate::raft::snapshot::pace::InstallPace;
 use crate::raft::stats::StatsBoard;
 use crate::replication::ReplicaHost;
-use base::{NodeId, RangeId, ReplicaDescriptor};
+use base::{MonoTime, NodeId, RangeId, ReplicaDescriptor};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use storage::{Engine, WriteBatch};
@@ -44,8 +45,8 @@ pub struct Applier {
     pub(crate) install_batch_bytes: u64,
     /// Large snapshots that are being installed.
     pub(crate) exchanges: BTreeMap<RangeId, Exchange>,
-    /// Their installation pauses until the store has flushed more.
-    pub(crate) is_pausing: bool,
+    /// When their next batch may be written.
+    pub(crate) pace: InstallPace,
     host: Arc<dyn ReplicaHost>,
     core: Arc<HandleCore>,
     pub(crate) tasks: Inbox<ApplyTask>,
@@ -71,7 +72,7 @@ impl Applier {
             node: config.node,
             install_batch_bytes: config.install_batch_bytes,
             exchanges: BTreeMap::new(),
-            is_pausing: false,
+            pace: InstallPace::new(config.install_pace),
 
             states: BTreeMap::new(),
             batch: WriteBatch::new(),
@@ -90,7 +91,7 @@ impl Applier {
 
     /// Carries out all waiting tasks. Returns true if there were any. After an error the process
     /// must end.
-    pub fn poll(&mut self) -> Result<bool, RaftError> {
+    pub fn poll(&mut self, now: MonoTime) -> Result<bool, RaftError> {
         // First the batch that has found the disk full.
         if let Some(batch) = self.stalled.take() {
             self.write(batch)?;
@@ -109,7 +110,7 @@ impl Applier {
         self.flush()?;
 
         if self.stalled.is_none() {
-            did_work |= self.go_on_exchanging()?;
+            did_work |= self.go_on_exchanging(now)?;
         }
         self.core.inbox.append(&mut self.events);
         Ok(did_work)
@@ -138,9 +139,10 @@ impl Applier {
         Ok(())
     }
 
-    /// True if there is work that pauses. The caller should soon poll again.
-    pub fn is_pausing(&self) -> bool {
-        self.is_pausing
+    /// The time at which the caller should poll again, even without a new task.
+    pub fn next_wake(&self) -> Option<MonoTime> {
+        // Without space on the disk, the ticks of the Raft loop wake the applier.
+        (!self.exchanges.is_empty() && self.stalled.is_none()).then(|| self.pace.due())
     }
 
     /// Carries out one task.

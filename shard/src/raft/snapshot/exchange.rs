@@ -10,7 +10,7 @@ use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, ApplyTask, InstallSnapshot, LoopInput};
 use crate::raft::local::{self, ReplicaState};
 use crate::raft::snapshot::install::read_part;
-use base::Span;
+use base::{MonoTime, RangeId, Span};
 use storage::{Durability, Engine, WriteBatch, chunks, mvcc};
 
 /// The replacement of one range's data, while it is running.
@@ -90,14 +90,10 @@ impl Applier {
         Ok(())
     }
 
-    /// Writes one batch of a running replacement, if there is one. Returns true if something was
+    /// Writes one batch of a running replacement, if one is due. Returns true if something was
     /// written.
-    pub(crate) fn go_on_exchanging(&mut self) -> Result<bool, RaftError> {
-        if self.pause_if_behind() {
-            return Ok(false);
-        }
-
-        let Some((range, mut exchange)) = self.exchanges.pop_first() else { return Ok(false) };
+    pub(crate) fn go_on_exchanging(&mut self, now: MonoTime) -> Result<bool, RaftError> {
+        let Some((range, mut exchange)) = self.next_exchange(now) else { return Ok(false) };
         let begun = exchange.part;
         let mut batch = WriteBatch::new();
         let is_last = exchange.fill(&self.engine, &mut batch, self.install_batch_bytes)?;
@@ -105,7 +101,7 @@ impl Applier {
         let is_written = self.engine.write_if_room(&batch, Durability::Buffered)?;
         self.set_out_of_space(!is_written);
         if !is_written {
-            // The disk is full. The next tick tries the same parts again.
+            // The disk is full. The next turn tries the same parts again.
             exchange.part = begun;
             self.exchanges.insert(range, exchange);
             return Ok(false);
@@ -119,23 +115,29 @@ impl Applier {
             self.tasks.put_back(waiting);
         } else {
             self.exchanges.insert(range, exchange);
-            self.events.push(LoopInput::Done(ApplyEvent::Installing { range }));
         }
         Ok(true)
     }
 
-    /// Pauses while the store has to catch up with what was written. Returns true if it has to.
-    fn pause_if_behind(&mut self) -> bool {
-        // The batches come faster than the store can flush them. It would slow down the writes of all
-        // ranges.
-        self.is_pausing = !self.exchanges.is_empty() && self.engine.is_behind();
-        if self.is_pausing {
-            // The sender would take a long silence for a failure.
-            let ranges = self.exchanges.keys();
-            let signs = ranges.map(|&range| LoopInput::Done(ApplyEvent::Installing { range }));
-            self.events.extend(signs);
+    /// Takes out the replacement that writes a batch now, if any does.
+    fn next_exchange(&mut self, now: MonoTime) -> Option<(RangeId, Exchange)> {
+        if self.exchanges.is_empty() || !self.pace.take_turn(now) {
+            return None;
         }
-        self.is_pausing
+
+        // The senders would take a long silence for a failure.
+        let ranges = self.exchanges.keys();
+        self.events.extend(ranges.map(|&range| LoopInput::Done(ApplyEvent::Installing { range })));
+
+        // A store that falls behind with its flushes slows down the writes of all ranges.
+        if self.engine.is_behind() {
+            return None;
+        }
+
+        // A small range does not wait for a large one.
+        let parts_left = |exchange: &Exchange| exchange.install.parts - exchange.part;
+        let (&range, _) = self.exchanges.iter().min_by_key(|(_, exchange)| parts_left(exchange))?;
+        self.exchanges.remove_entry(&range)
     }
 }
 

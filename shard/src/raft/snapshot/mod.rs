@@ -9,6 +9,7 @@ mod arrived;
 pub(crate) mod exchange;
 pub(crate) mod incoming;
 pub(crate) mod install;
+pub(crate) mod pace;
 pub(crate) mod pinned;
 mod pump;
 pub(crate) mod receive;
