@@ -12,6 +12,9 @@ use base::api::{RangeOp, RangeResponse};
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use std::collections::BTreeMap;
 
+/// Keys that are locked between two pauses: some milliseconds of work.
+const PORTION_KEYS: usize = 2_048;
+
 impl Txn {
     /// Locks keys and returns their newest committed values, or the transaction's own writes, in
     /// the order of the keys. Empty keys are locked too: [`Txn::lock_rows`] leaves them to others.
@@ -90,7 +93,8 @@ impl Txn {
     /// Locks keys and fails if one of them holds a value.
     async fn check_free(&mut self, keys: Vec<Key>) -> KvResult<()> {
         let locked = self.lock_newest(keys, LockStrength::Exclusive, LockWait::Block).await?;
-        for (key, value) in locked {
+        for (done, (key, value)) in locked.into_iter().enumerate() {
+            self.pause_after(done).await;
             match value {
                 LockedValue::Held { value: None, .. } => self.buffer.set_checked(&key),
                 _ => {
@@ -176,21 +180,46 @@ impl Txn {
     /// Sends a request for locks to the ranges of its keys, and records what they have granted.
     pub(crate) async fn send_lock(
         &mut self,
-        request: LockRequest,
+        mut request: LockRequest,
     ) -> KvResult<BTreeMap<Key, LockedValue>> {
-        let LockRequest { mut keys, strength, wait, rows_only } = request;
         let mut locked = BTreeMap::new();
+        let mut keys = std::mem::take(&mut request.keys);
         if keys.is_empty() {
             return Ok(locked);
         }
 
         let id = self.ensure_id().await?;
+        self.count_as_running(id);
 
         // `scatter` expects sorted keys, and a key that is named twice is locked once.
         keys.sort();
         keys.dedup();
 
-        self.count_as_running(id);
+        // A range on this node answers without any wait, so only these pauses let a cancel in.
+        for (number, portion) in keys.chunks(PORTION_KEYS).enumerate() {
+            self.pause_after(number * PORTION_KEYS).await;
+            let request = LockRequest { keys: portion.to_vec(), ..request };
+            self.lock_portion(id, request, &mut locked).await?;
+        }
+        Ok(locked)
+    }
+
+    /// Called in loops with the number of keys that are done. The statement may be ended here.
+    pub(crate) async fn pause_after(&mut self, done: usize) {
+        if done > 0 && done.is_multiple_of(PORTION_KEYS) {
+            let clock = &self.core.env.clock;
+            base::give_way(|| clock.is_turn_over()).await;
+        }
+    }
+
+    /// Locks sorted keys, and adds the answers to `locked`.
+    async fn lock_portion(
+        &mut self,
+        id: TxnId,
+        request: LockRequest,
+        locked: &mut BTreeMap<Key, LockedValue>,
+    ) -> KvResult<()> {
+        let LockRequest { keys, strength, wait, rows_only } = request;
 
         // If the caller stops waiting, some of the keys may be locked all the same. Remember them,
         // to release them later.
@@ -222,7 +251,7 @@ impl Txn {
                 Err(KvError::LockTimeout { key })
             }
             Some(error) => Err(error),
-            None => Ok(locked),
+            None => Ok(()),
         }
     }
 

@@ -40,6 +40,7 @@ impl Txn {
         let mut answers = Vec::with_capacity(keys.len());
         let mut younger = Vec::new();
         for key in keys {
+            self.pause_after(answers.len()).await;
             if let Some(slot) = self.buffer.get(&key) {
                 let value = slot.change.value().cloned();
                 answers.push(TxnLocked::Held { value, changed: false });

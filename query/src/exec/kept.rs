@@ -76,7 +76,7 @@ impl Kept {
         self.batch_bytes += batch.memory();
         self.batches.push(batch);
 
-        // A cut sorts all rows, so it waits until many more than the wanted ones are there.
+        // A cut looks at all rows, so it waits until many more than the wanted ones are there.
         if let Some(wanted) = self.wanted
             && self.rows.len() > wanted.saturating_add(wanted.max(SLACK_ROWS))
         {
@@ -122,21 +122,28 @@ impl Kept {
 
     /// The rows in order, unless the session's statement ends before.
     pub fn finish(self, session: &dyn FunctionEnv) -> SqlResult<Sorted> {
+        // The keys stay where they are. To free millions of them in any other order takes ten times
+        // as long, and a cancelled statement would wait for that.
+        let rows: Vec<_> =
+            self.rows.iter().map(|(key, batch, row)| (&**key, *batch, *row)).collect();
+
         // If all rows are sorted, equal ones come in the order that PostgreSQL gives them.
         // Otherwise the order of the input decides.
         let mut rows = match self.is_whole() {
-            true => sorting::sort_by_key(self.rows, &|a, b| a.0.cmp(&b.0), session)?,
-            false => sorting::sort(self.rows, session)?,
+            true => sorting::sort_by_key(rows, &|a, b| a.0.cmp(b.0), session)?,
+            false => sorting::sort(rows, session)?,
         };
         rows.truncate(self.wanted.unwrap_or(usize::MAX));
         let order = rows.iter().map(|(_, batch, row)| (*batch, *row)).collect();
         Ok(Sorted { batches: self.batches, order })
     }
 
-    /// Gives back all but the first rows.
+    /// Gives back all but the first rows, of which there is at least one. They stay in the order of the
+    /// input: to sort them would take long, and has no pause.
     fn cut(&mut self, wanted: usize) {
-        self.rows.sort_unstable();
-        self.rows.truncate(wanted);
+        let mut rows: Vec<_> = self.rows.iter().collect();
+        let last = (*rows.select_nth_unstable(wanted - 1).1).clone();
+        self.rows.retain(|row| *row <= last);
 
         // The kept rows move to a batch of their own, and the others give back their memory.
         let columns = gather(&self.batches, self.rows.iter().map(|r| (r.1, r.2)), &self.types);
@@ -147,7 +154,7 @@ impl Kept {
             (entry.1, entry.2) = (0, place as u32);
         }
         self.key_bytes = self.rows.iter().map(|row| row.0.len()).sum();
-        self.bound = self.rows.last().map(|row| row.0.clone());
+        self.bound = Some(last.0);
     }
 }
 

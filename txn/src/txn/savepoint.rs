@@ -5,6 +5,11 @@ use crate::locks::Undone;
 use crate::release;
 use base::{KvError, KvResult};
 
+/// A transaction with more writes or locks is rolled back in the background. That would take longer
+/// than any rollback waits for the release of its locks.
+const LARGE_BYTES: usize = 8 << 20;
+const LARGE_LOCKS: usize = 65_536;
+
 /// A place to roll back to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SavepointId(u64);
@@ -84,6 +89,15 @@ impl Txn {
     /// Undoes everything and releases all locks.
     pub async fn rollback(mut self) {
         self.abandon_spilled();
+
+        // The client should not wait while millions of rows are freed. The drop releases the locks too.
+        if self.buffer.bytes() > LARGE_BYTES || self.locks.mark() > LARGE_LOCKS {
+            // From now on this node answers that the transaction has ended.
+            self.kept = None;
+            let clock = self.core.env.clock.clone();
+            return clock.compute(Box::new(move || drop(self)));
+        }
+
         if let Some(release) = self.take_locks() {
             release::run(&self.core, release).await;
         }

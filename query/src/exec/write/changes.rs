@@ -207,7 +207,8 @@ impl Changes {
     /// Hands everything to the transaction.
     pub(super) fn apply(self, cx: &mut Cx<'_>) -> ExecResult<()> {
         // Old keys go first, so that rows can take the keys that others have left.
-        for gone in self.gone {
+        for (at, gone) in self.gone.into_iter().enumerate() {
+            cx.state.env().go_on(at)?;
             match gone {
                 Gone::Row(key) => {
                     check_untouched(&key, Doing::DELETE, cx)?;
@@ -216,7 +217,9 @@ impl Changes {
                 Gone::Entry(key) => cx.txn.delete_unconditional(key),
             }
         }
-        for new in self.new {
+
+        for (at, new) in self.new.into_iter().enumerate() {
+            cx.state.env().go_on(at)?;
             match new {
                 New::Put(key, value) => {
                     check_untouched(&key, Doing::UPDATE, cx)?;
