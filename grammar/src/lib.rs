@@ -45,7 +45,7 @@ mod write;
 
 pub use body::{body_parts, function_body, text_of_body};
 pub use definition::defining_query;
-pub use locate::Locator;
+pub use locate::{LineIndex, Locator};
 pub use plain_strings::standard_strings;
 pub use query::Sample;
 pub use reference::{

@@ -2,24 +2,24 @@
 
 use crate::words::{OWN_WORDS, UNSUPPORTED, culprit};
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, TokenizerError};
+use std::borrow::Cow;
 use types::{SqlError, sqlstate};
 
 /// Bytes between two places whose characters are counted beforehand.
 const BLOCK_BYTES: usize = 256;
 
-/// Turns lines and columns into positions. Each takes the same short time, however long the text
-/// is: a long list asks for one with every element.
-pub struct Locator<'a> {
-    sql: &'a str,
+/// Where the lines and characters of a text are. The statements of one query string can share it.
+#[derive(Clone, Debug)]
+pub struct LineIndex {
     /// Number of characters in front of every line.
     lines: Vec<usize>,
     /// Number of characters that begin in front of every block.
     blocks: Vec<usize>,
 }
 
-impl<'a> Locator<'a> {
-    /// Indexes a query string.
-    pub fn new(sql: &'a str) -> Self {
+impl LineIndex {
+    /// Reads the whole text once.
+    pub fn new(sql: &str) -> Self {
         let (mut lines, mut blocks) = (vec![0], Vec::with_capacity(sql.len() / BLOCK_BYTES + 1));
         let mut chars = 0;
         for block in sql.as_bytes().chunks(BLOCK_BYTES) {
@@ -32,7 +32,26 @@ impl<'a> Locator<'a> {
                 }
             }
         }
-        Self { sql, lines, blocks }
+        Self { lines, blocks }
+    }
+}
+
+/// Turns lines and columns into positions. Each takes the same short time, however long the text
+/// is: a long list asks for one with every element.
+pub struct Locator<'a> {
+    sql: &'a str,
+    index: Cow<'a, LineIndex>,
+}
+
+impl<'a> Locator<'a> {
+    /// Indexes a query string.
+    pub fn new(sql: &'a str) -> Self {
+        Self { sql, index: Cow::Owned(LineIndex::new(sql)) }
+    }
+
+    /// For a query string that has its index already.
+    pub fn with_index(sql: &'a str, index: &'a LineIndex) -> Self {
+        Self { sql, index: Cow::Borrowed(index) }
     }
 
     /// The byte offset of a location.
@@ -41,7 +60,7 @@ impl<'a> Locator<'a> {
         let char = line + (at.column as usize).saturating_sub(1);
 
         // The block in which it begins, then byte by byte.
-        let block = self.blocks.partition_point(|before| *before <= char).saturating_sub(1);
+        let block = self.index.blocks.partition_point(|before| *before <= char).saturating_sub(1);
         let before = self.before_block(block);
         let bytes = self.sql.as_bytes().iter().enumerate().skip(block * BLOCK_BYTES);
         let mut begins = bytes.filter(|(_, byte)| begins_char(**byte)).map(|(at, _)| at);
@@ -55,7 +74,7 @@ impl<'a> Locator<'a> {
 
     /// PostgreSQL's position of a byte offset.
     pub fn position_of_byte(&self, byte: usize) -> u32 {
-        let block = (byte / BLOCK_BYTES).min(self.blocks.len().saturating_sub(1));
+        let block = (byte / BLOCK_BYTES).min(self.index.blocks.len().saturating_sub(1));
         let before = self.before_block(block);
         let since = &self.sql.as_bytes()[block * BLOCK_BYTES..byte];
         (before + since.iter().filter(|byte| begins_char(**byte)).count()) as u32 + 1
@@ -78,12 +97,12 @@ impl<'a> Locator<'a> {
 
     /// Number of characters that begin in front of a block.
     fn before_block(&self, block: usize) -> usize {
-        self.blocks.get(block).copied().unwrap_or_default()
+        self.index.blocks.get(block).copied().unwrap_or_default()
     }
 
     /// Number of characters in front of a location's line.
     fn line(&self, at: Location) -> Option<usize> {
-        (at.line as usize).checked_sub(1).and_then(|i| self.lines.get(i)).copied()
+        (at.line as usize).checked_sub(1).and_then(|i| self.index.lines.get(i)).copied()
     }
 
     fn end(&self) -> u32 {

@@ -130,12 +130,18 @@ pub fn is_first_phase(modifier: Option<&TransactionModifier>) -> bool {
     modifier == Some(&TransactionModifier::Deferred)
 }
 
-/// DEFERRABLE. The tree has no place for it, and PostgreSQL has no isolation level SNAPSHOT.
-pub(crate) fn deferrable() -> TransactionMode {
-    TransactionMode::IsolationLevel(TransactionIsolationLevel::Snapshot)
+/// The tree has no place for DEFERRABLE, and PostgreSQL has no isolation level SNAPSHOT. So that level
+/// stands once for DEFERRABLE, and twice for NOT DEFERRABLE.
+const DEFERRABLE: TransactionMode =
+    TransactionMode::IsolationLevel(TransactionIsolationLevel::Snapshot);
+
+/// Says DEFERRABLE or NOT DEFERRABLE in a list of modes. The last word counts.
+pub(crate) fn set_deferrable(modes: &mut Vec<TransactionMode>, is_deferrable: bool) {
+    modes.retain(|mode| *mode != DEFERRABLE);
+    modes.extend(std::iter::repeat_n(DEFERRABLE, if is_deferrable { 1 } else { 2 }));
 }
 
-/// Whether a mode is DEFERRABLE.
-pub fn is_deferrable(mode: &TransactionMode) -> bool {
-    *mode == deferrable()
+/// What a mode of this list says, if it is DEFERRABLE or NOT DEFERRABLE.
+pub fn deferrable(mode: &TransactionMode, modes: &[TransactionMode]) -> Option<bool> {
+    (*mode == DEFERRABLE).then(|| modes.iter().filter(|mode| **mode == DEFERRABLE).count() == 1)
 }

@@ -83,8 +83,13 @@ impl Reader<'_> {
                 continue;
             }
             let line = self.line();
-            let action = self.step()?;
-            steps.push(Step { line, action });
+            match self.step() {
+                Ok(action) => steps.push(Step { line, action }),
+                Err(error) => {
+                    self.abandoned.push(steps);
+                    return Err(error);
+                }
+            }
         }
         self.depth -= 1;
         Ok(steps)

@@ -3,7 +3,7 @@
 //! SQL inside the code is cut out as text and read by the grammar of SQL, so tokens need no more
 //! detail than it takes to find its ends.
 
-use types::SqlResult;
+use types::{SqlError, SqlResult};
 
 /// A token and the bytes that it stands at.
 #[derive(Clone, Debug)]
@@ -37,6 +37,12 @@ const SIGNS: &[&str] = &[":=", "..", "(", ")", "[", "]", ",", ";", ":", "."];
 const OPERATORS: &[&str] = &["=", "<<", ">>", "#", "%"];
 const OPERATOR_CHARS: &str = "~!@#^&|`?+-*/%<>=";
 
+/// About a millisecond of work.
+const TOKENS_BETWEEN_LOOKS: usize = 8_192;
+
+/// Gives the error to stop with, once the statement is cancelled.
+type Interrupted<'a> = &'a dyn Fn() -> Option<SqlError>;
+
 pub(super) struct Lexer<'a> {
     pub(super) text: &'a str,
     pub(super) at: usize,
@@ -45,18 +51,22 @@ pub(super) struct Lexer<'a> {
 }
 
 /// Cuts code into tokens; the last one is the end.
-pub(super) fn tokens(text: &str) -> SqlResult<Vec<Token>> {
-    all(Lexer { text, at: 0, has_escapes: false })
+pub(super) fn tokens(text: &str, interrupted: Interrupted<'_>) -> SqlResult<Vec<Token>> {
+    all(Lexer { text, at: 0, has_escapes: false }, interrupted)
 }
 
 /// The same for a text of a session with `standard_conforming_strings = off`.
 pub(crate) fn tokens_with_escapes(text: &str) -> SqlResult<Vec<Token>> {
-    all(Lexer { text, at: 0, has_escapes: true })
+    all(Lexer { text, at: 0, has_escapes: true }, &|| None)
 }
 
-fn all(mut lexer: Lexer<'_>) -> SqlResult<Vec<Token>> {
+fn all(mut lexer: Lexer<'_>, interrupted: Interrupted<'_>) -> SqlResult<Vec<Token>> {
     let mut out = Vec::new();
     loop {
+        if (out.len() + 1).is_multiple_of(TOKENS_BETWEEN_LOOKS) {
+            interrupted().map_or(Ok(()), Err)?;
+        }
+
         lexer.skip_blanks()?;
         let start = lexer.at;
         let kind = lexer.next()?;
@@ -219,7 +229,18 @@ mod tests {
     use super::*;
 
     fn kinds(text: &str) -> Vec<Kind> {
-        tokens(text).expect("it is well formed").into_iter().map(|token| token.kind).collect()
+        tokens(text, &|| None)
+            .expect("it is well formed")
+            .into_iter()
+            .map(|token| token.kind)
+            .collect()
+    }
+
+    #[test]
+    fn long_code_can_be_interrupted() {
+        let stop = || Some(SqlError::internal("stop"));
+        assert!(tokens("a := 1;", &stop).is_ok());
+        assert!(tokens(&"a ".repeat(TOKENS_BETWEEN_LOOKS), &stop).is_err());
     }
 
     #[test]
@@ -233,7 +254,7 @@ mod tests {
         let text = |value: &str| Kind::Text(value.to_owned());
         let shown = kinds("'a;''b' /* ; /* ; */ ; */ $x$;$$;$x$ -- ;\n E'\\';'");
         assert_eq!(shown, [text("a;'b"), text(";$$;"), text("';"), Kind::End]);
-        assert!(tokens("x 'abc").is_err());
+        assert!(tokens("x 'abc", &|| None).is_err());
     }
 
     #[test]

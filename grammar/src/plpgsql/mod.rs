@@ -30,6 +30,7 @@ pub use conditions::{Condition, code_named};
 pub use names::Names;
 pub use tree::*;
 
+use crate::Parsed;
 use reader::Reader;
 use types::{SqlError, SqlResult, SqlType};
 
@@ -74,6 +75,14 @@ pub trait Host {
     fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<SqlType>>;
     /// The error to stop with, once the statement is cancelled or has timed out.
     fn interrupted(&self) -> Option<SqlError>;
+    /// Parses a piece of SQL. A host may do that on another thread, so that it can be interrupted.
+    fn parse(&self, sql: &str) -> SqlResult<Vec<Parsed>> {
+        crate::parse(sql)
+    }
+    /// Frees what the reader has needed for code of so many bytes. That takes time if the code is long.
+    fn free(&self, _bytes: usize, remains: Box<dyn Send>) {
+        drop(remains);
+    }
 }
 
 /// An error in code. Its position, if it has one, is in the code.
@@ -88,7 +97,9 @@ pub struct Misread {
 pub fn read(text: &str, header: &Header, host: &dyn Host) -> Result<Code, Misread> {
     let reader = Reader::new(text, header, host);
     let mut reader = reader.map_err(|error| Misread { error, line: 1 })?;
-    reader.code().map_err(|error| Misread { error, line: reader.line() })
+    let code = reader.code().map_err(|error| Misread { error, line: reader.line() });
+    host.free(text.len(), Box::new((reader.tokens, reader.pieces, reader.abandoned)));
+    code
 }
 
 #[cfg(test)]

@@ -2,8 +2,10 @@
 
 use super::lexer::{self, Kind, Token};
 use super::names::Names;
-use super::tree::{Code, Conflict, Variable, is_row};
+use super::tree::{Code, Conflict, Step, Variable, is_row};
 use super::{Header, Host, Returning};
+use crate::Parsed;
+use std::sync::Arc;
 use types::{SqlResult, SqlType};
 
 /// Code that is being read.
@@ -18,7 +20,10 @@ pub(super) struct Reader<'a> {
     pub variables: Vec<Variable>,
     /// What names mean here.
     pub names: Names,
-    pub sql_count: usize,
+    /// The trees of all SQL so far. After an error they are freed from here, by the host.
+    pub(super) pieces: Vec<Arc<Parsed>>,
+    /// The same for the statements in front of an error.
+    pub(super) abandoned: Vec<Vec<Step>>,
     /// Names that hide others; see [`Code::shadowing`].
     pub shadowing: Vec<(String, u32)>,
     /// How many lists of statements the reader is in.
@@ -49,14 +54,15 @@ impl<'a> Reader<'a> {
 
         Ok(Reader {
             text,
-            tokens: lexer::tokens(text)?,
+            tokens: lexer::tokens(text, &|| host.interrupted())?,
             line_ends: text.match_indices('\n').map(|(at, _)| at).collect(),
             at: 0,
             host,
             result: header.result,
             variables,
             names,
-            sql_count: 0,
+            pieces: Vec::new(),
+            abandoned: Vec::new(),
             shadowing: Vec::new(),
             depth: 0,
         })
@@ -75,7 +81,7 @@ impl<'a> Reader<'a> {
             Kind::End => {
                 let variables = std::mem::take(&mut self.variables);
                 let shadowing = std::mem::take(&mut self.shadowing);
-                let sql_count = self.sql_count;
+                let sql_count = self.pieces.len();
                 Ok(Code {
                     variables,
                     body,

@@ -3,9 +3,10 @@
 use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Into, Place, Sql, SqlKind, Target};
+use crate::Parsed;
 use crate::locate::chars_before;
-use crate::{Parsed, parse};
 use std::ops::Range;
+use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// In front of an expression, so that it is a query.
@@ -116,7 +117,11 @@ impl Reader<'_> {
             return Err(error);
         }
 
-        let mut parsed = parse(text).map_err(|mut error| {
+        let mut parsed = self.host.parse(text).map_err(|mut error| {
+            if error.code == sqlstate::QUERY_CANCELED {
+                return error;
+            }
+
             // The error tells a place in this piece of SQL, but users count from the beginning of the code.
             let before = chars_before(self.text, start);
             let position = error.position.map_or(1, |at| at.saturating_sub(added as u32).max(1));
@@ -130,9 +135,9 @@ impl Reader<'_> {
     }
 
     pub(super) fn sql(&mut self, text: String, kind: SqlKind, parsed: Parsed) -> Sql {
-        self.sql_count += 1;
-        let number = self.sql_count - 1;
-        Sql { number, text, kind, parsed: Box::new(parsed), names: self.names.clone() }
+        let (number, parsed) = (self.pieces.len(), Arc::new(parsed));
+        self.pieces.push(parsed.clone());
+        Sql { number, text, kind, parsed, names: self.names.clone() }
     }
 
     /// `INTO [STRICT] a, b`, of which INTO was taken.

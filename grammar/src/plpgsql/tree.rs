@@ -4,6 +4,7 @@ use super::conditions::Condition;
 use super::names::Names;
 use crate::Parsed;
 use sqlparser::ast::{FetchDirection, ObjectNamePart};
+use std::sync::Arc;
 use types::SqlType;
 
 /// The code of a function, of a trigger or of DO.
@@ -91,7 +92,7 @@ pub struct Sql {
     /// Itself as it stands in the code.
     pub text: String,
     pub kind: SqlKind,
-    pub parsed: Box<Parsed>,
+    pub parsed: Arc<Parsed>,
     /// The variables that it may name.
     pub names: Names,
 }

@@ -79,8 +79,10 @@ fn modes(parser: &mut Parser<'_>) -> Parsed<Vec<TransactionMode>> {
         } else if parser.take("read write") {
             modes.push(TransactionMode::AccessMode(TransactionAccessMode::ReadWrite));
         } else if parser.take("deferrable") {
-            modes.push(node::deferrable());
-        } else if !parser.take("not deferrable") {
+            node::set_deferrable(&mut modes, true);
+        } else if parser.take("not deferrable") {
+            node::set_deferrable(&mut modes, false);
+        } else {
             return parser.unexpected();
         }
         let _ = parser.consume_token(&Token::Comma);

@@ -94,8 +94,7 @@ fn conditions(domain: &'static Domain) -> SqlResult<Arc<Vec<Condition>>> {
 /// Binds a condition that needs no catalog.
 fn bind_plain_condition(ast: &ast::Expr, text: &str, base: SqlType) -> SqlResult<Expr> {
     let settings = Settings::default();
-    let context =
-        BindContext { sql: text, catalog: &NoCatalog, settings: &settings, param_types: &[] };
+    let context = BindContext::new(text, &NoCatalog, &settings);
     bind_domain_condition(ast, base, &context)
 }
 

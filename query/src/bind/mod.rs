@@ -13,6 +13,7 @@ mod coerce;
 mod columns;
 mod common;
 mod computed;
+mod context;
 mod dml;
 mod domain;
 mod errors;
@@ -71,6 +72,7 @@ pub use castable::can_coerce;
 pub use catalog_view::{
     CatalogView, Code, HostFunction, Relation, States, TypeOrder, WrittenCast, WrittenOperator,
 };
+pub use context::{BindContext, TextIndex};
 pub use dml::{BoundRule, RuleOf, bind_rule, rows_of, shown_relation, updatable_columns};
 pub use domain::{bind_domain_condition, check_domain_value, parts_of_domain_condition};
 pub use explain::ExplainOptions;
@@ -100,19 +102,7 @@ use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
-use types::{Datum, Oid, RowType, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
-
-/// What binding depends on besides the statement.
-pub struct BindContext<'a> {
-    /// The whole query string: errors carry positions in it.
-    pub sql: &'a str,
-    /// The catalog, seen through the search path.
-    pub catalog: &'a dyn CatalogView,
-    /// Settings that the meaning of literals depends on.
-    pub settings: &'a Settings,
-    /// Declared types of parameters; oid 0 or beyond the end: to be inferred.
-    pub param_types: &'a [Oid],
-}
+use types::{Datum, Oid, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// The state of binding one statement.
 pub struct Binder<'a> {
@@ -205,7 +195,7 @@ impl<'a> Binder<'a> {
 
         Binder {
             context,
-            locator: Locator::new(context.sql),
+            locator: context.locator(),
             columns: Vec::new(),
             params: context.param_types.iter().map(declared).collect(),
             ctes: Vec::new(),
@@ -216,7 +206,7 @@ impl<'a> Binder<'a> {
             bound: 0,
             bound_max: REPEATED_MAX + context.sql.len(),
             keep_unknown: false,
-            asks_collation: ["ollation", "OLLATION"].iter().any(|word| context.sql.contains(word)),
+            asks_collation: context.asks_collation(),
             row_types: Vec::new(),
             facts: TableFacts::default(),
             marks: Vec::new(),

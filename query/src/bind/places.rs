@@ -38,8 +38,8 @@ impl Binder<'_> {
     pub fn position_before(&self, span: Span, what: &str) -> Option<u32> {
         self.at(span)?;
         let before = self.context.sql.get(..self.locator.byte(span.start))?;
-        // Folding keeps the places of bytes: what is searched for is ASCII.
-        let at = before.to_ascii_lowercase().rfind(what)?;
+        let mut parts = before.as_bytes().windows(what.len());
+        let at = parts.rposition(|part| part.eq_ignore_ascii_case(what.as_bytes()))?;
         Some(self.locator.position_of_byte(at))
     }
 

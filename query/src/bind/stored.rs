@@ -100,7 +100,7 @@ pub(super) fn view_query(view: &View) -> SqlResult<Box<ast::Query>> {
 impl<'a> BindContext<'a> {
     /// The context of a text that the catalog keeps: it has the same settings, and no parameters.
     pub(super) fn for_text(&self, sql: &'a str, catalog: &'a dyn CatalogView) -> BindContext<'a> {
-        BindContext { sql, catalog, settings: self.settings, param_types: &[] }
+        BindContext::new(sql, catalog, self.settings)
     }
 }
 

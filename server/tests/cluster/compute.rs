@@ -5,6 +5,7 @@ use crate::common::{Cluster, eventually, http, value};
 use rustix::process::Signal;
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
+use tokio_postgres::error::{DbError, ErrorPosition};
 use tokio_postgres::{Client, NoTls};
 
 /// Far more than another session should wait, far less than the statements take.
@@ -167,6 +168,7 @@ async fn long_code_is_interrupted_too() {
     for sql in [
         format!("DO $$ DECLARE a int; BEGIN LOOP {steps} END LOOP; END $$"),
         "DO $$ BEGIN LOOP EXECUTE repeat('SELECT 1; ', 1000000); END LOOP; END $$".to_owned(),
+        format!("CREATE FUNCTION g() RETURNS int BEGIN ATOMIC {} END", "SELECT 1;".repeat(200_000)),
         format!(
             "CREATE FUNCTION f() RETURNS int LANGUAGE sql AS '{}'",
             "SELECT 1;".repeat(200_000)
@@ -175,6 +177,36 @@ async fn long_code_is_interrupted_too() {
         let error = soon("the timeout", client.simple_query(&sql)).await.expect_err("too long");
         assert_eq!(error.code().map(|code| code.code()), Some("57014"));
     }
+}
+
+/// Each statement is so short that the request comes between two of them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cancel_request_is_not_lost_between_statements() {
+    let cluster = Cluster::start(1).await;
+    let (client, other) = (cluster.client(0).await, cluster.client(0).await);
+    let token = client.cancel_token();
+    let sets = "SET lock_timeout = 0; ".repeat(100_000);
+    let sql = format!("SELECT pg_advisory_lock(1); {sets} SELECT pg_sleep(600)");
+    let statement = tokio::spawn(async move { client.batch_execute(&sql).await });
+
+    let locks = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'";
+    eventually("the first statement has run", async || value(&other, locks).await == "1").await;
+    token.cancel_query(NoTls).await.expect("the request is sent");
+
+    let error = soon("cancel", statement).await.expect("no panic").expect_err("cancelled");
+    assert_eq!(error.code().map(|code| code.code()), Some("57014"));
+}
+
+/// The statements of a query string share one index of its lines.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_error_at_the_end_of_many_statements_has_its_position() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let before = format!("{}SELECT ", "SELECT 'é';\n".repeat(20_000));
+
+    let error = client.batch_execute(&format!("{before}missing")).await.expect_err("no column");
+    let position = ErrorPosition::Original(before.chars().count() as u32 + 1);
+    assert_eq!(error.as_db_error().and_then(DbError::position), Some(&position));
 }
 
 /// Closed terminals and log rotation send it.

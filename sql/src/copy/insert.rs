@@ -3,7 +3,7 @@
 use super::named_columns::{loadable, name_list};
 use super::target_table::{ROWS, Target};
 use crate::session::language::Transition;
-use crate::session::planning::{Planned, plan_statement};
+use crate::session::planning::{Planned, plan_single};
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
@@ -92,6 +92,6 @@ pub(super) fn insert_plan(
     );
 
     let statement = grammar::parse_statement(&sql)?;
-    let planned = plan_statement(view, &statement, &sql, &types, &shared.settings())?;
+    let planned = plan_single(view, &statement, &sql, &types, &shared.settings())?;
     Ok(Arc::new(planned))
 }

@@ -6,7 +6,7 @@ use super::messages::{duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
 use crate::session::errors;
 use crate::session::internal;
-use crate::session::planning::plan_statement;
+use crate::session::planning::plan_single;
 use crate::session::query::catalog_changed;
 use base::{Key, KvError, layout as keys};
 use catalog::layout::{IndexEntry, RowReader, read_key, row_span};
@@ -66,7 +66,7 @@ impl Ddl<'_> {
         // The plan of a write has the predicates of the indexes. DELETE needs no values for it.
         let sql = format!("DELETE FROM ONLY {}", view.display_name(table.oid));
         let statement = grammar::parse_statement(&sql)?;
-        let planned = plan_statement(&view, &statement, &sql, &[], &settings)?;
+        let planned = plan_single(&view, &statement, &sql, &[], &settings)?;
         let context = Context { host: view.for_functions(), settings };
         Ok(Some(PartialIndexes::new(&planned.plan, context)))
     }

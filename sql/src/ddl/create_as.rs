@@ -6,7 +6,7 @@ use super::table::table_options;
 use super::type_kinds::column_type_for;
 use crate::session::executed::executed;
 use crate::session::names::fold;
-use crate::session::planning::{Planned, plan_statement};
+use crate::session::planning::{Planned, plan_single};
 use crate::session::query;
 use crate::session::session::statement_view;
 use crate::session::stored::expression_text;
@@ -89,7 +89,7 @@ impl Ddl<'_> {
         let statement = Statement::Query(Box::new(query.clone()));
         let settings = self.shared.settings();
         let view = Arc::new(statement_view(self.shared, Some(self.tx)));
-        let planned = plan_statement(&view, &statement, self.sql, &[], &settings)?;
+        let planned = plan_single(&view, &statement, self.sql, &[], &settings)?;
         let fields = planned.fields.clone().unwrap_or_else(|| Arc::new([]));
         if names.len() > fields.len() {
             return Err(SqlError::new(

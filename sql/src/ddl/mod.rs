@@ -100,10 +100,9 @@ use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use catalog::{Oid, Table};
 use grammar::Utility;
-use query::bind::Stored;
+use query::bind::{BindContext, Stored};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
-use stored::bind_context;
 use types::{SqlResult, SqlType};
 
 /// One DDL statement at work.
@@ -195,7 +194,7 @@ impl Ddl<'_> {
         // Constants may name objects and labels of enums.
         let names = Some(types::Names(view.clone()));
         let settings = types::Settings { names, ..self.shared.settings() };
-        let context = bind_context(self.sql, &*view, &settings);
+        let context = BindContext::new(self.sql, &*view, &settings);
         query::bind::check_stored(expr, table, stored, target, &context)
     }
 }

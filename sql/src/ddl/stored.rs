@@ -8,11 +8,11 @@ use crate::session::stored::expression_text;
 use catalog::{Oid, Table};
 use grammar::{column_reference, function_reference, type_reference, with_operators};
 use query::bind::notes::spliced;
-use query::bind::{self, BindContext, CatalogView, StoredPart};
+use query::bind::{self, BindContext, StoredPart};
 use sqlparser::ast::Expr;
 use std::ops::Range;
 use std::sync::Arc;
-use types::{Settings, SqlResult, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Ddl<'_> {
     /// The text under which an expression is kept that was checked before. `table`: whose columns it
@@ -60,7 +60,7 @@ impl Ddl<'_> {
 
         // The parts have their places in this text, not in the statement that the user wrote.
         let (text, view, settings) = (expr.to_string(), self.view(), self.shared.settings());
-        let context = bind_context(&text, &*view, &settings);
+        let context = BindContext::new(&text, &*view, &settings);
 
         let (mut edits, mut operators) = (Vec::new(), Vec::new());
         for (place, part) in parts_of(&context)? {
@@ -81,15 +81,6 @@ impl Ddl<'_> {
         }
         Ok(with_operators(spliced(&text, &edits), &operators))
     }
-}
-
-/// What is needed to bind a text of a definition, which never has parameters.
-pub(super) fn bind_context<'a>(
-    sql: &'a str,
-    catalog: &'a dyn CatalogView,
-    settings: &'a Settings,
-) -> BindContext<'a> {
-    BindContext { sql, catalog, settings, param_types: &[] }
 }
 
 /// A `regclass` constant by OID, in place of a literal and of the cast that follows it.

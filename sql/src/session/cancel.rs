@@ -51,10 +51,21 @@ impl CancelToken {
         .await
     }
 
-    /// A statement begins: an earlier cancel request came too late.
-    pub(super) fn begin(&self, deadline: Option<MonoTime>) {
+    /// A message of the client begins: an earlier cancel request came too late. A later one holds for
+    /// the whole message, also if it comes between two statements of a query string.
+    pub(super) fn begin_message(&self) {
         let _ = self.request.compare_exchange(CANCEL, RUNNING, Ordering::AcqRel, Ordering::Acquire);
+        self.set_deadline(None);
+    }
+
+    /// Sets the time at which the statement times out.
+    pub(super) fn set_deadline(&self, deadline: Option<MonoTime>) {
         self.deadline.store(deadline.map_or(0, |at| at.0.max(1)), Ordering::Relaxed);
+    }
+
+    /// True if a cancel request has come during this message.
+    pub(super) fn is_cancelled(&self) -> bool {
+        self.request.load(Ordering::Acquire) == CANCEL
     }
 
     /// The error to end with, once there is a reason.

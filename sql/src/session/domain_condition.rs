@@ -4,7 +4,7 @@
 //! to their end at once, in a transaction of their own: they can compute whatever they want, but not read
 //! tables.
 
-use super::planning::plan_statement;
+use super::planning::plan_single;
 use super::query;
 use super::shared::{PAUSING_DEPTH_MAX, Shared};
 use super::transaction::Transaction;
@@ -40,7 +40,7 @@ pub(super) fn holds(
     let sql = format!("SELECT ({condition}) FROM (SELECT $1 AS value) AS given");
     let statement = grammar::parse_statement(&sql)?;
     let settings = shared.settings();
-    let planned = Arc::new(plan_statement(&view, &statement, &sql, &[base.oid], &settings)?);
+    let planned = Arc::new(plan_single(&view, &statement, &sql, &[base.oid], &settings)?);
     let mut run = planned.start_unchecked(Arc::new([value.clone()]), settings);
 
     // The functions must not let others run first: nothing would wake them again.

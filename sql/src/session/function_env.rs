@@ -1,7 +1,7 @@
 //! What functions ask of the session: its settings, its roles and its clock.
 
+use super::apart;
 use super::guc::on_off;
-use super::host::LOOK_EVERY;
 use super::identity::set_parameter;
 use super::listed_session::SessionInfo;
 use super::view::SessionView;
@@ -9,7 +9,6 @@ use crate::views;
 use ::functions::FunctionEnv;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::mpsc::{self, RecvTimeoutError};
 use types::{Datum, Oid, SqlError, SqlResult};
 
 impl SessionView {
@@ -64,24 +63,7 @@ impl FunctionEnv for SessionView {
     }
 
     fn run_apart(&self, call: Box<dyn FnOnce() -> SqlResult<Datum> + Send>) -> SqlResult<Datum> {
-        let (sender, receiver) = mpsc::channel();
-        self.shared.engine.clock().compute(Box::new(move || {
-            // A session that was interrupted does not wait.
-            let _ = sender.send(call());
-        }));
-
-        // The call cannot be stopped, but the session can stop waiting for it.
-        loop {
-            match receiver.recv_timeout(LOOK_EVERY) {
-                Ok(done) => return done,
-                Err(RecvTimeoutError::Timeout) => {
-                    FunctionEnv::interrupted(self).map_or(Ok(()), Err)?;
-                }
-                Err(RecvTimeoutError::Disconnected) => {
-                    return Err(SqlError::internal("a function ended without a result"));
-                }
-            }
-        }
+        apart::run(&self.shared, call)
     }
 
     fn view_rows(&self, view: &str) -> Vec<Vec<Datum>> {

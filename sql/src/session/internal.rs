@@ -1,7 +1,7 @@
 //! Queries that the server itself runs inside a session's transaction.
 
 use super::errors;
-use super::planning::plan_statement;
+use super::planning::plan_single;
 use super::query;
 use super::shared::Shared;
 use super::transaction::Transaction;
@@ -32,7 +32,7 @@ pub(crate) async fn each_row(
 ) -> SqlResult<()> {
     let statement = grammar::parse_statement(sql)?;
     let settings = internal_settings(shared);
-    let planned = Arc::new(plan_statement(view, &statement, sql, &[], &settings)?);
+    let planned = Arc::new(plan_single(view, &statement, sql, &[], &settings)?);
 
     // The server asks for itself, whatever the role may do.
     let mut run = planned.start_unchecked(Arc::new([]), settings);
@@ -71,7 +71,7 @@ pub(crate) async fn value_in_column(
 
     let settings = internal_settings(shared);
     let statement = grammar::parse_statement(&sql)?;
-    let planned = plan_statement(view, &statement, &sql, &[], &settings)?;
+    let planned = plan_single(view, &statement, &sql, &[], &settings)?;
     let from = planned.plan.output.first().map_or(SqlType::TEXT, |column| column.ty);
     types::cast::cast(value, from, ty, false, &settings)
 }

@@ -69,6 +69,7 @@
 
 mod acting;
 pub(crate) mod advisory;
+mod apart;
 mod api;
 mod attempts;
 mod bind;

@@ -5,7 +5,7 @@ use super::guc::{Guc, isolation_name};
 use super::session::Session;
 use super::shared::Shared;
 use super::transaction::{State, Transaction};
-use grammar::node::is_deferrable;
+use grammar::node::deferrable;
 use sqlparser::ast::{TransactionAccessMode, TransactionIsolationLevel, TransactionMode};
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
@@ -48,8 +48,10 @@ pub(crate) fn set_modes(
                 open.is_read_only = false;
                 shared.modes.lock().is_read_only = false;
             }
-            mode if is_deferrable(mode) => set_deferrable(shared, open, true)?,
-            TransactionMode::IsolationLevel(level) => set_isolation(shared, &guc, open, level)?,
+            TransactionMode::IsolationLevel(level) => match deferrable(mode, modes) {
+                Some(is_deferrable) => set_deferrable(shared, open, is_deferrable)?,
+                None => set_isolation(shared, &guc, open, level)?,
+            },
         }
     }
     Ok(())

@@ -1,7 +1,7 @@
 //! Parse, Describe and Close: the prepared statements that a client gives names.
 
 use super::classify::Class;
-use super::planning::{Planned, plan_statement};
+use super::planning::{Planned, plan_single};
 use super::prepared::{Statement, declared_query};
 use super::session::Session;
 use super::show::utility_fields;
@@ -89,7 +89,7 @@ impl Session {
         if let Some(query) = declared_query(statement) {
             // The parameters of a cursor are those of its query.
             let (view, settings) = (self.view(), self.settings());
-            let planned = plan_statement(&view, &query, sql, params, &settings)?;
+            let planned = plan_single(&view, &query, sql, params, &settings)?;
             statement.declared = planned.params.to_vec();
         }
         Ok(())

@@ -7,7 +7,7 @@ use super::planned_tables::{locked_tables, read_tables, runs_code, written_table
 use super::view::SessionView;
 use crate::access::Needs;
 use catalog::{Oid, ViewSource};
-use query::bind::{self, BindContext, Bound, Command, Parameters};
+use query::bind::{self, BindContext, Bound, Command, Parameters, TextIndex};
 use query::plan;
 use query::plan::rel::Rel;
 use sqlparser::ast;
@@ -22,15 +22,29 @@ impl SessionView {
         sql: &'a str,
         settings: &'a Settings,
     ) -> BindContext<'a> {
-        BindContext { sql, catalog: self, settings, param_types: &[] }
+        BindContext::new(sql, self, settings)
     }
 }
 
-/// Binds and plans a statement.
-pub(crate) fn plan_statement(
+/// The text in which a statement stands, and its index if other statements stand there too.
+pub(crate) type Text<'a> = (&'a str, Option<&'a TextIndex>);
+
+/// Binds and plans a statement that is alone in its text.
+pub(crate) fn plan_single(
     view: &Arc<SessionView>,
     statement: &ast::Statement,
     sql: &str,
+    declared: &[Oid],
+    settings: &Settings,
+) -> SqlResult<Planned> {
+    plan_statement(view, statement, (sql, None), declared, settings)
+}
+
+/// Binds and plans a statement of a query string.
+pub(super) fn plan_statement(
+    view: &Arc<SessionView>,
+    statement: &ast::Statement,
+    (sql, index): Text<'_>,
     declared: &[Oid],
     settings: &Settings,
 ) -> SqlResult<Planned> {
@@ -45,7 +59,8 @@ pub(crate) fn plan_statement(
     // The plan notes what it has asked of the catalog, and serves as long as the answers are the
     // same.
     let noting = view.noting();
-    let context = BindContext { sql, catalog: &noting, settings, param_types: declared };
+    let context =
+        BindContext { index, param_types: declared, ..BindContext::new(sql, &noting, settings) };
     plan_bound(bind::bind_statement(statement, &context)?, &noting, view, settings)
 }
 
@@ -54,14 +69,15 @@ pub(crate) fn plan_statement(
 pub(crate) fn plan_in_function(
     view: &Arc<SessionView>,
     statement: &ast::Statement,
-    (text, sources): (&str, &[ViewSource]),
+    ((text, index), sources): (Text<'_>, &[ViewSource]),
     args: &[Oid],
     parameters: Parameters,
     settings: &Settings,
 ) -> SqlResult<Planned> {
     let settings = &naming(view, settings);
     let noting = view.noting();
-    let context = BindContext { sql: text, catalog: &noting, settings, param_types: args };
+    let context =
+        BindContext { index, param_types: args, ..BindContext::new(text, &noting, settings) };
     let bound = bind::bind_in_function(statement, parameters, sources, &context)?;
     plan_bound(bound, &noting, view, settings)
 }

@@ -67,6 +67,7 @@ impl Session {
         sync_follows: bool,
         sink: &mut S,
     ) -> SqlResult<()> {
+        self.shared.cancel.begin_message();
         let result = self.execute_portal(portal, max_rows, sync_follows, sink).await;
         if result.is_err() {
             self.statement_failed().await;

@@ -9,6 +9,7 @@ use super::view::SessionView;
 use crate::utility::Command;
 use grammar::{Parsed, ParsedStatement, Utility};
 use parking_lot::Mutex;
+use query::bind::TextIndex;
 use sqlparser::ast;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
@@ -18,6 +19,8 @@ use types::{Oid, Settings, SqlError, SqlResult};
 pub(crate) struct SharedStatement {
     /// The whole query string that it came in: positions in errors count from its start.
     pub sql: Arc<str>,
+    /// The index of that string, if it has other statements too.
+    index: Option<Arc<TextIndex>>,
     /// Itself as the client wrote it.
     text: Arc<str>,
     /// `None` for an empty query, and for a statement without a node in that tree.
@@ -42,7 +45,16 @@ impl SharedStatement {
             Parsed::Utility(utility, text) => (None, Some(utility), Class::Maintenance, text),
         };
         let text = sql.get(text).unwrap_or_default().into();
-        SharedStatement { sql, text, ast, utility, class, params, planned: Mutex::new(None) }
+        SharedStatement {
+            sql,
+            index: None,
+            text,
+            ast,
+            utility,
+            class,
+            params,
+            planned: Mutex::new(None),
+        }
     }
 
     /// Itself as something to run without a plan; `None` for an empty query.
@@ -64,7 +76,8 @@ impl SharedStatement {
         let Some(ast) = &self.ast else {
             return Err(SqlError::internal("an empty query has no plan"));
         };
-        let fresh = plan_statement(view, ast, &self.sql, &self.params, settings)?;
+        let text = (&*self.sql, self.index.as_deref());
+        let fresh = plan_statement(view, ast, text, &self.params, settings)?;
         // Other sessions have other statements under the same name.
         if !explains_execute(ast) {
             *self.planned.lock() = Some(fresh.statement().clone());
@@ -107,6 +120,16 @@ impl Statement {
         Statement::of(Arc::new(SharedStatement::new(sql, parsed, declared)))
     }
 
+    /// A statement of a simple query. `index`: that of a string with several statements.
+    pub(super) fn simple(
+        sql: Arc<str>,
+        index: Option<Arc<TextIndex>>,
+        parsed: Parsed,
+    ) -> Statement {
+        let shared = SharedStatement { index, ..SharedStatement::new(sql, parsed, Vec::new()) };
+        Statement::of(Arc::new(shared))
+    }
+
     /// A session's use of a statement.
     pub(crate) fn of(shared: Arc<SharedStatement>) -> Statement {
         let (text, declared) = (shared.text.clone(), shared.params.clone());
@@ -135,6 +158,7 @@ impl Statement {
     pub(crate) fn empty(sql: Arc<str>) -> Statement {
         Statement::of(Arc::new(SharedStatement {
             sql,
+            index: None,
             text: "".into(),
             ast: None,
             utility: None,

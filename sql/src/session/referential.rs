@@ -79,7 +79,7 @@ pub(super) fn plan_action(view: &SessionView, action: &Action<'_>) -> SqlResult<
 pub(super) fn plan_text(view: &SessionView, sql: &str, declared: &[Oid]) -> SqlResult<Arc<Plan>> {
     let (settings, view) = (view.shared.settings(), view.of_role(POSTGRES_ROLE));
     let statement = grammar::parse_statement(sql)?;
-    let context = BindContext { sql, catalog: &view, settings: &settings, param_types: declared };
+    let context = BindContext { param_types: declared, ..BindContext::new(sql, &view, &settings) };
     let bound = bind::bind_statement(&statement, &context)?;
     plan::plan(bound, &plan::Planner { settings: &settings, catalog: &view }).map(Arc::new)
 }

@@ -2,11 +2,15 @@
 //! statement.
 
 use super::RowSink;
+use super::apart::Trees;
 use super::classify::Class;
+use super::errors::cancelled_by_user;
 use super::job::Output;
 use super::prepared::Statement;
 use super::session::Session;
 use super::transaction::State;
+use grammar::Parsed;
+use query::bind::TextIndex;
 use sqlparser::ast;
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -55,16 +59,35 @@ impl Session {
             return Ok(());
         }
 
-        // A single statement commits by itself. Several are one transaction.
+        self.run_all(&sql, parsed, sink).await
+    }
+
+    /// Runs the statements of a query string. A single one commits by itself, several are one
+    /// transaction.
+    async fn run_all<S: RowSink>(
+        &mut self,
+        sql: &Arc<str>,
+        parsed: Vec<Parsed>,
+        sink: &mut S,
+    ) -> SqlResult<()> {
         let is_single = parsed.len() == 1;
+        let index = (!is_single).then(|| Arc::new(TextIndex::new(sql)));
         let none: Arc<[Datum]> = Arc::new([]);
-        for parsed in parsed {
-            let statement = Statement::parsed(sql.clone(), parsed, Vec::new());
+
+        let mut remaining = Trees::new(&self.shared, sql.len(), parsed.into_iter());
+        for parsed in &mut *remaining {
+            let statement = Statement::simple(sql.clone(), index.clone(), parsed);
+            let statement = Trees::new(&self.shared, statement.text.len(), statement);
+
+            // Statements such as SET never look for a cancel request themselves.
+            if self.shared.cancel.is_cancelled() {
+                return Err(cancelled_by_user());
+            }
 
             // After an error, a block takes only the statements that end it.
             self.check_not_failed(&statement)?;
-            if sql.contains('$') {
-                refuse_parameters(&statement, &sql)?;
+            if statement.text.contains('$') {
+                refuse_parameters(&statement, sql)?;
             }
             let is_idle = self.is_idle();
 
@@ -112,7 +135,7 @@ impl Session {
     /// moment, and not that of the last statement.
     pub(super) fn note_time(&self) {
         // What has ended the last statement must not end the planning of this one.
-        self.shared.cancel.begin(None);
+        self.shared.cancel.begin_message();
 
         if !matches!(self.state, State::Implicit(_) | State::Block(_)) {
             let now = self.now_micros();
@@ -139,7 +162,7 @@ impl Session {
         }
         let timeout = guc.derived().statement_timeout;
         let deadline = timeout.map(|timeout| self.shared.engine.clock().now() + timeout);
-        self.shared.cancel.begin(deadline);
+        self.shared.cancel.set_deadline(deadline);
         self.shared.trigger_depth.store(0, Ordering::Relaxed);
     }
 

@@ -35,8 +35,7 @@ pub(crate) fn policy_text(view: &SessionView, condition: &Condition) -> String {
         let settings = Settings::default();
         let catalog = view.with_search_path(&condition.search_path);
         let sql = &condition.query;
-        let context =
-            BindContext { sql, catalog: &*catalog, settings: &settings, param_types: &[] };
+        let context = BindContext::new(sql, &*catalog, &settings);
         bind::print_policy(condition, &context, style)
     });
     text.unwrap_or_else(|_| condition.query.clone())

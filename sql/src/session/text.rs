@@ -1,6 +1,7 @@
 //! Reading query strings. The grammar has no pauses, so long ones are read apart from the session,
 //! which hears a cancel request meanwhile and then leaves the reader behind.
 
+use super::apart::LONG_TEXT_BYTES;
 use super::cancel::interruptible;
 use super::session::Session;
 use super::shared::Shared;
@@ -9,9 +10,6 @@ use grammar::{Parsed, cut_names, function_body, parse, standard_strings};
 use std::borrow::Cow;
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, sqlstate};
-
-/// Shorter texts are read within a millisecond or two.
-const LONG_TEXT_BYTES: usize = 64 << 10;
 
 impl Session {
     /// A text of the client as it is with `standard_conforming_strings = on`.

@@ -205,7 +205,7 @@ fn set_in_function(
         Statement::Set(Set::SetTransaction { modes, session: true, .. }) => {
             let catalog = make_view(shared, Some(tx)).catalog;
             for mode in modes {
-                let (name, value) = characteristic(mode);
+                let (name, value) = characteristic(mode, modes);
                 set_parameter(shared, &catalog, name, Some(&value), false)?;
             }
             return Ok(command);

@@ -36,10 +36,8 @@ fn printed(view: &SessionView, function: &Function) -> SqlResult<String> {
         let catalog = CatalogView::with_search_path(view, &function.search_path);
         let settings = Settings::default();
         let context = BindContext {
-            sql: &function.body,
-            catalog: &*catalog,
-            settings: &settings,
             param_types: &types,
+            ..BindContext::new(&function.body, &*catalog, &settings)
         };
         let form = (is_return, !is_block);
         lines.push(with_style(view, false, 0, |style| {

@@ -76,7 +76,7 @@ pub(super) fn with_context<T>(
 ) -> T {
     let catalog = view.with_search_path(search_path);
     let settings = Settings::default();
-    bind(&BindContext { sql, catalog: catalog.as_ref(), settings: &settings, param_types: &[] })
+    bind(&BindContext::new(sql, catalog.as_ref(), &settings))
 }
 
 /// A name as PostgreSQL writes it into such a text.

@@ -58,7 +58,7 @@ fn allowed(
     }
 
     let settings = view.shared.settings();
-    let context = BindContext { sql: "", catalog: view, settings: &settings, param_types: &[] };
+    let context = BindContext::new("", view, &settings);
 
     // A simple view passes its writes on to the relation whose rows it shows.
     let Some((below, places)) = bind::shown_relation(found, &context) else { return events };

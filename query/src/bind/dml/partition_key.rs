@@ -47,7 +47,7 @@ impl Binder<'_> {
                 let column = table.column(part.column);
                 return Ok(column.map_or_else(String::new, |c| quote_identifier(&c.name)));
             };
-            let context = BindContext { sql: stored, catalog, settings, param_types: &[] };
+            let context = BindContext::new(stored, catalog, settings);
             let text = print_expression(Some(table), &context, &style)?;
 
             // Anything but a call has parentheses around it.

@@ -72,8 +72,7 @@ impl Db {
     fn run_here(&mut self, sql: &str, params: &[&str]) -> SqlResult<(Vec<String>, u64)> {
         let settings = Settings::default();
         let statement = grammar::parse_statement(sql)?;
-        let context =
-            BindContext { sql, catalog: &self.catalog, settings: &settings, param_types: &[] };
+        let context = BindContext::new(sql, &self.catalog, &settings);
         let bound = bind_statement(&statement, &context)?;
         let planner = Planner { settings: &settings, catalog: &self.catalog };
         let prepared = Arc::new(plan(bound, &planner)?);

@@ -3,7 +3,7 @@
 use super::super::named_columns::{name_list, positions};
 use super::super::options::CopyOptions;
 use crate::session::names::qualified;
-use crate::session::planning::{Planned, plan_statement};
+use crate::session::planning::{Planned, plan_single};
 use crate::session::shared::Shared;
 use crate::session::view::SessionView;
 use catalog::{Relation, Table};
@@ -22,13 +22,13 @@ pub(super) fn plan(
 ) -> SqlResult<Planned> {
     match source {
         CopySource::Query(query) => {
-            plan_statement(view, &Statement::Query(query.clone()), sql, &[], settings)
+            plan_single(view, &Statement::Query(query.clone()), sql, &[], settings)
         }
         CopySource::Table { table_name, columns } => {
             // COPY of a table sends the rows of a query for its columns.
             let select = table_query(shared, view, table_name, columns, options)?;
             let statement = grammar::parse_statement(&select)?;
-            plan_statement(view, &statement, &select, &[], settings)
+            plan_single(view, &statement, &select, &[], settings)
         }
     }
 }

@@ -9,7 +9,7 @@ use super::direct::Direct;
 use super::insert::insert_plan;
 use super::named_columns::{find_table, positions};
 use crate::session::pins;
-use crate::session::planning::{Planned, plan_statement};
+use crate::session::planning::{Planned, plan_single};
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
@@ -79,7 +79,7 @@ impl Target {
     fn check_condition(&self, shared: &Shared) -> SqlResult<()> {
         let (view, sql) = self.gathered_insert(Vec::new());
         let statement = grammar::parse_statement(&sql)?;
-        let planned = plan_statement(&view, &statement, &sql, &[], &shared.settings());
+        let planned = plan_single(&view, &statement, &sql, &[], &shared.settings());
         planned.map_err(|mut error| {
             error.position = None;
             error

@@ -4,7 +4,7 @@ use super::NewType;
 use crate::ddl::Ddl;
 use crate::ddl::alter_column::type_text;
 use crate::ddl::rewrite::{CastColumn, ComputeColumn, RowChange};
-use crate::session::planning::plan_statement;
+use crate::session::planning::plan_single;
 use crate::session::quote;
 use catalog::{Column, Table};
 use query::bind::Stored;
@@ -84,7 +84,7 @@ impl Ddl<'_> {
         // In a query over the table, the expression finds the columns by their names.
         let sql = format!("SELECT {text} FROM ONLY {}", view.display_name(table.oid));
         let statement = grammar::parse_statement(&sql)?;
-        let planned = plan_statement(&view, &statement, &sql, &[], &settings)?;
+        let planned = plan_single(&view, &statement, &sql, &[], &settings)?;
         RowExpr::new(&planned.plan, Context { host: view.for_functions(), settings })
     }
 }

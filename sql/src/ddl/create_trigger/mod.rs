@@ -8,7 +8,6 @@ mod written;
 
 use super::Ddl;
 use super::attached::{attached_named, taken};
-use super::stored::bind_context;
 use crate::session::language;
 use crate::session::names::{fold, parts};
 use catalog::acl::right;
@@ -17,7 +16,7 @@ use check::{check_family, check_form, check_relation};
 use functions::postgres::{Proc, procs};
 use grammar::utility::function::{FunctionName, RoutineKind};
 use grammar::utility::trigger::CreateTrigger;
-use query::bind;
+use query::bind::{self, BindContext};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, oid, sqlstate};
@@ -133,7 +132,7 @@ impl Ddl<'_> {
             return Ok(None);
         };
         let (view, settings) = (self.view(), self.shared.settings());
-        let context = bind_context(self.sql, &*view, &settings);
+        let context = BindContext::new(self.sql, &*view, &settings);
         bind::check_trigger_condition(condition, table, trigger, &context)?;
         self.stored_condition(condition, table).map(Some)
     }

@@ -2,7 +2,6 @@
 
 use super::super::Ddl;
 use super::super::names::free_name;
-use crate::ddl::stored::bind_context;
 use crate::session::names::fold;
 use crate::session::quote;
 use catalog::{DomainBody, DomainCheck, Type};
@@ -130,7 +129,7 @@ impl Ddl<'_> {
 
         // Only the text is kept. It is bound here to find its errors, and names what is not built in.
         let (base, view, settings) = (body.base, self.view(), self.shared.settings());
-        let context = bind_context(self.sql, &*view, &settings);
+        let context = BindContext::new(self.sql, &*view, &settings);
         bind_domain_condition(&check.condition, base, &context)?;
         let parts = |context: &BindContext<'_>| bind::parts_of_domain_condition(base, context);
         let condition = self.kept_text(&check.condition, parts)?;

@@ -9,7 +9,7 @@ use crate::ddl::view::kept_as;
 use crate::session::language::{EXTENSION, INTERNAL, internal_function, is_language};
 use catalog::{Function, Oid, ViewSource};
 use grammar::utility::function::{Body, CreateFunction};
-use grammar::{Locator, Parsed, function_body};
+use grammar::{Locator, Parsed};
 use query::bind::Uses;
 use query::bind::notes::spliced;
 use sqlparser::ast::Statement;
@@ -102,9 +102,8 @@ pub(super) fn check_not_polymorphic(function: &Function) -> SqlResult<()> {
 }
 
 /// The body goes on to mean the same when anything that it names gets another name. `uses`: what it names, by statement.
-pub(super) fn keep_names(function: &mut Function, uses: Vec<Uses>) -> SqlResult<()> {
+pub(super) fn keep_names(function: &mut Function, statements: &[Parsed], uses: Vec<Uses>) {
     // Only these statements are printed from what they mean. Others show their text, which has to read well.
-    let statements = function_body(&function.body)?;
     let printed = statements.iter().zip(&uses).filter(|(parsed, _)| is_printed(parsed));
 
     let body = &function.body;
@@ -122,7 +121,6 @@ pub(super) fn keep_names(function: &mut Function, uses: Vec<Uses>) -> SqlResult<
             function.sources.push(source);
         }
     }
-    Ok(())
 }
 
 /// True for a statement of a body that is printed from what it means.

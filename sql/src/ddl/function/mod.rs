@@ -17,7 +17,9 @@ pub(super) use aggregate_options::is_switched_on;
 
 use super::{Ddl, missing_relation};
 use crate::session::identity::set_parameter;
-use crate::session::language::{check_body, needs_of_body, type_of_column, uses_of_body};
+use crate::session::language::{
+    check_body, needs_of_body, read_body, type_of_column, uses_of_body,
+};
 use crate::session::names::parts;
 use crate::session::session::make_view;
 use crate::session::view::SessionView;
@@ -59,9 +61,10 @@ impl Ddl<'_> {
         if function.is_sql_body {
             check_not_polymorphic(&function)?;
             function.oid = existing.unwrap_or_default();
-            let uses = uses_of_body(&view, &*view, &function, &self.shared.settings())?;
+            let (statements, settings) = (read_body(&view, &function)?, self.shared.settings());
+            let uses = uses_of_body(&view, &*view, &function, &statements, &settings)?;
             function.header.dependencies = needs_of_body(&function, &uses);
-            keep_names(&mut function, uses)?;
+            keep_names(&mut function, &statements, uses);
         }
 
         self.store_function(&mut function, existing, create.or_replace).await?;

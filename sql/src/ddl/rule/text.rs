@@ -2,14 +2,13 @@
 
 use super::check::{check_returned, returns};
 use crate::ddl::place::unplaced;
-use crate::ddl::stored::bind_context;
 use crate::ddl::view::kept_as;
 use crate::ddl::{Ddl, missing_relation};
 use catalog::{Condition, Relation, RuleEvent, UnknownFields};
 use grammar::Locator;
 use grammar::utility::rule::{CreateRule, RuleAction};
 use query::bind::notes::spliced;
-use query::bind::{self, BoundRule, CatalogView, RuleOf};
+use query::bind::{self, BindContext, BoundRule, CatalogView, RuleOf};
 use sqlparser::ast::{Expr, Statement};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -61,7 +60,7 @@ impl Ddl<'_> {
     ) -> SqlResult<(Condition, BoundRule)> {
         // As the user wrote it, so that errors have their place.
         let (view, settings) = (self.view(), self.shared.settings());
-        let context = bind_context(self.sql, &*view, &settings);
+        let context = BindContext::new(self.sql, &*view, &settings);
         let of = self.rule_of(relation)?;
         let of = RuleOf { relation: &of, event, is_condition: false };
         bind::bind_rule(&action.statement, &of, &context)?;
@@ -86,7 +85,7 @@ impl Ddl<'_> {
         is_condition: bool,
     ) -> SqlResult<(Condition, BoundRule)> {
         let (view, settings) = (self.view(), self.shared.settings());
-        let context = bind_context(text, &*view, &settings);
+        let context = BindContext::new(text, &*view, &settings);
         let statement = grammar::parse_statement(text)?;
         let of = self.rule_of(relation)?;
         let mut bound =

@@ -2,10 +2,10 @@
 
 use crate::copy::creates_table;
 use crate::ddl::Ddl;
-use crate::ddl::stored::{bind_context, relation_constant};
+use crate::ddl::stored::relation_constant;
 use crate::session::quote;
 use query::bind::notes::{Meaning, spliced};
-use query::bind::{self, BoundView, Command};
+use query::bind::{self, BindContext, BoundView, Command};
 use sqlparser::ast::{Query, Statement};
 use std::ops::Range;
 use types::{SqlError, SqlResult};
@@ -20,7 +20,7 @@ impl Ddl<'_> {
         let settings = self.shared.settings();
 
         // As the user wrote it, so that errors have their place.
-        let context = bind_context(self.sql, &*view, &settings);
+        let context = BindContext::new(self.sql, &*view, &settings);
         let statement = Statement::Query(Box::new(query.clone()));
         let bound = bind::bind_definition(&statement, &context)?;
 
@@ -35,7 +35,7 @@ impl Ddl<'_> {
         let Ok(Statement::Query(query)) = grammar::parse_statement(&text) else {
             return Err(cannot_be_kept());
         };
-        let context = bind_context(&text, &*view, &settings);
+        let context = BindContext::new(&text, &*view, &settings);
         let bound = bind::bind_view(&query, &[], &context).map_err(|_| cannot_be_kept())?;
         let edits: Vec<_> =
             bound.places.iter().filter_map(|(place, what)| kept_as(&text, place, what)).collect();

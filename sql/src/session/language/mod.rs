@@ -21,7 +21,7 @@ pub(super) use cursors::InCode;
 use enter::Entry;
 pub(crate) use plpgsql::built_in::trigger as built_in_trigger;
 pub(crate) use plpgsql::{CodeStack, Programs, run_block, type_of_column};
-pub(crate) use sql::{needs_of_body, uses_of_body};
+pub(crate) use sql::{needs_of_body, read_body, uses_of_body};
 pub(crate) use statement::Cache;
 pub(crate) use trigger::{SUPPRESS_REDUNDANT_UPDATES, Transition, fire, fire_event};
 

@@ -6,13 +6,14 @@ use super::sql_check::{as_declared, check_called, without_place};
 use super::sql_result::result_of;
 use super::statement::{Cached, parameters, planned_node, run_statement};
 use crate::depend;
+use crate::session::apart::{self, Trees};
 use crate::session::errors::with_context_line;
 use crate::session::view::SessionView;
 use crate::utility::Command;
 use catalog::{Dependency, Function};
-use grammar::{function_body, text_of_body};
+use grammar::{Parsed, function_body, text_of_body};
 use query::bind::notes::Meaning;
-use query::bind::{BindContext, CatalogView, Uses, uses_of_statement};
+use query::bind::{BindContext, CatalogView, TextIndex, Uses, uses_of_statement};
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 
 /// Runs a function's statements.
@@ -73,24 +74,36 @@ pub(crate) fn needs_of_body(function: &Function, uses: &[Uses]) -> Vec<Dependenc
     out
 }
 
-/// What the names in such a body stand for, by statement. `catalog`: as its search path shows it.
+/// The statements of such a body.
+pub(crate) fn read_body(view: &SessionView, function: &Function) -> SqlResult<Trees<Vec<Parsed>>> {
+    let statements = apart::read(&view.shared, &function.body, function_body)?;
+    Ok(Trees::new(&view.shared, function.body.len(), statements))
+}
+
+/// What the names in these statements stand for, by statement. `catalog`: as its search path shows it.
 pub(crate) fn uses_of_body(
     view: &SessionView,
     catalog: &dyn CatalogView,
     function: &Function,
+    statements: &[Parsed],
     settings: &Settings,
 ) -> SqlResult<Vec<Uses>> {
     let declared = as_declared(view, function);
     let args = function.argument_types();
     let (text, shift) = text_of_body(&function.body);
-    let context = BindContext { sql: &text, catalog, settings, param_types: &args };
+    let index = TextIndex::new(&text);
+    let context = BindContext {
+        index: Some(&index),
+        param_types: &args,
+        ..BindContext::new(&text, catalog, settings)
+    };
     let in_body = |at: usize| at.checked_add_signed(shift).unwrap_or_default();
 
     let mut out = Vec::new();
-    for parsed in function_body(&function.body)? {
+    for parsed in statements {
         view.interrupted().map_or(Ok(()), Err)?;
-        let Some(statement) = planned_node(&parsed) else {
-            let command = Command::from(&parsed).name();
+        let Some(statement) = planned_node(parsed) else {
+            let command = Command::from(parsed).name();
             let message = format!("{command} is not yet supported in unquoted SQL function body");
             return Err(SqlError::not_supported(message));
         };

@@ -4,6 +4,7 @@ use super::is_pseudo;
 use super::plpgsql::{added, place_in};
 use super::statement::{parameters, planned_node};
 use crate::session::Field;
+use crate::session::apart::Trees;
 use crate::session::functions::host_function;
 use crate::session::planning::plan_in_function;
 use crate::session::text::parse_body;
@@ -11,7 +12,7 @@ use crate::session::view::SessionView;
 use catalog::{Function, Oid};
 use grammar::Parsed;
 use grammar::plpgsql::is_row;
-use query::bind::{CatalogView, HostFunction, can_coerce};
+use query::bind::{CatalogView, HostFunction, TextIndex, can_coerce};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
 use types::cast::CastContext;
@@ -30,6 +31,7 @@ pub(super) async fn check(
     }
 
     let statements = parse_body(&view.shared, &function.body).await;
+    let statements = statements.map(|read| Trees::new(&view.shared, function.body.len(), read));
     statements.and_then(|statements| check_code(view, function, &statements)).map_err(
         |mut error| {
             // The place in the code is one in the statement that holds it. Other errors name the function.
@@ -78,6 +80,7 @@ fn check_statements(
     statements: &[Parsed],
 ) -> SqlResult<Option<Arc<[Field]>>> {
     let args = function.argument_types();
+    let index = TextIndex::new(&function.body);
     let mut last = None;
 
     for parsed in statements {
@@ -90,7 +93,7 @@ fn check_statements(
 
         let parameters = parameters(declared, &args);
         let settings = view.shared.settings();
-        let text = (function.body.as_str(), function.sources.as_slice());
+        let text = ((function.body.as_str(), Some(&index)), function.sources.as_slice());
         let planned = plan_in_function(view, statement, text, &args, parameters, &settings)?;
         if matches!(statement, Statement::Call(_)) && planned.fields.is_some() {
             let message =

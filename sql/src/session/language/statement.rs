@@ -3,7 +3,7 @@
 use super::Call;
 use super::cursors::{InCode, is_about_cursor};
 use crate::session::classify::{Class, classify};
-use crate::session::planning::{Planned, plan_in_function};
+use crate::session::planning::{Planned, Text, plan_in_function};
 use crate::session::query::next_rows;
 use crate::session::session::statement_view;
 use crate::session::shared::Shared;
@@ -13,7 +13,7 @@ use crate::session::view::SessionView;
 use crate::utility::{Code, Command, Language};
 use grammar::{Parsed, function_body};
 use parking_lot::Mutex;
-use query::bind::{HostFunction, Parameters};
+use query::bind::{HostFunction, Parameters, TextIndex};
 use query::plan::expr::{Expr, ExprKind};
 use rustc_hash::FxHashMap;
 use sqlparser::ast::Statement;
@@ -34,6 +34,7 @@ type ViewKey = (u64, u64, u64, usize);
 /// The statements of a function with their plans.
 pub(super) struct Cached {
     text: String,
+    index: TextIndex,
     statements: Vec<(Parsed, Mutex<Option<Arc<Planned>>>)>,
 }
 
@@ -69,7 +70,11 @@ impl Cached {
     /// The statements of a text, still without plans.
     fn new(text: &str, statements: Vec<Parsed>) -> Cached {
         let statements = statements.into_iter().map(|parsed| (parsed, Mutex::new(None)));
-        Cached { text: text.to_owned(), statements: statements.collect() }
+        Cached {
+            text: text.to_owned(),
+            index: TextIndex::new(text),
+            statements: statements.collect(),
+        }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -89,7 +94,7 @@ pub(super) async fn run_statement(
     let (parsed, planned) = &cached.statements[at];
 
     if let Some(statement) = planned_node(parsed) {
-        let planned = plan(call, statement, &cached.text, planned)?;
+        let planned = plan(call, statement, (&cached.text, Some(&cached.index)), planned)?;
         return run_plan(call, &planned).await;
     }
 
@@ -115,7 +120,7 @@ pub(super) fn planned_node(parsed: &Parsed) -> Option<&Statement> {
 fn plan(
     call: &mut Call<'_>,
     statement: &Statement,
-    text: &str,
+    text: Text<'_>,
     known: &Mutex<Option<Arc<Planned>>>,
 ) -> SqlResult<Arc<Planned>> {
     let view = current_view(call.shared, call.transaction);

@@ -2,7 +2,7 @@
 
 use crate::session::guc::{self, on_off};
 use crate::session::session::Session;
-use grammar::node::is_deferrable;
+use grammar::node::deferrable;
 use sqlparser::ast::{self, TransactionMode};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -15,7 +15,7 @@ impl Session {
         // SESSION CHARACTERISTICS are the defaults of later transactions.
         if session {
             for mode in modes {
-                let (name, value) = characteristic(mode);
+                let (name, value) = characteristic(mode, modes);
                 self.set_parameter(name, Some(&value), false)?;
             }
             return Ok(());
@@ -55,10 +55,15 @@ impl Session {
     }
 }
 
-/// The parameter that gives later transactions a mode, and its value.
-pub(crate) fn characteristic(mode: &TransactionMode) -> (&'static str, String) {
+/// The parameter that gives later transactions one mode of a list, and its value.
+pub(crate) fn characteristic(
+    mode: &TransactionMode,
+    modes: &[TransactionMode],
+) -> (&'static str, String) {
+    if let Some(is_deferrable) = deferrable(mode, modes) {
+        return ("default_transaction_deferrable", on_off(is_deferrable));
+    }
     match mode {
-        mode if is_deferrable(mode) => ("default_transaction_deferrable", on_off(true)),
         TransactionMode::IsolationLevel(level) => {
             ("default_transaction_isolation", level.to_string().to_ascii_lowercase())
         }

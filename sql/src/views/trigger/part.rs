@@ -47,8 +47,7 @@ impl Found {
     ) -> Option<String> {
         let stored = self.trigger.condition.as_ref()?;
         let settings = types::Settings::default();
-        let context =
-            BindContext { sql: stored, catalog: view, settings: &settings, param_types: &[] };
+        let context = BindContext::new(stored, view, &settings);
         let shown = with_style(view, is_pretty, 0, |style| {
             bind::print_trigger_condition(&self.table, &context, style)
         });

@@ -1,13 +1,12 @@
 //! Where a text names a field, and where it has constants.
 
 use super::{Over, Text};
-use crate::ddl::stored::bind_context;
-use crate::session::language::uses_of_body;
+use crate::session::language::{read_body, uses_of_body};
 use crate::session::quote;
 use crate::session::view::SessionView;
 use query::bind::kept_places::{self, Places};
 use query::bind::notes::{Meaning, spliced};
-use query::bind::{self, CatalogView, FieldOf, RuleOf};
+use query::bind::{self, BindContext, CatalogView, FieldOf, RuleOf};
 use std::ops::Range;
 use types::{Settings, SqlResult};
 
@@ -17,7 +16,7 @@ impl Text<'_> {
         let has_star = self.text.contains(".*");
         if let (Over::Query(query), true) = (&self.over, has_star) {
             let settings = Settings::default();
-            let context = bind_context("", view, &settings);
+            let context = BindContext::new("", view, &settings);
             return field.is_in_view(query, &context).unwrap_or(false);
         }
         !self.places(view, field).is_empty()
@@ -63,7 +62,7 @@ impl Text<'_> {
             _ => &view.path_names,
         };
         let (catalog, settings) = (view.with_search_path(path), Settings::default());
-        let context = bind_context(self.text.as_str(), &*catalog, &settings);
+        let context = BindContext::new(self.text.as_str(), &*catalog, &settings);
         match &self.over {
             Over::Table(table, target) => {
                 kept_places::in_expression(Some(table), *target, &context)
@@ -81,7 +80,8 @@ impl Text<'_> {
                 Ok(bind::bind_rule(&statement, &of, &context)?.uses.places)
             }
             Over::Body(function) => {
-                let uses = uses_of_body(view, &*catalog, function, &settings)?;
+                let statements = read_body(view, function)?;
+                let uses = uses_of_body(view, &*catalog, function, &statements, &settings)?;
                 Ok(uses.into_iter().flat_map(|uses| uses.places).collect())
             }
         }

@@ -2,6 +2,7 @@
 
 use super::program::Program;
 use super::{compile, context};
+use crate::session::apart::Trees;
 use crate::session::language::is_pseudo;
 use crate::session::view::SessionView;
 use catalog::Function;
@@ -66,6 +67,7 @@ pub(in crate::session::language) fn check(
     // Polymorphic parameters have no types before a call, so the code is compiled as for integers.
     let declared = example(crate::session::functions::host_function(view, &function));
     let compiled = compile::function(view, &declared, &function).and_then(|program| {
+        let program = Trees::new(&view.shared, function.body.len(), program);
         let severity = view.shared.extra_checks().shadowed_variables;
         tell_shadowing(view, &program, &function, sql, severity)
     });

@@ -1,10 +1,12 @@
 //! From the text of a function to a program: what the catalog says about its names and types.
 
 use super::program::Program;
+use crate::session::apart::{self, Trees};
 use crate::session::language::is_pseudo;
 use crate::session::view::SessionView;
 use crate::views::routine::Routine;
 use catalog::{Function, FunctionKind};
+use grammar::Parsed;
 use grammar::plpgsql::{self, Given, Header, Host, Misread, Returning};
 use query::bind::{self, CatalogView, HostFunction};
 use std::sync::Arc;
@@ -72,6 +74,14 @@ impl Host for CatalogHost<'_> {
 
     fn interrupted(&self) -> Option<SqlError> {
         self.0.interrupted()
+    }
+
+    fn parse(&self, sql: &str) -> SqlResult<Vec<Parsed>> {
+        apart::read(&self.0.shared, sql, grammar::parse)
+    }
+
+    fn free(&self, bytes: usize, remains: Box<dyn Send>) {
+        drop(Trees::new(&self.0.shared, bytes, remains));
     }
 }
 

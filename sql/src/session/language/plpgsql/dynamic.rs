@@ -5,7 +5,7 @@ use super::into::Source;
 use super::run::{Answer, statement_line};
 use super::{Interpreter, current_view, null_not_allowed};
 use crate::session::classify::{Class, classify};
-use crate::session::planning::{plan_part, plan_statement};
+use crate::session::planning::{plan_part, plan_single};
 use crate::session::simple::missing_parameter;
 use crate::session::text::parse_dynamic;
 use grammar::Parsed;
@@ -96,7 +96,7 @@ impl Interpreter<'_> {
                     // Each statement may use what the ones before it have made.
                     let view = current_view(self.shared, self.transaction);
                     let settings = &self.settings;
-                    let planned = plan_statement(&view, &statement.ast, text, types, settings)?;
+                    let planned = plan_single(&view, &statement.ast, text, types, settings)?;
                     self.run_plan(&Arc::new(planned), params.clone(), limit).await?
                 }
                 parsed => {

@@ -41,6 +41,7 @@ pub(crate) use trigger::{run_event, run_trigger};
 use super::Call;
 use super::statement::current_view;
 use crate::access::built_in as privileges;
+use crate::session::apart::Trees;
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use control::Flow;
@@ -131,7 +132,8 @@ pub(crate) async fn run_block(
     transaction.has_run = true;
     let program = compile::block(&view, code)
         .map_err(|error| context::transposed(error, code, sql, "inline_code_block"))?;
-    let mut interpreter = Interpreter::new(shared, transaction, Arc::new(program));
+    let program = Trees::new(shared, code.len(), Arc::new(program));
+    let mut interpreter = Interpreter::new(shared, transaction, Arc::clone(&program));
     interpreter.body().await.map(|_| ())
 }
 

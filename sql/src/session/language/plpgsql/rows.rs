@@ -9,7 +9,7 @@ use crate::session::job::Reading;
 use crate::session::language::InCode;
 use crate::session::language::columns::Columns;
 use crate::session::paused::Advances;
-use crate::session::planning::{Planned, plan_in_code, plan_statement};
+use crate::session::planning::{Planned, plan_in_code, plan_single};
 use crate::session::text::parse_dynamic;
 use crate::session::{errors, query};
 use grammar::Parsed;
@@ -93,7 +93,7 @@ impl Interpreter<'_> {
 
         // The code may have made the tables of the query just before.
         let view = super::current_view(self.shared, self.transaction);
-        let planned = plan_statement(&view, &statement.ast, text, types, &self.settings)?;
+        let planned = plan_single(&view, &statement.ast, text, types, &self.settings)?;
         Ok((parsed, Arc::new(planned)))
     }
 

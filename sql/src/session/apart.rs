@@ -1,0 +1,90 @@
+//! Work without pauses, on another thread. The session hears a cancel request meanwhile.
+//!
+//! Parsing a long text is such work, and so is freeing its syntax trees.
+
+use super::host::LOOK_EVERY;
+use super::shared::Shared;
+use base::Clock;
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use types::{SqlError, SqlResult};
+
+/// Shorter texts are read within a millisecond or two.
+pub(super) const LONG_TEXT_BYTES: usize = 64 << 10;
+
+/// Runs `work` on another thread, for a caller that cannot await it.
+pub(super) fn run<T: Send + 'static>(
+    shared: &Shared,
+    work: impl FnOnce() -> SqlResult<T> + Send + 'static,
+) -> SqlResult<T> {
+    let (sender, receiver) = mpsc::channel();
+    shared.engine.clock().compute(Box::new(move || {
+        // A session that was interrupted does not wait.
+        let _ = sender.send(work());
+    }));
+
+    // The work cannot be stopped, but the session can stop waiting for it.
+    loop {
+        match receiver.recv_timeout(LOOK_EVERY) {
+            Ok(done) => return done,
+            Err(RecvTimeoutError::Timeout) => shared.interrupted().map_or(Ok(()), Err)?,
+            Err(RecvTimeoutError::Disconnected) => {
+                return Err(SqlError::internal("a computation ended without a result"));
+            }
+        }
+    }
+}
+
+/// Parses a text, on another thread if it is long.
+pub(super) fn read<T: Send + 'static>(
+    shared: &Shared,
+    text: &str,
+    parse: fn(&str) -> SqlResult<T>,
+) -> SqlResult<T> {
+    if text.len() < LONG_TEXT_BYTES {
+        return parse(text);
+    }
+    let text = text.to_owned();
+    run(shared, move || parse(&text))
+}
+
+/// Holds syntax trees. Those of a long text are freed on another thread, so the client gets its
+/// answer first.
+pub(crate) struct Trees<T: Send + 'static> {
+    /// `None` only while it is dropped.
+    trees: Option<T>,
+    /// `None` for a short text.
+    clock: Option<Arc<dyn Clock>>,
+}
+
+impl<T: Send + 'static> Trees<T> {
+    /// `bytes`: the length of their text.
+    pub(super) fn new(shared: &Shared, bytes: usize, trees: T) -> Trees<T> {
+        let clock = (bytes >= LONG_TEXT_BYTES).then(|| shared.engine.clock().clone());
+        Trees { trees: Some(trees), clock }
+    }
+}
+
+impl<T: Send + 'static> Deref for Trees<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        self.trees.as_ref().expect("the trees are there until the drop")
+    }
+}
+
+impl<T: Send + 'static> DerefMut for Trees<T> {
+    fn deref_mut(&mut self) -> &mut T {
+        self.trees.as_mut().expect("the trees are there until the drop")
+    }
+}
+
+impl<T: Send + 'static> Drop for Trees<T> {
+    fn drop(&mut self) {
+        if let Some(clock) = &self.clock {
+            let trees = self.trees.take();
+            clock.compute(Box::new(move || drop(trees)));
+        }
+    }
+}
