@@ -230,8 +230,9 @@ fn a_replica_that_is_removed_while_it_installs_a_snapshot_keeps_the_parts_until_
     cluster.until("it is told", |c| c.nodes[&lagging].handle.groups().is_empty());
     assert_eq!(staged_parts(&cluster, lagging), staged);
     cluster.frozen.clear();
-    cluster.until("it is gone", |c| c.replica(lagging, R1).is_none());
-    assert_eq!(staged_parts(&cluster, lagging), 0);
+    cluster.until("the parts are gone", |c| staged_parts(c, lagging) == 0);
+    cluster.run(Duration::from_millis(100));
+    assert!(cluster.replica(lagging, R1).is_none());
     cluster.check_ledger();
 }
 
