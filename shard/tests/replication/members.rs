@@ -198,14 +198,20 @@ fn other_ranges_go_on_while_a_large_snapshot_is_installed() {
     cluster.check_ledger();
 }
 
-#[test]
-fn a_large_snapshot_is_installed_at_its_pace() {
-    let (mut cluster, leader, lagging) = lagging_follower(44);
+/// A cluster, and a follower that has all parts of a snapshot while its applier is frozen.
+fn follower_before_installation(seed: u64) -> (Cluster, NodeId) {
+    let (mut cluster, leader, lagging) = lagging_follower(seed);
     cluster.boot(lagging);
     cluster.step();
     cluster.frozen.insert(lagging);
     cluster.until("all parts are sent", |c| c.nodes[&leader].handle.stats().snapshots_sent > 0);
     cluster.run(Duration::from_millis(100));
+    (cluster, lagging)
+}
+
+#[test]
+fn a_large_snapshot_is_installed_at_its_pace() {
+    let (mut cluster, lagging) = follower_before_installation(44);
 
     // The time stands still, so only one batch is due.
     (0..1_000).for_each(|_| cluster.apply_once(lagging));
@@ -218,12 +224,7 @@ fn a_large_snapshot_is_installed_at_its_pace() {
 
 #[test]
 fn a_replica_that_is_removed_while_it_installs_a_snapshot_keeps_the_parts_until_then() {
-    let (mut cluster, leader, lagging) = lagging_follower(40);
-    cluster.boot(lagging);
-    cluster.step();
-    cluster.frozen.insert(lagging);
-    cluster.until("all parts are sent", |c| c.nodes[&leader].handle.stats().snapshots_sent > 0);
-    cluster.run(Duration::from_millis(100));
+    let (mut cluster, lagging) = follower_before_installation(40);
     let staged = staged_parts(&cluster, lagging);
     assert!(staged > 1);
     change(&mut cluster, &[], &[lagging.0]);
