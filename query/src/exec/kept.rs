@@ -122,8 +122,8 @@ impl Kept {
 
     /// The rows in order, unless the session's statement ends before.
     pub fn finish(self, session: &dyn FunctionEnv) -> SqlResult<Sorted> {
-        // The keys stay where they are. To free millions of them in any other order takes ten times
-        // as long, and a cancelled statement would wait for that.
+        // The keys stay where they are. To free millions of them in any other order takes much
+        // longer, and a cancelled statement would wait for that.
         let rows: Vec<_> =
             self.rows.iter().map(|(key, batch, row)| (&**key, *batch, *row)).collect();
 
