@@ -81,13 +81,15 @@ impl Txn {
             return Err(KvError::KeyExists { key: key.clone() });
         }
 
-        let keys = self.buffer.unchecked();
-        if keys.is_empty() {
-            return Ok(());
-        }
+        loop {
+            let keys = self.buffer.unchecked();
+            if keys.is_empty() {
+                return Ok(());
+            }
 
-        // In a box, the rest takes no room in the futures of statements that insert nothing.
-        Box::pin(self.check_free(keys)).await
+            // In a box, the rest takes no room in the futures of statements that insert nothing.
+            Box::pin(self.check_free(keys)).await?;
+        }
     }
 
     /// Locks keys and fails if one of them holds a value.

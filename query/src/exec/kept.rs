@@ -1,6 +1,7 @@
 //! Rows with their sort keys: all of them, or the first ones only.
 
 use super::batch::Batch;
+use super::sort_keys::SortKeys;
 use super::{hash_key, sorting};
 use crate::plan::physical::SortSlot;
 use functions::FunctionEnv;
@@ -21,13 +22,18 @@ pub struct Kept {
     /// How many of the first rows are kept; `None` is all.
     wanted: Option<usize>,
     batches: Vec<Batch>,
-    /// Sort key, batch and row. Where only some rows are wanted, the latter break ties.
-    rows: Vec<(Box<[u8]>, u32, u32)>,
+    /// For each batch, the keys of the rows that are kept.
+    row_keys: Vec<SortKeys>,
+    /// How many rows are kept.
+    rows: usize,
     /// Once there are enough rows: the key of the last of them. Nothing from here on is kept.
     bound: Option<Box<[u8]>>,
-    key_bytes: usize,
-    batch_bytes: usize,
+    /// Bytes of the batches and of the keys.
+    bytes: usize,
 }
+
+/// Sort key, batch and row. Where only some rows are wanted, the latter break ties.
+type Entry<'a> = (&'a [u8], u32, u32);
 
 /// Rows in order.
 #[derive(Default)]
@@ -39,8 +45,8 @@ pub struct Sorted {
 
 impl Kept {
     pub fn new(types: Vec<SqlType>, keys: Vec<SortSlot>, wanted: Option<usize>) -> Kept {
-        let (batches, rows) = (Vec::new(), Vec::new());
-        Kept { types, keys, wanted, batches, rows, bound: None, key_bytes: 0, batch_bytes: 0 }
+        let (batches, row_keys) = (Vec::new(), Vec::new());
+        Kept { types, keys, wanted, batches, row_keys, rows: 0, bound: None, bytes: 0 }
     }
 
     /// Takes rows.
@@ -50,38 +56,40 @@ impl Kept {
             return;
         }
 
-        let number = self.batches.len() as u32;
-        let before = self.rows.len();
-        let mut batch = batch;
-        let mut key = Vec::new();
+        let (mut kept, mut key) = (SortKeys::default(), Vec::new());
         for row in 0..batch.rows {
-            if !self.put_key(&batch, row, &mut key) {
-                continue;
+            if self.put_key(&batch, row, &mut key) {
+                kept.push(&key, row as u32);
             }
-            self.key_bytes += key.len();
-            self.rows.push((key.as_slice().into(), number, row as u32));
         }
 
-        if self.rows.len() == before {
-            return;
-        }
-
-        let kept = &mut self.rows[before..];
-        if kept.len() < batch.rows / 2 {
+        match kept.len() {
+            0 => return,
             // Few of its rows are kept: let go of the others.
-            let rows: Vec<u32> = kept.iter().map(|entry| entry.2).collect();
-            batch = batch.gather(&rows);
-            kept.iter_mut().zip(0..).for_each(|(entry, place)| entry.2 = place);
+            few if few < batch.rows / 2 => self.add(batch.gather(&kept.renumber()), kept),
+            _ => self.add(batch, kept),
         }
-        self.batch_bytes += batch.memory();
-        self.batches.push(batch);
 
         // A cut looks at all rows, so it waits until many more than the wanted ones are there.
         if let Some(wanted) = self.wanted
-            && self.rows.len() > wanted.saturating_add(wanted.max(SLACK_ROWS))
+            && self.rows > wanted.saturating_add(wanted.max(SLACK_ROWS))
         {
             self.cut(wanted);
         }
+    }
+
+    fn add(&mut self, batch: Batch, mut keys: SortKeys) {
+        keys.shrink();
+        self.rows += keys.len();
+        self.bytes += batch.memory() + keys.bytes();
+        self.batches.push(batch);
+        self.row_keys.push(keys);
+    }
+
+    /// The rows in the order of the input.
+    fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
+        let batches = self.row_keys.iter().zip(0..);
+        batches.flat_map(|(keys, batch)| keys.iter().map(move |(key, row)| (key, batch, row)))
     }
 
     /// Makes the sort key of a row; false when the row lies behind all that are kept.
@@ -103,7 +111,7 @@ impl Kept {
 
     /// Bytes held, roughly.
     pub fn memory(&self) -> usize {
-        self.batch_bytes + self.key_bytes + self.rows.len() * ENTRY_BYTES
+        self.bytes + self.rows * ENTRY_BYTES
     }
 
     /// Hands over what there is. Further rows are kept by the same rules.
@@ -116,16 +124,14 @@ impl Kept {
     /// Whether all rows are sorted. PostgreSQL, too, does so when there are no more than twice as many as
     /// are wanted.
     pub(super) fn is_whole(&self) -> bool {
-        let is_enough = |wanted: usize| self.rows.len() <= wanted.saturating_mul(2);
+        let is_enough = |wanted: usize| self.rows <= wanted.saturating_mul(2);
         self.bound.is_none() && self.wanted.is_none_or(is_enough)
     }
 
     /// The rows in order, unless the session's statement ends before.
     pub fn finish(self, session: &dyn FunctionEnv) -> SqlResult<Sorted> {
-        // The keys stay where they are. To free millions of them in any other order takes much
-        // longer, and a cancelled statement would wait for that.
-        let rows: Vec<_> =
-            self.rows.iter().map(|(key, batch, row)| (&**key, *batch, *row)).collect();
+        let mut rows = Vec::with_capacity(self.rows);
+        rows.extend(self.entries());
 
         // If all rows are sorted, equal ones come in the order that PostgreSQL gives them.
         // Otherwise the order of the input decides.
@@ -141,20 +147,19 @@ impl Kept {
     /// Gives back all but the first rows, of which there is at least one. They stay in the order of the
     /// input: to sort them would take long, and has no pause.
     fn cut(&mut self, wanted: usize) {
-        let mut rows: Vec<_> = self.rows.iter().collect();
-        let last = (*rows.select_nth_unstable(wanted - 1).1).clone();
-        self.rows.retain(|row| *row <= last);
+        let mut rows: Vec<Entry<'_>> = self.entries().collect();
+        let last = *rows.select_nth_unstable(wanted - 1).1;
+        let first: Vec<Entry<'_>> = self.entries().filter(|entry| *entry <= last).collect();
 
         // The kept rows move to a batch of their own, and the others give back their memory.
-        let columns = gather(&self.batches, self.rows.iter().map(|r| (r.1, r.2)), &self.types);
-        let batch = Batch::new(columns, self.rows.len());
-        self.batch_bytes = batch.memory();
-        self.batches = vec![batch];
-        for (place, entry) in self.rows.iter_mut().enumerate() {
-            (entry.1, entry.2) = (0, place as u32);
-        }
-        self.key_bytes = self.rows.iter().map(|row| row.0.len()).sum();
-        self.bound = Some(last.0);
+        let places = first.iter().map(|(_, batch, row)| (*batch, *row));
+        let batch = Batch::new(gather(&self.batches, places, &self.types), first.len());
+        let mut keys = SortKeys::default();
+        first.iter().zip(0..).for_each(|((key, ..), row)| keys.push(key, row));
+
+        self.bound = Some(last.0.into());
+        (self.batches, self.row_keys, self.rows, self.bytes) = (Vec::new(), Vec::new(), 0, 0);
+        self.add(batch, keys);
     }
 }
 

@@ -37,6 +37,7 @@ mod quicksort;
 mod row_expr;
 mod rows;
 mod simple;
+mod sort_keys;
 mod sorting;
 pub mod spill;
 mod state;

@@ -157,6 +157,44 @@ async fn a_long_text_is_interrupted_too() {
     assert_eq!(value(&client, "SELECT 1").await, "1");
 }
 
+/// A long text is planned on another thread.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_long_text_sees_the_types_that_its_transaction_has_changed() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    client.batch_execute("CREATE TYPE mood AS ENUM ('sad')").await.expect("creates");
+    client.batch_execute("BEGIN; ALTER TYPE mood RENAME VALUE 'sad' TO 'glad'").await.expect("ok");
+
+    let rows = vec!["('glad'::mood)"; 10_000].join(",");
+    let sql = format!("SELECT min(m) FROM (VALUES {rows}) v (m)");
+    assert_eq!(value(&client, &sql).await, "glad");
+}
+
+/// The client gets the error while another task still undoes the writes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_block_goes_on_after_a_large_statement_was_cancelled_behind_a_savepoint() {
+    let cluster = Cluster::start(1).await;
+    let (client, other) = (cluster.client(0).await, cluster.client(0).await);
+    client.batch_execute("CREATE TABLE t (id int PRIMARY KEY)").await.expect("creates");
+
+    for (end, rows) in [("ROLLBACK TO s; COMMIT", "0,1"), ("COMMIT", "1"), ("ROLLBACK", "1")] {
+        let writes = "BEGIN; INSERT INTO t VALUES (0); SAVEPOINT s; \
+                      INSERT INTO t SELECT generate_series(1, 100000); \
+                      SET LOCAL statement_timeout = '10ms'";
+        client.batch_execute(writes).await.expect("writes");
+        let error = client.batch_execute("SELECT pg_sleep(600)").await.expect_err("times out");
+        assert_eq!(error.code().map(|code| code.code()), Some("57014"));
+
+        // The locks behind the savepoint are released without another message of their client.
+        other.batch_execute("INSERT INTO t VALUES (1)").await.expect("inserts");
+        client.batch_execute(end).await.expect(end);
+
+        let found = value(&client, "SELECT string_agg(id::text, ',' ORDER BY id) FROM t").await;
+        assert_eq!(found, rows, "{end}");
+        client.batch_execute("DELETE FROM t").await.expect("deletes");
+    }
+}
+
 /// The code of a function, and a text that code makes, are read while their statement runs.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn long_code_is_interrupted_too() {

@@ -1,6 +1,6 @@
 //! Work without pauses, on another thread. The session hears a cancel request meanwhile.
 //!
-//! Parsing a long text is such work, and so is freeing its syntax trees.
+//! Parsing and planning a long text is such work, and so is freeing its syntax trees.
 
 use super::host::LOOK_EVERY;
 use super::shared::Shared;
@@ -19,9 +19,12 @@ pub(super) fn run<T: Send + 'static>(
     work: impl FnOnce() -> SqlResult<T> + Send + 'static,
 ) -> SqlResult<T> {
     let (sender, receiver) = mpsc::channel();
+
+    // The other thread must see the types as the session's transaction has changed them.
+    let drafts = shared.drafts.clone();
     shared.engine.clock().compute(Box::new(move || {
         // A session that was interrupted does not wait.
-        let _ = sender.send(work());
+        let _ = sender.send(drafts.apply(work));
     }));
 
     // The work cannot be stopped, but the session can stop waiting for it.
@@ -63,6 +66,12 @@ impl<T: Send + 'static> Trees<T> {
     pub(super) fn new(shared: &Shared, bytes: usize, trees: T) -> Trees<T> {
         let clock = (bytes >= LONG_TEXT_BYTES).then(|| shared.engine.clock().clone());
         Trees { trees: Some(trees), clock }
+    }
+
+    /// Gives the trees to a caller that keeps them.
+    pub(super) fn into_inner(mut self) -> T {
+        self.clock = None;
+        self.trees.take().expect("the trees are there until the drop")
     }
 }
 

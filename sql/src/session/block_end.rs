@@ -39,10 +39,10 @@ impl Session {
                 self.commit_transaction(transaction).await.map(|()| "COMMIT")
             }
             // COMMIT of a failed block rolls it back, and its tag says so.
-            State::Failed(transaction) => {
+            State::Failed(failed) => {
                 self.end_portals();
                 self.shared.guc.lock().rollback();
-                if let Some(transaction) = transaction {
+                if let Some(transaction) = failed.into_transaction().await {
                     Box::pin(self.roll_back(transaction)).await;
                 }
                 Ok("ROLLBACK")

@@ -1,5 +1,4 @@
-//! Transaction blocks: BEGIN, COMMIT, ROLLBACK, and what happens to an open transaction when a
-//! statement fails.
+//! Transaction blocks: BEGIN, and the commands that end a block or work with its savepoints.
 
 use super::guc::Guc;
 use super::misplaced::failed_block;
@@ -125,45 +124,16 @@ impl Session {
     /// Rolls back whatever is open; the session is idle afterwards.
     pub(super) async fn roll_back_open(&mut self) {
         self.end_portals();
-        match std::mem::take(&mut self.state) {
-            State::Implicit(t) | State::Block(t) | State::Failed(Some(t)) => {
-                Box::pin(self.roll_back(t)).await;
-            }
-            State::Idle | State::Failed(None) => {}
+        let open = match std::mem::take(&mut self.state) {
+            State::Implicit(open) | State::Block(open) => Some(open),
+            State::Failed(failed) => failed.into_transaction().await,
+            State::Idle => None,
+        };
+
+        if let Some(open) = open {
+            Box::pin(self.roll_back(open)).await;
         }
         self.shared.guc.lock().rollback();
-    }
-
-    /// A statement has failed: its transaction fails with it.
-    pub(super) async fn statement_failed(&mut self) {
-        match std::mem::take(&mut self.state) {
-            State::Idle => self.shared.guc.lock().rollback(),
-            State::Implicit(open) => {
-                self.end_portals();
-                Box::pin(self.roll_back(open)).await;
-            }
-            // Without savepoints the block cannot go on, so all of it is undone now.
-            State::Block(open) if open.savepoints.is_empty() => {
-                self.end_portals();
-                Box::pin(self.roll_back(open)).await;
-                self.state = State::Failed(None);
-            }
-            State::Block(mut open) => {
-                // The block can only be rolled back, so no other transaction should wait for its
-                // locks.
-                if let Some(last) = open.savepoints.pop() {
-                    if let Err(error) = open.txn.rollback_to(last.id).await {
-                        tracing::debug!(%error, "locks of a failed block stay until its end");
-                    }
-                    if let Err(error) = last.unlock_tables(&mut open).await {
-                        tracing::debug!(%error, "table locks of a failed block stay until its end");
-                    }
-                    open.savepoints.push(last);
-                }
-                self.state = State::Failed(Some(open));
-            }
-            failed => self.state = failed,
-        }
     }
 
     /// In a failed block only its end is accepted.

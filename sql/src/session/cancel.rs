@@ -55,12 +55,20 @@ impl CancelToken {
     /// the whole message, also if it comes between two statements of a query string.
     pub(super) fn begin_message(&self) {
         let _ = self.request.compare_exchange(CANCEL, RUNNING, Ordering::AcqRel, Ordering::Acquire);
-        self.set_deadline(None);
+        self.clear_deadline();
     }
 
-    /// Sets the time at which the statement times out.
-    pub(super) fn set_deadline(&self, deadline: Option<MonoTime>) {
-        self.deadline.store(deadline.map_or(0, |at| at.0.max(1)), Ordering::Relaxed);
+    /// Sets the time at which the statement times out. An earlier call counts: the timeout of a
+    /// long text begins before it is parsed.
+    pub(super) fn begin_timeout(&self, deadline: MonoTime) {
+        if self.deadline.load(Ordering::Relaxed) == 0 {
+            self.deadline.store(deadline.0.max(1), Ordering::Relaxed);
+        }
+    }
+
+    /// The next statement has a timeout of its own.
+    pub(super) fn clear_deadline(&self) {
+        self.deadline.store(0, Ordering::Relaxed);
     }
 
     /// True if a cancel request has come during this message.

@@ -92,6 +92,7 @@ pub(crate) mod errors;
 pub(crate) mod events;
 pub(crate) mod exclusion;
 pub(crate) mod executed;
+mod failed;
 mod firing;
 mod freed;
 mod function_call;

@@ -1,5 +1,6 @@
 //! Parse, Describe and Close: the prepared statements that a client gives names.
 
+use super::apart::Trees;
 use super::classify::Class;
 use super::planning::{Planned, plan_single};
 use super::prepared::{Statement, declared_query};
@@ -44,18 +45,19 @@ impl Session {
                 "cannot insert multiple commands into a prepared statement",
             ));
         }
-        let mut statement = match parsed.pop() {
+        let statement = match parsed.pop() {
             Some(parsed) => Statement::parsed(sql.clone(), parsed, params.to_vec()),
             None => Statement::empty(sql.clone()),
         };
 
+        let mut statement = Trees::new(&self.shared, sql.len(), statement);
         statement.prepared = prepared;
 
         // After an error, a block takes only the statements that end it.
         self.check_not_failed(&statement)?;
 
         self.plan_new(&sql, params, &mut statement)?;
-        self.shared.statements.lock().insert(name.to_owned(), Arc::new(statement));
+        self.shared.statements.lock().insert(name.to_owned(), Arc::new(statement.into_inner()));
         Ok(())
     }
 

@@ -2,6 +2,7 @@
 //! moment.
 
 use super::Field;
+use super::apart::{self, LONG_TEXT_BYTES};
 use super::classify::{Class, classify};
 use super::executed::explains_execute;
 use super::planning::{Planned, PlannedStatement, plan_statement};
@@ -12,6 +13,7 @@ use parking_lot::Mutex;
 use query::bind::TextIndex;
 use sqlparser::ast;
 use std::ops::Deref;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use types::{Oid, Settings, SqlError, SqlResult};
 
@@ -65,7 +67,7 @@ impl SharedStatement {
 
     /// The plan for this view of the catalog: the one made before if it still fits.
     pub(crate) fn plan(
-        &self,
+        self: &Arc<Self>,
         view: &Arc<SessionView>,
         settings: &Settings,
     ) -> SqlResult<Arc<Planned>> {
@@ -73,16 +75,42 @@ impl SharedStatement {
         if let Some(planned) = known.and_then(|known| known.for_view(view)) {
             return Ok(Arc::new(planned));
         }
+
+        let fresh = match self.text.len() < LONG_TEXT_BYTES {
+            true => self.plan_anew(view, settings)?,
+            false => self.plan_apart(view, settings)?,
+        };
+
+        // Other sessions have other statements under the same name.
+        if !self.ast.as_ref().is_some_and(explains_execute) {
+            *self.planned.lock() = Some(fresh.statement().clone());
+        }
+        Ok(Arc::new(fresh))
+    }
+
+    fn plan_anew(&self, view: &Arc<SessionView>, settings: &Settings) -> SqlResult<Planned> {
         let Some(ast) = &self.ast else {
             return Err(SqlError::internal("an empty query has no plan"));
         };
         let text = (&*self.sql, self.index.as_deref());
-        let fresh = plan_statement(view, ast, text, &self.params, settings)?;
-        // Other sessions have other statements under the same name.
-        if !explains_execute(ast) {
-            *self.planned.lock() = Some(fresh.statement().clone());
-        }
-        Ok(Arc::new(fresh))
+        plan_statement(view, ast, text, &self.params, settings)
+    }
+
+    /// Plans on another thread. A walk over the tree of a long text has no pause, and the planner
+    /// makes dozens of them.
+    fn plan_apart(
+        self: &Arc<Self>,
+        view: &Arc<SessionView>,
+        settings: &Settings,
+    ) -> SqlResult<Planned> {
+        let is_abandoned = Arc::new(AtomicBool::new(false));
+        let own_view = Arc::new(view.until(is_abandoned.clone()));
+        let (statement, settings) = (self.clone(), settings.clone());
+        let planned = apart::run(&view.shared, move || statement.plan_anew(&own_view, &settings));
+
+        // The session forgets a cancel request with its next message. The planner must still stop.
+        is_abandoned.store(planned.is_err(), Ordering::Relaxed);
+        Ok(Planned { statement: planned?.statement, view: view.clone() })
     }
 }
 

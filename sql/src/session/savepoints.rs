@@ -2,6 +2,7 @@
 
 use super::blocks::outside_block;
 use super::errors;
+use super::failed::Failed;
 use super::misplaced::failed_block;
 use super::session::Session;
 use super::shared::Shared;
@@ -100,11 +101,14 @@ impl Session {
     pub(super) async fn roll_back_to(&mut self, name: &str) -> SqlResult<()> {
         let was_failed = self.is_failed();
         let mut open = match std::mem::take(&mut self.state) {
-            State::Block(open) | State::Failed(Some(open)) => open,
-            State::Failed(None) => {
-                self.state = State::Failed(None);
-                return Err(no_savepoint(name));
-            }
+            State::Block(open) => open,
+            State::Failed(failed) => match failed.into_transaction().await {
+                Some(open) => open,
+                None => {
+                    self.state = State::Failed(Failed::RolledBack);
+                    return Err(no_savepoint(name));
+                }
+            },
             other => {
                 self.state = other;
                 return Err(outside_block("ROLLBACK TO SAVEPOINT"));
@@ -113,7 +117,11 @@ impl Session {
 
         // The caller makes a block fail, which gives its locks back.
         let Some(at) = open.find_savepoint(name) else {
-            self.state = if was_failed { State::Failed(Some(open)) } else { State::Block(open) };
+            self.state = if was_failed {
+                State::Failed(Failed::AtSavepoint(open))
+            } else {
+                State::Block(open)
+            };
             return Err(no_savepoint(name));
         };
 
@@ -125,7 +133,7 @@ impl Session {
         let restored = savepoint.restore(&self.shared, &mut open).await;
         open.savepoints.push(savepoint);
         if let Err(error) = restored {
-            self.state = State::Failed(Some(open));
+            self.state = State::Failed(Failed::AtSavepoint(open));
             return Err(error);
         }
 

@@ -43,7 +43,7 @@ impl Session {
     /// What SHOW prints for a parameter; those of the transaction come from the open one.
     pub(crate) fn shown_value(&self, name: &str) -> SqlResult<String> {
         let open = match &self.state {
-            State::Implicit(open) | State::Block(open) | State::Failed(Some(open)) => Some(open),
+            State::Implicit(open) | State::Block(open) => Some(open),
             _ => None,
         };
         let guc = self.shared.guc.lock();

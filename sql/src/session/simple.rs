@@ -75,7 +75,12 @@ impl Session {
         let none: Arc<[Datum]> = Arc::new([]);
 
         let mut remaining = Trees::new(&self.shared, sql.len(), parsed.into_iter());
-        for parsed in &mut *remaining {
+        for (number, parsed) in remaining.by_ref().enumerate() {
+            // As in PostgreSQL, the time to parse the text counts for the first statement.
+            if number > 0 {
+                self.shared.cancel.clear_deadline();
+            }
+
             let statement = Statement::simple(sql.clone(), index.clone(), parsed);
             let statement = Trees::new(&self.shared, statement.text.len(), statement);
 
@@ -160,9 +165,10 @@ impl Session {
                 guc.set_times(noted, noted);
             }
         }
-        let timeout = guc.derived().statement_timeout;
-        let deadline = timeout.map(|timeout| self.shared.engine.clock().now() + timeout);
-        self.shared.cancel.set_deadline(deadline);
+
+        if let Some(timeout) = guc.derived().statement_timeout {
+            self.shared.cancel.begin_timeout(self.shared.engine.clock().now() + timeout);
+        }
         self.shared.trigger_depth.store(0, Ordering::Relaxed);
     }
 

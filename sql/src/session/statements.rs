@@ -118,12 +118,13 @@ impl Session {
 
     fn plan_shape(&mut self, key: &StatementKey) -> Known {
         let parsed = grammar::parse(&key.text).ok()?.pop()?;
-        let statement = SharedStatement::new(key.text.clone(), parsed, key.params.clone());
+        let statement =
+            Arc::new(SharedStatement::new(key.text.clone(), parsed, key.params.clone()));
         if statement.class != Class::Plan {
             return None;
         }
         statement.plan(&self.view(), &self.settings()).ok()?;
-        Some(Arc::new(statement))
+        Some(statement)
     }
 
     /// A statement that was prepared before, by whatever session.

@@ -1,5 +1,6 @@
 //! An open transaction of a session, and the state of the session's transaction block.
 
+use super::failed::Failed;
 use super::guc::GucMark;
 use super::language::{Cache, CodeStack, Transition};
 use super::notify::Pending;
@@ -104,9 +105,8 @@ pub(crate) enum State {
     Implicit(Box<Transaction>),
     /// Inside BEGIN … COMMIT.
     Block(Box<Transaction>),
-    /// A statement of the block failed. The transaction is kept while it has savepoints to return
-    /// to.
-    Failed(Option<Box<Transaction>>),
+    /// A statement of the block has failed.
+    Failed(Failed),
 }
 
 impl Transaction {

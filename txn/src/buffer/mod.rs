@@ -14,11 +14,14 @@ use base::{Key, Span};
 use bytes::Bytes;
 use hidden::remember;
 use slot::Slot;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 
 /// Bytes that an entry costs besides key and value.
 const ENTRY_OVERHEAD: usize = 64;
+
+/// Most keys that [`WriteBuffer::unchecked`] finds and sorts at a time: some milliseconds of work.
+const UNCHECKED_MAX: usize = 16_384;
 
 /// What an undo restores.
 #[derive(Debug)]
@@ -36,7 +39,7 @@ pub(crate) struct WriteBuffer {
     keeps_undo: bool,
     /// Keys of inserts that were not checked when they were noted here, some of them repeatedly.
     /// Without this list each check would search all changes.
-    unchecked: Vec<Key>,
+    unchecked: VecDeque<Key>,
     /// Keys inserted although the transaction itself had put a row there.
     duplicates: Vec<Key>,
     /// Where only this transaction writes, and nothing is committed.
@@ -100,7 +103,7 @@ impl WriteBuffer {
 
                 // `check_inserts` locks these keys at the end of the statement.
                 if slot.is_unchecked() {
-                    self.unchecked.push(place.key().clone());
+                    self.unchecked.push_back(place.key().clone());
                 }
                 self.bytes += place.key().len() + slot.size();
                 place.insert(slot);
@@ -139,13 +142,24 @@ impl WriteBuffer {
         self.change(key, change, guard);
     }
 
-    /// Keys of inserts that were not checked yet, in order.
+    /// The keys of the oldest inserts that were not checked yet, in order. Empty if all are checked.
     pub(crate) fn unchecked(&mut self) -> Vec<Key> {
-        let slots = &self.slots;
-        self.unchecked.retain(|key| slots.get(key).is_some_and(Slot::is_unchecked));
-        self.unchecked.sort();
-        self.unchecked.dedup();
-        self.unchecked.clone()
+        let mut keys = Vec::new();
+        while keys.len() < UNCHECKED_MAX
+            && let Some(key) = self.unchecked.pop_front()
+        {
+            if self.slots.get(&key).is_some_and(Slot::is_unchecked) {
+                keys.push(key);
+            }
+        }
+        keys.sort();
+        keys.dedup();
+
+        // The check may fail or be cancelled, so the keys stay on the list.
+        for key in &keys {
+            self.unchecked.push_front(key.clone());
+        }
+        keys
     }
 
     /// The insert's key was locked and found absent.
@@ -217,7 +231,7 @@ impl WriteBuffer {
         self.bytes += key.len() + slot.size();
         let key_bytes = key.len();
         if slot.is_unchecked() {
-            self.unchecked.push(key.clone());
+            self.unchecked.push_back(key.clone());
         }
         if let Some(before) = self.slots.insert(key, slot) {
             self.bytes -= key_bytes + before.size();

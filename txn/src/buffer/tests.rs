@@ -171,3 +171,27 @@ fn an_insert_that_is_deleted_again_only_checks() {
     assert_eq!(buffer.writes()[0].op, WriteOp::Check);
     assert_eq!(buffer.writes()[0].condition, WriteCondition::Absent);
 }
+
+#[test]
+fn many_inserts_are_checked_in_portions_and_none_is_left_out() {
+    let mut buffer = WriteBuffer::default();
+    let count = 2 * UNCHECKED_MAX + 1;
+    for number in (0..count).rev() {
+        buffer.insert(key(&format!("{number:06}")), Bytes::new());
+    }
+
+    // A portion whose check did not end comes again.
+    assert_eq!(buffer.unchecked(), buffer.unchecked());
+
+    let mut sizes = Vec::new();
+    loop {
+        let keys = buffer.unchecked();
+        if keys.is_empty() {
+            break;
+        }
+        assert!(keys.is_sorted());
+        keys.iter().for_each(|key| buffer.set_checked(key));
+        sizes.push(keys.len());
+    }
+    assert_eq!(sizes, [UNCHECKED_MAX, UNCHECKED_MAX, 1]);
+}

@@ -231,5 +231,11 @@ impl Drop for Txn {
         if let Some(release) = self.take_locks() {
             release::in_background(&self.core, release);
         }
+
+        // The client should get the answer to its COMMIT before millions of rows are freed.
+        if self.buffer.bytes() > savepoint::LARGE_BYTES {
+            let buffer = std::mem::take(&mut self.buffer);
+            self.core.env.clock.compute(Box::new(move || drop(buffer)));
+        }
     }
 }

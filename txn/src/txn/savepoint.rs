@@ -7,7 +7,7 @@ use base::{KvError, KvResult};
 
 /// A transaction with more writes or locks is rolled back in the background. That would take longer
 /// than any rollback waits for the release of its locks.
-const LARGE_BYTES: usize = 8 << 20;
+pub(super) const LARGE_BYTES: usize = 8 << 20;
 const LARGE_LOCKS: usize = 65_536;
 
 /// A place to roll back to.

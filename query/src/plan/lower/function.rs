@@ -59,6 +59,8 @@ impl Lower<'_> {
     ) -> SqlResult<Node> {
         let mut lowered = Vec::with_capacity(values.len());
         for row in values {
+            self.count_step()?;
+
             // VALUES has no input whose columns it could read.
             lowered.push(self.exprs(row, &[])?);
         }

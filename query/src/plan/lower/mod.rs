@@ -49,7 +49,7 @@ pub(crate) use pushable::is_known_before;
 pub use restrictions::{Restriction, Test, restrictions};
 pub(crate) use restrictions::{column_of, key_compatible};
 
-/// Operators lowered between two looks whether the statement should end.
+/// Steps between two checks whether the statement should end.
 const LOOK_EVERY: usize = 64;
 
 /// What planning depends on.
@@ -126,8 +126,8 @@ pub(super) struct Lower<'a> {
     /// WITH queries that begin once in a run of the plan.
     steady_ctes: BTreeSet<usize>,
     node_count: usize,
-    /// How many operators were begun with.
-    begun: usize,
+    /// How many operators and rows of VALUES it has begun to lower.
+    steps: usize,
     awaited: Vec<Awaited>,
     /// Scalar subqueries by their output and the columns they depend on: an expression that was
     /// copied keeps one plan.
@@ -156,7 +156,7 @@ impl<'a> Lower<'a> {
             input_rows: 1.0,
             steady_ctes: BTreeSet::new(),
             node_count: 0,
-            begun: 0,
+            steps: 0,
             awaited: Vec::new(),
             shared: BTreeMap::new(),
             is_read_only: true,
@@ -210,12 +210,18 @@ impl Lower<'_> {
         self.outer_count - 1
     }
 
+    /// Counts an operator or a row of VALUES. Fails once the statement should end.
+    fn count_step(&mut self) -> SqlResult<()> {
+        self.steps += 1;
+        match self.steps.is_multiple_of(LOOK_EVERY) {
+            true => self.planner.catalog.interrupted().map_or(Ok(()), Err),
+            false => Ok(()),
+        }
+    }
+
     /// Lowers a plan of which these columns are needed.
     pub(super) fn rel(&mut self, rel: Rel, needed: &Needed) -> SqlResult<Node> {
-        self.begun += 1;
-        if self.begun.is_multiple_of(LOOK_EVERY) {
-            self.planner.catalog.interrupted().map_or(Ok(()), Err)?;
-        }
+        self.count_step()?;
 
         super::walk::deep(|| match self.is_worth_keeping(&rel) {
             true => self.materialize(rel, needed),

@@ -154,6 +154,6 @@ impl CatalogView for SessionView {
     }
 
     fn interrupted(&self) -> Option<SqlError> {
-        self.shared.interrupted()
+        self.planning_interrupted()
     }
 }

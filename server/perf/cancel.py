@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""Measures how late a running statement ends when it is told to, on ShardDB or on PostgreSQL.
+
+    server/perf/cancel.py PORT [--by cancel|timeout|disconnect] [--moments N] [NAME ...]
+
+Each statement runs once to find out how long it takes. Then it is ended at N moments that are spread over this time.
+The script replaces the schema `cancel_perf`.
+"""
+
+import argparse
+import select
+import time
+
+from client import Client
+
+# Longer statements are ended within their first seconds.
+SECONDS_MAX = 5
+
+SETUP = """
+DROP SCHEMA IF EXISTS cancel_perf CASCADE; CREATE SCHEMA cancel_perf;
+CREATE TABLE k (id int PRIMARY KEY, v int); INSERT INTO k SELECT g, g FROM generate_series(1, 200000) g;
+CREATE TABLE empty (id int PRIMARY KEY, v int); ANALYZE k
+"""
+
+
+def numbers(count, form="{}", between=","):
+    return between.join(form.format(number) for number in range(count))
+
+
+SERIES = "generate_series(1, 3000000)"
+VALUES = "INSERT INTO empty VALUES " + numbers(600_000, "({},1)")
+INSERT = "INSERT INTO empty SELECT g, g FROM generate_series(1, 600000) g"
+
+# Name, what comes before in the same block, statement.
+STATEMENTS = [
+    ("sort", "", f"SELECT g FROM {SERIES} g ORDER BY md5(g::text) OFFSET 2999999"),
+    ("group", "", f"SELECT count(*) FROM (SELECT md5(g::text), sum(g) FROM {SERIES} g GROUP BY 1) s"),
+    ("hash_join", "", f"SELECT count(*) FROM {SERIES} a JOIN {SERIES} b ON a::text = b::text"),
+    ("distinct", "", f"SELECT count(DISTINCT md5(g::text)) FROM {SERIES} g"),
+    ("except", "", f"SELECT g::text FROM {SERIES} g EXCEPT SELECT g::text FROM {SERIES} g"),
+    ("window", "", f"SELECT max(s) FROM (SELECT sum(g) OVER (ORDER BY g % 1000, g) s FROM {SERIES} g) w"),
+    ("cross_join", "", "SELECT count(*) FROM k a, k b WHERE a.v + b.v < 0"),
+    ("regex", "", "SELECT count(regexp_replace(repeat('ab', 5000000) || v, '(a|b)', 'c', 'g')) FROM k"),
+    ("in_list", "", f"SELECT count(*) FROM k WHERE v IN ({numbers(100_000)})"),
+    ("in_list_of_keys", "", f"SELECT sum(v) FROM k WHERE id IN ({numbers(100_000)})"),
+    ("in_list_10_mb", "", f"SELECT count(*) FROM k WHERE v IN ({numbers(1_400_000)})"),
+    ("or_list", "", "SELECT count(*) FROM k WHERE " + numbers(5_000, "v = {}", " OR ")),
+    ("values", "", VALUES),
+    ("insert", "", INSERT),
+    ("insert_behind_savepoint", "SAVEPOINT s", INSERT),
+    ("update", "", "UPDATE k SET v = v + 1"),
+    ("many_statements", "", numbers(100_000, "SELECT {} WHERE false", ";")),
+    ("long_code", "", "DO $$ DECLARE a int; BEGIN " + numbers(100_000, "a := {};", " ") + " END $$"),
+]
+
+
+def connect(port):
+    client = Client(port)
+    client.query("SET search_path = cancel_perf; SET work_mem = '256MB'")
+    return client
+
+
+def wait_for_answer(client, until):
+    """True if the statement has ended by that time. Answers to earlier statements of its text are read."""
+    while select.select([client.socket], [], [], max(0, until - time.monotonic()))[0]:
+        if client.socket.recv(1 << 20)[-6:-1] == b"Z\0\0\0\5":
+            return True
+        if time.monotonic() >= until:
+            break
+    return False
+
+
+def run(port, before, sql, moment, by):
+    """Ends a statement after `moment` seconds. Returns the seconds until it has ended, and whether it was done before."""
+    client, observer = connect(port), Client(port)
+    timeout = round(moment * 1000) if by == "timeout" else 0
+    client.query(f"BEGIN; {before}; SET LOCAL statement_timeout = {timeout}")
+    client.send(sql)
+    begun = time.monotonic()
+    is_done = wait_for_answer(client, begun + moment)
+
+    if not is_done and by == "disconnect":
+        client.close()
+        active = f"SELECT 1 FROM pg_stat_activity WHERE pid = {client.pid} AND state = 'active'"
+        while observer.query(active):
+            time.sleep(0.005)
+    elif not is_done:
+        if by == "cancel":
+            client.cancel()
+        wait_for_answer(client, begun + 600)
+    seconds = time.monotonic() - begun
+    client.close()
+
+    # The rollback may go on in the background, and should not disturb the next run.
+    observer.query("BEGIN; LOCK cancel_perf.k, cancel_perf.empty; ROLLBACK")
+    observer.close()
+    time.sleep(0.5)
+    return seconds, is_done
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("port", type=int)
+    parser.add_argument("--by", choices=["cancel", "timeout", "disconnect"], default="cancel")
+    parser.add_argument("--moments", type=int, default=10)
+    parser.add_argument("names", nargs="*")
+    args = parser.parse_intermixed_args()
+    connect(args.port).query(SETUP)
+
+    print(f"{'statement':24} seconds  latest  milliseconds late at each moment (-: done before)")
+    for name, before, sql in STATEMENTS:
+        if args.names and name not in args.names:
+            continue
+        whole = min(run(args.port, before, sql, SECONDS_MAX, "cancel")[0], SECONDS_MAX)
+
+        late = []
+        for step in range(args.moments):
+            moment = whole * (step + 0.5) / args.moments
+            seconds, is_done = run(args.port, before, sql, moment, args.by)
+            late.append(None if is_done else round((seconds - moment) * 1000))
+
+        latest = max((ms for ms in late if ms is not None), default=0)
+        each = " ".join("-" if ms is None else str(ms) for ms in late)
+        print(f"{name:24} {whole:7.2f} {latest:7}  {each}", flush=True)
+
+
+if __name__ == "__main__":
+    main()
