@@ -33,6 +33,10 @@ pub trait FragmentRun: Send {
         }
         Ok(RowFlow::Continue)
     }
+    /// If the next rows may take long: how many of them it wants before the host checks the time.
+    fn few_rows(&self) -> Option<usize> {
+        None
+    }
     /// Bytes of output gathered so far, so that the host can end a page.
     fn output_bytes(&self) -> usize;
     /// Ends the run and returns its output.

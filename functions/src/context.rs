@@ -1,5 +1,6 @@
 //! What functions see of the world besides their arguments.
 
+use crate::waiter::{self, BoxedCall};
 use std::net::SocketAddr;
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -85,7 +86,7 @@ pub trait FunctionEnv: Send + Sync {
         None
     }
     /// Runs a call that may take long and has no pauses. A session that is interrupted leaves it behind.
-    fn run_apart(&self, call: Box<dyn FnOnce() -> SqlResult<Datum> + Send>) -> SqlResult<Datum> {
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum> {
         call()
     }
     /// The rows of a view of `pg_catalog` that is made of a function's.
@@ -133,4 +134,15 @@ pub trait FunctionEnv: Send + Sync {
 /// No session: shards and plan-time folding.
 pub struct NoEnv;
 
-impl FunctionEnv for NoEnv {}
+impl FunctionEnv for NoEnv {
+    fn interrupted(&self) -> Option<SqlError> {
+        waiter::interrupted()
+    }
+
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum> {
+        match waiter::current() {
+            Some(waiter) => waiter.run_apart(call),
+            None => call(),
+        }
+    }
+}

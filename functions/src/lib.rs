@@ -54,6 +54,7 @@ mod system;
 mod text;
 mod textsearch;
 pub mod vector;
+mod waiter;
 
 pub use aggregate::collect::{array_of_arrays, weight};
 pub use aggregate::hypothetical::{DESCENDING, NULLS_FIRST};
@@ -76,3 +77,4 @@ pub use sample::{SAMPLE_SEED, SAMPLE_SHARE};
 pub use server::COLLATED;
 pub use system::{CURSOR_ROW, LABELLED, POSTGRES_VERSION, ROW_VERSION};
 pub use text::{Charset, like_matches, md5, quote_identifier};
+pub use waiter::{BoxedCall, Waiter, with_waiter};

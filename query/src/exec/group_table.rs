@@ -1,4 +1,5 @@
-//! Numbers groups by their keys, without an allocation a group.
+//! Numbers groups by their keys, without an allocation a group. So it is quick to free, and a
+//! cancelled statement does not wait for that.
 
 use super::hash_key;
 
@@ -12,15 +13,15 @@ pub(crate) struct GroupTable {
     places: Vec<(u32, u32)>,
     /// All keys, one behind the other.
     bytes: Vec<u8>,
-    /// Where each key ends, and its hash.
-    keys: Vec<(usize, u32)>,
+    /// Where each key ends.
+    ends: Vec<usize>,
 }
 
 impl GroupTable {
     /// The number of a key's group, and whether it is a new one.
     pub(crate) fn number(&mut self, key: &[u8]) -> (usize, bool) {
         // At least half of the places stay free, so that every search soon meets a free one.
-        if self.keys.len() * 2 >= self.places.len() {
+        if self.ends.len() * 2 >= self.places.len() {
             self.spread();
         }
 
@@ -31,26 +32,39 @@ impl GroupTable {
             return (group as usize, false);
         }
 
-        let group = self.keys.len();
+        let group = self.ends.len();
         self.bytes.extend_from_slice(key);
-        self.keys.push((self.bytes.len(), hash));
+        self.ends.push(self.bytes.len());
         self.places[place] = (hash, group as u32);
         (group, true)
     }
 
+    /// The number of a key's group, if it has one.
+    pub(crate) fn find(&self, key: &[u8]) -> Option<usize> {
+        if self.places.is_empty() {
+            return None;
+        }
+        let (_, group) = self.places[self.place(hash(key), key)];
+        (group != NONE).then_some(group as usize)
+    }
+
     /// Whether a key has a group.
     pub(crate) fn contains(&self, key: &[u8]) -> bool {
-        !self.places.is_empty() && self.places[self.place(hash(key), key)].1 != NONE
+        self.find(key).is_some()
+    }
+
+    /// All keys, in the order of their numbers.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &[u8]> {
+        (0..self.ends.len()).map(|group| self.key(group))
     }
 
     /// Bytes held.
     pub(crate) fn memory(&self) -> usize {
-        self.bytes.len() + self.keys.len() * 16 + self.places.len() * 8
+        self.bytes.len() + self.ends.len() * 16 + self.places.len() * 8
     }
 
     fn key(&self, group: usize) -> &[u8] {
-        let start = if group == 0 { 0 } else { self.keys[group - 1].0 };
-        &self.bytes[start..self.keys[group].0]
+        hash_key::nth(&self.bytes, &self.ends, group)
     }
 
     /// Where a key's group is, or belongs.
@@ -71,15 +85,16 @@ impl GroupTable {
     /// Makes room for more groups.
     fn spread(&mut self) {
         let places = (self.places.len() * 2).max(16);
-        self.places = vec![(0, NONE); places];
+        let former = std::mem::replace(&mut self.places, vec![(0, NONE); places]);
 
-        // The keys stay where they are. Only the places change with the size of the table.
-        for (group, (_, hash)) in self.keys.iter().enumerate() {
-            let mut place = *hash as usize & (places - 1);
+        // In the order of the old places, the new ones are written nearly in order too. That is
+        // several times quicker, and this loop has no pause.
+        for (hash, group) in former.into_iter().filter(|(_, group)| *group != NONE) {
+            let mut place = hash as usize & (places - 1);
             while self.places[place].1 != NONE {
                 place = (place + 1) & (places - 1);
             }
-            self.places[place] = (*hash, group as u32);
+            self.places[place] = (hash, group);
         }
     }
 }

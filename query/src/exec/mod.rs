@@ -17,6 +17,7 @@
 
 mod awaited;
 pub mod batch;
+mod chains;
 mod cte;
 mod deep;
 pub mod errors;

@@ -2,15 +2,16 @@
 
 use super::awaited::Question;
 use super::batch::{Batch, row_count};
+use super::chains::Chains;
 use super::errors::ExecResult;
 use super::eval::{Env, eval_row, eval_scalar};
+use super::group_table::GroupTable;
 use super::hash_key;
 use super::op::{build, call_host};
 use super::state::Cx;
 use super::values::flat_array;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{Awaited, SubPlan, SubPlanKind, Test};
-use rustc_hash::FxHashMap;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -21,13 +22,34 @@ const ENTRY_BYTES: usize = 48;
 pub(super) struct Rows {
     batches: Vec<Batch>,
     /// Rows by the values that the test compares, where it compares any.
-    by_value: Option<FxHashMap<Vec<u8>, Vec<Place>>>,
+    by_value: Option<ByValue>,
     /// Rows with a NULL among these values: they may leave the result open.
     with_null: Vec<Place>,
 }
 
 /// Batch and row.
 type Place = (u32, u32);
+
+/// The places of rows by a key.
+#[derive(Default)]
+struct ByValue {
+    keys: GroupTable,
+    chains: Chains,
+    /// By the numbers that `chains` gives to rows.
+    places: Vec<Place>,
+}
+
+impl ByValue {
+    fn push(&mut self, key: &[u8], place: Place) {
+        self.chains.push(self.keys.number(key).0);
+        self.places.push(place);
+    }
+
+    fn get(&self, key: &[u8]) -> impl Iterator<Item = &Place> {
+        let rows = self.keys.find(key).into_iter().flat_map(|group| self.chains.rows(group));
+        rows.map(|row| &self.places[row])
+    }
+}
 
 impl Cx<'_> {
     /// Finds what an evaluation waits for.
@@ -157,7 +179,7 @@ impl Rows {
             return Ok(Rows { batches, by_value: None, with_null: Vec::new() });
         }
 
-        let mut by_value: FxHashMap<Vec<u8>, Vec<Place>> = FxHashMap::default();
+        let mut by_value = ByValue::default();
         let mut with_null = Vec::new();
 
         // The test reads the arguments in front of the row's columns. These expressions read the
@@ -171,7 +193,7 @@ impl Rows {
                 both.extend(batch.values(row));
                 let place = (number as u32, row as u32);
                 match key(test.equal.iter().map(|(_, column)| column), &both, env)? {
-                    Some(key) => by_value.entry(key).or_default().push(place),
+                    Some(key) => by_value.push(&key, place),
                     None => with_null.push(place),
                 }
             }
@@ -228,8 +250,7 @@ impl Rows {
     ) -> SqlResult<Option<Place>> {
         if let (Some(by_value), Some(value)) = (&self.by_value, value) {
             // Rows with a NULL equal no value, and yet they may leave the answer open.
-            let equal = by_value.get(&value).into_iter().flatten();
-            for place in equal.chain(&self.with_null) {
+            for place in by_value.get(&value).chain(&self.with_null) {
                 if decides(*place)? {
                     return Ok(Some(*place));
                 }

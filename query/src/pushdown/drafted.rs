@@ -23,6 +23,10 @@ impl FragmentRun for Drafted {
         self.drafts.apply(|| self.run.push_rows(rows))
     }
 
+    fn few_rows(&self) -> Option<usize> {
+        self.run.few_rows()
+    }
+
     fn output_bytes(&self) -> usize {
         self.run.output_bytes()
     }

@@ -6,7 +6,7 @@ use super::parts_codec::{
     put_optional, put_type, take_byte, take_flag, take_list, take_optional, take_slot, take_type,
 };
 use crate::exec::batch::add_slots;
-use crate::plan::expr::{Expr, ExprKind};
+use crate::plan::expr::{Callee, Expr, ExprKind};
 use base::codec::CodecError;
 use functions::Aggregate;
 use std::collections::BTreeSet;
@@ -107,6 +107,37 @@ impl Fragment {
         out
     }
 
+    /// Calls `f` on each of its expressions and on all below them.
+    fn visit(&self, f: &mut dyn FnMut(&Expr)) {
+        self.filter.iter().for_each(|filter| filter.visit(f));
+
+        match &self.output {
+            Output::Emit(_) => {}
+            Output::Top { keys, .. } => keys.iter().for_each(|(key, ..)| key.visit(f)),
+            Output::Partial { groups, calls } => {
+                let args = calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
+                groups.iter().chain(args).for_each(|expr| expr.visit(f));
+            }
+        }
+    }
+
+    /// True if a single row may take long: it calls more than comparisons and arithmetic.
+    pub(super) fn is_costly(&self) -> bool {
+        const CHEAP: [&str; 11] = ["=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%"];
+
+        let mut is_costly = false;
+        self.visit(&mut |expr| {
+            is_costly |= match &expr.kind {
+                ExprKind::Call(Callee::Operator(op), _) | ExprKind::AnyAll { op, .. } => {
+                    !CHEAP.contains(&op.symbol)
+                }
+                ExprKind::Call(Callee::Function(_), _) => true,
+                _ => false,
+            };
+        });
+        is_costly
+    }
+
     /// The types that occur in it.
     fn types(&self) -> BTreeSet<Oid> {
         let mut out: BTreeSet<Oid> = self.columns.iter().map(|(_, ty, _)| ty.oid).collect();
@@ -119,17 +150,7 @@ impl Fragment {
             }
         };
 
-        self.filter.iter().for_each(|filter| filter.visit(&mut note));
-        match &self.output {
-            Output::Emit(_) => {}
-            Output::Top { keys, .. } => keys.iter().for_each(|(key, ..)| key.visit(&mut note)),
-            Output::Partial { groups, calls } => {
-                groups.iter().for_each(|group| group.visit(&mut note));
-                for call in calls {
-                    call.args.iter().chain(&call.filter).for_each(|expr| expr.visit(&mut note));
-                }
-            }
-        }
+        self.visit(&mut note);
         out
     }
 

@@ -22,6 +22,10 @@ use types::{Datum, Settings, SqlError, SqlResult};
 /// Bytes of stored rows that are enough to run the filter over, however few they are.
 const PENDING_BYTES_MAX: usize = 256 << 10;
 
+/// A costly fragment begins with one row, and each batch is so many times larger than the last. So
+/// the host can end the page in time, however slow the rows are.
+const BATCH_GROWTH: usize = 4;
+
 /// Compiles fragments.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FragmentHost;
@@ -54,6 +58,10 @@ struct Run {
     /// Slots that are read once the filter has run.
     wanted: BTreeSet<usize>,
     limit: u64,
+    /// A single row may take long.
+    is_costly: bool,
+    /// Most rows of the next batch.
+    rows_max: usize,
     sink: Sink,
     reader: Reader,
     /// Rows that came one by one, and on which the filter has not run.
@@ -88,6 +96,7 @@ impl Gathered {
 
 impl Run {
     fn new(fragment: Fragment) -> Run {
+        let is_costly = fragment.is_costly();
         let Fragment { columns, with_key, filter, limit, output, partners } = fragment;
         let reader = Reader::new(columns, with_key);
 
@@ -103,6 +112,8 @@ impl Run {
             partners: Partners::new(partners),
             wanted,
             limit,
+            is_costly,
+            rows_max: if is_costly { 1 } else { BATCH_ROWS },
             sink,
             reader,
             pending,
@@ -119,6 +130,7 @@ impl Run {
             return Ok(());
         }
         let mut batch = self.pending.take(&self.reader);
+        self.grow(batch.rows);
         let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
 
         // What is read later is less than what the filter has read.
@@ -133,6 +145,8 @@ impl Run {
     /// Takes neighbouring rows. Of those that do not pass, only the slots are read that the filter needs.
     fn take(&mut self, rows: StoredRows<'_>) -> SqlResult<()> {
         let (count, bytes) = (rows.len(), rows.bytes());
+        self.grow(count);
+
         let mut kept: Vec<u32> = (0..count as u32).collect();
         let shaped = self.reader.shaped(rows)?;
         self.partners.keep(&self.reader, &shaped, &mut kept)?;
@@ -148,6 +162,7 @@ impl Run {
 
         // With a LIMIT, the next rows may not be needed.
         let is_enough = self.limit > 0
+            || self.is_costly
             || self.passed.rows >= self.batch_rows()
             || self.passed.bytes >= PENDING_BYTES_MAX;
         if is_enough { self.flush_passed() } else { Ok(()) }
@@ -191,9 +206,14 @@ impl Run {
     /// Rows gathered before the filter runs: a small limit should not read a whole batch.
     fn batch_rows(&self) -> usize {
         match (&self.sink, self.limit) {
-            (Sink::Rows { .. }, limit @ 1..) => (limit as usize).clamp(16, BATCH_ROWS),
-            _ => BATCH_ROWS,
+            (Sink::Rows { .. }, limit @ 1..) => (limit as usize).max(16).min(self.rows_max),
+            _ => self.rows_max,
         }
+    }
+
+    /// Allows a larger batch after one of so many rows.
+    fn grow(&mut self, rows: usize) {
+        self.rows_max = (rows * BATCH_GROWTH).clamp(self.rows_max, BATCH_ROWS);
     }
 }
 
@@ -229,6 +249,10 @@ impl FragmentRun for Run {
             rows = rest;
         }
         Ok(RowFlow::Continue)
+    }
+
+    fn few_rows(&self) -> Option<usize> {
+        (self.rows_max < BATCH_ROWS).then_some(self.rows_max)
     }
 
     fn output_bytes(&self) -> usize {

@@ -58,7 +58,7 @@ impl RowSink for Feed<'_, '_> {
 pub(super) struct Page<'a> {
     call: &'a Call,
     sink: Sink,
-    /// When a fragment's page ends; known once it has taken rows.
+    /// When a fragment's page ends; known from its first row on.
     ends: Option<MonoTime>,
     rows_read: u64,
     rows_max: u64,
@@ -102,34 +102,37 @@ impl<'a> Page<'a> {
     /// Takes a row; breaks when the page is full.
     pub(super) fn push(&mut self, key: &[u8], value: &[u8]) -> KvResult<ControlFlow<()>> {
         self.rows_read += 1;
+        let mut is_slow = false;
         match &mut self.sink {
             Sink::Rows(rows) => {
                 rows.push((Key::copy_from(key), bytes::Bytes::copy_from_slice(value).into()));
                 self.bytes += key.len() + value.len() + ROW_OVERHEAD;
             }
             Sink::Fragment(run) => {
+                self.ends.get_or_insert_with(|| end_of_page(self.call));
+                is_slow = run.few_rows().is_some();
+
                 // For example, the LIMIT of the fragment is reached.
                 self.is_done = run.push(key, value)? == RowFlow::Done;
                 self.bytes = run.output_bytes();
             }
         }
-        let is_late = self.rows_read.is_multiple_of(LOOK_EVERY) && self.is_late();
+
+        let is_late = (is_slow || self.rows_read.is_multiple_of(LOOK_EVERY)) && self.is_late();
         Ok(self.flow(is_late))
     }
 
     /// Rows that [`Page::push_rows`] may take now; `None` when there is no fragment to take them.
     fn room_at_once(&self) -> Option<usize> {
-        match self.sink {
-            Sink::Rows(_) => None,
-            Sink::Fragment(_) => {
-                Some((self.rows_max - self.rows_read).clamp(1, AT_ONCE_MAX) as usize)
-            }
-        }
+        let Sink::Fragment(run) = &self.sink else { return None };
+        let room = (self.rows_max - self.rows_read).clamp(1, AT_ONCE_MAX) as usize;
+        Some(run.few_rows().map_or(room, |few| few.min(room)))
     }
 
     /// Gives neighbouring rows to the fragment; breaks when the page is full.
     fn push_rows(&mut self, rows: StoredRows<'_>) -> KvResult<ControlFlow<()>> {
         if let Sink::Fragment(run) = &mut self.sink {
+            self.ends.get_or_insert_with(|| end_of_page(self.call));
             self.rows_read += rows.len() as u64;
             self.is_done = run.push_rows(rows)? == RowFlow::Done;
             self.bytes = run.output_bytes();
@@ -145,12 +148,8 @@ impl<'a> Page<'a> {
     }
 
     /// True once a fragment has computed for long.
-    fn is_late(&mut self) -> bool {
-        if matches!(self.sink, Sink::Rows(_)) {
-            return false;
-        }
-        let now = self.call.now();
-        now >= *self.ends.get_or_insert(now + self.call.config().fragment_time_max)
+    fn is_late(&self) -> bool {
+        self.ends.is_some_and(|ends| self.call.now() >= ends)
     }
 
     pub(super) fn finish(self, resume: Option<Span>, cuts: Vec<Key>) -> KvResult<ScanResponse> {
@@ -169,4 +168,9 @@ impl<'a> Page<'a> {
             rows_read: self.rows_read,
         })
     }
+}
+
+/// When the page of a fragment ends that takes its first row now.
+fn end_of_page(call: &Call) -> MonoTime {
+    call.now() + call.config().fragment_time_max
 }

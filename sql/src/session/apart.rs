@@ -5,10 +5,11 @@
 use super::host::LOOK_EVERY;
 use super::shared::Shared;
 use base::Clock;
+use functions::{BoxedCall, Waiter};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use types::{SqlError, SqlResult};
+use types::{Datum, SqlError, SqlResult};
 
 /// Shorter texts are read within a millisecond or two.
 pub(super) const LONG_TEXT_BYTES: usize = 64 << 10;
@@ -18,6 +19,8 @@ pub(super) fn run<T: Send + 'static>(
     shared: &Shared,
     work: impl FnOnce() -> SqlResult<T> + Send + 'static,
 ) -> SqlResult<T> {
+    // Work that is quicker than one wait below would never meet the check there.
+    shared.interrupted().map_or(Ok(()), Err)?;
     let (sender, receiver) = mpsc::channel();
 
     // The other thread must see the types as the session's transaction has changed them.
@@ -36,6 +39,16 @@ pub(super) fn run<T: Send + 'static>(
                 return Err(SqlError::internal("a computation ended without a result"));
             }
         }
+    }
+}
+
+impl Waiter for Shared {
+    fn interrupted(&self) -> Option<SqlError> {
+        Shared::interrupted(self)
+    }
+
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum> {
+        run(self, call)
     }
 }
 

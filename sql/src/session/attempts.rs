@@ -1,6 +1,6 @@
 //! A job in an open transaction runs again after conflicts, as far as that is allowed.
 
-use super::cancel::interruptible;
+use super::cancel::run_statement;
 use super::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Done, Job};
 use super::notify::Pending;
 use super::query::is_catalog_changed;
@@ -128,7 +128,7 @@ pub(super) async fn attempts<S: RowSink>(
         }
         let result = {
             let work = pin!(work(shared, transaction, job, false, sink));
-            interruptible(&shared.cancel, &clock, work).await
+            run_statement(shared, work).await
         };
 
         // A query that was interrupted may have left its reader in the transaction's place.

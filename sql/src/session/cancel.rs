@@ -1,7 +1,9 @@
 //! How a running statement is told to end: by a cancel request, by its timeout, by shutdown.
 
 use super::errors::{cancelled_by_user, terminated_by_administrator};
+use super::shared::Shared;
 use base::{Clock, MonoTime};
+use functions::with_waiter;
 use futures::task::AtomicWaker;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
@@ -95,6 +97,16 @@ impl CancelToken {
             deadline => Some(MonoTime(deadline).since(clock.now())),
         }
     }
+}
+
+/// Runs the work of a statement until it ends or there is a reason to interrupt it.
+pub(super) async fn run_statement<T>(
+    shared: &Arc<Shared>,
+    mut work: Pin<&mut impl Future<Output = SqlResult<T>>>,
+) -> SqlResult<T> {
+    // A range on this node runs fragments in this task, and they do not know the session.
+    let work = poll_fn(|cx| with_waiter(shared.clone(), || work.as_mut().poll(cx)));
+    interruptible(&shared.cancel, shared.engine.clock(), work).await
 }
 
 /// Runs a future until it ends or there is a reason to interrupt it.

@@ -62,7 +62,7 @@ impl FunctionEnv for SessionView {
         self.shared.interrupted()
     }
 
-    fn run_apart(&self, call: Box<dyn FnOnce() -> SqlResult<Datum> + Send>) -> SqlResult<Datum> {
+    fn run_apart(&self, call: functions::BoxedCall) -> SqlResult<Datum> {
         apart::run(&self.shared, call)
     }
 

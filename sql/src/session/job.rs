@@ -2,7 +2,7 @@
 //! place for everything that reads or writes.
 
 use super::attempts::attempts;
-use super::cancel::interruptible;
+use super::cancel::{interruptible, run_statement};
 use super::classify::Class;
 use super::misplaced::failed_block;
 use super::planning::{Planned, Run};
@@ -151,14 +151,13 @@ impl Session {
 
             // A procedure may end this transaction, since nothing else is in it.
             transaction.can_end = true;
-            let clock = self.clock().clone();
             let result = if attempt > 1 && matches!(job, Job::Plan { .. }) {
                 // Others may change its rows all the time: from now on it keeps the locks that it has got.
                 let work = attempts(&self.shared, &mut transaction, &mut job, &mut attempt, sink);
                 Box::pin(work).await
             } else {
                 let work = pin!(work(&self.shared, &mut transaction, &mut job, true, sink));
-                interruptible(&self.shared.cancel, &clock, work).await
+                run_statement(&self.shared, work).await
             };
             let is_continued = transaction.endings > 0;
 
@@ -189,7 +188,7 @@ impl Session {
 
             // The next attempt sends its notices again.
             self.shared.notices.lock().truncate(notices);
-            clock.sleep(backoff).await;
+            self.clock().sleep(backoff).await;
             backoff = (backoff * 2).min(BACKOFF_MAX);
             attempt += 1;
         }

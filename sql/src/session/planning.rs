@@ -7,6 +7,7 @@ use super::planned_tables::{locked_tables, read_tables, runs_code, written_table
 use super::view::SessionView;
 use crate::access::Needs;
 use catalog::{Oid, ViewSource};
+use functions::with_waiter;
 use query::bind::{self, BindContext, Bound, Command, Parameters, TextIndex};
 use query::plan;
 use query::plan::rel::Rel;
@@ -152,7 +153,11 @@ fn plan_bound(
     // that.
     let needs =
         Needs::new(std::mem::take(&mut bound.accesses), std::mem::take(&mut bound.functions));
-    let plan = plan::plan(bound, &plan::Planner { settings, catalog: noting })?;
+    let planner = plan::Planner { settings, catalog: noting };
+    let plan = with_waiter(view.shared.clone(), || plan::plan(bound, &planner))?;
+
+    // The plan keeps the errors of its constants. An interruption must not stay as one of them.
+    noting.planning_interrupted().map_or(Ok(()), Err)?;
 
     // Other sessions may use this plan too, so it says for whom and for how long it is right.
     let statement = PlannedStatement {

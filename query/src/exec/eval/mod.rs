@@ -51,6 +51,11 @@ impl<'a> Env<'a> {
         if round % LOOK_EVERY < LOOK_EVERY - 1 {
             return Ok(());
         }
+        self.check_interrupted()
+    }
+
+    /// Fails once the statement should end.
+    pub fn check_interrupted(&self) -> SqlResult<()> {
         self.functions.interrupted().map_or(Ok(()), Err)
     }
 

@@ -1,7 +1,8 @@
 //! Rows that DISTINCT and ORDER BY of aggregates have put aside, beyond memory: they are sorted by group and
 //! key, and taken in at the end.
 
-use super::group_call::{Call, is_put_aside};
+use super::group_call::{Call, distinct_key, is_put_aside, waits_for_order};
+use super::group_rows::GroupRows;
 use super::group_states::Table;
 use crate::exec::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use crate::exec::errors::ExecResult;
@@ -35,17 +36,15 @@ impl Aside {
             let sorter =
                 self.calls[at].get_or_insert_with(|| Sorter::new(types.clone(), sort_keys(), None));
 
+            let kept = table.call(at).take_aside(slot);
             let mut rows = BatchBuilder::new(&types);
-            for group in 0..table.len() {
-                for row in table.call(at).take_aside(slot, group) {
-                    rows.push(row);
+            for row in rows_of(slot, &kept) {
+                rows.push(row);
 
-                    // Rows go to the sorter in batches, so that not all of them are in memory
-                    // twice.
-                    if rows.rows() == BATCH_ROWS {
-                        sorter.push(rows.finish(), state).await?;
-                        state.pause().await?;
-                    }
+                // Rows go to the sorter in batches, so that not all of them are in memory twice.
+                if rows.rows() == BATCH_ROWS {
+                    sorter.push(rows.finish(), state).await?;
+                    state.pause().await?;
                 }
             }
             if rows.rows() > 0 {
@@ -91,6 +90,37 @@ impl Aside {
         }
         Ok(())
     }
+}
+
+/// What a call has kept, as rows with the columns [`KEYS`] and its arguments. They may be many, so
+/// they are made one by one.
+fn rows_of<'a>(
+    slot: &'a AggregateSlot,
+    kept: &'a GroupRows,
+) -> Box<dyn Iterator<Item = Vec<Datum>> + Send + 'a> {
+    let keys = |group: usize, order: &[u8], distinct: &[u8], is_counted| {
+        let bytes = |key: &[u8]| Datum::Bytea(key.to_vec().into());
+        vec![Datum::Int8(group as i64), bytes(order), bytes(distinct), Datum::Bool(is_counted)]
+    };
+
+    // These values are in the state already. They go with the others so that none is counted twice.
+    let counted = kept.seen().map(move |(group, key)| {
+        let mut row = keys(group, &[], key, true);
+        row.resize(row.len() + slot.args.len(), Datum::Null);
+        row
+    });
+
+    let waiting = kept.rows().map(move |(group, number)| {
+        let values = kept.values(number);
+        let distinct = if slot.distinct { distinct_key(slot, &values) } else { Vec::new() };
+
+        // Counted values have no key for the order. The others must stand next to them.
+        let order = if waits_for_order(slot) { kept.key(number) } else { &[] };
+        let mut row = keys(group, order, &distinct, false);
+        row.extend(values);
+        row
+    });
+    Box::new(counted.chain(waiting))
 }
 
 /// Takes sorted rows into the states of their groups. `last`: group and key of the row before.

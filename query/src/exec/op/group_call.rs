@@ -1,12 +1,12 @@
 //! One aggregate of all groups: their states, and the rows that DISTINCT and ORDER BY put aside.
 
+use super::group_rows::GroupRows;
 use crate::exec::eval::{self, BatchRow, Env, eval_condition, eval_row};
 use crate::exec::hash_key;
 use crate::exec::values::has_null;
 use crate::plan::physical::AggregateSlot;
 use functions::vector::Vector;
 use functions::{AggState, AggStates};
-use rustc_hash::FxHashSet;
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType};
 
@@ -15,39 +15,19 @@ pub(super) struct Call {
     /// Types of its arguments.
     pub(super) types: Vec<SqlType>,
     pub(super) states: Box<dyn AggStates>,
-    /// For DISTINCT and ORDER BY: what is kept for each group.
-    kept: Vec<Kept>,
+    /// For DISTINCT and ORDER BY: what is kept of the rows.
+    kept: GroupRows,
     /// Some rows have left the memory, so that only at the end it is known which ones are new.
     waits: bool,
     /// Bytes that the states hold beyond a few machine words, as those of `array_agg` do.
     gathered: usize,
 }
 
-#[derive(Default)]
-struct Kept {
-    /// Rows seen, for DISTINCT.
-    seen: FxHashSet<Vec<u8>>,
-    /// Rows put aside until they can be sorted.
-    rows: Vec<(Vec<u8>, Vec<Datum>)>,
-}
-
 impl Call {
     pub(super) fn new(slot: &AggregateSlot) -> Call {
-        Call {
-            types: slot.args.iter().map(|arg| arg.ty).collect(),
-            states: slot.function.start_many(),
-            kept: Vec::new(),
-            waits: false,
-            gathered: 0,
-        }
-    }
-
-    /// Gives every group its state.
-    pub(super) fn grow(&mut self, slot: &AggregateSlot, groups: usize) {
-        self.states.grow(groups);
-        if !is_plain(slot) {
-            self.kept.resize_with(groups, Kept::default);
-        }
+        let types: Vec<SqlType> = slot.args.iter().map(|arg| arg.ty).collect();
+        let (states, kept) = (slot.function.start_many(), GroupRows::new(&types));
+        Call { types, states, kept, waits: false, gathered: 0 }
     }
 
     /// Bytes that the states hold.
@@ -71,13 +51,11 @@ impl Call {
     ) -> SqlResult<usize> {
         let Some(values) = passed(slot, args, here, env)? else { return Ok(0) };
 
-        let kept = &mut self.kept[group];
         let mut aside = 0;
-
         if slot.distinct {
             let key = distinct_key(slot, &values);
             aside += key.len() + 32;
-            if !kept.seen.insert(key) {
+            if !self.kept.see(group, key) {
                 return Ok(0);
             }
         }
@@ -91,7 +69,7 @@ impl Call {
         // The others see their rows sorted, at the end.
         let key = order_key(slot, &values, here, env)?;
         aside += key.len() + values.iter().map(functions::weight).sum::<usize>();
-        kept.rows.push((key, values));
+        self.kept.push(group, &key, values);
         Ok(aside)
     }
 
@@ -106,53 +84,25 @@ impl Call {
         let state: &mut dyn AggState = self.states.get(group);
 
         // Rows that were put aside until they could be sorted are taken in now.
-        if let Some(kept) = self.kept.get_mut(group) {
-            let mut rows = std::mem::take(&mut kept.rows);
-            rows.sort_by(|a, b| a.0.cmp(&b.0));
-            for (_, values) in rows {
-                state.update(&values, &context)?;
+        if is_put_aside(slot) {
+            for (done, (_, row)) in self.kept.sorted(group, env.functions)?.iter().enumerate() {
+                env.go_on(done)?;
+                state.update(&self.kept.values(*row), &context)?;
             }
         }
         state.finish(&context)
     }
 
-    /// Takes out what was put aside for a group, as rows with the columns of `group_aside`. They may be many,
-    /// so they are made one by one.
-    pub(super) fn take_aside<'s>(
-        &mut self,
-        slot: &'s AggregateSlot,
-        group: usize,
-    ) -> impl Iterator<Item = Vec<Datum>> + use<'s> {
-        let Kept { mut seen, rows } = std::mem::take(&mut self.kept[group]);
+    /// Takes out what was put aside for all groups.
+    pub(super) fn take_aside(&mut self, slot: &AggregateSlot) -> GroupRows {
+        let mut kept = std::mem::replace(&mut self.kept, GroupRows::new(&self.types));
 
         // Where the order does not matter, the state has taken each new value at once. Elsewhere the rows
         // tell which values there are.
         if waits_for_order(slot) || self.waits {
-            seen = FxHashSet::default();
+            kept.forget_seen();
         }
-
-        let keys = move |order: Vec<u8>, distinct: Vec<u8>, is_counted| {
-            let (order, distinct) = (Datum::Bytea(order.into()), Datum::Bytea(distinct.into()));
-            vec![Datum::Int8(group as i64), order, distinct, Datum::Bool(is_counted)]
-        };
-
-        // These values are in the state already. They go with the others so that none is counted
-        // twice.
-        let counted = seen.into_iter().map(move |key| {
-            let mut row = keys(Vec::new(), key, true);
-            row.resize(row.len() + slot.args.len(), Datum::Null);
-            row
-        });
-        let waiting = rows.into_iter().map(move |(order, values)| {
-            let distinct = if slot.distinct { distinct_key(slot, &values) } else { Vec::new() };
-
-            // Counted values have no key for the order. The others must stand next to them.
-            let order = if waits_for_order(slot) { order } else { Vec::new() };
-            let mut row = keys(order, distinct, false);
-            row.extend(values);
-            row
-        });
-        counted.chain(waiting)
+        kept
     }
 
     /// Takes a row into the state of its group.
@@ -197,7 +147,7 @@ fn passed(
 }
 
 /// The key by which DISTINCT compares the arguments of a row.
-fn distinct_key(slot: &AggregateSlot, values: &[Datum]) -> Vec<u8> {
+pub(super) fn distinct_key(slot: &AggregateSlot, values: &[Datum]) -> Vec<u8> {
     let mut key = Vec::new();
     for (value, arg) in values.iter().zip(&slot.args) {
         hash_key::put(value, arg.ty, &mut key);
@@ -234,7 +184,7 @@ pub(super) fn is_plain(call: &AggregateSlot) -> bool {
 
 /// True when a call has to see its rows in order. DISTINCT alone sorts them too, which shows in results
 /// such as arrays.
-fn waits_for_order(call: &AggregateSlot) -> bool {
+pub(super) fn waits_for_order(call: &AggregateSlot) -> bool {
     let is_same_in_any_order = matches!(call.function.name, "count" | "min" | "max");
     !call.order.is_empty() || (call.distinct && !is_same_in_any_order)
 }

@@ -38,7 +38,7 @@ impl Filling {
     /// For the rows of the input.
     pub(super) fn new(plan: &AggregateNode) -> Filling {
         let mut table = Table::new(plan);
-        table.add_empty_sets(plan);
+        table.add_empty_sets();
         let sets = 0..table.set_count();
         Filling { table, sets, held: 0, level: 0, others: None, aside: Aside::default() }
     }

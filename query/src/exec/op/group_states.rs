@@ -64,13 +64,13 @@ impl Table {
     }
 
     /// A set without columns has its one group even if there are no rows.
-    pub(super) fn add_empty_sets(&mut self, plan: &AggregateNode) {
+    pub(super) fn add_empty_sets(&mut self) {
         for set in 0..self.sets.len() {
             if self.sets[set].columns.is_empty() {
                 self.group(set, &[], |_| Datum::Null);
             }
         }
-        self.grow(plan);
+        self.grow();
     }
 
     /// How many grouping sets there are.
@@ -176,7 +176,7 @@ impl Table {
         }
 
         // New groups need their states before rows are taken in.
-        self.grow(plan);
+        self.grow();
         groups
     }
 
@@ -197,11 +197,9 @@ impl Table {
     }
 
     /// Gives every group its states.
-    fn grow(&mut self, plan: &AggregateNode) {
+    fn grow(&mut self) {
         let groups = self.set_of.len();
-        for (call, slot) in self.calls.iter_mut().zip(&plan.calls) {
-            call.grow(slot, groups);
-        }
+        self.calls.iter_mut().for_each(|call| call.states.grow(groups));
     }
 
     /// Takes the states that shards have sent.

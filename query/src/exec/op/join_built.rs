@@ -25,9 +25,11 @@ impl Built {
     /// Puts right rows into a table.
     pub(super) fn new(plan: &HashJoin, batches: Vec<Batch>, env: &Env<'_>) -> SqlResult<Built> {
         let rows = Batch::joined(batches, &plan.right.types);
+        env.check_interrupted()?;
+
         let keys = Keys::of(&plan.right_keys, is_by_integer(plan), &rows, env)?;
         let matched = vec![false; if returns_right(plan.kind) { rows.rows } else { 0 }];
-        Ok(Built { rows, table: Arc::new(JoinTable::new(keys)), matched, drained: 0 })
+        Ok(Built { rows, table: Arc::new(JoinTable::new(keys, env)?), matched, drained: 0 })
     }
 
     /// The same rows before any of them has found a partner.

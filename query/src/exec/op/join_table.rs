@@ -15,6 +15,9 @@ const NONE: u32 = u32::MAX;
 /// Spreads the bits of a number over the upper ones.
 const SPREAD: u64 = 0x9e37_79b9_7f4a_7c15;
 
+/// Rows or places between two checks whether the statement should end.
+const STRETCH: usize = 16 * 1024;
+
 /// The keys of the rows of a batch.
 pub(super) enum Keys {
     /// One integer each; `None` equals nothing.
@@ -127,13 +130,16 @@ impl JoinTable {
     pub(super) const ROW_BYTES: usize = 3 * size_of::<Chain>() + size_of::<u32>();
 
     /// Puts rows in by their keys.
-    pub(super) fn new(keys: Keys) -> JoinTable {
+    pub(super) fn new(keys: Keys, env: &Env<'_>) -> SqlResult<JoinTable> {
         let rows = keys.len();
-        let free = Chain { word: 0, first: NONE, last: NONE };
-        let places = vec![free; (rows * 2).next_power_of_two()];
+        let places = free_places((rows * 2).next_power_of_two(), env)?;
         let mut table = JoinTable { keys, places, next: vec![NONE; rows] };
 
         for row in 0..rows {
+            if row.is_multiple_of(STRETCH) {
+                env.check_interrupted()?;
+            }
+
             // A key with a NULL finds no partner, so it needs no place.
             let Some(word) = table.keys.word(row) else { continue };
             let place = table.place(word, table.keys.bytes(row));
@@ -147,7 +153,7 @@ impl JoinTable {
                 chain.last = row as u32;
             }
         }
-        table
+        Ok(table)
     }
 
     /// The first row whose key equals that of a row on the other side.
@@ -185,6 +191,17 @@ impl JoinTable {
     }
 }
 
+/// The places of a new table. To fill a hundred megabytes takes a while, so it is done in stretches.
+fn free_places(count: usize, env: &Env<'_>) -> SqlResult<Vec<Chain>> {
+    let mut places = Vec::with_capacity(count);
+    while places.len() < count {
+        env.check_interrupted()?;
+        let free = Chain { word: 0, first: NONE, last: NONE };
+        places.resize(count.min(places.len() + STRETCH), free);
+    }
+    Ok(places)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -198,18 +215,22 @@ mod tests {
         Keys::Bytes { bytes, ends }
     }
 
+    fn table_of(keys: Keys) -> JoinTable {
+        JoinTable::new(keys, &Env::bare(&types::Settings::default())).expect("not interrupted")
+    }
+
     fn found(table: &JoinTable, probe: &Keys) -> Vec<Vec<u32>> {
         (0..probe.len()).map(|row| table.matches(probe, row).collect()).collect()
     }
 
     #[test]
     fn equal_keys_meet_in_the_order_of_rows() {
-        let table = JoinTable::new(texts(&["a", "b", "", "a", "ab", "a"]));
+        let table = table_of(texts(&["a", "b", "", "a", "ab", "a"]));
         let probe = texts(&["a", "", "ab", "c", "b"]);
         assert_eq!(found(&table, &probe), [vec![0, 3, 5], vec![], vec![4], vec![], vec![1]]);
-        assert_eq!(found(&JoinTable::new(texts(&[])), &texts(&["a"])), [Vec::<u32>::new()]);
+        assert_eq!(found(&table_of(texts(&[])), &texts(&["a"])), [Vec::<u32>::new()]);
 
-        let table = JoinTable::new(Keys::Integers(vec![Some(0), None, Some(-1), Some(0)]));
+        let table = table_of(Keys::Integers(vec![Some(0), None, Some(-1), Some(0)]));
         let probe = Keys::Integers(vec![Some(0), None, Some(-1), Some(7)]);
         assert_eq!(found(&table, &probe), [vec![0, 3], vec![], vec![2], vec![]]);
     }

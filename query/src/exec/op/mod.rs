@@ -10,6 +10,7 @@ mod function;
 mod group_aside;
 mod group_call;
 mod group_filling;
+mod group_rows;
 mod group_states;
 mod hash_join;
 mod join_built;

@@ -3,11 +3,11 @@
 
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
+use crate::exec::group_table::GroupTable;
 use crate::exec::hash_key;
 use crate::exec::spill::{Divider, Others, Part};
 use crate::exec::state::State;
 use crate::plan::physical::Node;
-use rustc_hash::FxHashSet;
 use types::SqlType;
 
 /// Bytes of an entry beside its key.
@@ -16,7 +16,7 @@ const ENTRY_BYTES: usize = 40;
 /// The rows that have been let through.
 #[derive(Default)]
 pub(super) struct Once {
-    seen: FxHashSet<Box<[u8]>>,
+    seen: GroupTable,
     /// Their bytes, which are charged.
     held: usize,
     /// How often the rows were divided before.
@@ -47,17 +47,13 @@ impl Once {
             key.clear();
             put_key(batch, row, compared, &mut key);
 
-            // The key is copied only for rows that are new.
-            if self.seen.contains(key.as_slice()) {
-                continue;
-            }
-
             // Equal rows may wait already, so a row with an unknown key has to wait too.
             if self.others.is_some() {
-                others.add(row, &key);
-            } else {
+                if !self.seen.contains(&key) {
+                    others.add(row, &key);
+                }
+            } else if let (_, true) = self.seen.number(&key) {
                 bytes += key.len() + ENTRY_BYTES;
-                self.seen.insert(key.as_slice().into());
                 new.push(row as u32);
             }
         }
@@ -106,7 +102,7 @@ impl Once {
 
             // Equal rows are in the same part. So each part begins without the keys of the others.
             state.release(std::mem::take(&mut self.held));
-            self.seen = FxHashSet::default();
+            self.seen = GroupTable::default();
             let Some((part, level)) = self.waiting.pop() else { return Ok(None) };
             self.level = level;
             self.current = Some((part, 0));

@@ -3,17 +3,19 @@
 use super::once::{Compared, put_key};
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
+use crate::exec::group_table::GroupTable;
 use crate::exec::spill::{Divider, Others, Part};
 use crate::exec::state::State;
 use crate::plan::rel::SetOpKind;
-use rustc_hash::FxHashMap;
 
 /// Bytes of an entry beside its key.
 const ENTRY_BYTES: usize = 56;
 
 /// Rows by their keys.
 pub(super) struct Counts {
-    rows: FxHashMap<Box<[u8]>, Entry>,
+    keys: GroupTable,
+    /// By the number of the key.
+    entries: Vec<Entry>,
     /// Their bytes, and how many of these are charged.
     held: usize,
     charged: usize,
@@ -42,7 +44,8 @@ enum Place<'a> {
 
 impl Counts {
     pub(super) fn new(level: u32) -> Counts {
-        Counts { rows: FxHashMap::default(), held: 0, charged: 0, level, others: None }
+        let (keys, entries) = (GroupTable::default(), Vec::new());
+        Counts { keys, entries, held: 0, charged: 0, level, others: None }
     }
 
     /// Counts right rows.
@@ -125,18 +128,18 @@ impl Counts {
         key.clear();
         put_key(batch, row, compared, key);
 
-        if !self.rows.contains_key(key.as_slice()) {
+        let number = match self.keys.find(key) {
+            Some(number) => number,
             // Equal right rows may wait too, so the row is decided together with them.
-            if self.others.is_some() {
-                return Place::Later;
+            None if self.others.is_some() => return Place::Later,
+            None if !adds => return Place::Absent,
+            None => {
+                self.held += key.len() + ENTRY_BYTES;
+                self.entries.push(Entry::default());
+                self.keys.number(key).0
             }
-            if !adds {
-                return Place::Absent;
-            }
-            self.held += key.len() + ENTRY_BYTES;
-            self.rows.insert(key.as_slice().into(), Entry::default());
-        }
-        self.rows.get_mut(key.as_slice()).map_or(Place::Absent, Place::Here)
+        };
+        Place::Here(&mut self.entries[number])
     }
 
     /// Accounts for what is held.

@@ -5,10 +5,10 @@ use super::{Operator, Step, build, mismatch};
 use crate::exec::batch::Batch;
 use crate::exec::cte::CteRows;
 use crate::exec::errors::ExecResult;
+use crate::exec::group_table::GroupTable;
 use crate::exec::spill::Store;
 use crate::exec::state::Cx;
 use crate::plan::physical::{Node, Op};
-use rustc_hash::FxHashSet;
 
 /// Runs the body, and WITH queries as far as it reads them; those that write to their end.
 pub(super) struct WithOp {
@@ -67,12 +67,12 @@ pub(super) struct RecursiveOp {
     is_first: bool,
     /// The rows of this round so far, which the next one reads.
     round: Store,
-    seen: FxHashSet<Vec<u8>>,
+    seen: GroupTable,
 }
 
 impl RecursiveOp {
     pub(super) fn new(base: Box<dyn Operator>) -> RecursiveOp {
-        let (round, seen) = (Store::default(), FxHashSet::default());
+        let (round, seen) = (Store::default(), GroupTable::default());
         RecursiveOp { source: base, is_first: true, round, seen }
     }
 }
@@ -113,19 +113,18 @@ impl Step for RecursiveOp {
 
 /// UNION leaves out rows of all earlier rounds.
 fn new_rows(
-    seen: &mut FxHashSet<Vec<u8>>,
+    seen: &mut GroupTable,
     batch: &Batch,
     node: &Node,
     cx: &mut Cx<'_>,
 ) -> ExecResult<Batch> {
     let compared = all_columns(node);
-    let mut kept = Vec::new();
+    let (mut kept, mut key) = (Vec::new(), Vec::new());
     for row in 0..batch.rows {
-        let mut key = Vec::new();
+        key.clear();
         put_key(batch, row, &compared, &mut key);
-        let bytes = key.len();
-        if seen.insert(key) {
-            cx.state.charge(bytes)?;
+        if let (_, true) = seen.number(&key) {
+            cx.state.charge(key.len())?;
             kept.push(row as u32);
         }
     }

@@ -1,0 +1,84 @@
+//! The statement that waits for the work of this thread.
+//!
+//! Constants are folded and fragments run without a session ([`NoEnv`](crate::NoEnv)), because their
+//! results must not depend on one. Yet a session may wait for them, and its client may cancel the
+//! statement. So the session names itself for the time of such work:
+//!
+//! ```text
+//! with_waiter(session, || plan(…))    →    NoEnv.interrupted()    →    session.interrupted()
+//! ```
+
+use std::cell::RefCell;
+use std::sync::Arc;
+use types::{Datum, SqlError, SqlResult};
+
+/// A call of a function, with all that it needs.
+pub type BoxedCall = Box<dyn FnOnce() -> SqlResult<Datum> + Send>;
+
+/// A session whose statement may be interrupted.
+pub trait Waiter: Send + Sync {
+    /// The error to end with once the statement should end.
+    fn interrupted(&self) -> Option<SqlError>;
+    /// Runs a call that has no pauses, and stops waiting for it once the statement should end.
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum>;
+}
+
+thread_local! {
+    static WAITER: RefCell<Option<Arc<dyn Waiter>>> = const { RefCell::new(None) };
+}
+
+/// Runs `work`. Expressions in it that have no session ask `waiter` whether they should end.
+pub fn with_waiter<T>(waiter: Arc<dyn Waiter>, work: impl FnOnce() -> T) -> T {
+    let _outer = Outer(WAITER.replace(Some(waiter)));
+    work()
+}
+
+/// The waiter of this thread. A shard that works for another node has none.
+pub(crate) fn current() -> Option<Arc<dyn Waiter>> {
+    WAITER.with_borrow(Option::clone)
+}
+
+/// The error of the waiter, once it has one. Loops ask often, so nothing is cloned here.
+pub(crate) fn interrupted() -> Option<SqlError> {
+    WAITER.with_borrow(|waiter| waiter.as_ref()?.interrupted())
+}
+
+/// Puts the former waiter back, also after a panic.
+struct Outer(Option<Arc<dyn Waiter>>);
+
+impl Drop for Outer {
+    fn drop(&mut self) {
+        WAITER.set(self.0.take());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{FunctionEnv, NoEnv};
+
+    struct Cancelled;
+
+    impl Waiter for Cancelled {
+        fn interrupted(&self) -> Option<SqlError> {
+            Some(SqlError::internal("cancelled"))
+        }
+
+        fn run_apart(&self, _: BoxedCall) -> SqlResult<Datum> {
+            Err(SqlError::internal("cancelled"))
+        }
+    }
+
+    #[test]
+    fn work_without_a_session_ends_with_its_waiter_and_with_no_other() {
+        let call = || NoEnv.run_apart(Box::new(|| Ok(Datum::Null)));
+
+        with_waiter(Arc::new(Cancelled), || {
+            assert!(NoEnv.interrupted().is_some());
+            assert!(call().is_err());
+        });
+
+        assert!(NoEnv.interrupted().is_none());
+        assert!(call().is_ok());
+    }
+}
