@@ -110,6 +110,8 @@ pub trait Host: Send + Sync {
     fn is_turn_over(&self) -> bool {
         false
     }
+    /// Frees something large where the client does not wait for it.
+    fn free_apart(&self, _remains: Box<dyn Send>) {}
     /// How much memory and disk the operators of a statement may use.
     fn room(&self) -> Room {
         Room::default()

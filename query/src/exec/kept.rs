@@ -1,6 +1,7 @@
 //! Rows with their sort keys: all of them, or the first ones only.
 
 use super::batch::Batch;
+use super::blocks::BLOCK_ITEMS;
 use super::sort_keys::SortKeys;
 use super::{hash_key, sorting};
 use crate::plan::physical::SortSlot;
@@ -131,7 +132,12 @@ impl Kept {
     /// The rows in order, unless the session's statement ends before.
     pub fn finish(self, session: &dyn FunctionEnv) -> SqlResult<Sorted> {
         let mut rows = Vec::with_capacity(self.rows);
-        rows.extend(self.entries());
+        let mut entries = self.entries();
+        while rows.len() < self.rows {
+            session.interrupted().map_or(Ok(()), Err)?;
+            rows.extend(entries.by_ref().take(BLOCK_ITEMS));
+        }
+        drop(entries);
 
         // If all rows are sorted, equal ones come in the order that PostgreSQL gives them.
         // Otherwise the order of the input decides.

@@ -17,6 +17,7 @@
 
 mod awaited;
 pub mod batch;
+mod blocks;
 mod chains;
 mod cte;
 mod deep;
@@ -201,6 +202,16 @@ impl Execution {
 
     pub fn reopen(&mut self) {
         self.phase = Phase::New;
+    }
+}
+
+impl Drop for Execution {
+    fn drop(&mut self) {
+        // The operators of a cancelled statement may hold millions of values.
+        if self.state.holds_much() {
+            let operators = std::mem::replace(&mut self.root, op::ended());
+            self.state.host.free_apart(Box::new(operators));
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use super::awaited::Answers;
 use super::batch::Batch;
 use super::cte::CteRows;
 use super::errors::ExecResult;
-use super::eval::{Env, SearchedArrays};
+use super::eval::{Env, Largest, SearchedArrays};
 use super::host::Surroundings;
 use super::kv::Kv;
 use super::op::{Ahead, Built};
@@ -65,6 +65,8 @@ pub struct State {
     /// What the session allows, once an operator has asked.
     room: Option<Room>,
     searched: SearchedArrays,
+    /// How large the results of calls have been since an operator last asked.
+    pub(super) largest: Largest,
     /// What hash joins have told the scans below them.
     pub(super) partners: Partners,
     /// What was read for subqueries before they run.
@@ -126,6 +128,7 @@ impl State {
             lasting: 0,
             room: None,
             searched: SearchedArrays::default(),
+            largest: Largest::default(),
             partners: Partners::default(),
             ahead: Ahead::default(),
         }
@@ -140,6 +143,7 @@ impl State {
             settings: &self.settings,
             functions: self.host.functions(),
             searched: Some(&self.searched),
+            largest: Some(&self.largest),
         }
     }
 
@@ -194,6 +198,11 @@ impl State {
             true => Err(out_of_memory().into()),
             false => Ok(()),
         }
+    }
+
+    /// True if the operators hold so much that freeing it takes a while.
+    pub(super) fn holds_much(&self) -> bool {
+        self.memory > LARGE_FROM
     }
 
     /// Gives memory back.

@@ -100,6 +100,10 @@ impl Host for SessionView {
         self.shared.is_turn_over()
     }
 
+    fn free_apart(&self, remains: Box<dyn Send>) {
+        self.shared.engine.clock().compute(Box::new(move || drop(remains)));
+    }
+
     fn room(&self) -> Room {
         self.shared.room()
     }

@@ -3,12 +3,14 @@
 mod batch;
 mod branches;
 mod kernel;
+mod largest;
 mod members;
 mod row;
 mod row_array;
 mod row_choice;
 
 pub use batch::{eval_batch, eval_columns, filter_batch};
+pub use largest::Largest;
 pub use members::HASHED_MIN;
 pub use members::SearchedArrays;
 pub use row::{eval_condition, eval_row, eval_scalar, is_true};
@@ -36,6 +38,8 @@ pub struct Env<'a> {
     pub functions: &'a dyn FunctionEnv,
     /// Keeps the elements of long arrays from row to row. Without it they are compared one by one.
     pub searched: Option<&'a SearchedArrays>,
+    /// Learns how large the results of calls are.
+    pub largest: Option<&'a Largest>,
 }
 
 impl<'a> Env<'a> {
@@ -43,7 +47,7 @@ impl<'a> Env<'a> {
     pub fn bare(settings: &'a Settings) -> Env<'a> {
         let functions = &functions::NoEnv;
         let answers = &NO_ANSWERS;
-        Env { params: &[], outer: &[], answers, settings, functions, searched: None }
+        Env { params: &[], outer: &[], answers, settings, functions, searched: None, largest: None }
     }
 
     /// Asked in long loops, with the number of the round: fails once the statement should end.

@@ -149,10 +149,15 @@ pub(super) fn invoke(
     env: &Env<'_>,
 ) -> Result<Datum> {
     // Only an immutable function can run without the session.
-    if values.iter().any(is_large) && is_immutable(callee) {
-        return invoke_apart(*callee, values, types, ty, env);
+    let result = match values.iter().any(is_large) && is_immutable(callee) {
+        true => invoke_apart(*callee, values, types, ty, env),
+        false => eval_call(*callee, values, &env.context().typed(types, ty)),
+    };
+
+    if let (Some(largest), Ok(value)) = (env.largest, &result) {
+        largest.note(value);
     }
-    eval_call(*callee, values, &env.context().typed(types, ty))
+    result
 }
 
 fn eval_call(callee: Callee, values: &[Datum], context: &EvalContext<'_>) -> Result<Datum> {

@@ -2,6 +2,7 @@
 
 use super::group_filling::{Filling, Waiting};
 use super::group_states::Table;
+use super::portions::Portions;
 use super::{Operator, Step, mismatch};
 use crate::exec::batch::{BATCH_ROWS, Batch};
 use crate::exec::errors::ExecResult;
@@ -10,7 +11,10 @@ use crate::plan::physical::{AggregateNode, Node, Op};
 
 /// A running aggregation.
 pub(super) struct AggregateOp {
-    input: Box<dyn Operator>,
+    input: Portions,
+    /// The groups while they take rows. If the statement ends meanwhile, they are freed with the
+    /// operator, and so on another thread.
+    filling: Option<Filling>,
     groups: Option<Groups>,
     /// Rows of groups for which there was no room.
     waiting: Vec<Waiting>,
@@ -27,7 +31,12 @@ struct Groups {
 
 impl AggregateOp {
     pub(super) fn new(input: Box<dyn Operator>) -> AggregateOp {
-        AggregateOp { input, groups: None, waiting: Vec::new() }
+        AggregateOp {
+            input: Portions::new(input),
+            filling: None,
+            groups: None,
+            waiting: Vec::new(),
+        }
     }
 }
 
@@ -37,11 +46,12 @@ impl Step for AggregateOp {
 
         // No group is complete before the last row.
         if self.groups.is_none() {
-            let mut filling = Filling::new(plan);
-            while let Some(batch) = self.input.next(&plan.input, cx).await? {
+            let filling = self.filling.insert(Filling::new(plan));
+            while let Some(batch) = self.input.next(node, &plan.input, &[], cx).await? {
                 filling.push(plan, &batch, cx).await?;
+                self.input.adapt(cx.state);
             }
-            self.keep(filling, plan, cx.state).await?;
+            self.keep(plan, cx.state).await?;
         }
 
         loop {
@@ -56,19 +66,19 @@ impl Step for AggregateOp {
             let Some(next) = self.waiting.pop() else { return Ok(None) };
             cx.state.release(std::mem::take(held));
             *table = Table::new(plan);
-            let filling = Filling::of_waiting(plan, next, cx).await?;
-            self.keep(filling, plan, cx.state).await?;
+            self.filling
+                .insert(Filling::of_waiting(plan, &next))
+                .push_waiting(plan, next, cx)
+                .await?;
+            self.keep(plan, cx.state).await?;
         }
     }
 }
 
 impl AggregateOp {
-    async fn keep(
-        &mut self,
-        filling: Filling,
-        plan: &AggregateNode,
-        state: &mut State,
-    ) -> ExecResult<()> {
+    /// The groups take no further rows.
+    async fn keep(&mut self, plan: &AggregateNode, state: &mut State) -> ExecResult<()> {
+        let Some(filling) = &mut self.filling else { return mismatch() };
         let (table, held, waiting) = filling.finish(plan, state).await?;
         self.groups = Some(Groups { table, given: 0, held });
         self.waiting.extend(waiting);

@@ -1,12 +1,12 @@
 //! Operators without much state: constants, filter, projection, append.
 
+use super::portions::Portions;
 use super::{Operator, Step, mismatch};
 use crate::exec::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use crate::exec::errors::ExecResult;
 use crate::exec::eval::eval_scalars;
 use crate::exec::one_time::Rest;
 use crate::exec::state::Cx;
-use crate::plan::expr::Expr;
 use crate::plan::physical::{Node, Op};
 use std::slice::from_ref;
 
@@ -41,45 +41,9 @@ impl Step for ValuesOp {
     }
 }
 
-/// The batches of an input. They have one row each where an expression calls functions that see what was
-/// done to the rows before.
-pub(super) struct Parts {
-    input: Box<dyn Operator>,
-    rest: Option<(Batch, usize)>,
-}
-
-impl Parts {
-    pub(super) fn new(input: Box<dyn Operator>) -> Parts {
-        Parts { input, rest: None }
-    }
-
-    async fn next(
-        &mut self,
-        node: &Node,
-        exprs: &[Expr],
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<Option<Batch>> {
-        if !cx.state.plan.row_by_row || !exprs.iter().any(|expr| cx.depends_on_row(expr)) {
-            return self.input.next(node, cx).await;
-        }
-
-        // The next row is taken only when the operators above are done with this one.
-        loop {
-            if let Some((batch, at)) = &mut self.rest
-                && *at < batch.rows
-            {
-                *at += 1;
-                return Ok(Some(batch.slice(*at - 1, 1)));
-            }
-            let Some(batch) = self.input.next(node, cx).await? else { return Ok(None) };
-            self.rest = Some((batch, 0));
-        }
-    }
-}
-
 /// Rows that satisfy a condition.
 pub(super) struct FilterOp {
-    pub input: Parts,
+    pub input: Portions,
     /// What is left to check for each row.
     pub rest: Option<Rest>,
 }
@@ -97,8 +61,9 @@ impl Step for FilterOp {
             Some(Rest::Part(rest)) => rest,
             _ => predicate,
         };
-        while let Some(batch) = self.input.next(input, from_ref(predicate), cx).await? {
+        while let Some(batch) = self.input.next(node, input, from_ref(predicate), cx).await? {
             let batch = cx.filtered(predicate, batch).await?;
+            self.input.adapt(cx.state);
             if batch.rows > 0 {
                 return Ok(Some(batch));
             }
@@ -109,14 +74,15 @@ impl Step for FilterOp {
 
 /// Computed columns.
 pub(super) struct ProjectOp {
-    pub input: Parts,
+    pub input: Portions,
 }
 
 impl Step for ProjectOp {
     async fn step(&mut self, node: &Node, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Project { input, exprs } = &node.op else { return mismatch() };
-        let Some(batch) = self.input.next(input, exprs, cx).await? else { return Ok(None) };
+        let Some(batch) = self.input.next(node, input, exprs, cx).await? else { return Ok(None) };
         let columns = cx.columns(exprs, &batch).await?;
+        self.input.adapt(cx.state);
         Ok(Some(Batch::new(columns, batch.rows)))
     }
 }

@@ -26,7 +26,7 @@ pub(super) struct Call {
 impl Call {
     pub(super) fn new(slot: &AggregateSlot) -> Call {
         let types: Vec<SqlType> = slot.args.iter().map(|arg| arg.ty).collect();
-        let (states, kept) = (slot.function.start_many(), GroupRows::new(&types));
+        let (states, kept) = (slot.function.start_many(), GroupRows::default());
         Call { types, states, kept, waits: false, gathered: 0 }
     }
 
@@ -69,7 +69,7 @@ impl Call {
         // The others see their rows sorted, at the end.
         let key = order_key(slot, &values, here, env)?;
         aside += key.len() + values.iter().map(functions::weight).sum::<usize>();
-        self.kept.push(group, &key, values);
+        self.kept.push(group, &key, values, &self.types);
         Ok(aside)
     }
 
@@ -95,7 +95,7 @@ impl Call {
 
     /// Takes out what was put aside for all groups.
     pub(super) fn take_aside(&mut self, slot: &AggregateSlot) -> GroupRows {
-        let mut kept = std::mem::replace(&mut self.kept, GroupRows::new(&self.types));
+        let mut kept = std::mem::take(&mut self.kept);
 
         // Where the order does not matter, the state has taken each new value at once. Elsewhere the rows
         // tell which values there are.

@@ -43,22 +43,26 @@ impl Filling {
         Filling { table, sets, held: 0, level: 0, others: None, aside: Aside::default() }
     }
 
-    /// For rows that have waited. Takes them all.
-    pub(super) async fn of_waiting(
+    /// For rows that have waited.
+    pub(super) fn of_waiting(plan: &AggregateNode, waiting: &Waiting) -> Filling {
+        let (table, sets) = (Table::new(plan), waiting.set..waiting.set + 1);
+        let aside = Aside::default();
+        Filling { table, sets, held: 0, level: waiting.level, others: None, aside }
+    }
+
+    /// Takes all of these rows.
+    pub(super) async fn push_waiting(
+        &mut self,
         plan: &AggregateNode,
         waiting: Waiting,
         cx: &mut Cx<'_>,
-    ) -> ExecResult<Filling> {
-        let Waiting { part, set, level } = waiting;
-        let (table, sets) = (Table::new(plan), set..set + 1);
-        let aside = Aside::default();
-        let mut filling = Filling { table, sets, held: 0, level, others: None, aside };
-        for at in 0..part.len() {
-            let batch = part.get(at).await?;
-            filling.push(plan, &batch, cx).await?;
+    ) -> ExecResult<()> {
+        for at in 0..waiting.part.len() {
+            let batch = waiting.part.get(at).await?;
+            self.push(plan, &batch, cx).await?;
             cx.state.pause().await?;
         }
-        Ok(filling)
+        Ok(())
     }
 
     /// Takes rows.
@@ -145,20 +149,21 @@ impl Filling {
         Ok(others)
     }
 
-    /// The groups with their bytes, and the rows that are still to be aggregated.
+    /// Takes out the groups with their bytes, and the rows that are still to be aggregated.
     pub(super) async fn finish(
-        mut self,
+        &mut self,
         plan: &AggregateNode,
         state: &mut State,
     ) -> ExecResult<(Table, usize, Vec<Waiting>)> {
-        self.aside.give_back(plan, &mut self.table, &mut self.held, state).await?;
+        let aside = std::mem::take(&mut self.aside);
+        aside.give_back(plan, &mut self.table, &mut self.held, state).await?;
         let mut waiting = Vec::new();
 
         // A part has fewer groups than the whole, so there may be room for it later.
-        for (set, divider) in self.sets.zip(self.others.into_iter().flatten()) {
+        for (set, divider) in self.sets.clone().zip(self.others.take().into_iter().flatten()) {
             let parts = divider.finish().await?.into_iter().filter(|part| part.rows > 0);
             waiting.extend(parts.map(|part| Waiting { part, set, level: self.level + 1 }));
         }
-        Ok((self.table, self.held, waiting))
+        Ok((std::mem::take(&mut self.table), self.held, waiting))
     }
 }

@@ -1,8 +1,9 @@
 //! What DISTINCT and ORDER BY of one aggregate keep of the rows of all groups.
 
+use crate::exec::blocks::{BLOCK_ITEMS, KeyList};
 use crate::exec::chains::Chains;
 use crate::exec::group_table::GroupTable;
-use crate::exec::{hash_key, sorting};
+use crate::exec::sorting;
 use functions::FunctionEnv;
 use functions::vector::Vector;
 use types::{Datum, SqlResult, SqlType};
@@ -11,29 +12,19 @@ use types::{Datum, SqlResult, SqlType};
 const GROUP_BYTES: usize = size_of::<u32>();
 
 /// It holds a few large allocations, however many rows and groups there are.
+#[derive(Default)]
 pub(super) struct GroupRows {
     /// For DISTINCT: the keys that each group has met.
     seen: GroupTable,
-    /// The rows that wait until they can be sorted: their groups, and their arguments.
+    /// The groups of the rows that wait until they can be sorted.
     chains: Chains,
-    columns: Vec<Vector>,
-    /// Their sort keys, one behind the other, and where each one ends.
-    keys: Vec<u8>,
-    ends: Vec<usize>,
+    /// Their arguments: a column for each of them in each block.
+    blocks: Vec<Vec<Vector>>,
+    /// Their sort keys.
+    keys: KeyList,
 }
 
 impl GroupRows {
-    /// For an aggregate with arguments of these types.
-    pub(super) fn new(types: &[SqlType]) -> GroupRows {
-        GroupRows {
-            seen: GroupTable::default(),
-            chains: Chains::default(),
-            columns: types.iter().map(|ty| Vector::for_type(ty.oid, 0)).collect(),
-            keys: Vec::new(),
-            ends: Vec::new(),
-        }
-    }
-
     /// Notes that a group has met a key. Returns true the first time.
     pub(super) fn see(&mut self, group: usize, mut key: Vec<u8>) -> bool {
         key.extend((group as u32).to_le_bytes());
@@ -52,11 +43,15 @@ impl GroupRows {
     }
 
     /// Keeps a row of a group with its sort key.
-    pub(super) fn push(&mut self, group: usize, key: &[u8], values: Vec<Datum>) {
+    pub(super) fn push(&mut self, group: usize, key: &[u8], values: Vec<Datum>, types: &[SqlType]) {
+        let block = self.keys.len() / BLOCK_ITEMS;
+        if block == self.blocks.len() {
+            self.blocks.push(types.iter().map(|ty| Vector::for_type(ty.oid, 0)).collect());
+        }
+
+        self.blocks[block].iter_mut().zip(values).for_each(|(column, value)| column.push(value));
         self.chains.push(group);
-        self.columns.iter_mut().zip(values).for_each(|(column, value)| column.push(value));
-        self.keys.extend_from_slice(key);
-        self.ends.push(self.keys.len());
+        self.keys.push(key);
     }
 
     /// Each group with the number of each of its rows.
@@ -71,16 +66,23 @@ impl GroupRows {
         group: usize,
         session: &dyn FunctionEnv,
     ) -> SqlResult<Vec<(&[u8], usize)>> {
-        sorting::sort(self.chains.rows(group).map(|row| (self.key(row), row)).collect(), session)
+        let mut rows = Vec::with_capacity(self.chains.rows(group).count());
+        for row in self.chains.rows(group) {
+            if rows.len() % BLOCK_ITEMS == BLOCK_ITEMS - 1 {
+                session.interrupted().map_or(Ok(()), Err)?;
+            }
+            rows.push((self.key(row), row));
+        }
+        sorting::sort(rows, session)
     }
 
     /// The sort key of a row.
     pub(super) fn key(&self, row: usize) -> &[u8] {
-        hash_key::nth(&self.keys, &self.ends, row)
+        self.keys.get(row)
     }
 
     /// The arguments of a row.
     pub(super) fn values(&self, row: usize) -> Vec<Datum> {
-        self.columns.iter().map(|column| column.get(row)).collect()
+        self.blocks[row / BLOCK_ITEMS].iter().map(|column| column.get(row % BLOCK_ITEMS)).collect()
     }
 }

@@ -16,6 +16,7 @@ use types::{Datum, SqlResult, SqlType};
 const STATE_BYTES: usize = 48;
 
 /// All groups of an aggregation.
+#[derive(Default)]
 pub(super) struct Table {
     sets: Vec<GroupingSet>,
     /// Number of the grouping set of each group.

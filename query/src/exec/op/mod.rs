@@ -31,6 +31,7 @@ mod materialize;
 mod nested;
 mod nested_pairs;
 mod once;
+mod portions;
 mod project_set;
 mod scan;
 mod search;
@@ -94,6 +95,11 @@ pub fn build(node: &Node) -> Box<dyn Operator> {
     Box::new(Counted { inner, started: false })
 }
 
+/// Takes the place of operators that are not called any more.
+pub(super) fn ended() -> Box<dyn Operator> {
+    Box::new(basic::ValuesOp::default())
+}
+
 fn build_inner(node: &Node) -> Box<dyn Operator> {
     match &node.op {
         // `Unit` gives one row without columns, `Empty` gives no row.
@@ -104,10 +110,10 @@ fn build_inner(node: &Node) -> Box<dyn Operator> {
         Op::CteScan { .. } => Box::new(with::CteScanOp::default()),
         Op::Materialize { .. } => Box::new(materialize::MaterializeOp::default()),
         Op::Filter { input, .. } => {
-            Box::new(basic::FilterOp { input: basic::Parts::new(build(input)), rest: None })
+            Box::new(basic::FilterOp { input: portions::Portions::new(build(input)), rest: None })
         }
         Op::Project { input, .. } => {
-            Box::new(basic::ProjectOp { input: basic::Parts::new(build(input)) })
+            Box::new(basic::ProjectOp { input: portions::Portions::new(build(input)) })
         }
         Op::Aggregate(a) => Box::new(aggregate::AggregateOp::new(build(&a.input))),
         Op::Window { input, .. } => Box::new(window::WindowOp::new(build(input))),
