@@ -89,26 +89,33 @@ impl Engine {
         Ok(places.map(|places| Found { text, places }))
     }
 
+    /// The matches from a byte position on. A large text may have millions, so they come one by one.
+    pub(super) fn matches<'t>(
+        &self,
+        text: &'t str,
+        mut at: Option<usize>,
+    ) -> impl Iterator<Item = SqlResult<Found<'t>>> {
+        std::iter::from_fn(move || {
+            let found = self.find(text, at.take()?).transpose()?;
+
+            if let Some((start, end)) = found.as_ref().ok().and_then(|found| found.place(0)) {
+                at = match start == end {
+                    // An empty match moves on by one character.
+                    true => text[end..].chars().next().map(|c| end + c.len_utf8()),
+                    false => Some(end),
+                };
+            }
+            Some(found)
+        })
+    }
+
     /// The matches from a byte position on, so many at most.
     pub(super) fn find_all<'t>(
         &self,
         text: &'t str,
-        mut at: Option<usize>,
+        at: Option<usize>,
         limit: usize,
     ) -> SqlResult<Vec<Found<'t>>> {
-        let mut out = Vec::new();
-        while let Some(from) = at
-            && out.len() < limit
-            && let Some(found) = self.find(text, from)?
-        {
-            let Some((start, end)) = found.place(0) else { break };
-            at = match start == end {
-                // An empty match moves on by one character.
-                true => text[end..].chars().next().map(|c| end + c.len_utf8()),
-                false => Some(end),
-            };
-            out.push(found);
-        }
-        Ok(out)
+        self.matches(text, at).take(limit).collect()
     }
 }

@@ -112,7 +112,8 @@ fn split(args: Args<'_>, function: &str) -> SqlResult<Vec<Datum>> {
     let mut pieces = Vec::new();
     let mut kept = 0;
 
-    for found in regex.find_all(text, Some(0), usize::MAX)? {
+    for found in regex.matches(text, Some(0)) {
+        let found = found?;
         let Some((start, end)) = found.place(0) else { continue };
         // An empty match here would cut off an empty piece.
         if start == end && (start == kept || start == text.len()) {

@@ -58,14 +58,16 @@ fn replace_occurrence(
     let from = byte_at(text, start);
     let limit = if occurrence > 0 { occurrence as usize } else { usize::MAX };
 
-    for (at, found) in regex.find_all(text, from, limit)?.iter().enumerate() {
+    for (at, found) in regex.matches(text, from).take(limit).enumerate() {
+        let found = found?;
+
         // Matches before the wanted one stay as they are.
         if occurrence > 0 && at + 1 != limit {
             continue;
         }
         let Some((start, end)) = found.place(0) else { continue };
         out.push_str(&text[kept..start]);
-        expand(replacement, found, &mut out)?;
+        expand(replacement, &found, &mut out)?;
         kept = end;
     }
     out.push_str(&text[kept..]);

@@ -52,7 +52,7 @@ impl Replication {
             parts.clock.now(),
             config,
             Arc::new(PeerOutbox(parts.peers.clone())),
-            callbacks(&raft_notify, &apply_notify),
+            callbacks(&raft_notify, &apply_notify, parts.clock.clone()),
         )
         .map_err(|e| Failure::new(e.to_string()))?;
 
@@ -98,10 +98,14 @@ fn is_meta_voter(identity: &Identity, is_meta: bool) -> bool {
     is_meta && identity.is_initial()
 }
 
-/// The functions with which the Raft loop and the applier wake each other's threads.
-fn callbacks(raft: &Arc<Notify>, apply: &Arc<Notify>) -> RaftNotify {
+/// The functions with which the Raft loop and the applier wake each other's threads, and use others.
+fn callbacks(raft: &Arc<Notify>, apply: &Arc<Notify>, clock: Arc<dyn Clock>) -> RaftNotify {
     let (raft, apply) = (raft.clone(), apply.clone());
-    RaftNotify { raft: Arc::new(move || raft.notify()), apply: Arc::new(move || apply.notify()) }
+    RaftNotify {
+        raft: Arc::new(move || raft.notify()),
+        apply: Arc::new(move || apply.notify()),
+        background: Arc::new(move |job| clock.compute(job)),
+    }
 }
 
 /// Starts one thread for the Raft loop and one for the applier.

@@ -54,7 +54,7 @@ pub use apply::Applier;
 pub use config::RaftStoreConfig;
 pub use error::RaftError;
 pub use handle::RaftHandle;
-pub use outbox::{Outbox, RaftNotify};
+pub use outbox::{Job, Outbox, RaftNotify};
 pub use raft_loop::{Poll, RaftLoop};
 pub use start::open;
 pub use stats::{GroupView, RaftStats};

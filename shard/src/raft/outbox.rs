@@ -11,6 +11,9 @@ pub trait Outbox: Send + Sync {
     fn send(&self, to: NodeId, messages: Vec<PeerMessage>) -> Result<(), Vec<PeerMessage>>;
 }
 
+/// Work that may wait for the disk.
+pub type Job = Box<dyn FnOnce() + Send>;
+
 /// Functions that are called when the Raft loop or the applier has new input. They are called often
 /// and from any thread. So they must be cheap, and must not call back.
 #[derive(Clone)]
@@ -19,4 +22,6 @@ pub struct RaftNotify {
     pub raft: Arc<dyn Fn() + Send + Sync>,
     /// [`crate::raft::Applier`] has input.
     pub apply: Arc<dyn Fn() + Send + Sync>,
+    /// Runs a job on a thread where it delays neither of them. A simulation may run it at once.
+    pub background: Arc<dyn Fn(Job) + Send + Sync>,
 }

@@ -16,7 +16,7 @@ use crate::raft::handle::HandleCore;
 use crate::raft::inbox::Inbox;
 use crate::raft::mail::Mail;
 use crate::raft::members::transfer::Drain;
-use crate::raft::outbox::Outbox;
+use crate::raft::outbox::{Outbox, RaftNotify};
 use crate::raft::ready::Round;
 use crate::raft::snapshot::incoming::IncomingSnapshots;
 use crate::raft::snapshot::send::OutgoingSnapshots;
@@ -55,6 +55,7 @@ pub struct RaftLoop {
     pub(crate) tasks: Vec<ApplyTask>,
     pub(super) applier: Inbox<ApplyTask>,
     pub(crate) mail: Mail,
+    pub(crate) notify: RaftNotify,
     /// Number of ticks since the start.
     pub(crate) ticks: u64,
     pub(super) next_tick: Option<MonoTime>,
@@ -79,6 +80,7 @@ impl RaftLoop {
         core: Arc<HandleCore>,
         outbox: Arc<dyn Outbox>,
         applier: Inbox<ApplyTask>,
+        notify: RaftNotify,
     ) -> RaftLoop {
         RaftLoop {
             engine,
@@ -98,6 +100,7 @@ impl RaftLoop {
             tasks: Vec::new(),
             applier,
             mail: Mail::new(outbox),
+            notify,
 
             ticks: 0,
             next_tick: None,

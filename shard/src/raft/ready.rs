@@ -144,7 +144,7 @@ impl RaftLoop {
             if let Some(index) = message.snapshot {
                 let part_bytes = self.config.snapshot_chunk_bytes;
                 let to = ReplicaId(message.to);
-                slot.announce_snapshot(to, index, message.bytes, part_bytes);
+                slot.announce_snapshot(to, index, message.bytes, part_bytes, &self.notify);
                 continue;
             }
 

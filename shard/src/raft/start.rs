@@ -33,8 +33,8 @@ pub fn open(
 ) -> Result<(RaftHandle, RaftLoop, Applier), RaftError> {
     config.validate()?;
 
-    let core = Arc::new(HandleCore::new(engine.clone(), &config, notify.raft));
-    let tasks = Inbox::new(notify.apply);
+    let core = Arc::new(HandleCore::new(engine.clone(), &config, notify.raft.clone()));
+    let tasks = Inbox::new(notify.apply.clone());
 
     // First repeat interrupted replacements of data. Then remove the parts of incomplete snapshots.
     finish_exchanges(&engine, config.install_batch_bytes)?;
@@ -43,7 +43,7 @@ pub fn open(
     engine.write(batch, Durability::Buffered)?;
 
     let applier = Applier::new(engine.clone(), host, core.clone(), tasks.clone(), &config);
-    let mut raft_loop = RaftLoop::new(engine.clone(), config, core.clone(), outbox, tasks);
+    let mut raft_loop = RaftLoop::new(engine.clone(), config, core.clone(), outbox, tasks, notify);
 
     for range in local::ranges(&engine)? {
         // A group with a state machine starts once it is given one.

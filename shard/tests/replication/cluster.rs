@@ -9,7 +9,7 @@ use futures::task::noop_waker;
 use parking_lot::Mutex;
 use shard::command::{Command, Effect, Trigger};
 use shard::raft::{
-    Applier, Outbox, RaftError, RaftHandle, RaftLoop, RaftNotify, RaftStoreConfig, open,
+    Applier, Job, Outbox, RaftError, RaftHandle, RaftLoop, RaftNotify, RaftStoreConfig, open,
 };
 use shard::replication::Replication;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,6 +39,8 @@ pub(crate) struct Node {
     raft: RaftLoop,
     applier: Applier,
     queue: Arc<Queue>,
+    /// Work for other threads: reads of snapshot parts.
+    pub(crate) jobs: Arc<Mutex<Vec<Job>>>,
 }
 
 /// A write whose outcome is awaited.
@@ -69,6 +71,8 @@ pub(crate) struct Cluster {
     pub(crate) frozen: BTreeSet<NodeId>,
     /// Nodes whose loops do nothing: their input piles up.
     pub(crate) paused: BTreeSet<NodeId>,
+    /// Nodes whose jobs for other threads wait.
+    pub(crate) slow_disks: BTreeSet<NodeId>,
     /// Of a thousand deliveries so many are lost.
     pub(crate) loss: u64,
     pub(crate) delay_max: u64,
@@ -93,6 +97,7 @@ impl Cluster {
             muted: BTreeSet::new(),
             frozen: BTreeSet::new(),
             paused: BTreeSet::new(),
+            slow_disks: BTreeSet::new(),
             loss: 0,
             delay_max: 10,
             acked: BTreeMap::new(),
@@ -146,10 +151,13 @@ impl Cluster {
         let config = RaftStoreConfig { node: id, ..self.config.clone() };
         let (host, queue) = (Arc::new(Host::default()), Arc::new(Queue::default()));
         let idle: Arc<dyn Fn() + Send + Sync> = Arc::new(|| {});
-        let notify = RaftNotify { raft: idle.clone(), apply: idle };
+        let jobs: Arc<Mutex<Vec<Job>>> = Arc::default();
+        let waiting = jobs.clone();
+        let background = Arc::new(move |job| waiting.lock().push(job));
+        let notify = RaftNotify { raft: idle.clone(), apply: idle, background };
         let (handle, raft, applier) =
             open(engine.clone(), host.clone(), self.now, config, queue.clone(), notify).unwrap();
-        self.nodes.insert(id, Node { engine, handle, host, raft, applier, queue });
+        self.nodes.insert(id, Node { engine, handle, host, raft, applier, queue, jobs });
     }
 
     /// The machine stops; of what was not synced a random part is lost.
@@ -256,7 +264,12 @@ impl Cluster {
             let is_frozen = self.frozen.contains(&id);
             let applied = !is_frozen && node.applier.poll(now).expect("the applier goes on");
             let sent = std::mem::take(&mut *node.queue.0.lock());
-            let is_busy = polled || applied || !sent.is_empty();
+            let jobs = match self.slow_disks.contains(&id) {
+                true => Vec::new(),
+                false => std::mem::take(&mut *node.jobs.lock()),
+            };
+            let is_busy = polled || applied || !sent.is_empty() || !jobs.is_empty();
+            jobs.into_iter().for_each(|job| job());
             for (to, messages) in sent {
                 self.post(id, to, messages);
             }

@@ -179,6 +179,26 @@ fn staged_parts(cluster: &Cluster, id: NodeId) -> usize {
 }
 
 #[test]
+fn writes_go_on_and_a_move_is_not_given_up_while_a_part_is_read_slowly() {
+    let mut cluster = Cluster::start(4, &[1, 2, 3], 1, 47);
+    fill(&mut cluster, 0, 20);
+    let leader = cluster.leader(R1).unwrap();
+    cluster.slow_disks.insert(leader);
+    let change = cluster.replica(leader, R1).unwrap().change_replicas(vec![NodeId(4)], Vec::new());
+
+    // Far longer than the leader waits for a silent receiver.
+    for second in 0..60 {
+        cluster.write_acked(key(1, 100 + second), b"value");
+        cluster.run(Duration::from_secs(1));
+    }
+    assert_eq!(cluster.nodes[&leader].jobs.lock().len(), 1, "the snapshot has not begun anew");
+
+    cluster.slow_disks.clear();
+    assert!(cluster.wait(change).unwrap().replica_on(NodeId(4)).is_some());
+    cluster.check_ledger();
+}
+
+#[test]
 fn other_ranges_go_on_while_a_large_snapshot_is_installed() {
     let (mut cluster, leader, lagging) = lagging_follower_among(2, 43);
     cluster.boot(lagging);

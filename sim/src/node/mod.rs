@@ -222,5 +222,9 @@ fn new_client(site: &Site, transport: Arc<SimTransport>, clock: Arc<dyn Clock>) 
 
 fn notify(raft: &Bell, apply: &Bell) -> RaftNotify {
     let (raft, apply) = (raft.clone(), apply.clone());
-    RaftNotify { raft: Arc::new(move || raft.ring()), apply: Arc::new(move || apply.ring()) }
+    RaftNotify {
+        raft: Arc::new(move || raft.ring()),
+        apply: Arc::new(move || apply.ring()),
+        background: Arc::new(|job| job()),
+    }
 }

@@ -18,6 +18,8 @@ use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid};
 /// Rows by key; inserts are checked at once.
 #[derive(Default)]
 pub(super) struct MemoryTxn {
+    /// What fragments have answered to `few_rows` before each row.
+    pub(super) few_rows: parking_lot::Mutex<Vec<Option<usize>>>,
     pub(super) rows: BTreeMap<Key, Bytes>,
     /// The rows as they were when writes were hidden.
     before: Option<BTreeMap<Key, Bytes>>,
@@ -142,6 +144,7 @@ impl MemoryTxn {
             Some(fragment) => {
                 let mut run = FragmentHost.start(&fragment)?;
                 for (key, value) in &rows {
+                    self.few_rows.lock().push(run.few_rows());
                     if run.push(key, value)? == RowFlow::Done {
                         page.resume = None;
                         break;

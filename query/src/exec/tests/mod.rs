@@ -2,6 +2,7 @@
 
 mod memory;
 mod plans;
+mod portions;
 mod spilling;
 
 use super::spill::Room;
@@ -20,6 +21,8 @@ struct Db {
     txn: MemoryTxn,
     catalog: MemoryCatalog,
     room: Room,
+    /// The rows of each batch of the last result.
+    batch_rows: Vec<usize>,
 }
 
 /// What a session makes of a key that is taken.
@@ -85,10 +88,12 @@ impl Db {
         let context = Context { host, settings: settings.clone() };
         let mut execution = start(&prepared, values?.into(), context);
         let mut lines = Vec::new();
+        self.batch_rows.clear();
         loop {
             match block_on(execution.next_batch(&mut self.txn)) {
                 Ok(None) => break,
                 Ok(Some(batch)) => {
+                    self.batch_rows.push(batch.rows);
                     for row in 0..batch.rows {
                         let shown = batch.row(row).into_iter().enumerate().map(|(i, value)| {
                             let ty = prepared.output.get(i).map_or(SqlType::TEXT, |c| c.ty);

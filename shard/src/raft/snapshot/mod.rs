@@ -2,7 +2,7 @@
 //! holds.
 //!
 //! ```text
-//!   leader:    send ─► stream ──parts──► receive ─► install ─► exchange    :follower
+//!   leader:    send ─► reader ─► stream ──parts──► receive ─► install ─► exchange    :follower
 //! ```
 
 mod arrived;
@@ -12,6 +12,7 @@ pub(crate) mod install;
 pub(crate) mod pace;
 pub(crate) mod pinned;
 mod pump;
+mod reader;
 pub(crate) mod receive;
 pub(crate) mod send;
 pub(crate) mod stream;

@@ -103,6 +103,11 @@ impl Slot {
     fn watch_snapshot(&mut self, to: ReplicaId, ticks: u64, patience: u64) {
         let Some(send) = self.sends.get_mut(&to) else { return };
         match &mut send.phase {
+            // The receiver has nothing to answer, so its silence is no failure.
+            Phase::Streaming(stream) if stream.waits_for_reader() => {
+                stream.reading_ticks += ticks.saturating_sub(send.tick);
+                send.tick = ticks;
+            }
             Phase::Streaming(stream) => {
                 // Without an answer parts are sent again, and finally given up.
                 let silence = ticks.saturating_sub(send.tick);

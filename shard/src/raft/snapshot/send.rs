@@ -10,9 +10,11 @@
 
 use crate::raft::events::ApplyTask;
 use crate::raft::group::Slot;
+use crate::raft::outbox::RaftNotify;
 use crate::raft::raft_loop::RaftLoop;
 use crate::raft::snapshot::pinned::{PinnedData, PinnedState, SnapshotTail, cut_pairs};
-use crate::raft::snapshot::stream::{Parts, Stream};
+use crate::raft::snapshot::reader::{Parts, Reader};
+use crate::raft::snapshot::stream::Stream;
 use crate::raft::stats::StatsBoard;
 use base::{RangeId, ReplicaId};
 use consensus::SnapshotMeta;
@@ -52,11 +54,11 @@ pub(super) enum Phase {
 }
 
 impl SnapshotSend {
-    /// The progress: first the number of received parts, then the number of reports from the
-    /// installation.
+    /// The progress: first the received parts and the ticks in which the next one was read, then
+    /// the number of reports from the installation.
     pub(crate) fn headway(&self) -> u64 {
         match &self.phase {
-            Phase::Streaming(stream) => stream.acknowledged(),
+            Phase::Streaming(stream) => stream.acknowledged() + stream.reading_ticks,
             Phase::Sent { signs, .. } => *signs,
             _ => 0,
         }
@@ -78,6 +80,7 @@ impl Slot {
         index: u64,
         message: Vec<u8>,
         part_bytes: usize,
+        notify: &RaftNotify,
     ) {
         let Some(send) = self.sends.get_mut(&to) else { return };
         let Phase::Pinned(state) = std::mem::replace(&mut send.phase, Phase::Resting) else {
@@ -99,7 +102,7 @@ impl Slot {
 
         // The announcement goes with the last part.
         let tail = SnapshotTail { known, applied, message: message.into() };
-        send.phase = Phase::Streaming(Box::new(Stream::new(parts, tail)));
+        send.phase = Phase::Streaming(Box::new(Stream::new(Reader::begin(parts, notify), tail)));
     }
 }
 

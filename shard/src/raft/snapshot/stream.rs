@@ -5,6 +5,7 @@
 //! comes.
 
 use crate::raft::snapshot::pinned::SnapshotTail;
+use crate::raft::snapshot::reader::Reader;
 use base::MonoTime;
 use base::codec::{Blob, to_message};
 use std::collections::VecDeque;
@@ -13,9 +14,6 @@ use storage::StorageResult;
 /// Most parts without an acknowledgement.
 const WINDOW: usize = 8;
 
-/// The source of the parts. Each is encoded when it is needed.
-pub(crate) type Parts = Box<dyn Iterator<Item = StorageResult<Vec<u8>>> + Send>;
-
 /// The progress of sending one snapshot.
 pub(crate) struct Stream {
     /// Identifies the stream for the receiver; 0 until the first part is sent.
@@ -23,7 +21,10 @@ pub(crate) struct Stream {
     pub(crate) tail: SnapshotTail,
     /// The next part may leave at this time.
     pub(crate) due: MonoTime,
-    parts: Option<Parts>,
+    /// Ticks in which it has waited only for the reader.
+    pub(crate) reading_ticks: u64,
+    /// `None` once the last part is read.
+    reader: Option<Reader>,
     /// The parts from `acknowledged` on, in case they must be sent again.
     window: VecDeque<Part>,
     acknowledged: u64,
@@ -43,12 +44,13 @@ pub(crate) struct Part {
 }
 
 impl Stream {
-    pub(crate) fn new(parts: Parts, tail: SnapshotTail) -> Stream {
+    pub(crate) fn new(reader: Reader, tail: SnapshotTail) -> Stream {
         Stream {
             id: 0,
             tail,
             due: MonoTime(0),
-            parts: Some(parts),
+            reading_ticks: 0,
+            reader: Some(reader),
             window: VecDeque::new(),
             acknowledged: 0,
             next: 0,
@@ -58,19 +60,19 @@ impl Stream {
 
     /// The next part, if one may be sent now. The last one has no data, but the tail.
     pub(crate) fn next_part(&mut self) -> StorageResult<Option<Part>> {
+        if !self.may_send() {
+            return Ok(None);
+        }
         let known = (self.next - self.acknowledged) as usize;
 
-        // All parts in the window were sent, so a new one is read, if there is room for it.
-        if known == self.window.len() {
-            let Some(parts) = self.parts.as_mut().filter(|_| known < WINDOW) else {
-                return Ok(None);
-            };
-
-            let data = parts.next().transpose()?;
+        // All parts in the window were sent, so a new one is taken.
+        if known == self.window.len()
+            && let Some(reader) = &mut self.reader
+        {
+            let data = reader.take()?;
             let tail = data.is_none().then(|| Blob::from(to_message(&self.tail)));
             if tail.is_some() {
-                // This ends the pinned view, for which the disk keeps old data.
-                self.parts = None;
+                self.reader = None;
             }
             let data = data.unwrap_or_default().into();
             self.window.push_back(Part { sequence: self.next, data, tail });
@@ -83,7 +85,13 @@ impl Stream {
     /// True if a part may be sent when its time has come.
     pub(crate) fn may_send(&self) -> bool {
         let known = (self.next - self.acknowledged) as usize;
-        known < self.window.len() || (self.parts.is_some() && known < WINDOW)
+        let is_ready = || self.reader.as_ref().is_some_and(Reader::is_ready);
+        known < self.window.len() || (known < WINDOW && is_ready())
+    }
+
+    /// True if the receiver has all parts so far, and the next one is not read yet.
+    pub(crate) fn waits_for_reader(&self) -> bool {
+        self.window.is_empty() && self.reader.is_some()
     }
 
     /// Records that the first `parts` parts have arrived. Returns true if that is new.
@@ -117,7 +125,7 @@ impl Stream {
 
     /// True if all parts have arrived.
     pub(crate) fn is_done(&self) -> bool {
-        self.parts.is_none() && self.window.is_empty()
+        self.reader.is_none() && self.window.is_empty()
     }
 }
 
@@ -125,15 +133,21 @@ impl Stream {
 mod tests {
     use super::*;
     use crate::raft::local::{AppliedState, KnownState};
+    use crate::raft::{Job, RaftNotify};
     use base::{NodeId, RangeDescriptor};
     use consensus::Membership;
+    use std::sync::Arc;
 
     fn stream(parts: u8) -> Stream {
         let descriptor = RangeDescriptor::first(&[NodeId(1)]);
         let known = KnownState { descriptor, membership: Membership::of_voters([1]) };
         let applied = AppliedState::default();
         let tail = SnapshotTail { known, applied, message: Blob::from(Vec::new()) };
-        Stream::new(Box::new((0..parts).map(|n| Ok(vec![n]))), tail)
+
+        let idle = Arc::new(|| {});
+        let background = Arc::new(|job: Job| job());
+        let notify = RaftNotify { raft: idle.clone(), apply: idle, background };
+        Stream::new(Reader::begin(Box::new((0..parts).map(|n| Ok(vec![n]))), &notify), tail)
     }
 
     fn send_all(stream: &mut Stream) -> Vec<u64> {
