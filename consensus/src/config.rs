@@ -20,7 +20,8 @@ pub struct GroupConfig {
     pub seed: u64,
     /// Most bytes of entries in one message.
     pub message_bytes_max: u64,
-    /// Most unanswered messages with entries per follower.
+    /// Most unanswered messages with entries per follower. For a follower that lags, the leader reads
+    /// all of them from the disk at once, and the other groups of its node wait meanwhile.
     pub messages_in_flight_max: usize,
     /// Entries above this many bytes are read back from the log instead of memory.
     pub cache_bytes_max: usize,
@@ -36,7 +37,7 @@ impl GroupConfig {
             lease: Duration::from_millis(750),
             seed,
             message_bytes_max: 1 << 20,
-            messages_in_flight_max: 128,
+            messages_in_flight_max: 8,
             cache_bytes_max: 4 << 20,
         }
     }

@@ -32,8 +32,8 @@ pub struct RaftStoreConfig {
     pub log_bytes_max: u64,
     /// Number of applied entries that stay in the log, for followers that lag a little.
     pub log_entries_kept: u64,
-    /// Approximate size of one part of a snapshot. The thread of the Raft loop reads the parts, so
-    /// a large one would delay all groups.
+    /// Approximate size of one part of a snapshot. The Raft loop of the receiver writes the parts,
+    /// so a large one would delay all groups.
     pub snapshot_chunk_bytes: usize,
     /// Time between two parts of one snapshot.
     pub snapshot_pace: Duration,

@@ -179,6 +179,27 @@ fn staged_parts(cluster: &Cluster, id: NodeId) -> usize {
 }
 
 #[test]
+fn a_long_backlog_is_sent_in_small_portions() {
+    let mut config = RaftStoreConfig::new(NodeId(0), 53);
+    config.message_bytes_max = 1_000;
+    let mut cluster = Cluster::start_with(config, 3, &[1, 2, 3], 1);
+    fill(&mut cluster, 0, 1);
+    let leader = cluster.leader(R1).unwrap();
+    let lagging = NodeId(1 + leader.0 % 3);
+    cluster.crash(lagging);
+    fill(&mut cluster, 1, 200);
+
+    cluster.boot(lagging);
+    let applied = |c: &Cluster, id| c.replica(id, R1).map(|replica| replica.progress().1);
+    cluster.until("it has caught up", |c| {
+        let is_large =
+            |_, to, envelope: &RaftEnvelope| to == lagging && envelope.message.len() > 16_000;
+        assert!(!c.is_in_flight(is_large));
+        applied(c, lagging) == applied(c, leader)
+    });
+}
+
+#[test]
 fn writes_go_on_and_a_move_is_not_given_up_while_a_part_is_read_slowly() {
     let mut cluster = Cluster::start(4, &[1, 2, 3], 1, 47);
     fill(&mut cluster, 0, 20);
