@@ -136,7 +136,7 @@ pub struct NoEnv;
 
 impl FunctionEnv for NoEnv {
     fn interrupted(&self) -> Option<SqlError> {
-        waiter::interrupted()
+        waiter::waiter_interrupted()
     }
 
     fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum> {

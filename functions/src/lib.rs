@@ -77,4 +77,4 @@ pub use sample::{SAMPLE_SEED, SAMPLE_SHARE};
 pub use server::COLLATED;
 pub use system::{CURSOR_ROW, LABELLED, POSTGRES_VERSION, ROW_VERSION};
 pub use text::{Charset, like_matches, md5, quote_identifier};
-pub use waiter::{BoxedCall, Waiter, with_waiter};
+pub use waiter::{BoxedCall, Waiter, waiter_interrupted, with_waiter};

@@ -28,8 +28,14 @@ thread_local! {
 }
 
 /// Runs `work`. Expressions in it that have no session ask `waiter` whether they should end.
+/// If the thread has a waiter already, that one stays.
 pub fn with_waiter<T>(waiter: Arc<dyn Waiter>, work: impl FnOnce() -> T) -> T {
-    let _outer = Outer(WAITER.replace(Some(waiter)));
+    if WAITER.with_borrow(Option::is_some) {
+        return work();
+    }
+
+    WAITER.set(Some(waiter));
+    let _reset = Reset;
     work()
 }
 
@@ -39,16 +45,16 @@ pub(crate) fn current() -> Option<Arc<dyn Waiter>> {
 }
 
 /// The error of the waiter, once it has one. Loops ask often, so nothing is cloned here.
-pub(crate) fn interrupted() -> Option<SqlError> {
+pub fn waiter_interrupted() -> Option<SqlError> {
     WAITER.with_borrow(|waiter| waiter.as_ref()?.interrupted())
 }
 
-/// Puts the former waiter back, also after a panic.
-struct Outer(Option<Arc<dyn Waiter>>);
+/// Removes the waiter, also after a panic.
+struct Reset;
 
-impl Drop for Outer {
+impl Drop for Reset {
     fn drop(&mut self) {
-        WAITER.set(self.0.take());
+        WAITER.set(None);
     }
 }
 

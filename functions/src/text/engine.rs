@@ -96,7 +96,13 @@ impl Engine {
         mut at: Option<usize>,
     ) -> impl Iterator<Item = SqlResult<Found<'t>>> {
         std::iter::from_fn(move || {
-            let found = self.find(text, at.take()?).transpose()?;
+            let from = at.take()?;
+
+            // Each search may read the whole rest of the text, so all of them may take hours.
+            if let Some(error) = crate::waiter_interrupted() {
+                return Some(Err(error));
+            }
+            let found = self.find(text, from).transpose()?;
 
             if let Some((start, end)) = found.as_ref().ok().and_then(|found| found.place(0)) {
                 at = match start == end {

@@ -108,6 +108,23 @@ async fn a_sort_on_disk_stops_nobody_and_leaves_no_files() {
     eventually("the files are gone", async || files() == 0).await;
 }
 
+/// The call has no pause in which the connection could look at its socket.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_single_long_call_ends_when_its_client_is_gone() {
+    let cluster = Cluster::start(1).await;
+    let other = cluster.client(0).await;
+    let (client, connection) = tokio_postgres::connect(&cluster.url(0), NoTls).await.expect("ok");
+    let connection = tokio::spawn(connection);
+
+    // Each match looks at the whole rest of the text.
+    let _statement = begin(client, "SELECT regexp_count(repeat('a', 2000000), 'a.*b|a')");
+    let count = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT regexp_count%'";
+    eventually("it runs", async || value(&other, count).await == "1").await;
+
+    connection.abort();
+    eventually("the session has ended", async || value(&other, count).await == "0").await;
+}
+
 /// Its plan is made before it begins.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_statement_that_timed_out_does_not_end_the_next() {

@@ -2,12 +2,14 @@
 //!
 //! Parsing and planning a long text is such work, and so is freeing its syntax trees.
 
+use super::errors::cancelled_by_user;
 use super::host::LOOK_EVERY;
 use super::shared::Shared;
 use base::Clock;
-use functions::{BoxedCall, Waiter};
+use functions::{BoxedCall, Waiter, with_waiter};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use types::{Datum, SqlError, SqlResult};
 
@@ -25,20 +27,44 @@ pub(super) fn run<T: Send + 'static>(
 
     // The other thread must see the types as the session's transaction has changed them.
     let drafts = shared.drafts.clone();
+    let caller = Arc::new(Caller::default());
+    let waiter = caller.clone();
     shared.engine.clock().compute(Box::new(move || {
         // A session that was interrupted does not wait.
-        let _ = sender.send(drafts.apply(work));
+        let _ = sender.send(with_waiter(waiter, || drafts.apply(work)));
     }));
 
-    // The work cannot be stopped, but the session can stop waiting for it.
+    // The work may take long to notice it, but the session stops waiting at once.
     loop {
         match receiver.recv_timeout(LOOK_EVERY) {
             Ok(done) => return done,
-            Err(RecvTimeoutError::Timeout) => shared.interrupted().map_or(Ok(()), Err)?,
+            Err(RecvTimeoutError::Timeout) => {
+                if let Some(error) = shared.interrupted() {
+                    caller.is_gone.store(true, Ordering::Relaxed);
+                    return Err(error);
+                }
+            }
             Err(RecvTimeoutError::Disconnected) => {
                 return Err(SqlError::internal("a computation ended without a result"));
             }
         }
+    }
+}
+
+/// The session as the other thread sees it. The session itself forgets a cancel request with its
+/// next message, and the work must still stop then.
+#[derive(Default)]
+struct Caller {
+    is_gone: AtomicBool,
+}
+
+impl Waiter for Caller {
+    fn interrupted(&self) -> Option<SqlError> {
+        self.is_gone.load(Ordering::Relaxed).then(cancelled_by_user)
+    }
+
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum> {
+        self.interrupted().map_or_else(call, Err)
     }
 }
 

@@ -1,4 +1,5 @@
-//! How a running statement is told to end: by a cancel request, by its timeout, by shutdown.
+//! How a running statement is told to end: by a cancel request, by its timeout, by shutdown,
+//! or because its client has disconnected.
 
 use super::errors::{cancelled_by_user, terminated_by_administrator};
 use super::shared::Shared;
@@ -7,8 +8,8 @@ use functions::with_waiter;
 use futures::task::AtomicWaker;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 use types::{Severity, SqlError, SqlResult, sqlstate};
@@ -17,6 +18,9 @@ const RUNNING: u8 = 0;
 const CANCEL: u8 = 1;
 const TERMINATE: u8 = 2;
 
+/// Interval of the checks whether the client of a running statement is still connected.
+pub const CLIENT_CHECK_INTERVAL: Duration = Duration::from_millis(70);
+
 /// Shared between a session and all that may interrupt it.
 #[derive(Default)]
 pub struct CancelToken {
@@ -24,6 +28,10 @@ pub struct CancelToken {
     /// Nanoseconds of [`MonoTime`] when the statement times out; 0 for never.
     deadline: AtomicU64,
     waker: AtomicWaker,
+    /// Tells whether the client has disconnected.
+    is_client_gone: OnceLock<Box<dyn Fn() -> bool + Send + Sync>>,
+    /// Nanoseconds of [`MonoTime`] when it is asked next; 0 at the start of a message.
+    next_client_check: AtomicU64,
 }
 
 impl CancelToken {
@@ -37,6 +45,26 @@ impl CancelToken {
     pub fn terminate(&self) {
         self.request.store(TERMINATE, Ordering::Release);
         self.waker.wake();
+    }
+
+    /// Lets statements that compute without a pause find out that their client has disconnected.
+    /// The first call counts.
+    pub fn watch_client(&self, is_gone: impl Fn() -> bool + Send + Sync + 'static) {
+        self.is_client_gone.get_or_init(|| Box::new(is_gone));
+    }
+
+    /// Cancels the statement if its client is gone. Short statements never ask the socket.
+    fn check_client(&self, clock: &dyn Clock) {
+        let Some(is_gone) = self.is_client_gone.get() else { return };
+        let (now, next) = (clock.now(), self.next_client_check.load(Ordering::Relaxed));
+        if now.0 < next {
+            return;
+        }
+
+        self.next_client_check.store((now + CLIENT_CHECK_INTERVAL).0, Ordering::Relaxed);
+        if next != 0 && is_gone() {
+            self.cancel();
+        }
     }
 
     /// True once [`CancelToken::terminate`] was called: the connection should close.
@@ -58,6 +86,7 @@ impl CancelToken {
     pub(super) fn begin_message(&self) {
         let _ = self.request.compare_exchange(CANCEL, RUNNING, Ordering::AcqRel, Ordering::Acquire);
         self.clear_deadline();
+        self.next_client_check.store(0, Ordering::Relaxed);
     }
 
     /// Sets the time at which the statement times out. An earlier call counts: the timeout of a
@@ -80,6 +109,7 @@ impl CancelToken {
 
     /// The error to end with, once there is a reason.
     pub(super) fn interrupted(&self, clock: &dyn Clock) -> Option<SqlError> {
+        self.check_client(clock);
         match self.request.load(Ordering::Acquire) {
             CANCEL => return Some(cancelled_by_user()),
             TERMINATE => return Some(terminated_by_administrator().with_severity(Severity::Fatal)),

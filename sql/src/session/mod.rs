@@ -168,7 +168,7 @@ pub(crate) mod work;
 
 pub use ::functions::Charset;
 pub use api::{BindParams, ConnectParams, PortalDescription, StatementDescription, TxnStatus};
-pub use cancel::CancelToken;
+pub use cancel::{CLIENT_CHECK_INTERVAL, CancelToken};
 pub use changed_rows::StaleTable;
 pub use engine::{Engine, EngineEnv};
 pub use function_call::Returned;

@@ -157,7 +157,7 @@ fn plan_bound(
     let plan = with_waiter(view.shared.clone(), || plan::plan(bound, &planner))?;
 
     // The plan keeps the errors of its constants. An interruption must not stay as one of them.
-    noting.planning_interrupted().map_or(Ok(()), Err)?;
+    bind::CatalogView::interrupted(noting).map_or(Ok(()), Err)?;
 
     // Other sessions may use this plan too, so it says for whom and for how long it is right.
     let statement = PlannedStatement {

@@ -13,7 +13,6 @@ use parking_lot::Mutex;
 use query::bind::TextIndex;
 use sqlparser::ast;
 use std::ops::Deref;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use types::{Oid, Settings, SqlError, SqlResult};
 
@@ -103,14 +102,8 @@ impl SharedStatement {
         view: &Arc<SessionView>,
         settings: &Settings,
     ) -> SqlResult<Planned> {
-        let is_abandoned = Arc::new(AtomicBool::new(false));
-        let own_view = Arc::new(view.until(is_abandoned.clone()));
-        let (statement, settings) = (self.clone(), settings.clone());
-        let planned = apart::run(&view.shared, move || statement.plan_anew(&own_view, &settings));
-
-        // The session forgets a cancel request with its next message. The planner must still stop.
-        is_abandoned.store(planned.is_err(), Ordering::Relaxed);
-        Ok(Planned { statement: planned?.statement, view: view.clone() })
+        let (statement, own_view, settings) = (self.clone(), view.clone(), settings.clone());
+        apart::run(&view.shared, move || statement.plan_anew(&own_view, &settings))
     }
 }
 

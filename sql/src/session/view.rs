@@ -1,6 +1,5 @@
 //! One catalog snapshot seen through a session's search path.
 
-use super::errors::cancelled_by_user;
 use super::identity::is_superuser_role;
 use super::language::Transition;
 use super::search_path::{find_schema, on_path};
@@ -10,9 +9,8 @@ use crate::access::Acting;
 use catalog::acl::right;
 use catalog::{Analysed, CatalogSnapshot, Oid, PG_CATALOG, Statistics};
 use query::bind;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use types::{Datum, SqlError};
+use types::Datum;
 
 /// What binder and executor see of the catalog and of the session.
 pub(crate) struct SessionView {
@@ -42,8 +40,6 @@ pub(crate) struct SessionView {
     pub(super) ignores_rules: bool,
     /// Set while a statement is planned.
     pub(super) notes: Option<Notes>,
-    /// For a planner on another thread: becomes true when the session has stopped waiting for it.
-    is_abandoned: Option<Arc<AtomicBool>>,
 }
 
 /// The schemas of a search path.
@@ -105,7 +101,6 @@ impl SessionView {
             before: None,
             ignores_rules: false,
             notes: None,
-            is_abandoned: None,
         };
 
         // Schemas that the role may not use are left out of its path.
@@ -154,20 +149,6 @@ impl SessionView {
             before: self.before.clone(),
             ignores_rules: self.ignores_rules,
             notes: None,
-            is_abandoned: self.is_abandoned.clone(),
-        }
-    }
-
-    /// The same view for a planner that should also stop once the flag is set.
-    pub(super) fn until(&self, is_abandoned: Arc<AtomicBool>) -> SessionView {
-        SessionView { is_abandoned: Some(is_abandoned), ..self.without_notes() }
-    }
-
-    /// The error that ends the planning of a statement, once there is a reason.
-    pub(super) fn planning_interrupted(&self) -> Option<SqlError> {
-        match &self.is_abandoned {
-            Some(flag) if flag.load(Ordering::Relaxed) => Some(cancelled_by_user()),
-            _ => self.shared.interrupted(),
         }
     }
 

@@ -2,21 +2,18 @@
 
 use crate::pg::client::{Client, LONG_MESSAGE_BYTES, Presence};
 use crate::turns::Turns;
-use sql::session::{Arrived, CancelToken, Session};
+use sql::session::{Arrived, CLIENT_CHECK_INTERVAL, CancelToken, Session};
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use types::Drafts;
 use wire::FrontendEvent;
 
-/// Interval of the checks whether the client of a running statement is still connected.
-const PRESENCE_LOOK: Duration = Duration::from_millis(100);
-
 /// Watches the client while its statement runs.
 pub(super) struct Watch {
-    pub(super) presence: Presence,
+    pub(super) presence: Arc<Presence>,
     pub(super) token: Arc<CancelToken>,
     pub(super) arrived: Arrived,
     drafts: Drafts,
@@ -24,12 +21,13 @@ pub(super) struct Watch {
 
 impl Watch {
     pub(super) fn of(client: &Client, session: &Session) -> Watch {
-        Watch {
-            presence: client.presence(),
-            token: session.cancel_token(),
-            arrived: session.arrived(),
-            drafts: session.drafts(),
-        }
+        let (presence, token) = (Arc::new(client.presence()), session.cancel_token());
+
+        // The token may outlive the connection, and must not keep its socket open.
+        let weak = Arc::downgrade(&presence);
+        token.watch_client(move || weak.upgrade().is_some_and(|presence| presence.is_over()));
+
+        Watch { presence, token, arrived: session.arrived(), drafts: session.drafts() }
     }
 
     /// Runs the work for one message, in turns with other tasks. If the client disconnects, the
@@ -50,11 +48,13 @@ impl Watch {
         if let Poll::Ready(done) = first {
             return done;
         }
+
+        // A statement that waits does not ask the token, so this timer checks for it.
         loop {
             tokio::select! {
                 biased;
                 done = poll_fn(|cx| turn(cx, Instant::now())) => return done,
-                () = tokio::time::sleep(PRESENCE_LOOK) => {
+                () = tokio::time::sleep(CLIENT_CHECK_INTERVAL) => {
                     if self.presence.is_over() {
                         self.token.cancel();
                     }

@@ -154,6 +154,7 @@ impl CatalogView for SessionView {
     }
 
     fn interrupted(&self) -> Option<SqlError> {
-        self.planning_interrupted()
+        // A planner on another thread also stops once the session has left it behind.
+        functions::waiter_interrupted().or_else(|| self.shared.interrupted())
     }
 }
