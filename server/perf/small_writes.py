@@ -3,7 +3,7 @@
 
     server/perf/small_writes.py PATH_OF_SHARDDB [MEGABYTES, default 1000]
 
-Starts four nodes on ports 35410 to 35442, with their data in a temporary folder. A further process writes and syncs a
+Starts four nodes on ports 15410 to 15442, with their data in a temporary folder. A further process writes and syncs a
 small file there: no commit can be quicker than that.
 """
 
@@ -21,7 +21,7 @@ ROWS_OF_A_COPY = 40_000
 
 
 def port(node):
-    return 35400 + 10 * node
+    return 15400 + 10 * node
 
 
 def start(binary, folder, node):

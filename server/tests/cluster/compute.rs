@@ -125,6 +125,25 @@ async fn a_single_long_call_ends_when_its_client_is_gone() {
     eventually("the session has ended", async || value(&other, count).await == "0").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn temporary_tables_go_with_a_session_whose_last_statement_was_interrupted() {
+    let cluster = Cluster::start(1).await;
+    let other = cluster.client(0).await;
+    for last in [
+        "SET statement_timeout = '10ms'; SELECT pg_sleep(600)",
+        "SELECT pg_cancel_backend(pg_backend_pid()), pg_sleep(600)",
+        "SELECT pg_terminate_backend(pg_backend_pid()), pg_sleep(600)",
+    ] {
+        let client = cluster.client(0).await;
+        client.batch_execute("CREATE TEMP TABLE left_over (a int)").await.expect("creates");
+        client.batch_execute(last).await.expect_err(last);
+        drop(client);
+
+        let count = "SELECT count(*) FROM pg_class WHERE relname = 'left_over'";
+        eventually(last, async || value(&other, count).await == "0").await;
+    }
+}
+
 /// Its plan is made before it begins.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_statement_that_timed_out_does_not_end_the_next() {

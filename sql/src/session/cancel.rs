@@ -89,6 +89,12 @@ impl CancelToken {
         self.next_client_check.store(0, Ordering::Relaxed);
     }
 
+    /// The session is over. What has ended its last statement must not end its clean-up.
+    pub(super) fn begin_close(&self) {
+        self.request.store(RUNNING, Ordering::Release);
+        self.clear_deadline();
+    }
+
     /// Sets the time at which the statement times out. An earlier call counts: the timeout of a
     /// long text begins before it is parsed.
     pub(super) fn begin_timeout(&self, deadline: MonoTime) {

@@ -96,6 +96,7 @@ impl Session {
 
     /// The client is gone: rolls back and drops temporary tables.
     pub async fn close(mut self) {
+        self.shared.cancel.begin_close();
         self.shared.portals.retain(|_| false);
         self.roll_back_open().await;
         if let Err(error) = advisory::unlock_all(&self.shared).await {
