@@ -82,6 +82,11 @@ def move(client):
 
 def measure(binary, megabytes, folder, nodes):
     client = connect(1)
+
+    # A node that is stopped before it has joined would be missing from the list later.
+    while len(client.query("SELECT node_id FROM sharddb.nodes")) < len(nodes):
+        time.sleep(0.1)
+
     client.query("CREATE TABLE small (id int PRIMARY KEY, v int); INSERT INTO small VALUES (1, 0), (2, 0), (4, 0)")
     client.query("CREATE TABLE wide (id int PRIMARY KEY, v text)")
     client.query("SELECT sharddb.split_table('wide', 0)")
