@@ -2,6 +2,7 @@
 
 use crate::waiter::{self, BoxedCall};
 use std::net::SocketAddr;
+use std::sync::Arc;
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 /// The surroundings of an evaluation.
@@ -86,8 +87,12 @@ pub trait FunctionEnv: Send + Sync {
         None
     }
     /// Runs a call that may take long and has no pauses. A session that is interrupted leaves it behind.
-    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum> {
-        call()
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<()> {
+        NoEnv.run_apart(call)
+    }
+    /// The same session for such a call.
+    fn for_other_thread(&self) -> Arc<dyn FunctionEnv> {
+        Arc::new(NoEnv)
     }
     /// The rows of a view of `pg_catalog` that is made of a function's.
     fn view_rows(&self, _view: &str) -> Vec<Vec<Datum>> {
@@ -139,10 +144,11 @@ impl FunctionEnv for NoEnv {
         waiter::waiter_interrupted()
     }
 
-    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum> {
-        match waiter::current() {
-            Some(waiter) => waiter.run_apart(call),
-            None => call(),
-        }
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<()> {
+        let Some(waiter) = waiter::current() else {
+            call();
+            return Ok(());
+        };
+        waiter.run_apart(call)
     }
 }

@@ -26,6 +26,7 @@ mod identity;
 mod json;
 mod keywords;
 mod large_objects;
+mod long_work;
 mod lsn;
 mod macaddr;
 mod math;
@@ -67,6 +68,7 @@ pub use declare::{
 };
 pub use hash::hash_value;
 pub use json::JSONB_ASSIGN;
+pub use long_work::{Effort, cast_value, effort, is_large, may_run_user_code, run_apart};
 pub use partition_hash::{KeyHash, SEED as PARTITION_SEED, has_partition_hash, partition_hash};
 pub use range::{MULTIRANGE, RANGE};
 pub use registry::{

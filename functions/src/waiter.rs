@@ -10,17 +10,17 @@
 
 use std::cell::RefCell;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult};
+use types::{SqlError, SqlResult};
 
-/// A call of a function, with all that it needs.
-pub type BoxedCall = Box<dyn FnOnce() -> SqlResult<Datum> + Send>;
+/// Work for another thread, with all that it needs. [`run_apart`](crate::run_apart) makes one.
+pub type BoxedCall = Box<dyn FnOnce() + Send>;
 
 /// A session whose statement may be interrupted.
 pub trait Waiter: Send + Sync {
     /// The error to end with once the statement should end.
     fn interrupted(&self) -> Option<SqlError>;
     /// Runs a call that has no pauses, and stops waiting for it once the statement should end.
-    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum>;
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<()>;
 }
 
 thread_local! {
@@ -70,14 +70,14 @@ mod tests {
             Some(SqlError::internal("cancelled"))
         }
 
-        fn run_apart(&self, _: BoxedCall) -> SqlResult<Datum> {
+        fn run_apart(&self, _: BoxedCall) -> SqlResult<()> {
             Err(SqlError::internal("cancelled"))
         }
     }
 
     #[test]
     fn work_without_a_session_ends_with_its_waiter_and_with_no_other() {
-        let call = || NoEnv.run_apart(Box::new(|| Ok(Datum::Null)));
+        let call = || NoEnv.run_apart(Box::new(|| ()));
 
         with_waiter(Arc::new(Cancelled), || {
             assert!(NoEnv.interrupted().is_some());

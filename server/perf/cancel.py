@@ -19,7 +19,7 @@ SECONDS_MAX = 5
 SETUP = """
 DROP SCHEMA IF EXISTS cancel_perf CASCADE; CREATE SCHEMA cancel_perf;
 CREATE TABLE k (id int PRIMARY KEY, v int); INSERT INTO k SELECT g, g FROM generate_series(1, 200000) g;
-CREATE TABLE empty (id int PRIMARY KEY, v int); ANALYZE k
+CREATE TABLE empty (id int PRIMARY KEY, v int); CREATE TABLE texts (id int PRIMARY KEY, t text); ANALYZE k
 """
 
 
@@ -30,8 +30,15 @@ def numbers(count, form="{}", between=","):
 SERIES = "generate_series(1, 3000000)"
 VALUES = "INSERT INTO empty VALUES " + numbers(600_000, "({},1)")
 INSERT = "INSERT INTO empty SELECT g, g FROM generate_series(1, 600000) g"
+HUGE = "x" * 200_000_000
+MADE_HUGE = "repeat('x', 200000000)"
 
-# Name, what comes before in the same block, statement.
+
+def document(count, element):
+    return f"('[' || repeat('{element},', {count}) || '0]')::jsonb"
+
+
+# Name, what comes before in the same block, statement. A statement with $1 gets HUGE for it.
 STATEMENTS = [
     ("sort", "", f"SELECT g FROM {SERIES} g ORDER BY md5(g::text) OFFSET 2999999"),
     ("group", "", f"SELECT count(*) FROM (SELECT md5(g::text), sum(g) FROM {SERIES} g GROUP BY 1) s"),
@@ -56,6 +63,18 @@ STATEMENTS = [
     ("values", "", VALUES),
     ("insert", "", INSERT),
     ("insert_behind_savepoint", "SAVEPOINT s", INSERT),
+    ("insert_200_mb", "", f"INSERT INTO texts VALUES (1, {MADE_HUGE})"),
+    ("insert_30_mb_rows", "", "INSERT INTO texts SELECT g, repeat('x', 30000000 + g) FROM generate_series(1, 10) g"),
+    ("literal_200_mb", "", f"INSERT INTO texts VALUES (1, '{HUGE}')"),
+    ("parameter_200_mb", "", "INSERT INTO texts VALUES (1, $1)"),
+    ("calls_200_mb", "", f"SELECT length(concat(upper({MADE_HUGE}), 1)::bytea)"),
+    ("key_200_mb", "", f"SELECT count(*) FROM (SELECT DISTINCT {MADE_HUGE} || g FROM generate_series(1, 2) g) s"),
+    ("large_array", "", "SELECT length(array_to_string(array_fill(1, ARRAY[10000000])::text[], ','))"),
+    ("large_document", "", f"SELECT count(*) FROM jsonb_array_elements({document(8_000_000, 1)})"),
+    ("containment", "", f"SELECT {document(30_000, 1)} @> {document(30_000, 0)}"),
+    ("json_path", "", f"SELECT jsonb_path_query_array({document(30_000, 1)}, '$[*] ? (@ < $[*])')"),
+    ("like", "", "SELECT repeat('a', 200000) LIKE '%' || repeat('_', 50000) || 'b'"),
+    ("regex_with_bounds", "", "SELECT repeat('a', 10000) ~ '(a{1,200}){1,100}b'"),
     ("update", "", "UPDATE k SET v = v + 1"),
     ("many_statements", "", numbers(100_000, "SELECT {} WHERE false", ";")),
     ("long_code", "", "DO $$ DECLARE a int; BEGIN " + numbers(100_000, "a := {};", " ") + " END $$"),
@@ -83,7 +102,7 @@ def run(port, before, sql, moment, by):
     client, observer = connect(port), Client(port)
     timeout = round(moment * 1000) if by == "timeout" else 0
     client.query(f"BEGIN; {before}; SET LOCAL statement_timeout = {timeout}")
-    client.send(sql)
+    client.send(sql, HUGE if "$1" in sql else None)
     begun = time.monotonic()
     is_done = wait_for_answer(client, begun + moment)
 
@@ -100,7 +119,7 @@ def run(port, before, sql, moment, by):
     client.close()
 
     # The rollback may go on in the background, and should not disturb the next run.
-    observer.query("BEGIN; LOCK cancel_perf.k, cancel_perf.empty; ROLLBACK")
+    observer.query("BEGIN; LOCK cancel_perf.k, cancel_perf.empty, cancel_perf.texts; ROLLBACK")
     observer.close()
     time.sleep(0.5)
     return seconds, is_done

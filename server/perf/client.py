@@ -24,8 +24,18 @@ class Client:
         self.socket.sendall(message(b"", struct.pack("!I", PROTOCOL_3) + names))
         self.expect_rows()
 
-    def send(self, sql):
-        self.socket.sendall(message(b"Q", sql.encode() + b"\0"))
+    def send(self, sql, parameter=None):
+        """Sends a simple query, or a statement with one parameter in the extended protocol."""
+        if parameter is None:
+            return self.socket.sendall(message(b"Q", sql.encode() + b"\0"))
+
+        value = parameter.encode()
+        self.socket.sendall(
+            message(b"P", b"\0" + sql.encode() + b"\0\0\0")
+            + message(b"B", b"\0\0" + struct.pack("!HHI", 0, 1, len(value)) + value + b"\0\0")
+            + message(b"E", b"\0\0\0\0\0")
+            + message(b"S", b"")
+        )
 
     def answer(self):
         """Reads up to ReadyForQuery. Returns the rows, and the error or None."""

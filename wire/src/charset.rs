@@ -79,7 +79,7 @@ mod tests {
         let mut connection = connection();
         connection.feed(b"Q\0\0\0\x06\xe9\0");
         let event = connection.next_event().expect("it is a query");
-        assert_eq!(event, Some(FrontendEvent::Query("é".to_owned())));
+        assert_eq!(event, Some(FrontendEvent::Query("é".into())));
 
         // Two unnamed texts, no formats, one value of two bytes, no formats of results.
         connection.feed(b"B\0\0\0\x12\0\0\0\0\0\x01\0\0\0\x02\xe9!\0\0");

@@ -2,7 +2,9 @@
 //! [`BodyReader::end`], which refuses a body with unread bytes.
 
 use crate::error::{CHARACTER_NOT_IN_REPERTOIRE, PROTOCOL_VIOLATION, WireError};
+use crate::frame::KEPT_BUFFER_BYTES_MAX;
 use bytes::Bytes;
+use bytestring::ByteString;
 use std::ffi::CStr;
 
 /// Reads the fields of one message in order.
@@ -57,12 +59,19 @@ impl<'a> BodyReader<'a> {
 
     /// A NUL-terminated string in valid UTF-8.
     pub(crate) fn text(&mut self) -> Result<&'a str, WireError> {
-        let rest = &self.body[self.at..];
-        let len = CStr::from_bytes_until_nul(rest)
-            .map_err(|_| WireError::error(PROTOCOL_VIOLATION, "invalid string in message"))?
-            .count_bytes();
-        self.at += len + 1;
-        std::str::from_utf8(&rest[..len]).map_err(|error| invalid_utf8(&rest[..len], error))
+        let bytes = self.until_nul()?;
+        std::str::from_utf8(bytes).map_err(|error| invalid_utf8(bytes, error))
+    }
+
+    /// The same for the text of a statement, which the session keeps.
+    pub(crate) fn statement(&mut self) -> Result<ByteString, WireError> {
+        // A short message lies in the connection's buffer, and would keep all of that.
+        if self.body.len() <= KEPT_BUFFER_BYTES_MAX {
+            return self.text().map(ByteString::from);
+        }
+
+        let bytes = self.until_nul()?;
+        ByteString::try_from(self.body.slice_ref(bytes)).map_err(|error| invalid_utf8(bytes, error))
     }
 
     /// Ends reading: an error unless the whole body was read.
@@ -72,6 +81,13 @@ impl<'a> BodyReader<'a> {
         } else {
             Err(WireError::error(PROTOCOL_VIOLATION, "invalid message format"))
         }
+    }
+
+    fn until_nul(&mut self) -> Result<&'a [u8], WireError> {
+        let text = CStr::from_bytes_until_nul(&self.body[self.at..])
+            .map_err(|_| WireError::error(PROTOCOL_VIOLATION, "invalid string in message"))?;
+        self.at += text.count_bytes() + 1;
+        Ok(text.to_bytes())
     }
 
     fn array<const N: usize>(&mut self) -> Result<[u8; N], WireError> {
@@ -124,6 +140,17 @@ mod tests {
             assert_eq!(error.fields.code, "22021");
             assert!(error.fields.message.ends_with(&format!(": {named}")), "{error}");
         }
+    }
+
+    #[test]
+    fn a_long_statement_is_checked_but_not_copied() {
+        let long = |end: &[u8]| Bytes::from([&vec![b' '; KEPT_BUFFER_BYTES_MAX], end].concat());
+
+        let body = long(b"\0");
+        assert_eq!(BodyReader::new(&body).statement().unwrap().as_ptr(), body.as_ptr());
+
+        let error = BodyReader::new(&long(b"\xff\0")).statement().unwrap_err();
+        assert!(error.fields.message.ends_with(": 0xff"), "{error}");
     }
 
     #[test]

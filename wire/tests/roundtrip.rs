@@ -51,7 +51,7 @@ proptest! {
              piece in 1usize..40) {
         let message = extendedquery::Parse::new(Some(name.clone()), sql.clone(), types.clone());
         let FrontendEvent::Parse(parse) = event_of(message, piece) else { panic!() };
-        prop_assert_eq!((parse.name, parse.sql, parse.param_types), (name, sql, types));
+        prop_assert_eq!((parse.name, parse.sql.to_string(), parse.param_types), (name, sql, types));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use super::{Args, Context, element_oid, empty_result, result};
 use crate::Function;
 use crate::errors::{null_not_allowed, wrong_dimensions};
+use crate::long_work::make_result;
 use crate::native::{array_of, has_null, int4_of};
 use types::array::{check_bound, check_size};
 use types::oid::*;
@@ -44,8 +45,10 @@ fn array_fill(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
         .zip(bounds)
         .map(|(length, lower_bound)| check_bound(ArrayDimension { length, lower_bound }))
         .collect::<SqlResult<_>>()?;
-    let values = vec![args[0].clone(); count];
-    result(Array { element_oid: element, dimensions, values })
+    let value = args[0].clone();
+    make_result(context.env, count * size_of::<Datum>(), move || {
+        result(Array { element_oid: element, dimensions, values: vec![value; count] })
+    })
 }
 
 /// The lengths or the lower bounds that `array_fill` gets.

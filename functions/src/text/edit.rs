@@ -3,6 +3,7 @@
 use super::{Args, Context, check_room, too_long};
 use crate::Function;
 use crate::errors::{invalid_parameter, negative_length, subscript_problem};
+use crate::long_work::make_result;
 use crate::native::{Native, bytes_of, int4_of, text as text_result, text_of};
 use bytes::Bytes;
 use types::oid::*;
@@ -138,12 +139,13 @@ fn reverse(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     text_result(text_of(&args[0])?.chars().rev().collect::<String>())
 }
 
-fn repeat(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (text, count) = (text_of(&args[0])?, int4_of(&args[1])?.max(0) as usize);
-    if text.len().saturating_mul(count) > BYTES_MAX {
+fn repeat(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    let (text, count) = (args[0].clone(), int4_of(&args[1])?.max(0) as usize);
+    let bytes = text_of(&text)?.len().saturating_mul(count);
+    if bytes > BYTES_MAX {
         return Err(too_long());
     }
-    text_result(text.repeat(count))
+    make_result(context.env, bytes, move || text_result(text_of(&text)?.repeat(count)))
 }
 
 /// `overlay(text placing other from start [for count])`.

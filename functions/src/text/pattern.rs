@@ -2,6 +2,7 @@
 
 use super::case::lower_case;
 use super::long_escape;
+use crate::long_work::Steps;
 use crate::native::{bytes_of, text as text_result, text_of};
 use crate::{EvalContext, Function, Operator};
 use types::oid::*;
@@ -12,6 +13,7 @@ pub fn like_matches(text: &[u8], pattern: &[u8]) -> SqlResult<bool> {
     let (mut t, mut p) = (0, 0);
     // Where to go on when what follows the last `%` fails: one character further into the text.
     let mut retry: Option<(usize, usize)> = None;
+    let steps = Steps::default();
     loop {
         let step = match pattern.get(p) {
             Some(b'%') => {
@@ -38,6 +40,8 @@ pub fn like_matches(text: &[u8], pattern: &[u8]) -> SqlResult<bool> {
             // Only the last `%` is tried again: the earlier ones have done their part.
             None => match retry {
                 Some((from, after)) if from < text.len() => {
+                    // Each try may read the whole pattern again.
+                    steps.add(1 + p - after)?;
                     let mut next = from + character_length(text[from]);
 
                     // `%requests`: no place is worth a try before the next `r`.

@@ -2,6 +2,7 @@
 
 use super::{Args, Context, too_long};
 use crate::Function;
+use crate::long_work::make_result;
 use crate::native::{Native, bytes_of, int4_of, text as text_result, text_of};
 use types::oid::*;
 use types::text::BYTES_MAX;
@@ -50,29 +51,34 @@ fn rtrim_bytea(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     trim_bytes(args, false, true)
 }
 
-/// Text and fill characters of a padding, cut to the wanted length.
-fn padding(args: Args<'_>) -> SqlResult<(String, String)> {
-    let text = text_of(&args[0])?;
+/// Fills or cuts a text to the wanted length. `join` gets what is kept of the text, and the filling.
+fn pad(
+    args: Args<'_>,
+    context: Context<'_, '_>,
+    join: fn(String, String) -> String,
+) -> SqlResult<Datum> {
     let wanted = int4_of(&args[1])?.max(0) as usize;
     if wanted.saturating_mul(4) > BYTES_MAX {
         return Err(too_long());
     }
 
-    let fill = args.get(2).map_or(Ok(" "), text_of)?;
-    let kept: String = text.chars().take(wanted).collect();
-    // Without fill characters the text is only cut.
-    let missing = if fill.is_empty() { 0 } else { wanted - kept.chars().count() };
-    Ok((kept, fill.chars().cycle().take(missing).collect()))
+    let (text, fill) = (args[0].clone(), args.get(2).cloned());
+    make_result(context.env, wanted, move || {
+        let fill = fill.as_ref().map_or(Ok(" "), text_of)?;
+        let kept: String = text_of(&text)?.chars().take(wanted).collect();
+
+        // Without fill characters the text is only cut.
+        let missing = if fill.is_empty() { 0 } else { wanted - kept.chars().count() };
+        text_result(join(kept, fill.chars().cycle().take(missing).collect()))
+    })
 }
 
-fn lpad(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (text, fill) = padding(args)?;
-    text_result(fill + &text)
+fn lpad(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    pad(args, context, |text, filling| filling + &text)
 }
 
-fn rpad(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (text, fill) = padding(args)?;
-    text_result(text + &fill)
+fn rpad(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    pad(args, context, |text, filling| text + &filling)
 }
 
 const T: &[Oid] = &[TEXT];

@@ -1,6 +1,7 @@
 //! Adds values to the end of a column.
 
 use super::Vector;
+use crate::long_work::LARGE_BYTES;
 use types::tuple::RawValue;
 use types::{Datum, SqlResult};
 
@@ -28,7 +29,8 @@ impl Vector {
             | (Vector::Timestamp(v), Datum::Timestamp(x))
             | (Vector::Timestamptz(v), Datum::Timestamptz(x)) => v.push(Some(*x)),
             (Vector::Float8(v), Datum::Float8(x)) => v.push(Some(*x)),
-            (Vector::Text(v), Datum::Text(x)) => v.push(Some(x)),
+            // A vector of texts copies them in and out. A generic one shares a large text.
+            (Vector::Text(v), Datum::Text(x)) if x.len() < LARGE_BYTES => v.push(Some(x)),
             (Vector::Decimal(v), Datum::Numeric(x)) => return v.push_numeric(x),
             (_, Datum::Null) => return self.push_null(),
             // The caller then changes the vector into one for any values.

@@ -60,6 +60,8 @@ pub struct State {
     /// Counters of the operators, for EXPLAIN ANALYZE.
     pub stats: Option<Vec<NodeStats>>,
     memory: usize,
+    /// A function has made a set of many rows. They are not part of `memory`.
+    has_large_set: bool,
     /// The part of it that outlasts a plan which runs again and again.
     lasting: usize,
     /// What the session allows, once an operator has asked.
@@ -125,6 +127,7 @@ impl State {
             told: Vec::new(),
             stats: analyze.then(|| vec![NodeStats::default(); plan.node_count]),
             memory: 0,
+            has_large_set: false,
             lasting: 0,
             room: None,
             searched: SearchedArrays::default(),
@@ -202,7 +205,12 @@ impl State {
 
     /// True if the operators hold so much that freeing it takes a while.
     pub(super) fn holds_much(&self) -> bool {
-        self.memory > LARGE_FROM
+        self.memory > LARGE_FROM || self.has_large_set
+    }
+
+    /// An operator holds the rows of a function, about so many.
+    pub(super) fn note_set(&mut self, rows: usize) {
+        self.has_large_set |= rows > LARGE_FROM / size_of::<Datum>();
     }
 
     /// Gives memory back.

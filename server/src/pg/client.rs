@@ -111,7 +111,7 @@ impl Client {
         Ok(self.stream.read_buf(&mut buffer.limit(READ_BYTES_MAX)).await? > 0)
     }
 
-    /// The next message, as [`Connection::next_event`] gives it. Decoding a long text copies and checks
+    /// The next message, as [`Connection::next_event`] gives it. Decoding a long text checks
     /// it in one go, so other tasks need this thread meanwhile.
     pub(super) fn next_event(&mut self) -> Result<Option<FrontendEvent>, WireError> {
         let arrived = self.input.buffered();

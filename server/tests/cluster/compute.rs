@@ -108,6 +108,23 @@ async fn a_sort_on_disk_stops_nobody_and_leaves_no_files() {
     eventually("the files are gone", async || files() == 0).await;
 }
 
+/// The values are not large, but each call would take minutes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_search_that_reads_its_value_again_and_again_is_interrupted() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    client.batch_execute("SET statement_timeout = '200ms'").await.expect("sets");
+
+    for sql in [
+        "SELECT repeat('a', 250000 + g) LIKE '%' || repeat('_', 125000) || 'b' \
+         FROM generate_series(1, 9) g",
+        "SELECT jsonb_path_exists(('[' || repeat('1,', 100000) || '1]')::jsonb, '$[*] ? (@ > $[*])')",
+    ] {
+        let error = soon("the timeout", client.simple_query(sql)).await.expect_err(sql);
+        assert_eq!(error.code().map(|code| code.code()), Some("57014"), "{sql}");
+    }
+}
+
 /// The call has no pause in which the connection could look at its socket.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_long_call_ends_when_its_client_is_gone() {
@@ -204,6 +221,23 @@ async fn a_long_text_sees_the_types_that_its_transaction_has_changed() {
     let rows = vec!["('glad'::mood)"; 10_000].join(",");
     let sql = format!("SELECT min(m) FROM (VALUES {rows}) v (m)");
     assert_eq!(value(&client, &sql).await, "glad");
+}
+
+/// A long parameter is read on another thread, and a long text is not copied out of its message.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn long_texts_and_parameters_arrive_whole() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let long = "é".repeat(1_000_000);
+
+    let sql = format!("SELECT $1::text = '{long}', current_query()");
+    let statement = client.prepare(&sql).await.expect("prepares");
+    let row = client.query_one(&statement, &[&long]).await.expect("runs");
+    assert!(row.get::<_, bool>(0));
+    assert!(row.get::<_, &str>(1) == sql);
+
+    let error = client.query_one(&statement, &[&(long + "\0")]).await.expect_err("has a NUL");
+    assert_eq!(error.code().map(|code| code.code()), Some("22021"));
 }
 
 /// The client gets the error while another task still undoes the writes.

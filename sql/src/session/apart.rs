@@ -11,7 +11,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use types::{Datum, SqlError, SqlResult};
+use types::{SqlError, SqlResult};
 
 /// Shorter texts are read within a millisecond or two.
 pub(super) const LONG_TEXT_BYTES: usize = 64 << 10;
@@ -63,8 +63,10 @@ impl Waiter for Caller {
         self.is_gone.load(Ordering::Relaxed).then(cancelled_by_user)
     }
 
-    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum> {
-        self.interrupted().map_or_else(call, Err)
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<()> {
+        self.interrupted().map_or(Ok(()), Err)?;
+        call();
+        Ok(())
     }
 }
 
@@ -73,8 +75,11 @@ impl Waiter for Shared {
         Shared::interrupted(self)
     }
 
-    fn run_apart(&self, call: BoxedCall) -> SqlResult<Datum> {
-        run(self, call)
+    fn run_apart(&self, call: BoxedCall) -> SqlResult<()> {
+        run(self, move || {
+            call();
+            Ok(())
+        })
     }
 }
 

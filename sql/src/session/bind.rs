@@ -6,11 +6,14 @@ use super::paused::Progress;
 use super::portal::{Portal, invalid_utf8};
 use super::prepared::Statement;
 use super::session::Session;
-use super::{Field, Format, errors};
+use super::{Field, Format, apart, errors};
 use bytes::Bytes;
 use query::bind;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+/// Shorter parameters are read within some milliseconds, whatever their type is.
+const LONG_VALUE_BYTES: usize = 256 << 10;
 
 fn check_count(given: usize, wanted: usize, statement: &str) -> SqlResult<()> {
     if given == wanted {
@@ -121,11 +124,26 @@ impl Session {
                 Some(bytes) => {
                     let text = self.binary_text(*ty, format, bytes).map_err(in_parameter)?;
                     let bytes = text.as_ref().unwrap_or(bytes);
-                    decode_param(*ty, format, bytes, &settings).map_err(in_parameter)?
+                    self.decode_param(*ty, format, bytes, &settings).map_err(in_parameter)?
                 }
             });
         }
         Ok(out.into())
+    }
+
+    /// Reads one value: on another thread if that takes long, so that a cancel request is heard.
+    fn decode_param(
+        &self,
+        ty: SqlType,
+        format: Format,
+        bytes: &Bytes,
+        settings: &Settings,
+    ) -> SqlResult<Datum> {
+        if bytes.len() < LONG_VALUE_BYTES || functions::may_run_user_code(ty) {
+            return decode(ty, format, bytes, settings);
+        }
+        let (bytes, settings) = (bytes.clone(), settings.clone());
+        apart::run(&self.shared, move || decode(ty, format, &bytes, &settings))
     }
 
     /// A text of the binary format in UTF-8, if it came in another character set. The protocol has converted those of
@@ -158,12 +176,7 @@ fn is_text(ty: SqlType) -> bool {
     )
 }
 
-fn decode_param(
-    ty: SqlType,
-    format: Format,
-    bytes: &Bytes,
-    settings: &types::Settings,
-) -> SqlResult<Datum> {
+fn decode(ty: SqlType, format: Format, bytes: &Bytes, settings: &Settings) -> SqlResult<Datum> {
     match format {
         Format::Binary => types::binary::decode(ty, bytes),
         Format::Text => types::text::parse(ty, text_of(bytes)?, settings),

@@ -4,6 +4,7 @@ use super::job::Output;
 use super::prepared::Statement;
 use super::session::Session;
 use super::{RowSink, advisory, cursors, names, notify};
+use bytestring::ByteString;
 use grammar::{ParsedStatement, is_move};
 use sqlparser::ast::{self, DiscardObject, Set};
 use std::sync::Arc;
@@ -95,7 +96,7 @@ impl Session {
 
     /// Runs a query and keeps its rows.
     pub(crate) async fn query_rows(&mut self, sql: &str) -> SqlResult<Vec<Vec<Datum>>> {
-        let sql: Arc<str> = sql.into();
+        let sql: ByteString = sql.into();
         let parsed = ParsedStatement { ast: grammar::parse_statement(&sql)?, text: 0..sql.len() };
         let statement = Statement::new(sql, parsed, Vec::new());
         let mut keeper = RowKeeper::default();

@@ -89,7 +89,7 @@ impl Session {
         // The call becomes a query, so that rights and types are checked as for any other one.
         let parameters: Vec<String> = (1..=wanted).map(parameter).collect();
         let text = format!("SELECT {}({})", callee.call, parameters.join(", "));
-        self.parse(NAME, &text, &callee.arguments).await?;
+        self.parse(NAME, &text.into(), &callee.arguments).await?;
         self.bind(NAME, NAME, arguments).await?;
 
         let returned = self.describe_portal(NAME)?.fields;

@@ -1,12 +1,11 @@
 //! What functions ask of the session: its settings, its roles and its clock.
 
-use super::apart;
 use super::guc::on_off;
 use super::identity::set_parameter;
 use super::listed_session::SessionInfo;
 use super::view::SessionView;
 use crate::views;
-use ::functions::FunctionEnv;
+use ::functions::{FunctionEnv, Waiter};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use types::{Datum, Oid, SqlError, SqlResult};
@@ -62,8 +61,12 @@ impl FunctionEnv for SessionView {
         self.shared.interrupted()
     }
 
-    fn run_apart(&self, call: functions::BoxedCall) -> SqlResult<Datum> {
-        apart::run(&self.shared, call)
+    fn run_apart(&self, call: functions::BoxedCall) -> SqlResult<()> {
+        self.shared.run_apart(call)
+    }
+
+    fn for_other_thread(&self) -> Arc<dyn FunctionEnv> {
+        Arc::new(self.without_notes())
     }
 
     fn view_rows(&self, view: &str) -> Vec<Vec<Datum>> {
@@ -83,7 +86,7 @@ impl FunctionEnv for SessionView {
     }
 
     fn current_query(&self) -> Option<String> {
-        Some(self.info()?.activity.lock().query.clone())
+        Some(self.info()?.activity.lock().query.to_string())
     }
 
     fn cursor_row(&self, cursor: &str, table: Oid) -> SqlResult<Datum> {

@@ -1,5 +1,6 @@
 //! The cursors of a session as others see them: `pg_cursors`.
 
+use bytestring::ByteString;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ pub(crate) struct ListedCursors {
 /// What DECLARE has said of a cursor.
 pub(crate) struct ListedCursor {
     pub name: String,
-    pub statement: Arc<str>,
+    pub statement: ByteString,
     pub is_holdable: bool,
     pub is_binary: bool,
     pub is_scrollable: bool,

@@ -3,6 +3,7 @@
 use super::api::ConnectParams;
 use super::engine::Engine;
 use super::transaction_info::TransactionInfo;
+use bytestring::ByteString;
 use catalog::Oid;
 use parking_lot::Mutex;
 use std::net::SocketAddr;
@@ -35,7 +36,7 @@ pub struct Activity {
     /// `active`, `idle`, `idle in transaction`, …
     pub state: &'static str,
     /// The text that the client has sent; of one that has ended only its begin.
-    pub query: String,
+    pub query: ByteString,
     pub query_start_millis: u64,
 }
 
@@ -48,8 +49,9 @@ impl Activity {
     /// The session waits for its client. Long texts go, the begin of them stays.
     pub(super) fn end(&mut self, state: &'static str) {
         self.state = state;
-        self.query.truncate(self.query.floor_char_boundary(QUERY_BYTES));
-        self.query.shrink_to(QUERY_BYTES);
+        if self.query.len() > QUERY_BYTES {
+            self.query = self.shown_query().into();
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use super::prepared::{Statement, declared_query};
 use super::session::Session;
 use super::show::utility_fields;
 use super::{Field, StatementDescription, errors};
+use bytestring::ByteString;
 use grammar::is_move;
 use sqlparser::ast;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use types::{Oid, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// Parse: prepares a statement. The empty name is replaced silently.
-    pub async fn parse(&mut self, name: &str, sql: &str, params: &[Oid]) -> SqlResult<()> {
+    pub async fn parse(&mut self, name: &str, sql: &ByteString, params: &[Oid]) -> SqlResult<()> {
         self.note_time();
         let result = self.prepare(name, sql, params).await;
         if result.is_err() {
@@ -23,10 +24,10 @@ impl Session {
         result
     }
 
-    async fn prepare(&mut self, name: &str, sql: &str, params: &[Oid]) -> SqlResult<()> {
+    async fn prepare(&mut self, name: &str, sql: &ByteString, params: &[Oid]) -> SqlResult<()> {
         self.check_new(name, params)?;
 
-        let sql: Arc<str> = self.standard_text(sql)?.into();
+        let sql = self.standard_text(sql)?;
 
         // `pg_prepared_statements` shows the time. The unnamed statement is not listed there.
         let prepared = if name.is_empty() { 0 } else { self.now_micros() };
@@ -80,7 +81,7 @@ impl Session {
     /// The plan is made now, so that Parse reports the errors of the statement.
     fn plan_new(
         &mut self,
-        sql: &Arc<str>,
+        sql: &ByteString,
         params: &[Oid],
         statement: &mut Statement,
     ) -> SqlResult<()> {

@@ -8,6 +8,7 @@ use super::executed::explains_execute;
 use super::planning::{Planned, PlannedStatement, plan_statement};
 use super::view::SessionView;
 use crate::utility::Command;
+use bytestring::ByteString;
 use grammar::{Parsed, ParsedStatement, Utility};
 use parking_lot::Mutex;
 use query::bind::TextIndex;
@@ -19,11 +20,11 @@ use types::{Oid, Settings, SqlError, SqlResult};
 /// A statement as all sessions of the process share it.
 pub(crate) struct SharedStatement {
     /// The whole query string that it came in: positions in errors count from its start.
-    pub sql: Arc<str>,
+    pub sql: ByteString,
     /// The index of that string, if it has other statements too.
     index: Option<Arc<TextIndex>>,
     /// Itself as the client wrote it.
-    text: Arc<str>,
+    text: ByteString,
     /// `None` for an empty query, and for a statement without a node in that tree.
     pub ast: Option<ast::Statement>,
     /// Such a statement.
@@ -37,7 +38,7 @@ pub(crate) struct SharedStatement {
 
 impl SharedStatement {
     /// A statement of a query string, of either kind.
-    pub(crate) fn new(sql: Arc<str>, parsed: Parsed, params: Vec<Oid>) -> SharedStatement {
+    pub(crate) fn new(sql: ByteString, parsed: Parsed, params: Vec<Oid>) -> SharedStatement {
         let (ast, utility, class, text) = match parsed {
             Parsed::Statement(parsed) => {
                 let class = classify(&parsed.ast);
@@ -45,7 +46,7 @@ impl SharedStatement {
             }
             Parsed::Utility(utility, text) => (None, Some(utility), Class::Maintenance, text),
         };
-        let text = sql.get(text).unwrap_or_default().into();
+        let text = sql.get(text).map(|text| sql.slice_ref(text)).unwrap_or_default();
         SharedStatement {
             sql,
             index: None,
@@ -111,7 +112,7 @@ impl SharedStatement {
 pub(crate) struct Statement {
     pub(super) shared: Arc<SharedStatement>,
     /// Itself as the client wrote it.
-    pub text: Arc<str>,
+    pub text: ByteString,
     /// Types of parameters that the client declared; 0 is undeclared.
     pub declared: Vec<Oid>,
     /// Made by PREPARE, for `pg_prepared_statements`.
@@ -132,18 +133,18 @@ impl Deref for Statement {
 
 impl Statement {
     /// A statement of a query string.
-    pub(crate) fn new(sql: Arc<str>, parsed: ParsedStatement, declared: Vec<Oid>) -> Statement {
+    pub(crate) fn new(sql: ByteString, parsed: ParsedStatement, declared: Vec<Oid>) -> Statement {
         Statement::parsed(sql, Parsed::Statement(parsed), declared)
     }
 
     /// A statement of a query string, of either kind.
-    pub(crate) fn parsed(sql: Arc<str>, parsed: Parsed, declared: Vec<Oid>) -> Statement {
+    pub(crate) fn parsed(sql: ByteString, parsed: Parsed, declared: Vec<Oid>) -> Statement {
         Statement::of(Arc::new(SharedStatement::new(sql, parsed, declared)))
     }
 
     /// A statement of a simple query. `index`: that of a string with several statements.
     pub(super) fn simple(
-        sql: Arc<str>,
+        sql: ByteString,
         index: Option<Arc<TextIndex>>,
         parsed: Parsed,
     ) -> Statement {
@@ -176,7 +177,7 @@ impl Statement {
     }
 
     /// A query string without any statement.
-    pub(crate) fn empty(sql: Arc<str>) -> Statement {
+    pub(crate) fn empty(sql: ByteString) -> Statement {
         Statement::of(Arc::new(SharedStatement {
             sql,
             index: None,

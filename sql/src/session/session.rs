@@ -214,7 +214,7 @@ mod tests {
         sink: &'static mut super::super::sink::NoSink,
     ) {
         fn check(_: impl Send) {}
-        check(session.simple_query("", sink));
+        check(session.simple_query(&Default::default(), sink));
     }
 
     #[expect(dead_code, reason = "it has only to compile")]

@@ -9,6 +9,7 @@ use super::job::Output;
 use super::prepared::Statement;
 use super::session::Session;
 use super::transaction::State;
+use bytestring::ByteString;
 use grammar::Parsed;
 use query::bind::TextIndex;
 use sqlparser::ast;
@@ -19,7 +20,11 @@ use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// Query: runs all statements of a query string. Without BEGIN they are one transaction.
-    pub async fn simple_query<S: RowSink>(&mut self, sql: &str, sink: &mut S) -> SqlResult<()> {
+    pub async fn simple_query<S: RowSink>(
+        &mut self,
+        sql: &ByteString,
+        sink: &mut S,
+    ) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::simple_query");
         self.begin_activity(sql);
         let mut result = self.query_string(sql, sink).await;
@@ -36,23 +41,22 @@ impl Session {
         result
     }
 
-    async fn query_string<S: RowSink>(&mut self, sql: &str, sink: &mut S) -> SqlResult<()> {
+    async fn query_string<S: RowSink>(&mut self, sql: &ByteString, sink: &mut S) -> SqlResult<()> {
         self.note_time();
 
         // The unnamed statement and portal do not survive a simple query.
         self.shared.statements.lock().remove("");
         self.shared.portals.take("");
 
-        let sql = &*self.standard_text(sql)?;
+        let sql = self.standard_text(sql)?;
 
         // The same statement may have a plan already, with other constants.
-        if let Some((statement, params)) = self.known_shape(sql) {
+        if let Some((statement, params)) = self.known_shape(&sql) {
             let alone = self.is_idle();
             self.run(&statement, &params, Output::SIMPLE, alone, sink).await?;
             return sink.ready().await;
         }
 
-        let sql: Arc<str> = sql.into();
         let parsed = self.parse_text(&sql).await?;
         if parsed.is_empty() {
             sink.empty_query();
@@ -66,7 +70,7 @@ impl Session {
     /// transaction.
     async fn run_all<S: RowSink>(
         &mut self,
-        sql: &Arc<str>,
+        sql: &ByteString,
         parsed: Vec<Parsed>,
         sink: &mut S,
     ) -> SqlResult<()> {
@@ -208,11 +212,10 @@ impl Session {
         }
     }
 
-    pub(super) fn begin_activity(&self, text: &str) {
+    pub(super) fn begin_activity(&self, text: &ByteString) {
         let mut activity = self.info.activity.lock();
         activity.state = "active";
-        activity.query.clear();
-        activity.query.push_str(text);
+        activity.query = text.clone();
         activity.query_start_millis = self.clock().wall_millis();
     }
 

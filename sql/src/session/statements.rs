@@ -8,6 +8,7 @@ use super::classify::Class;
 use super::literals::{self, Literal};
 use super::prepared::{SharedStatement, Statement};
 use super::session::Session;
+use bytestring::ByteString;
 use catalog::Oid;
 use parking_lot::Mutex;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHasher};
@@ -25,7 +26,7 @@ const SEEN: usize = 4096;
 /// What a statement is found by.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct StatementKey {
-    pub text: Arc<str>,
+    pub text: ByteString,
     /// Declared types of its parameters.
     pub params: Vec<Oid>,
     /// Whatever else its meaning depends on.
@@ -128,7 +129,7 @@ impl Session {
     }
 
     /// A statement that was prepared before, by whatever session.
-    pub(super) fn known_text(&mut self, sql: &Arc<str>, params: &[Oid]) -> Option<Statement> {
+    pub(super) fn known_text(&mut self, sql: &ByteString, params: &[Oid]) -> Option<Statement> {
         let key = self.statement_key(sql.clone(), params.to_vec())?;
         let statement = Statement::of(self.engine().statements().find(&key)??);
         self.current_plan(&statement).ok()?;
@@ -136,7 +137,7 @@ impl Session {
     }
 
     /// Keeps a prepared statement for all sessions.
-    pub(super) fn keep_text(&mut self, sql: &Arc<str>, params: &[Oid], statement: &Statement) {
+    pub(super) fn keep_text(&mut self, sql: &ByteString, params: &[Oid], statement: &Statement) {
         if let Some(key) = self.statement_key(sql.clone(), params.to_vec())
             && !names_a_time(sql)
         {
@@ -145,7 +146,7 @@ impl Session {
     }
 
     /// What a statement is found by; `None` in transactions with a catalog of their own.
-    fn statement_key(&mut self, text: Arc<str>, params: Vec<Oid>) -> Option<StatementKey> {
+    fn statement_key(&mut self, text: ByteString, params: Vec<Oid>) -> Option<StatementKey> {
         if self.is_failed() || text.len() > TEXT_BYTES_MAX {
             return None;
         }

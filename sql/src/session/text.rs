@@ -5,24 +5,23 @@ use super::apart::LONG_TEXT_BYTES;
 use super::cancel::interruptible;
 use super::session::Session;
 use super::shared::Shared;
+use bytestring::ByteString;
 use futures::channel::oneshot;
 use grammar::{Parsed, cut_names, function_body, parse, standard_strings};
-use std::borrow::Cow;
-use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// A text of the client as it is with `standard_conforming_strings = on`.
-    pub(super) fn standard_text<'a>(&self, sql: &'a str) -> SqlResult<Cow<'a, str>> {
+    pub(super) fn standard_text(&self, sql: &ByteString) -> SqlResult<ByteString> {
         let have_escapes = self.shared.guc.lock().derived().strings_have_escapes;
         match have_escapes {
-            true => standard_strings(sql),
-            false => Ok(Cow::Borrowed(sql)),
+            true => Ok(standard_strings(sql)?.into_owned().into()),
+            false => Ok(sql.clone()),
         }
     }
 
     /// Cuts a query string into statements.
-    pub(super) async fn parse_text(&mut self, sql: &Arc<str>) -> SqlResult<Vec<Parsed>> {
+    pub(super) async fn parse_text(&mut self, sql: &ByteString) -> SqlResult<Vec<Parsed>> {
         if sql.len() < LONG_TEXT_BYTES {
             let parsed = parse(sql)?;
             for (written, cut) in cut_names(sql) {
@@ -55,7 +54,7 @@ pub(super) async fn parse_body(shared: &Shared, body: &str) -> SqlResult<Vec<Par
 
 async fn parse_long(
     shared: &Shared,
-    sql: Arc<str>,
+    sql: ByteString,
     parse: fn(&str) -> SqlResult<Vec<Parsed>>,
 ) -> SqlResult<Vec<Parsed>> {
     let clock = shared.engine.clock();

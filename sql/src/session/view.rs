@@ -133,7 +133,7 @@ impl SessionView {
     }
 
     /// A copy that notes nothing.
-    fn without_notes(&self) -> SessionView {
+    pub(super) fn without_notes(&self) -> SessionView {
         SessionView {
             shared: self.shared.clone(),
             catalog: self.catalog.clone(),

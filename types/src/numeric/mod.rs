@@ -114,6 +114,17 @@ impl Numeric {
         }
     }
 
+    /// The 64-bit words of a mantissa that does not fit 128 bits; otherwise 0.
+    #[inline]
+    pub fn big_words(&self) -> usize {
+        match self {
+            Numeric::Finite(Decimal { coefficient: Coefficient::Big(mantissa), .. }) => {
+                mantissa.iter_u64_digits().len()
+            }
+            _ => 0,
+        }
+    }
+
     /// Mantissa and scale of a finite value.
     pub fn big_parts(&self) -> Option<(BigInt, u16)> {
         match self {

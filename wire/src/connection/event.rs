@@ -3,6 +3,7 @@
 use crate::frontend::{Bind, Execute, FunctionCall, Parse, Target};
 use crate::startup::{CancelKey, Startup};
 use bytes::Bytes;
+use bytestring::ByteString;
 
 /// The state of a connection. It decides which messages may arrive next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +36,7 @@ pub enum FrontendEvent {
     /// What the client answers after `Connection::ask_password`.
     Password(Bytes),
     /// A simple query: one string with any number of statements.
-    Query(String),
+    Query(ByteString),
     /// A call of a function by its OID. ReadyForQuery follows the answer, as after a simple query.
     FunctionCall(FunctionCall),
     Parse(Parse),

@@ -22,25 +22,23 @@ pub use target::Target;
 use crate::error::WireError;
 use crate::reader::BodyReader;
 use bytes::Bytes;
+use bytestring::ByteString;
 
 /// Decodes Query: the text of the statements.
-pub(crate) fn query(body: &Bytes) -> Result<String, WireError> {
-    single_text(body)
+pub(crate) fn query(body: &Bytes) -> Result<ByteString, WireError> {
+    let mut reader = BodyReader::new(body);
+    let sql = reader.statement()?;
+    reader.end().map(|()| sql)
 }
 
 /// Decodes CopyFail: the client's reason.
 pub(crate) fn copy_fail(body: &Bytes) -> Result<String, WireError> {
-    single_text(body)
+    let mut reader = BodyReader::new(body);
+    let reason = reader.text()?.to_owned();
+    reader.end().map(|()| reason)
 }
 
 /// Decodes a message without a body (Flush, Sync).
 pub(crate) fn empty<T>(body: &Bytes, event: T) -> Result<T, WireError> {
     BodyReader::new(body).end().map(|()| event)
-}
-
-fn single_text(body: &Bytes) -> Result<String, WireError> {
-    let mut reader = BodyReader::new(body);
-    let text = reader.text()?.to_owned();
-    reader.end()?;
-    Ok(text)
 }

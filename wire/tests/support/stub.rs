@@ -88,7 +88,7 @@ impl Stub {
             FrontendEvent::FunctionCall(_) => self.fail("0A000"),
             FrontendEvent::Parse(parse) if !is_known(&parse.sql) => self.fail("42601"),
             FrontendEvent::Parse(parse) => {
-                self.statements.insert(parse.name, parse.sql);
+                self.statements.insert(parse.name, parse.sql.to_string());
                 self.writer.parse_complete();
             }
             FrontendEvent::Bind(bind) => match self.statements.get(&bind.statement) {

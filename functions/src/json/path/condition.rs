@@ -82,6 +82,7 @@ impl<'a> Search<'a> {
         // A lax path ends with the first true pair. A strict one goes on, because an error makes it
         // unknown.
         for (x, y) in left.iter().flat_map(|x| right.iter().map(move |y| (x, y))) {
+            self.steps.add(1)?;
             match test(x, y)? {
                 Some(true) if !self.is_strict => return Ok(Some(true)),
                 Some(true) => is_true = true,

@@ -9,6 +9,7 @@ mod method;
 mod moment;
 mod step;
 
+use crate::long_work::Steps;
 use item::Item;
 use std::cell::Cell;
 use types::jsonpath::{Arithmetic, JsonPath, Path, Step};
@@ -30,6 +31,7 @@ pub(super) fn find(
         is_strict: path.is_strict,
         // `.keyvalue()` shows numbers of objects. Those that the path makes begin here.
         objects_made: Cell::new(FIRST_MADE),
+        steps: Steps::default(),
     };
 
     let mut items = Vec::new();
@@ -57,6 +59,8 @@ struct Search<'a> {
     session: Option<&'a Settings>,
     is_strict: bool,
     objects_made: Cell<i64>,
+    /// A filter may read the whole document again for each value.
+    steps: Steps,
 }
 
 /// Where an expression is evaluated.
@@ -92,7 +96,9 @@ impl<'a> Search<'a> {
                 let found = self.items(inner, place, &mut items);
                 let is_lenient = !self.is_strict || looks_deep(inner);
                 for item in &items {
+                    let before = out.len();
                     self.step(item, step, is_lenient, out)?;
+                    self.steps.add(1 + out.len() - before)?;
                 }
                 return found;
             }

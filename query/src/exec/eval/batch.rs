@@ -1,6 +1,7 @@
 //! Evaluation over a batch: column by column where that gives the same as row by row.
 
-use super::row::{convert, eval_row, eval_scalar, invoke, is_null, is_true};
+use super::invoke::invoke;
+use super::row::{convert, eval_row, eval_scalar, is_null, is_true};
 use super::{BatchRow, Env, branches, kernel, members};
 use crate::exec::batch::{Batch, null_column};
 use crate::exec::exprs::has_volatile;

@@ -2,6 +2,7 @@
 
 mod batch;
 mod branches;
+mod invoke;
 mod kernel;
 mod largest;
 mod members;
@@ -10,6 +11,7 @@ mod row_array;
 mod row_choice;
 
 pub use batch::{eval_batch, eval_columns, filter_batch};
+pub(super) use invoke::invoke_set;
 pub use largest::Largest;
 pub use members::HASHED_MIN;
 pub use members::SearchedArrays;

@@ -1,16 +1,13 @@
 //! Evaluation over one row.
 
+use super::invoke::invoke;
 use super::row_array::{array, element};
 use super::row_choice::{case, coalesce, decide, distinct, extreme, in_list, null_if, quantified};
 use super::{Env, Row};
-use crate::optimize::is_immutable;
 use crate::plan::expr::{Callee, Expr, ExprKind};
-use functions::{EvalContext, NoEnv, Operator};
+use functions::{Operator, cast_value};
 use std::sync::Arc;
-use types::{Datum, Record, RowType, SqlError, SqlType, cast};
-
-/// Values from this size on may keep a function busy for long.
-const LARGE_BYTES: usize = 256 << 10;
+use types::{Datum, Record, RowType, SqlError, SqlType};
 
 pub(super) type Result<T> = std::result::Result<T, SqlError>;
 
@@ -140,56 +137,6 @@ fn call<R: Row + ?Sized>(
     }
 }
 
-/// Calls a function or operator with its arguments.
-pub(super) fn invoke(
-    callee: &Callee,
-    values: &[Datum],
-    types: &[SqlType],
-    ty: SqlType,
-    env: &Env<'_>,
-) -> Result<Datum> {
-    // Only an immutable function can run without the session.
-    let result = match values.iter().any(is_large) && is_immutable(callee) {
-        true => invoke_apart(*callee, values, types, ty, env),
-        false => eval_call(*callee, values, &env.context().typed(types, ty)),
-    };
-
-    if let (Some(largest), Ok(value)) = (env.largest, &result) {
-        largest.note(value);
-    }
-    result
-}
-
-fn eval_call(callee: Callee, values: &[Datum], context: &EvalContext<'_>) -> Result<Datum> {
-    match callee {
-        Callee::Function(function) => function.eval(values, context),
-        Callee::Operator(operator) => operator.eval(values, context),
-    }
-}
-
-/// A pattern is searched in a large text for seconds, without a pause.
-fn invoke_apart(
-    callee: Callee,
-    values: &[Datum],
-    types: &[SqlType],
-    ty: SqlType,
-    env: &Env<'_>,
-) -> Result<Datum> {
-    let (values, types, settings) = (values.to_vec(), types.to_vec(), env.settings.clone());
-    env.functions.run_apart(Box::new(move || {
-        let context = EvalContext::new(&settings, &NoEnv).typed(&types, ty);
-        eval_call(callee, &values, &context)
-    }))
-}
-
-fn is_large(value: &Datum) -> bool {
-    match value {
-        Datum::Text(text) => text.len() >= LARGE_BYTES,
-        Datum::Bytea(bytes) => bytes.len() >= LARGE_BYTES,
-        _ => false,
-    }
-}
-
 #[inline]
 pub(super) fn operator(
     op: &'static Operator,
@@ -230,7 +177,7 @@ pub(super) fn convert(
             return Ok(Datum::Text(name.into()));
         }
     }
-    cast::cast(value, from, to, explicit, env.settings)
+    cast_value(value, (from, to), explicit, env.settings, env.functions)
 }
 
 /// TRUE, not FALSE or NULL.

@@ -94,7 +94,7 @@ async fn start(
         FunctionSource::Set(function) => {
             let none: &[Datum] = &[];
             let ty = node.types.first().copied().unwrap_or(SqlType::UNKNOWN);
-            cx.evaluate(|env| start_set(function, args, none, ty, env)).await
+            start_set(function, args, none, ty, cx).await
         }
         FunctionSource::Host(function) => {
             let values = cx.evaluate(values).await?;
@@ -103,16 +103,21 @@ async fn start(
     }
 }
 
-pub(super) fn start_set<R: Row + ?Sized>(
+/// Calls a built-in function that returns a set.
+pub(super) async fn start_set<R: Row + Sync + ?Sized>(
     function: &'static Function,
     args: &[Expr],
     row: &R,
     ty: SqlType,
-    env: &Env<'_>,
-) -> SqlResult<SetRows> {
-    let values = eval::values(args, row, env)?;
+    cx: &mut Cx<'_>,
+) -> ExecResult<SetRows> {
     let types: Vec<SqlType> = args.iter().map(|a| a.ty).collect();
-    function.eval_set(&values, &env.context().typed(&types, ty))
+    let start =
+        |env: &Env<'_>| eval::invoke_set(function, &eval::values(args, row, env)?, &types, ty, env);
+
+    let rows = cx.evaluate(start).await?;
+    cx.state.note_set(rows.size_hint().0);
+    Ok(rows)
 }
 
 /// The rows of a function of the session: those of a set, or one with its value.

@@ -122,9 +122,7 @@ async fn start_one(
     let values = |env: &Env<'_>| eval::values(args, here, env);
 
     match function {
-        FunctionSource::Set(function) => {
-            cx.evaluate(|env| start_set(function, args, here, ty, env)).await
-        }
+        FunctionSource::Set(function) => start_set(function, args, here, ty, cx).await,
         FunctionSource::Host(function) => {
             let values = cx.evaluate(values).await?;
             host_rows(function, values, cx).await

@@ -1,5 +1,6 @@
 //! Statements from text to rows, over a store in memory.
 
+mod large_values;
 mod memory;
 mod plans;
 mod portions;

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use catalog::Table;
 use catalog::descriptor::{Index, IndexColumn};
 use catalog::layout::{self, IndexEntry};
+use functions::{is_large, run_apart};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, SqlResult};
@@ -53,7 +54,7 @@ impl Changes {
         env: &Env<'_>,
     ) -> SqlResult<Key> {
         let key = layout::row_key(&target.table, row)?;
-        let value = layout::row_value(&target.table, row)?;
+        let value = row_value(&target.table, row, env)?;
         self.new.push(match target.table.row_id() {
             Some(_) => New::Numbered(key.clone(), value),
             None => New::Insert(key.clone(), value),
@@ -87,7 +88,7 @@ impl Changes {
             true => key.clone(),
             false => layout::row_key(&target.table, new)?,
         };
-        let value = layout::row_value(&target.table, new)?;
+        let value = row_value(&target.table, new, env)?;
         if new_key == key {
             self.new.push(New::Put(key, value));
         // A row under a new key may meet another one there, which is an error.
@@ -232,6 +233,15 @@ impl Changes {
         }
         Ok(())
     }
+}
+
+/// A row as it is stored. Copying a large value takes long, so another thread does it.
+fn row_value(table: &Arc<Table>, row: &[Datum], env: &Env<'_>) -> SqlResult<Bytes> {
+    if !row.iter().any(is_large) {
+        return layout::row_value(table, row);
+    }
+    let (table, row) = (table.clone(), row.to_vec());
+    run_apart(env.functions, move || layout::row_value(&table, &row))
 }
 
 /// True if the update has left the columns of the primary key alone, as far as that is seen at once.

@@ -4,6 +4,7 @@ use super::null_not_allowed;
 use super::program::Used;
 use super::row_value::{nulls, row_value, whole_row};
 use crate::session::values::needs_no_cast;
+use functions::{NoEnv, cast_value};
 use grammar::plpgsql::{Code, Place, Target, is_row};
 use std::sync::Arc;
 use types::cast::CastContext;
@@ -206,9 +207,9 @@ pub(super) fn converted(
     let is_other = matches!(value, Datum::Record(_)) && !is_row(to);
     if is_other || is_written && !matches!(value, Datum::Null) {
         let text = Datum::Text(types::text::to_string(&value, from, settings).into());
-        return cast::cast(text, SqlType::UNKNOWN, to, false, settings);
+        return cast_value(text, (SqlType::UNKNOWN, to), false, settings, &NoEnv);
     }
-    cast::cast(value, from, to, false, settings)
+    cast_value(value, (from, to), false, settings, &NoEnv)
 }
 
 /// The error for NULL in a variable that is declared NOT NULL.

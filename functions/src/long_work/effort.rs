@@ -1,0 +1,120 @@
+//! How long a call may take, judged by its arguments before it is made.
+
+use super::size::{LARGE_BYTES, size};
+use types::Datum;
+
+/// Pairs of bytes that a function compares in the time that another takes for one byte.
+const PAIRS_PER_BYTE: usize = 8;
+
+/// A batch asks only after every few calls whether it should end. That is too seldom from here on.
+const MEDIUM_BYTES: usize = LARGE_BYTES / 16;
+
+/// How long a call may take at worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effort {
+    /// A millisecond or two.
+    Small,
+    /// Some tens of milliseconds.
+    Medium,
+    /// Longer.
+    Large,
+}
+
+/// The effort of a call of the function or operator with this name.
+#[inline]
+pub fn effort(name: &str, args: &[Datum]) -> Effort {
+    // Most calls get numbers and dates.
+    let largest = args.iter().map(size).max().unwrap_or(0);
+    if largest == 0 {
+        return Effort::Small;
+    }
+
+    match largest.max(pairs(name, args) / PAIRS_PER_BYTE) {
+        ..MEDIUM_BYTES => Effort::Small,
+        _ if is_quick(name, args) => Effort::Small,
+        MEDIUM_BYTES..LARGE_BYTES => Effort::Medium,
+        _ => Effort::Large,
+    }
+}
+
+/// For functions that compare each part of one argument with each part of the other: the number of
+/// these pairs. Otherwise 0.
+fn pairs(name: &str, args: &[Datum]) -> usize {
+    let [first, second, ..] = args else { return 0 };
+    let parts = match (name, second) {
+        ("~" | "~*" | "!~" | "!~*" | "substring", Datum::Text(pattern)) => states(pattern),
+        (_, Datum::Text(pattern)) if name.starts_with("regexp_") => states(pattern),
+        ("@>" | "<@" | "&&" | "?|" | "?&" | "-", _) => size(second),
+        ("jsonb_contains" | "jsonb_contained", _) => size(second),
+        ("translate" | "btrim" | "ltrim" | "rtrim", _) => size(second),
+        // These try each part of the second text, from every start to every end.
+        ("pg_trgm.word_similarity" | "pg_trgm.strict_word_similarity", _) => {
+            return size(second).saturating_mul(size(second));
+        }
+        _ => return 0,
+    };
+    size(first).saturating_mul(parts)
+}
+
+/// About how many states a regular expression has: `(ab){100}` has those of `ab` a hundred times.
+/// A search may be in all of them at each byte of the text.
+fn states(pattern: &str) -> usize {
+    if !pattern.contains('{') {
+        return pattern.len();
+    }
+
+    // `last` is the size of the character or group that a bound would repeat.
+    let (mut all, mut last, mut before_groups) = (0usize, 0usize, Vec::new());
+    for (at, byte) in pattern.bytes().enumerate() {
+        match byte {
+            b'(' => before_groups.push(all),
+            b')' => last = all - before_groups.pop().unwrap_or(all),
+            b'{' => all = all.saturating_add(last.saturating_mul(bound(&pattern[at + 1..]))),
+            _ => (all, last) = (all.saturating_add(1), 1),
+        }
+    }
+    all
+}
+
+/// The larger number of `3,5}…`.
+fn bound(rest: &str) -> usize {
+    let end = rest.find(|c: char| !c.is_ascii_digit() && c != ',').unwrap_or(rest.len());
+    rest[..end].split(',').filter_map(|number| number.parse().ok()).max().unwrap_or(0)
+}
+
+/// True for calls that read only a small part of a value. Loops over its elements make them for
+/// each element, and a change of threads would cost more than they do.
+fn is_quick(name: &str, args: &[Datum]) -> bool {
+    match name {
+        "cardinality" | "array_length" | "array_lower" | "array_upper" | "array_ndims" => true,
+        "jsonb_array_length" | "jsonb_typeof" | "octet_length" | "get_byte" => true,
+        "->" | "->>" => matches!(args, [Datum::Jsonb(_), Datum::Int4(_)]),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn of_search(text_bytes: usize, pattern: &str) -> Effort {
+        effort("~", &[Datum::Text("a".repeat(text_bytes).into()), Datum::Text(pattern.into())])
+    }
+
+    #[test]
+    fn bounds_multiply_only_inside_each_other() {
+        let uuid = "^[0-9a-f]{8}-([0-9a-f]{4}-){3}[0-9a-f]{12}$";
+        assert_eq!(of_search(500, uuid), Effort::Small);
+        assert_eq!(of_search(500, "a{1,200}b{1,200}"), Effort::Medium);
+        assert_eq!(of_search(500, "(a{1,200}){1,100}"), Effort::Large);
+    }
+
+    #[test]
+    fn a_broken_pattern_has_an_effort_too() {
+        let nested = format!("{}a{}", "(".repeat(30), "){255}".repeat(30));
+        assert_eq!(of_search(1, &nested), Effort::Large);
+        for pattern in ["){", "{é", "a{99999999999999999999}", "(({,}"] {
+            assert_eq!(of_search(1, pattern), Effort::Small);
+        }
+    }
+}

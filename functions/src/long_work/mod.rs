@@ -1,0 +1,85 @@
+//! Calls that may take long. A cancelled statement must not wait for them.
+//!
+//! There are two ways. A loop of our own counts its [`Steps`] and asks now and then whether it
+//! should end. Other work has no such place: if its [`effort`] is large, it runs on another thread,
+//! which the session can leave behind ([`run_apart`]).
+
+mod effort;
+mod size;
+
+pub use effort::{Effort, effort};
+pub(crate) use size::LARGE_BYTES;
+pub use size::is_large;
+
+use crate::{FunctionEnv, waiter_interrupted};
+use std::cell::Cell;
+use std::sync::mpsc;
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid};
+
+/// Filling this much new memory takes some milliseconds.
+const LARGE_RESULT_BYTES: usize = 4 << 20;
+
+/// Steps between two questions whether the statement should end.
+const STEPS_BETWEEN_CHECKS: usize = 16 << 10;
+
+/// Counts the steps of a search.
+#[derive(Default)]
+pub(crate) struct Steps(Cell<usize>);
+
+impl Steps {
+    /// Fails once the statement should end.
+    #[inline]
+    pub(crate) fn add(&self, steps: usize) -> SqlResult<()> {
+        self.0.set(self.0.get() + steps);
+        if self.0.get() < STEPS_BETWEEN_CHECKS {
+            return Ok(());
+        }
+        self.0.set(0);
+        waiter_interrupted().map_or(Ok(()), Err)
+    }
+}
+
+/// Runs `work` on another thread. Fails at once when the statement should end; the other thread
+/// then frees the result.
+pub fn run_apart<T: Send + 'static>(
+    env: &dyn FunctionEnv,
+    work: impl FnOnce() -> SqlResult<T> + Send + 'static,
+) -> SqlResult<T> {
+    let (sender, receiver) = mpsc::channel();
+    env.run_apart(Box::new(move || {
+        // A session that was interrupted does not wait.
+        let _ = sender.send(work());
+    }))?;
+    receiver.try_recv().map_err(|_| SqlError::internal("a computation ended without a result"))?
+}
+
+/// Makes a result of about `bytes`, for a function whose arguments may be small, such as `repeat`.
+pub(crate) fn make_result(
+    env: &dyn FunctionEnv,
+    bytes: usize,
+    make: impl FnOnce() -> SqlResult<Datum> + Send + 'static,
+) -> SqlResult<Datum> {
+    if bytes < LARGE_RESULT_BYTES { make() } else { run_apart(env, make) }
+}
+
+/// Converts a value to another type. A large one is converted on another thread.
+#[inline]
+pub fn cast_value(
+    value: Datum,
+    (from, to): (SqlType, SqlType),
+    explicit: bool,
+    settings: &Settings,
+    env: &dyn FunctionEnv,
+) -> SqlResult<Datum> {
+    if !is_large(&value) || may_run_user_code(to) {
+        return types::cast::cast(value, from, to, explicit, settings);
+    }
+    let settings = settings.clone();
+    run_apart(env, move || types::cast::cast(value, from, to, explicit, &settings))
+}
+
+/// True if making a value of this type may call functions of users, which must end with their
+/// statement. The condition of a domain may do so, and the fields of a row may be domains.
+pub fn may_run_user_code(result: SqlType) -> bool {
+    types::is_defined(result.oid) || matches!(result.oid, oid::RECORD | oid::RECORD_ARRAY)
+}

@@ -1,0 +1,60 @@
+//! How much work a value is for a function, in bytes of a text that is as much work.
+//!
+//! It is asked for every argument of every call, so arrays and documents are only estimated.
+
+use types::{Datum, Jsonb};
+
+/// Values from this size on may keep a function busy for long.
+pub(crate) const LARGE_BYTES: usize = 256 << 10;
+
+/// An element of an array or a document counts as this many bytes, plus those of its text. It takes
+/// more memory, but no function searches patterns in it.
+const ELEMENT_BYTES: usize = 2;
+
+/// The size of a longer list is estimated from its first element.
+const SHORT_LIST: usize = 8;
+
+/// Deeper levels of a document are not looked at.
+const DEPTH_MAX: usize = 4;
+
+/// True if a function may take long for this value.
+#[inline]
+pub fn is_large(value: &Datum) -> bool {
+    size(value) >= LARGE_BYTES
+}
+
+#[inline]
+pub(super) fn size(value: &Datum) -> usize {
+    match value {
+        Datum::Text(text) => text.len(),
+        Datum::Bytea(bytes) => bytes.len(),
+        // Division and output take time that grows with the square of the digits.
+        Datum::Numeric(number) => number.big_words().pow(2) / 8,
+        Datum::Array(array) => list_size(&array.values, size),
+        Datum::Record(record) => fields_size(&record.values),
+        Datum::Jsonb(document) => document_size(document, DEPTH_MAX),
+        _ => 0,
+    }
+}
+
+fn fields_size(fields: &[Datum]) -> usize {
+    fields.iter().map(size).fold(0, usize::saturating_add)
+}
+
+fn document_size(document: &Jsonb, depth: usize) -> usize {
+    let below = |part: &Jsonb| if depth == 0 { 0 } else { document_size(part, depth - 1) };
+    match document {
+        Jsonb::String(text) => text.len(),
+        Jsonb::Array(elements) => list_size(elements, below),
+        Jsonb::Object(members) => list_size(members, |(_, value)| below(value)),
+        _ => 0,
+    }
+}
+
+fn list_size<T>(list: &[T], size: impl Fn(&T) -> usize) -> usize {
+    let contents = match list.len() {
+        0..=SHORT_LIST => list.iter().map(size).fold(0, usize::saturating_add),
+        count => size(&list[0]).saturating_mul(count),
+    };
+    contents.saturating_add(list.len() * ELEMENT_BYTES)
+}
