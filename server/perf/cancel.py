@@ -3,7 +3,7 @@
 
     server/perf/cancel.py PORT [--by cancel|timeout|disconnect] [--moments N] [NAME ...]
 
-Each statement runs once to find out how long it takes. Then it is ended at N moments that are spread over this time.
+Each statement runs first to find out how long it takes. Then it is ended at N moments that are spread over this time.
 The script replaces the schema `cancel_perf`.
 """
 
@@ -32,6 +32,7 @@ VALUES = "INSERT INTO empty VALUES " + numbers(600_000, "({},1)")
 INSERT = "INSERT INTO empty SELECT g, g FROM generate_series(1, 600000) g"
 HUGE = "x" * 200_000_000
 MADE_HUGE = "repeat('x', 200000000)"
+TWO_HUGE = f"(SELECT {MADE_HUGE} || g AS t, g FROM generate_series(1, 2) g OFFSET 0)"
 
 
 def document(count, element):
@@ -68,7 +69,18 @@ STATEMENTS = [
     ("literal_200_mb", "", f"INSERT INTO texts VALUES (1, '{HUGE}')"),
     ("parameter_200_mb", "", "INSERT INTO texts VALUES (1, $1)"),
     ("calls_200_mb", "", f"SELECT length(concat(upper({MADE_HUGE}), 1)::bytea)"),
-    ("key_200_mb", "", f"SELECT count(*) FROM (SELECT DISTINCT {MADE_HUGE} || g FROM generate_series(1, 2) g) s"),
+    ("key_200_mb", "", f"SELECT count(*) FROM (SELECT DISTINCT t FROM {TWO_HUGE} s) s"),
+    ("sort_200_mb", "", f"SELECT g FROM {TWO_HUGE} s ORDER BY t DESC"),
+    ("join_200_mb", "", f"SELECT count(*) FROM {TWO_HUGE} a JOIN {TWO_HUGE} b USING (t)"),
+    ("window_200_mb", "", f"SELECT rank() OVER (ORDER BY t) FROM {TWO_HUGE} s"),
+    ("not_in_200_mb", "", f"SELECT g FROM {TWO_HUGE} s WHERE t NOT IN (SELECT t FROM {TWO_HUGE} u)"),
+    ("kept_200_mb", "", f"WITH c AS MATERIALIZED {TWO_HUGE} SELECT count(*) FROM c a, c b WHERE a.t < b.t"),
+    ("aggregate_200_mb", "", f"SELECT octet_length(string_agg(t, '' ORDER BY t)) FROM {TWO_HUGE} s WHERE g = 1"),
+    ("copy_200_mb", "", f"COPY (SELECT {MADE_HUGE}) TO STDOUT"),
+    ("send_200_mb", "", f"SELECT {MADE_HUGE}"),
+    ("long_keys", "", "SELECT g FROM generate_series(1, 10000) g ORDER BY repeat('x', 20000) || g % 997 OFFSET 9999"),
+    ("growing_text", "", "SELECT octet_length(string_agg(repeat('x', 1000), '')) FROM generate_series(1, 200000)"),
+    ("any_of_large_array", "", "SELECT count(*) FROM k WHERE v::text = ANY (array_fill(1, ARRAY[3000000])::text[])"),
     ("large_array", "", "SELECT length(array_to_string(array_fill(1, ARRAY[10000000])::text[], ','))"),
     ("large_document", "", f"SELECT count(*) FROM jsonb_array_elements({document(8_000_000, 1)})"),
     ("containment", "", f"SELECT {document(30_000, 1)} @> {document(30_000, 0)}"),
@@ -125,6 +137,14 @@ def run(port, before, sql, moment, by):
     return seconds, is_done
 
 
+def duration(port, before, sql):
+    """The seconds in which a statement is ended. Its first run may be much slower, because it touches new memory."""
+    seconds, is_done = run(port, before, sql, SECONDS_MAX, "cancel")
+    if is_done:
+        seconds = min(seconds, run(port, before, sql, SECONDS_MAX, "cancel")[0])
+    return min(seconds, SECONDS_MAX)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("port", type=int)
@@ -138,7 +158,7 @@ def main():
     for name, before, sql in STATEMENTS:
         if args.names and name not in args.names:
             continue
-        whole = min(run(args.port, before, sql, SECONDS_MAX, "cancel")[0], SECONDS_MAX)
+        whole = duration(args.port, before, sql)
 
         late = []
         for step in range(args.moments):

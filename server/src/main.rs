@@ -60,6 +60,9 @@ fn run(command: &Command) -> Result<(), Failure> {
             // Sessions run on threads of their own, so that a long query never delays heartbeats,
             // leases or replication.
             let sessions = threads("session")?;
+            let freeing = sessions.handle().clone();
+            types::set_freer(move |remains| drop(freeing.spawn_blocking(move || drop(remains))));
+
             let watched = vec![runtime.handle().clone(), sessions.handle().clone()];
             turns::keep_watch(watched)
                 .map_err(|error| Failure::new(format!("cannot start threads: {error}")))?;

@@ -23,6 +23,7 @@ mod error;
 pub mod extension;
 mod float;
 mod float_digits;
+mod freeing;
 pub mod geometry;
 pub mod gin;
 mod inet;
@@ -61,6 +62,7 @@ pub use domain::{DomainChecker, about_domain, check_domain, null_of, set_domain_
 pub use enums::{first_keys, has_labels, is_usable, key_between, label_of, type_in_sight};
 pub use error::{ErrorFields, Origin, Severity, SqlError, SqlResult, SqlState};
 pub use float::brief_float;
+pub use freeing::set_freer;
 pub use inet::Inet;
 pub use jsonb::Jsonb;
 pub use kept::Kept;

@@ -59,7 +59,7 @@ fn apply_to_elements(array: Arc<Array>, ty: SqlType, explicit: bool) -> SqlResul
         .iter()
         .map(|value| apply(value.clone(), element, explicit))
         .collect::<SqlResult<Vec<_>>>()?;
-    Ok(Datum::Array(Arc::new(Array { values, ..(*array).clone() })))
+    Ok(Datum::Array(Arc::new(array.with_values(values))))
 }
 
 fn invalid(message: String) -> SqlError {

@@ -1,5 +1,7 @@
 //! `string_agg` and `array_agg`.
 
+use super::apart::Apart;
+use super::room::Buffer;
 use super::{gathering, start};
 use crate::errors::{null_not_allowed, subscript_problem};
 use crate::native::{array_of, bytes_of, plain_array, text_of};
@@ -9,10 +11,9 @@ use types::oid::*;
 use types::{Array, ArrayDimension, Datum, SqlResult, tuple};
 
 /// What `string_agg` joins: texts or strings of bytes.
-trait Joinable: Default + Send {
+trait Joinable: Buffer {
     fn append(&mut self, value: &Datum) -> SqlResult<()>;
     fn value(&self) -> Datum;
-    fn memory(&self) -> usize;
 }
 
 impl Joinable for String {
@@ -24,10 +25,6 @@ impl Joinable for String {
     fn value(&self) -> Datum {
         Datum::Text(self.as_str().into())
     }
-
-    fn memory(&self) -> usize {
-        self.capacity()
-    }
 }
 
 impl Joinable for Vec<u8> {
@@ -38,10 +35,6 @@ impl Joinable for Vec<u8> {
 
     fn value(&self) -> Datum {
         Datum::Bytea(self.clone().into())
-    }
-
-    fn memory(&self) -> usize {
-        self.capacity()
     }
 }
 
@@ -62,7 +55,9 @@ impl<T: Joinable> AggState for Joined<T> {
         {
             joined.append(&args[1])?;
         }
-        self.0.get_or_insert_default().append(&args[0])
+        let joined = self.0.get_or_insert_default();
+        joined.append(&args[0])?;
+        joined.make_room()
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -70,7 +65,7 @@ impl<T: Joinable> AggState for Joined<T> {
     }
 
     fn memory(&self) -> usize {
-        self.0.as_ref().map_or(0, T::memory)
+        self.0.as_ref().map_or(0, |joined| joined.sizes().1)
     }
 }
 
@@ -101,7 +96,7 @@ impl AggState for Elements {
     fn update(&mut self, args: &[Datum], _: &EvalContext<'_>) -> SqlResult<()> {
         self.bytes += weight(&args[0]);
         self.values.push(args[0].clone());
-        Ok(())
+        self.values.make_room()
     }
 
     fn finish(&self, context: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -185,8 +180,8 @@ impl AggState for SubArrays {
 }
 
 pub(super) const AGGREGATES: &[Aggregate] = &[
-    gathering("string_agg", &[TEXT, TEXT], TEXT, start::<Joined<String>>),
-    gathering("string_agg", &[BYTEA, BYTEA], BYTEA, start::<Joined<Vec<u8>>>),
-    gathering("array_agg", &[ANYNONARRAY], ANYARRAY, start::<Elements>),
-    gathering("array_agg", &[ANYARRAY], ANYARRAY, start::<SubArrays>),
+    gathering("string_agg", &[TEXT, TEXT], TEXT, start::<Apart<Joined<String>>>),
+    gathering("string_agg", &[BYTEA, BYTEA], BYTEA, start::<Apart<Joined<Vec<u8>>>>),
+    gathering("array_agg", &[ANYNONARRAY], ANYARRAY, start::<Apart<Elements>>),
+    gathering("array_agg", &[ANYARRAY], ANYARRAY, start::<Apart<SubArrays>>),
 ];

@@ -1,5 +1,7 @@
 //! `json_agg`, `json_object_agg` and their jsonb siblings.
 
+use super::apart::Apart;
+use super::room::Buffer;
 use super::{gathering, start};
 use crate::errors::invalid_parameter;
 use crate::json::{jsonb_at, key_at, write_json};
@@ -45,7 +47,8 @@ impl AggState for JsonArray {
             false if is_nested => ", \n ",
             false => ", ",
         });
-        write_json(&args[0], context.arg_type(0, &args[0]), context.settings, &mut self.0)
+        write_json(&args[0], context.arg_type(0, &args[0]), context.settings, &mut self.0)?;
+        self.0.make_room()
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -71,7 +74,7 @@ impl AggState for JsonbArray {
         let value = jsonb_at(args, 0, context)?;
         self.bytes += weight(&value);
         self.elements.push(value);
-        Ok(())
+        self.elements.make_room()
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -97,7 +100,8 @@ impl AggState for JsonObject {
         self.0.push_str(if self.0.is_empty() { "{ " } else { ", " });
         jsonb::escape(&key, &mut self.0);
         self.0.push_str(" : ");
-        write_json(&args[1], context.arg_type(1, &args[1]), context.settings, &mut self.0)
+        write_json(&args[1], context.arg_type(1, &args[1]), context.settings, &mut self.0)?;
+        self.0.make_room()
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -125,7 +129,7 @@ impl AggState for JsonbObject {
         let value = jsonb_at(args, 1, context)?;
         self.bytes += size_of::<Arc<str>>() + key.len() + weight(&value);
         self.members.push((key, value));
-        Ok(())
+        self.members.make_room()
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -141,8 +145,8 @@ impl AggState for JsonbObject {
 }
 
 pub(super) const AGGREGATES: &[Aggregate] = &[
-    gathering("json_agg", &[ANYELEMENT], JSON, start::<JsonArray>),
-    gathering("jsonb_agg", &[ANYELEMENT], JSONB, start::<JsonbArray>),
-    gathering("json_object_agg", &[ANY, ANY], JSON, start::<JsonObject>),
-    gathering("jsonb_object_agg", &[ANY, ANY], JSONB, start::<JsonbObject>),
+    gathering("json_agg", &[ANYELEMENT], JSON, start::<Apart<JsonArray>>),
+    gathering("jsonb_agg", &[ANYELEMENT], JSONB, start::<Apart<JsonbArray>>),
+    gathering("json_object_agg", &[ANY, ANY], JSON, start::<Apart<JsonObject>>),
+    gathering("jsonb_object_agg", &[ANY, ANY], JSONB, start::<Apart<JsonbObject>>),
 ];

@@ -2,6 +2,7 @@
 //!
 //! States that are small can be computed in parts next to the data: encoded there, merged here.
 
+mod apart;
 mod bits;
 pub(crate) mod collect;
 mod count;
@@ -12,6 +13,7 @@ mod json;
 mod ordered;
 mod ranges;
 mod regression;
+mod room;
 mod states;
 pub(crate) mod steps;
 mod sum;

@@ -78,7 +78,7 @@ fn array_replace(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         .values
         .iter()
         .map(|value| if same(value, &args[1]) { args[2].clone() } else { value.clone() });
-    result(Array { values: replaced.collect(), ..array.clone() })
+    result(array.with_values(replaced.collect()))
 }
 
 /// Whether every element of the second is among the first's; NULLs never are.

@@ -37,7 +37,8 @@ fn fetch_all(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (pairs, keys) = (pairs_of(&args[0])?, array_of(&args[1])?);
     let value = |key: Option<&str>| or_null(key.and_then(|key| find(&pairs, key)?.1));
     let values = texts(&args[1])?.into_iter().map(value);
-    let array = Array { element_oid: TEXT, values: values.collect(), ..keys.clone() };
+    let dimensions = keys.dimensions.clone();
+    let array = Array { element_oid: TEXT, dimensions, values: values.collect() };
     Ok(Datum::Array(Arc::new(array)))
 }
 

@@ -6,7 +6,7 @@ use crate::{EvalContext, Function};
 use std::sync::Arc;
 use types::extension::query_int;
 use types::oid::*;
-use types::{Array, Datum, SqlResult};
+use types::{Datum, SqlResult};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -103,7 +103,7 @@ fn sort(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         _ => {}
     }
     let values = sorted.into_iter().map(Datum::Int4).collect();
-    Ok(Datum::Array(Arc::new(Array { values, ..array_of(&args[0])?.clone() })))
+    Ok(Datum::Array(Arc::new(array_of(&args[0])?.with_values(values))))
 }
 
 /// Of equal numbers side by side one stays.

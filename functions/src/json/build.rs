@@ -55,9 +55,9 @@ fn key_text(value: &Datum, ty: SqlType, settings: &Settings, at: usize) -> SqlRe
             Ok(types::text::to_string(value, ty, settings).into())
         }
         // As in a document: dates in ISO 8601, and booleans written out.
-        other => Ok(match to_jsonb_value(other, ty, settings)? {
-            Jsonb::String(text) => text,
-            scalar => jsonb_text(&scalar).into(),
+        other => Ok(match &to_jsonb_value(other, ty, settings)? {
+            Jsonb::String(text) => text.clone(),
+            scalar => jsonb_text(scalar).into(),
         }),
     }
 }

@@ -66,8 +66,8 @@ fn string_in(piece: &str) -> SqlResult<Option<Arc<str>>> {
     if !piece.starts_with('"') {
         return Ok(None);
     }
-    let types::Jsonb::String(string) = jsonb::parse(piece)? else { return Ok(None) };
-    Ok(Some(string))
+    let types::Jsonb::String(string) = &jsonb::parse(piece)? else { return Ok(None) };
+    Ok(Some(string.clone()))
 }
 
 fn row_of(

@@ -8,8 +8,7 @@ mod effort;
 mod size;
 
 pub use effort::{Effort, effort};
-pub(crate) use size::LARGE_BYTES;
-pub use size::is_large;
+pub use size::{LARGE_BYTES, is_huge, is_large};
 
 use crate::{FunctionEnv, waiter_interrupted};
 use std::cell::Cell;
@@ -17,7 +16,7 @@ use std::sync::mpsc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid};
 
 /// Filling this much new memory takes some milliseconds.
-const LARGE_RESULT_BYTES: usize = 4 << 20;
+pub const LARGE_RESULT_BYTES: usize = 4 << 20;
 
 /// Steps between two questions whether the statement should end.
 const STEPS_BETWEEN_CHECKS: usize = 16 << 10;
@@ -51,6 +50,29 @@ pub fn run_apart<T: Send + 'static>(
         let _ = sender.send(work());
     }))?;
     receiver.try_recv().map_err(|_| SqlError::internal("a computation ended without a result"))?
+}
+
+/// Moves `target` to another thread for a long change, and back. After an error it is empty.
+pub fn change_apart<T: Default + Send + 'static, R: Send + 'static>(
+    env: &dyn FunctionEnv,
+    target: &mut T,
+    change: impl FnOnce(&mut T) -> SqlResult<R> + Send + 'static,
+) -> SqlResult<R> {
+    let mut moved = std::mem::take(target);
+    let (result, changed) = run_apart(env, move || Ok((change(&mut moved)?, moved)))?;
+    *target = changed;
+    Ok(result)
+}
+
+/// Gives `bytes` to `append` part by part, and fails between two parts if the statement should end.
+/// The caller reserves the room before, or growing would copy all earlier parts at once.
+pub fn copy_in_parts(bytes: &[u8], mut append: impl FnMut(&[u8])) -> SqlResult<()> {
+    let steps = Steps::default();
+    for part in bytes.chunks(LARGE_BYTES) {
+        steps.add(part.len())?;
+        append(part);
+    }
+    Ok(())
 }
 
 /// Makes a result of about `bytes`, for a function whose arguments may be small, such as `repeat`.

@@ -5,11 +5,14 @@
 use types::{Datum, Jsonb};
 
 /// Values from this size on may keep a function busy for long.
-pub(crate) const LARGE_BYTES: usize = 256 << 10;
+pub const LARGE_BYTES: usize = 256 << 10;
 
 /// An element of an array or a document counts as this many bytes, plus those of its text. It takes
 /// more memory, but no function searches patterns in it.
 const ELEMENT_BYTES: usize = 2;
+
+/// An array of so many elements is huge, however short they are.
+const MANY_ELEMENTS: usize = 128 << 10;
 
 /// The size of a longer list is estimated from its first element.
 const SHORT_LIST: usize = 8;
@@ -21,6 +24,15 @@ const DEPTH_MAX: usize = 4;
 #[inline]
 pub fn is_large(value: &Datum) -> bool {
     size(value) >= LARGE_BYTES
+}
+
+/// True if even copying or decoding this value takes about ten milliseconds.
+pub fn is_huge(value: &Datum) -> bool {
+    let has_many = match value {
+        Datum::Array(array) => array.values.len() >= MANY_ELEMENTS,
+        _ => false,
+    };
+    has_many || size(value) >= super::LARGE_RESULT_BYTES
 }
 
 #[inline]

@@ -176,6 +176,15 @@ impl Vector {
         }
     }
 
+    /// True if work on one of the values may take long. Typed vectors hold no such values.
+    pub fn has_large_value(&self) -> bool {
+        match self {
+            Vector::Any(values) => values.iter().any(crate::is_large),
+            Vector::Const(value, _) => crate::is_large(value),
+            _ => false,
+        }
+    }
+
     /// Bytes held, roughly.
     pub fn memory(&self) -> usize {
         let values = match self {

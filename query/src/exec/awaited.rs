@@ -13,10 +13,11 @@ use super::state::Cx;
 use super::subplan::Rows;
 use crate::plan::expr::{Callee, Expr, ExprKind};
 use crate::plan::physical::Awaited;
-use functions::Volatility;
 use functions::vector::Vector;
+use functions::{NoEnv, Volatility, is_huge, run_apart};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
+use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult};
 
@@ -69,7 +70,7 @@ impl Answers {
 
         // An answer for the row at hand holds whatever the arguments are.
         let answer = match &known.here {
-            None if !args.is_empty() => known.by_args.get(&encoded(&args)),
+            None if !args.is_empty() => known.by_args.get(&encoded(&args)?),
             here => here.as_ref(),
         };
         if let Some(answer) = answer {
@@ -83,13 +84,13 @@ impl Answers {
     }
 
     /// Keeps an answer: for the row at hand only, or for all later questions with these arguments.
-    fn keep(&mut self, question: Question, only_here: bool, answer: Datum) {
-        let Some(known) = self.known.get_mut(question.at) else { return };
+    fn keep(&mut self, question: Question, only_here: bool, answer: Datum) -> SqlResult<()> {
+        let Some(known) = self.known.get_mut(question.at) else { return Ok(()) };
         if only_here || question.args.is_empty() {
             known.here = Some(answer);
-            return;
+            return Ok(());
         }
-        let key = encoded(&question.args);
+        let key = encoded(&question.args)?;
 
         // It is not known which answers later rows will ask for, so all are forgotten at once.
         if known.bytes > KEPT_BYTES {
@@ -98,17 +99,24 @@ impl Answers {
         }
         known.bytes += key.len() + ANSWER_BYTES;
         known.by_args.insert(key, answer);
+        Ok(())
     }
 
     /// The rows that a subquery has had for these values of the rows around it.
-    pub(super) fn rows(&self, at: usize, outer: &[Datum]) -> Option<Arc<Rows>> {
-        let known = self.known.get(at).filter(|known| !known.rows.is_empty())?;
-        known.rows.get(&encoded(outer)).cloned()
+    pub(super) fn rows(&self, at: usize, outer: &[Datum]) -> SqlResult<Option<Arc<Rows>>> {
+        let known = self.known.get(at).filter(|known| !known.rows.is_empty());
+        let Some(known) = known else { return Ok(None) };
+        Ok(known.rows.get(&encoded(outer)?).cloned())
     }
 
     /// Keeps the rows of a subquery for its next question.
-    pub(super) fn keep_rows(&mut self, at: usize, outer: &[Datum], rows: &Arc<Rows>) {
-        let Some(known) = self.known.get_mut(at) else { return };
+    pub(super) fn keep_rows(
+        &mut self,
+        at: usize,
+        outer: &[Datum],
+        rows: &Arc<Rows>,
+    ) -> SqlResult<()> {
+        let Some(known) = self.known.get_mut(at) else { return Ok(()) };
 
         // Without outer values these are the rows for the whole run, whatever their size.
         if !outer.is_empty() {
@@ -118,11 +126,12 @@ impl Answers {
                 known.rows_bytes = 0;
             }
             if bytes > KEPT_BYTES {
-                return;
+                return Ok(());
             }
             known.rows_bytes += bytes;
         }
-        known.rows.insert(encoded(outer), rows.clone());
+        known.rows.insert(encoded(outer)?, rows.clone());
+        Ok(())
     }
 
     /// Forgets what subqueries have made of WITH queries that begin anew.
@@ -136,8 +145,15 @@ impl Answers {
 }
 
 /// Arguments with all their digits and blanks: values that are equal may still look different.
-fn encoded(args: &[Datum]) -> Vec<u8> {
-    types::tuple::encode((1u32..).zip(args))
+fn encoded(args: &[Datum]) -> SqlResult<Vec<u8>> {
+    let encode = |args: &[Datum]| types::tuple::encode((1u32..).zip(args));
+    if !args.iter().any(is_huge) {
+        return Ok(encode(args));
+    }
+
+    // A digest stands for huge values, as in the keys of hash tables.
+    let args = args.to_vec();
+    run_apart(&NoEnv, move || Ok(Sha256::digest(encode(&args)).to_vec()))
 }
 
 /// Whether an expression reads what a call beside it may set: `SELECT log_in(), current_setting('app.user')`.
@@ -183,7 +199,7 @@ impl Cx<'_> {
             if is_volatile {
                 only_here.push(question.at);
             }
-            self.state.answers.keep(question, is_volatile, answer);
+            self.state.answers.keep(question, is_volatile, answer)?;
         }
     }
 

@@ -1,29 +1,46 @@
 //! Keys of hash tables: equal values have equal bytes, whatever the width of an integer.
+//!
+//! The key of a huge value is its SHA-256 digest. So a table copies, hashes and compares any key in
+//! a short time.
 
-use super::batch::Batch;
+use super::large_key;
 use super::values::integer;
-use crate::plan::physical::SortSlot;
 use base::codec::{self, Direction};
+use functions::LARGE_BYTES;
 use functions::vector::Vector;
 use rustc_hash::FxHasher;
+use sha2::{Digest, Sha256};
 use std::hash::Hasher;
-use types::compare::{is_folded, trim_pad};
-use types::{Datum, SqlType, oid};
+use types::compare::trim_pad;
+use types::{Datum, SqlResult, SqlType, oid};
 
-/// In a sort key, before a value that is not NULL: between the marks of NULL.
-const PRESENT: u8 = 0x80;
+/// A key of so many bytes is replaced by its digest. The length of the value cannot decide that:
+/// `'a'` and `'a'` with a million blanks are the same `bpchar`.
+const DIGEST_FROM: usize = 4 * LARGE_BYTES;
+
+/// The first byte of a digest. No other key begins with it.
+const DIGEST: u8 = 0x03;
+const _: () = assert!(DIGEST != codec::PRESENT && DIGEST != codec::NULL);
 
 /// Appends a value.
-pub fn put(value: &Datum, ty: SqlType, out: &mut Vec<u8>) {
+pub fn put(value: &Datum, ty: SqlType, out: &mut Vec<u8>) -> SqlResult<()> {
     // `int4 = int8` may join columns of two widths, so all integers are written as int8.
-    match integer(value) {
-        Some(wide) => put_wide(wide, out),
-        None => types::key::put(value, ty, Direction::Asc, out),
+    if let Some(wide) = integer(value) {
+        put_wide(wide, out);
+        return Ok(());
     }
+
+    large_key::put(value, out, move |value, out| {
+        let start = out.len();
+        types::key::put(value, ty, Direction::Asc, out);
+        if out.len() - start >= DIGEST_FROM {
+            put_digest(out, start);
+        }
+    })
 }
 
 /// Appends the value of a column's row: the same bytes as [`put`], mostly without making a datum.
-pub fn put_cell(column: &Vector, row: usize, ty: SqlType, out: &mut Vec<u8>) {
+pub fn put_cell(column: &Vector, row: usize, ty: SqlType, out: &mut Vec<u8>) -> SqlResult<()> {
     if column.is_null(row) {
         return put(&Datum::Null, ty, out);
     }
@@ -43,77 +60,46 @@ pub fn put_cell(column: &Vector, row: usize, ty: SqlType, out: &mut Vec<u8>) {
                 oid::BPCHAR => trim_pad(text),
                 _ => return put(&column.get(row), ty, out),
             };
+            if counted.len() >= LARGE_BYTES {
+                return put(&column.get(row), ty, out);
+            }
+
             codec::put_present(out, Direction::Asc, |out| {
                 codec::put_bytes(out, counted.as_bytes());
             });
+            large_key::go_on_after(counted.len())?;
         }
-        other => put(&other.get(row), ty, out),
+        other => put(&other.get(row), ty, out)?,
     }
+    Ok(())
+}
+
+/// The key of some values of these types.
+pub(super) fn of_values(
+    values: &[Datum],
+    types: impl IntoIterator<Item = SqlType>,
+) -> SqlResult<Vec<u8>> {
+    let mut key = Vec::new();
+    for (value, ty) in values.iter().zip(types) {
+        put(value, ty, &mut key)?;
+    }
+    Ok(key)
 }
 
 fn put_wide(value: i64, out: &mut Vec<u8>) {
     codec::put_present(out, Direction::Asc, |out| codec::put_i64(out, value));
 }
 
-/// Appends the sort key of a column's row: the same bytes as [`put_sorted`], mostly without making a
-/// datum.
-pub fn put_sorted_cell(
-    column: &Vector,
-    row: usize,
-    ty: SqlType,
-    desc: bool,
-    nulls_first: bool,
-    out: &mut Vec<u8>,
-) {
-    if column.is_null(row) {
-        return put_sorted(&Datum::Null, ty, desc, nulls_first, out);
-    }
-    let direction = direction(desc);
-    let before = out.len();
-    out.push(PRESENT);
+/// Replaces the key from `start` on by its digest.
+#[cold]
+fn put_digest(out: &mut Vec<u8>, start: usize) {
+    let digest = Sha256::digest(&out[start..]);
+    out.truncate(start);
+    out.push(DIGEST);
+    out.extend_from_slice(&digest);
 
-    // These types need no datum.
-    match column {
-        Vector::Int4(v) | Vector::Date(v) => {
-            codec::put_present(out, direction, |out| codec::put_i32(out, v.values[row]));
-        }
-        Vector::Int8(v) | Vector::Timestamp(v) | Vector::Timestamptz(v) => {
-            codec::put_present(out, direction, |out| codec::put_i64(out, v.values[row]));
-        }
-        Vector::Float8(v) => {
-            codec::put_present(out, direction, |out| codec::put_f64(out, v.values[row]));
-        }
-        Vector::Text(v) if !is_folded(ty.oid) => {
-            let text = v.get(row).unwrap_or_default();
-            codec::put_present(out, direction, |out| codec::put_bytes(out, text.as_bytes()));
-        }
-        // Other types are encoded from a datum, mark included.
-        other => {
-            out.truncate(before);
-            put_sorted(&other.get(row), ty, desc, nulls_first, out);
-        }
-    }
-}
-
-/// Appends the sort key that a row of a batch has in one slot.
-#[inline]
-pub(super) fn put_sorted_slot(batch: &Batch, row: usize, slot: &SortSlot, out: &mut Vec<u8>) {
-    put_sorted_cell(&batch.columns[slot.slot], row, slot.ty, slot.desc, slot.nulls_first, out);
-}
-
-/// Appends a sort key: comparing the bytes compares the values in this order.
-pub fn put_sorted(value: &Datum, ty: SqlType, desc: bool, nulls_first: bool, out: &mut Vec<u8>) {
-    // The direction does not change this mark: NULLS FIRST holds for ASC and DESC alike.
-    if matches!(value, Datum::Null) {
-        out.push(if nulls_first { 0x00 } else { 0xff });
-        return;
-    }
-    out.push(PRESENT);
-    types::key::put(value, ty, direction(desc), out);
-}
-
-fn direction(desc: bool) -> Direction {
-    if desc { Direction::Desc } else { Direction::Asc }
+    // Callers keep the key, and count only its length as their memory.
+    out.shrink_to_fit();
 }
 
 /// A hash of the bytes of a key.

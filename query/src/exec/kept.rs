@@ -3,7 +3,7 @@
 use super::batch::Batch;
 use super::blocks::BLOCK_ITEMS;
 use super::sort_keys::SortKeys;
-use super::{hash_key, sorting};
+use super::{sort_key, sorting};
 use crate::plan::physical::SortSlot;
 use functions::FunctionEnv;
 use functions::vector::Vector;
@@ -51,21 +51,19 @@ impl Kept {
     }
 
     /// Takes rows.
-    pub fn push(&mut self, batch: Batch) {
+    pub fn push(&mut self, batch: Batch) -> SqlResult<()> {
         // With LIMIT 0 there is no last row to compare others with.
         if self.wanted == Some(0) {
-            return;
+            return Ok(());
         }
 
-        let (mut kept, mut key) = (SortKeys::default(), Vec::new());
+        let mut kept = SortKeys::default();
         for row in 0..batch.rows {
-            if self.put_key(&batch, row, &mut key) {
-                kept.push(&key, row as u32);
-            }
+            kept.push_with(row as u32, |keys| self.put_key(&batch, row, keys))?;
         }
 
         match kept.len() {
-            0 => return,
+            0 => return Ok(()),
             // Few of its rows are kept: let go of the others.
             few if few < batch.rows / 2 => self.add(batch.gather(&kept.renumber()), kept),
             _ => self.add(batch, kept),
@@ -77,6 +75,7 @@ impl Kept {
         {
             self.cut(wanted);
         }
+        Ok(())
     }
 
     fn add(&mut self, batch: Batch, mut keys: SortKeys) {
@@ -93,21 +92,20 @@ impl Kept {
         batches.flat_map(|(keys, batch)| keys.iter().map(move |(key, row)| (key, batch, row)))
     }
 
-    /// Makes the sort key of a row; false when the row lies behind all that are kept.
-    fn put_key(&self, batch: &Batch, row: usize, key: &mut Vec<u8>) -> bool {
-        let bound = self.bound.as_deref();
-        key.clear();
+    /// Appends the sort key of a row; false when the row lies behind all that are kept.
+    fn put_key(&self, batch: &Batch, row: usize, keys: &mut Vec<u8>) -> SqlResult<bool> {
+        let (bound, start) = (self.bound.as_deref(), keys.len());
         for slot in &self.keys {
-            hash_key::put_sorted_slot(batch, row, slot, key);
+            sort_key::put_slot(batch, row, slot, keys)?;
 
             // Mostly the first column tells.
-            if bound.is_some_and(|bound| begins_behind(key, bound)) {
-                return false;
+            if bound.is_some_and(|bound| begins_behind(&keys[start..], bound)) {
+                return Ok(false);
             }
         }
 
         // Of rows with equal keys the earlier one is kept.
-        bound.is_none_or(|bound| &key[..] < bound)
+        Ok(bound.is_none_or(|bound| &keys[start..] < bound))
     }
 
     /// Bytes held, roughly.
@@ -141,9 +139,10 @@ impl Kept {
 
         // If all rows are sorted, equal ones come in the order that PostgreSQL gives them.
         // Otherwise the order of the input decides.
+        let key_bytes = self.row_keys.iter().map(SortKeys::bytes).sum();
         let mut rows = match self.is_whole() {
-            true => sorting::sort_by_key(rows, &|a, b| a.0.cmp(b.0), session)?,
-            false => sorting::sort(rows, session)?,
+            true => sorting::sort_by_key(rows, &|a, b| a.0.cmp(b.0), key_bytes, session)?,
+            false => sorting::sort(rows, key_bytes, session)?,
         };
         rows.truncate(self.wanted.unwrap_or(usize::MAX));
         let order = rows.iter().map(|(_, batch, row)| (*batch, *row)).collect();
@@ -235,7 +234,7 @@ mod tests {
         for number in 0..200 {
             let batch = batch(number);
             all.extend((0..batch.rows).map(|row| batch.get(0, row)));
-            kept.push(batch);
+            kept.push(batch).expect("keys");
             most = most.max(kept.memory());
         }
         let row_bytes = batch(0).memory() / 1024;

@@ -3,6 +3,9 @@
 //! They share one allocation. With one for each key, a cancelled sort would have to free millions
 //! of them before it could answer.
 
+use functions::LARGE_RESULT_BYTES;
+use types::SqlResult;
+
 /// Keys, each with the number of its row.
 #[derive(Default)]
 pub(super) struct SortKeys {
@@ -18,6 +21,22 @@ impl SortKeys {
         self.entries.push((self.bytes.len(), row));
     }
 
+    /// Lets `append` write a key in place, so that a huge one is not copied. The key is kept if
+    /// `append` returns true. After an error the keys must not be used.
+    #[inline]
+    pub(super) fn push_with(
+        &mut self,
+        row: u32,
+        append: impl FnOnce(&mut Vec<u8>) -> SqlResult<bool>,
+    ) -> SqlResult<()> {
+        let start = self.bytes.len();
+        match append(&mut self.bytes)? {
+            true => self.entries.push((self.bytes.len(), row)),
+            false => self.bytes.truncate(start),
+        }
+        Ok(())
+    }
+
     /// How many keys there are.
     pub(super) fn len(&self) -> usize {
         self.entries.len()
@@ -28,9 +47,11 @@ impl SortKeys {
         self.bytes.len()
     }
 
-    /// Frees the room for further keys.
+    /// Frees the room for further keys. That may copy them, so huge ones stay where they are.
     pub(super) fn shrink(&mut self) {
-        self.bytes.shrink_to_fit();
+        if self.bytes.len() < LARGE_RESULT_BYTES {
+            self.bytes.shrink_to_fit();
+        }
     }
 
     /// Each key with its row.

@@ -155,7 +155,7 @@ impl Cx<'_> {
         question: &Question,
     ) -> ExecResult<Arc<Rows>> {
         let outer = &question.args[..sub.params.len()];
-        if let Some(rows) = self.state.answers.rows(question.at, outer) {
+        if let Some(rows) = self.state.answers.rows(question.at, outer)? {
             return Ok(rows);
         }
 
@@ -167,7 +167,7 @@ impl Cx<'_> {
             self.state.charge(rows.memory())?;
         }
         if outer.is_empty() || !sub.is_volatile {
-            self.state.answers.keep_rows(question.at, outer, &rows);
+            self.state.answers.keep_rows(question.at, outer, &rows)?;
         }
         Ok(rows)
     }
@@ -281,7 +281,7 @@ fn key<'e>(
         match eval_row(expr, row, env)? {
             // NULL equals nothing, so a row with it cannot be found by its hash.
             Datum::Null => return Ok(None),
-            value => hash_key::put(&value, expr.ty, &mut out),
+            value => hash_key::put(&value, expr.ty, &mut out)?,
         }
     }
     Ok(Some(out))

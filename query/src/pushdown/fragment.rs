@@ -138,6 +138,15 @@ impl Fragment {
         is_costly
     }
 
+    /// True if it should not travel to the shards: see [`LocalFragment`](super::LocalFragment).
+    pub(crate) fn has_huge_value(&self) -> bool {
+        let mut found = false;
+        self.visit(&mut |expr| {
+            found |= matches!(&expr.kind, ExprKind::Const(value) if functions::is_huge(value));
+        });
+        found
+    }
+
     /// The types that occur in it.
     fn types(&self) -> BTreeSet<Oid> {
         let mut out: BTreeSet<Oid> = self.columns.iter().map(|(_, ty, _)| ty.oid).collect();

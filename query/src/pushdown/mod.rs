@@ -17,6 +17,7 @@ mod expr_codec;
 mod expr_decode;
 mod fragment;
 mod key_filter;
+mod local;
 mod output_codec;
 mod partial;
 mod partners;
@@ -30,6 +31,7 @@ mod wire;
 
 pub use fragment::{Fragment, Output, PartialCall};
 pub use key_filter::KeyFilter;
+pub(crate) use local::LocalFragment;
 pub use run::FragmentHost;
 pub use sample::Sample;
 pub(crate) use stored::Reader;

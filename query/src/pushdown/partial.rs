@@ -64,7 +64,7 @@ impl PartialState {
         let args = self.arguments(batch, env)?;
 
         // Rows of one group go into its states together where there are enough of them.
-        let groups = self.groups_of(&group_columns, batch.rows);
+        let groups = self.groups_of(&group_columns, batch.rows)?;
         let runs = if self.groups.is_empty() {
             Some(Runs::whole(batch.rows))
         } else {
@@ -106,9 +106,9 @@ impl PartialState {
     }
 
     /// The group of each row; new ones are added. Empty when there is only one at all.
-    fn groups_of(&mut self, columns: &[Arc<Vector>], rows: usize) -> Vec<usize> {
+    fn groups_of(&mut self, columns: &[Arc<Vector>], rows: usize) -> SqlResult<Vec<usize>> {
         if columns.is_empty() {
-            return Vec::new();
+            return Ok(Vec::new());
         }
 
         let mut groups = Vec::with_capacity(rows);
@@ -116,7 +116,7 @@ impl PartialState {
         for row in 0..rows {
             key.clear();
             for (column, group) in columns.iter().zip(&self.groups) {
-                hash_key::put_cell(column, row, group.ty, &mut key);
+                hash_key::put_cell(column, row, group.ty, &mut key)?;
             }
 
             let (group, is_new) = self.table.number(&key);
@@ -132,7 +132,7 @@ impl PartialState {
         }
 
         self.grow(self.count);
-        groups
+        Ok(groups)
     }
 
     /// One row into one call's state of a group. `values` is scratch.

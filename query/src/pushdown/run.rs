@@ -37,7 +37,7 @@ impl Pushdown for FragmentHost {
             return sample;
         }
         let (fragment, drafts) = Fragment::decode(fragment).map_err(damaged)?;
-        let run = Box::new(drafts.apply(|| Run::new(fragment)));
+        let run = Box::new(drafts.apply(|| Run::new(fragment, Arc::default())));
         Ok(with_drafts(run, drafts))
     }
 }
@@ -46,11 +46,11 @@ pub(super) fn damaged(error: CodecError) -> KvError {
     KvError::Fatal(error.to_string())
 }
 
-fn sql(error: SqlError) -> KvError {
+pub(super) fn sql(error: SqlError) -> KvError {
     KvError::Sql { code: error.code.0.to_owned(), message: error.message.clone() }
 }
 
-struct Run {
+pub(super) struct Run {
     filter: Option<Expr>,
     /// Slots that the filter reads.
     filtered: BTreeSet<usize>,
@@ -69,7 +69,7 @@ struct Run {
     /// Rows that have passed the filter, with the wanted slots alone.
     passed: Gathered,
     settings: Settings,
-    searched: SearchedArrays,
+    searched: Arc<SearchedArrays>,
     bytes: usize,
 }
 
@@ -95,7 +95,7 @@ impl Gathered {
 }
 
 impl Run {
-    fn new(fragment: Fragment) -> Run {
+    pub(super) fn new(fragment: Fragment, searched: Arc<SearchedArrays>) -> Run {
         let is_costly = fragment.is_costly();
         let Fragment { columns, with_key, filter, limit, output, partners } = fragment;
         let reader = Reader::new(columns, with_key);
@@ -105,7 +105,6 @@ impl Run {
         let wanted = output.slots();
         let sink = Sink::new(output, reader.types(), limit);
         let (pending, passed) = (Gathered::new(&reader), Gathered::new(&reader));
-        let (settings, searched) = (Settings::default(), SearchedArrays::default());
         Run {
             filter,
             filtered,
@@ -118,10 +117,15 @@ impl Run {
             reader,
             pending,
             passed,
-            settings,
+            settings: Settings::default(),
             searched,
             bytes: 0,
         }
+    }
+
+    /// True if the filter has run on all rows so far.
+    pub(super) fn is_between_batches(&self) -> bool {
+        self.pending.rows == 0
     }
 
     /// Filters the rows that came one by one and hands them on.

@@ -45,8 +45,7 @@ impl TopState {
         for key in &self.keys {
             columns.push(eval_batch(key, batch, env)?);
         }
-        self.kept.push(Batch::new(columns, batch.rows));
-        Ok(())
+        self.kept.push(Batch::new(columns, batch.rows))
     }
 
     /// Bytes held, roughly.

@@ -66,7 +66,9 @@ impl RowSink for DiscardRows {
 
     fn begin_copy_out(&mut self, _: &CopyFormat) {}
 
-    fn copy_out(&mut self, _: &[u8]) {}
+    fn copy_out(&mut self, _: &[u8]) -> SqlResult<()> {
+        Ok(())
+    }
 
     fn end_copy_out(&mut self) {}
 }

@@ -16,6 +16,7 @@ mod errors;
 mod listener;
 mod sink;
 mod trust;
+mod value;
 
 pub(crate) use listener::{PgServer, serve};
 pub(crate) use trust::{Auth, Trust};

@@ -2,12 +2,13 @@
 
 use super::client::{Client, Shape};
 use super::errors;
+use super::value::{self, Form};
 use query::exec::Batch;
 use sql::session::{Charset, CopyFormat, CopyInput, Field, Format, Returned, RowSink};
 use std::borrow::Cow;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
-use wire::{Column, FrontendEvent, RowWriter};
+use wire::{Column, FrontendEvent};
 
 impl RowSink for Client {
     fn begin_rows(
@@ -113,9 +114,13 @@ impl RowSink for Client {
         }
     }
 
-    fn copy_out(&mut self, data: &[u8]) {
-        // A row that could be read is short enough for a message.
-        let _ = self.out.copy_data(data);
+    fn copy_out(&mut self, data: &[u8]) -> SqlResult<()> {
+        let (start, mut copied) = (self.out.len(), Ok(()));
+        let sent = self.out.copy_data_with(|out| copied = value::append(data, out));
+
+        // A statement that ends in the middle of a line must not leave half a message.
+        copied.inspect_err(|_| self.out.buffer_mut().truncate(start))?;
+        sent.map_err(|_| too_long())
     }
 
     fn end_copy_out(&mut self) {
@@ -141,35 +146,17 @@ impl Client {
 
         // Each value is formatted in a buffer that is reused for all values.
         for (at, field) in shape.fields.iter().enumerate().take(width) {
-            let value = match cell(at) {
-                Cell::Text(text) => {
-                    put_text(&mut writer, text, charset)?;
-                    continue;
+            let format = format_of(&shape.formats, at);
+            let form = Form { ty: field.ty, format, charset };
+            match cell(at) {
+                Cell::Text(text) => writer.value(&value::converted(text, charset)?),
+                Cell::Value(value) if matches!(*value, Datum::Null) => writer.null(),
+                Cell::Value(value) if functions::is_large(&value) => {
+                    value::put_large(value.into_owned(), form, &shape.settings, &mut writer)?;
                 }
-                Cell::Value(value) if !matches!(*value, Datum::Null) => value,
-                Cell::Value(_) => {
-                    writer.null();
-                    continue;
-                }
-            };
-            match format_of(&shape.formats, at) {
-                Format::Text => {
-                    self.text.clear();
-                    types::text::format(&value, field.ty, &shape.settings, &mut self.text);
-                    put_text(&mut writer, &self.text, charset)?;
-                }
-                Format::Binary => {
-                    self.binary.clear();
-                    types::binary::encode(&value, field.ty, &mut self.binary);
-                    match &*value {
-                        // A text looks the same in both formats. Strings of bits do not.
-                        Datum::Text(text)
-                            if charset.is_some() && text.as_bytes() == self.binary.as_slice() =>
-                        {
-                            put_text(&mut writer, text, charset)?;
-                        }
-                        _ => writer.value(&self.binary),
-                    }
+                Cell::Value(value) => {
+                    let buffers = (&mut self.text, &mut self.binary);
+                    writer.value(&value::encode(&value, form, &shape.settings, buffers)?);
                 }
             }
         }
@@ -219,16 +206,6 @@ impl Client {
         // A result has at most 1664 columns with names of at most 63 bytes.
         let _ = self.out.row_description(columns);
     }
-}
-
-/// Writes a value as the client reads it.
-fn put_text(writer: &mut RowWriter<'_>, text: &str, charset: Option<Charset>) -> SqlResult<()> {
-    // ASCII is the same in all character sets.
-    match charset.filter(|_| !text.is_ascii()) {
-        None => writer.value(text.as_bytes()),
-        Some(charset) => writer.value(&charset.encode(text)?),
-    }
-    Ok(())
 }
 
 fn format_of(formats: &[Format], column: usize) -> Format {

@@ -317,6 +317,23 @@ async fn an_error_at_the_end_of_many_statements_has_its_position() {
     assert_eq!(error.as_db_error().and_then(DbError::position), Some(&position));
 }
 
+/// Another thread encodes them, and the session copies them in parts.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn large_values_reach_the_client_in_both_formats() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let (text, numbers) = ("é1".repeat(300_000), vec![7; 300_000]);
+    let sql = "SELECT repeat('é1', 300000), array_fill(7, ARRAY[300000]), 1";
+
+    let row = client.query_one(sql, &[]).await.expect("a row");
+    assert!(row.get::<_, &str>(0) == text && row.get::<_, Vec<i32>>(1) == numbers);
+    assert_eq!(row.get::<_, i32>(2), 1);
+
+    assert!(value(&client, "SELECT repeat('é1', 300000)").await == text);
+    let printed = format!("{{{}7}}", "7,".repeat(299_999));
+    assert!(value(&client, "SELECT array_fill(7, ARRAY[300000])").await == printed);
+}
+
 /// Closed terminals and log rotation send it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hangup_ends_nothing() {

@@ -12,9 +12,6 @@ use query::bind;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
-/// Shorter parameters are read within some milliseconds, whatever their type is.
-const LONG_VALUE_BYTES: usize = 256 << 10;
-
 fn check_count(given: usize, wanted: usize, statement: &str) -> SqlResult<()> {
     if given == wanted {
         return Ok(());
@@ -139,7 +136,7 @@ impl Session {
         bytes: &Bytes,
         settings: &Settings,
     ) -> SqlResult<Datum> {
-        if bytes.len() < LONG_VALUE_BYTES || functions::may_run_user_code(ty) {
+        if bytes.len() < functions::LARGE_BYTES || functions::may_run_user_code(ty) {
             return decode(ty, format, bytes, settings);
         }
         let (bytes, settings) = (bytes.clone(), settings.clone());

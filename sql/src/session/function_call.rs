@@ -185,6 +185,8 @@ impl<S: RowSink> RowSink for Answer<'_, S> {
     fn empty_query(&mut self) {}
     fn suspended(&mut self) {}
     fn begin_copy_out(&mut self, _: &CopyFormat) {}
-    fn copy_out(&mut self, _: &[u8]) {}
+    fn copy_out(&mut self, _: &[u8]) -> SqlResult<()> {
+        Ok(())
+    }
     fn end_copy_out(&mut self) {}
 }

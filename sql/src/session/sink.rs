@@ -114,7 +114,7 @@ pub trait RowSink: Send {
     fn begin_copy_out(&mut self, format: &CopyFormat);
 
     /// CopyData.
-    fn copy_out(&mut self, data: &[u8]);
+    fn copy_out(&mut self, data: &[u8]) -> SqlResult<()>;
 
     /// CopyDone.
     fn end_copy_out(&mut self);
@@ -150,7 +150,9 @@ macro_rules! forward_sink {
                 Err(types::SqlError::internal("COPY has no client here"))
             }
             fn begin_copy_out(&mut self, _: &$crate::session::CopyFormat) {}
-            fn copy_out(&mut self, _: &[u8]) {}
+            fn copy_out(&mut self, _: &[u8]) -> types::SqlResult<()> {
+                Ok(())
+            }
             fn end_copy_out(&mut self) {}
         }
     };

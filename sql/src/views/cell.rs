@@ -85,8 +85,7 @@ pub(super) fn assignments<'s>(settings: impl IntoIterator<Item = &'s Setting>) -
 /// A value of `int2vector` or `oidvector`: their subscripts start at 0.
 pub(super) fn vector(element: Oid, values: Vec<Datum>) -> Datum {
     let dimension = ArrayDimension { length: values.len() as i32, lower_bound: 0 };
-    let plain = Array::one_dimensional(element, values);
-    Datum::Array(Arc::new(Array { dimensions: vec![dimension], ..plain }))
+    Datum::Array(Arc::new(Array { element_oid: element, dimensions: vec![dimension], values }))
 }
 
 /// Milliseconds since 1970 as a timestamptz.

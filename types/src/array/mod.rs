@@ -36,7 +36,18 @@ pub struct Array {
     pub values: Vec<Datum>,
 }
 
+impl Drop for Array {
+    fn drop(&mut self) {
+        crate::freeing::free_if_many(&mut self.values);
+    }
+}
+
 impl Array {
+    /// An array of the same type and shape with other elements.
+    pub fn with_values(&self, values: Vec<Datum>) -> Array {
+        Array { element_oid: self.element_oid, dimensions: self.dimensions.clone(), values }
+    }
+
     /// Creates an array with one dimension and subscripts from 1, or an empty array if there are no
     /// values.
     pub fn one_dimensional(element_oid: Oid, values: Vec<Datum>) -> Array {

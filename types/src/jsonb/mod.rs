@@ -36,6 +36,17 @@ pub enum Jsonb {
     Object(Vec<(Arc<str>, Jsonb)>),
 }
 
+impl Drop for Jsonb {
+    #[inline]
+    fn drop(&mut self) {
+        match self {
+            Jsonb::Array(elements) => crate::freeing::free_if_many(elements),
+            Jsonb::Object(members) => crate::freeing::free_if_many(members),
+            _ => {}
+        }
+    }
+}
+
 /// The order of the keys in an object: shorter keys first, then by bytes.
 pub fn key_order(a: &str, b: &str) -> std::cmp::Ordering {
     a.len().cmp(&b.len()).then_with(|| a.as_bytes().cmp(b.as_bytes()))

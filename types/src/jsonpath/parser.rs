@@ -187,8 +187,8 @@ impl Parser<'_> {
         }
         match self.signed()? {
             // The sign of a number belongs to it.
-            Either::Path(Path::Value(Jsonb::Number(number))) => {
-                let number = if is_minus { numeric::neg(&number) } else { number };
+            Either::Path(Path::Value(Jsonb::Number(ref number))) => {
+                let number = if is_minus { numeric::neg(number) } else { number.clone() };
                 Ok(Either::Path(Path::Value(Jsonb::Number(number))))
             }
             Either::Path(value) => {

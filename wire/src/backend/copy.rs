@@ -23,12 +23,7 @@ impl Writer {
         self.copy_response(b'H', copy);
     }
 
-    /// A piece of COPY output, usually a row.
-    pub fn copy_data(&mut self, data: &[u8]) -> Result<(), MessageTooLong> {
-        self.framed(b'd', |out| out.put_slice(data))
-    }
-
-    /// As [`Writer::copy_data`], written in place.
+    /// A piece of COPY output, usually a row, written in place.
     pub fn copy_data_with(
         &mut self,
         write: impl FnOnce(&mut BytesMut),

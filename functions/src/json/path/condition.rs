@@ -75,7 +75,8 @@ impl<'a> Search<'a> {
         let Some(left) = values(a)? else { return Ok(None) };
         // Without a second path each value is tested alone: the null only takes the place of the
         // other one.
-        let right = b.map_or(Ok(Some(vec![Item::Part(&Jsonb::Null)])), values)?;
+        static NULL: Jsonb = Jsonb::Null;
+        let right = b.map_or(Ok(Some(vec![Item::Part(&NULL)])), values)?;
         let Some(right) = right else { return Ok(None) };
 
         let (mut is_true, mut is_unknown) = (false, false);

@@ -2,11 +2,12 @@
 //! hashed once and then looked up.
 
 use super::{Env, branches, kernel};
+use crate::exec::group_table::GroupTable;
 use crate::exec::hash_key;
 use crate::exec::values::{integer, is_integer};
 use crate::plan::expr::{Expr, ExprKind};
-use functions::Operator;
 use functions::vector::{Typed, Vector};
+use functions::{NoEnv, Operator, run_apart};
 use parking_lot::Mutex;
 use rustc_hash::FxHashSet;
 use std::collections::VecDeque;
@@ -18,6 +19,9 @@ pub const HASHED_MIN: usize = 9;
 
 /// Arrays whose elements are kept: a statement has few of them.
 const KEPT_MAX: usize = 16;
+
+/// From so many elements on, making their table takes long, and another thread does it.
+const APART_MIN: usize = 64 << 10;
 
 /// The arrays that a run has searched so far.
 #[derive(Default)]
@@ -32,52 +36,66 @@ pub(super) struct Members {
 
 enum Keys {
     Integers(FxHashSet<i64>),
-    Others(FxHashSet<Vec<u8>>),
+    Others(GroupTable),
 }
 
 impl SearchedArrays {
     /// The elements of an array; `None` when it must be searched one by one.
-    pub(super) fn members(&self, op: &Operator, array: &Arc<Array>) -> Option<Arc<Members>> {
+    pub(super) fn members(
+        &self,
+        op: &Operator,
+        array: &Arc<Array>,
+    ) -> SqlResult<Option<Arc<Members>>> {
         if array.values.len() < HASHED_MIN || !is_hashed(op) {
-            return None;
+            return Ok(None);
         }
         let mut kept = self.0.lock();
 
         // Comparing the elements would take as long as the search, so the same allocation must do.
         if let Some(known) = kept.iter().find(|known| Arc::ptr_eq(&known.array, array)) {
-            return Some(known.clone());
+            return Ok(Some(known.clone()));
         }
-        let members = Arc::new(Members::new(op.right, array));
+        let (ty, array) = (op.right, array.clone());
+        let members = Arc::new(match array.values.len() < APART_MIN {
+            true => Members::new(ty, &array)?,
+            false => run_apart(&NoEnv, move || Members::new(ty, &array))?,
+        });
 
         // The array that was added first makes room.
         kept.truncate(KEPT_MAX - 1);
         kept.push_front(members.clone());
-        Some(members)
+        Ok(Some(members))
     }
 }
 
 impl Members {
-    fn new(ty: Oid, array: &Arc<Array>) -> Members {
+    fn new(ty: Oid, array: &Arc<Array>) -> SqlResult<Members> {
         // No value equals a NULL, so NULLs have no key.
         let present = || array.values.iter().filter(|value| !matches!(value, Datum::Null));
 
         // `int4 = int8` compares two widths, so integers of all widths have the same keys.
         let keys = match is_integer(ty) {
             true => Keys::Integers(present().filter_map(integer).collect()),
-            false => Keys::Others(present().map(|value| key(value, ty)).collect()),
+            false => {
+                let mut keys = GroupTable::default();
+                for value in present() {
+                    keys.number(&key(value, ty)?);
+                }
+                Keys::Others(keys)
+            }
         };
-        Members { array: array.clone(), keys, has_null: present().count() < array.values.len() }
+        Ok(Members { array: array.clone(), keys, has_null: present().count() < array.values.len() })
     }
 
     /// Whether a value of this type is one of them; `None` when that is unknown because of a NULL.
-    pub(super) fn contain(&self, value: &Datum, ty: Oid) -> Option<bool> {
+    pub(super) fn contain(&self, value: &Datum, ty: Oid) -> SqlResult<Option<bool>> {
         let is_found = match (value, &self.keys) {
-            (Datum::Null, _) => return None,
+            (Datum::Null, _) => return Ok(None),
             (value, Keys::Integers(keys)) => integer(value).is_some_and(|n| keys.contains(&n)),
-            (value, Keys::Others(keys)) => keys.contains(&key(value, ty)),
+            (value, Keys::Others(keys)) => keys.contains(&key(value, ty)?),
         };
 
-        self.answer(is_found)
+        Ok(self.answer(is_found))
     }
 
     /// The same for a column's row. `scratch` is a buffer.
@@ -87,14 +105,14 @@ impl Members {
         row: usize,
         ty: Oid,
         scratch: &mut Vec<u8>,
-    ) -> Option<bool> {
+    ) -> SqlResult<Option<bool>> {
         let Keys::Others(keys) = &self.keys else { return self.contain(&column.get(row), ty) };
         if column.is_null(row) {
-            return None;
+            return Ok(None);
         }
         scratch.clear();
-        hash_key::put_cell(column, row, SqlType::new(ty), scratch);
-        self.answer(keys.contains(scratch.as_slice()))
+        hash_key::put_cell(column, row, SqlType::new(ty), scratch)?;
+        Ok(self.answer(keys.contains(scratch.as_slice())))
     }
 
     /// What a search means in three-valued logic.
@@ -118,12 +136,12 @@ pub(super) fn search(
     // The set of elements answers `= ANY` and `<> ALL`. For `= ALL` and `<> ANY` every element
     // counts.
     if let Some(searched) = env.searched.filter(|_| all == (op.symbol == "<>"))
-        && let Some(members) = searched.members(op, array)
+        && let Some(members) = searched.members(op, array)?
     {
         let mut out = Typed::with_capacity(rows);
         let mut key = Vec::new();
         for row in 0..rows {
-            let is_found = members.contain_cell(column, row, op.left, &mut key);
+            let is_found = members.contain_cell(column, row, op.left, &mut key)?;
             out.push(is_found.map(|is_found| is_found != all));
         }
         return Ok(Some(Vector::Bool(out)));
@@ -218,8 +236,6 @@ fn is_hashed(op: &Operator) -> bool {
     matches!(op.symbol, "=" | "<>") && (is_same || (is_integer(op.left) && is_integer(op.right)))
 }
 
-fn key(value: &Datum, ty: Oid) -> Vec<u8> {
-    let mut key = Vec::new();
-    hash_key::put(value, SqlType::new(ty), &mut key);
-    key
+fn key(value: &Datum, ty: Oid) -> SqlResult<Vec<u8>> {
+    hash_key::of_values(std::slice::from_ref(value), [SqlType::new(ty)])
 }

@@ -129,9 +129,9 @@ pub(super) fn quantified<R: Row + ?Sized>(
     // An array that is the same for all rows is worth a table of its elements.
     // The set of elements answers `= ANY` and `<> ALL` only.
     if let Some(searched) = env.searched.filter(|_| is_fixed(array) && all == (op.symbol == "<>"))
-        && let Some(members) = searched.members(op, &list)
+        && let Some(members) = searched.members(op, &list)?
     {
-        let is_found = members.contain(&value, op.left);
+        let is_found = members.contain(&value, op.left)?;
         return Ok(is_found.map_or(Datum::Null, |is_found| Datum::Bool(is_found != all)));
     }
 

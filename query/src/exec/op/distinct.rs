@@ -6,7 +6,7 @@ use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
 use crate::exec::state::Cx;
 use crate::plan::physical::{Node, Op};
-use types::SqlType;
+use types::{SqlResult, SqlType};
 
 /// A running DISTINCT.
 pub(super) struct DistinctOp {
@@ -41,7 +41,7 @@ impl Step for DistinctOp {
 
             // In sorted rows, equal ones stand together, so the last key is enough.
             let new = match is_grouped {
-                true => first_rows(&mut self.last, &batch, compared),
+                true => first_rows(&mut self.last, &batch, compared)?,
                 false => self.once.new_rows(&batch, compared, cx.state).await?,
             };
             if new.rows > 0 {
@@ -55,12 +55,16 @@ impl Step for DistinctOp {
 }
 
 /// The rows that differ from those before them.
-fn first_rows(last: &mut Option<Vec<u8>>, batch: &Batch, compared: &[(usize, SqlType)]) -> Batch {
+fn first_rows(
+    last: &mut Option<Vec<u8>>,
+    batch: &Batch,
+    compared: &[(usize, SqlType)],
+) -> SqlResult<Batch> {
     let mut rows = Vec::new();
     let mut key = Vec::new();
     for row in 0..batch.rows {
         key.clear();
-        put_key(batch, row, compared, &mut key);
+        put_key(batch, row, compared, &mut key)?;
 
         match last {
             Some(last) if *last == key => {}
@@ -75,5 +79,5 @@ fn first_rows(last: &mut Option<Vec<u8>>, batch: &Batch, compared: &[(usize, Sql
             }
         }
     }
-    batch.gather(&rows)
+    Ok(batch.gather(&rows))
 }

@@ -39,7 +39,7 @@ impl Aside {
             let kept = table.call(at).take_aside(slot);
             let mut rows = BatchBuilder::new(&types);
             for row in rows_of(slot, &kept) {
-                rows.push(row);
+                rows.push(row?);
 
                 // Rows go to the sorter in batches, so that not all of them are in memory twice.
                 if rows.rows() == BATCH_ROWS {
@@ -97,30 +97,37 @@ impl Aside {
 fn rows_of<'a>(
     slot: &'a AggregateSlot,
     kept: &'a GroupRows,
-) -> Box<dyn Iterator<Item = Vec<Datum>> + Send + 'a> {
-    let keys = |group: usize, order: &[u8], distinct: &[u8], is_counted| {
-        let bytes = |key: &[u8]| Datum::Bytea(key.to_vec().into());
-        vec![Datum::Int8(group as i64), bytes(order), bytes(distinct), Datum::Bool(is_counted)]
+) -> Box<dyn Iterator<Item = SqlResult<Vec<Datum>>> + Send + 'a> {
+    let keys = |group: usize, order: &[u8], distinct: &[u8], is_counted| -> SqlResult<Vec<Datum>> {
+        let group = Datum::Int8(group as i64);
+        Ok(vec![group, bytea(order)?, bytea(distinct)?, Datum::Bool(is_counted)])
     };
 
     // These values are in the state already. They go with the others so that none is counted twice.
     let counted = kept.seen().map(move |(group, key)| {
-        let mut row = keys(group, &[], key, true);
+        let mut row = keys(group, &[], key, true)?;
         row.resize(row.len() + slot.args.len(), Datum::Null);
-        row
+        Ok(row)
     });
 
     let waiting = kept.rows().map(move |(group, number)| {
         let values = kept.values(number);
-        let distinct = if slot.distinct { distinct_key(slot, &values) } else { Vec::new() };
+        let distinct = if slot.distinct { distinct_key(slot, &values)? } else { Vec::new() };
 
         // Counted values have no key for the order. The others must stand next to them.
         let order = if waits_for_order(slot) { kept.key(number) } else { &[] };
-        let mut row = keys(group, order, &distinct, false);
+        let mut row = keys(group, order, &distinct, false)?;
         row.extend(values);
-        row
+        Ok(row)
     });
     Box::new(counted.chain(waiting))
+}
+
+/// A key as a value. It may be huge.
+fn bytea(key: &[u8]) -> SqlResult<Datum> {
+    let mut copy = Vec::with_capacity(key.len());
+    functions::copy_in_parts(key, |part| copy.extend_from_slice(part))?;
+    Ok(Datum::Bytea(copy.into()))
 }
 
 /// Takes sorted rows into the states of their groups. `last`: group and key of the row before.

@@ -2,8 +2,8 @@
 
 use super::group_rows::GroupRows;
 use crate::exec::eval::{self, BatchRow, Env, eval_condition, eval_row};
-use crate::exec::hash_key;
 use crate::exec::values::has_null;
+use crate::exec::{hash_key, sort_key};
 use crate::plan::physical::AggregateSlot;
 use functions::vector::Vector;
 use functions::{AggState, AggStates};
@@ -53,7 +53,7 @@ impl Call {
 
         let mut aside = 0;
         if slot.distinct {
-            let key = distinct_key(slot, &values);
+            let key = distinct_key(slot, &values)?;
             aside += key.len() + 32;
             if !self.kept.see(group, key) {
                 return Ok(0);
@@ -69,7 +69,7 @@ impl Call {
         // The others see their rows sorted, at the end.
         let key = order_key(slot, &values, here, env)?;
         aside += key.len() + values.iter().map(functions::weight).sum::<usize>();
-        self.kept.push(group, &key, values, &self.types);
+        self.kept.push(group, key, values, &self.types)?;
         Ok(aside)
     }
 
@@ -147,12 +147,8 @@ fn passed(
 }
 
 /// The key by which DISTINCT compares the arguments of a row.
-pub(super) fn distinct_key(slot: &AggregateSlot, values: &[Datum]) -> Vec<u8> {
-    let mut key = Vec::new();
-    for (value, arg) in values.iter().zip(&slot.args) {
-        hash_key::put(value, arg.ty, &mut key);
-    }
-    key
+pub(super) fn distinct_key(slot: &AggregateSlot, values: &[Datum]) -> SqlResult<Vec<u8>> {
+    hash_key::of_values(values, slot.args.iter().map(|arg| arg.ty))
 }
 
 /// The key by which the rows of a group are sorted.
@@ -165,13 +161,13 @@ fn order_key(
     let mut key = Vec::new();
     for (expr, desc, nulls_first) in &slot.order {
         let value = eval_row(expr, here, env)?;
-        hash_key::put_sorted(&value, expr.ty, *desc, *nulls_first, &mut key);
+        sort_key::put(&value, expr.ty, *desc, *nulls_first, &mut key)?;
     }
 
     // DISTINCT without ORDER BY sorts by the arguments, as in PostgreSQL.
     if slot.order.is_empty() {
         for (value, arg) in values.iter().zip(&slot.args) {
-            hash_key::put_sorted(value, arg.ty, false, false, &mut key);
+            sort_key::put(value, arg.ty, false, false, &mut key)?;
         }
     }
     Ok(key)

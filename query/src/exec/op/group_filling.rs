@@ -133,7 +133,7 @@ impl Filling {
         for row in 0..batch.rows {
             key.clear();
             for &column in self.table.columns_of(set) {
-                hash_key::put_cell(&columns[column], row, plan.groups[column].ty, &mut key);
+                hash_key::put_cell(&columns[column], row, plan.groups[column].ty, &mut key)?;
             }
             if self.table.has_group(set, &key) {
                 known.push(row as u32);

@@ -4,8 +4,8 @@ use crate::exec::blocks::{BLOCK_ITEMS, KeyList};
 use crate::exec::chains::Chains;
 use crate::exec::group_table::GroupTable;
 use crate::exec::sorting;
-use functions::FunctionEnv;
 use functions::vector::Vector;
+use functions::{FunctionEnv, LARGE_BYTES, NoEnv, change_apart};
 use types::{Datum, SqlResult, SqlType};
 
 /// Bytes of the number of its group, behind each key in [`GroupRows::seen`].
@@ -43,7 +43,13 @@ impl GroupRows {
     }
 
     /// Keeps a row of a group with its sort key.
-    pub(super) fn push(&mut self, group: usize, key: &[u8], values: Vec<Datum>, types: &[SqlType]) {
+    pub(super) fn push(
+        &mut self,
+        group: usize,
+        key: Vec<u8>,
+        values: Vec<Datum>,
+        types: &[SqlType],
+    ) -> SqlResult<()> {
         let block = self.keys.len() / BLOCK_ITEMS;
         if block == self.blocks.len() {
             self.blocks.push(types.iter().map(|ty| Vector::for_type(ty.oid, 0)).collect());
@@ -51,7 +57,15 @@ impl GroupRows {
 
         self.blocks[block].iter_mut().zip(values).for_each(|(column, value)| column.push(value));
         self.chains.push(group);
-        self.keys.push(key);
+
+        if key.len() < LARGE_BYTES {
+            self.keys.push(&key);
+            return Ok(());
+        }
+        change_apart(&NoEnv, &mut self.keys, move |keys| {
+            keys.push(&key);
+            Ok(())
+        })
     }
 
     /// Each group with the number of each of its rows.
@@ -73,7 +87,8 @@ impl GroupRows {
             }
             rows.push((self.key(row), row));
         }
-        sorting::sort(rows, session)
+        let key_bytes = rows.iter().map(|(key, _)| key.len()).sum();
+        sorting::sort(rows, key_bytes, session)
     }
 
     /// The sort key of a row.

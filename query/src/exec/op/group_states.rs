@@ -129,7 +129,7 @@ impl Table {
         let columns = eval_columns(&plan.groups, batch, env)?;
         let args = arguments(plan, batch, env)?;
         for set in sets {
-            let groups = self.groups_of(set, &columns, batch.rows, plan);
+            let groups = self.groups_of(set, &columns, batch.rows, plan)?;
             // Shards have aggregated the rows already and send the states.
             if plan.merges {
                 self.merge(&groups, &batch.columns[plan.groups.len()..])?;
@@ -165,20 +165,20 @@ impl Table {
         columns: &[Arc<Vector>],
         rows: usize,
         plan: &AggregateNode,
-    ) -> Vec<usize> {
+    ) -> SqlResult<Vec<usize>> {
         let mut groups = Vec::with_capacity(rows);
         let mut key = Vec::new();
         for row in 0..rows {
             key.clear();
             for &column in &self.sets[set].columns {
-                hash_key::put_cell(&columns[column], row, plan.groups[column].ty, &mut key);
+                hash_key::put_cell(&columns[column], row, plan.groups[column].ty, &mut key)?;
             }
             groups.push(self.group(set, &key, |column| columns[column].get(row)));
         }
 
         // New groups need their states before rows are taken in.
         self.grow();
-        groups
+        Ok(groups)
     }
 
     /// The number of a group by its key; `value` gives the values of a new one.

@@ -79,7 +79,7 @@ fn tell<'a>(
     }
     let most = made.iter().filter_map(|place| place.made).min().unwrap_or(0) / ROWS_PER_KEY;
     if most > 0
-        && let Some(keys) = few_keys(&columns, from.ty, most as usize)
+        && let Some(keys) = few_keys(&columns, from.ty, most as usize)?
     {
         made.into_iter().for_each(|place| state.partners.add_made(place.at, join, keys.clone()));
     }
@@ -87,23 +87,23 @@ fn tell<'a>(
 }
 
 /// The different values of some columns without their NULLs; `None` if there are more than so many.
-fn few_keys(columns: &[Arc<Vector>], ty: SqlType, most: usize) -> Option<Arc<[Datum]>> {
+fn few_keys(columns: &[Arc<Vector>], ty: SqlType, most: usize) -> SqlResult<Option<Arc<[Datum]>>> {
     let (mut known, mut keys, mut bytes) = (FxHashSet::default(), Vec::new(), Vec::new());
     for column in columns {
         for row in (0..column.len()).filter(|row| !column.is_null(*row)) {
             bytes.clear();
-            hash_key::put_cell(column, row, ty, &mut bytes);
+            hash_key::put_cell(column, row, ty, &mut bytes)?;
             if known.contains(&bytes) {
                 continue;
             }
             if keys.len() == most {
-                return None;
+                return Ok(None);
             }
             known.insert(bytes.clone());
             keys.push(column.get(row));
         }
     }
-    Some(keys.into())
+    Ok(Some(keys.into()))
 }
 
 /// Whether the left side should be read before the right one, of which rows without a partner are left out. The

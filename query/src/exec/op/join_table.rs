@@ -60,7 +60,7 @@ impl Keys {
             // A key with a NULL stays empty and equals nothing.
             if !columns.iter().any(|column| column.is_null(row)) {
                 for (column, expr) in columns.iter().zip(exprs) {
-                    hash_key::put_cell(column, row, expr.ty, &mut bytes);
+                    hash_key::put_cell(column, row, expr.ty, &mut bytes)?;
                 }
             }
             ends.push(bytes.len());

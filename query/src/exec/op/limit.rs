@@ -4,7 +4,7 @@ use super::{Operator, Step, mismatch};
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
 use crate::exec::eval::{Env, eval_scalar};
-use crate::exec::hash_key;
+use crate::exec::sort_key;
 use crate::exec::state::Cx;
 use crate::plan::expr::Expr;
 use crate::plan::physical::{LimitExprs, Node, Op, SortSlot};
@@ -93,10 +93,10 @@ impl Step for LimitOp {
                 // Rows behind the last one belong to the result as long as they have its sort key.
                 if let (Some(keys), 0) = (ties, *take) {
                     if count > 0 {
-                        self.last = Some(sort_key(&batch, skip + count - 1, keys));
+                        self.last = Some(key_of(&batch, skip + count - 1, keys)?);
                     }
                     while count < available
-                        && self.last.as_deref() == Some(&sort_key(&batch, skip + count, keys))
+                        && self.last.as_deref() == Some(&key_of(&batch, skip + count, keys)?)
                     {
                         count += 1;
                     }
@@ -115,11 +115,8 @@ impl Step for LimitOp {
     }
 }
 
-fn sort_key(batch: &Batch, row: usize, keys: &[SortSlot]) -> Vec<u8> {
+fn key_of(batch: &Batch, row: usize, keys: &[SortSlot]) -> SqlResult<Vec<u8>> {
     let mut out = Vec::new();
-    for key in keys {
-        let value = batch.get(key.slot, row);
-        hash_key::put_sorted(&value, key.ty, key.desc, key.nulls_first, &mut out);
-    }
-    out
+    sort_key::put_row(batch, row, keys, &mut out)?;
+    Ok(out)
 }

@@ -8,7 +8,7 @@ use crate::exec::hash_key;
 use crate::exec::spill::{Divider, Others, Part};
 use crate::exec::state::State;
 use crate::plan::physical::Node;
-use types::SqlType;
+use types::{SqlResult, SqlType};
 
 /// Bytes of an entry beside its key.
 const ENTRY_BYTES: usize = 40;
@@ -45,7 +45,7 @@ impl Once {
         let mut key = Vec::new();
         for row in 0..batch.rows {
             key.clear();
-            put_key(batch, row, compared, &mut key);
+            put_key(batch, row, compared, &mut key)?;
 
             // Equal rows may wait already, so a row with an unknown key has to wait too.
             if self.others.is_some() {
@@ -111,10 +111,16 @@ impl Once {
 }
 
 /// Appends the key of a row. NULLs equal each other here.
-pub(super) fn put_key(batch: &Batch, row: usize, compared: Compared<'_>, out: &mut Vec<u8>) {
+pub(super) fn put_key(
+    batch: &Batch,
+    row: usize,
+    compared: Compared<'_>,
+    out: &mut Vec<u8>,
+) -> SqlResult<()> {
     for (slot, ty) in compared {
-        hash_key::put_cell(&batch.columns[*slot], row, *ty, out);
+        hash_key::put_cell(&batch.columns[*slot], row, *ty, out)?;
     }
+    Ok(())
 }
 
 /// All columns of a node, for operators that compare whole rows.

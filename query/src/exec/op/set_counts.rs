@@ -7,6 +7,7 @@ use crate::exec::group_table::GroupTable;
 use crate::exec::spill::{Divider, Others, Part};
 use crate::exec::state::State;
 use crate::plan::rel::SetOpKind;
+use types::SqlResult;
 
 /// Bytes of an entry beside its key.
 const ENTRY_BYTES: usize = 56;
@@ -58,7 +59,7 @@ impl Counts {
         let mut others = Others::default();
         let mut key = Vec::new();
         for row in 0..batch.rows {
-            match self.place(batch, row, compared, true, &mut key) {
+            match self.place(batch, row, compared, true, &mut key)? {
                 Place::Here(entry) => entry.right += 1,
                 Place::Absent => {}
                 Place::Later => others.add(row, &key),
@@ -86,7 +87,7 @@ impl Counts {
         let adds = is_except && !all;
         let mut key = Vec::new();
         for row in 0..batch.rows {
-            let is_kept = match self.place(batch, row, compared, adds, &mut key) {
+            let is_kept = match self.place(batch, row, compared, adds, &mut key)? {
                 Place::Here(entry) if all => {
                     // Each row on the right stands for one equal row on the left.
                     let is_there = entry.right > 0;
@@ -124,22 +125,22 @@ impl Counts {
         compared: Compared<'_>,
         adds: bool,
         key: &mut Vec<u8>,
-    ) -> Place<'_> {
+    ) -> SqlResult<Place<'_>> {
         key.clear();
-        put_key(batch, row, compared, key);
+        put_key(batch, row, compared, key)?;
 
         let number = match self.keys.find(key) {
             Some(number) => number,
             // Equal right rows may wait too, so the row is decided together with them.
-            None if self.others.is_some() => return Place::Later,
-            None if !adds => return Place::Absent,
+            None if self.others.is_some() => return Ok(Place::Later),
+            None if !adds => return Ok(Place::Absent),
             None => {
                 self.held += key.len() + ENTRY_BYTES;
                 self.entries.push(Entry::default());
                 self.keys.number(key).0
             }
         };
-        Place::Here(&mut self.entries[number])
+        Ok(Place::Here(&mut self.entries[number]))
     }
 
     /// Accounts for what is held.

@@ -122,7 +122,7 @@ fn new_rows(
     let (mut kept, mut key) = (Vec::new(), Vec::new());
     for row in 0..batch.rows {
         key.clear();
-        put_key(batch, row, &compared, &mut key);
+        put_key(batch, row, &compared, &mut key)?;
         if let (_, true) = seen.number(&key) {
             cx.state.charge(key.len())?;
             kept.push(row as u32);

@@ -3,9 +3,9 @@
 use super::{Block, RowFile};
 use crate::exec::batch::{BATCH_ROWS, Batch};
 use crate::exec::errors::ExecResult;
-use crate::exec::hash_key;
 use crate::exec::kept::{Sorted, gather};
 use crate::exec::state::State;
+use crate::exec::{hash_key, sort_key};
 use crate::plan::physical::SortSlot;
 use types::SqlType;
 
@@ -206,9 +206,7 @@ impl Reader {
 
         // A row is compared several times, so its key is made once.
         for row in 0..self.batch.rows {
-            for slot in slots {
-                hash_key::put_sorted_slot(&self.batch, row, slot, &mut self.keys);
-            }
+            sort_key::put_row(&self.batch, row, slots, &mut self.keys)?;
             self.ends.push(self.keys.len());
         }
         Ok(true)

@@ -3,6 +3,7 @@
 use super::{Room, TempFile};
 use crate::exec::batch::{BATCH_ROWS, Batch};
 use crate::pushdown::{decode_batch, encode_batch};
+use functions::{LARGE_RESULT_BYTES, NoEnv, run_apart};
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -49,19 +50,35 @@ impl RowFile {
 
     /// Appends rows as one block.
     pub(in crate::exec) async fn put(&mut self, batch: &Batch) -> SqlResult<Block> {
-        let bytes = encode_batch(&batch.columns, batch.rows);
+        let bytes = encode(batch)?;
         let block = Block { at: self.bytes(), len: bytes.len(), rows: batch.rows };
+
+        // A large block is written from where it is, so what comes before it goes first.
+        if bytes.len() >= WRITE_BYTES {
+            self.flush().await?;
+        }
         self.room.take(bytes.len() as u64)?;
-        self.pending.extend(bytes);
+        match self.pending.is_empty() {
+            true => self.pending = bytes,
+            false => self.pending.extend(bytes),
+        }
 
         if self.pending.len() >= WRITE_BYTES {
-            let pending = std::mem::take(&mut self.pending);
-            let at = self.written;
-            // The bytes count as the file's whether the write succeeds or not: they were taken.
-            self.written += pending.len() as u64;
-            self.file.write(at, pending).await?;
+            self.flush().await?;
         }
         Ok(block)
+    }
+
+    /// Writes the pending bytes, if there are any.
+    async fn flush(&mut self) -> SqlResult<()> {
+        if self.pending.is_empty() {
+            return Ok(());
+        }
+        let (pending, at) = (std::mem::take(&mut self.pending), self.written);
+
+        // The bytes count as the file's whether the write succeeds or not: they were taken.
+        self.written += pending.len() as u64;
+        self.file.write(at, pending).await
     }
 
     /// Appends rows in blocks of a good size.
@@ -83,8 +100,20 @@ impl RowFile {
             return Ok(decode_batch(&self.pending[from..from + block.len])?);
         }
         let bytes = self.file.read(block.at, block.len).await?;
-        Ok(decode_batch(&bytes)?)
+        if bytes.len() < LARGE_RESULT_BYTES {
+            return Ok(decode_batch(&bytes)?);
+        }
+        run_apart(&NoEnv, move || Ok(decode_batch(&bytes)?))
     }
+}
+
+/// The bytes of a block. Copying a large value takes long, so another thread does it.
+fn encode(batch: &Batch) -> SqlResult<Vec<u8>> {
+    if !batch.columns.iter().any(|column| column.has_large_value()) {
+        return Ok(encode_batch(&batch.columns, batch.rows));
+    }
+    let batch = batch.clone();
+    run_apart(&NoEnv, move || Ok(encode_batch(&batch.columns, batch.rows)))
 }
 
 impl Drop for RowFile {

@@ -49,7 +49,7 @@ impl Sorter {
         batch: Batch,
         state: &mut State,
     ) -> ExecResult<()> {
-        self.kept.push(batch);
+        self.kept.push(batch)?;
         let held = self.kept.memory();
         state.release(std::mem::replace(&mut self.held, held));
 

@@ -9,10 +9,11 @@ use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use crate::session::{CopyFormat, Field, RowSink, query};
+use functions::{NoEnv, is_large, run_apart};
 use plan::plan;
 use sqlparser::ast::CopySource;
 use std::sync::Arc;
-use types::{Settings, SqlError, SqlResult, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Sends the rows of a table or query to the client; how many.
 pub(super) async fn copy_out<S: RowSink>(
@@ -36,6 +37,7 @@ pub(super) async fn copy_out<S: RowSink>(
     settings.names = Some(types::Names(view.clone()));
     let is_binary = options.form == CopyForm::Binary;
     sink.begin_copy_out(&CopyFormat { is_binary, columns: fields.len() });
+    let options = options.clone();
     let mut writer = Writer { options, fields, settings, line: Vec::new(), text: String::new() };
     writer.start();
     // The header of the binary form comes in one message with the first row.
@@ -47,7 +49,11 @@ pub(super) async fn copy_out<S: RowSink>(
     let mut count = 0;
     while let Some(rows) = query::next_rows(shared, tx, &mut run).await? {
         for row in &rows {
-            writer.row(row);
+            if row.iter().any(is_large) {
+                writer = write_apart(writer, row.clone())?;
+            } else {
+                writer.row(row);
+            }
             writer.flush(sink)?;
             count += 1;
             // A few rows may be large.
@@ -62,8 +68,17 @@ pub(super) async fn copy_out<S: RowSink>(
     Ok(count)
 }
 
-struct Writer<'a> {
-    options: &'a CopyOptions,
+/// A line with a large value takes long, and the session hears a cancel request meanwhile.
+fn write_apart(mut writer: Writer, row: Vec<Datum>) -> SqlResult<Writer> {
+    run_apart(&NoEnv, move || {
+        writer.row(&row);
+        Ok(writer)
+    })
+}
+
+/// Makes the lines of the output.
+struct Writer {
+    options: CopyOptions,
     fields: Arc<[Field]>,
     settings: Settings,
     line: Vec<u8>,

@@ -6,14 +6,16 @@ use super::Writer;
 use crate::session::RowSink;
 use types::{Datum, SqlResult};
 
-impl Writer<'_> {
+impl Writer {
     pub(super) fn flush<S: RowSink>(&mut self, sink: &mut S) -> SqlResult<()> {
         if self.line.is_empty() {
             return Ok(());
         }
         match self.options.charset {
-            None => sink.copy_out(&self.line),
-            Some(charset) => sink.copy_out(&charset.encode(&String::from_utf8_lossy(&self.line))?),
+            None => sink.copy_out(&self.line)?,
+            Some(charset) => {
+                sink.copy_out(&charset.encode(&String::from_utf8_lossy(&self.line))?)?
+            }
         }
         self.line.clear();
         Ok(())

@@ -4,7 +4,7 @@
 use super::Writer;
 use types::Datum;
 
-impl Writer<'_> {
+impl Writer {
     pub(super) fn put_escaped(&mut self, text: &str) {
         for &byte in text.as_bytes() {
             let escaped = match byte {

@@ -57,6 +57,9 @@ fn table_of(
     let lengths = [common.len(), first.keys.len()];
     let dimension = |length| ArrayDimension { length: length as i32, lower_bound: 1 };
     let values = common.iter().flat_map(|common| found.values(view, common)).map(of).collect();
-    let plain = Array::one_dimensional(element, values);
-    Datum::Array(Arc::new(Array { dimensions: lengths.map(dimension).to_vec(), ..plain }))
+    Datum::Array(Arc::new(Array {
+        element_oid: element,
+        dimensions: lengths.map(dimension).to_vec(),
+        values,
+    }))
 }

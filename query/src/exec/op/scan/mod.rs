@@ -20,7 +20,7 @@ use crate::exec::one_time::Rest;
 use crate::exec::rows::{has_all_columns, reader};
 use crate::exec::state::Cx;
 use crate::plan::physical::{Node, Op, Scan};
-use crate::pushdown::{KeyFilter, Reader};
+use crate::pushdown::{KeyFilter, LocalFragment, Reader};
 use base::{Key, Span};
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -50,6 +50,8 @@ struct Work {
     keys: VecDeque<Key>,
     spans: VecDeque<Span>,
     fragment: Option<Bytes>,
+    /// In place of `fragment`, if that is too large to be sent with each page.
+    local: Option<Box<LocalFragment>>,
 }
 
 impl Work {
@@ -103,7 +105,10 @@ impl ScanOp {
         if has_all_columns(scan) && !work.spans.is_empty() {
             let mut fragment = fragment(scan, env, self.left)?;
             fragment.partners = partners.to_vec();
-            work.fragment = Some(fragment.encode().into());
+            match fragment.has_huge_value() {
+                true => work.local = Some(Box::new(LocalFragment::new(fragment))),
+                false => work.fragment = Some(fragment.encode().into()),
+            }
         }
         self.plan = Some(work);
         Ok(())

@@ -28,7 +28,7 @@ impl ScanOp {
     ) -> ExecResult<()> {
         let Some(work) = &self.plan else { return mismatch() };
 
-        let is_reduced = scan.partial.is_some() || scan.top.is_some();
+        let is_reduced = work.local.is_none() && (scan.partial.is_some() || scan.top.is_some());
         let is_scattered = place.scatter;
         let request = TxnScan {
             reverse: scan.reverse,
@@ -51,17 +51,28 @@ impl ScanOp {
         if self.plan.as_ref().is_some_and(|w| w.fragment.is_some()) {
             self.waiting.extend(page.starts.into_iter().zip(page.outputs));
             for output in self.in_order(is_scattered) {
-                let batch = decode_batch(&output)?;
-                if batch.rows > 0 {
-                    self.take_fragment(scan, batch, cx).await?;
-                }
+                self.take_output(scan, &output, cx).await?;
             }
             return Ok(());
+        }
+
+        if let Some(local) = self.plan.as_ref().and_then(|work| work.local.as_ref()) {
+            let output = local.run(&page.rows)?;
+            return self.take_output(scan, &output, cx).await;
         }
 
         // These entries only lead to the rows.
         let entries = page.rows.into_iter().map(|(_, value)| value).collect();
         self.through_entries(scan, entries, cx).await
+    }
+
+    /// Takes what a fragment has made of a page.
+    async fn take_output(&mut self, scan: &Scan, output: &[u8], cx: &mut Cx<'_>) -> ExecResult<()> {
+        let batch = decode_batch(output)?;
+        if batch.rows > 0 {
+            self.take_fragment(scan, batch, cx).await?;
+        }
+        Ok(())
     }
 
     /// The outputs before which nothing is unread. PostgreSQL reads a table in the order in which

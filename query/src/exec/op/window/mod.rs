@@ -133,7 +133,7 @@ impl Stage {
             let Some(mut batch) = self.rows.next(&self.order.types, state).await? else {
                 return Ok(None);
             };
-            note_begins(&self.order, &mut self.last_key, &batch, &mut self.begins);
+            note_begins(&self.order, &mut self.last_key, &batch, &mut self.begins)?;
             batch.columns.truncate(self.order.width);
             batch.columns.extend(numbers.next(&calls[self.calls.clone()], &self.begins));
             self.begins.clear();
@@ -166,7 +166,7 @@ impl Stage {
 
         while let Some(batch) = self.rows.next(&self.order.types, state).await? {
             let known = self.begins.len();
-            note_begins(&self.order, &mut self.last_key, &batch, &mut self.begins);
+            note_begins(&self.order, &mut self.last_key, &batch, &mut self.begins)?;
             let bytes = batch.memory() + batch.rows * ROW_BYTES;
             state.charge(bytes)?;
             self.held += bytes;

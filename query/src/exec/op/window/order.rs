@@ -3,7 +3,7 @@
 use super::partition::Begins;
 use crate::exec::batch::Batch;
 use crate::exec::eval::{Env, eval_batch};
-use crate::exec::hash_key;
+use crate::exec::sort_key;
 use crate::plan::expr::{Expr, ExprKind};
 use crate::plan::physical::{SortSlot, WindowNode};
 use crate::plan::same::same_expr;
@@ -68,15 +68,12 @@ impl Order {
     }
 
     /// Appends the keys of a row; answers where those of the partition end.
-    fn put_keys(&self, batch: &Batch, row: usize, out: &mut Vec<u8>) -> usize {
-        let mut partition_end = 0;
-        for (at, key) in self.keys.iter().enumerate() {
-            hash_key::put_sorted_slot(batch, row, key, out);
-            if at + 1 == self.partition_keys {
-                partition_end = out.len();
-            }
-        }
-        partition_end
+    fn put_keys(&self, batch: &Batch, row: usize, out: &mut Vec<u8>) -> SqlResult<usize> {
+        let (partition, order) = self.keys.split_at(self.partition_keys);
+        sort_key::put_row(batch, row, partition, out)?;
+        let partition_end = out.len();
+        sort_key::put_row(batch, row, order, out)?;
+        Ok(partition_end)
     }
 }
 
@@ -92,11 +89,11 @@ pub(super) fn note_begins(
     last_key: &mut Option<(Vec<u8>, usize)>,
     batch: &Batch,
     out: &mut Vec<Begins>,
-) {
+) -> SqlResult<()> {
     let mut key = Vec::new();
     for row in 0..batch.rows {
         key.clear();
-        let end = order.put_keys(batch, row, &mut key);
+        let end = order.put_keys(batch, row, &mut key)?;
 
         // The key begins with the partition. Where that is equal, the rest tells whether the rows
         // are peers.
@@ -113,4 +110,5 @@ pub(super) fn note_begins(
         std::mem::swap(&mut last, &mut key);
         *last_key = Some((last, end));
     }
+    Ok(())
 }

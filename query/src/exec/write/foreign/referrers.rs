@@ -130,13 +130,11 @@ async fn first_in_table(
     txn: &mut dyn Kv,
 ) -> ExecResult<Option<usize>> {
     let types: Vec<_> = columns.iter().map(|column| type_of(table, *column)).collect();
-    let hashed = |values: &[Datum]| {
-        let mut key = Vec::new();
-        values.iter().zip(&types).for_each(|(value, ty)| hash_key::put(value, *ty, &mut key));
-        key
-    };
-    let numbers: FxHashMap<Vec<u8>, usize> =
-        wanted.iter().map(|(at, values)| (hashed(values), *at)).collect();
+    let hashed = |values: &[Datum]| hash_key::of_values(values, types.iter().copied());
+    let mut numbers = FxHashMap::default();
+    for (at, values) in wanted {
+        numbers.insert(hashed(values)?, *at);
+    }
 
     let mut decoder = RowDecoder::for_ids(missing_values(table, columns)?, false);
     let mut first: Option<usize> = None;
@@ -149,7 +147,7 @@ async fn first_in_table(
             if has_null(values) {
                 continue;
             }
-            if let Some(at) = numbers.get(&hashed(values)) {
+            if let Some(at) = numbers.get(&hashed(values)?) {
                 first = Some(first.map_or(*at, |first| first.min(*at)));
             }
         }

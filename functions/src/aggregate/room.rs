@@ -1,0 +1,46 @@
+//! Room for the next value in a large list or text. Growing copies all of it, which takes long.
+
+use crate::NoEnv;
+use crate::long_work::{LARGE_BYTES, LARGE_RESULT_BYTES, change_apart};
+use types::SqlResult;
+
+/// What an aggregate collects its input in.
+pub(super) trait Buffer: Default + Send + 'static {
+    /// Bytes in use, and bytes allocated.
+    fn sizes(&self) -> (usize, usize);
+    /// Makes room for as much again.
+    fn double(&mut self);
+
+    /// Grows on another thread, if the buffer is large and the next value might not fit.
+    #[inline]
+    fn make_room(&mut self) -> SqlResult<()> {
+        let (used, allocated) = self.sizes();
+        if used < LARGE_RESULT_BYTES || allocated - used >= 2 * LARGE_BYTES {
+            return Ok(());
+        }
+        change_apart(&NoEnv, self, |buffer| {
+            buffer.double();
+            Ok(())
+        })
+    }
+}
+
+impl Buffer for String {
+    fn sizes(&self) -> (usize, usize) {
+        (self.len(), self.capacity())
+    }
+
+    fn double(&mut self) {
+        self.reserve(self.len());
+    }
+}
+
+impl<T: Send + 'static> Buffer for Vec<T> {
+    fn sizes(&self) -> (usize, usize) {
+        (self.len() * size_of::<T>(), self.capacity() * size_of::<T>())
+    }
+
+    fn double(&mut self) {
+        self.reserve(self.len());
+    }
+}
