@@ -114,7 +114,9 @@ def run(port, before, sql, moment, by):
     client, observer = connect(port), Client(port)
     timeout = round(moment * 1000) if by == "timeout" else 0
     client.query(f"BEGIN; {before}; SET LOCAL statement_timeout = {timeout}")
-    client.send(sql, HUGE if "$1" in sql else None)
+
+    # A plan of an earlier run would have its constants computed already.
+    client.send(f"{sql} -- {time.time_ns()}" if len(sql) < 10_000 else sql, HUGE if "$1" in sql else None)
     begun = time.monotonic()
     is_done = wait_for_answer(client, begun + moment)
 

@@ -88,6 +88,12 @@ impl SharedStatement {
         Ok(Arc::new(fresh))
     }
 
+    /// False if its plan holds a large value. The process keeps a thousand statements for as long as
+    /// it runs, so those must be small.
+    pub(super) fn is_small(&self) -> bool {
+        self.planned.lock().as_ref().is_none_or(|planned| !planned.plan.has_large_constant)
+    }
+
     fn plan_anew(&self, view: &Arc<SessionView>, settings: &Settings) -> SqlResult<Planned> {
         let Some(ast) = &self.ast else {
             return Err(SqlError::internal("an empty query has no plan"));

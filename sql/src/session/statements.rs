@@ -125,7 +125,7 @@ impl Session {
             return None;
         }
         statement.plan(&self.view(), &self.settings()).ok()?;
-        Some(statement)
+        statement.is_small().then_some(statement)
     }
 
     /// A statement that was prepared before, by whatever session.
@@ -140,6 +140,7 @@ impl Session {
     pub(super) fn keep_text(&mut self, sql: &ByteString, params: &[Oid], statement: &Statement) {
         if let Some(key) = self.statement_key(sql.clone(), params.to_vec())
             && !names_a_time(sql)
+            && statement.is_small()
         {
             self.engine().statements().keep(key, Some(statement.shared().clone()));
         }

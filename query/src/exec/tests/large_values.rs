@@ -1,6 +1,7 @@
 //! Work on a large value runs on another thread, so that a cancelled session need not wait for it.
 
 use super::Db;
+use crate::plan::walk::deep;
 use functions::{BoxedCall, Waiter, with_waiter};
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
@@ -130,5 +131,21 @@ fn a_condition_with_a_huge_array_does_not_travel_to_the_shards() {
         let (rows, _) = db.try_run(sql, &[&format!("{{{}}}", numbers(count))]).expect("a count");
         assert_eq!(rows, ["1"]);
         assert_eq!(!db.txn.few_rows.lock().is_empty(), travels, "{count} elements");
+    }
+}
+
+#[test]
+fn a_plan_tells_that_it_holds_a_large_constant() {
+    let db = Db::new();
+    for sql in [
+        "select repeat('x', N)",
+        "insert into teams values (1, repeat('x', N))",
+        "update teams set title = repeat('x', N)",
+        "select id from people where pay = any(array_fill(1.0, array[N]))",
+        "select (select max(name || repeat('x', N)) from people)",
+    ] {
+        let holds = |count| deep(|| db.planned(&sql.replace('N', count))).expect("a plan");
+        assert!(holds("300000").has_large_constant, "{sql}");
+        assert!(!holds("3000").has_large_constant, "{sql}");
     }
 }

@@ -10,7 +10,7 @@ use super::spill::Room;
 use super::{Context, ExecError, start};
 use crate::bind::{BindContext, bind_statement};
 use crate::plan::walk::deep;
-use crate::plan::{Planner, plan};
+use crate::plan::{Plan, Planner, plan};
 use base::KvError;
 use futures::executor::block_on;
 use memory::{MemoryCatalog, MemoryHost, MemoryTxn, index, table};
@@ -73,13 +73,18 @@ impl Db {
         deep(|| self.run_here(sql, params))
     }
 
-    fn run_here(&mut self, sql: &str, params: &[&str]) -> SqlResult<(Vec<String>, u64)> {
+    fn planned(&self, sql: &str) -> SqlResult<Plan> {
         let settings = Settings::default();
         let statement = grammar::parse_statement(sql)?;
         let context = BindContext::new(sql, &self.catalog, &settings);
         let bound = bind_statement(&statement, &context)?;
         let planner = Planner { settings: &settings, catalog: &self.catalog };
-        let prepared = Arc::new(plan(bound, &planner)?);
+        plan(bound, &planner)
+    }
+
+    fn run_here(&mut self, sql: &str, params: &[&str]) -> SqlResult<(Vec<String>, u64)> {
+        let settings = Settings::default();
+        let prepared = Arc::new(self.planned(sql)?);
         let values: SqlResult<Vec<Datum>> = params
             .iter()
             .zip(&prepared.params)

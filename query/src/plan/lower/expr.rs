@@ -16,6 +16,7 @@ impl Lower<'_> {
     pub(in crate::plan) fn expr(&mut self, mut expr: Expr, layout: &[ColId]) -> SqlResult<Expr> {
         self.lower_in_place(&mut expr, layout)?;
         crate::optimize::fold_expr(&mut expr, self.planner.settings);
+        self.has_large_constant |= expr.any(&is_large_constant);
 
         // Only the first error is reported.
         if self.fails.is_none() {
@@ -118,4 +119,8 @@ impl Lower<'_> {
         }
         Rel::Extend { input: Box::new(input), exprs: computed }
     }
+}
+
+fn is_large_constant(expr: &Expr) -> bool {
+    matches!(&expr.kind, ExprKind::Const(value) if functions::is_large(value))
 }

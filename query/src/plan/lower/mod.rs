@@ -89,6 +89,7 @@ pub fn plan(bound: Bound, planner: &Planner<'_>) -> SqlResult<Plan> {
         is_read_only: lower.is_read_only,
         root,
         awaited: lower.awaited,
+        has_large_constant: lower.has_large_constant,
         hides_writes,
         row_by_row,
         outer_count: lower.outer_count,
@@ -139,6 +140,7 @@ pub(super) struct Lower<'a> {
     writes: usize,
     /// The partitions that were lowered last.
     known_routes: Option<(Arc<Routes>, Arc<RoutesNode>)>,
+    has_large_constant: bool,
     /// The first error that constants make.
     fails: Option<SqlError>,
 }
@@ -163,6 +165,7 @@ impl<'a> Lower<'a> {
             writes_aside: false,
             writes: 0,
             known_routes: None,
+            has_large_constant: false,
             fails: None,
         }
     }

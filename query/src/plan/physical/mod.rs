@@ -42,6 +42,8 @@ pub struct Plan {
     pub root: Node,
     /// What expressions wait for: see [`ExprKind::Awaited`](super::expr::ExprKind::Awaited).
     pub awaited: Vec<Awaited>,
+    /// It holds far more memory than its text suggests, as for `repeat('x', 30000000)`.
+    pub has_large_constant: bool,
     /// Its reads must not see its own writes.
     pub hides_writes: bool,
     /// It writes, and calls functions of users that see for each row what was done to those before it.
