@@ -19,6 +19,7 @@ mod pg;
 mod settings;
 mod signals;
 mod start;
+mod timers;
 mod turns;
 
 use clap::Parser;
@@ -60,6 +61,8 @@ fn run(command: &Command) -> Result<(), Failure> {
             // Sessions run on threads of their own, so that a long query never delays heartbeats,
             // leases or replication.
             let sessions = threads("session")?;
+            timers::keep_one_due(sessions.handle());
+
             let freeing = sessions.handle().clone();
             types::set_freer(move |remains| drop(freeing.spawn_blocking(move || drop(remains))));
 
