@@ -3,10 +3,8 @@
 //! Ten million texts take some tenths of a second to free. The last owner of such a value may be any
 //! part of a statement, and a session cannot hear a cancel request meanwhile.
 
+use crate::size_limits::HUGE_ELEMENTS;
 use std::sync::OnceLock;
-
-/// Fewer elements are freed within some milliseconds.
-const MANY: usize = 256 << 10;
 
 type Freer = Box<dyn Fn(Box<dyn Send>) + Send + Sync>;
 
@@ -21,7 +19,7 @@ pub fn set_freer(freer: impl Fn(Box<dyn Send>) + Send + Sync + 'static) {
 /// For a value that is being dropped: takes its elements away if they are many.
 #[inline]
 pub(crate) fn free_if_many<T: Send + 'static>(elements: &mut Vec<T>) {
-    if elements.len() >= MANY
+    if elements.len() >= HUGE_ELEMENTS
         && let Some(freer) = FREER.get()
     {
         freer(Box::new(std::mem::take(elements)));
@@ -43,7 +41,7 @@ mod tests {
     fn only_huge_values_go_to_the_freer() {
         set_freer(|_| HANDED_OVER.set(HANDED_OVER.get() + 1));
 
-        for (count, expected) in [(MANY - 1, 0), (MANY, 3)] {
+        for (count, expected) in [(HUGE_ELEMENTS - 1, 0), (HUGE_ELEMENTS, 3)] {
             drop(Array::one_dimensional(oid::INT4, vec![Datum::Null; count]));
             drop(Jsonb::Array(vec![Jsonb::Array(vec![Jsonb::Null; count])]));
             drop(Jsonb::Object(vec![("a".into(), Jsonb::Null); count]));

@@ -43,6 +43,7 @@ mod record;
 mod reg;
 mod registry;
 mod settings;
+pub mod size_limits;
 mod snapshot;
 mod sql_type;
 pub mod sqlstate;

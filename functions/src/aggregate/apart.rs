@@ -1,8 +1,9 @@
 //! Aggregates that copy their input: with large values they work on another thread.
 
-use crate::long_work::{LARGE_RESULT_BYTES, change_apart, is_large, may_run_user_code};
+use crate::long_work::{change_apart, is_large, may_run_user_code};
 use crate::{AggState, EvalContext};
 use std::cell::RefCell;
+use types::size_limits::HUGE_BYTES;
 use types::{Datum, SqlResult};
 
 /// A state that takes a large value, and makes a large result, on another thread. A cancelled
@@ -22,7 +23,7 @@ impl<S: AggState + Default + 'static> AggState for Apart<S> {
 
     fn finish(&self, context: &EvalContext<'_>) -> SqlResult<Datum> {
         let state = &mut *self.0.borrow_mut();
-        if state.memory() < LARGE_RESULT_BYTES {
+        if state.memory() < HUGE_BYTES {
             return state.finish(context);
         }
         run(state, context, |state, context| state.finish(context))

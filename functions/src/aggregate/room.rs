@@ -1,8 +1,9 @@
 //! Room for the next value in a large list or text. Growing copies all of it, which takes long.
 
 use crate::NoEnv;
-use crate::long_work::{LARGE_BYTES, LARGE_RESULT_BYTES, change_apart};
+use crate::long_work::change_apart;
 use types::SqlResult;
+use types::size_limits::{HUGE_BYTES, LARGE_BYTES};
 
 /// What an aggregate collects its input in.
 pub(super) trait Buffer: Default + Send + 'static {
@@ -15,7 +16,7 @@ pub(super) trait Buffer: Default + Send + 'static {
     #[inline]
     fn make_room(&mut self) -> SqlResult<()> {
         let (used, allocated) = self.sizes();
-        if used < LARGE_RESULT_BYTES || allocated - used >= 2 * LARGE_BYTES {
+        if used < HUGE_BYTES || allocated - used >= 2 * LARGE_BYTES {
             return Ok(());
         }
         change_apart(&NoEnv, self, |buffer| {

@@ -1,7 +1,8 @@
 //! How long a call may take, judged by its arguments before it is made.
 
-use super::size::{LARGE_BYTES, size};
+use super::size::size;
 use types::Datum;
+use types::size_limits::LARGE_BYTES;
 
 /// Pairs of bytes that a function compares in the time that another takes for one byte.
 const PAIRS_PER_BYTE: usize = 8;

@@ -8,15 +8,13 @@ mod effort;
 mod size;
 
 pub use effort::{Effort, effort};
-pub use size::{LARGE_BYTES, is_huge, is_large};
+pub use size::{is_huge, is_large};
 
 use crate::{FunctionEnv, waiter_interrupted};
 use std::cell::Cell;
 use std::sync::mpsc;
+use types::size_limits::{HUGE_BYTES, LARGE_BYTES};
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid};
-
-/// Filling this much new memory takes some milliseconds.
-pub const LARGE_RESULT_BYTES: usize = 4 << 20;
 
 /// Steps between two questions whether the statement should end.
 const STEPS_BETWEEN_CHECKS: usize = 16 << 10;
@@ -81,7 +79,7 @@ pub(crate) fn make_result(
     bytes: usize,
     make: impl FnOnce() -> SqlResult<Datum> + Send + 'static,
 ) -> SqlResult<Datum> {
-    if bytes < LARGE_RESULT_BYTES { make() } else { run_apart(env, make) }
+    if bytes < HUGE_BYTES { make() } else { run_apart(env, make) }
 }
 
 /// Converts a value to another type. A large one is converted on another thread.

@@ -2,17 +2,12 @@
 //!
 //! It is asked for every argument of every call, so arrays and documents are only estimated.
 
+use types::size_limits::{HUGE_BYTES, HUGE_ELEMENTS, LARGE_BYTES};
 use types::{Datum, Jsonb};
-
-/// Values from this size on may keep a function busy for long.
-pub const LARGE_BYTES: usize = 256 << 10;
 
 /// An element of an array or a document counts as this many bytes, plus those of its text. It takes
 /// more memory, but no function searches patterns in it.
 const ELEMENT_BYTES: usize = 2;
-
-/// An array of so many elements is huge, however short they are.
-const MANY_ELEMENTS: usize = 128 << 10;
 
 /// The size of a longer list is estimated from its first element.
 const SHORT_LIST: usize = 8;
@@ -29,10 +24,10 @@ pub fn is_large(value: &Datum) -> bool {
 /// True if even copying or decoding this value takes about ten milliseconds.
 pub fn is_huge(value: &Datum) -> bool {
     let has_many = match value {
-        Datum::Array(array) => array.values.len() >= MANY_ELEMENTS,
+        Datum::Array(array) => array.values.len() >= HUGE_ELEMENTS,
         _ => false,
     };
-    has_many || size(value) >= super::LARGE_RESULT_BYTES
+    has_many || size(value) >= HUGE_BYTES
 }
 
 #[inline]

@@ -1,7 +1,7 @@
 //! Adds values to the end of a column.
 
 use super::Vector;
-use crate::long_work::LARGE_BYTES;
+use types::size_limits::LARGE_BYTES;
 use types::tuple::RawValue;
 use types::{Datum, SqlResult};
 

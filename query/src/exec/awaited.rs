@@ -8,6 +8,7 @@
 use super::batch::{Batch, null_column};
 use super::errors::ExecResult;
 use super::eval::{BatchRow, Env, eval_batch, eval_condition, eval_row, filter_batch};
+use super::hash_key;
 use super::op::Reading;
 use super::state::Cx;
 use super::subplan::Rows;
@@ -17,7 +18,6 @@ use functions::vector::Vector;
 use functions::{NoEnv, Volatility, is_huge, run_apart};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
-use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult};
 
@@ -153,7 +153,7 @@ fn encoded(args: &[Datum]) -> SqlResult<Vec<u8>> {
 
     // A digest stands for huge values, as in the keys of hash tables.
     let args = args.to_vec();
-    run_apart(&NoEnv, move || Ok(Sha256::digest(encode(&args)).to_vec()))
+    run_apart(&NoEnv, move || Ok(hash_key::digest(&encode(&args)).to_vec()))
 }
 
 /// Whether an expression reads what a call beside it may set: `SELECT log_in(), current_setting('app.user')`.

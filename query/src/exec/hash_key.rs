@@ -6,12 +6,12 @@
 use super::large_key;
 use super::values::integer;
 use base::codec::{self, Direction};
-use functions::LARGE_BYTES;
 use functions::vector::Vector;
 use rustc_hash::FxHasher;
 use sha2::{Digest, Sha256};
 use std::hash::Hasher;
 use types::compare::trim_pad;
+use types::size_limits::LARGE_BYTES;
 use types::{Datum, SqlResult, SqlType, oid};
 
 /// A key of so many bytes is replaced by its digest. The length of the value cannot decide that:
@@ -93,13 +93,18 @@ fn put_wide(value: i64, out: &mut Vec<u8>) {
 /// Replaces the key from `start` on by its digest.
 #[cold]
 fn put_digest(out: &mut Vec<u8>, start: usize) {
-    let digest = Sha256::digest(&out[start..]);
+    let digest = digest(&out[start..]);
     out.truncate(start);
     out.push(DIGEST);
     out.extend_from_slice(&digest);
 
     // Callers keep the key, and count only its length as their memory.
     out.shrink_to_fit();
+}
+
+/// Bytes that stand for a huge key. Unlike a hash, they differ for all different keys.
+pub(super) fn digest(key: &[u8]) -> [u8; 32] {
+    Sha256::digest(key).into()
 }
 
 /// A hash of the bytes of a key.

@@ -2,7 +2,7 @@
 
 use super::batch::Batch;
 use super::blocks::BLOCK_ITEMS;
-use super::sort_keys::SortKeys;
+use super::key_arena::KeyArena;
 use super::{sort_key, sorting};
 use crate::plan::physical::SortSlot;
 use functions::FunctionEnv;
@@ -24,7 +24,7 @@ pub struct Kept {
     wanted: Option<usize>,
     batches: Vec<Batch>,
     /// For each batch, the keys of the rows that are kept.
-    row_keys: Vec<SortKeys>,
+    row_keys: Vec<KeyArena>,
     /// How many rows are kept.
     rows: usize,
     /// Once there are enough rows: the key of the last of them. Nothing from here on is kept.
@@ -57,7 +57,7 @@ impl Kept {
             return Ok(());
         }
 
-        let mut kept = SortKeys::default();
+        let mut kept = KeyArena::default();
         for row in 0..batch.rows {
             kept.push_with(row as u32, |keys| self.put_key(&batch, row, keys))?;
         }
@@ -78,7 +78,7 @@ impl Kept {
         Ok(())
     }
 
-    fn add(&mut self, batch: Batch, mut keys: SortKeys) {
+    fn add(&mut self, batch: Batch, mut keys: KeyArena) {
         keys.shrink();
         self.rows += keys.len();
         self.bytes += batch.memory() + keys.bytes();
@@ -139,7 +139,7 @@ impl Kept {
 
         // If all rows are sorted, equal ones come in the order that PostgreSQL gives them.
         // Otherwise the order of the input decides.
-        let key_bytes = self.row_keys.iter().map(SortKeys::bytes).sum();
+        let key_bytes = self.row_keys.iter().map(KeyArena::bytes).sum();
         let mut rows = match self.is_whole() {
             true => sorting::sort_by_key(rows, &|a, b| a.0.cmp(b.0), key_bytes, session)?,
             false => sorting::sort(rows, key_bytes, session)?,
@@ -159,7 +159,7 @@ impl Kept {
         // The kept rows move to a batch of their own, and the others give back their memory.
         let places = first.iter().map(|(_, batch, row)| (*batch, *row));
         let batch = Batch::new(gather(&self.batches, places, &self.types), first.len());
-        let mut keys = SortKeys::default();
+        let mut keys = KeyArena::default();
         first.iter().zip(0..).for_each(|((key, ..), row)| keys.push(key, row));
 
         self.bound = Some(last.0.into());

@@ -10,6 +10,7 @@ use super::{Field, Format, apart, errors};
 use bytes::Bytes;
 use query::bind;
 use std::sync::Arc;
+use types::size_limits::LARGE_BYTES;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 fn check_count(given: usize, wanted: usize, statement: &str) -> SqlResult<()> {
@@ -136,7 +137,7 @@ impl Session {
         bytes: &Bytes,
         settings: &Settings,
     ) -> SqlResult<Datum> {
-        if bytes.len() < functions::LARGE_BYTES || functions::may_run_user_code(ty) {
+        if bytes.len() < LARGE_BYTES || functions::may_run_user_code(ty) {
             return decode(ty, format, bytes, settings);
         }
         let (bytes, settings) = (bytes.clone(), settings.clone());

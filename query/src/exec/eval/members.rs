@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use rustc_hash::FxHashSet;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use types::size_limits::HUGE_ELEMENTS;
 use types::{Array, Datum, Oid, SqlResult, SqlType, oid};
 
 /// Fewer elements are compared one by one, as in PostgreSQL.
@@ -19,9 +20,6 @@ pub const HASHED_MIN: usize = 9;
 
 /// Arrays whose elements are kept: a statement has few of them.
 const KEPT_MAX: usize = 16;
-
-/// From so many elements on, making their table takes long, and another thread does it.
-const APART_MIN: usize = 64 << 10;
 
 /// The arrays that a run has searched so far.
 #[derive(Default)]
@@ -55,8 +53,10 @@ impl SearchedArrays {
         if let Some(known) = kept.iter().find(|known| Arc::ptr_eq(&known.array, array)) {
             return Ok(Some(known.clone()));
         }
+
+        // Making the table of a huge array takes long, so another thread does it.
         let (ty, array) = (op.right, array.clone());
-        let members = Arc::new(match array.values.len() < APART_MIN {
+        let members = Arc::new(match array.values.len() < HUGE_ELEMENTS {
             true => Members::new(ty, &array)?,
             false => run_apart(&NoEnv, move || Members::new(ty, &array))?,
         });

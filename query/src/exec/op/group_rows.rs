@@ -5,7 +5,8 @@ use crate::exec::chains::Chains;
 use crate::exec::group_table::GroupTable;
 use crate::exec::sorting;
 use functions::vector::Vector;
-use functions::{FunctionEnv, LARGE_BYTES, NoEnv, change_apart};
+use functions::{FunctionEnv, NoEnv, change_apart};
+use types::size_limits::LARGE_BYTES;
 use types::{Datum, SqlResult, SqlType};
 
 /// Bytes of the number of its group, behind each key in [`GroupRows::seen`].

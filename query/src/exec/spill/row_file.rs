@@ -3,9 +3,10 @@
 use super::{Room, TempFile};
 use crate::exec::batch::{BATCH_ROWS, Batch};
 use crate::pushdown::{decode_batch, encode_batch};
-use functions::{LARGE_RESULT_BYTES, NoEnv, run_apart};
+use functions::{NoEnv, run_apart};
 use std::sync::Arc;
 use types::SqlResult;
+use types::size_limits::HUGE_BYTES;
 
 /// Bytes that are written at once. Each write is a change of threads.
 const WRITE_BYTES: usize = 256 << 10;
@@ -100,7 +101,7 @@ impl RowFile {
             return Ok(decode_batch(&self.pending[from..from + block.len])?);
         }
         let bytes = self.file.read(block.at, block.len).await?;
-        if bytes.len() < LARGE_RESULT_BYTES {
+        if bytes.len() < HUGE_BYTES {
             return Ok(decode_batch(&bytes)?);
         }
         run_apart(&NoEnv, move || Ok(decode_batch(&bytes)?))

@@ -3,19 +3,19 @@
 //! They share one allocation. With one for each key, a cancelled sort would have to free millions
 //! of them before it could answer.
 
-use functions::LARGE_RESULT_BYTES;
 use types::SqlResult;
+use types::size_limits::HUGE_BYTES;
 
 /// Keys, each with the number of its row.
 #[derive(Default)]
-pub(super) struct SortKeys {
+pub(super) struct KeyArena {
     /// All keys, one behind the other.
     bytes: Vec<u8>,
     /// Where each key ends, and its row.
     entries: Vec<(usize, u32)>,
 }
 
-impl SortKeys {
+impl KeyArena {
     pub(super) fn push(&mut self, key: &[u8], row: u32) {
         self.bytes.extend_from_slice(key);
         self.entries.push((self.bytes.len(), row));
@@ -49,7 +49,7 @@ impl SortKeys {
 
     /// Frees the room for further keys. That may copy them, so huge ones stay where they are.
     pub(super) fn shrink(&mut self) {
-        if self.bytes.len() < LARGE_RESULT_BYTES {
+        if self.bytes.len() < HUGE_BYTES {
             self.bytes.shrink_to_fit();
         }
     }
