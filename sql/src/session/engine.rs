@@ -194,7 +194,7 @@ impl Engine {
     /// Tables that this process has changed so much that ANALYZE should look at them now. Each is named
     /// once.
     pub fn take_stale_tables(&self) -> Vec<StaleTable> {
-        self.changed_rows.take_stale(&self.catalog)
+        self.changed_rows.take_stale(&self.catalog, self.clock.now())
     }
 
     /// A fresh OID. They are fetched in blocks: a table takes several.

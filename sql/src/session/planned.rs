@@ -176,8 +176,11 @@ impl Planned {
 impl Run {
     /// Counts the rows that were changed, all for the table that the statement names.
     pub(crate) fn note_changes(&self, shared: &Shared) {
-        if let Some(table) = self.planned.written.first() {
-            shared.engine.changed_rows().note(*table, self.execution.rows_affected());
+        let Some(table) = self.planned.written.first() else { return };
+        let (changed, rows) = (shared.engine.changed_rows(), self.execution.rows_affected());
+        match self.planned.plan.command {
+            Command::Insert => changed.note_inserted(*table, rows),
+            _ => changed.note_changed(*table, rows),
         }
     }
 

@@ -66,7 +66,7 @@ pub(super) async fn copy_in<S: RowSink>(
     let written = load.target.finish(shared, load.tx).await?;
     // Rows that were left out do not count.
     let count = written.unwrap_or(load.count);
-    shared.engine.changed_rows().note(load.target.table.oid, count);
+    shared.engine.changed_rows().note_inserted(load.target.table.oid, count);
     Ok(count)
 }
 
