@@ -10,6 +10,7 @@
 //! The crates below do not know each other. This module connects them, and no other one does.
 
 mod admit;
+mod applier;
 mod assemble;
 mod broadcast;
 mod clock;

@@ -1,6 +1,7 @@
 //! Replication in this process: starts the Raft loop and the applier on their threads, creates the
 //! first range of a new cluster, and the meta group.
 
+use super::applier::{ApplySignals, SharedApplier};
 use super::control::Identity;
 use super::outbox::PeerOutbox;
 use super::peers::Peers;
@@ -9,7 +10,7 @@ use crate::exit::Failure;
 use base::{Clock, RangeDescriptor, RangeId};
 use meta::{MetaConfig, MetaMachine, MetaService};
 use shard::Store;
-use shard::raft::{Applier, RaftHandle, RaftLoop, RaftNotify, RaftStoreConfig};
+use shard::raft::{RaftHandle, RaftLoop, RaftNotify, RaftStoreConfig};
 use std::sync::Arc;
 use std::time::Duration;
 use storage::Engine;
@@ -42,8 +43,8 @@ pub(crate) struct Replication {
 impl Replication {
     /// Opens the node's replicas and starts the threads.
     pub(super) fn start(parts: Parts<'_>) -> Result<Replication, Failure> {
-        let (raft_notify, apply_notify) =
-            (Arc::new(Notify::default()), Arc::new(Notify::default()));
+        let raft_notify = Arc::new(Notify::default());
+        let apply_signals = Arc::new(ApplySignals::default());
 
         let config = RaftStoreConfig::new(parts.identity.node, rand::random());
         let (handle, raft_loop, applier) = shard::raft::open(
@@ -52,7 +53,7 @@ impl Replication {
             parts.clock.now(),
             config,
             Arc::new(PeerOutbox(parts.peers.clone())),
-            callbacks(&raft_notify, &apply_notify, parts.clock.clone()),
+            callbacks(&raft_notify, &apply_signals, parts.clock.clone()),
         )
         .map_err(|e| Failure::new(e.to_string()))?;
 
@@ -70,7 +71,8 @@ impl Replication {
             handle.bootstrap(first);
         }
 
-        let threads = start_threads(raft_loop, applier, raft_notify, apply_notify, &parts.clock)?;
+        let applier = SharedApplier::new(applier, apply_signals, parts.clock.clone());
+        let threads = start_threads(raft_loop, applier, raft_notify, &parts.clock)?;
         Ok(Replication { handle, meta, threads })
     }
 
@@ -98,12 +100,12 @@ fn is_meta_voter(identity: &Identity, is_meta: bool) -> bool {
     is_meta && identity.is_initial()
 }
 
-/// The functions with which the Raft loop and the applier wake each other's threads, and use others.
-fn callbacks(raft: &Arc<Notify>, apply: &Arc<Notify>, clock: Arc<dyn Clock>) -> RaftNotify {
+/// The functions with which the Raft loop and the applier notify each other, and use other threads.
+fn callbacks(raft: &Arc<Notify>, apply: &Arc<ApplySignals>, clock: Arc<dyn Clock>) -> RaftNotify {
     let (raft, apply) = (raft.clone(), apply.clone());
     RaftNotify {
         raft: Arc::new(move || raft.notify()),
-        apply: Arc::new(move || apply.notify()),
+        apply: Arc::new(move || apply.note_tasks()),
         background: Arc::new(move |job| clock.compute(job)),
     }
 }
@@ -111,22 +113,19 @@ fn callbacks(raft: &Arc<Notify>, apply: &Arc<Notify>, clock: Arc<dyn Clock>) -> 
 /// Starts one thread for the Raft loop and one for the applier.
 fn start_threads(
     mut raft_loop: RaftLoop,
-    mut applier: Applier,
+    applier: SharedApplier,
     raft_notify: Arc<Notify>,
-    apply_notify: Arc<Notify>,
     clock: &Arc<dyn Clock>,
 ) -> Result<Vec<Poller>, Failure> {
+    // On a thread of its own: a large command must not delay Raft's heartbeats.
+    let own = applier.clone();
+    let apply = Poller::start("apply", applier.thread_notify(), clock.clone(), move || own.poll());
+
     let raft_clock = clock.clone();
     let raft = Poller::start("raft", raft_notify, clock.clone(), move || {
         let poll = raft_loop.poll(|| raft_clock.now()).map_err(|e| e.to_string())?;
+        applier.start_new_tasks()?;
         Ok(Round { did_work: poll.did_work, next_wake: poll.next_wake })
-    });
-
-    // On a thread of its own: a large command must not delay Raft's heartbeats.
-    let apply_clock = clock.clone();
-    let apply = Poller::start("apply", apply_notify, clock.clone(), move || {
-        let did_work = applier.poll(apply_clock.now()).map_err(|e| e.to_string())?;
-        Ok(Round { did_work, next_wake: applier.next_wake() })
     });
 
     [raft, apply]

@@ -66,6 +66,11 @@ impl<T> Inbox<T> {
         }
     }
 
+    /// Shows the waiting items to a function, which must be quick: writers wait for it.
+    pub(crate) fn look<R>(&self, at: impl FnOnce(&[T]) -> R) -> R {
+        at(&self.queue.lock())
+    }
+
     /// Notifies the reader without adding anything.
     pub(crate) fn notify(&self) {
         (self.notify)();

@@ -12,8 +12,9 @@
 //! ```
 //!
 //! [`RaftLoop`] and [`Applier`] do nothing by themselves: their owner calls `poll`. In the server
-//! each has its own thread; in the simulator one thread owns both. Neither reads a clock, draws a
-//! random number, or waits for anything but the disk.
+//! each has its own thread, and the loop's thread also polls the applier for short work
+//! ([`Applier::has_only_short_work`]). In the simulator one thread owns both. Neither reads a clock,
+//! draws a random number, or waits for anything but the disk.
 //!
 //! * Only the loop uses the Raft groups and their logs. Only the applier changes the data. They
 //!   communicate through two queues.

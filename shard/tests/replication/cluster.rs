@@ -37,7 +37,7 @@ pub(crate) struct Node {
     pub(crate) handle: RaftHandle,
     pub(crate) host: Arc<Host>,
     raft: RaftLoop,
-    applier: Applier,
+    pub(crate) applier: Applier,
     queue: Arc<Queue>,
     /// Work for other threads: reads of snapshot parts.
     pub(crate) jobs: Arc<Mutex<Vec<Job>>>,

@@ -9,4 +9,5 @@ mod leases;
 mod lifecycle;
 mod machine;
 mod members;
+mod short_work;
 mod splits;

@@ -7,6 +7,7 @@
 pub(crate) mod change;
 pub(crate) mod command;
 pub(crate) mod machine;
+mod short;
 pub(crate) mod state;
 pub(crate) mod written;
 
@@ -29,7 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use storage::{Engine, WriteBatch};
 
-/// Applies committed entries. One thread owns it.
+/// Applies committed entries. One thread at a time polls it.
 pub struct Applier {
     pub(crate) engine: Engine,
     pub(crate) node: NodeId,
