@@ -31,7 +31,7 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 /// Time limit for background tasks to end.
 const SHUTDOWN: Duration = Duration::from_secs(2);
