@@ -5,10 +5,10 @@ use crate::locks::Undone;
 use crate::release;
 use base::{KvError, KvResult};
 
-/// A transaction with more writes or locks is rolled back in the background. That would take longer
-/// than any rollback waits for the release of its locks.
+/// A transaction with more writes or locks is rolled back in the background. That takes tens of
+/// milliseconds, for which the answer to a cancelled statement should not wait.
 pub(super) const LARGE_BYTES: usize = 8 << 20;
-const LARGE_LOCKS: usize = 65_536;
+const LARGE_LOCKS: usize = 16_384;
 
 /// A place to roll back to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -13,6 +13,7 @@ use catalog::descriptor::{Column, Index, IndexColumn, Table, TableKind};
 use functions::FunctionEnv;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid};
 
 /// Rows by key; inserts are checked at once.
@@ -25,6 +26,10 @@ pub(super) struct MemoryTxn {
     before: Option<BTreeMap<Key, Bytes>>,
     reads_newest: bool,
     pub(super) conflict: Option<Key>,
+    /// A page of a scan holds all its rows, instead of a few.
+    pub(super) has_long_pages: bool,
+    /// Number of rows that were locked.
+    pub(super) locked: Arc<AtomicUsize>,
 }
 
 impl Kv for MemoryTxn {
@@ -51,6 +56,7 @@ impl Kv for MemoryTxn {
         _strength: LockStrength,
         _wait: LockWait,
     ) -> BoxFuture<'_, KvResult<Vec<txn::TxnLocked>>> {
+        self.locked.fetch_add(keys.len(), Ordering::Relaxed);
         let held =
             |k: &Key| txn::TxnLocked::Held { value: self.rows.get(k).cloned(), changed: false };
         let found = keys.iter().map(held).collect();
@@ -131,7 +137,7 @@ impl MemoryTxn {
             rows.reverse();
         }
         let mut page = txn::TxnScanPage { more: request.also, ..Default::default() };
-        if rows.len() > PAGE_ROWS {
+        if rows.len() > PAGE_ROWS && !self.has_long_pages {
             let next = rows[PAGE_ROWS].0.clone();
             rows.truncate(PAGE_ROWS);
             page.resume = Some(match request.reverse {
@@ -258,9 +264,15 @@ impl CatalogView for MemoryCatalog {
 /// A session that knows nothing.
 pub(super) struct MemoryHost {
     pub(super) room: Room,
+    /// The session is cancelled when this number is above 0.
+    pub(super) cancelled_by: Arc<AtomicUsize>,
 }
 
-impl FunctionEnv for MemoryHost {}
+impl FunctionEnv for MemoryHost {
+    fn interrupted(&self) -> Option<SqlError> {
+        (self.cancelled_by.load(Ordering::Relaxed) > 0).then(|| SqlError::internal("cancelled"))
+    }
+}
 
 impl Host for MemoryHost {
     fn call<'a>(

@@ -1,6 +1,7 @@
 //! Statements from text to rows, over a store in memory.
 
 mod large_values;
+mod locking;
 mod memory;
 mod plans;
 mod portions;
@@ -15,6 +16,7 @@ use base::KvError;
 use futures::executor::block_on;
 use memory::{MemoryCatalog, MemoryHost, MemoryTxn, index, table};
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use types::{Datum, Direction, Settings, SqlError, SqlResult, SqlType, text};
 
 #[derive(Default)]
@@ -22,6 +24,8 @@ struct Db {
     txn: MemoryTxn,
     catalog: MemoryCatalog,
     room: Room,
+    /// See [`MemoryHost`].
+    cancelled_by: Arc<AtomicUsize>,
     /// The rows of each batch of the last result.
     batch_rows: Vec<usize>,
 }
@@ -90,7 +94,10 @@ impl Db {
             .zip(&prepared.params)
             .map(|(value, ty)| text::parse(*ty, value, &settings))
             .collect();
-        let host = Arc::new(MemoryHost { room: self.room.clone() });
+        let host = Arc::new(MemoryHost {
+            room: self.room.clone(),
+            cancelled_by: self.cancelled_by.clone(),
+        });
         let context = Context { host, settings: settings.clone() };
         let mut execution = start(&prepared, values?.into(), context);
         let mut lines = Vec::new();

@@ -81,6 +81,9 @@ impl ScanOp {
                 }
                 Some(lock) => self.lock_entries(scan, chunk, lock, cx).await?,
             }
+
+            // A range on this node answers without any wait, and a page may hold very many entries.
+            cx.state.pause().await?;
         }
         Ok(())
     }

@@ -39,6 +39,9 @@ impl ScanOp {
             if self.enough() {
                 break;
             }
+
+            // A range on this node locks without any wait, and a page may hold very many rows.
+            cx.state.pause().await?;
         }
         Ok(())
     }
