@@ -65,6 +65,11 @@ impl Detector {
         waits.retain(|wait| wait.key != key);
         waits.push(Wait { key, holders, expires: now + self.expiry });
 
+        // The last one in a long queue is in no cycle. A search would walk the whole queue to find that out.
+        if self.blocks_no_other(waiter) {
+            return Vec::new();
+        }
+
         // Every member of the cycle reports its wait. Without this one there is no cycle any more, so
         // exactly one transaction is aborted. Its coordinator gives up its other waits too. If it never
         // hears of it, its next report closes the cycle again.
@@ -108,6 +113,12 @@ impl Detector {
             self.waits.retain(|_, waits| !waits.is_empty());
             self.next_sweep = now + self.expiry / 2;
         }
+    }
+
+    /// True if certainly no edge leads to the transaction. A large graph is not looked through for that.
+    fn blocks_no_other(&self, txn: TxnId) -> bool {
+        let mut waits = self.waits.values().flatten();
+        self.waits.len() <= SEARCHED_MAX && !waits.any(|wait| wait.holders.contains(&txn))
     }
 
     /// The transactions that block this one, in any of its waits.
