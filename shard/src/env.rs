@@ -75,7 +75,7 @@ pub struct StoreEnv {
 pub struct StoreConfig {
     /// Bytes for each of the two generations of a range's timestamp cache.
     pub ts_cache_bytes: usize,
-    /// A wait that has lasted this long is reported to the deadlock detector.
+    /// A wait that has made no progress for this long is reported to the deadlock detector.
     pub report_wait_after: Duration,
     /// A wait that goes on is reported again after this long, and the nodes of the holders are
     /// asked whether those still run.

@@ -10,6 +10,10 @@ use base::{Key, KvError, KvResult, MonoTime, TxnId};
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use std::sync::Arc;
+use std::time::Duration;
+
+/// The time that one request in a queue is expected to hold the lock: about one commit.
+const TURN: Duration = Duration::from_millis(1);
 
 /// The locks that a request has taken for its transaction. If the request fails, this is dropped
 /// and releases them.
@@ -41,7 +45,7 @@ impl Taken {
             let replica = Arc::clone(&self.replica);
             replica.env.wait_counts.begin();
             let (asker, granted) = (self.asker, Some(granted));
-            let mut place = Place { replica, asker, key, since: now, granted };
+            let mut place = Place { replica, asker, key, since: now, progress: 0, granted };
             place.wait(call).await?;
         }
         self.keys.push(key.clone());
@@ -104,6 +108,8 @@ struct Place<'a> {
     asker: Asker,
     key: &'a Key,
     since: MonoTime,
+    /// The queue's progress at the last look.
+    progress: u32,
     /// Completes when the wait is over; `None` afterwards.
     granted: Option<oneshot::Receiver<KvResult<()>>>,
 }
@@ -112,16 +118,14 @@ impl Place<'_> {
     /// Waits until the lock is granted. In between it checks regularly that the blocking
     /// transactions are alive, and reports the wait to the deadlock detector.
     async fn wait(&mut self, call: &Call) -> KvResult<()> {
-        let mut watch = WaitWatch::new(call);
+        let mut watch = self.begin_watch(call);
         while let Some(granted) = &mut self.granted {
             let now = call.now();
             if now >= call.deadline {
                 return Err(KvError::LockNotAvailable { key: self.key.clone() });
             }
 
-            // Wake up in time for the next report, and earlier to see whether the queue has moved.
-            let look = call.config().report_wait_after;
-            let pause = watch.due_in(now).min(look).min(call.deadline.since(now));
+            let pause = watch.next_look_in(now).min(call.deadline.since(now));
             let result = match select(granted, call.replica.env.clock.sleep(pause)).await {
                 Either::Left((result, _)) => Some(result),
                 Either::Right(_) => None,
@@ -133,13 +137,42 @@ impl Place<'_> {
                 return result.unwrap_or_else(|oneshot::Canceled| Err(self.replica.not_leader()));
             }
 
-            // The wait goes on. Either the blocking transactions are alive, or there is a deadlock.
-            let now = call.now();
-            let blockers = self.replica.locks().blockers(self.key, self.asker, now);
-            if watch.is_due(now, self.key, &blockers) {
-                self.break_dead(call, &blockers);
-                watch.report(call, self.key, &blockers).await?;
+            self.look_at_queue(call, &mut watch).await?;
+        }
+        Ok(())
+    }
+
+    /// Plans the first look at the queue. Behind many others a long wait is normal, and a request
+    /// that gets its turn in time should not wake up before.
+    fn begin_watch(&mut self, call: &Call) -> WaitWatch {
+        let locks = self.replica.locks();
+        self.progress = locks.progress(self.key);
+        let others = locks.queue_len(self.key).saturating_sub(1) as u32;
+
+        let mut watch = WaitWatch::new(call);
+        watch.delay_first_report(self.since + (TURN * others).min(call.config().report_wait_again));
+        watch
+    }
+
+    /// Called regularly while the wait goes on. Fails if the wait is part of a deadlock.
+    async fn look_at_queue(&mut self, call: &Call, watch: &mut WaitWatch) -> KvResult<()> {
+        let now = call.now();
+        let blockers = {
+            let mut locks = self.replica.locks();
+            locks.touch(self.asker.txn, now);
+
+            // A queue that moves is neither in a deadlock nor behind a dead holder. Without this check
+            // every request for a hot row would send two messages to the detector.
+            let before = std::mem::replace(&mut self.progress, locks.progress(self.key));
+            if self.progress != before && watch.delay_first_report(now) {
+                return Ok(());
             }
+            locks.blockers(self.key, self.asker)
+        };
+
+        if watch.is_due(now, self.key, &blockers) {
+            self.break_dead(call, &blockers);
+            watch.report(call, self.key, &blockers).await?;
         }
         Ok(())
     }

@@ -2,6 +2,9 @@
 //!
 //! The detector must know every edge of a cycle soon after the cycle has closed. So a wait is reported
 //! again at once when its holders change, and regularly while they stay the same.
+//!
+//! **Every deadlock is reported.** A request in a queue that moves delays its first report. But only a
+//! limited number of requests are ahead of it, so the queue either serves it or stops moving.
 
 use crate::call::Call;
 use crate::replica::Env;
@@ -25,9 +28,23 @@ impl WaitWatch {
         WaitWatch { env: Arc::clone(&call.replica.env), next_report, reported: None }
     }
 
-    /// The time until the next regular report.
-    pub(crate) fn due_in(&self, now: MonoTime) -> Duration {
-        self.next_report.since(now)
+    /// The time until the caller should look at its blockers again.
+    pub(crate) fn next_look_in(&self, now: MonoTime) -> Duration {
+        let due_in = self.next_report.since(now);
+        match self.reported {
+            // The blockers may change before the next regular report.
+            Some(_) => due_in.min(self.env.config.report_wait_after),
+            None => due_in,
+        }
+    }
+
+    /// Moves the first report to later, as if the wait began at `start`. Returns false if the detector
+    /// already knows of the wait: that knowledge must stay up to date.
+    pub(crate) fn delay_first_report(&mut self, start: MonoTime) -> bool {
+        if self.reported.is_none() {
+            self.next_report = start + self.env.config.report_wait_after;
+        }
+        self.reported.is_none()
     }
 
     /// True if it is time for a regular report, or if the last report no longer holds.

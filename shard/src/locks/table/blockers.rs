@@ -3,7 +3,7 @@
 use super::lock::Lock;
 use super::{Asker, LockTable};
 use base::api::lock::LockStrength;
-use base::{Key, MonoTime, TxnId};
+use base::{Key, TxnId};
 use smallvec::SmallVec;
 
 impl LockTable {
@@ -33,14 +33,18 @@ impl LockTable {
     /// The transactions for which a request waits: the one before it in the queue, or the holders
     /// if it is the first. The others before it follow from those, so the deadlock detector needs
     /// only one edge for each request. Empty if the request no longer waits.
-    pub(crate) fn blockers(
-        &mut self,
-        key: &Key,
-        asker: Asker,
-        now: MonoTime,
-    ) -> SmallVec<[TxnId; 1]> {
-        self.touch(asker.txn, now);
+    pub(crate) fn blockers(&self, key: &Key, asker: Asker) -> SmallVec<[TxnId; 1]> {
         self.locks.get(key).and_then(|lock| lock.blockers(asker)).unwrap_or_default()
+    }
+
+    /// A number that changes whenever the requests in the key's queue come closer to their turn.
+    pub(crate) fn progress(&self, key: &Key) -> u32 {
+        self.locks.get(key).map_or(0, |lock| lock.served)
+    }
+
+    /// The number of requests that wait for the key.
+    pub(crate) fn queue_len(&self, key: &Key) -> usize {
+        self.locks.get(key).map_or(0, |lock| lock.queue.len())
     }
 
     /// The transactions for which any request of a transaction waits, sorted.

@@ -12,6 +12,8 @@ pub(super) struct Lock {
     pub(super) holders: SmallVec<[(TxnId, LockStrength); 1]>,
     pub(super) queue: VecDeque<Waiter>,
     pub(super) row: Row,
+    /// Counts the requests that have got the lock after waiting for their turn. It wraps around.
+    pub(super) served: u32,
 }
 
 /// One request in the queue.
@@ -24,7 +26,7 @@ pub(super) struct Waiter {
 impl Lock {
     /// A lock that is not held yet.
     pub(super) fn new(row: Row) -> Lock {
-        Lock { holders: SmallVec::new(), queue: VecDeque::new(), row }
+        Lock { holders: SmallVec::new(), queue: VecDeque::new(), row, served: 0 }
     }
 
     /// True if no transaction holds the lock or waits for it.
@@ -72,6 +74,11 @@ impl Lock {
         let first = self.queue.front()?;
         if !self.admits(first.asker.txn, first.strength) {
             return None;
+        }
+
+        // A holder has passed the others in the queue, so they are no closer to their turn.
+        if self.holds(first.asker.txn).is_none() {
+            self.served = self.served.wrapping_add(1);
         }
         self.queue.pop_front()
     }

@@ -142,7 +142,7 @@ fn check(table: &mut LockTable, waiting: &mut Vec<Waiting>) {
         let noted = table.txns.get(w.txn).is_some_and(|txn| txn.awaited[..] == [w.key.clone()]);
         assert!(noted, "{} waits and would not leave", w.txn);
         assert!(
-            !table.blockers(&w.key, asker(w.txn.unique()), MonoTime(1)).is_empty(),
+            !table.blockers(&w.key, asker(w.txn.unique())).is_empty(),
             "it waits without a reason"
         );
     }
@@ -180,6 +180,24 @@ fn a_node_s_transactions_are_told_apart_by_its_lives() {
     assert_eq!(table.of_node(NodeId(1), 9), [txn(1), txn(9)]);
     assert_eq!(table.of_node(NodeId(1), u64::MAX), [txn(1), txn(9), txn(10)]);
     assert_eq!(table.of_node(NodeId(3), u64::MAX), []);
+}
+
+/// Holders can pass a waiting request without end. If that counted as progress, the request would
+/// never report its wait, and its deadlock would never be found.
+#[test]
+fn a_holder_that_passes_the_queue_is_no_progress() {
+    let (mut table, key, now) = (LockTable::default(), key(0), MonoTime(1));
+    for (holder, strength) in [(1, LockStrength::KeyShared), (2, LockStrength::Shared)] {
+        assert!(table.try_request(&key, asker(holder), strength, now));
+    }
+    let _last = table.request(&key, asker(3), LockStrength::Exclusive, now);
+    let _first = table.request(&key, asker(1), LockStrength::NoKeyExclusive, now);
+    let before = table.progress(&key);
+
+    assert_eq!(table.release(txn(2), &key).len(), 1, "transaction 1 gets its stronger lock");
+    assert_eq!(table.progress(&key), before);
+    assert_eq!(table.release(txn(1), &key).len(), 1, "transaction 3 gets the lock");
+    assert_ne!(table.progress(&key), before);
 }
 
 /// The connection of the first request is lost; its sender has asked again before the range hears

@@ -76,6 +76,7 @@ impl Session {
                 let (held, waiting) = self.world.store(NodeId(1)).lock_counts();
                 return format!("{held} held, {waiting} waiting");
             }
+            ["reports"] => return format!("{} reports", self.world.detector.lock().reports),
             ["proposals"] => return format!("{} proposals", proposals(self)),
             ["&", label, words @ ..] => self.start(label, words),
             words => {

@@ -8,11 +8,14 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub(crate) struct Detector {
     edges: BTreeMap<TxnId, Vec<TxnId>>,
+    /// The number of waits that were reported so far.
+    pub(crate) reports: usize,
 }
 
 impl Detector {
     /// Adds a wait; answers the cycle that it closes.
     pub(crate) fn wait(&mut self, edge: WaitEdge) -> Vec<TxnId> {
+        self.reports += 1;
         self.edges.insert(edge.waiter, edge.holders);
         let mut path = vec![edge.waiter];
         let cycle =

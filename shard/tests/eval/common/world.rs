@@ -22,6 +22,7 @@ pub(crate) struct World {
     pub(crate) groups: Groups,
     stores: Arc<Mutex<BTreeMap<NodeId, Arc<Store>>>>,
     engines: Arc<BTreeMap<NodeId, Engine>>,
+    pub(crate) detector: Arc<Mutex<Detector>>,
     /// Transactions that have ended, as their nodes say.
     pub(crate) ended: Arc<Mutex<BTreeSet<TxnId>>>,
 }
@@ -200,7 +201,7 @@ impl World {
             stores.lock().insert(*node, store);
         }
         let engines = Arc::new(engines);
-        let world = World { executor, oracle, groups, stores, engines, ended };
+        let world = World { executor, oracle, groups, stores, engines, ended, detector };
         let first = RangeDescriptor::first(&nodes);
         create(&world.groups, &world.stores, &world.engines, first);
         world.executor.settle();
