@@ -1,15 +1,17 @@
 //! The socket of one client with its input and output buffers.
 
+use super::presence::Presence;
 use crate::turns::beside_tasks;
 use bytes::BufMut;
+use socket2::SockRef;
 use sql::session::{Charset, Field, Format};
 use std::io;
-use std::net::SocketAddr;
-use std::os::fd::AsFd;
+use std::net::{Shutdown, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
+use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use types::Settings;
 use wire::{Connection, FrontendEvent, Limits, WireError, Writer};
 
@@ -35,28 +37,11 @@ pub(super) struct Shape {
     pub(super) settings: Settings,
 }
 
-/// Finds out whether a client has disconnected while its statement runs.
-pub(super) struct Presence {
-    socket: Option<std::net::TcpStream>,
-}
-
-impl Presence {
-    /// True when the client has closed its side of the connection and all of its bytes are read. A
-    /// client that only stops sending looks the same; it gets its answer if the statement ends
-    /// before the next check.
-    pub(super) fn is_over(&self) -> bool {
-        let Some(socket) = &self.socket else { return false };
-        match socket.peek(&mut [0]) {
-            Ok(read) => read == 0,
-            // `WouldBlock` means that the connection is open and nothing has arrived.
-            Err(error) => error.kind() != io::ErrorKind::WouldBlock,
-        }
-    }
-}
-
 /// The connection to a client: its socket, and the buffers of both directions.
 pub(super) struct Client {
-    stream: TcpStream,
+    reader: OwnedReadHalf,
+    /// Shared with [`Presence`].
+    writer: Arc<OwnedWriteHalf>,
     pub(super) input: Connection,
     pub(super) out: Writer,
     /// Bytes sent since the connection began, without those that are still in `out`. `RowSink::mark` counts
@@ -75,8 +60,10 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(stream: TcpStream) -> Client {
+        let (reader, writer) = stream.into_split();
         Client {
-            stream,
+            reader,
+            writer: Arc::new(writer),
             input: Connection::new(Limits::default()),
             out: Writer::new(),
             sent: 0,
@@ -91,14 +78,12 @@ impl Client {
 
     /// The addresses of the connection: the client's, and the server's. `None` once it is lost.
     pub(super) fn ends(&self) -> Option<[SocketAddr; 2]> {
-        Some([self.stream.peer_addr().ok()?, self.stream.local_addr().ok()?])
+        Some([self.reader.peer_addr().ok()?, self.reader.local_addr().ok()?])
     }
 
     /// A second handle for the socket, to check it while the first one is in use.
     pub(super) fn presence(&self) -> Presence {
-        // If no file descriptor is free, the next read will notice the end of the connection.
-        let handle = self.stream.as_fd().try_clone_to_owned().ok();
-        Presence { socket: handle.map(std::net::TcpStream::from) }
+        Presence(Arc::clone(&self.writer))
     }
 
     /// Reads from the socket once. Returns false at the end of the stream.
@@ -108,7 +93,7 @@ impl Client {
         let missing = self.input.message_bytes().unwrap_or(0).saturating_sub(self.input.buffered());
         let buffer = self.input.input_mut();
         buffer.reserve(missing.max(READ_BYTES));
-        Ok(self.stream.read_buf(&mut buffer.limit(READ_BYTES_MAX)).await? > 0)
+        Ok(self.reader.read_buf(&mut buffer.limit(READ_BYTES_MAX)).await? > 0)
     }
 
     /// The next message, as [`Connection::next_event`] gives it. Decoding a long text checks
@@ -132,9 +117,12 @@ impl Client {
     /// does not read: the next call continues after the last byte that was written.
     pub(super) async fn flush(&mut self) -> io::Result<()> {
         while self.gone < self.out.len() {
-            match self.stream.write(&self.out.bytes()[self.gone..]).await? {
-                0 => return Err(io::ErrorKind::WriteZero.into()),
-                more => self.gone += more,
+            self.writer.writable().await?;
+            match self.writer.try_write(&self.out.bytes()[self.gone..]) {
+                Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+                Ok(more) => self.gone += more,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                Err(error) => return Err(error),
             }
         }
         self.sent += std::mem::take(&mut self.gone);
@@ -163,10 +151,10 @@ impl Client {
     /// error that explains the end.
     pub(super) async fn say_goodbye(&mut self) -> io::Result<()> {
         self.flush().await?;
-        self.stream.shutdown().await?;
+        SockRef::from(self.reader.as_ref()).shutdown(Shutdown::Write)?;
         let mut unread = vec![0; FLUSH_BYTES];
         let hearing_out = async {
-            while self.stream.read(&mut unread).await? > 0 {}
+            while self.reader.read(&mut unread).await? > 0 {}
             io::Result::Ok(())
         };
         // A client that keeps sending for longer does not read the error anyway.

@@ -14,6 +14,7 @@ mod connection;
 mod dispatch;
 mod errors;
 mod listener;
+mod presence;
 mod sink;
 mod trust;
 mod value;

@@ -1,8 +1,10 @@
 //! Watches the client while its statement runs.
 
-use crate::pg::client::{Client, LONG_MESSAGE_BYTES, Presence};
+use crate::pg::client::{Client, LONG_MESSAGE_BYTES};
+use crate::pg::presence::Presence;
 use crate::turns::Turns;
 use sql::session::{Arrived, CLIENT_CHECK_INTERVAL, CancelToken, Session};
+use std::convert::Infallible;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -42,24 +44,33 @@ impl Watch {
         let mut turn =
             |cx: &mut Context<'_>, now| self.drafts.apply(|| turns.poll(work.as_mut(), cx, now));
 
-        // Most messages are done after the first turn. They need neither a timer nor a look at the
-        // socket.
+        // Most messages are done after the first turn. They need no look at the socket.
         let first = poll_fn(|cx| Poll::Ready(turn(cx, now))).await;
         if let Poll::Ready(done) = first {
             return done;
         }
 
-        // A statement that waits does not ask the token, so this timer checks for it.
+        // A statement that waits does not ask the token, so this task checks for it.
+        tokio::select! {
+            biased;
+            done = poll_fn(|cx| turn(cx, Instant::now())) => done,
+            never = self.cancel_if_gone(now) => match never {},
+        }
+    }
+
+    /// Cancels the running work when the client disconnects.
+    async fn cancel_if_gone(&self, begun: Instant) -> Infallible {
+        // No timer runs while the client is silent: hundreds of sessions may wait for one row, and each
+        // would wake up again and again.
+        self.presence.wait_for_change().await;
+        tokio::time::sleep_until((begun + CLIENT_CHECK_INTERVAL).into()).await;
+
+        // The socket stays readable if the client has sent more messages, so only a timer helps now.
         loop {
-            tokio::select! {
-                biased;
-                done = poll_fn(|cx| turn(cx, Instant::now())) => return done,
-                () = tokio::time::sleep(CLIENT_CHECK_INTERVAL) => {
-                    if self.presence.is_over() {
-                        self.token.cancel();
-                    }
-                }
+            if self.presence.is_over() {
+                self.token.cancel();
             }
+            tokio::time::sleep(CLIENT_CHECK_INTERVAL).await;
         }
     }
 }
