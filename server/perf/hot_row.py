@@ -8,6 +8,7 @@ itself too. This client uses epoll. The script replaces the table `hot_row`.
 """
 
 import selectors
+import statistics
 import sys
 import time
 
@@ -46,9 +47,16 @@ def measure(port, connections):
 def main():
     port, rounds = int(sys.argv[1]), int(sys.argv[2]) if len(sys.argv) > 2 else 4
     Client(port).query("DROP TABLE IF EXISTS hot_row; CREATE TABLE hot_row (id int PRIMARY KEY, v int); INSERT INTO hot_row VALUES (1, 0)")
-    for connections in [50, 500] * rounds:
-        rate, longest = measure(port, connections)
-        print(f"{connections:3} connections: {rate:5.0f} updates/s, longest {longest:.2f} s", flush=True)
+
+    # The disk's speed drifts, so only neighbours are compared, and they take turns at going first.
+    ratios = []
+    for number in range(rounds):
+        rates = {}
+        for connections in [500, 50] if number % 2 else [50, 500]:
+            rates[connections], longest = measure(port, connections)
+            print(f"{connections:3} connections: {rates[connections]:5.0f} updates/s, longest {longest:.2f} s", flush=True)
+        ratios.append(rates[500] / rates[50])
+    print(f"500 against 50: median {statistics.median(ratios):.2f}, from {min(ratios):.2f} to {max(ratios):.2f}")
 
 
 if __name__ == "__main__":
