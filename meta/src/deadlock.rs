@@ -115,7 +115,7 @@ impl Detector {
         }
     }
 
-    /// True if certainly no edge leads to the transaction. A large graph is not looked through for that.
+    /// True if certainly no edge leads to the transaction. Always false for a large graph.
     fn blocks_no_other(&self, txn: TxnId) -> bool {
         let mut waits = self.waits.values().flatten();
         self.waits.len() <= SEARCHED_MAX && !waits.any(|wait| wait.holders.contains(&txn))

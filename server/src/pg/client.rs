@@ -81,7 +81,7 @@ impl Client {
         Some([self.reader.peer_addr().ok()?, self.reader.local_addr().ok()?])
     }
 
-    /// A second handle for the socket, to check it while the first one is in use.
+    /// A handle that checks the socket while the connection uses it.
     pub(super) fn presence(&self) -> Presence {
         Presence(Arc::clone(&self.writer))
     }

@@ -63,6 +63,8 @@ impl Watch {
         // No timer runs while the client is silent: hundreds of sessions may wait for one row, and each
         // would wake up again and again.
         self.presence.wait_for_change().await;
+
+        // A client that only closes its sending side still gets the answer to a short statement.
         tokio::time::sleep_until((begun + CLIENT_CHECK_INTERVAL).into()).await;
 
         // The socket stays readable if the client has sent more messages, so only a timer helps now.

@@ -76,7 +76,8 @@ impl Lock {
             return None;
         }
 
-        // A holder has passed the others in the queue, so they are no closer to their turn.
+        // A holder that asks for a stronger lock does not count: it went to the front of the queue, so
+        // the others are no closer to their turn.
         if self.holds(first.asker.txn).is_none() {
             self.served = self.served.wrapping_add(1);
         }

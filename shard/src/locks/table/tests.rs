@@ -83,6 +83,8 @@ fn take(table: &mut LockTable, waiting: &mut Vec<Waiting>, step: Step) {
                 }
             }
         }
+
+        // The transaction gives up locks.
         Step::GiveBack { key: k, txn: t } => fire(table.give_back(asker(t), &key(k))),
         Step::Release { key: k, txn: t } => {
             fire(table.release(txn(t), &key(k)));
@@ -92,6 +94,8 @@ fn take(table: &mut LockTable, waiting: &mut Vec<Waiting>, step: Step) {
             fire(table.release_all(txn(t)));
             sent_away(waiting, |w| w.txn == txn(t));
         }
+
+        // Requests leave the queue without the lock.
         Step::SendAway(k) => {
             table.send_away(&[key(k)], &KvError::Unavailable("outage".into()));
             sent_away(waiting, |w| w.key == key(k));
