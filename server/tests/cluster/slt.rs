@@ -1,4 +1,4 @@
-//! The sqllogictest files of `testdata/sql`, on one node and on three.
+//! The sqllogictest files in the folders of `testdata/sql`, on one node and on three.
 //!
 //! Expected results are recorded from PostgreSQL 15, never typed:
 //! `UPDATE=1 cargo test --release -p sharddb-server --test cluster -- slt::record` starts one, runs the
@@ -73,16 +73,57 @@ fn shown(value: Option<&str>) -> String {
     }
 }
 
+/// The scripts to run, in the order of their names: all, or those that `FILES` names.
 fn files() -> Vec<PathBuf> {
-    let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/sql");
-    let entries = std::fs::read_dir(dir).expect("testdata/sql");
-    let mut files: Vec<PathBuf> = entries
-        .map(|e| e.expect("entry").path())
-        .filter(|p| p.extension().is_some_and(|e| e == "slt") && testkit::is_chosen(&stem(p)))
-        .collect();
-    files.sort();
-    assert!(!files.is_empty(), "no .slt files");
-    files
+    let names = std::env::var("FILES").ok();
+    choose(all_files(), names.as_deref()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn all_files() -> Vec<PathBuf> {
+    scripts_below(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/sql")))
+}
+
+fn scripts_below(folder: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in std::fs::read_dir(folder).expect("a readable folder") {
+        let path = entry.expect("a directory entry").path();
+        if path.is_dir() {
+            found.extend(scripts_below(&path));
+        } else if path.extension().is_some_and(|ending| ending == "slt") {
+            found.push(path);
+        }
+    }
+    found
+}
+
+/// Picks scripts by a list of bare names with commas; without a list, all of them.
+fn choose(mut scripts: Vec<PathBuf>, names: Option<&str>) -> Result<Vec<PathBuf>, String> {
+    // The name stands for the script in `FILES` and names its database, whatever its folder.
+    scripts.sort_by_key(|script| stem(script));
+    if let Some(pair) = scripts.windows(2).find(|pair| stem(&pair[0]) == stem(&pair[1])) {
+        return Err(format!("two scripts are called {}", stem(&pair[0])));
+    }
+
+    // A typing error would otherwise look like success.
+    if let Some(names) = names {
+        let is_known = |name: &&str| scripts.iter().any(|script| stem(script) == *name);
+        if let Some(unknown) = names.split(',').find(|name| !is_known(name)) {
+            return Err(format!("no script is called {unknown}"));
+        }
+        scripts.retain(|script| names.split(',').any(|name| name == stem(script)));
+    }
+    if scripts.is_empty() { Err("no .slt files".into()) } else { Ok(scripts) }
+}
+
+#[test]
+fn scripts_are_found_in_their_folders_by_bare_names() {
+    let chosen = choose(all_files(), Some("views,join")).expect("both exist");
+    assert_eq!(chosen.len(), 2);
+    assert!(chosen[0].ends_with("query/join.slt") && chosen[1].ends_with("views/views.slt"));
+
+    assert_eq!(choose(all_files(), Some("views,jion")), Err("no script is called jion".into()));
+    let twins = vec!["a/same.slt".into(), "b/same.slt".into()];
+    assert_eq!(choose(twins, None), Err("two scripts are called same".into()));
 }
 
 /// The name of a file without its ending.
