@@ -1,5 +1,5 @@
 //! `docs/life_of_a_statement.md` names the functions that a statement passes. They write a line each
-//! with `--log statement=trace`: page and lines must agree.
+//! with `SHARDDB_LOG=statement=trace`: page and lines must agree.
 
 use crate::common::Cluster;
 
