@@ -142,6 +142,7 @@ pub(super) fn text(value: impl AsRef<str> + Into<Arc<str>>) -> SqlResult<Datum> 
     if value.as_ref().len() > BYTES_MAX {
         return Err(too_long());
     }
+    types::memory::need(value.as_ref().len())?;
     Ok(Datum::Text(value.into()))
 }
 

@@ -44,9 +44,12 @@ pub(crate) fn current() -> Option<Arc<dyn Waiter>> {
     WAITER.with_borrow(Option::clone)
 }
 
-/// The error of the waiter, once it has one. Loops ask often, so nothing is cloned here.
+/// The error of the waiter, once it has one, or that of the memory budget. Loops ask often, so nothing is cloned here.
 pub fn waiter_interrupted() -> Option<SqlError> {
-    WAITER.with_borrow(|waiter| waiter.as_ref()?.interrupted())
+    WAITER.with_borrow(|waiter| match waiter {
+        Some(waiter) => waiter.interrupted(),
+        None => types::memory::check().err().map(SqlError::from),
+    })
 }
 
 /// Removes the waiter, also after a panic.

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 /// Reads the binary form of a value and enforces the modifier as an assignment does.
 pub fn decode(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
+    let _reserved = crate::memory::reserve_input(ty, input.len())?;
     let value = decode_plain(ty, input)?;
     if ty.typmod < 0 { Ok(value) } else { typmod::apply(value, ty, false) }
 }

@@ -35,6 +35,7 @@ mod kept;
 pub mod key;
 pub mod lsn;
 mod macaddr;
+pub mod memory;
 mod money;
 pub mod numeric;
 pub mod oid;

@@ -15,6 +15,7 @@ pub const BYTES_MAX: usize = 1 << 30;
 /// Reads the text form of a value, as PostgreSQL's input function of the type does, and enforces
 /// the modifier as an assignment does.
 pub fn parse(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Datum> {
+    let _reserved = crate::memory::reserve_input(ty, input.len())?;
     let value = parse_plain(ty, input, settings)?;
     if ty.typmod < 0 { Ok(value) } else { typmod::apply(value, ty, false) }
 }

@@ -3,6 +3,7 @@
 use crate::long_work::{change_apart, is_large, may_run_user_code};
 use crate::{AggState, EvalContext};
 use std::cell::RefCell;
+use types::memory::{estimated_size, reserve};
 use types::size_limits::HUGE_BYTES;
 use types::{Datum, SqlResult};
 
@@ -18,7 +19,10 @@ impl<S: AggState + Default + 'static> AggState for Apart<S> {
             return state.update(args, context);
         }
         let args = args.to_vec();
-        run(state, context, move |state, context| state.update(&args, context))
+        run(state, context, move |state, context| {
+            let _reserved = reserve(2 * args.iter().map(estimated_size).sum::<usize>())?;
+            state.update(&args, context)
+        })
     }
 
     fn finish(&self, context: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -26,7 +30,10 @@ impl<S: AggState + Default + 'static> AggState for Apart<S> {
         if state.memory() < HUGE_BYTES {
             return state.finish(context);
         }
-        run(state, context, |state, context| state.finish(context))
+        run(state, context, |state, context| {
+            let _reserved = reserve(state.memory())?;
+            state.finish(context)
+        })
     }
 
     fn memory(&self) -> usize {

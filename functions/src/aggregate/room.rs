@@ -20,6 +20,7 @@ pub(super) trait Buffer: Default + Send + 'static {
             return Ok(());
         }
         change_apart(&NoEnv, self, |buffer| {
+            types::memory::need(2 * buffer.sizes().0)?;
             buffer.double();
             Ok(())
         })

@@ -4,15 +4,18 @@
 //! should end. Other work has no such place: if its [`effort`] is large, it runs on another thread,
 //! which the session can leave behind ([`run_apart`]).
 
+mod demand;
 mod effort;
 mod size;
 
+pub use demand::reserve_call;
 pub use effort::{Effort, effort};
 pub use size::{is_huge, is_large};
 
 use crate::{FunctionEnv, waiter_interrupted};
 use std::cell::Cell;
 use std::sync::mpsc;
+use types::memory::{estimated_size, reserve};
 use types::size_limits::{HUGE_BYTES, LARGE_BYTES};
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid};
 
@@ -79,7 +82,16 @@ pub(crate) fn make_result(
     bytes: usize,
     make: impl FnOnce() -> SqlResult<Datum> + Send + 'static,
 ) -> SqlResult<Datum> {
-    if bytes < HUGE_BYTES { make() } else { run_apart(env, make) }
+    if bytes < HUGE_BYTES {
+        return make();
+    }
+
+    // The result is copied into a value, and most uses copy it again.
+    let reserved = reserve(bytes.saturating_mul(3))?;
+    run_apart(env, move || {
+        let _reserved = reserved;
+        make()
+    })
 }
 
 /// Converts a value to another type. A large one is converted on another thread.
@@ -95,7 +107,10 @@ pub fn cast_value(
         return types::cast::cast(value, from, to, explicit, settings);
     }
     let settings = settings.clone();
-    run_apart(env, move || types::cast::cast(value, from, to, explicit, &settings))
+    run_apart(env, move || {
+        let _reserved = reserve(estimated_size(&value))?;
+        types::cast::cast(value, from, to, explicit, &settings)
+    })
 }
 
 /// True if making a value of this type may call functions of users, which must end with their

@@ -9,7 +9,7 @@ use types::{Datum, Jsonb};
 /// more memory, but no function searches patterns in it.
 const ELEMENT_BYTES: usize = 2;
 
-/// The size of a longer list is estimated from its first element.
+/// The size of a longer list is estimated from its first, its middle and its last element.
 const SHORT_LIST: usize = 8;
 
 /// Deeper levels of a document are not looked at.
@@ -61,7 +61,10 @@ fn document_size(document: &Jsonb, depth: usize) -> usize {
 fn list_size<T>(list: &[T], size: impl Fn(&T) -> usize) -> usize {
     let contents = match list.len() {
         0..=SHORT_LIST => list.iter().map(size).fold(0, usize::saturating_add),
-        count => size(&list[0]).saturating_mul(count),
+        count => {
+            let samples = [0, count / 2, count - 1].map(|at| size(&list[at]));
+            (samples.into_iter().fold(0, usize::saturating_add) / 3).saturating_mul(count)
+        }
     };
     contents.saturating_add(list.len() * ELEMENT_BYTES)
 }

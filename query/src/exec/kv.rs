@@ -61,6 +61,10 @@ pub trait Kv: Send {
     fn put_unconditional(&mut self, key: Key, value: Bytes);
     /// Deletes an index entry that its row's lock guards.
     fn delete_unconditional(&mut self, key: Key);
+    /// Rough size of what the transaction has written and holds in memory.
+    fn buffered_bytes(&self) -> usize {
+        0
+    }
     /// Ranges and nodes that the transaction has touched, for EXPLAIN ANALYZE.
     fn touched(&self) -> Vec<(RangeId, NodeId)>;
     /// The session's own form of the transaction, for functions that run statements in it.
@@ -169,6 +173,10 @@ impl Kv for Txn {
 
     fn delete_unconditional(&mut self, key: Key) {
         Txn::delete_unconditional(self, key);
+    }
+
+    fn buffered_bytes(&self) -> usize {
+        Txn::buffered_bytes(self)
     }
 
     fn touched(&self) -> Vec<(RangeId, NodeId)> {

@@ -16,6 +16,7 @@ pub(super) fn put(
     if is_large(value) {
         let value = value.clone();
         return change_apart(&NoEnv, out, move |out| {
+            let _reserved = types::memory::reserve_output([&value])?;
             encode(&value, out);
             Ok(())
         });

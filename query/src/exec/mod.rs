@@ -64,7 +64,9 @@ pub use point::PointRead;
 pub use row_expr::RowExpr;
 pub use simple::{is_calculated, is_simple, simple_row};
 pub use state::{Cx, State, Told};
-pub use write::{Action, Change, Deferred, PartialIndexes, References, TransitionTables};
+pub use write::{
+    Action, Change, Deferred, PartialIndexes, References, TransitionTables, transaction_too_large,
+};
 
 use crate::plan::Plan;
 use std::sync::Arc;

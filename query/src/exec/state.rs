@@ -191,7 +191,8 @@ impl State {
             return false;
         }
         let is_beyond = self.room().work_mem.is_some_and(|most| held > most);
-        is_beyond || (held > LARGE_FROM && self.memory + held > SHORT_FROM)
+        is_beyond
+            || (held > LARGE_FROM && (self.memory + held > SHORT_FROM || types::memory::is_short()))
     }
 
     /// Accounts for memory that an operator is about to hold.

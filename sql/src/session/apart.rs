@@ -2,6 +2,7 @@
 //!
 //! Parsing and planning a long text is such work, and so is freeing its syntax trees.
 
+use super::cancel::out_of_memory;
 use super::errors::cancelled_by_user;
 use super::host::LOOK_EVERY;
 use super::shared::Shared;
@@ -60,7 +61,7 @@ struct Caller {
 
 impl Waiter for Caller {
     fn interrupted(&self) -> Option<SqlError> {
-        self.is_gone.load(Ordering::Relaxed).then(cancelled_by_user)
+        self.is_gone.load(Ordering::Relaxed).then(cancelled_by_user).or_else(out_of_memory)
     }
 
     fn run_apart(&self, call: BoxedCall) -> SqlResult<()> {

@@ -8,6 +8,7 @@ use super::shared::Shared;
 use super::transaction::{State, Transaction};
 use super::{RowSink, classify::Class, ending, names};
 use sqlparser::ast::{self, TransactionMode, TransactionModifier};
+use std::sync::Arc;
 use txn::{Isolation, Txn};
 use types::{Severity, SqlError, SqlResult, sqlstate};
 
@@ -25,7 +26,7 @@ impl Session {
         transaction: Box<Transaction>,
     ) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::commit_transaction");
-        ending::commit(&self.shared, transaction).await
+        commit_within_budget(&self.shared, transaction).await
     }
 
     /// Rolls a transaction back and gives up what it holds.
@@ -184,4 +185,19 @@ pub(super) fn outside_block(command: &str) -> SqlError {
         sqlstate::NO_ACTIVE_SQL_TRANSACTION,
         format!("{command} can only be used in transaction blocks"),
     )
+}
+
+/// Commits if there is memory for it. A commit that has begun cannot be told to stop.
+pub(super) async fn commit_within_budget(
+    shared: &Arc<Shared>,
+    transaction: Box<Transaction>,
+) -> SqlResult<()> {
+    let _reserved = match types::memory::reserve(transaction.txn.commit_bytes()) {
+        Ok(reserved) => reserved,
+        Err(refusal) => {
+            Box::pin(ending::roll_back(shared, transaction)).await;
+            return Err(refusal.into());
+        }
+    };
+    ending::commit(shared, transaction).await
 }

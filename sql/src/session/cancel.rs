@@ -1,5 +1,5 @@
 //! How a running statement is told to end: by a cancel request, by its timeout, by shutdown,
-//! or because its client has disconnected.
+//! by the memory budget, or because its client has disconnected.
 
 use super::errors::{cancelled_by_user, terminated_by_administrator};
 use super::shared::Shared;
@@ -151,6 +151,26 @@ pub(super) async fn interruptible<T>(
     clock: &Arc<dyn Clock>,
     work: impl Future<Output = SqlResult<T>>,
 ) -> SqlResult<T> {
+    // The server wakes the task of a session that has to give its memory back.
+    let mut work = pin!(work);
+    let work = poll_fn(|cx| match out_of_memory() {
+        Some(error) => Poll::Ready(Err(error)),
+        None => work.as_mut().poll(cx),
+    });
+    until_cancelled(token, clock, work).await
+}
+
+/// The error of a statement that is the largest taker of a process without memory.
+pub(super) fn out_of_memory() -> Option<SqlError> {
+    types::memory::check().err().map(SqlError::from)
+}
+
+/// Runs a future until it ends or the token interrupts it.
+async fn until_cancelled<T>(
+    token: &CancelToken,
+    clock: &Arc<dyn Clock>,
+    work: impl Future<Output = SqlResult<T>>,
+) -> SqlResult<T> {
     let mut work = pin!(work);
     let mut timer = token.left(&**clock).map(|left| clock.sleep(left));
     poll_fn(|cx| {
@@ -169,10 +189,10 @@ pub(super) async fn interruptible<T>(
     .await
 }
 
-/// Ends when there is a reason to interrupt the statement.
+/// Ends when there is a reason to interrupt a commit. Memory is none: the commit would go on without its caller.
 pub(super) async fn interruption(token: &CancelToken, clock: &Arc<dyn Clock>) {
     // The caller asks for the reason itself when it gives up.
-    let _ = interruptible(token, clock, std::future::pending::<SqlResult<()>>()).await;
+    let _ = until_cancelled(token, clock, std::future::pending::<SqlResult<()>>()).await;
 }
 
 fn timed_out() -> SqlError {

@@ -172,7 +172,19 @@ impl Session {
 
     /// Sends notices that have gathered, in the character set that the client may have asked for.
     pub(super) fn send_reports<S: RowSink>(&mut self, sink: &mut S) {
-        let notices = std::mem::take(&mut *self.shared.notices.lock());
+        let mut notices = std::mem::take(&mut *self.shared.notices.lock());
+
+        // The output takes a copy of them all. A statement that is refused for them loses the later ones.
+        if types::memory::need(2 * notices.iter().map(notice_bytes).sum::<usize>()).is_err() {
+            let mut bytes = 0;
+            notices.retain(|notice| {
+                bytes += notice_bytes(notice);
+                bytes < types::memory::SMALL_BYTES
+            });
+            let message = "further notices were dropped for lack of memory";
+            notices.push(super::blocks::warning(types::sqlstate::OUT_OF_MEMORY, message));
+        }
+
         let guc = self.shared.guc.lock();
         sink.set_charset(guc.derived().charset);
         for notice in notices.iter().filter(|n| guc.derived().wants(n.severity)) {
@@ -195,6 +207,12 @@ impl Session {
     pub(super) fn notice(&self, notice: SqlError) {
         self.shared.notice(notice);
     }
+}
+
+/// About the length of a notice as a message.
+fn notice_bytes(notice: &SqlError) -> usize {
+    let further = [&notice.detail, &notice.hint, &notice.context].into_iter().flatten();
+    100 + notice.message.len() + further.map(String::len).sum::<usize>()
 }
 
 impl Drop for Session {

@@ -1,7 +1,7 @@
 //! What outlives a statement and is reached from several places at once: the session's functions
 //! run while the session itself is busy with the statement that calls them.
 
-use super::cancel::CancelToken;
+use super::cancel::{CancelToken, out_of_memory};
 use super::current_row::CursorRows;
 use super::engine::Engine;
 use super::guc::{ExtraChecks, Guc, Identity};
@@ -165,7 +165,7 @@ impl Shared {
 
     /// The error that the running statement has to end with, once there is a reason.
     pub(super) fn interrupted(&self) -> Option<SqlError> {
-        self.cancel.interrupted(&**self.engine.clock())
+        self.cancel.interrupted(&**self.engine.clock()).or_else(out_of_memory)
     }
 
     /// What the session may use for rows that operators and cursors keep.
@@ -175,6 +175,7 @@ impl Shared {
             work_mem: guc.derived().work_mem,
             file_limit: guc.derived().temp_file_limit,
             used: self.temp_bytes.clone(),
+            transaction_bytes_max: guc.derived().transaction_bytes_max,
             space: self.engine.temp().clone(),
         }
     }

@@ -3,6 +3,7 @@
 //! Each key holds its latest change. While savepoints exist, a change first notes what it replaces
 //! in an undo log; rolling back pops the log down to the savepoint's mark.
 
+mod commit_size;
 mod hidden;
 mod slot;
 

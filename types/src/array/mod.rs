@@ -79,7 +79,7 @@ pub fn check_size(elements: usize) -> SqlResult<()> {
     if elements * size_of::<Datum>() > text::BYTES_MAX {
         return refuse(text::BYTES_MAX - 1);
     }
-    Ok(())
+    Ok(crate::memory::need(elements * crate::memory::VALUE_BYTES)?)
 }
 
 /// Fails if a subscript of the dimension does not fit 32 bits.

@@ -62,6 +62,7 @@ fn to_text(value: &Datum, from: SqlType, to: SqlType, settings: &Settings) -> Sq
 
 /// The text form, if a value may be so long.
 fn shown(value: &Datum, ty: SqlType, settings: &Settings) -> SqlResult<String> {
+    let _reserved = crate::memory::reserve_output([value])?;
     let body = text::to_string(value, ty, settings);
     if body.len() > text::BYTES_MAX {
         return Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "out of memory"));

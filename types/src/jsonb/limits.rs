@@ -41,7 +41,12 @@ pub(super) fn check_value(depth: u32, values: usize) -> SqlResult<()> {
     if depth > DEPTH_MAX {
         return Err(too_deep());
     }
-    if values * VALUE_BYTES <= BYTES_MAX { Ok(()) } else { Err(too_large("array")) }
+    if values * VALUE_BYTES > BYTES_MAX {
+        return Err(too_large("array"));
+    }
+
+    // A list that grows is copied.
+    Ok(crate::memory::need(values * size_of::<Jsonb>())?)
 }
 
 fn too_deep() -> SqlError {

@@ -7,7 +7,7 @@ use super::Env;
 use crate::plan::expr::Callee;
 use functions::{
     Effort, EvalContext, Function, FunctionEnv, NoEnv, SetRows, Volatility, effort,
-    may_run_user_code, run_apart,
+    may_run_user_code, reserve_call, run_apart,
 };
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType};
@@ -56,15 +56,19 @@ fn call<T: Send + 'static>(
     env: &Env<'_>,
 ) -> SqlResult<T> {
     let effort = effort(callee.name(), values);
-    if effort != Effort::Small {
-        env.check_interrupted()?;
+    if effort == Effort::Small {
+        return code(values, &env.context().typed(types, ty));
     }
+    env.check_interrupted()?;
+    let reserved = reserve_call(callee.name(), values)?;
 
     let session = (effort == Effort::Large).then(|| session_apart(callee, ty, env)).flatten();
     let Some(session) = session else { return code(values, &env.context().typed(types, ty)) };
 
     let (values, types, settings) = (values.to_vec(), types.to_vec(), env.settings.clone());
     run_apart(env.functions, move || {
+        // The call may outlast its statement.
+        let _reserved = reserved;
         code(&values, &EvalContext::new(&settings, &*session).typed(&types, ty))
     })
 }

@@ -51,7 +51,8 @@ impl KeptRows {
 
         // After the first group in the file all others go there too, so that they stay in order.
         let bytes = self.held_bytes + group.memory();
-        if self.file.is_none() && bytes <= self.room.work_mem.unwrap_or(HELD_BYTES) {
+        let most = if types::memory::is_short() { HELD_BYTES / 32 } else { HELD_BYTES };
+        if self.file.is_none() && bytes <= self.room.work_mem.unwrap_or(most) {
             self.held_bytes = bytes;
             self.held.push(group);
             return Ok(());

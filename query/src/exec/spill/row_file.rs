@@ -100,6 +100,7 @@ impl RowFile {
             let from = (block.at - self.written) as usize;
             return Ok(decode_batch(&self.pending[from..from + block.len])?);
         }
+        types::memory::need(2 * block.len)?;
         let bytes = self.file.read(block.at, block.len).await?;
         if bytes.len() < HUGE_BYTES {
             return Ok(decode_batch(&bytes)?);
@@ -114,7 +115,10 @@ fn encode(batch: &Batch) -> SqlResult<Vec<u8>> {
         return Ok(encode_batch(&batch.columns, batch.rows));
     }
     let batch = batch.clone();
-    run_apart(&NoEnv, move || Ok(encode_batch(&batch.columns, batch.rows)))
+    run_apart(&NoEnv, move || {
+        let _reserved = types::memory::reserve(2 * batch.memory())?;
+        Ok(encode_batch(&batch.columns, batch.rows))
+    })
 }
 
 impl Drop for RowFile {

@@ -30,13 +30,21 @@ pub struct Room {
     pub file_limit: Option<u64>,
     /// Bytes that they have.
     pub used: Arc<AtomicU64>,
+    /// Bytes that its transaction may write: `sharddb.transaction_bytes_max`.
+    pub transaction_bytes_max: usize,
     pub space: Arc<dyn TempSpace>,
 }
 
 impl Default for Room {
     fn default() -> Room {
         let space = Arc::new(MemorySpace::default());
-        Room { work_mem: None, file_limit: None, used: Arc::default(), space }
+        Room {
+            work_mem: None,
+            file_limit: None,
+            used: Arc::default(),
+            transaction_bytes_max: usize::MAX,
+            space,
+        }
     }
 }
 

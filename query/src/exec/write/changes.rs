@@ -2,6 +2,7 @@
 
 use super::lock_all;
 use super::row::belongs;
+use super::size::{ENTRY_BYTES, check_size};
 use super::triggers::{Doing, check_untouched};
 use crate::exec::batch::BATCH_ROWS;
 use crate::exec::errors::ExecResult;
@@ -30,6 +31,8 @@ pub(super) struct Changes {
     new: Vec<New>,
     /// The unique entries among those that go, until they are locked.
     freed: Vec<Key>,
+    /// What the rows among them will take in the write buffer.
+    bytes: usize,
 }
 
 enum Gone {
@@ -55,6 +58,7 @@ impl Changes {
     ) -> SqlResult<Key> {
         let key = layout::row_key(&target.table, row)?;
         let value = row_value(&target.table, row, env)?;
+        self.bytes += ENTRY_BYTES + key.len() + value.len();
         self.new.push(match target.table.row_id() {
             Some(_) => New::Numbered(key.clone(), value),
             None => New::Insert(key.clone(), value),
@@ -71,6 +75,7 @@ impl Changes {
         row: &[Datum],
         env: &Env<'_>,
     ) -> SqlResult<()> {
+        self.bytes += ENTRY_BYTES + key.len();
         self.gone.push(Gone::Row(key));
         each_entry(target, row, env, |entry| self.remove_entry(entry))
     }
@@ -89,6 +94,7 @@ impl Changes {
             false => layout::row_key(&target.table, new)?,
         };
         let value = row_value(&target.table, new, env)?;
+        self.bytes += ENTRY_BYTES + new_key.len() + value.len();
         if new_key == key {
             self.new.push(New::Put(key, value));
         // A row under a new key may meet another one there, which is an error.
@@ -185,6 +191,11 @@ impl Changes {
         });
     }
 
+    /// Fails if the transaction cannot take these changes.
+    pub(super) fn check_size(&self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        check_size(self.bytes, cx)
+    }
+
     /// Locks the unique entries that go, once their rows are locked. Another transaction that wants to put a row
     /// there waits until it is certain whether they are gone. Until then they are there, so none can have put one.
     pub(super) async fn lock_freed(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
@@ -231,7 +242,7 @@ impl Changes {
                 New::Entry(key, value) => cx.txn.put_unconditional(key, value),
             }
         }
-        Ok(())
+        check_size(0, cx)
     }
 }
 
@@ -241,7 +252,10 @@ fn row_value(table: &Arc<Table>, row: &[Datum], env: &Env<'_>) -> SqlResult<Byte
         return layout::row_value(table, row);
     }
     let (table, row) = (table.clone(), row.to_vec());
-    run_apart(env.functions, move || layout::row_value(&table, &row))
+    run_apart(env.functions, move || {
+        let _reserved = types::memory::reserve_output(&row)?;
+        layout::row_value(&table, &row)
+    })
 }
 
 /// True if the update has left the columns of the primary key alone, as far as that is seen at once.

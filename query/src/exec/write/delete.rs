@@ -66,6 +66,7 @@ async fn write(
     while let Some(batch) = found.next(cx).await? {
         let mut kept = Vec::with_capacity(batch.rows);
         for at in 0..batch.rows {
+            cx.state.env().go_on(at)?;
             let key = key_of(&plan.target, &batch, plan.row_key, at, seen.len());
             let Some(key) = key else { continue };
             triggers::check_untouched(&key, Doing::DELETE, cx)?;
@@ -140,6 +141,7 @@ async fn delete_row(
     if !is_instead(&plan.target) {
         know_entries(&plan.target, old, cx).await?;
         changes.delete(&plan.target, key, old, &cx.state.env())?;
+        changes.check_size(cx)?;
     }
     if at_once {
         changes.lock_freed(cx).await?;

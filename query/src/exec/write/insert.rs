@@ -2,16 +2,20 @@
 
 use super::insert_rows::{Rows, new_rows};
 use super::row::{check_policies, check_routed};
+use super::size::{ENTRY_BYTES, check_size};
 use super::triggers::{self, Doing};
 use super::way::Way;
 use super::{Returned, routed};
 use crate::exec::batch::Batch;
 use crate::exec::errors::ExecResult;
-use crate::exec::op::{Operator, Step, drain, mismatch};
+use crate::exec::op::{Operator, Step, mismatch};
 use crate::exec::state::Cx;
-use crate::plan::physical::{InsertNode, Node, Op};
+use crate::plan::physical::{Awaited, InsertNode, Node, Op};
 use crate::plan::routes::RoutesNode;
 use types::Datum;
+
+/// Batches that are written together. A row takes several times as much memory on its way as in a batch.
+const PORTION_BATCHES: usize = 32;
 
 /// A running INSERT.
 pub(crate) struct InsertOp {
@@ -41,27 +45,74 @@ impl Step for InsertOp {
             }
 
             // Functions that make a row may look for the rows before it.
-            let rows = match cx.state.plan.row_by_row {
-                true => Rows::Made { plan, input: &mut self.input, batch: Batch::default(), at: 0 },
-                false => {
-                    let batches = drain(&mut self.input, &plan.input, cx).await?;
-                    Rows::Known(new_rows(plan, &batches, cx).await?.into_iter())
+            let mut returned = Vec::new();
+            if cx.state.plan.row_by_row {
+                let rows =
+                    Rows::Made { plan, input: &mut self.input, batch: Batch::default(), at: 0 };
+                returned.extend(Returned::new(&node.types, insert(plan, rows, cx).await?).batches);
+            } else {
+                let mut batches = gather(&mut self.input, plan, cx).await?.into_iter();
+                let at_once = if goes_in_portions(plan, cx) { PORTION_BATCHES } else { usize::MAX };
+                loop {
+                    let portion: Vec<Batch> = batches.by_ref().take(at_once).collect();
+                    let rows = Rows::Known(new_rows(plan, &portion, cx).await?.into_iter());
+                    drop(portion);
+                    let written = insert(plan, rows, cx).await?;
+                    returned.extend(Returned::new(&node.types, written).batches);
+                    if batches.len() == 0 {
+                        break;
+                    }
                 }
-            };
-            let written = match &plan.routes {
-                None => {
-                    let way = Way::of(plan);
-                    way.write_all(rows, cx).await?.into_iter().map(|(_, row)| row).collect()
-                }
-                Some(routes) => insert_routed(plan, routes, rows, cx).await?,
-            };
-
-            cx.state.affected += written.len() as u64;
-            self.returned = Some(Returned::new(&node.types, written));
+            }
+            self.returned = Some(Returned { batches: returned.into_iter() });
         }
 
         Ok(self.returned.as_mut().and_then(|r| r.batches.next()))
     }
+}
+
+/// Pulls all rows from the input. Too many of them fail now, if each is sure to be written.
+async fn gather(
+    input: &mut Box<dyn Operator>,
+    plan: &InsertNode,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Vec<Batch>> {
+    let (mut out, mut rows) = (Vec::new(), 0);
+    while let Some(batch) = input.next(&plan.input, cx).await? {
+        rows += batch.rows;
+        if is_plain(plan) {
+            check_size(rows * ENTRY_BYTES, cx)?;
+        }
+        if batch.rows > 0 {
+            cx.state.charge(batch.memory())?;
+            out.push(batch);
+        }
+    }
+    Ok(out)
+}
+
+/// True if no trigger and no conflict has a say about the rows.
+fn is_plain(plan: &InsertNode) -> bool {
+    let target = &plan.target;
+    let has_triggers = target.triggers.is_some() || target.seen_by.is_some();
+    !has_triggers && plan.conflict.is_none() && plan.routes.is_none()
+}
+
+/// True if nothing could tell that some rows are written before the next ones are made.
+fn goes_in_portions(plan: &InsertNode, cx: &Cx<'_>) -> bool {
+    let reads_no_table =
+        |awaited: &Awaited| matches!(awaited, Awaited::Call(function) if function.code.is_none());
+    is_plain(plan) && cx.state.plan.awaited.iter().all(reads_no_table)
+}
+
+/// Writes rows, and returns those that were written.
+async fn insert(plan: &InsertNode, rows: Rows<'_>, cx: &mut Cx<'_>) -> ExecResult<Vec<Vec<Datum>>> {
+    let written: Vec<_> = match &plan.routes {
+        None => Way::of(plan).write_all(rows, cx).await?.into_iter().map(|(_, row)| row).collect(),
+        Some(routes) => insert_routed(plan, routes, rows, cx).await?,
+    };
+    cx.state.affected += written.len() as u64;
+    Ok(written)
 }
 
 /// Inserts rows of a partitioned table into its partitions.

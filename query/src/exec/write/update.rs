@@ -211,6 +211,7 @@ impl<'p> Work<'p> {
         // The triggers of a view have done the work already.
         if !is_instead(target) {
             self.changes.update(target, key, &old, &new, &cx.state.env())?;
+            self.changes.check_size(cx)?;
         }
         if self.at_once {
             self.changes.lock_freed(cx).await?;

@@ -179,10 +179,11 @@ impl<'a> Way<'a> {
         cx: &mut Cx<'_>,
     ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
         let mut changes = Changes::default();
-        let env = cx.state.env();
         for (at, (_, row)) in rows.iter().enumerate() {
+            let env = cx.state.env();
             env.go_on(at)?;
             changes.insert(self.target, row, &env)?;
+            changes.check_size(cx)?;
         }
         changes.apply(cx)?;
         Ok(rows)

@@ -13,6 +13,7 @@ use functions::{NoEnv, is_large, run_apart};
 use plan::plan;
 use sqlparser::ast::CopySource;
 use std::sync::Arc;
+use types::memory::reserve_output;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Sends the rows of a table or query to the client; how many.
@@ -71,6 +72,8 @@ pub(super) async fn copy_out<S: RowSink>(
 /// A line with a large value takes long, and the session hears a cancel request meanwhile.
 fn write_apart(mut writer: Writer, row: Vec<Datum>) -> SqlResult<Writer> {
     run_apart(&NoEnv, move || {
+        // The text of a value, the line, and the output.
+        let _reserved = (reserve_output(&row)?, reserve_output(&row)?);
         writer.row(&row);
         Ok(writer)
     })

@@ -1,7 +1,7 @@
 //! COMMIT and ROLLBACK inside of procedures and DO.
 
 use super::{Interpreter, settings_of};
-use crate::session::blocks::begin;
+use crate::session::blocks::{begin, commit_within_budget};
 use crate::session::ending;
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
@@ -83,15 +83,24 @@ impl Interpreter<'_> {
 async fn complete(shared: &Arc<Shared>, old: Box<Transaction>, commits: bool) -> SqlResult<()> {
     let (done, ended) = oneshot::channel();
     let own = shared.clone();
-    shared.engine.clock().spawn(Box::pin(async move {
+    let is_long = !old.deferred.is_empty() || old.txn.commit_bytes() >= types::memory::SMALL_BYTES;
+    let ending = Box::pin(async move {
         let result = match commits {
-            true => ending::commit(&own, old).await,
+            true => commit_within_budget(&own, old).await,
             false => {
                 ending::roll_back(&own, old).await;
                 Ok(())
             }
         };
         let _ = done.send(result);
-    }));
+    });
+
+    // The memory of long work is charged to the session that has begun it.
+    let clock = shared.engine.clock();
+    if is_long {
+        clock.spawn_long(ending)
+    } else {
+        clock.spawn(ending)
+    }
     ended.await.unwrap_or_else(|_| Err(SqlError::internal("the end of a transaction was lost")))
 }

@@ -1,0 +1,91 @@
+//! The memory budget of the process, as code that takes much memory sees it.
+//!
+//! Nobody counts bytes here: the server's allocator charges them to the work that the thread is doing. Code only has
+//! to give that work a chance to end:
+//!
+//! * a loop that gathers calls [`check`], as every check for a cancel request does;
+//! * a step that cannot be interrupted says first what it will take, by [`reserve`] or [`need`].
+//!
+//! A process without a [`Budget`], such as the simulator, grants everything.
+
+use std::sync::OnceLock;
+
+/// Smaller steps are granted without a question.
+pub const SMALL_BYTES: usize = 1 << 20;
+
+static BUDGET: OnceLock<&'static dyn Budget> = OnceLock::new();
+
+/// Decides about the work that the calling thread is doing. The functions of this module explain the methods.
+pub trait Budget: Sync {
+    fn check(&self) -> Result<(), OutOfMemory>;
+    fn need(&self, bytes: usize) -> Result<(), OutOfMemory>;
+    fn reserve(&self, bytes: usize) -> Result<Reservation, OutOfMemory>;
+    fn is_short(&self) -> bool;
+    fn uncharged(&self, work: &mut dyn FnMut());
+}
+
+/// The work has to end, because it is the largest taker in a process that is over its budget.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "The session needs about {needed} bytes, and the node has a budget of {budget} for all its work."
+)]
+pub struct OutOfMemory {
+    pub needed: usize,
+    pub budget: usize,
+}
+
+/// Memory that is set aside for a step, until this is dropped. What the step allocates is not counted twice.
+#[must_use]
+#[derive(Default)]
+pub struct Reservation {
+    _release: Option<Box<dyn Send + Sync>>,
+}
+
+impl Reservation {
+    /// Dropping `release` gives the memory back.
+    pub fn new(release: impl Send + Sync + 'static) -> Reservation {
+        Reservation { _release: Some(Box::new(release)) }
+    }
+}
+
+/// Gives the process its budget. As with the allocator there is one: only the first call counts.
+pub fn set_budget(budget: &'static dyn Budget) {
+    BUDGET.get_or_init(|| budget);
+}
+
+/// Fails once the work has to end. It may wait a little, while a larger taker frees its memory.
+#[inline]
+pub fn check() -> Result<(), OutOfMemory> {
+    BUDGET.get().map_or(Ok(()), |budget| budget.check())
+}
+
+/// Makes room for bytes that the caller allocates at once, or fails as [`check`] does.
+#[inline]
+pub fn need(bytes: usize) -> Result<(), OutOfMemory> {
+    if bytes < SMALL_BYTES {
+        return Ok(());
+    }
+    BUDGET.get().map_or(Ok(()), |budget| budget.need(bytes))
+}
+
+/// The same for a step that allocates them bit by bit: other work cannot take them meanwhile.
+#[inline]
+pub fn reserve(bytes: usize) -> Result<Reservation, OutOfMemory> {
+    if bytes < SMALL_BYTES {
+        return Ok(Reservation::default());
+    }
+    BUDGET.get().map_or(Ok(Reservation::default()), |budget| budget.reserve(bytes))
+}
+
+/// True when rows that can go to temporary files should do so.
+pub fn is_short() -> bool {
+    BUDGET.get().is_some_and(|budget| budget.is_short())
+}
+
+/// Makes something that belongs to the process, such as an entry of a cache, and not to the work that causes it.
+pub fn uncharged<T>(make: impl FnOnce() -> T) -> T {
+    let Some(budget) = BUDGET.get() else { return make() };
+    let (mut make, mut made) = (Some(make), None);
+    budget.uncharged(&mut || made = make.take().map(|make| make()));
+    made.expect("a budget runs the work")
+}
