@@ -6,10 +6,13 @@
 //! DIR/SYNCED   how far its log was synced
 //! DIR/temp/    temporary files of statements, which the server makes
 //! ```
+//!
+//! Only the owner has access: the files hold all rows, and the verifiers of passwords.
 
 use crate::{StorageError, StorageResult};
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
 use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 /// The newest on-disk format that this program reads, and the one it writes.
@@ -32,7 +35,27 @@ pub(crate) fn prepare(path: &Path) -> StorageResult<PathBuf> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => mark(path)?,
         Err(error) => return Err(unusable(path, &error)),
     }
-    Ok(path.join("store"))
+
+    // The root of a volume may belong to another user. Then the mode of the store protects the data.
+    if let Err(error) = make_private(path) {
+        tracing::warn!(%error, "cannot restrict {} to its owner", path.display());
+    }
+    let store = path.join("store");
+    fs::create_dir_all(&store).map_err(|error| unusable(path, &error))?;
+    if let Err(error) = make_private(&store) {
+        tracing::warn!(%error, "cannot restrict {} to its owner", store.display());
+    }
+    Ok(store)
+}
+
+/// Takes all permissions from the group and from others.
+fn make_private(path: &Path) -> io::Result<()> {
+    const OF_OTHERS: u32 = 0o077;
+    let mode = fs::metadata(path)?.permissions().mode();
+    if mode & OF_OTHERS == 0 {
+        return Ok(());
+    }
+    fs::set_permissions(path, Permissions::from_mode(mode & !OF_OTHERS))
 }
 
 fn check(path: &Path, marker: &str) -> StorageResult<()> {
@@ -93,6 +116,6 @@ fn write_marker(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
-fn unusable(path: &Path, error: &io::Error) -> StorageError {
+pub(crate) fn unusable(path: &Path, error: &io::Error) -> StorageError {
     StorageError::Io(format!("cannot use data directory {}: {error}", path.display()))
 }

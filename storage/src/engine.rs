@@ -1,5 +1,6 @@
 //! The store of a process.
 
+use crate::damage::{Damage, DamageLog};
 use crate::memory::{MemDisk, MemEngine};
 use crate::rocks::RocksEngine;
 use crate::{DiskUsage, Durability, EngineOptions, Iter, Keyspace, Room, Snapshot};
@@ -91,6 +92,28 @@ impl Engine {
         match &self.0 {
             Inner::Rocks(engine) => engine.is_behind(),
             Inner::Memory(_) => false,
+        }
+    }
+
+    /// True once the store has found damage in its files. The check is cheap.
+    pub fn is_damaged(&self) -> bool {
+        !self.damage_log().is_empty()
+    }
+
+    /// The damage that reads and compactions have found since the store was opened.
+    pub fn damage(&self) -> Option<Damage> {
+        self.damage_log().summary()
+    }
+
+    /// Logs and counts damage that only the caller can see, such as a Raft log that has lost entries.
+    pub fn report_damage(&self, error: &str) {
+        self.damage_log().report(error);
+    }
+
+    fn damage_log(&self) -> &DamageLog {
+        match &self.0 {
+            Inner::Rocks(engine) => engine.damage_log(),
+            Inner::Memory(engine) => &engine.damage_log,
         }
     }
 

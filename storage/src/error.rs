@@ -42,6 +42,14 @@ pub enum StorageError {
     Io(String),
 }
 
+impl StorageError {
+    /// True if a request has failed with [`StorageError::Corrupt`].
+    pub fn is_damage(error: &base::KvError) -> bool {
+        let prefix = || StorageError::Corrupt(String::new()).to_string();
+        matches!(error, base::KvError::Fatal(message) if message.starts_with(&prefix()))
+    }
+}
+
 impl From<base::codec::CodecError> for StorageError {
     fn from(error: base::codec::CodecError) -> Self {
         StorageError::Corrupt(error.to_string())

@@ -12,6 +12,8 @@
 //!   were written: a crash may lose the last ones, but never one from the middle.
 //! * **An error of an iterator is never taken for the end of the data**: every step returns a
 //!   `Result`.
+//! * **A damaged file fails the reads that need it, and nothing else.** [`Engine::damage`] tells
+//!   of it. A hole among the synced batches of the log keeps the store from opening.
 //! * **Storage knows neither Raft nor transactions nor a clock.** It stores logs, versions, intents
 //!   and records for the crates that do.
 //! * After [`StorageError::SyncFailed`] the process must end. It is unknown what the disk holds, and
@@ -19,6 +21,7 @@
 
 mod batch;
 pub mod chunks;
+mod damage;
 mod directory;
 mod engine;
 mod error;
@@ -33,6 +36,7 @@ mod rocks;
 mod snapshot;
 
 pub use batch::{BatchOp, WriteBatch};
+pub use damage::Damage;
 pub use directory::FORMAT_VERSION;
 pub use engine::Engine;
 pub use error::{StorageError, StorageResult};

@@ -2,12 +2,14 @@
 
 use base::{ClusterId, NodeId};
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
 use storage::{
     Durability, Engine, EngineOptions, FORMAT_VERSION, Identity, Keyspace, MemDisk, Room,
     StorageError, WriteBatch,
 };
 
-fn open(path: &std::path::Path) -> Result<Engine, StorageError> {
+fn open(path: &Path) -> Result<Engine, StorageError> {
     Engine::open(path, &EngineOptions::default())
 }
 
@@ -115,6 +117,40 @@ fn an_unusable_directory_is_named() {
 }
 
 #[test]
+fn only_the_owner_has_access() {
+    let parent = tempfile::tempdir().unwrap();
+    let directory = parent.path().join("data");
+    let both = [directory.clone(), directory.join("store")];
+    let modes =
+        || both.each_ref().map(|path| fs::metadata(path).unwrap().permissions().mode() & 0o777);
+    open(&directory).unwrap().write(put(b"a"), Durability::Synced).unwrap();
+    assert_eq!(modes(), [0o700; 2]);
+
+    for path in &both {
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    assert!(open(&directory).unwrap().get(Keyspace::Local, b"a").unwrap().is_some());
+    assert_eq!(modes(), [0o700; 2]);
+}
+
+#[test]
+fn a_store_without_its_current_file_is_not_begun_anew() {
+    let directory = tempfile::tempdir().unwrap();
+    open(directory.path()).unwrap().write(put(b"a"), Durability::Synced).unwrap();
+    let current = directory.path().join("store/CURRENT");
+    let contents = fs::read(&current).unwrap();
+    fs::remove_file(&current).unwrap();
+
+    let error = open(directory.path()).err().unwrap().to_string();
+    assert!(error.ends_with("store/CURRENT is missing"), "{error}");
+    fs::remove_file(directory.path().join("SYNCED")).unwrap();
+    assert_eq!(open(directory.path()).err().unwrap().to_string(), error);
+
+    fs::write(&current, contents).unwrap();
+    assert!(open(directory.path()).unwrap().get(Keyspace::Local, b"a").unwrap().is_some());
+}
+
+#[test]
 fn a_store_knows_its_cluster() {
     let directory = tempfile::tempdir().unwrap();
     let identity = Identity { cluster: ClusterId(7), node: NodeId(3) };
@@ -133,7 +169,7 @@ fn a_store_knows_its_cluster() {
 }
 
 /// The largest file of the store with this extension.
-fn largest(directory: &std::path::Path, extension: &str) -> std::path::PathBuf {
+fn largest(directory: &Path, extension: &str) -> PathBuf {
     let files = fs::read_dir(directory.join("store")).unwrap().map(|entry| entry.unwrap().path());
     let files = files.filter(|path| path.extension().is_some_and(|found| found == extension));
     files.max_by_key(|path| fs::metadata(path).unwrap().len()).unwrap()
@@ -142,7 +178,7 @@ fn largest(directory: &std::path::Path, extension: &str) -> std::path::PathBuf {
 /// The log of a store that has ended: 1,000 synced writes and then 1,000 others.
 struct Log {
     directory: tempfile::TempDir,
-    path: std::path::PathBuf,
+    path: PathBuf,
     bytes: Vec<u8>,
     synced: usize,
 }
@@ -199,8 +235,214 @@ fn damage_among_synced_writes_is_refused_and_left_as_it_is() {
     assert_eq!(log.count().unwrap(), 2_000);
 }
 
+/// Bytes of a block of a log file, and of the header of a record.
+const BLOCK: usize = 32 << 10;
+const HEADER: usize = 7;
+
+/// A closed store whose numbered rows lie in log files only.
+struct Logs {
+    directory: tempfile::TempDir,
+    rows: u32,
+}
+
+impl Logs {
+    /// Each round writes its rows into a file of its own. Rows before `synced` are synced. With
+    /// `ends_with_flush` the manifest knows the last sequence number.
+    fn write(rounds: u32, rows_each: u32, synced: u32, ends_with_flush: bool) -> Logs {
+        let directory = tempfile::tempdir().unwrap();
+        let engine = open(directory.path()).unwrap();
+        for row in 0..rounds * rows_each {
+            // The flush of another keyspace begins a new file, and the old one is still needed.
+            if row % rows_each == 0 && row > 0 {
+                engine.compact(Keyspace::Local, &[], &[]);
+            }
+            let mut batch = put(b"other");
+            batch.put(Keyspace::Locks, &row.to_be_bytes(), &vec![1; 200 + row as usize % 500]);
+            let is_synced = row + 1 == synced;
+            let durability = if is_synced { Durability::Synced } else { Durability::Buffered };
+            engine.write(batch, durability).unwrap();
+        }
+        if ends_with_flush {
+            engine.compact(Keyspace::Local, &[], &[]);
+        }
+        Logs { directory, rows: rounds * rows_each }
+    }
+
+    /// The log files that are not empty, oldest first.
+    fn files(&self) -> Vec<PathBuf> {
+        let files = fs::read_dir(self.directory.path().join("store")).unwrap();
+        let mut files: Vec<PathBuf> = files.map(|entry| entry.unwrap().path()).collect();
+        files.retain(|path| path.extension().is_some_and(|ending| ending == "log"));
+        files.retain(|path| fs::metadata(path).unwrap().len() > 0);
+        files.sort();
+        files
+    }
+
+    /// Opens the store, checks that no row is missing before another one, and counts them.
+    fn count(&self) -> Result<u32, StorageError> {
+        let mut iter = open(self.directory.path())?.iter(Keyspace::Locks, &[], &[]);
+        let mut is_valid = iter.seek_to_first()?;
+        let mut count = 0u32;
+        while is_valid {
+            assert_eq!(iter.key(), count.to_be_bytes(), "a row from the middle is lost");
+            count += 1;
+            is_valid = iter.next()?;
+        }
+        Ok(count)
+    }
+}
+
+/// The offsets at which the batches of a log file begin.
+fn batch_starts(file: &[u8]) -> Vec<usize> {
+    let (mut starts, mut at) = (Vec::new(), 0);
+    while at + HEADER <= file.len() {
+        if matches!(file[at + 6], 1 | 2) {
+            starts.push(at);
+        }
+        at += HEADER + usize::from(u16::from_le_bytes([file[at + 4], file[at + 5]]));
+        if BLOCK - at % BLOCK < HEADER {
+            at = at.next_multiple_of(BLOCK);
+        }
+    }
+    starts
+}
+
+/// A log file with holes of every shape. `None` is a missing file.
+fn with_holes(file: &[u8]) -> Vec<(&'static str, Option<Vec<u8>>)> {
+    let zeroed = |range: std::ops::Range<usize>| {
+        let mut file = file.to_vec();
+        file[range].fill(0);
+        Some(file)
+    };
+    let starts = batch_starts(file);
+    let batch = starts[starts.len() / 2];
+
+    // RocksDB notices zeroes only if a fragment follows them, so whole batches are moved up to the
+    // next block.
+    let unnoticed = |from: usize| {
+        let next = starts[starts.iter().position(|start| *start == from).unwrap() + 3];
+        let end = starts.iter().rfind(|start| **start <= next.next_multiple_of(BLOCK)).unwrap();
+        let mut holed = file[..from].to_vec();
+        holed.resize((from + HEADER).next_multiple_of(BLOCK), 0);
+        holed.extend(&file[next..*end.max(&next)]);
+        Some(holed)
+    };
+
+    vec![
+        ("cut in a batch", Some(file[..batch + 20].to_vec())),
+        ("cut between batches", Some(file[..batch].to_vec())),
+        ("zeroes up to a block's end", zeroed(batch..(batch + 1).next_multiple_of(BLOCK))),
+        ("a zeroed header", zeroed(batch..batch + HEADER)),
+        ("zeroed blocks", zeroed(BLOCK..3 * BLOCK)),
+        ("zeroes before whole batches", unnoticed(batch)),
+        ("zeroes before the first batch", unnoticed(0)),
+        ("a zeroed first block", zeroed(0..BLOCK)),
+        ("nothing but zeroes", zeroed(0..file.len())),
+        ("empty", Some(Vec::new())),
+        ("missing", None),
+    ]
+}
+
+fn replace(path: &Path, contents: Option<&[u8]>) {
+    contents.map_or_else(|| fs::remove_file(path), |bytes| fs::write(path, bytes)).unwrap();
+}
+
 #[test]
-fn a_damaged_file_is_an_error_and_not_the_end_of_the_data() {
+fn a_hole_among_synced_writes_is_refused_whatever_its_shape() {
+    for (rounds, ends_with_flush) in [(3, false), (3, true), (1, true)] {
+        let logs = Logs::write(rounds, 400, rounds * 400, ends_with_flush);
+        let files = logs.files();
+        assert_eq!(files.len(), rounds as usize);
+        for path in &files {
+            let whole = fs::read(path).unwrap();
+            for (shape, holed) in with_holes(&whole) {
+                replace(path, holed.as_deref());
+                let opened = logs.count();
+                assert!(
+                    matches!(opened, Err(StorageError::Corrupt(_))),
+                    "{path:?}, {shape}: {opened:?}"
+                );
+                assert!(fs::read(path).ok() == holed, "{path:?}, {shape}: the file was changed");
+            }
+            replace(path, Some(&whole));
+        }
+        assert_eq!(logs.count(), Ok(logs.rows));
+    }
+}
+
+#[test]
+fn the_log_ends_at_a_hole_behind_the_last_sync() {
+    let shapes = with_holes(&fs::read(&Logs::write(1, 400, 0, false).files()[0]).unwrap()).len();
+    for shape in 0..shapes {
+        let logs = Logs::write(2, 400, 400, false);
+        let path = &logs.files()[1];
+        let (shape, holed) = with_holes(&fs::read(path).unwrap()).swap_remove(shape);
+        replace(path, holed.as_deref());
+        let count = logs.count().unwrap_or_else(|error| panic!("{shape}: {error}"));
+        assert!((400..800).contains(&count), "{shape}: {count}");
+
+        // What is written after the recovery is no hole either.
+        open(logs.directory.path()).unwrap().write(put(b"more"), Durability::Synced).unwrap();
+        assert_eq!(logs.count(), Ok(count), "{shape}");
+    }
+}
+
+/// A compaction saves the last sequence number in the manifest, so the store still reports it.
+#[test]
+fn a_lost_log_is_refused_although_the_manifest_knows_its_last_change() {
+    let directory = tempfile::tempdir().unwrap();
+    for key in [b"a", b"b"] {
+        open(directory.path()).unwrap().write(put(key), Durability::Synced).unwrap();
+    }
+    let engine = open(directory.path()).unwrap();
+    let mut batch = WriteBatch::new();
+    batch.put(Keyspace::Locks, b"acknowledged", b"value");
+    engine.write(batch, Durability::Synced).unwrap();
+    engine.compact(Keyspace::Local, &[], &[]);
+    drop(engine);
+
+    fs::write(largest(directory.path(), "log"), b"").unwrap();
+    let error = open(directory.path()).err().unwrap().to_string();
+    assert!(error.contains("had been acknowledged"), "{error}");
+}
+
+#[test]
+fn a_log_file_that_waits_for_its_deletion_is_no_hole() {
+    let logs = Logs::write(3, 400, 1_200, false);
+    let oldest = logs.files().swap_remove(0);
+    let contents = fs::read(&oldest).unwrap();
+    open(logs.directory.path()).unwrap().write(put(b"more"), Durability::Synced).unwrap();
+    fs::write(&oldest, contents).unwrap();
+    assert_eq!(logs.count(), Ok(1_200));
+}
+
+#[test]
+fn a_mark_without_a_count_of_batches_is_read() {
+    let logs = Logs::write(1, 400, 400, false);
+    let mark = logs.directory.path().join("SYNCED");
+    fs::write(&mark, &fs::read(&mark).unwrap()[..16]).unwrap();
+    let path = &logs.files()[0];
+    let whole = fs::read(path).unwrap();
+
+    fs::write(path, &whole[..whole.len() / 2]).unwrap();
+    assert!(matches!(logs.count(), Err(StorageError::Corrupt(_))));
+    fs::write(path, whole).unwrap();
+    assert_eq!(logs.count(), Ok(400));
+}
+
+#[test]
+fn without_the_mark_the_log_ends_at_a_hole() {
+    let logs = Logs::write(1, 400, 400, false);
+    let path = &logs.files()[0];
+    let mut bytes = fs::read(path).unwrap();
+    bytes[BLOCK..3 * BLOCK].fill(0);
+    fs::write(path, bytes).unwrap();
+    fs::remove_file(logs.directory.path().join("SYNCED")).unwrap();
+    assert!((1..400).contains(&logs.count().unwrap()));
+}
+
+/// A store with 20,000 rows in a table file, in whose middle one bit is wrong.
+fn with_damaged_table() -> tempfile::TempDir {
     let directory = tempfile::tempdir().unwrap();
     {
         let engine = open(directory.path()).unwrap();
@@ -216,8 +458,14 @@ fn a_damaged_file_is_an_error_and_not_the_end_of_the_data() {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 0x40;
     fs::write(&table, bytes).unwrap();
+    directory
+}
 
+#[test]
+fn a_damaged_file_is_an_error_and_not_the_end_of_the_data() {
+    let directory = with_damaged_table();
     let engine = open(directory.path()).unwrap();
+    assert_eq!(engine.damage(), None);
     for backward in [false, true] {
         let mut iter = engine.iter(Keyspace::Local, &[], &[]);
         let mut step = if backward { iter.seek_to_last() } else { iter.seek_to_first() };
@@ -229,6 +477,47 @@ fn a_damaged_file_is_an_error_and_not_the_end_of_the_data() {
         assert!(seen < 20_000);
         assert!(matches!(step, Err(StorageError::Corrupt(_))), "after {seen}: {step:?}");
     }
+    let damage = engine.damage().unwrap();
+    assert!(damage.errors == 2 && damage.first.contains(".sst"), "{damage:?}");
+}
+
+#[test]
+fn every_failed_read_of_a_key_is_counted() {
+    let directory = with_damaged_table();
+    let engine = open(directory.path()).unwrap();
+    let snapshot = engine.snapshot();
+    let mut failed = 0;
+    for key in (0..20_000u32).map(u32::to_be_bytes) {
+        failed += u64::from(engine.get(Keyspace::Local, &key).is_err());
+        failed += u64::from(snapshot.get(Keyspace::Local, &key).is_err());
+    }
+    assert!((1..1_000).contains(&failed), "only the rows of one block are lost: {failed}");
+    assert_eq!(engine.damage().unwrap().errors, failed);
+}
+
+#[test]
+fn a_compaction_that_meets_damage_leaves_the_store_writable() {
+    let directory = with_damaged_table();
+    let small = EngineOptions { write_buffer_bytes: 1 << 20, ..EngineOptions::default() };
+    let engine = Engine::open(directory.path(), &small).unwrap();
+    let key = 10_000u32.to_be_bytes();
+    engine.write(put(&key), Durability::Synced).unwrap();
+    engine.compact(Keyspace::Local, &[], &[]);
+    assert!(engine.is_damaged());
+
+    // More files than RocksDB lets wait for a compaction before it stops all writes.
+    let mut batch = put(&key);
+    batch.put(Keyspace::Local, b"large", &vec![7; 1 << 20]);
+    for _ in 0..120 {
+        engine.write(batch.clone(), Durability::Buffered).unwrap();
+    }
+    engine.sync().unwrap();
+    assert!(engine.get(Keyspace::Local, &0u32.to_be_bytes()).unwrap().is_some());
+    drop(engine);
+
+    // After a start they wait until the first compaction has failed.
+    let engine = Engine::open(directory.path(), &small).unwrap();
+    engine.write(put(&key), Durability::Synced).unwrap();
 }
 
 #[test]

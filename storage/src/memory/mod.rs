@@ -5,6 +5,7 @@
 mod disk;
 mod table;
 
+use crate::damage::DamageLog;
 use crate::{DiskUsage, Durability, Keyspace, StorageResult, WriteBatch};
 use bytes::Bytes;
 pub use disk::MemDisk;
@@ -18,13 +19,19 @@ pub(crate) struct MemEngine {
     disk: MemDisk,
     /// The number of this opening of the disk. A later opening ends the writes of this engine.
     opening: u64,
+    pub(crate) damage_log: DamageLog,
 }
 
 impl MemEngine {
     pub(crate) fn open(disk: MemDisk) -> MemEngine {
         let mut tables = Tables::default();
         let opening = disk.open(|batch| tables.apply(batch));
-        MemEngine { tables: Arc::new(RwLock::new(tables)), disk, opening }
+        MemEngine {
+            tables: Arc::new(RwLock::new(tables)),
+            disk,
+            opening,
+            damage_log: DamageLog::default(),
+        }
     }
 
     pub(crate) fn snapshot(&self) -> Arc<MemSnapshot> {

@@ -9,10 +9,15 @@ const NO_SPACE: &str = "No space left on device";
 
 /// The error of a read.
 pub(crate) fn read_error(error: Error) -> StorageError {
-    match error.kind() {
-        ErrorKind::Corruption => StorageError::Corrupt(error.into_string()),
-        _ => StorageError::Io(error.into_string()),
-    }
+    let text = error.into_string();
+    if is_damage(&text) { StorageError::Corrupt(text) } else { StorageError::Io(text) }
+}
+
+/// True if a file has wrong contents, has a sector that cannot be read, or is gone.
+pub(super) fn is_damage(text: &str) -> bool {
+    text.starts_with("Corruption")
+        || (text.contains("While pread") && text.contains("Input/output error"))
+        || (text.contains("for random read") && text.contains("No such file or directory"))
 }
 
 /// The error of a write. If an append to the log fails for another reason than a full disk, the

@@ -4,34 +4,40 @@
 //! appends to the log and then syncs it in a second step. So buffered writes of other threads need
 //! not wait for the disk.
 
+mod database;
 mod errors;
 mod late;
+mod listener;
 mod pages;
 mod pinned;
+mod recovery;
 mod setup;
 mod sync_mark;
+mod wal;
 
+use crate::damage::DamageLog;
 use crate::{BatchOp, DiskUsage, Durability, EngineOptions, Keyspace, Room};
 use crate::{StorageError, StorageResult, WriteBatch, directory};
 use bytes::Bytes;
+use database::Database;
 use errors::{read_error, sync_error, write_error};
 use pages::{AllPages, Writing};
 pub(crate) use pages::{Page, PageReader};
 pub(crate) use pinned::{RocksIter, RocksSnapshot};
+use recovery::Recovery;
 use rocksdb::properties::NUM_IMMUTABLE_MEM_TABLE;
-use rocksdb::{ColumnFamily, DB, ErrorKind, Range, WriteOptions};
-use setup::Damage;
+use rocksdb::{ColumnFamily, DB, Range};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use sync_mark::SyncMark;
+use sync_mark::{SyncMark, Synced};
 
 /// Bytes that are written between two checks of the free space.
 const SPACE_CHECK_BYTES: u64 = 1 << 20;
 
 /// An open RocksDB.
 pub(crate) struct RocksEngine {
-    db: Arc<DB>,
+    db: Arc<Database>,
     pages: AllPages,
     path: PathBuf,
     sync_mark: SyncMark,
@@ -44,25 +50,12 @@ pub(crate) struct RocksEngine {
 impl RocksEngine {
     pub(crate) fn open(path: &Path, options: &EngineOptions) -> StorageResult<RocksEngine> {
         let store = directory::prepare(path)?;
-        let failed = |error: rocksdb::Error| errors::open_error(path, error.into_string());
+        let (synced, listener) = (Synced::read(path)?, Arc::default());
+        let db = Recovery { path, store: &store, options, listener: &listener, synced }.run()?;
 
-        let db = match setup::open(&store, options, Damage::Refuse) {
-            Err(error) if error.kind() == ErrorKind::Corruption => {
-                // A crash may tear the log anywhere behind the last sync. Damage before that is
-                // refused while the files are as they were found.
-                let recovered = setup::last_whole_change(&store, options).map_err(failed)?;
-                SyncMark::open(path, recovered)?;
-                tracing::warn!(
-                    "the log is torn behind change {recovered}, which was the last synced"
-                );
-                setup::open(&store, options, Damage::CutThere).map_err(failed)?
-            }
-            opened => opened.map_err(failed)?,
-        };
-
-        let sync_mark = SyncMark::open(path, db.latest_sequence_number())?;
+        let sync_mark = SyncMark::open(path, synced, &db)?;
         Ok(RocksEngine {
-            db: Arc::new(db),
+            db: Arc::new(Database::new(db, listener)),
             pages: AllPages::new(options.scan_cache_bytes, options.scan_page_bytes),
             sync_mark,
             path: path.to_path_buf(),
@@ -76,7 +69,8 @@ impl RocksEngine {
     }
 
     pub(crate) fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
-        let found = self.db.get_pinned_cf(column(&self.db, keyspace), key).map_err(read_error)?;
+        let found = self.db.get_pinned_cf(column(&self.db, keyspace), key);
+        let found = found.map_err(|error| self.db.read_error(error))?;
         Ok(found.map(|value| Bytes::copy_from_slice(&value)))
     }
 
@@ -92,7 +86,11 @@ impl RocksEngine {
         for writing in writing.iter_mut().flatten() {
             writing.look(|keyspace, first, last| self.is_free(keyspace, first, last));
         }
-        self.db.write_opt(native, &WriteOptions::default()).map_err(write_error)?;
+        let to_sync = match durability {
+            Durability::Buffered => self.db.write(native).map(|()| None),
+            Durability::Synced => self.sync_mark.write(&self.db, native).map(Some),
+        };
+        let to_sync = to_sync.map_err(write_error)?;
         writing.into_iter().flatten().for_each(Writing::keep);
 
         let bytes = batch.bytes() as u64;
@@ -100,18 +98,19 @@ impl RocksEngine {
         let left = self.unchecked_bytes.load(Ordering::Relaxed);
         self.unchecked_bytes.store(left.saturating_sub(bytes), Ordering::Relaxed);
 
-        match durability {
-            Durability::Buffered => Ok(()),
-            Durability::Synced => self.sync(),
+        if let Some(synced) = to_sync {
+            self.db.flush_wal(true).map_err(sync_error)?;
+            self.sync_mark.advance(synced);
         }
+        Ok(())
     }
 
     pub(crate) fn sync(&self) -> StorageResult<()> {
-        // Read the number before the sync, which may not cover later writes.
-        let written = self.db.latest_sequence_number();
-        self.db.flush_wal(true).map_err(sync_error)?;
-        self.sync_mark.advance(written);
-        Ok(())
+        self.write(&WriteBatch::new(), Durability::Synced)
+    }
+
+    pub(crate) fn damage_log(&self) -> &DamageLog {
+        self.db.damage_log()
     }
 
     pub(crate) fn is_behind(&self) -> bool {

@@ -6,23 +6,23 @@
 
 use super::late::LateIter;
 use super::pages::{AllPages, PageReader, Purpose};
-use super::{column, read_error};
+use super::{Database, column};
 use crate::{Keyspace, StorageResult};
 use bytes::Bytes;
-use rocksdb::{DB, DBRawIterator, ReadOptions, Snapshot};
+use rocksdb::{DBRawIterator, ReadOptions, Snapshot};
 use std::sync::Arc;
 
 /// A pinned view. Fields drop in order: the snapshot before its database.
 pub(crate) struct RocksSnapshot {
     snapshot: Snapshot<'static>,
-    db: Arc<DB>,
+    db: Arc<Database>,
     pages: AllPages,
     /// What it has seen of the rows, and of the locks: see `Pages::seen`.
     seen: (u64, u64),
 }
 
 impl RocksSnapshot {
-    pub(super) fn new(db: &Arc<DB>, pages: &AllPages) -> Arc<RocksSnapshot> {
+    pub(super) fn new(db: &Arc<Database>, pages: &AllPages) -> Arc<RocksSnapshot> {
         // Before the snapshot: what had ended by now is in it.
         let seen = (pages.data.seen(), pages.locks.seen());
         // SAFETY: the snapshot borrows the database behind `db`, which does not move and lives at
@@ -35,7 +35,8 @@ impl RocksSnapshot {
 
     pub(crate) fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
         let column = column(&self.db, keyspace);
-        let found = self.snapshot.get_pinned_cf(column, key).map_err(read_error)?;
+        let found = self.snapshot.get_pinned_cf(column, key);
+        let found = found.map_err(|error| self.db.read_error(error))?;
         Ok(found.map(|value| Bytes::copy_from_slice(&value)))
     }
 
@@ -104,12 +105,12 @@ pub(crate) struct RocksIter {
     /// question is a call into the library. Right until the iterator moves.
     entry: Option<(&'static [u8], &'static [u8])>,
     _snapshot: Option<Arc<RocksSnapshot>>,
-    _db: Arc<DB>,
+    db: Arc<Database>,
 }
 
 impl RocksIter {
     pub(crate) fn new(
-        db: &Arc<DB>,
+        db: &Arc<Database>,
         snapshot: Option<Arc<RocksSnapshot>>,
         keyspace: Keyspace,
         options: ReadOptions,
@@ -123,7 +124,7 @@ impl RocksIter {
         // references this struct keeps; `iter` is dropped first and never leaves the struct.
         let iter =
             unsafe { std::mem::transmute::<DBRawIterator<'_>, DBRawIterator<'static>>(iter) };
-        RocksIter { iter, entry: None, _snapshot: snapshot, _db: db.clone() }
+        RocksIter { iter, entry: None, _snapshot: snapshot, db: db.clone() }
     }
 
     pub(crate) fn seek(&mut self, key: &[u8]) -> StorageResult<bool> {
@@ -174,7 +175,7 @@ impl RocksIter {
         step(&mut self.iter);
         let Some(entry) = self.iter.item() else {
             // One that is not valid is at the end only if it says that nothing went wrong.
-            self.iter.status().map_err(read_error)?;
+            self.iter.status().map_err(|error| self.db.read_error(error))?;
             return Ok(false);
         };
         // SAFETY: the slices are right until the iterator moves, which only this function does, and it

@@ -1,11 +1,13 @@
 //! How RocksDB is set up: for a small process on few cores, point reads first.
 
+use super::listener::Listener;
 use crate::{EngineOptions, Keyspace};
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamilyDescriptor, DB, DBCompressionType, DBRecoveryMode,
     LogLevel, Options, SliceTransform,
 };
 use std::path::Path;
+use std::sync::Arc;
 
 /// Bytes of the timestamp behind every key of [`Keyspace::Data`].
 const TIMESTAMP_LEN: usize = 8;
@@ -34,9 +36,13 @@ const BUFFERS_MAX: i32 = 4;
 /// other writes.
 pub(crate) const FULL_BUFFERS_MANY: u64 = 2;
 
+/// Each of the 64 shards of RocksDB's cache of open files rounds its share up. Below this number that
+/// would be far more than was allowed.
+const FEW_OPEN_FILES: i32 = 256;
+
 /// What recovery makes of a damaged record in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Damage {
+pub(crate) enum BadRecord {
     /// The store does not open, unless it is a last record that was not written whole.
     Refuse,
     /// The log ends before it.
@@ -44,22 +50,21 @@ pub(crate) enum Damage {
 }
 
 /// Opens all keyspaces, and creates them when absent.
-pub(crate) fn open(
+pub(super) fn open(
     path: &Path,
     options: &EngineOptions,
-    damage: Damage,
+    bad_record: BadRecord,
+    listener: &Arc<Listener>,
 ) -> Result<DB, rocksdb::Error> {
-    DB::open_cf_descriptors(&process_options(options, damage), path, columns(options))
+    let mut process = process_options(options, bad_record);
+    listener.register(&mut process);
+    DB::open_cf_descriptors(&process, path, columns(options))
 }
 
-/// The number of the last change before the first damaged record. Leaves the files as they are.
-pub(crate) fn last_whole_change(
-    path: &Path,
-    options: &EngineOptions,
-) -> Result<u64, rocksdb::Error> {
-    let process = process_options(options, Damage::CutThere);
-    let db = DB::open_cf_descriptors_read_only(&process, path, columns(options), false)?;
-    Ok(db.latest_sequence_number())
+/// The state before the first damaged record. Leaves the files as they are.
+pub(crate) fn open_read_only(path: &Path, options: &EngineOptions) -> Result<DB, rocksdb::Error> {
+    let process = process_options(options, BadRecord::CutThere);
+    DB::open_cf_descriptors_read_only(&process, path, columns(options), false)
 }
 
 fn columns(options: &EngineOptions) -> [ColumnFamilyDescriptor; 4] {
@@ -70,21 +75,27 @@ fn columns(options: &EngineOptions) -> [ColumnFamilyDescriptor; 4] {
     })
 }
 
-fn process_options(options: &EngineOptions, damage: Damage) -> Options {
+fn process_options(options: &EngineOptions, bad_record: BadRecord) -> Options {
     let mut db = Options::default();
     db.create_if_missing(true);
     db.create_missing_column_families(true);
 
     db.set_max_background_jobs(options.background_jobs as i32);
     db.set_max_open_files(options.open_files_max);
+    if (0..FEW_OPEN_FILES).contains(&options.open_files_max) {
+        db.set_table_cache_num_shard_bits(2);
+    }
     db.set_db_write_buffer_size(options.write_buffer_bytes);
     db.set_max_total_wal_size(LOG_BYTES_MAX);
 
     // The end of the log may be torn by a crash. Any other damage means lost data.
-    db.set_wal_recovery_mode(match damage {
-        Damage::Refuse => DBRecoveryMode::TolerateCorruptedTailRecords,
-        Damage::CutThere => DBRecoveryMode::PointInTime,
+    db.set_wal_recovery_mode(match bad_record {
+        BadRecord::Refuse => DBRecoveryMode::TolerateCorruptedTailRecords,
+        BadRecord::CutThere => DBRecoveryMode::PointInTime,
     });
+
+    // Nothing in the remaining files would show that the oldest log file is gone.
+    db.set_track_and_verify_wals_in_manifest(true);
 
     // Large files go to the disk bit by bit, so that no sync at their end takes long.
     db.set_bytes_per_sync(1 << 20);

@@ -15,62 +15,118 @@
 
 use crate::{StorageError, StorageResult};
 use parking_lot::Mutex;
-use std::fs::{File, OpenOptions};
-use std::io::{self, Read};
+use rocksdb::{DB, WriteBatch};
+use std::fs::{self, File};
+use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 const NAME: &str = "SYNCED";
-/// Length of the mark: the number of the last synced change (u64 LE), then the same with all bits
-/// inverted.
+/// Length of a number in the mark: the number (u64 LE), then the same with all bits inverted.
 const LEN: usize = 16;
+/// The key of the count of synced batches, in RocksDB's default column family.
+const BATCHES_KEY: &[u8] = b"synced batches";
+
+/// The contents of the mark. A number that is missing or was not written whole is 0.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Synced {
+    /// The sequence number of the last synced change.
+    pub(super) change: u64,
+    /// The count of synced batches, which each of them also writes into the store. The store's own
+    /// sequence number cannot show that the log's end is lost: every flush and compaction saves it
+    /// in the manifest.
+    pub(super) batches: u64,
+}
+
+impl Synced {
+    /// Reads the mark of a data directory.
+    pub(super) fn read(directory: &Path) -> StorageResult<Synced> {
+        let bytes = match fs::read(directory.join(NAME)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            read => read.map_err(|error| unusable(directory, &error))?,
+        };
+        let number = |at: usize| bytes.get(at..at + LEN).and_then(decode).unwrap_or(0);
+        Ok(Synced { change: number(0), batches: number(LEN) })
+    }
+
+    /// Fails if changes behind `recovered` had been synced: then acknowledged writes are lost.
+    pub(super) fn check_change(&self, directory: &Path, recovered: u64) -> StorageResult<()> {
+        check(directory, "change", recovered, self.change)
+    }
+
+    /// Fails if a recovered store lacks acknowledged writes.
+    pub(super) fn check_store(&self, directory: &Path, db: &DB) -> StorageResult<()> {
+        self.check_change(directory, db.latest_sequence_number())?;
+        check(directory, "synced batch", stored_batches(db)?, self.batches)
+    }
+
+    fn write(&self, file: &File) -> io::Result<()> {
+        file.write_all_at([encode(self.change), encode(self.batches)].as_flattened(), 0)
+    }
+}
 
 /// The opened mark.
 pub(super) struct SyncMark {
     file: File,
-    last: Mutex<u64>,
+    last: Mutex<Synced>,
+    /// The count of synced batches in the store, including those whose sync is still running.
+    batches: Mutex<u64>,
 }
 
 impl SyncMark {
-    /// Opens the mark of a data directory whose store has recovered the changes up to `recovered`.
-    /// Fails if later changes had been synced: then acknowledged writes are lost.
-    pub(super) fn open(directory: &Path, recovered: u64) -> StorageResult<SyncMark> {
-        let path = directory.join(NAME);
-        let unusable = |error: io::Error| match error.kind() {
-            io::ErrorKind::StorageFull => StorageError::DiskFull,
-            _ => StorageError::Io(format!("cannot use {}: {error}", path.display())),
-        };
+    /// Opens the mark of a recovered store.
+    pub(super) fn open(directory: &Path, synced: Synced, db: &DB) -> StorageResult<SyncMark> {
+        let mut options = File::options();
+        options.write(true).create(true).truncate(false);
 
-        let mut options = OpenOptions::new();
-        options.read(true).write(true).create(true).truncate(false);
-        let mut file = options.open(&path).map_err(unusable)?;
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).map_err(unusable)?;
-
-        // A mark that was not written whole says nothing about the log.
-        let synced = decode(&bytes).unwrap_or(0);
-        if synced > recovered {
-            return Err(StorageError::Corrupt(format!(
-                "the log ends at change {recovered}, but {synced} changes had been acknowledged. To go \
-                 on without those behind the damage, remove {}",
-                path.display()
-            )));
-        }
-
-        let mark = SyncMark { file, last: Mutex::new(synced) };
         // From here on there is room for it, however full the disk gets.
-        mark.file.write_all_at(&encode(synced), 0).map_err(unusable)?;
-        Ok(mark)
+        let file = options.open(directory.join(NAME));
+        let file = file.and_then(|file| synced.write(&file).map(|()| file));
+        let file = file.map_err(|error| unusable(directory, &error))?;
+        Ok(SyncMark { file, last: Mutex::new(synced), batches: Mutex::new(stored_batches(db)?) })
     }
 
-    /// Records that all changes up to this one are synced.
-    pub(super) fn advance(&self, synced: u64) {
+    /// Writes a batch that is about to be synced. Returns what the mark may say after the sync.
+    pub(super) fn write(&self, db: &DB, mut batch: WriteBatch) -> Result<Synced, rocksdb::Error> {
+        // The lock keeps the counts in the order of the log.
+        let mut batches = self.batches.lock();
+        batch.put(BATCHES_KEY, (*batches + 1).to_le_bytes());
+        db.write(batch)?;
+        *batches += 1;
+        Ok(Synced { change: db.latest_sequence_number(), batches: *batches })
+    }
+
+    /// Records a successful sync.
+    pub(super) fn advance(&self, synced: Synced) {
         let mut last = self.last.lock();
-        if synced > *last {
+        if synced.batches > last.batches {
             *last = synced;
             // An older mark is true as well.
-            let _ = self.file.write_all_at(&encode(synced), 0);
+            let _ = synced.write(&self.file);
         }
+    }
+}
+
+fn stored_batches(db: &DB) -> StorageResult<u64> {
+    let value = db.get_pinned(BATCHES_KEY)?;
+    Ok(value.and_then(|value| value.first_chunk().copied()).map_or(0, u64::from_le_bytes))
+}
+
+fn check(directory: &Path, unit: &str, recovered: u64, synced: u64) -> StorageResult<()> {
+    if recovered >= synced {
+        return Ok(());
+    }
+    Err(StorageError::Corrupt(format!(
+        "the log breaks off after {unit} {recovered}, but {synced} had been acknowledged. To go on \
+         without the writes behind the damage, remove {}",
+        directory.join(NAME).display()
+    )))
+}
+
+fn unusable(directory: &Path, error: &io::Error) -> StorageError {
+    match error.kind() {
+        io::ErrorKind::StorageFull => StorageError::DiskFull,
+        _ => StorageError::Io(format!("cannot use {}: {error}", directory.join(NAME).display())),
     }
 }
 

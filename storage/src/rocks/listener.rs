@@ -1,0 +1,132 @@
+//! Keeps the store writable when a compaction meets a damaged file.
+//!
+//! RocksDB would refuse all writes from then on, and again after every start. A node that cannot
+//! write cannot even read: elections and timestamps need the log. But a failed compaction has
+//! changed nothing. So its error is only reported, and its column family is compacted no more.
+#![expect(unsafe_code, reason = "the rocksdb crate does not wrap RocksDB's event listener")]
+
+use super::errors::is_damage;
+use crate::damage::DamageLog;
+use librocksdb_sys as ffi;
+use parking_lot::Mutex;
+use rocksdb::{AsRawPtr, DB, Options};
+use std::ffi::{CStr, c_char, c_void};
+use std::sync::Arc;
+
+/// `BackgroundErrorReason::kCompaction`.
+const REASON_COMPACTION: u32 = 1;
+
+/// Receives the events of RocksDB's background threads.
+#[derive(Default)]
+pub(super) struct Listener {
+    pub(super) damage_log: DamageLog,
+    db: Mutex<Option<Arc<DB>>>,
+}
+
+impl Listener {
+    /// Gives the listener its database, or takes it back before the database is closed.
+    pub(super) fn set_db(&self, db: Option<Arc<DB>>) {
+        *self.db.lock() = db;
+    }
+
+    /// Adds the listener to the options of a database.
+    pub(super) fn register(self: &Arc<Listener>, options: &mut Options) {
+        let state = Arc::into_raw(self.clone()).cast_mut().cast();
+        // SAFETY: RocksDB owns the new listener, and with it one count of `state`, which `release`
+        // gives back. It calls every callback without a check, so none may be null.
+        unsafe {
+            let listener = ffi::rocksdb_eventlistener_create(
+                state,
+                Some(release),
+                Some(ignore_of_db),
+                Some(ignore_of_db),
+                Some(ignore_of_db),
+                Some(on_compaction_completed),
+                Some(ignore),
+                Some(ignore),
+                Some(ignore_of_db),
+                Some(on_background_error),
+                Some(ignore),
+                Some(ignore),
+            );
+            ffi::rocksdb_options_add_eventlistener(options.as_raw_ptr(), listener);
+        }
+    }
+
+    /// Otherwise RocksDB would repeat the compaction every second, and would stop all writes once
+    /// enough files wait for it. If this fails, the next repetition calls it again.
+    fn stop_compactions(&self, column_name: &str) {
+        let db = self.db.lock();
+        if let Some(db) = &*db
+            && let Some(column) = db.cf_handle(column_name)
+            && db.set_options_cf(column, &[("disable_auto_compactions", "true")]).is_ok()
+        {
+            tracing::error!("keyspace {column_name} is damaged and is compacted no more");
+        }
+    }
+}
+
+unsafe extern "C" fn on_compaction_completed(
+    state: *mut c_void,
+    _db: *mut ffi::rocksdb_t,
+    info: *const ffi::rocksdb_compactionjobinfo_t,
+) {
+    // SAFETY: `state` is that of `register`, and `info` with its name lives until this returns.
+    unsafe {
+        let error = error_of(|error| ffi::rocksdb_compactionjobinfo_status(info, error));
+        if error.is_some_and(|error| is_damage(&error)) {
+            let mut len = 0;
+            let name = ffi::rocksdb_compactionjobinfo_cf_name(info, &raw mut len);
+            let name = String::from_utf8_lossy(std::slice::from_raw_parts(name.cast(), len));
+            (*state.cast::<Listener>()).stop_compactions(&name);
+        }
+    }
+}
+
+unsafe extern "C" fn on_background_error(
+    state: *mut c_void,
+    reason: u32,
+    status: *mut ffi::rocksdb_status_ptr_t,
+) {
+    // SAFETY: `state` is that of `register`, and `status` lives until this returns.
+    unsafe {
+        let error = error_of(|error| ffi::rocksdb_status_ptr_get_error(status, error));
+        if let Some(error) = error.filter(|error| reason == REASON_COMPACTION && is_damage(error)) {
+            (*state.cast::<Listener>()).damage_log.report(&error);
+            ffi::rocksdb_reset_status(status);
+        }
+    }
+}
+
+/// The error of a function of the C API.
+///
+/// # Safety
+///
+/// `call` must leave its argument null, or store a string there that RocksDB has allocated.
+unsafe fn error_of(call: impl FnOnce(*mut *mut c_char)) -> Option<String> {
+    let mut error = std::ptr::null_mut();
+    call(&raw mut error);
+    if error.is_null() {
+        return None;
+    }
+    // SAFETY: the string is ours now, and is not used after it is freed.
+    unsafe {
+        let text = CStr::from_ptr(error).to_string_lossy().into_owned();
+        ffi::rocksdb_free(error.cast());
+        Some(text)
+    }
+}
+
+unsafe extern "C" fn release(state: *mut c_void) {
+    // SAFETY: RocksDB calls this once, with the pointer that `register` has made.
+    drop(unsafe { Arc::from_raw(state.cast::<Listener>()) });
+}
+
+extern "C" fn ignore<Info>(_state: *mut c_void, _info: *const Info) {}
+
+extern "C" fn ignore_of_db<Info>(
+    _state: *mut c_void,
+    _db: *mut ffi::rocksdb_t,
+    _info: *const Info,
+) {
+}
