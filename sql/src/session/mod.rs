@@ -172,6 +172,7 @@ pub use cancel::{CLIENT_CHECK_INTERVAL, CancelToken};
 pub use changed_rows::StaleTable;
 pub use engine::{Engine, EngineEnv};
 pub use function_call::Returned;
+pub use guc::TcpSettings;
 pub use listed_session::{Activity, SessionInfo};
 pub use notify::Arrived;
 pub use session::Session;

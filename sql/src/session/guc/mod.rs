@@ -4,6 +4,7 @@
 //! savepoint), SET LOCAL goes back at the end of the transaction in any case.
 
 mod change;
+mod connection;
 mod derived;
 pub(crate) mod encoding;
 mod extra;
@@ -18,6 +19,7 @@ mod units;
 mod values;
 
 pub(crate) use change::check;
+pub use connection::TcpSettings;
 pub(crate) use derived::{Derived, isolation, isolation_name};
 pub(crate) use extra::ExtraChecks;
 pub(crate) use flags::flags;
@@ -51,6 +53,8 @@ pub(crate) struct Guc {
     /// What the client was told of parameters that have changed.
     reported: BTreeMap<&'static str, String>,
     path_version: u64,
+    /// The options that the client's socket has unless the session sets others.
+    system_tcp: TcpSettings,
 }
 
 /// All parameters, sorted by name.
@@ -82,6 +86,7 @@ impl Guc {
             to_report: Vec::new(),
             reported: BTreeMap::new(),
             path_version: 0,
+            system_tcp: TcpSettings::default(),
         };
 
         guc.derive();
@@ -118,7 +123,9 @@ impl Guc {
     /// What SHOW prints.
     pub(crate) fn show(&self, name: &str) -> SqlResult<String> {
         let value = self.get(name).ok_or_else(|| unrecognized(name))?;
-        Ok(parameter(name).map_or_else(|| value.to_owned(), |p| p.shown(value)))
+        let Some(parameter) = parameter(name) else { return Ok(value.to_owned()) };
+        let of_socket = self.shown_tcp(parameter.name).map(|number| number.to_string());
+        Ok(of_socket.unwrap_or_else(|| parameter.shown(value)))
     }
 
     /// What a parameter is reset to.
