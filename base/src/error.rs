@@ -75,6 +75,13 @@ pub enum KvError {
     /// A lock was waited for as long as the caller allows.
     #[error("the lock on {key} did not become free in time")]
     LockTimeout { key: Key },
+    /// The transaction has no record, and is too old to get one. It has ended, but the range cannot
+    /// tell how: others may have committed it and cleaned up.
+    #[error("the record of transaction {txn} is forgotten")]
+    TxnForgotten { txn: TxnId },
+    /// The node's lease was revoked since the transaction has begun to rely on it. Nothing was committed.
+    #[error("this node was cut off from the cluster, and has lost its locks")]
+    LeaseRevoked,
 }
 
 impl KvError {

@@ -21,6 +21,7 @@ pub mod session_wait;
 mod span;
 mod timestamp;
 mod transport;
+pub mod zoo;
 
 pub use clock::{Clock, MonoTime, give_way};
 pub use descriptor::{NodeDescriptor, RangeDescriptor, ReplicaDescriptor, ReplicaKind};

@@ -4,9 +4,22 @@
 use crate::codec::Blob;
 use crate::{ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, Timestamp, TxnId};
 use bincode::{Decode, Encode};
+use std::time::Duration;
 
 /// The setting that says for how many milliseconds superseded versions are kept, in decimal digits.
 pub const GC_RETENTION_MS: &str = "gc.retention_ms";
+
+/// The setting that holds the version of the SQL catalog (u64 LE). It never decreases: two schema
+/// changes may report their versions in either order, and no node may miss the later one.
+pub const CATALOG_VERSION: &str = "catalog.version";
+
+/// How long a node may begin statements after it has asked for its lease, in monotonic time. After so
+/// long a silence the lease may be revoked.
+pub const LEASE_DURATION: Duration = Duration::from_secs(5);
+
+/// How far the deadline of a lease lies behind its renewal, in the oracle's time. So long a commit of
+/// unknown outcome holds up DDL and the release of its locks.
+pub const LEASE_HORIZON: Duration = Duration::from_secs(3);
 
 /// A request to the leader of the meta group.
 #[derive(Clone, Debug, Encode, Decode)]
@@ -45,6 +58,10 @@ pub enum MetaRequest {
     /// Reports both halves of a range that has split, so that no key is without its range in
     /// between.
     ReportSplit { left: Box<RangeReport>, right: Box<RangeReport> },
+    /// Renews the lease of a node that serves SQL. Answers [`MetaResponse::Lease`].
+    RenewLease { node: NodeId },
+    /// Ends the epoch of a node's lease, if that has run out. Answers [`MetaResponse::Revoked`].
+    RevokeLease { node: NodeId },
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -69,7 +86,6 @@ pub enum MetaResponse {
     Heartbeat {
         nodes: Vec<NodeStatus>,
         safe_point: Timestamp,
-        catalog_version: u64,
         /// Every draw of a timestamp after this answer is at or above this.
         drawn: Timestamp,
         /// How long superseded versions are kept, in milliseconds.
@@ -87,6 +103,27 @@ pub enum MetaResponse {
         leader: Option<NodeId>,
     },
     Done,
+    Lease(LeaseGrant),
+    /// True: whatever the node held before the request is void, and all that it has committed or will
+    /// still commit under it lies below every later draw. False: its lease has not run out.
+    Revoked(bool),
+}
+
+/// The time between two revocations of a node's lease. What the node's sessions hold (pins, fences,
+/// advisory locks) is valid within one epoch, however long the node is silent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct LeaseEpoch(pub Timestamp);
+
+/// Meta's promise to a node: this epoch is not revoked before the oracle has passed the deadline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct LeaseGrant {
+    pub epoch: LeaseEpoch,
+    /// The highest timestamp at which the node may commit what rests on the epoch.
+    pub deadline: Timestamp,
+    /// No earlier grant has had a later deadline. Commits of the node's last process may arrive up to here.
+    pub earlier_deadline: Timestamp,
+    /// The newest version of the catalog that was announced.
+    pub catalog_version: Timestamp,
 }
 
 /// The kinds of ids that meta allocates.

@@ -6,6 +6,7 @@
 
 use bincode::{Decode, Encode};
 use std::fmt;
+use std::time::Duration;
 
 /// A point in the cluster's time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
@@ -34,6 +35,11 @@ impl Timestamp {
     /// The logical counter within the millisecond.
     pub fn logical(self) -> u32 {
         (self.0 & ((1 << LOGICAL_BITS) - 1)) as u32
+    }
+
+    /// So much later in the oracle's time. For deadlines: no version gets such a timestamp.
+    pub fn plus(self, time: Duration) -> Self {
+        Self(self.0.saturating_add(Self::new(time.as_millis() as u64, 0).0))
     }
 
     /// The timestamp just below.

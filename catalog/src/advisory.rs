@@ -2,9 +2,9 @@
 //! which is replicated like all others: a lock outlives the leader of its range, and ends with the
 //! session that holds it.
 
-use crate::CatalogError;
 use crate::descriptor::Oid;
 use crate::fence::{FenceOwner, damaged};
+use crate::{Catalog, CatalogError, Claim};
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::{CodecError, Direction, put_i64, put_present};
 use base::{Key, layout};
@@ -35,55 +35,67 @@ impl AdvisoryKey {
 
 /// A session that holds a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Holder {
-    owner: FenceOwner,
-    is_shared: bool,
+pub struct Holder {
+    pub owner: FenceOwner,
+    pub is_shared: bool,
+}
+
+impl Holder {
+    /// The name of its claim on the lock with this row.
+    fn claim_name(self, row: &Key) -> Key {
+        [&row[..], &[u8::from(self.is_shared)]].concat().into()
+    }
+}
+
+/// A session's claim on a lock, made before it takes it.
+pub fn claim(catalog: &Catalog, lock: AdvisoryKey, holder: Holder) -> Claim {
+    catalog.claim(holder.owner, holder.claim_name(&lock.key()))
+}
+
+/// True when the holder has no claim on the lock.
+pub async fn is_abandoned(catalog: &Catalog, lock: AdvisoryKey, holder: Holder) -> bool {
+    catalog.is_abandoned(holder.owner, holder.claim_name(&lock.key())).await
 }
 
 /// Takes a lock unless others stand in the way: answers those.
 pub async fn take(
     txn: &mut Txn,
     lock: AdvisoryKey,
-    owner: FenceOwner,
-    is_shared: bool,
-) -> Result<Vec<FenceOwner>, CatalogError> {
+    holder: Holder,
+) -> Result<Vec<Holder>, CatalogError> {
     let mut holders = holders(txn, lock.key()).await?;
     // A session never waits for itself, and shared locks go together.
-    let in_the_way = |other: &&Holder| other.owner != owner && !(is_shared && other.is_shared);
-    let others: Vec<FenceOwner> = holders.iter().filter(in_the_way).map(|h| h.owner).collect();
+    let in_the_way =
+        |other: &&Holder| other.owner != holder.owner && !(holder.is_shared && other.is_shared);
+    let others: Vec<Holder> = holders.iter().filter(in_the_way).copied().collect();
     if others.is_empty() {
-        let holder = Holder { owner, is_shared };
-
         // A session counts by itself how often it has taken a lock.
         if !holders.contains(&holder) {
             holders.push(holder);
-            txn.put(lock.key(), encode(&holders).into());
         }
+
+        // Also if the row stays as it is: another session may be about to remove the holder as abandoned.
+        txn.put(lock.key(), encode(&holders).into());
     }
     Ok(others)
 }
 
-/// Gives a lock back.
+/// Removes a holder that has no claim on the lock any more.
 pub async fn release(
+    catalog: &Catalog,
     txn: &mut Txn,
     lock: AdvisoryKey,
-    owner: FenceOwner,
-    is_shared: bool,
+    holder: Holder,
 ) -> Result<(), CatalogError> {
-    remove(txn, lock.key(), |holder| *holder == Holder { owner, is_shared }).await
-}
-
-/// Removes a session that has ended without giving the lock back.
-pub async fn forget(
-    txn: &mut Txn,
-    lock: AdvisoryKey,
-    owner: FenceOwner,
-) -> Result<(), CatalogError> {
-    remove(txn, lock.key(), |holder| holder.owner == owner).await
+    remove_abandoned(catalog, txn, lock.key(), |found| *found == holder).await
 }
 
 /// Removes the sessions that an earlier life of this owner's process has left.
-pub async fn forget_earlier_life(txn: &mut Txn, now: FenceOwner) -> Result<(), CatalogError> {
+pub async fn forget_earlier_life(
+    catalog: &Catalog,
+    txn: &mut Txn,
+    now: FenceOwner,
+) -> Result<(), CatalogError> {
     // A process that was killed could not give its locks back.
     let is_earlier = |holder: &Holder| {
         holder.owner.node == now.node && holder.owner.process_started != now.process_started
@@ -95,7 +107,7 @@ pub async fn forget_earlier_life(txn: &mut Txn, now: FenceOwner) -> Result<(), C
         for (key, value) in &page.rows {
             // Most rows belong to other processes, so look before locking.
             if decode(value).map_err(damaged)?.iter().any(is_earlier) {
-                remove(txn, key.clone(), is_earlier).await?;
+                remove_abandoned(catalog, txn, key.clone(), is_earlier).await?;
             }
         }
         next = page.resume;
@@ -103,13 +115,23 @@ pub async fn forget_earlier_life(txn: &mut Txn, now: FenceOwner) -> Result<(), C
     Ok(())
 }
 
-async fn remove(
+/// Removes those of the suspected holders that have no claim.
+async fn remove_abandoned(
+    catalog: &Catalog,
     txn: &mut Txn,
     key: Key,
-    is_gone: impl Fn(&Holder) -> bool,
+    is_suspect: impl Fn(&Holder) -> bool,
 ) -> Result<(), CatalogError> {
     let before = holders(txn, key.clone()).await?;
-    let after: Vec<Holder> = before.iter().filter(|holder| !is_gone(holder)).copied().collect();
+    let mut after = Vec::new();
+    for holder in &before {
+        if !(is_suspect(holder)
+            && catalog.is_abandoned(holder.owner, holder.claim_name(&key)).await)
+        {
+            after.push(*holder);
+        }
+    }
+
     match after.len() {
         unchanged if unchanged == before.len() => {}
         0 => txn.delete(key),

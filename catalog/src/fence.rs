@@ -5,18 +5,18 @@
 //! transaction removes, so that the end of the fence and the new descriptor become visible
 //! together.
 
-use crate::CatalogError;
 use crate::descriptor::Oid;
 use crate::layout::{FENCE_TABLE, counter_key};
 use crate::table_lock::TableLock;
-use base::api::lock::{LockStrength, LockWait};
+use crate::{Catalog, CatalogError, Claim};
 use base::codec::{CodecError, Direction, KeyReader};
+use base::zoo::Bug;
 use base::{Key, KvError, NodeId, layout};
 use std::collections::BTreeMap;
-use txn::{Isolation, Txn, TxnLocked, TxnScan};
+use txn::{Txn, TxnScan};
 
 /// Whose fence it is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FenceOwner {
     pub node: NodeId,
     /// The session, unique within the node's process.
@@ -100,11 +100,19 @@ fn decode(bytes: &[u8]) -> Result<Vec<Fence>, CodecError> {
 
 /// Locks the row of a table and reads it.
 async fn fences(txn: &mut Txn, key: Key) -> Result<Vec<Fence>, CatalogError> {
-    let locked = txn.lock(vec![key], LockStrength::Exclusive, LockWait::Block).await?;
-    match locked.first() {
-        Some(TxnLocked::Held { value: Some(value), .. }) => decode(value).map_err(damaged),
-        _ => Ok(Vec::new()),
-    }
+    // A fence is newer than the snapshot of the transaction that it belongs to.
+    let row = txn.lock_past_snapshot(key).await?;
+    row.map_or(Ok(Vec::new()), |row| decode(&row).map_err(damaged))
+}
+
+/// A session's claim on its fences of a table, made before it takes one.
+pub fn claim(catalog: &Catalog, table: Oid, owner: FenceOwner) -> Claim {
+    catalog.claim(owner, counter_key(FENCE_TABLE, table))
+}
+
+/// True when the owner has no claim on fences of the table.
+pub async fn is_abandoned(catalog: &Catalog, table: Oid, owner: FenceOwner) -> bool {
+    catalog.is_abandoned(owner, counter_key(FENCE_TABLE, table)).await
 }
 
 /// Takes a fence; answers another owner who has one in its way. `is_ahead`: all others wait for this one's
@@ -125,8 +133,10 @@ pub async fn take(
     // A session may lock the same table several times, also in different modes.
     if !fences.contains(&fence) {
         fences.push(fence);
-        txn.put(key, encode(&fences).into());
     }
+
+    // Also if the row stays as it is: another session may be about to remove the owner as abandoned.
+    txn.put(key, encode(&fences).into());
     Ok(None)
 }
 
@@ -136,24 +146,29 @@ pub(crate) fn is_in_the_way(fence: &Fence, wanted: Fence) -> bool {
 }
 
 /// Removes an owner's fences of a table with the transaction's commit; false when there are none any
-/// more. A transaction with one snapshot may do so only where the owner is alone
-/// ([`TableLock::is_alone`]).
+/// more.
 pub async fn release(txn: &mut Txn, table: Oid, owner: FenceOwner) -> Result<bool, CatalogError> {
     let key = counter_key(FENCE_TABLE, table);
-    if txn.isolation() != Isolation::ReadCommitted {
-        // The fence is newer than the transaction's snapshot, which no lock would forgive.
-        txn.delete_unconditional(key);
-        return Ok(true);
-    }
-
     let before = fences(txn, key.clone()).await?;
     let after: Vec<Fence> = before.iter().filter(|fence| fence.owner != owner).copied().collect();
     match after.len() {
-        unchanged if unchanged == before.len() => return Ok(false),
+        unchanged if unchanged == before.len() => return Ok(Bug::FenceNotChecked.is_planted()),
         0 => txn.delete(key),
         _ => txn.put(key, encode(&after).into()),
     }
     Ok(true)
+}
+
+/// The same for fences that the owner has abandoned. Those that it claims stay.
+pub async fn release_abandoned(
+    catalog: &Catalog,
+    txn: &mut Txn,
+    table: Oid,
+    owner: FenceOwner,
+) -> Result<bool, CatalogError> {
+    let standing = fences(txn, counter_key(FENCE_TABLE, table)).await?;
+    let is_there = standing.iter().any(|fence| fence.owner == owner);
+    Ok(is_there && is_abandoned(catalog, table, owner).await && release(txn, table, owner).await?)
 }
 
 /// Those of some tables at the transaction's snapshot, in the order of the tables.

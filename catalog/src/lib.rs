@@ -49,7 +49,7 @@ pub use bootstrap::{
     PG_CHECKPOINT, PG_DATABASE_OWNER, PG_READ_ALL_DATA, PG_READ_ALL_STATS, PG_SIGNAL_BACKEND,
     PG_WRITE_ALL_DATA, public_schema,
 };
-pub use catalog::{Catalog, CatalogBroadcast, Drain, NobodyElse, Pin};
+pub use catalog::{Catalog, CatalogBroadcast, Claim, DRAIN_TIMEOUT, Drain, Pin};
 pub use counters::{Counters, next_index_number};
 
 pub use descriptor::{

@@ -3,11 +3,11 @@
 //! Every process sweeps when it starts and after DDL of its own has ended; each sweep takes all
 //! there is, from any process. Several may be at it at once: deleting twice does no harm.
 
-use crate::CatalogError;
 use crate::garbage::{self, Garbage};
+use crate::{Catalog, CatalogError};
 use base::Key;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use txn::{Isolation, TxnClient, TxnScan};
 
@@ -17,8 +17,8 @@ const GATHER: Duration = Duration::from_secs(1);
 const DELETE_BATCH: u64 = 2000;
 /// Notes deleted in one transaction: a schema may have had thousands of tables.
 const NOTES_BATCH: usize = 100;
-/// How long statements that were planned before may still begin to read what is about to go. What
-/// is being read already stays readable at its snapshot.
+/// How long keys stay after all processes know that they are garbage. No answer rests on it
+/// ([`Catalog::has_abandoned`]): the delay lets what follows the DDL run first.
 const DELETE_DELAY: Duration = Duration::from_secs(10);
 /// Pause between batches: clearing away is in no hurry.
 const DELETE_PAUSE: Duration = Duration::from_millis(20);
@@ -26,13 +26,14 @@ const DELETE_PAUSE: Duration = Duration::from_millis(20);
 /// One per process.
 pub struct Sweeper {
     client: TxnClient,
+    catalog: Weak<Catalog>,
     /// Wishes for a sweep that no sweep has begun after yet.
     wishes: AtomicU64,
 }
 
 impl Sweeper {
-    pub(crate) fn new(client: TxnClient) -> Arc<Sweeper> {
-        Arc::new(Sweeper { client, wishes: AtomicU64::new(0) })
+    pub(crate) fn new(client: TxnClient, catalog: Weak<Catalog>) -> Arc<Sweeper> {
+        Arc::new(Sweeper { client, catalog, wishes: AtomicU64::new(0) })
     }
 
     /// There may be garbage: it is swept in the background.
@@ -61,10 +62,12 @@ impl Sweeper {
 
     async fn sweep(&self) -> Result<(), CatalogError> {
         let found = garbage::list(&self.client).await?;
-        if found.is_empty() {
+        let Some(catalog) = self.catalog.upgrade().filter(|_| !found.is_empty()) else {
             return Ok(());
-        }
+        };
 
+        // A process whose catalog is current and leased may rely on its storage.
+        catalog.publish_all().await?;
         self.client.clock().sleep(DELETE_DELAY).await;
         for some in found.chunks(NOTES_BATCH) {
             for garbage in some {

@@ -1,7 +1,7 @@
 //! The commands in the log of the meta group, and the answers that applying them gives.
 
 use base::codec::Blob;
-use base::meta_api::{IdKind, RangeReport};
+use base::meta_api::{IdKind, LeaseEpoch, RangeReport};
 use base::{ClusterId, NodeDescriptor, NodeId, Timestamp};
 use bincode::{Decode, Encode};
 
@@ -24,6 +24,8 @@ pub(crate) enum Command {
     SetSetting { name: String, value: Option<Blob> },
     /// A range has become two.
     ReportSplit { left: Box<RangeReport>, right: Box<RangeReport> },
+    /// A node's lease begins this epoch.
+    RevokeLease { node: NodeId, epoch: LeaseEpoch },
 }
 
 /// The answer of applying a command.

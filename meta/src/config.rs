@@ -1,6 +1,7 @@
 //! Settings of the meta service.
 
 use base::ClusterId;
+use base::meta_api::LEASE_DURATION;
 use std::time::Duration;
 
 /// Settings of the meta service. Times are monotonic.
@@ -14,7 +15,8 @@ pub struct MetaConfig {
     pub first_nodes: u64,
     /// How far ahead of the present the oracle reserves timestamps.
     pub oracle_window: Duration,
-    /// A node without a heartbeat for this long counts as dead.
+    /// A node without a heartbeat for this long counts as dead. A dead node is not told of changes of
+    /// the catalog, so this is no shorter than its lease.
     pub heartbeat_timeout: Duration,
     /// How old a superseded version gets before it may be collected, unless the setting
     /// `gc.retention_ms` says otherwise.
@@ -30,7 +32,7 @@ impl MetaConfig {
             cluster_if_new,
             first_nodes: 0,
             oracle_window: Duration::from_secs(3),
-            heartbeat_timeout: Duration::from_secs(5),
+            heartbeat_timeout: LEASE_DURATION,
             gc_retention: Duration::from_secs(60),
             wait_expiry: Duration::from_secs(10),
         }

@@ -18,6 +18,7 @@
 mod command;
 mod config;
 mod deadlock;
+mod leases;
 mod liveness;
 mod machine;
 mod oracle;

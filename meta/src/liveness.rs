@@ -12,7 +12,9 @@ use std::time::Duration;
 #[derive(Debug, Default)]
 pub(crate) struct Liveness {
     since: MonoTime,
-    heard: BTreeMap<NodeId, (MonoTime, NodeHeartbeat)>,
+    /// When each node has last sent a heartbeat or renewed its lease.
+    heard: BTreeMap<NodeId, MonoTime>,
+    heartbeats: BTreeMap<NodeId, NodeHeartbeat>,
     /// The last reported size of each range. Sizes change all the time, so they are not replicated.
     bytes: BTreeMap<RangeId, u64>,
     /// The highest safe point announced; it never goes back.
@@ -34,7 +36,13 @@ impl Liveness {
         // The reports go into the RangeMap; keeping them here as well would only take memory.
         let mut heartbeat = heartbeat.clone();
         heartbeat.leads = Vec::new();
-        self.heard.insert(heartbeat.node, (now, heartbeat));
+        self.hear_of(heartbeat.node, now);
+        self.heartbeats.insert(heartbeat.node, heartbeat);
+    }
+
+    /// Records that the node is alive.
+    pub(crate) fn hear_of(&mut self, node: NodeId, now: MonoTime) {
+        self.heard.insert(node, now);
     }
 
     /// A range's size as last reported in this term.
@@ -42,16 +50,16 @@ impl Liveness {
         self.bytes.get(&range).copied()
     }
 
-    /// True when a heartbeat came within the timeout, or this leader has not waited that long
+    /// True when the node was heard within the timeout, or this leader has not waited that long
     /// itself.
     pub(crate) fn is_live(&self, node: NodeId, now: MonoTime, timeout: Duration) -> bool {
-        let last = self.heard.get(&node).map_or(self.since, |(at, _)| *at);
+        let last = self.heard.get(&node).copied().unwrap_or(self.since);
         now.since(last) < timeout
     }
 
     /// The node's last heartbeat.
     pub(crate) fn last(&self, node: NodeId) -> Option<&NodeHeartbeat> {
-        self.heard.get(&node).map(|(_, heartbeat)| heartbeat)
+        self.heartbeats.get(&node)
     }
 
     /// The timestamp below which no snapshot is needed any more. It is at most `limit` and at most
@@ -66,8 +74,8 @@ impl Liveness {
     ) -> Timestamp {
         let mut lowest = limit;
         for node in nodes {
-            match self.heard.get(&node) {
-                Some((_, heartbeat)) if self.is_live(node, now, timeout) => {
+            match self.heartbeats.get(&node) {
+                Some(heartbeat) if self.is_live(node, now, timeout) => {
                     lowest = lowest.min(heartbeat.min_snapshot);
                 }
                 // A dead node does not hold the safe point back. If it was only disconnected, the

@@ -166,7 +166,13 @@ fn commit(key: Key, ts: Timestamp) -> RangeOp {
     let condition = WriteCondition::NotNewerThan(Timestamp::MAX);
     let writes = vec![Write { key, op, condition }];
     let (commit_ts, exact, is_retry) = (ts, false, false);
-    RangeOp::Commit1Pc(Commit1PcRequest { writes, commit_ts, exact, is_retry })
+    RangeOp::Commit1Pc(Commit1PcRequest {
+        writes,
+        commit_ts,
+        exact,
+        deadline: Timestamp::MAX,
+        is_retry,
+    })
 }
 
 fn measure(name: &str, mut f: impl FnMut(u64)) {

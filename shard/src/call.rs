@@ -2,6 +2,7 @@
 
 use crate::env::StoreConfig;
 use crate::replica::Replica;
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, MonoTime, RangeDescriptor, Span, Timestamp, TxnId};
 use futures::future::{Either, select};
 use std::sync::Arc;
@@ -109,6 +110,9 @@ impl Call {
         match replica.replication.lead(self.now()) {
             Ok(leading) if leading == term => Some(self.view(snapshot, term, is_free_of_intents)),
             Ok(_) => Some(Err(replica.not_leader())),
+            Err(_) if Bug::LeaderLeaseIgnored.is_planted() => {
+                Some(self.view(snapshot, term, is_free_of_intents))
+            }
             Err(_) if self.leads_by_name() => None,
             Err(error) => Some(Err(error)),
         }

@@ -23,6 +23,7 @@ mod config;
 mod free_keys;
 mod ids;
 mod keeper;
+mod lease;
 mod lock;
 mod lock_rows;
 mod locks;

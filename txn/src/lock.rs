@@ -10,6 +10,7 @@ use crate::view::View;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
+use bytes::Bytes;
 use std::collections::BTreeMap;
 
 /// Keys that are locked between two pauses: some milliseconds of work.
@@ -43,6 +44,16 @@ impl Txn {
             });
         }
         Ok(answers)
+    }
+
+    /// Locks a key that the transaction has not written, and returns its newest committed value, whatever
+    /// the snapshot shows. For rows that others write on the transaction's behalf, as those of fences.
+    pub async fn lock_past_snapshot(&mut self, key: Key) -> KvResult<Option<Bytes>> {
+        let locked = self.lock_newest(vec![key], LockStrength::Exclusive, LockWait::Block).await?;
+        match locked.into_values().next() {
+            Some(LockedValue::Held { value, .. }) => Ok(value.map(|value| value.0)),
+            _ => Err(mismatch("a locking read")),
+        }
     }
 
     /// The keys for which a lock of this strength has to be taken.
@@ -242,7 +253,7 @@ impl Txn {
                 return Err(mismatch("a locking read"));
             };
             for (key, value) in part.into_iter().zip(response.values) {
-                self.note_lock(&key, &value, strength);
+                self.note_lock(&key, &value, strength, response.since);
                 locked.insert(key, value);
             }
         }
@@ -275,11 +286,17 @@ impl Txn {
     }
 
     /// Records what a range has answered for a key.
-    fn note_lock(&mut self, key: &Key, value: &LockedValue, strength: LockStrength) {
+    fn note_lock(
+        &mut self,
+        key: &Key,
+        value: &LockedValue,
+        strength: LockStrength,
+        since: Timestamp,
+    ) {
         self.locks.settle(key);
         if let LockedValue::Held { value, observed } = value {
             let (observed, is_live) = (*observed, value.is_some());
-            let lock = HeldLock { observed, is_live, strength, is_needed: false };
+            let lock = HeldLock { observed, since, is_live, strength, is_needed: false };
             self.locks.grant(key.clone(), lock);
         }
     }

@@ -15,6 +15,9 @@ pub struct Commit1PcRequest {
     /// SERIALIZABLE: commit at exactly `commit_ts` or fail with
     /// [`Commit1PcResponse::TooLate`]: reads were refreshed up to it and no further.
     pub exact: bool,
+    /// The leader draws no timestamp above this, but answers [`Commit1PcResponse::TooLate`]: the
+    /// coordinator's lease reaches no further.
+    pub deadline: Timestamp,
     /// The request was sent before and may have been applied. If a version with this `commit_ts`
     /// exists, the answer is [`Commit1PcResponse::Committed`] and nothing is written twice.
     pub is_retry: bool,
@@ -26,7 +29,7 @@ pub enum Commit1PcResponse {
     /// Durable and visible at this timestamp.
     Committed(Timestamp),
     /// Nothing was written: repeat with a timestamp above this one. Either a read at this timestamp
-    /// has already missed the write (only with `exact`; otherwise the leader draws a higher
-    /// timestamp itself), or garbage collection has passed `commit_ts`.
+    /// has already missed the write (with `exact`, or beyond the deadline; otherwise the leader
+    /// draws a higher timestamp itself), or garbage collection has passed `commit_ts`.
     TooLate(Timestamp),
 }

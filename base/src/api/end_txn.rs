@@ -11,7 +11,7 @@ pub struct EndTxnRequest {
     pub anchor: TxnAnchor,
     /// The timestamp of its first intents. Garbage collection removes records below the range's
     /// safe point. So a transaction that began below it and has no record has ended: no new record
-    /// is written for it, and the answer is `TxnAborted`.
+    /// is written for it, and the answer is `TxnForgotten`.
     pub begun: Timestamp,
     /// The change of the record.
     pub action: EndTxnAction,

@@ -61,6 +61,8 @@ pub enum LockWait {
 pub struct LockResponse {
     /// One value for each requested key.
     pub values: Vec<LockedValue>,
+    /// Earlier holders of these locks have committed at or below this, and later ones will above.
+    pub since: Timestamp,
 }
 
 /// The value under a requested key.

@@ -18,6 +18,9 @@ pub struct PrewriteRequest {
     pub ts: Timestamp,
     /// Use `ts` itself or answer `TooLate`.
     pub exact: bool,
+    /// Rather than a timestamp above this, answer `TooLate`: the coordinator's lease reaches no
+    /// further, and with a STAGING record the intents themselves are the commit.
+    pub deadline: Timestamp,
     /// Set on the anchor's range only, and only for the commit itself: also write the STAGING
     /// record with all keys of the transaction. Not set when a large transaction spills: then the
     /// record, if any, stays PENDING.
@@ -38,7 +41,7 @@ pub struct Staging {
 pub enum PrewriteResponse {
     /// All intents were written at this timestamp, which is at or above the requested one.
     Written(Timestamp),
-    /// Only with `exact`: a read at this timestamp has already missed the writes. Nothing was
-    /// written.
+    /// With `exact`, or beyond the deadline: a read at this timestamp has already missed the
+    /// writes. Nothing was written.
     TooLate(Timestamp),
 }

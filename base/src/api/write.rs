@@ -32,11 +32,13 @@ pub enum WriteOp {
 pub enum WriteCondition {
     /// The newest version is at or below this timestamp; else [`crate::KvError::WriteConflict`].
     NotNewerThan(Timestamp),
-    /// The newest version is the one of this timestamp, which the writer has read. Unlike above, an
-    /// empty key is a conflict as well: the row was deleted and its tombstone collected.
-    Unchanged(Timestamp),
-    /// As above, and the writer still holds its exclusive lock on the key. For writes that depend
-    /// on more than this key. For example, a referenced row may be deleted only if no other
+    /// The writer has locked the row, and may have lost the lock since. The newest version is still the
+    /// `observed` one. Unlike above, an empty key is a conflict as well: the row was deleted and its
+    /// tombstone collected. And no transaction that the lock should have kept out has locked the row
+    /// without a change and committed after `since` ([`super::lock::LockResponse::since`]).
+    Locked { observed: Timestamp, since: Timestamp, is_shared: bool },
+    /// The newest version is this one, and the writer still holds its exclusive lock on the key. For
+    /// writes that depend on more than this key. For example, a referenced row may be deleted only if no other
     /// transaction could insert a reference to it since the check.
     Held(Timestamp),
     /// There is a live version, of any age: the row is still there. For rows whose key was locked,

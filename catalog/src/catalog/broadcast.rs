@@ -1,12 +1,28 @@
 //! How a process tells the others what has changed in the catalog, and asks them who uses it.
+//!
+//! **No statement starts with an old catalog version after a newer one has been announced.** Four
+//! steps guarantee this, in this order:
+//!
+//! 1. A process serves SQL only while it has a lease, which it takes only after it has adopted the
+//!    version that meta's grant names.
+//! 2. A change is first written into a cluster setting. From then on grants name this version or a
+//!    later one.
+//! 3. Only then is meta asked which processes serve SQL. One that meta considers dead has no lease.
+//! 4. The living processes are told directly, which usually takes milliseconds. If one does not
+//!    answer, this waits until its lease must have ended.
+//!
+//! A drain needs more of each process: its answer, or the revocation of its lease.
 
 use super::Catalog;
 use super::drain::Drain;
 use crate::CatalogError;
 use crate::changes::{self};
 use crate::descriptor::Oid;
+use crate::fence::FenceOwner;
+use base::meta_api::{CATALOG_VERSION, LEASE_DURATION, MetaRequest, NodeStatus};
 use base::session_wait::SessionWait;
-use base::{BoxFuture, KvResult, Timestamp};
+use base::{BoxFuture, Key, KvResult, MonoTime, NodeId, Timestamp};
+use futures::future::try_join_all;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -14,13 +30,16 @@ use std::time::Duration;
 /// Pause before a change that could not be made known is announced again.
 const PUBLISH_AGAIN: Duration = Duration::from_millis(500);
 
-/// Reaches the other processes. The server implements it over its internal protocol; alone on one
-/// node there is no other process to tell ([`NobodyElse`]).
+/// Pause before a process that has not answered a drain is asked again.
+const DRAIN_AGAIN: Duration = Duration::from_millis(250);
+
+/// Reaches the other processes. The server implements it over its internal protocol.
 pub trait CatalogBroadcast: Send + Sync {
-    /// Makes every other live process that serves SQL call [`Catalog::adopt`] with the same
-    /// arguments; answers when each has answered, or can no longer serve under the old version
-    /// because its lease ([`Catalog::set_lease`]) has run out.
-    fn announce(&self, at: Timestamp, drain: Option<Drain>) -> BoxFuture<'static, KvResult<()>>;
+    /// Makes another process call [`Catalog::adopt`]. True when it has; false after an error or a timeout.
+    fn adopt(&self, node: NodeId, at: Timestamp, drain: Option<Drain>) -> BoxFuture<'static, bool>;
+
+    /// What [`Catalog::is_claimed`] answers on the owner's node; `None` if that is silent.
+    fn is_claimed(&self, owner: FenceOwner, lock: Key) -> BoxFuture<'static, Option<bool>>;
 
     /// Tells every other live process that serves SQL that there are new notifications. A process
     /// that does not hear of it finds them by itself, a little later.
@@ -45,21 +64,48 @@ pub trait CatalogBroadcast: Send + Sync {
     }
 }
 
-/// The broadcast of a process that is alone.
-pub struct NobodyElse;
-
-impl CatalogBroadcast for NobodyElse {
-    fn announce(&self, _at: Timestamp, _drain: Option<Drain>) -> BoxFuture<'static, KvResult<()>> {
-        Box::pin(async { Ok(()) })
-    }
-}
-
 impl Catalog {
     /// Adopts a change here and everywhere else. `Err` means that some process could not be
     /// reached and might still work under the old version.
     pub async fn announce(&self, at: Timestamp, drain: Option<Drain>) -> Result<(), CatalogError> {
         self.adopt(at, drain).await?;
-        Ok(self.broadcast.announce(at, drain).await?)
+        let value = Some(at.0.to_le_bytes().to_vec().into());
+        self.client.meta(MetaRequest::SetSetting { name: CATALOG_VERSION.into(), value }).await?;
+
+        // Every lease that begins from now on includes the change.
+        let noted = self.clock.now();
+        let mut others = self.client.nodes().await?;
+        others
+            .retain(|node| node.descriptor.is_proxy && node.descriptor.node != self.client.node());
+        try_join_all(others.iter().map(|node| self.tell(node, at, drain, noted))).await?;
+        Ok(())
+    }
+
+    /// Returns when another process has adopted a change, or can do nothing more without it.
+    async fn tell(
+        &self,
+        status: &NodeStatus,
+        at: Timestamp,
+        drain: Option<Drain>,
+        noted: MonoTime,
+    ) -> KvResult<()> {
+        let node = status.descriptor.node;
+        if drain.is_none() {
+            if status.is_live && !self.broadcast.adopt(node, at, None).await {
+                self.clock
+                    .sleep(LEASE_DURATION.saturating_sub(self.clock.now().since(noted)))
+                    .await;
+            }
+            return Ok(());
+        }
+
+        // A dead process is not asked first: that would take a timeout.
+        let mut is_drained = status.is_live && self.broadcast.adopt(node, at, drain).await;
+        while !is_drained && !self.client.revoke_lease(node).await? {
+            self.clock.sleep(DRAIN_AGAIN).await;
+            is_drained = self.broadcast.adopt(node, at, drain).await;
+        }
+        Ok(())
     }
 
     /// The same for a change that was noted under this draw ([`changes::note`]) and committed at `at`. If it
@@ -82,8 +128,14 @@ impl Catalog {
         self.announce(at, None).await
     }
 
-    /// Without this, a fence that is gone would keep others waiting until the next change of the catalog.
-    fn publish_later(self: &Arc<Self>, draw: Timestamp) {
+    /// Makes every committed change known, also one whose process has ended before it could.
+    pub async fn publish_all(&self) -> Result<(), CatalogError> {
+        self.publish_again(Timestamp::ZERO).await
+    }
+
+    /// Publishes a change in the background, also one whose commit has an unknown outcome. Without this,
+    /// a fence that is gone would keep others waiting until the next change of the catalog.
+    pub fn publish_later(self: &Arc<Self>, draw: Timestamp) {
         self.unpublished.fetch_add(1, Ordering::AcqRel);
         let catalog = self.clone();
         self.clock.spawn(Box::pin(async move {
@@ -99,6 +151,8 @@ impl Catalog {
     }
 
     async fn publish_again(&self, draw: Timestamp) -> Result<(), CatalogError> {
+        self.client.settle_commits().await?;
+
         // Each time the log gets another mark. With the same one twice, a process could miss what others have
         // marked in between.
         let at = self.client.now().await?;

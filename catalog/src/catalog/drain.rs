@@ -5,12 +5,16 @@ use crate::CatalogError;
 use crate::descriptor::Oid;
 use crate::table_lock::TableLock;
 use base::Timestamp;
+use base::zoo::Bug;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Pause between looks at transactions that hold up a drain.
 const DRAIN_POLL: Duration = Duration::from_millis(2);
+
+/// How long a process waits for its transactions when another one asks. Then that one asks again.
+pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Transactions to wait for: those that have used a table in a way that a lock does not allow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,11 +72,14 @@ impl Catalog {
 
         // New pins carry the version that is loaded by now, so those of older versions only become
         // fewer.
-        if let Some(drain) = drain {
+        if let Some(drain) = drain.filter(|_| !Bug::NoDrain.is_planted()) {
             let _noted = Draining::begin(&self.draining, (drain, at));
             while is_pinned(&self.pins.lock(), drain, at) {
                 self.clock.sleep(DRAIN_POLL).await;
             }
+
+            // A pin also goes when the outcome of its commit is unknown, and with its process.
+            self.client.settle_commits().await?;
         }
         Ok(())
     }

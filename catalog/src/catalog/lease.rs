@@ -1,36 +1,73 @@
 //! Until when this process may serve without hearing from the cluster.
+//!
+//! The lease has a request of its own, apart from the heartbeat: it waits neither for the node's
+//! statistics nor for the reports of its ranges.
 
 use super::Catalog;
-use base::MonoTime;
-use std::sync::atomic::Ordering;
+use crate::CatalogError;
+use base::Timestamp;
+use base::meta_api::{LEASE_DURATION, LeaseEpoch};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// Pause between looks at a lease that has run out.
+/// Time between two renewals.
+const RENEW_EVERY: Duration = Duration::from_secs(1);
+
+/// Pause between looks at a lease that has run out, and after a renewal that has failed.
 const LEASE_POLL: Duration = Duration::from_millis(50);
 
+/// The last grant whose version of the catalog the process has adopted.
+#[derive(Default)]
+pub(super) struct Lease {
+    /// Monotonic time up to which statements may begin.
+    until: AtomicU64,
+    epoch: AtomicU64,
+}
+
 impl Catalog {
-    /// Until when this process may serve without hearing from the cluster. Without a server around
-    /// it there is no lease, and none is needed.
-    pub fn set_lease(&self, until: MonoTime) {
-        // Drains have not waited for this process while its lease had run out: pins from before
-        // that do not hold any more.
-        if !self.is_in_touch() {
-            self.lapses.fetch_add(1, Ordering::AcqRel);
+    /// Renews the lease until the process ends. Even the only process that serves SQL needs one: it may
+    /// be cut off when another one joins. `on_revoked` is called when an epoch has ended, before statements
+    /// begin again.
+    pub async fn keep_lease(&self, on_revoked: impl Fn()) {
+        loop {
+            let begun = self.clock.now();
+            let pause = match self.renew_lease(&on_revoked).await {
+                Ok(()) => RENEW_EVERY.saturating_sub(self.clock.now().since(begun)),
+                Err(error) => {
+                    tracing::debug!(%error, "the lease was not renewed");
+                    LEASE_POLL
+                }
+            };
+            self.clock.sleep(pause).await;
         }
-        self.lease_until.store(until.0, Ordering::Release);
+    }
+
+    async fn renew_lease(&self, on_revoked: impl Fn()) -> Result<(), CatalogError> {
+        // Count from the time of sending: the answer may be on its way for long.
+        let sent = self.clock.now();
+        let grant = self.client.renew_lease().await?;
+
+        // First the version: what is pinned in a new epoch must know the fences that were set in between.
+        self.adopt(grant.catalog_version, None).await?;
+        let LeaseEpoch(Timestamp(epoch)) = grant.epoch;
+        if self.lease.epoch.swap(epoch, Ordering::SeqCst) != epoch {
+            on_revoked();
+        }
+        self.lease.until.store((sent + LEASE_DURATION).0, Ordering::Release);
+        Ok(())
+    }
+
+    /// The epoch in which pins and claims are made now.
+    pub fn lease_epoch(&self) -> LeaseEpoch {
+        LeaseEpoch(Timestamp(self.lease.epoch.load(Ordering::SeqCst)))
     }
 
     /// May statements run under the current version? Else the process is cut off from the cluster.
     pub fn has_lease(&self) -> bool {
         // The process itself may not know what it has changed. Others are kept out by the fence of the change, but not
         // the session that has made it: its next rows would be missing in a new index.
-        self.unpublished.load(Ordering::Acquire) == 0 && self.is_in_touch()
-    }
-
-    /// True while the cluster has been heard of lately.
-    pub(super) fn is_in_touch(&self) -> bool {
-        let until = self.lease_until.load(Ordering::Acquire);
-        until == u64::MAX || self.clock.now().0 < until
+        self.unpublished.load(Ordering::Acquire) == 0
+            && self.clock.now().0 < self.lease.until.load(Ordering::Acquire)
     }
 
     /// Waits until statements may run again; false when that takes longer than `patience`.

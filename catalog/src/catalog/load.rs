@@ -9,6 +9,7 @@ use crate::snapshot::CatalogSnapshot;
 use crate::statistics::{self, Statistics};
 use crate::{CatalogError, bootstrap, fence, store};
 use base::Timestamp;
+use base::layout::FIRST_USER_OID;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -36,9 +37,11 @@ impl Catalog {
         let at = txn.snapshot().await?;
         let page = log.read(&mut txn, known.at).await?;
         let next = match page.news() {
-            Some(news) => changed(known, news, &mut txn, at).await?,
-            // The first load, or one so late that rows of the log are deleted already.
-            None => self.whole(&mut txn, at).await?,
+            Some(news) if is_complete(&known.snapshot, news, &mut txn).await? => {
+                changed(known, news, &mut txn, at).await?
+            }
+            // Also the first load, and one so late that rows of the log are deleted already.
+            _ => self.whole(&mut txn, at).await?,
         };
         txn.rollback().await;
 
@@ -77,6 +80,23 @@ impl Catalog {
         }
         Ok(Loaded { snapshot, at, statistics })
     }
+}
+
+/// False if a table whose fences have changed has a definition that the log does not tell of: its process
+/// has committed late, and ended before it could say so. With its fence gone, writers would go on without it.
+async fn is_complete(
+    known: &CatalogSnapshot,
+    news: &News,
+    txn: &mut Txn,
+) -> Result<bool, CatalogError> {
+    let tables = news.fenced.difference(&news.objects).copied();
+    let tables = tables.filter(|table| *table >= FIRST_USER_OID).collect();
+    let version = |object: &Descriptor| object.header().version;
+
+    let stored = store::read(txn, &tables).await?;
+    Ok(stored
+        .iter()
+        .all(|(oid, found)| found.as_ref().map(version) == known.object(*oid).map(version)))
 }
 
 /// Reads what has changed since an earlier load.

@@ -11,14 +11,17 @@
 //! TABLE) the announcement asks to *drain* the table: it is answered when no transaction is left that
 //! pinned the table under an older version with a lock in the way.
 
+mod abandoned;
 mod broadcast;
+mod claim;
 mod drain;
 mod lease;
 mod load;
 mod pin;
 
-pub use broadcast::{CatalogBroadcast, NobodyElse};
-pub use drain::Drain;
+pub use broadcast::CatalogBroadcast;
+pub use claim::Claim;
+pub use drain::{DRAIN_TIMEOUT, Drain};
 pub use pin::Pin;
 
 use crate::changes::Log;
@@ -30,6 +33,8 @@ use crate::sweeper::Sweeper;
 use crate::table_lock::TableLock;
 use crate::{CatalogError, bootstrap};
 use base::{Clock, Timestamp};
+use claim::Claims;
+use lease::Lease;
 use load::{Loaded, with_builtin};
 use parking_lot::{Mutex, RwLock};
 use std::collections::BTreeMap;
@@ -46,9 +51,8 @@ pub struct Catalog {
     current: RwLock<Loaded>,
     /// Id of the current snapshot, to be compared without a lock.
     current_id: AtomicU64,
-    lease_until: AtomicU64,
-    /// How often the lease has run out so far.
-    lapses: AtomicU64,
+    lease: Lease,
+    claims: Arc<Claims>,
     /// Changes of this process that are committed and could not be made known yet.
     unpublished: AtomicU64,
     /// How many transactions have used a table under the version of a timestamp, by how they lock it.
@@ -71,11 +75,10 @@ impl Catalog {
         builtin: Vec<Descriptor>,
     ) -> Arc<Catalog> {
         let snapshot = Arc::new(with_builtin(Vec::new(), &builtin));
-        let sweeper = Sweeper::new(client.clone());
 
-        Arc::new(Catalog {
+        Arc::new_cyclic(|this| Catalog {
+            sweeper: Sweeper::new(client.clone(), this.clone()),
             client,
-            sweeper,
             clock,
             broadcast,
             builtin,
@@ -86,9 +89,8 @@ impl Catalog {
                 at: Timestamp::ZERO,
                 statistics: Map::default(),
             }),
-            // Without a server no process sets a lease, and statements must run all the same.
-            lease_until: AtomicU64::new(u64::MAX),
-            lapses: AtomicU64::new(0),
+            lease: Lease::default(),
+            claims: Arc::default(),
             unpublished: AtomicU64::new(0),
             pins: Mutex::new(BTreeMap::new()),
             draining: Mutex::new(Vec::new()),

@@ -7,8 +7,8 @@ use crate::descriptor::Oid;
 use crate::fence::{Fence, FenceOwner};
 use crate::table_lock::TableLock;
 use base::Timestamp;
+use base::meta_api::LeaseEpoch;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 /// A transaction uses a table under one version of the catalog; dropping the pin lets drains of the
 /// table pass.
@@ -17,7 +17,7 @@ pub struct Pin {
     table: Oid,
     lock: TableLock,
     at: Timestamp,
-    lapses: u64,
+    epoch: LeaseEpoch,
 }
 
 impl Pin {
@@ -31,15 +31,9 @@ impl Pin {
         self.lock
     }
 
-    /// False when the process has been cut off since: drains have not waited for this pin, and what
-    /// was written under it must not be committed.
-    pub fn holds(&self) -> bool {
-        // A transaction that only reads does no harm: its snapshot fits the old definition.
-        self.lock < TableLock::RowExclusive || self.is_known()
-    }
-
-    fn is_known(&self) -> bool {
-        self.catalog.is_in_touch() && self.lapses == self.catalog.lapses.load(Ordering::Acquire)
+    /// The epoch of the lease in which it was made. Drains that end the epoch do not wait for the pin.
+    pub fn epoch(&self) -> LeaseEpoch {
+        self.epoch
     }
 }
 
@@ -111,14 +105,14 @@ impl Catalog {
         // Older than all versions from which on pins do not count.
         let at = drains.iter().map(|(_, below)| *below).min()?.prev();
         *pins.entry((table, lock, at)).or_insert(0) += 1;
-        let lapses = self.lapses.load(Ordering::Acquire);
-        Some(Pin { catalog: self.clone(), table, lock, at, lapses })
+        let epoch = self.lease_epoch();
+        Some(Pin { catalog: self.clone(), table, lock, at, epoch })
     }
 
     /// `current` is locked: a newer version that is adopted afterwards finds the pin.
     fn add_pin(self: &Arc<Self>, current: &Loaded, table: Oid, lock: TableLock) -> Pin {
-        let lapses = self.lapses.load(Ordering::Acquire);
+        let epoch = self.lease_epoch();
         *self.pins.lock().entry((table, lock, current.at)).or_insert(0) += 1;
-        Pin { catalog: self.clone(), table, lock, at: current.at, lapses }
+        Pin { catalog: self.clone(), table, lock, at: current.at, epoch }
     }
 }

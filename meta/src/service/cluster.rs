@@ -51,9 +51,8 @@ impl MetaService {
         let now = self.clock.now();
         let nodes = self.nodes(now);
         let safe_point = self.safe_point(now);
-        let catalog_version = self.view.read(|state| state.catalog_version());
         let (drawn, gc_retention_ms) = (self.oracle.drawn(), self.retention_millis());
-        Ok(MetaResponse::Heartbeat { nodes, safe_point, catalog_version, drawn, gc_retention_ms })
+        Ok(MetaResponse::Heartbeat { nodes, safe_point, drawn, gc_retention_ms })
     }
 
     /// Replicates the reports that change the RangeMap. Most repeat what is known.

@@ -6,6 +6,7 @@
 
 mod cluster;
 mod counts;
+mod leases;
 mod term;
 mod timestamps;
 
@@ -14,6 +15,7 @@ pub use counts::MetaCounts;
 use crate::command::{Applied, Command};
 use crate::config::MetaConfig;
 use crate::deadlock::Detector;
+use crate::leases::Leases;
 use crate::liveness::Liveness;
 use crate::machine::MetaView;
 use crate::oracle::Oracle;
@@ -52,7 +54,8 @@ impl MetaService {
         config: MetaConfig,
     ) -> Arc<MetaService> {
         let detector = Detector::new(config.wait_expiry);
-        let leading = Leading { term: 0, liveness: Liveness::default(), detector };
+        let leading =
+            Leading { term: 0, liveness: Liveness::default(), leases: Leases::default(), detector };
         Arc::new_cyclic(|this| MetaService {
             group,
             view,
@@ -138,6 +141,8 @@ impl MetaService {
                 self.leading.lock().detector.done(&end);
                 Ok(MetaResponse::Done)
             }
+            MetaRequest::RenewLease { node } => self.renew_lease(term, node).await,
+            MetaRequest::RevokeLease { node } => self.revoke_lease(term, node).await,
             // `execute` answers these two itself.
             MetaRequest::Timestamps { .. } | MetaRequest::Leader => {
                 Err(KvError::Fatal("answered before".into()))
@@ -147,12 +152,7 @@ impl MetaService {
 
     /// Records that a transaction waits. Answers with the deadlock, if there is one.
     fn wait(&self, term: u64, edge: WaitEdge) -> KvResult<MetaResponse> {
-        let mut leading = self.leading.lock();
-        // This term has ended since: the graph belongs to a newer one.
-        if leading.term != term {
-            return Err(KvError::MetaNotLeader { leader: self.group.leader() });
-        }
-        let cycle = leading.detector.wait(edge, self.clock.now());
+        let cycle = self.in_term(term, |leading| leading.detector.wait(edge, self.clock.now()))?;
         Ok(MetaResponse::Deadlock { cycle })
     }
 

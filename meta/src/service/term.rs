@@ -2,6 +2,7 @@
 
 use crate::command::Command;
 use crate::deadlock::Detector;
+use crate::leases::Leases;
 use crate::liveness::Liveness;
 use crate::service::MetaService;
 use base::{KvError, KvResult};
@@ -10,6 +11,7 @@ use base::{KvError, KvResult};
 pub(super) struct Leading {
     pub(super) term: u64,
     pub(super) liveness: Liveness,
+    pub(super) leases: Leases,
     pub(super) detector: Detector,
 }
 
@@ -51,6 +53,7 @@ impl MetaService {
             // All entries of earlier terms are applied here, so no leader gave out a timestamp at
             // or above this.
             let from = self.view.read(|state| state.timestamp_end);
+            leading.leases = Leases::start(from, now);
             self.oracle.start(term, from, self.clock.wall_millis(), now);
         }
         Ok(())

@@ -7,18 +7,14 @@ mod pairs;
 
 use crate::command::{Applied, Command};
 use crate::range_map::RangeMap;
-use crate::state::pairs::{Change, id_key, node_key, put, tag, tagged};
+use crate::state::pairs::{Change, id_key, lease_epoch_pair, node_key, put, tag, tagged};
 use base::codec::Blob;
-use base::meta_api::IdKind;
+use base::meta_api::{CATALOG_VERSION, IdKind, LeaseEpoch};
 use base::{ClusterId, NodeDescriptor, NodeId, Timestamp, layout};
 use std::collections::BTreeMap;
 
 /// Longest name and value of a setting.
 const SETTING_BYTES_MAX: usize = 64 << 10;
-
-/// The setting that holds the version of the SQL catalog (u64 LE). It never decreases: two schema
-/// changes may report their versions in either order, and no node may miss the later one.
-pub(crate) const CATALOG_VERSION_SETTING: &str = "catalog.version";
 
 /// Everything the meta group has agreed on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,6 +31,8 @@ pub struct MetaState {
     pub settings: BTreeMap<String, Blob>,
     /// The next id of every kind from which ids were taken.
     next_ids: BTreeMap<IdKind, u64>,
+    /// The epochs of the nodes whose lease was ever revoked.
+    lease_epochs: BTreeMap<NodeId, LeaseEpoch>,
 }
 
 impl MetaState {
@@ -65,6 +63,11 @@ impl MetaState {
                 (Applied::Done, changes)
             }
             Command::SetSetting { name, value } => self.set(name, value),
+            Command::RevokeLease { node, epoch } => {
+                let epoch = epoch.max(self.lease_epoch(node));
+                self.lease_epochs.insert(node, epoch);
+                (Applied::Done, vec![lease_epoch_pair(node, epoch)])
+            }
         }
     }
 
@@ -142,7 +145,7 @@ impl MetaState {
         }
 
         // A late report of an older schema change: nodes must not go back to that version.
-        if name == CATALOG_VERSION_SETTING && version(value.as_ref()) < self.catalog_version() {
+        if name == CATALOG_VERSION && version(value.as_ref()) < self.catalog_version() {
             return (Applied::Done, Vec::new());
         }
 
@@ -161,9 +164,14 @@ impl MetaState {
         (Applied::Done, vec![change])
     }
 
+    /// The epoch of a node's lease.
+    pub(crate) fn lease_epoch(&self, node: NodeId) -> LeaseEpoch {
+        self.lease_epochs.get(&node).copied().unwrap_or_default()
+    }
+
     /// The newest catalog version that was announced, 0 for none.
     pub(crate) fn catalog_version(&self) -> u64 {
-        version(self.settings.get(CATALOG_VERSION_SETTING))
+        version(self.settings.get(CATALOG_VERSION))
     }
 }
 

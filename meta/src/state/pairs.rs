@@ -3,7 +3,7 @@
 use crate::range_map::{RangeEntry, RangeMap};
 use crate::state::MetaState;
 use base::codec::{Blob, CodecError, from_message, to_message};
-use base::meta_api::IdKind;
+use base::meta_api::{IdKind, LeaseEpoch};
 use base::{Key, NodeDescriptor, NodeId};
 use bytes::Bytes;
 
@@ -15,6 +15,7 @@ pub(super) mod tag {
     pub(in crate::state) const NODE: u8 = b'n';
     pub(in crate::state) const RANGE: u8 = b'r';
     pub(in crate::state) const SETTING: u8 = b's';
+    pub(in crate::state) const LEASE_EPOCH: u8 = b'l';
 }
 
 /// A change of the persisted pairs; `None` removes.
@@ -34,6 +35,8 @@ impl MetaState {
         changes.extend(self.settings.iter().map(|(name, value)| {
             (tagged(tag::SETTING, name.as_bytes()).into(), Some(value.0.clone()))
         }));
+        changes
+            .extend(self.lease_epochs.iter().map(|(node, epoch)| lease_epoch_pair(*node, *epoch)));
         changes.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
     }
 
@@ -59,6 +62,10 @@ impl MetaState {
                     let name = String::from_utf8(rest.to_vec());
                     let name = name.map_err(|_| CodecError("name of a setting"))?;
                     state.settings.insert(name, Blob(value));
+                }
+                tag::LEASE_EPOCH => {
+                    let (node, epoch) = from_message(&value)?;
+                    state.lease_epochs.insert(node, epoch);
                 }
                 _ => return Err(CodecError("meta key")),
             }
@@ -93,6 +100,10 @@ pub(super) fn tagged(tag: u8, rest: &[u8]) -> Vec<u8> {
 
 pub(super) fn node_key(node: NodeId) -> Vec<u8> {
     tagged(tag::NODE, &node.0.to_be_bytes())
+}
+
+pub(super) fn lease_epoch_pair(node: NodeId, epoch: LeaseEpoch) -> Change {
+    put(tagged(tag::LEASE_EPOCH, &node.0.to_be_bytes()), &(node, epoch))
 }
 
 pub(super) fn id_key(kind: IdKind) -> Vec<u8> {

@@ -86,6 +86,8 @@ fn request(words: &[&str]) -> MetaRequest {
             MetaRequest::SetSetting { name: name.to_string(), value }
         }
         ["settings", prefix @ ..] => MetaRequest::GetSettings { prefix: prefix.concat() },
+        ["renew", id] => MetaRequest::RenewLease { node: NodeId(number(id)) },
+        ["revoke", id] => MetaRequest::RevokeLease { node: NodeId(number(id)) },
         ["safepoint"] => MetaRequest::SafePoint,
         ["wait", waiter, key, holders @ ..] => MetaRequest::Wait(WaitEdge {
             waiter: txn(waiter),
@@ -175,13 +177,13 @@ fn show(response: MetaResponse) -> String {
                 nodes.iter().map(|node| format!("{}={}", node.node, node.rpc_addr)).collect();
             format!("{node} of cluster {:x}: {}", cluster.0, known.join(" "))
         }
-        MetaResponse::Heartbeat { nodes, safe_point, catalog_version, .. } => {
+        MetaResponse::Heartbeat { nodes, safe_point, .. } => {
             let live: Vec<String> = nodes
                 .iter()
                 .filter(|node| node.is_live)
                 .map(|node| node.descriptor.node.to_string())
                 .collect();
-            format!("live {}; safe point {safe_point}; catalog {catalog_version}", live.join(","))
+            format!("live {}; safe point {safe_point}", live.join(","))
         }
         MetaResponse::Ranges(ranges) => ranges.iter().map(show_range).collect(),
         MetaResponse::Nodes(nodes) => nodes.iter().fold(String::new(), |mut out, node| {
@@ -209,6 +211,11 @@ fn show(response: MetaResponse) -> String {
         }
         MetaResponse::Leader { leader } => format!("{leader:?}"),
         MetaResponse::Done => String::new(),
+        MetaResponse::Lease(grant) => format!(
+            "epoch {} until {}, earlier until {}; catalog {}",
+            grant.epoch.0, grant.deadline, grant.earlier_deadline, grant.catalog_version.0
+        ),
+        MetaResponse::Revoked(is_revoked) => format!("revoked: {is_revoked}"),
     }
 }
 

@@ -48,6 +48,8 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::GetSettings { .. } => "get_settings",
         MetaRequest::SetSetting { .. } => "set_setting",
         MetaRequest::SafePoint => "safe_point",
+        MetaRequest::RenewLease { .. } => "renew_lease",
+        MetaRequest::RevokeLease { .. } => "revoke_lease",
         MetaRequest::Wait(_) => "wait",
         MetaRequest::WaitDone(_) => "wait_done",
         MetaRequest::Leader => "leader",

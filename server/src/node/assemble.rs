@@ -14,7 +14,7 @@ use super::{Foundation, Node, RETRY, plugs};
 use crate::cli::Role;
 use crate::exit::Failure;
 use crate::turns::in_turns;
-use base::{MonoTime, NodeId, Transport};
+use base::{NodeId, Transport};
 use query::pushdown::FragmentHost;
 use rpc::{Pool, RpcConfig};
 use shard::Store;
@@ -157,8 +157,7 @@ impl Foundation {
             return None;
         }
 
-        let broadcast = Arc::new(Broadcast::new(peers.clone(), self.clock.clone()));
-        broadcast.set_client(client.clone());
+        let broadcast = Arc::new(Broadcast::new(peers.clone(), client.clone()));
         let engine = SqlEngine::new(sql::session::EngineEnv {
             client: client.clone(),
             clock: self.clock.clone(),
@@ -167,12 +166,10 @@ impl Foundation {
             temp: self.temp.clone(),
         });
 
-        // Without a lease the engine serves no statement. The first heartbeat brings one.
-        engine.catalog().set_lease(MonoTime::default());
         Some(engine)
     }
 
-    /// Starts the heartbeats, the garbage collection and the care for statistics.
+    /// Starts the heartbeats, the lease, the garbage collection and the care for statistics.
     fn spawn_background(self, node: &Node, peers: Arc<Peers>) {
         // The heartbeats bring the limits of garbage collection from meta.
         let watermark = Arc::new(GcWatermark::default());
@@ -182,13 +179,15 @@ impl Foundation {
             store: node.store.clone(),
             raft: node.replication.handle.clone(),
             disk: self.disk.clone(),
-            engine: node.engine.clone(),
             peers,
             clock: self.clock.clone(),
             watermark: watermark.clone(),
             meta_contact: node.meta_contact.clone(),
         };
         tokio::spawn(heartbeats.run());
+        if let Some(engine) = &node.engine {
+            tokio::spawn(engine.clone().keep_lease());
+        }
 
         // Garbage collection and statistics may compute for long, so they run in turns.
         tokio::spawn(in_turns(gc::collect(

@@ -38,6 +38,8 @@ pub(crate) enum ControlRequest {
     SplitKey { key: base::Key },
     /// Splits a table before a primary key, given as SQL literals.
     SplitTable { table: String, at: Vec<String> },
+    /// Asks whether a session of this node claims a fence or an advisory lock.
+    Claimed { session: u64, process_started: u64, lock: base::Key },
 }
 
 impl ControlRequest {
@@ -88,6 +90,8 @@ pub(crate) enum ControlResponse {
     Done,
     /// The request failed, for this reason.
     Failed(String),
+    /// Whether the session claims the lock.
+    IsClaimed(bool),
 }
 
 /// One of the nodes with which a cluster began.

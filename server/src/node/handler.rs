@@ -1,7 +1,6 @@
 //! Answers the requests of other processes.
 
 use super::admit::Admission;
-use super::broadcast::DRAIN_TIMEOUT;
 use super::control::{ControlRequest, ControlResponse};
 use super::peers::Peers;
 use super::transport::NodeTransport;
@@ -11,7 +10,7 @@ use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, Key, KvError, KvResult, NodeDescriptor, NodeId, RangeId};
-use catalog::{Drain, TableLock};
+use catalog::{DRAIN_TIMEOUT, Drain, FenceOwner, TableLock};
 use rpc::{Caller, Handler};
 use shard::raft::RaftHandle;
 use sql::Engine;
@@ -131,6 +130,10 @@ impl Services {
                 Ok(ControlResponse::Sessions(used as u64))
             }
             ControlRequest::Transactions { at } => Ok(self.transactions(at).await),
+            ControlRequest::Claimed { session, process_started, lock } => {
+                let owner = FenceOwner { node: self.client.node(), session, process_started };
+                self.is_claimed(owner, lock).await
+            }
             ControlRequest::Meta(request) => {
                 self.client.meta(request).await.map(ControlResponse::Meta)
             }
@@ -157,6 +160,16 @@ impl Services {
                 ControlResponse::Transactions(next, running)
             }
             None => ControlResponse::Transactions(u64::MAX, Vec::new()),
+        }
+    }
+
+    async fn is_claimed(&self, owner: FenceOwner, lock: Key) -> KvResult<ControlResponse> {
+        match &self.engine {
+            Some(engine) => {
+                Ok(ControlResponse::IsClaimed(engine.catalog().is_claimed(owner, lock).await))
+            }
+            // The node has given up the role proxy. It renews no lease, so the caller can revoke that.
+            None => Err(KvError::Unavailable("this node serves no SQL".into())),
         }
     }
 

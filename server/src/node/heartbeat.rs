@@ -1,14 +1,14 @@
 //! Heartbeats to meta. The answers bring news for this node: the other nodes and their restarts,
-//! the catalog version, and the limits of garbage collection.
+//! and the limits of garbage collection.
 
-use super::broadcast::CATALOG_LEASE;
 use super::gc::GcWatermark;
 use super::peers::Peers;
-use base::meta_api::{MetaRequest, MetaResponse, NodeHeartbeat, NodeStatus, RangeReport};
-use base::{Clock, MonoTime, NodeId, RangeId, Timestamp};
+use base::meta_api::{
+    LEASE_DURATION, MetaRequest, MetaResponse, NodeHeartbeat, NodeStatus, RangeReport,
+};
+use base::{Clock, MonoTime, NodeId, RangeId};
 use shard::Store;
 use shard::raft::RaftHandle;
-use sql::Engine;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -39,7 +39,6 @@ pub(crate) struct HeartbeatSender {
     pub(crate) store: Arc<Store>,
     pub(crate) raft: RaftHandle,
     pub(crate) disk: Disk,
-    pub(crate) engine: Option<Arc<Engine>>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) watermark: Arc<GcWatermark>,
@@ -68,7 +67,7 @@ impl MetaContact {
     /// True if meta has answered recently.
     pub(crate) fn is_recent(&self, now: MonoTime) -> bool {
         let last = self.0.load(Ordering::Acquire);
-        last > 0 && now.since(MonoTime(last)) < CATALOG_LEASE
+        last > 0 && now.since(MonoTime(last)) < LEASE_DURATION
     }
 }
 
@@ -116,19 +115,12 @@ impl HeartbeatSender {
         let sent = self.clock.now();
         let heartbeat = self.measure(memory);
         match self.client.meta(MetaRequest::Heartbeat(heartbeat)).await {
-            Ok(MetaResponse::Heartbeat {
-                nodes,
-                safe_point,
-                catalog_version,
-                drawn,
-                gc_retention_ms,
-            }) => {
+            Ok(MetaResponse::Heartbeat { nodes, safe_point, drawn, gc_retention_ms }) => {
                 // Count from the time of sending: the answer may have been on its way for long.
                 self.meta_contact.record(sent);
                 self.peers.update(nodes.iter().map(|n| &n.descriptor));
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
-                self.renew_lease(Timestamp(catalog_version), sent).await;
             }
             Ok(_) => tracing::error!("meta gave an unexpected answer to a heartbeat"),
             Err(error) => {
@@ -147,17 +139,6 @@ impl HeartbeatSender {
             if memory.lives.insert(node.node, node.life) != Some(node.life) {
                 self.store.release_locks_of(node.node, node.life);
             }
-        }
-    }
-
-    /// Renews the catalog lease, but only after adopting the newest version. The lease always has
-    /// an end, even if this is the only process that serves SQL: it may be disconnected when
-    /// another one joins.
-    async fn renew_lease(&self, version: Timestamp, sent: MonoTime) {
-        let Some(engine) = &self.engine else { return };
-        match engine.catalog().adopt(version, None).await {
-            Ok(()) => engine.catalog().set_lease(sent + CATALOG_LEASE),
-            Err(error) => tracing::warn!(%error, "cannot load the catalog"),
         }
     }
 

@@ -7,9 +7,9 @@
 //! last. If a retry is refused, the first attempt can never succeed later either: the transaction
 //! is marked as finished.
 
-use super::foreign_locks;
 use super::latched::Latched;
 use super::write::{self, Chosen, Newest};
+use super::{foreign_locks, lock_marks};
 use crate::call::{Call, View};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, Unlock, replicate};
@@ -80,7 +80,8 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                     continue;
                 }
 
-                let ts = match write::choose(call, request.commit_ts, floor, request.exact).await? {
+                let Commit1PcRequest { commit_ts, exact, deadline, .. } = *request;
+                let ts = match write::choose(call, commit_ts, floor, exact, deadline).await? {
                     Chosen::Take(ts) => ts,
                     Chosen::TooLate(ts) => return Ok(Commit1PcResponse::TooLate(ts)),
                 };
@@ -163,6 +164,7 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
     }
 
     write::check_held(call, writes)?;
+    lock_marks::check(call, view, writes)?;
     for (write, newest) in writes.iter().zip(&newest) {
         write::check(write, newest.as_ref())?;
     }
@@ -215,6 +217,7 @@ fn plan(call: &Call, request: &Commit1PcRequest, ts: Timestamp, own_intents: Vec
     let mut effects = Effects::with_capacity(request.writes.len());
     let written = request.writes.iter().filter(|write| write::leaves_version(write));
     written.for_each(|w: &Write| effects.put_version(&w.key, ts, write::value(&w.op), requested));
+    lock_marks::leave(call, &mut effects, &request.writes, ts);
 
     own_intents.iter().for_each(|key| effects.remove_intent(key));
     Plan {

@@ -12,9 +12,9 @@ use crate::call::{Call, View};
 use crate::command::proposal::{Plan, Unlock, replicate};
 use crate::replica::record_slot;
 use crate::sequencer::latches::Touch;
+use base::api::TxnStatus;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest, EndTxnResponse};
-use base::api::{TxnAnchor, TxnStatus};
-use base::{Key, KvError, KvResult, Span, Timestamp};
+use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use storage::mvcc::{self, TxnRecord};
 
 /// Most intents that are resolved together with the decision. Cleanup resolves the rest.
@@ -65,8 +65,8 @@ fn decide(call: &Call, view: &View, request: &EndTxnRequest, slot: &Key) -> KvRe
     // Without a record, the transaction may have ended and been cleaned up: then no new record may
     // appear.
     let known = mvcc::record(&view.snapshot, &request.anchor)?;
-    if known.is_none() && request.action != EndTxnAction::Forget {
-        check_not_over(call, &request.anchor, request.begun)?;
+    if request.action != EndTxnAction::Forget {
+        check_not_forgotten(call, request.anchor.txn, request.begun, known.as_ref())?;
     }
 
     Ok(match &request.action {
@@ -82,10 +82,20 @@ fn decide(call: &Call, view: &View, request: &EndTxnRequest, slot: &Key) -> KvRe
 /// Refuses to create a record for a transaction whose record may have been removed. Such a
 /// transaction has ended and its intents are resolved. With a new record an aborted transaction
 /// could still be committed, without any of its writes.
-pub(super) fn check_not_over(call: &Call, anchor: &TxnAnchor, begun: Timestamp) -> KvResult<()> {
-    let txn = anchor.txn;
-    if begun < call.replica.safe_point() || call.replica.finished.contains(txn) {
-        return Err(KvError::TxnAborted { txn });
+pub(super) fn check_not_forgotten(
+    call: &Call,
+    txn: TxnId,
+    begun: Timestamp,
+    known: Option<&TxnRecord>,
+) -> KvResult<()> {
+    // A push that meets the intent of a late prewrite writes such a record, also for a transaction that
+    // was committed and forgotten.
+    let is_bare =
+        |record: &TxnRecord| record.status == TxnStatus::Aborted && record.keys.is_empty();
+    let may_be_forgotten =
+        || begun < call.replica.safe_point() || call.replica.finished.contains(txn);
+    if known.is_none_or(is_bare) && may_be_forgotten() {
+        return Err(KvError::TxnForgotten { txn });
     }
     Ok(())
 }

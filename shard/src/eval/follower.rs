@@ -17,6 +17,7 @@ use crate::sequencer::latches::Touch;
 use base::api::refresh::RefreshRequest;
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
+use base::zoo::Bug;
 use base::{KvError, KvResult, NodeId, Span, Timestamp};
 use std::time::Duration;
 
@@ -95,7 +96,7 @@ async fn ask(call: &Call, leader: NodeId, body: RangeOp) -> KvResult<RangeRespon
 async fn catch_up(call: &Call, index: u64) -> KvResult<()> {
     loop {
         let more = call.replica.on_applied();
-        if call.replica.replication.progress().1 >= index {
+        if call.replica.replication.progress().1 >= index || Bug::FollowerReadsEarly.is_planted() {
             return Ok(());
         }
         call.check_deadline()?;

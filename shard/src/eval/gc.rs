@@ -5,7 +5,7 @@
 //! It also looks after abandoned transactions: it resolves the intents that no request has met, and
 //! forgets the records that no request has asked about for as long.
 
-use super::end_txn;
+use super::{end_txn, lock_marks};
 use crate::call::Call;
 use crate::command::Trigger;
 use crate::command::effects::Effects;
@@ -20,7 +20,7 @@ use base::api::{TxnAnchor, TxnStatus};
 use base::{Key, KvError, KvResult, Timestamp};
 use storage::mvcc::{self, TxnRecord};
 
-/// Abandoned intents and records that one collection looks after.
+/// Abandoned intents that one collection looks after, and records that it reads at once.
 const ABANDONED_MAX: usize = 1_024;
 
 pub(super) async fn run(call: &Call, request: GcRequest) -> KvResult<GcResponse> {
@@ -72,9 +72,7 @@ async fn settle_abandoned(call: &Call, safe_point: Timestamp) -> KvResult<()> {
 }
 
 /// Resolves the intents of transactions that are over or silent, and leaves the others alone.
-///
-/// This does not wait until the safe point has passed the intents. The safe point follows the draws
-/// of the oracle, and in an idle cluster no node draws.
+/// This does not wait until the safe point has passed the intents: any old snapshot holds that back.
 async fn settle_intents(call: &Call) -> KvResult<()> {
     let term = call.leading().await?;
     let view = call.pin(term).await?;
@@ -89,17 +87,30 @@ async fn settle_intents(call: &Call) -> KvResult<()> {
 }
 
 async fn settle_records(call: &Call, safe_point: Timestamp) -> KvResult<()> {
-    let term = call.leading().await?;
-    let view = call.pin(term).await?;
-    let records = mvcc::records(&view.snapshot, &view.descriptor.span, ABANDONED_MAX)?;
-    drop(view);
-    for (anchor, record) in records {
+    let mut rest = call.descriptor()?.span.clone();
+    loop {
+        let term = call.leading().await?;
+        let view = call.pin(term).await?;
+        let records = mvcc::records(&view.snapshot, &rest, ABANDONED_MAX)?;
+        drop(view);
+        let next = records.get(ABANDONED_MAX - 1).map(|(last, _)| last.anchor.after());
+
         // A younger record may still decide what a late request does.
-        if last_sign(&record) < safe_point {
-            settle_record(call, anchor, record).await?;
+        let mut marks = Vec::new();
+        for (anchor, record) in records.into_iter().filter(|(_, r)| last_sign(r) < safe_point) {
+            match lock_marks::is_mark(&anchor) {
+                true => marks.push(anchor),
+                false => settle_record(call, anchor, record).await?,
+            }
         }
+        if !marks.is_empty() {
+            lock_marks::collect(call, &marks, safe_point).await?;
+        }
+
+        let Some(next) = next else { return Ok(()) };
+        rest.start = next;
+        call.check_deadline()?;
     }
-    Ok(())
 }
 
 fn last_sign(record: &TxnRecord) -> Timestamp {
@@ -136,7 +147,7 @@ async fn settle_record(call: &Call, anchor: TxnAnchor, record: TxnRecord) -> KvR
     let begun = last_sign(&record);
     match end_txn::run(call, EndTxnRequest { anchor, begun, action }).await {
         // Forgotten meanwhile.
-        Ok(_) | Err(KvError::TxnAborted { .. }) => Ok(()),
+        Ok(_) | Err(KvError::TxnForgotten { .. }) => Ok(()),
         Err(error) => Err(error),
     }
 }

@@ -50,7 +50,7 @@ pub(super) async fn run(call: &Call, request: IncrementRequest) -> KvResult<Incr
         // Like every write, the new version must lie above all reads and versions of its key.
         let newest_ts = newest.map(|version| version.ts).unwrap_or_default();
         let floor = newest_ts.max(call.replica.sequencer.floor([key], call.txn));
-        let Chosen::Take(at) = write::choose(call, ts, floor, false).await? else {
+        let Chosen::Take(at) = write::choose(call, ts, floor, false, Timestamp::MAX).await? else {
             return Err(KvError::Fatal("an increment takes any timestamp".into()));
         };
 

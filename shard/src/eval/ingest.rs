@@ -44,7 +44,7 @@ pub(super) async fn run(call: &Call, request: IngestRequest) -> KvResult<()> {
         let newest = newest.into_iter().flatten().map(|version| version.ts).max();
         let floor = call.replica.sequencer.floor(&keys, call.txn).max(newest.unwrap_or_default());
 
-        let Chosen::Take(at) = write::choose(call, ts, floor, false).await? else {
+        let Chosen::Take(at) = write::choose(call, ts, floor, false, Timestamp::MAX).await? else {
             return Err(KvError::Fatal("an ingest takes any timestamp".into()));
         };
 

@@ -71,7 +71,8 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
 
             // COMMIT need not read these versions again.
             call.replica.locks().note_rows(locked::found(keys, &values), since);
-            return Ok(LockResponse { values });
+            let since = call.replica.seen().max(call.replica.safe_point());
+            return Ok(LockResponse { values, since });
         }
 
         drop(view);

@@ -25,6 +25,7 @@ mod increment;
 mod ingest;
 mod latched;
 mod lock;
+mod lock_marks;
 mod locked;
 mod merged;
 mod overlay;

@@ -17,6 +17,7 @@ use crate::sequencer::latches::Touch;
 use base::api::TxnStatus;
 use base::api::prewrite::Staging;
 use base::api::push::{PushRequest, PushResponse, TXN_EXPIRY_MS};
+use base::zoo::Bug;
 use base::{KvResult, Timestamp};
 use storage::mvcc::{self, TxnRecord};
 
@@ -40,7 +41,9 @@ pub(super) async fn run(call: &Call, request: PushRequest) -> KvResult<PushRespo
         Decision::Pass => {
             // A later STAGING record must lie above this timestamp: the prewrite looks for it
             // under the same key.
-            call.replica.sequencer.record(&slot, request.push_above);
+            if !Bug::PushNotRecorded.is_planted() {
+                call.replica.sequencer.record(&slot, request.push_above);
+            }
             Ok(PushResponse::Pushed)
         }
         Decision::Abort(record) => {

@@ -3,6 +3,7 @@
 //! written at that timestamp later.
 
 use crate::call::Call;
+use crate::replica::intent_slot;
 use crate::sequencer::latches::Touch;
 use base::api::query_intent::{QueryIntentRequest, QueryIntentResponse};
 use base::{Key, KvResult};
@@ -11,7 +12,9 @@ use storage::{Snapshot, mvcc};
 pub(super) async fn run(call: &Call, request: QueryIntentRequest) -> KvResult<QueryIntentResponse> {
     let term = call.leading().await?;
 
-    // From now on, a missing intent cannot be written at or below this timestamp.
+    // From now on, a missing intent cannot be written at or below this timestamp. A prewrite that has
+    // not seen the slot holds its latches already, and the read waits for it.
+    call.replica.sequencer.record([&intent_slot(request.txn)], request.ts);
     call.replica.sequencer.read(Touch::keys(&request.keys), request.ts, None).await;
     let view = call.pin(term).await?;
     view.check_keys(&request.keys)?;

@@ -6,6 +6,7 @@ use crate::call::{Call, View};
 use crate::conflict::{Conflicts, Meaning, Outcome, Purpose};
 use crate::sequencer::latches::Touch;
 use base::api::ReadAt;
+use base::zoo::Bug;
 use base::{KvError, KvResult, Timestamp, TxnId};
 use std::sync::atomic::Ordering;
 use storage::mvcc::RawIntent;
@@ -96,7 +97,7 @@ pub(super) fn timestamp(call: &Call, at: ReadAt, term: u64) -> Option<Timestamp>
 /// versions that are removed later are still in the pinned state.
 pub(super) fn check_safe_point(call: &Call, at: Timestamp) -> KvResult<()> {
     let safe_point = call.replica.safe_point();
-    if at < safe_point {
+    if at < safe_point && !Bug::SafePointIgnored.is_planted() {
         return Err(KvError::SnapshotTooOld { read_ts: at, safe_point });
     }
     Ok(())

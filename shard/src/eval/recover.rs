@@ -8,6 +8,7 @@ use crate::replica::record_slot;
 use crate::sequencer::latches::Touch;
 use base::api::TxnStatus;
 use base::api::recover::{RecoverRequest, RecoverResponse};
+use base::zoo::Bug;
 use base::{KvResult, Timestamp};
 use storage::mvcc::{self, TxnRecord};
 
@@ -30,6 +31,8 @@ pub(super) async fn run(call: &Call, request: RecoverRequest) -> KvResult<Recove
     }
 
     let status = match request.all_present {
+        _ if Bug::RecoveryAlwaysAborts.is_planted() => TxnStatus::Aborted,
+        _ if Bug::RecoveryAlwaysCommits.is_planted() => TxnStatus::Committed(request.staged_ts),
         true => TxnStatus::Committed(request.staged_ts),
         false => TxnStatus::Aborted,
     };

@@ -6,6 +6,7 @@ use crate::call::{Call, View, cut};
 use crate::conflict::{Conflicts, Meaning, Purpose};
 use crate::sequencer::latches::Touch;
 use base::api::refresh::RefreshRequest;
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use storage::Snapshot;
 use storage::mvcc::{self, Intent};
@@ -61,8 +62,13 @@ fn check_versions(
         check_safe_point(call, from)?;
     }
 
-    // Nothing was written since. All writes up to `to` have ended, as their latches are gone.
-    if call.replica.seen() <= from {
+    // Nothing was written since. All writes up to `to` have ended, as their latches are gone. But no read
+    // waits for a resolve, whose versions are visible before they count as seen.
+    let is_settled = view.is_free_of_intents || Bug::RefreshShortCut.is_planted();
+    if from >= to || is_settled && call.replica.seen() <= from {
+        let is_unchanged =
+            |span| matches!(mvcc::any_newer(&view.snapshot, span, from, to), Ok(None) | Err(_));
+        debug_assert!(spans.iter().all(is_unchanged), "a refresh has missed a version");
         return Ok(());
     }
     for span in spans {

@@ -4,6 +4,7 @@
 use crate::call::{Call, View};
 use base::api::{Write, WriteCondition, WriteOp};
 use base::layout::{self, FIRST_USER_OID};
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp};
 use storage::Room;
 use storage::mvcc::{self, Intent, Version};
@@ -63,7 +64,9 @@ pub(super) fn version_of(
     for (write, newest) in writes.iter().zip(newest) {
         // The versions of an earlier copy are at or above the requested timestamp, so older ones
         // need no closer look.
-        if newest.as_ref().is_none_or(|newest| newest.ts < wanted) {
+        if newest.as_ref().is_none_or(|newest| newest.ts < wanted)
+            || Bug::RetryNotRecognised.is_planted()
+        {
             continue;
         }
 
@@ -107,7 +110,8 @@ pub(super) fn check(write: &Write, newest: Option<&Newest>) -> KvResult<()> {
     let newest_ts = newest.map(|newest| newest.ts).unwrap_or_default();
     let is_met = match write.condition {
         WriteCondition::NotNewerThan(observed) => newest_ts <= observed,
-        WriteCondition::Unchanged(observed) | WriteCondition::Held(observed) => {
+        WriteCondition::Locked { .. } if Bug::LockedRowsNotChecked.is_planted() => true,
+        WriteCondition::Locked { observed, .. } | WriteCondition::Held(observed) => {
             newest_ts == observed
         }
         // A deleted row has left a tombstone, which counts as absent.
@@ -128,6 +132,7 @@ pub(super) fn check_held<'a>(
 ) -> KvResult<()> {
     for write in writes {
         if let WriteCondition::Held(observed) = write.condition
+            && !Bug::HeldLockNotChecked.is_planted()
             && !call.txn.is_some_and(|txn| call.replica.locks().holds_alone(&write.key, txn))
         {
             return Err(conflict(write, observed));
@@ -136,7 +141,7 @@ pub(super) fn check_held<'a>(
     Ok(())
 }
 
-fn conflict(write: &Write, newer: Timestamp) -> KvError {
+pub(super) fn conflict(write: &Write, newer: Timestamp) -> KvError {
     KvError::WriteConflict { key: write.key.clone(), newer }
 }
 
@@ -157,8 +162,7 @@ pub(super) fn value(op: &WriteOp) -> Option<&[u8]> {
 pub(super) enum Chosen {
     /// Write at this timestamp.
     Take(Timestamp),
-    /// The write was restricted to its requested timestamp, and something at this timestamp forbids
-    /// that.
+    /// Something at this timestamp forbids the requested one, and the write may not take another.
     TooLate(Timestamp),
 }
 
@@ -170,6 +174,7 @@ pub(super) async fn choose(
     requested: Timestamp,
     floor: Timestamp,
     exact: bool,
+    deadline: Timestamp,
 ) -> KvResult<Chosen> {
     if requested > floor {
         return Ok(Chosen::Take(requested));
@@ -177,7 +182,10 @@ pub(super) async fn choose(
     if exact {
         return Ok(Chosen::TooLate(floor));
     }
-    call.draw_above(floor).await.map(Chosen::Take)
+
+    // Other copies of the request would draw even higher, so this refusal is final.
+    let drawn = call.draw_above(floor).await?;
+    Ok(if drawn <= deadline { Chosen::Take(drawn) } else { Chosen::TooLate(floor) })
 }
 
 /// Refuses writes that need space when the disk is nearly full. Deletes are still allowed. So are

@@ -72,6 +72,8 @@ pub(crate) struct Replica {
     /// The highest timestamp written here. On a leader it is at least the timestamp that it drew
     /// when its term began.
     seen: AtomicU64,
+    /// No lock mark is younger. Only a leader knows it.
+    newest_lock_mark: AtomicU64,
     pub(crate) probes: Probes,
     span: Mutex<Span>,
     pub(crate) reads: AtomicU64,
@@ -103,6 +105,7 @@ impl Replica {
             resolved: Mutex::default(),
             applied: Mutex::default(),
             seen: AtomicU64::new(0),
+            newest_lock_mark: AtomicU64::new(0),
             probes: Probes::default(),
             span: Mutex::new(span),
             reads: AtomicU64::new(0),
@@ -119,6 +122,16 @@ impl Replica {
     /// Records that a version was written at this timestamp.
     pub(crate) fn saw(&self, ts: Timestamp) {
         self.seen.fetch_max(ts.0, Ordering::AcqRel);
+    }
+
+    /// No lock mark of the range is younger than this.
+    pub(crate) fn newest_lock_mark(&self) -> Timestamp {
+        Timestamp(self.newest_lock_mark.load(Ordering::Acquire))
+    }
+
+    /// Records that there may be a lock mark with this timestamp.
+    pub(crate) fn note_lock_mark(&self, ts: Timestamp) {
+        self.newest_lock_mark.fetch_max(ts.0, Ordering::AcqRel);
     }
 
     /// Snapshots below this are refused.
@@ -141,4 +154,12 @@ pub(crate) fn record_slot(anchor: &base::api::TxnAnchor) -> Key {
     slot.extend_from_slice(&anchor.anchor);
     slot.extend_from_slice(&anchor.txn.to_bytes());
     slot.into()
+}
+
+/// The key that represents all intents of a transaction in the timestamp cache. Recovery reads it, so
+/// that no missing intent is written at the staged timestamp afterwards. The keys of the rows would not
+/// do for intents that only check: reads of a row do not move those, or each foreign key to a busy row
+/// would delay its commit.
+pub(crate) fn intent_slot(txn: TxnId) -> Key {
+    [&[0xff, 0xff][..], &txn.to_bytes()].concat().into()
 }

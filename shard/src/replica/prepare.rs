@@ -3,6 +3,7 @@
 use crate::replica::Replica;
 use crate::replica::intent_count::IntentCount;
 use base::Span;
+use base::zoo::Bug;
 use std::sync::Arc;
 use std::time::Duration;
 use storage::mvcc;
@@ -31,7 +32,10 @@ impl Replica {
         // Only leaders know the number of intents, in memory, so a new one must count.
         let intents = self.count_intents(&self.replication.descriptor().span);
         self.leadership.serve(term, || {
-            self.sequencer.reset(low_water);
+            if !Bug::NewLeaderForgetsReads.is_planted() {
+                self.sequencer.reset(low_water);
+            }
+            self.note_lock_mark(low_water);
             self.saw(low_water);
             self.intents.set(term, intents);
         });

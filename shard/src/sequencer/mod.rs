@@ -17,6 +17,7 @@ pub mod ts_cache;
 
 use crate::sequencer::latches::{Access, LatchId, Latched, Latches, Touch};
 use crate::sequencer::ts_cache::TsCache;
+use base::zoo::Bug;
 use base::{Key, Timestamp, TxnId};
 use futures::channel::oneshot;
 use parking_lot::Mutex;
@@ -154,6 +155,9 @@ impl Sequencer {
 
 impl State {
     fn record(&mut self, touch: Touch<'_>, at: Timestamp, owner: Option<TxnId>) {
+        if Bug::ReadsNotRecorded.is_planted() {
+            return;
+        }
         touch.keys.iter().for_each(|key| self.ts_cache.read_key(key, at, owner));
         touch.spans.iter().for_each(|span| self.ts_cache.read_span(span, at, owner));
     }

@@ -233,7 +233,13 @@ impl Client {
         self.history.lock().attempted.insert(value.clone(), vec![key.clone()]);
         let make = |is_retry| {
             let (writes, exact) = (writes.clone(), false);
-            RangeOp::Commit1Pc(Commit1PcRequest { writes, commit_ts: ts, exact, is_retry })
+            RangeOp::Commit1Pc(Commit1PcRequest {
+                writes,
+                commit_ts: ts,
+                exact,
+                deadline: Timestamp::MAX,
+                is_retry,
+            })
         };
         let result = self.send(Some(txn), &key, make).await;
         let mut history = self.history.lock();
@@ -290,6 +296,7 @@ impl Client {
             let staging = (*key == anchor.anchor).then(|| Staging { ts, keys: keys.clone() });
             let make = |_| {
                 RangeOp::Prewrite(PrewriteRequest {
+                    deadline: Timestamp::MAX,
                     anchor: anchor.clone(),
                     begun: ts,
                     writes: vec![write.clone()],

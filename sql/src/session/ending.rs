@@ -4,7 +4,6 @@ use super::blocks::{begin, warning};
 use super::cancel::interruption;
 use super::language::InCode;
 use super::notify::{self, Pending};
-use super::query::catalog_changed;
 use super::referential::{self, ConstraintModes};
 use super::shared::{Modes, Shared};
 use super::transaction::Transaction;
@@ -13,7 +12,7 @@ use super::view::SessionView;
 use super::{advisory, cursors, errors};
 use crate::ddl::{self, fence::Fences};
 use base::{KvError, Timestamp};
-use catalog::{CatalogChanges, CatalogSnapshot, Pin, changes};
+use catalog::{CatalogChanges, CatalogSnapshot, changes};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -116,6 +115,13 @@ pub(crate) async fn commit(
             Ok(())
         }
         Err(error) => {
+            // If it was committed, this node must not go on with the old definitions.
+            if let Some(draw) = draw.filter(|_| error.is_ambiguous()) {
+                shared.engine.catalog().publish_later(draw);
+            }
+
+            // The release of the fences may have to wait, and others need not wait for the pins meanwhile.
+            drop(pins);
             let changes = has_ddl.then_some(changes);
             Err(Box::pin(after_failure(shared, error, id, fences, changes)).await)
         }
@@ -194,11 +200,7 @@ async fn prepare(
     transaction: &mut Transaction,
     has_ddl: bool,
 ) -> SqlResult<Option<Timestamp>> {
-    // A process that was cut off has not heard of fences, and the owner of a fence has not waited
-    // for it.
-    if !transaction.pins.iter().all(Pin::holds) {
-        return Err(catalog_changed());
-    }
+    require_lease(shared, transaction, has_ddl)?;
     let released = match has_ddl {
         true => transaction.fences.release_with(&mut transaction.txn).await?,
         false => Vec::new(),
@@ -215,6 +217,26 @@ async fn prepare(
     let draw = draw.map_err(|error| errors::from_kv(error, &shared.engine.catalog().current()))?;
     changes::note(&mut transaction.txn, &transaction.changes, &released, draw);
     Ok(Some(draw))
+}
+
+/// Makes the commit depend on the node's lease, if the transaction has a right that others take from a node
+/// without one: pins, fences, advisory locks.
+fn require_lease(shared: &Shared, transaction: &mut Transaction, has_ddl: bool) -> SqlResult<()> {
+    let catalog = shared.engine.catalog();
+    let epoch = catalog.lease_epoch();
+    let advisory = shared.transaction.advisory.lock().epoch();
+    let rights = [transaction.pins.write_epoch(), transaction.fences.epoch(), advisory];
+
+    // This also holds of a transaction that writes nothing: what it has read was not under its locks.
+    if rights.iter().flatten().any(|made_in| *made_in != epoch) {
+        return Err(errors::from_kv(KvError::LeaseRevoked, &catalog.current()));
+    }
+
+    // The deadline tells when a change of unknown outcome can be announced.
+    if has_ddl || rights.iter().any(Option::is_some) {
+        transaction.txn.require_lease(epoch);
+    }
+    Ok(())
 }
 
 /// Rolls a transaction back and gives up what it holds.

@@ -36,7 +36,7 @@ pub struct EngineEnv {
     pub clock: Arc<dyn Clock>,
     /// This process.
     pub node: NodeId,
-    /// Tells the other processes of catalog changes; [`catalog::NobodyElse`] on a single node.
+    /// Tells the other processes of catalog changes.
     pub broadcast: Arc<dyn CatalogBroadcast>,
     /// Where statements put rows for which there is no memory.
     pub temp: Arc<dyn TempSpace>,
@@ -101,7 +101,20 @@ impl Engine {
         fence::release_of_earlier_life(self).await?;
         advisory::release_of_earlier_life(self).await?;
         self.catalog.sweeper().wake();
+
+        // That life may have ended between a commit and its announcement.
+        let catalog = self.catalog.clone();
+        self.clock.spawn(Box::pin(async move {
+            if let Err(error) = catalog.publish_all().await {
+                tracing::info!(%error, "changes of the catalog were not announced again");
+            }
+        }));
         Ok(())
+    }
+
+    /// Renews the lease of the process until that ends. Without one the engine serves no statement.
+    pub async fn keep_lease(self: Arc<Self>) {
+        self.catalog.keep_lease(|| advisory::end_revoked_sessions(&self)).await;
     }
 
     /// Starts a session. Errors are FATAL: the connection ends with them.
@@ -121,7 +134,7 @@ impl Engine {
     }
 
     /// The process's copy of the catalog: the server calls [`Catalog::adopt`] and
-    /// [`Catalog::set_lease`] on it.
+    /// [`Catalog::is_claimed`] on it for other nodes.
     pub fn catalog(&self) -> &Arc<Catalog> {
         &self.catalog
     }

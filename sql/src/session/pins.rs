@@ -7,8 +7,10 @@ use super::query::catalog_changed;
 use super::shared::Shared;
 use super::transaction::Transaction;
 use crate::ddl::fence;
+use base::Timestamp;
 use base::api::lock::LockStrength;
-use catalog::{CatalogSnapshot, Fence, Oid, Table, TableLock};
+use base::zoo::Bug;
+use catalog::{CatalogChanges, CatalogSnapshot, Fence, Oid, Table, TableLock};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -38,6 +40,33 @@ pub(crate) async fn prepare_write(
         pin_table(shared, transaction, &planned.view.catalog, *table).await?;
     }
     Ok(())
+}
+
+/// After a plan has read at a snapshot that was drawn for it: fails if DDL had abandoned its tables or indexes
+/// by then.
+pub(crate) async fn check_storage(
+    shared: &Shared,
+    changes: &CatalogChanges,
+    planned: &Planned,
+    snapshot: Option<Timestamp>,
+) -> SqlResult<()> {
+    let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
+    let Some(at) = snapshot.filter(|_| !catalog.is_undisturbed(known)) else { return Ok(()) };
+
+    // No other session can change a table that this one has made or changed.
+    let is_own = |oid: Oid| changes.has_created(oid) || changes.has_changed(oid);
+    let read = planned.read.iter().filter(|(oid, _)| !is_own(*oid));
+    let tables: Vec<&Table> =
+        read.filter_map(|(oid, _)| known.table(*oid).map(Arc::as_ref)).collect();
+    if tables.is_empty() || Bug::StalePlanReads.is_planted() {
+        return Ok(());
+    }
+
+    match Box::pin(catalog.has_abandoned(&tables, at)).await {
+        Ok(false) => Ok(()),
+        Ok(true) => Err(catalog_changed()),
+        Err(error) => Err(errors::from_catalog(error, known)),
+    }
 }
 
 /// Fails if a read-only transaction may not run the plan. As in PostgreSQL, it may write to temporary

@@ -33,7 +33,7 @@ impl Session {
         };
         planned.check()?;
 
-        if !self.knows_catalog(planned) {
+        if !self.may_read_point(planned) {
             return Ok(false);
         }
 
@@ -45,6 +45,11 @@ impl Session {
         // Where this node cannot answer at once, the statement goes the long way.
         let Some(row) = self.row_now(&point, planned, open, &env)? else { return Ok(false) };
 
+        // After the read, as the process may pause anywhere: DDL may have replaced the table's storage.
+        if !self.engine().catalog().is_undisturbed(&planned.view.catalog) {
+            return Ok(false);
+        }
+
         tracing::trace!(target: "statement", "Session::read_point");
         sink.begin_rows(fields, output.formats, &settings, output.announce);
         if let Some(row) = &row {
@@ -55,13 +60,11 @@ impl Session {
         Ok(true)
     }
 
-    /// Whether the catalog that the statement was planned with is certainly that of now.
-    fn knows_catalog(&self, planned: &Planned) -> bool {
+    /// False when the statement may have to wait, or is to read from a follower.
+    fn may_read_point(&self, planned: &Planned) -> bool {
         // Another session may have locked the table.
         let has_fences = !planned.view.catalog.fences().is_empty();
-
-        // Without a lease this node may have an old catalog.
-        !has_fences && self.has_lease() && !self.shared.guc.lock().derived().follower_reads
+        !has_fences && !self.shared.guc.lock().derived().follower_reads
     }
 
     /// The one row, or that there is none; `None` when this node cannot tell without waiting.

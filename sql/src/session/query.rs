@@ -1,7 +1,7 @@
 //! Running a plan and sending its rows.
 
 use super::job::{Output, Reading};
-use super::pins::{check_size, prepare_write};
+use super::pins::{self, check_size, prepare_write};
 use super::planning::{Planned, Run, field_of};
 use super::shared::Shared;
 use super::transaction::Transaction;
@@ -21,6 +21,7 @@ pub(crate) async fn run_plan<S: RowSink>(
     is_alone: bool,
     sink: &mut S,
 ) -> SqlResult<String> {
+    let had_snapshot = transaction.txn.snapshot_ts().is_some();
     prepare_write(shared, transaction, &run.planned).await?;
     let has_rows = run.planned.fields.is_some();
 
@@ -45,6 +46,9 @@ pub(crate) async fn run_plan<S: RowSink>(
             run.rows_sent += batch.rows as u64;
         }
     }
+
+    let drawn = transaction.txn.snapshot_ts().filter(|_| !had_snapshot);
+    pins::check_storage(shared, &transaction.changes, &run.planned, drawn).await?;
 
     // Deferred constraints are checked at the end of the transaction.
     put_off(shared, transaction, run.execution.take_deferred())?;

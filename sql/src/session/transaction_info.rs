@@ -3,6 +3,7 @@
 
 use super::advisory::AdvisoryLocks;
 use super::transaction_id::IdOfTransaction;
+use base::meta_api::LeaseEpoch;
 use catalog::advisory::AdvisoryKey;
 use catalog::{Oid, Pin, TableLock};
 use parking_lot::Mutex;
@@ -83,16 +84,27 @@ impl Drop for Wait {
 pub(crate) struct Pins {
     pins: Vec<Pin>,
     info: Arc<TransactionInfo>,
+    /// The epoch of the first pin for writing. It stays when a fence takes the place of the pin.
+    write_epoch: Option<LeaseEpoch>,
 }
 
 impl Pins {
     pub(crate) fn new(info: Arc<TransactionInfo>) -> Pins {
-        Pins { pins: Vec::new(), info }
+        Pins { pins: Vec::new(), info, write_epoch: None }
     }
 
     pub(crate) fn push(&mut self, pin: Pin) {
         self.info.tables.lock().push((pin.table(), pin.lock()));
+        if pin.lock() >= TableLock::RowExclusive {
+            self.write_epoch.get_or_insert(pin.epoch());
+        }
         self.pins.push(pin);
+    }
+
+    /// The epoch of the lease on which the transaction's writes rest. Reads need none: their snapshot fits
+    /// the definition that they know.
+    pub(crate) fn write_epoch(&self) -> Option<LeaseEpoch> {
+        self.write_epoch
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Pin> {

@@ -102,11 +102,14 @@ pub(crate) async fn open(
     planned: &Arc<Planned>,
     params: &Arc<[Datum]>,
 ) -> SqlResult<Box<Reading>> {
+    let had_snapshot = transaction.txn.snapshot_ts().is_some();
     pins::prepare_write(shared, transaction, planned).await?;
 
     // The plan reads on through this, whatever the transaction does meanwhile.
     let reader = transaction.txn.reader().await;
     let reader = reader.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
+    let drawn = reader.snapshot_ts().filter(|_| !had_snapshot);
+    pins::check_storage(shared, &transaction.changes, planned, drawn).await?;
     let run = planned.start(params.clone(), shared.settings())?;
     Ok(Box::new(Reading { run, reader }))
 }

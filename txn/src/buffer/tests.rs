@@ -11,7 +11,7 @@ fn text(bytes: &Bytes) -> String {
 }
 
 fn put(buffer: &mut WriteBuffer, name: &str, value: &'static str) {
-    let guard = Guard::Seen(WriteCondition::Unchanged(Timestamp(7)));
+    let guard = Guard::Seen(WriteCondition::NotNewerThan(Timestamp(7)));
     buffer.change(key(name), Change::Put(Bytes::from_static(value.as_bytes())), guard);
 }
 
@@ -127,7 +127,7 @@ fn the_first_guard_of_a_key_stays() {
     buffer.change(key("a"), Change::Delete, Guard::Free);
     buffer.insert(key("a"), Bytes::from_static(b"2"));
     let writes = buffer.writes();
-    assert_eq!(writes[0].condition, WriteCondition::Unchanged(Timestamp(7)));
+    assert_eq!(writes[0].condition, WriteCondition::NotNewerThan(Timestamp(7)));
     assert!(buffer.unchecked().is_empty());
 }
 

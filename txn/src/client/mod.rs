@@ -6,6 +6,7 @@ mod admin;
 use crate::config::TxnConfig;
 use crate::ids::{TxnIds, allocate};
 use crate::keeper::Keeper;
+use crate::lease::Lease;
 use crate::meta_client::{MetaClient, mismatch};
 use crate::oracle::Oracle;
 use crate::patience::Patience;
@@ -20,6 +21,7 @@ use base::meta_api::{IdKind, MetaRequest, MetaResponse};
 use base::{Clock, Key, KvError, KvResult, NodeId, Pushdown, Timestamp, Transport, TxnId};
 use bytes::Bytes;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The parts of the process that the coordinator uses.
 pub struct TxnEnv {
@@ -49,6 +51,8 @@ pub(crate) struct Core {
     pub(crate) ids: TxnIds,
     pub(crate) snapshots: ActiveSnapshots,
     pub(crate) keeper: Keeper,
+    pub(crate) lease: Lease,
+    pub(crate) contradicted_commits: AtomicU64,
 }
 
 impl TxnClient {
@@ -63,6 +67,8 @@ impl TxnClient {
             ids: TxnIds::new(meta.clone(), env.config.id_block.max(1)),
             snapshots: ActiveSnapshots::default(),
             keeper: Keeper::default(),
+            lease: Lease::default(),
+            contradicted_commits: AtomicU64::new(0),
             meta,
             env,
         };
@@ -132,6 +138,12 @@ impl TxnClient {
     /// True if this process runs the transaction, and it may hold locks or write.
     pub fn is_running(&self, txn: TxnId) -> bool {
         self.core.keeper.is_running(txn)
+    }
+
+    /// How often the record of a transaction has contradicted what its client was told. Anything but zero
+    /// is a broken promise.
+    pub fn contradicted_commits(&self) -> u64 {
+        self.core.contradicted_commits.load(Ordering::Relaxed)
     }
 
     /// The clock of the process.

@@ -19,8 +19,10 @@ use crate::sender::{Attempt, Failed, Sending};
 use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::resolve::ResolveRequest;
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
-use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
+use base::zoo::Bug;
+use base::{Key, KvResult, Span, Timestamp, TxnId};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// Most spans in a record that is too small for all keys.
@@ -96,6 +98,12 @@ async fn finish(
         Verdict::Abort => Some(EndTxnAction::Abort),
     };
 
+    if let Verdict::Commit(ts) = verdict
+        && Bug::ResolveBeforeRecord.is_planted()
+    {
+        resolve(core, record.anchor.txn, keys.clone(), TxnStatus::Committed(ts)).await?;
+    }
+
     let recorded = match action {
         Some(action) => Some(end_txn(core, &record, action).await?),
         None => None,
@@ -110,6 +118,7 @@ async fn finish(
             // The record contradicts the decision. Touch no intent: their transactions will be
             // decided by the record.
             tracing::error!(txn = %record.anchor.txn, ?status, ?verdict, "a decision was not kept");
+            core.contradicted_commits.fetch_add(1, Ordering::Relaxed);
             return Ok(());
         }
     };
@@ -162,8 +171,8 @@ pub(super) fn record_bytes(keys: &[Key]) -> usize {
     keys.iter().map(|key| key.len()).sum()
 }
 
-/// Sends a decision to the record's range. The error `TxnAborted` means that there is no record and
-/// never will be.
+/// Sends a decision to the record's range. The error `TxnForgotten` means that there is no record and
+/// never will be, and that this call has not written one.
 pub(super) async fn end_txn(
     core: &Core,
     record: &Record,
@@ -171,7 +180,7 @@ pub(super) async fn end_txn(
 ) -> KvResult<TxnStatus> {
     let Record { anchor, begun } = record;
     let sending = Sending::new(Some(anchor.txn), core.env.config.outage);
-    let mut patience = Patience::default();
+    let (mut patience, mut was_sent) = (Patience::default(), false);
     loop {
         let route = core.router.lookup(&anchor.anchor).await?;
         let make = |_: Attempt| {
@@ -183,13 +192,15 @@ pub(super) async fn end_txn(
                 RangeResponse::EndTxn(response) => return Ok(response.status),
                 _ => return Err(mismatch("the end of a transaction")),
             },
-            Err(Failed::Recut { .. }) => patience.recut(&core.env).await?,
+            Err(Failed::Recut { maybe_done }) => {
+                was_sent |= maybe_done;
+                patience.recut(&core.env).await?;
+            }
             // The record may be missing because an earlier attempt has decided and other
             // transactions have cleaned up.
-            Err(Failed::Error { error: KvError::TxnAborted { txn }, maybe_done: true }) => {
-                return Err(KvError::Ambiguous(format!("the record of {txn} is forgotten")));
+            Err(Failed::Error { error, maybe_done }) => {
+                return Err(fate(error, maybe_done || was_sent));
             }
-            Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),
         }
     }
 }

@@ -29,7 +29,7 @@ pub(super) async fn heartbeats(core: &Arc<Core>, record: &Record) -> (KvError, b
             Some(Ok(TxnStatus::Aborted)) => {
                 return (KvError::TxnAborted { txn: record.anchor.txn }, false);
             }
-            Some(Err(error @ KvError::TxnAborted { .. })) => return (error, true),
+            Some(Err(error @ KvError::TxnForgotten { .. })) => return (error, true),
             _ => {}
         }
     }

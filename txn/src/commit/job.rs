@@ -13,9 +13,14 @@ use crate::scatter::Routed;
 use crate::sender::Sending;
 use crate::snapshots::PinnedSnapshot;
 use base::api::{Write, WriteOp};
+use base::meta_api::LeaseEpoch;
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp, TxnId};
 use std::sync::Arc;
 use std::time::Duration;
+
+/// How far a commit's deadline lies behind its drawn timestamp at least: a leader may have to draw a later one.
+const DEADLINE_ROOM: Duration = Duration::from_secs(1);
 
 /// The result of a run.
 pub(super) struct Done {
@@ -58,8 +63,8 @@ impl Drop for Kept {
 pub(super) enum Step {
     /// Committed at this timestamp.
     Committed(Timestamp),
-    /// SERIALIZABLE: another transaction has already read at or above the timestamp. Nothing is
-    /// committed; try a later one.
+    /// Another transaction has already read at or above the timestamp, and SERIALIZABLE or the deadline
+    /// lets the leader take no other. Nothing is committed; try a later one.
     TooLate,
 }
 
@@ -86,6 +91,12 @@ pub(super) struct CommitJob {
     pub(super) begun: Option<PinnedSnapshot>,
     /// Shared with the caller.
     pub(super) stage: Arc<Stage>,
+    /// The epoch of the node's lease on which the transaction rests, if it does.
+    pub(super) lease: Option<LeaseEpoch>,
+    /// The transaction may commit up to here. [`CommitJob::extend_deadline`] raises it.
+    pub(super) deadline: Timestamp,
+    /// A STAGING record was sent, so others may commit the transaction.
+    pub(super) is_staged: bool,
 }
 
 impl CommitJob {
@@ -117,7 +128,10 @@ impl CommitJob {
             };
 
             match self.attempt(ts).await? {
-                Step::Committed(ts) => return Ok(ts),
+                Step::Committed(ts) => {
+                    assert!(ts <= self.deadline, "committed at {ts}, beyond {}", self.deadline);
+                    return Ok(ts);
+                }
                 // The next attempt checks the reads again, at a later timestamp.
                 Step::TooLate => {}
             }
@@ -131,12 +145,31 @@ impl CommitJob {
     /// Draws a new commit timestamp, and proves that all reads would give the same result at it.
     async fn draw_and_refresh(&mut self) -> KvResult<Timestamp> {
         let ts = self.core.oracle.now().await?;
-        if !self.reads.is_empty() {
+        if !self.reads.is_empty() && !Bug::NoRefresh.is_planted() {
             let sending = Sending::new(Some(self.txn), self.core.env.config.outage);
             refresh::check(&self.core, sending, &self.reads, self.read_ts, ts).await?;
             self.read_ts = ts;
         }
+
+        self.extend_deadline(ts.plus(DEADLINE_ROOM)).await?;
         Ok(ts)
+    }
+
+    /// Makes sure that the transaction may commit up to this timestamp.
+    pub(super) async fn extend_deadline(&mut self, needed: Timestamp) -> KvResult<()> {
+        let Some(epoch) = self.lease else {
+            self.deadline = Timestamp::MAX;
+            return Ok(());
+        };
+
+        if self.deadline < needed {
+            let deadline = self.core.lease_deadline(epoch, needed).await?;
+            if !self.stage.extend(deadline) {
+                return Err(KvError::Cancelled);
+            }
+            self.deadline = deadline;
+        }
+        Ok(())
     }
 
     /// Tries to commit at one timestamp. After an error the transaction is abandoned.

@@ -54,6 +54,9 @@ impl TxnClient {
             has_intents: false,
             begun: None,
             stage: Arc::new(Stage::default()),
+            lease: None,
+            deadline: Timestamp::ZERO,
+            is_staged: false,
         };
 
         // It goes on to its end even if the caller stops waiting.

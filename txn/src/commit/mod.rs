@@ -29,11 +29,12 @@ use crate::release::{self, Release};
 use crate::run_to_end::RunToEnd;
 use crate::txn::{Isolation, Txn};
 use base::api::lock::{LockStrength, LockWait};
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp, TxnId};
 use futures::future::{Either, join, select};
 use job::{CommitJob, Done, Next};
 pub(crate) use spill::Spilled;
-use stage::Stage;
+use stage::{OpenOutcome, Stage};
 use std::future::pending;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -70,7 +71,9 @@ impl Txn {
         }
 
         // Intents have to be there before the record says that they count.
-        self.settle_spilled().await?;
+        if !Bug::SpillNotAwaited.is_planted() {
+            self.settle_spilled().await?;
+        }
         let has_spilled = self.spilled.is_some();
 
         // A transaction that writes nothing is valid at its snapshot, so there is nothing to
@@ -140,18 +143,28 @@ impl Txn {
             begun: spilled.as_mut().and_then(|spilled| spilled.begun.take()),
             spilled,
             stage: stage.clone(),
+            lease: self.lease.filter(|_| !Bug::DeadlineIgnored.is_planted()),
+            deadline: Timestamp::ZERO,
+            is_staged: false,
         };
 
         let clock = self.core.env.clock.clone();
         let running = RunToEnd::new(clock, Box::pin(job.run()));
+        let outcome = OpenOutcome::new(&self.core, &stage);
 
-        match select(running, interrupt).await {
+        let done = match select(running, interrupt).await {
             Either::Left((done, _)) => Ok(done),
             // Dropping the running job moves it to the background. It has not sent anything yet,
             // and sees that it must not.
             Either::Right(_) if stage.give_up() => Err(KvError::Cancelled),
             Either::Right(((), running)) => self.leave(txn, running).await,
+        };
+
+        let error = done.as_ref().map_or_else(Some, |done| done.result.as_ref().err());
+        if !error.is_some_and(KvError::is_ambiguous) {
+            outcome.close();
         }
+        done
     }
 
     /// Handles an interrupt after the commit was sent. Ends its waits for locks, which usually

@@ -33,6 +33,7 @@ impl CommitJob {
                     writes: self.writes.clone(),
                     commit_ts: ts,
                     exact: self.is_exact,
+                    deadline: self.deadline,
                     is_retry: is_retry || attempt == Attempt::Retry,
                 })
             };

@@ -15,7 +15,7 @@ use crate::snapshots::PinnedSnapshot;
 use crate::txn::Txn;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, Write};
-use base::{Clock, Key, KvError, KvResult};
+use base::{Clock, Key, KvError, KvResult, Timestamp};
 use bytes::BytesMut;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -173,6 +173,7 @@ async fn prewrite(
                 writes: writes.iter().map(|write| (*write).clone()).collect(),
                 ts,
                 exact: false,
+                deadline: Timestamp::MAX,
                 staging: None,
             })
         };

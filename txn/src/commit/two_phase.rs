@@ -28,6 +28,7 @@ use crate::snapshots::PinnedSnapshot;
 use base::api::end_txn::EndTxnAction;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse, Staging};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus, Write};
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp};
 use futures::future::{BoxFuture, Either, select};
 use std::pin::pin;
@@ -48,7 +49,7 @@ const WRITES_BESIDE_HEARTBEATS: usize = 4_096;
 enum Prewritten {
     /// All intents were written. This is their highest timestamp.
     All(Timestamp),
-    /// SERIALIZABLE: a range could not write at the given timestamp.
+    /// A range could not write at the given timestamp, and was allowed no later one.
     TooLate,
 }
 
@@ -70,6 +71,7 @@ impl CommitJob {
             && self.fits_one_command()
             && record_bytes(&keys) <= self.core.env.config.record_bytes_max;
         let staging = is_parallel.then(|| Staging { ts, keys: keys.clone() });
+        self.is_staged |= is_parallel;
 
         // All intents of an earlier attempt may exist, so even a refusal now leaves its outcome
         // open.
@@ -120,6 +122,9 @@ impl CommitJob {
         let outage = self.core.env.config.outage;
         let wait = if self.spilled.is_some() { outage } else { COMMIT_LOCK_WAIT };
         let sending = Sending::new(Some(self.txn), self.wait.min(wait));
+
+        // Without a STAGING record, the intents decide nothing, and may take as long as they need.
+        let deadline = if staging.is_some() { self.deadline } else { Timestamp::MAX };
         let make = |writes: &[&Write], _: Attempt| {
             // Only the range of the anchor writes the record.
             let has_anchor = writes.iter().any(|write| write.key == record.anchor.anchor);
@@ -129,6 +134,7 @@ impl CommitJob {
                 writes: writes.iter().map(|write| (*write).clone()).collect(),
                 ts,
                 exact: self.is_exact,
+                deadline,
                 staging: staging.clone().filter(|_| has_anchor),
             })
         };
@@ -161,10 +167,13 @@ impl CommitJob {
         mut ts: Timestamp,
     ) -> KvResult<Step> {
         for _ in 0..COMMIT_ATTEMPTS_MAX {
+            // Prewrites with a STAGING record have kept to the deadline. So this fails only without one.
+            self.extend_deadline(ts).await.inspect_err(|_| self.abandon())?;
+
             let action = commit(&self.core, ts, &keys);
             let status = match end_txn(&self.core, &record, action).await {
                 Ok(status) => status,
-                Err(aborted @ KvError::TxnAborted { .. }) => return Err(aborted),
+                Err(KvError::TxnForgotten { .. }) => return Err(self.forgotten(record, keys)),
                 // The record may or may not have been written. Cleanup finds out, but the caller
                 // cannot wait for it.
                 Err(error) => {
@@ -201,6 +210,17 @@ impl CommitJob {
         Err(KvError::TxnAborted { txn: self.txn })
     }
 
+    /// The error of a transaction whose record is forgotten, and which has not committed explicitly.
+    fn forgotten(&self, record: Record, keys: Vec<Key>) -> KvError {
+        self.finish_in_background(record, keys, Verdict::Abort);
+
+        // Others may have found all of its intents, committed it, and cleaned up.
+        match self.is_staged && !Bug::ForgottenMeansAborted.is_planted() {
+            true => KvError::Ambiguous(KvError::TxnForgotten { txn: self.txn }.to_string()),
+            false => KvError::TxnAborted { txn: self.txn },
+        }
+    }
+
     /// Handles a failed prewrite. Usually the transaction cannot have been committed. But if an
     /// answer was lost, or an earlier attempt has left intents, all intents may exist. Then this
     /// asks the record to abort, and takes its answer.
@@ -211,7 +231,12 @@ impl CommitJob {
         error: KvError,
         maybe_done: bool,
     ) -> KvResult<Step> {
-        // A range has refused its writes, and no answer is missing: the transaction cannot be committed.
+        let error = match error {
+            KvError::TxnForgotten { txn } => KvError::TxnAborted { txn },
+            other => other,
+        };
+
+        // A range has refused its writes and no answer is missing: the transaction cannot be committed.
         if !maybe_done {
             self.finish_in_background(record, keys, Verdict::Abort);
             return Err(error);
@@ -227,6 +252,7 @@ impl CommitJob {
                 self.finish_in_background(record, keys, Verdict::Abort);
                 Err(error)
             }
+            Some(Err(KvError::TxnForgotten { .. })) => Err(self.forgotten(record, keys)),
 
             // The record does not answer in time. The cleanup decides later, but the caller needs
             // an answer now.

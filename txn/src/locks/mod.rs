@@ -2,7 +2,7 @@
 //!
 //! **Locks live in the memory of range leaders and can get lost**, for example when the leader
 //! changes. So every lock turns into a condition at COMMIT: the version that was seen under it is
-//! still the newest one.
+//! still the newest one, and no other transaction has locked the row and committed since.
 
 use base::api::lock::LockStrength;
 use base::api::{Write, WriteCondition, WriteOp};
@@ -16,6 +16,8 @@ pub(crate) struct HeldLock {
     /// the older timestamp stays: the lock may have been lost in between, and COMMIT must find a
     /// version that came then.
     pub(crate) observed: Timestamp,
+    /// Since when the lock keeps others out ([`base::api::lock::LockResponse::since`]).
+    pub(crate) since: Timestamp,
     /// True if that version was a value and not a tombstone.
     pub(crate) is_live: bool,
     pub(crate) strength: LockStrength,
@@ -31,7 +33,11 @@ impl HeldLock {
             (true, _) => WriteCondition::Held(self.observed),
             // Others may have changed the row, but not its key.
             (false, true) if self.strength == LockStrength::KeyShared => WriteCondition::Present,
-            (false, true) => WriteCondition::Unchanged(self.observed),
+            (false, true) => WriteCondition::Locked {
+                observed: self.observed,
+                since: self.since,
+                is_shared: self.strength == LockStrength::Shared,
+            },
             (false, false) => WriteCondition::NotNewerThan(self.observed),
         }
     }
@@ -94,6 +100,11 @@ impl LockSet {
                 if is_first_sight || lock.observed < held.observed {
                     (held.observed, held.is_live) = (lock.observed, lock.is_live);
                 }
+
+                // Up to now others were free to share the lock.
+                let was_shared =
+                    held.strength <= LockStrength::Shared && lock.strength > held.strength;
+                held.since = if was_shared { lock.since } else { held.since.min(lock.since) };
                 held.strength = held.strength.max(lock.strength);
             }
             None => {

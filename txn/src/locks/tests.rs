@@ -7,6 +7,7 @@ fn key(name: &str) -> Key {
 fn lock(observed: u64) -> HeldLock {
     HeldLock {
         observed: Timestamp(observed),
+        since: Timestamp(observed),
         is_live: true,
         strength: LockStrength::Exclusive,
         is_needed: false,

@@ -16,6 +16,7 @@ use crate::read_set::ReadSet;
 use crate::release;
 use crate::view::View;
 use crate::watch::TxnWatch;
+use base::meta_api::LeaseEpoch;
 use base::{KvResult, NodeId, RangeId, Span, TxnId};
 use bytes::Bytes;
 use savepoint::Savepoint;
@@ -84,6 +85,8 @@ pub struct Txn {
     pub(crate) lock_timeout: Option<Duration>,
     /// Its caller cannot leave a commit whose outcome is open.
     pub(crate) must_know: bool,
+    /// The epoch of the node's lease on which the commit rests, if it does.
+    pub(crate) lease: Option<LeaseEpoch>,
     pub(crate) buffer: WriteBuffer,
     /// Writes that have left the buffer already.
     pub(crate) spilled: Option<Spilled>,
@@ -113,6 +116,7 @@ impl Txn {
             follower_reads: false,
             lock_timeout: None,
             must_know: false,
+            lease: None,
 
             buffer: WriteBuffer::default(),
             spilled: None,
@@ -151,6 +155,11 @@ impl Txn {
     /// has to undo if nothing was committed.
     pub fn require_outcome(&mut self) {
         self.must_know = true;
+    }
+
+    /// COMMIT fails with `LeaseRevoked` unless its timestamp lies within this epoch of the node's lease.
+    pub fn require_lease(&mut self, epoch: LeaseEpoch) {
+        self.lease = Some(epoch);
     }
 
     /// Reads go to a replica on this node if there is one, instead of the range's leader. They

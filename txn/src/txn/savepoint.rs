@@ -3,6 +3,7 @@
 use super::Txn;
 use crate::locks::Undone;
 use crate::release;
+use base::zoo::Bug;
 use base::{KvError, KvResult};
 
 /// A transaction with more writes or locks is rolled back in the background. That takes tens of
@@ -59,7 +60,9 @@ impl Txn {
         self.buffer.hide(false);
         self.savepoints.truncate(at + 1);
         let marks = self.savepoints[at];
-        self.buffer.undo_to(marks.buffer);
+        if !Bug::SavepointKeepsWrites.is_planted() {
+            self.buffer.undo_to(marks.buffer);
+        }
         Ok(marks)
     }
 

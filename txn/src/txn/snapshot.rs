@@ -78,6 +78,11 @@ impl Txn {
         self.view = View::Drawn(self.core.snapshots.pin(at));
     }
 
+    /// The timestamp of the statement's snapshot, once it has one.
+    pub fn snapshot_ts(&self) -> Option<Timestamp> {
+        self.aside.as_ref().unwrap_or(&self.view).ts()
+    }
+
     /// True while the newest state is read instead of the snapshot.
     pub(crate) fn reads_newest(&self) -> bool {
         self.aside.is_some()

@@ -13,7 +13,9 @@ use base::api::scan::{ScanRequest, ScanResponse};
 use base::api::{
     RangeOp, RangeRequest, RangeResponse, ReadAt, TxnStatus, Write, WriteCondition, WriteOp,
 };
-use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
+use base::meta_api::{
+    LEASE_HORIZON, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse, RangeStatus,
+};
 use base::{
     BoxFuture, Clock, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, Span, Timestamp,
     Transport, TxnId,
@@ -41,6 +43,8 @@ pub(crate) enum Fault {
     LoseAnswer,
     /// It never arrives.
     LoseRequest,
+    /// It arrives when the lease of its node is revoked, and all keys were read since.
+    Late,
     /// It is answered like this.
     Answer(KvError),
 }
@@ -63,8 +67,11 @@ pub(crate) struct State {
     pub(crate) records: BTreeMap<TxnId, TxnStatus>,
     /// Highest read per key, for TooLate and for higher commit timestamps.
     pub(crate) read: BTreeMap<Key, Timestamp>,
+    /// The same for all keys.
+    pub(crate) read_everywhere: Timestamp,
     pub(crate) next_ts: u64,
     pub(crate) next_id: u64,
+    pub(crate) lease_epoch: LeaseEpoch,
     pub(crate) trace: Vec<String>,
 }
 
@@ -177,6 +184,15 @@ impl State {
                 let found = ranges.iter().filter(|range| range.descriptor.contains(&key));
                 MetaResponse::Ranges(found.map(status).collect())
             }
+            MetaRequest::RenewLease { .. } => {
+                self.trace.push(format!("{node} meta: renew the lease"));
+                MetaResponse::Lease(LeaseGrant {
+                    epoch: self.lease_epoch,
+                    deadline: self.draw(1).plus(LEASE_HORIZON),
+                    earlier_deadline: Timestamp::ZERO,
+                    catalog_version: Timestamp::ZERO,
+                })
+            }
             _ => return Err(KvError::Fatal("not in the fake".into())),
         })
     }
@@ -195,6 +211,12 @@ impl State {
             Some(Fault::LoseAnswer) => {
                 let _ = self.evaluate(node, request);
                 Err(KvError::Unreachable { node, maybe_sent: true })
+            }
+            Some(Fault::Late) => {
+                self.next_ts = Timestamp(self.next_ts).plus(2 * LEASE_HORIZON).0;
+                self.lease_epoch = LeaseEpoch(self.draw(1));
+                self.read_everywhere = self.draw(1);
+                self.evaluate(node, request)
             }
             None => self.evaluate(node, request),
         };
@@ -343,7 +365,7 @@ impl State {
                 }
             }
         }
-        Ok(RangeResponse::Lock(LockResponse { values }))
+        Ok(RangeResponse::Lock(LockResponse { values, since: Timestamp(self.next_ts - 1) }))
     }
 
     fn check(&self, txn: Option<TxnId>, write: &Write) -> KvResult<()> {
@@ -361,7 +383,9 @@ impl State {
             WriteCondition::NotNewerThan(ts) if newer > ts => {
                 Err(KvError::WriteConflict { key, newer })
             }
-            WriteCondition::Unchanged(ts) | WriteCondition::Held(ts) if newer != ts => {
+            WriteCondition::Locked { observed: ts, .. } | WriteCondition::Held(ts)
+                if newer != ts =>
+            {
                 Err(KvError::WriteConflict { key, newer })
             }
             WriteCondition::Present if value.is_none() => {
@@ -375,7 +399,7 @@ impl State {
     /// The timestamp at which the keys may be written: above every read of them.
     fn allowed(&mut self, writes: &[Write], ts: Timestamp) -> Timestamp {
         let read = writes.iter().filter_map(|write| self.read.get(&write.key)).max();
-        if read.is_some_and(|read| *read >= ts) { self.draw(1) } else { ts }
+        if read.max(Some(&self.read_everywhere)) >= Some(&ts) { self.draw(1) } else { ts }
     }
 
     fn commit_1pc(
@@ -396,7 +420,7 @@ impl State {
         }
         commit.writes.iter().try_for_each(|write| self.check(txn, write))?;
         let ts = self.allowed(&commit.writes, commit.commit_ts);
-        if commit.exact && ts != commit.commit_ts {
+        if commit.exact && ts != commit.commit_ts || ts > commit.deadline {
             return Ok(RangeResponse::Commit1Pc(Commit1PcResponse::TooLate(ts)));
         }
         for write in commit.writes {
@@ -413,7 +437,7 @@ impl State {
             return Err(KvError::TxnAborted { txn });
         }
         let ts = self.allowed(&prewrite.writes, prewrite.ts);
-        if prewrite.exact && ts != prewrite.ts {
+        if prewrite.exact && ts != prewrite.ts || ts > prewrite.deadline {
             return Ok(RangeResponse::Prewrite(PrewriteResponse::TooLate(ts)));
         }
         for write in prewrite.writes {

@@ -5,6 +5,7 @@ use super::cluster::{FakeCluster, Fault};
 use super::show;
 use base::api::lock::{LockStrength, LockWait};
 use base::api::{Write, WriteCondition, WriteOp};
+use base::meta_api::LeaseEpoch;
 use base::{Clock, FragmentRun, Key, KvError, KvResult, MonoTime, Pushdown, RowFlow, Span};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -97,6 +98,12 @@ impl Interpreter {
                 state.read.insert(key(args[0]), ts);
                 state.next_ts = state.next_ts.max(ts.0);
             }
+            // The oracle's time passes, in seconds.
+            "oracle" => {
+                let time = Duration::from_secs(args[0].parse().expect("seconds"));
+                let mut state = self.cluster.state.lock();
+                state.next_ts = base::Timestamp(state.next_ts).plus(time).0;
+            }
             "lose-lock" => drop(self.cluster.state.lock().locks.remove(&key(args[0]))),
             "fault" => self.fault(args),
             "wait" => {
@@ -151,6 +158,8 @@ impl Interpreter {
             "ambiguous" => Fault::Answer(KvError::Ambiguous("leadership lost".into())),
             // By a range where the transaction has ended.
             "cancelled" => Fault::Answer(KvError::Cancelled),
+            "late" => Fault::Late,
+            "forgotten" => Fault::Answer(KvError::TxnForgotten { txn: base::TxnId::default() }),
             "no-leader" => {
                 Fault::Answer(KvError::NotLeader { range: base::RangeId(1), leader: None })
             }
@@ -303,6 +312,7 @@ async fn statement(
         }
         "settle" => txn.settle_spilled().await?,
         "hold" => txn.hold(args.iter().map(|arg| key(arg)).collect()).await?,
+        "require-lease" => txn.require_lease(LeaseEpoch::default()),
         "newest" => txn.read_newest().await?,
         "snapshot" => txn.read_snapshot(),
         "savepoint" => return Ok(Answer::Savepoint(txn.savepoint())),

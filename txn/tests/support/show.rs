@@ -95,7 +95,7 @@ fn writes(writes: &[Write]) -> String {
         let condition = match write.condition {
             WriteCondition::NotNewerThan(Timestamp::MAX) => String::new(),
             WriteCondition::NotNewerThan(ts) => format!("<={}", ts.0),
-            WriteCondition::Unchanged(ts) => format!("@{}", ts.0),
+            WriteCondition::Locked { observed: ts, .. } => format!("@{}", ts.0),
             WriteCondition::Held(ts) => format!("@{}+lock", ts.0),
             WriteCondition::Absent => "!".into(),
             WriteCondition::Present => "&".into(),

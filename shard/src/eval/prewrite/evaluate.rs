@@ -1,11 +1,12 @@
 //! Checks a prewrite on one state of the data.
 
 use crate::call::{Call, View};
-use crate::eval::end_txn;
 use crate::eval::write::{self, Newest};
-use crate::replica::record_slot;
+use crate::eval::{end_txn, lock_marks};
+use crate::replica::{intent_slot, record_slot};
 use base::api::prewrite::PrewriteRequest;
 use base::api::{TxnStatus, Write};
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp};
 use storage::mvcc::{self, Intent, TxnRecord};
 
@@ -78,7 +79,9 @@ pub(super) fn evaluate(call: &Call, view: &View, request: &PrewriteRequest) -> K
     // Then the conditions. A key with an intent of this transaction is protected by the intent, so
     // its lock is not needed any more.
     let bare = writes.iter().zip(&intents).filter(|(_, intent)| intent.is_none());
-    write::check_held(call, bare.map(|(write, _)| write))?;
+    let bare = bare.map(|(write, _)| write);
+    write::check_held(call, bare.clone())?;
+    lock_marks::check(call, view, bare)?;
 
     for (write, newest) in writes.iter().zip(&newest) {
         write::check(write, newest.as_ref())?;
@@ -101,15 +104,16 @@ fn committed(
     record: Option<&TxnRecord>,
 ) -> KvResult<Option<Timestamp>> {
     let txn = request.anchor.txn;
+    if request.staging.is_some() {
+        end_txn::check_not_forgotten(call, txn, request.begun, record)?;
+    }
+
     match record.map(|record| record.status) {
         Some(TxnStatus::Aborted) => return Err(KvError::TxnAborted { txn }),
         // Another request has counted the intents of an earlier attempt and committed the
         // transaction.
         Some(TxnStatus::Committed(ts)) => return Ok(Some(ts)),
         Some(TxnStatus::Pending | TxnStatus::Staging(_)) => {}
-        None if request.staging.is_some() => {
-            end_txn::check_not_over(call, &request.anchor, request.begun)?
-        }
         None if call.replica.finished.contains(txn) => return Err(KvError::TxnAborted { txn }),
         None => {}
     }
@@ -159,6 +163,12 @@ fn floor(
     let keys = written.map(|((write, _), _)| &write.key);
     let mut floor = call.replica.safe_point().max(newest.unwrap_or_default());
     floor = floor.max(call.replica.sequencer.floor_below(request.ts, keys, call.txn));
+
+    // Recovery may have found an intent missing, and aborted the transaction.
+    if stands.contains(&false) && !Bug::LateCheckIntent.is_planted() {
+        let slot = intent_slot(request.anchor.txn);
+        floor = floor.max(call.replica.sequencer.floor_below(request.ts, [&slot], None));
+    }
 
     // Readers may have passed the transaction's intents, because it was made to commit above them.
     let is_staging = matches!(record, Some(r) if matches!(r.status, TxnStatus::Staging(_)));

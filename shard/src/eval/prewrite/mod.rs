@@ -63,14 +63,15 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
                 }
 
                 let floor = allowed.floor;
-                let ts = match write::choose(call, request.ts, floor, request.exact).await? {
+                let PrewriteRequest { ts, exact, deadline, .. } = request;
+                let ts = match write::choose(call, ts, floor, exact, deadline).await? {
                     Chosen::Take(ts) => ts,
                     Chosen::TooLate(ts) => return Ok(PrewriteResponse::TooLate(ts)),
                 };
                 assert!(ts > floor, "an intent at {ts} would change what was read at {floor}");
 
                 let (at, begun) = (ts.max(allowed.standing_ts), call.now());
-                replicate(&call.replica, &view, latch, plan(&request, allowed, ts)).await?;
+                replicate(&call.replica, &view, latch, plan(call, &request, allowed, ts)).await?;
 
                 // Without a staging record, small writes may be the rest of a load.
                 if request.staging.is_some() {

@@ -1,7 +1,9 @@
 //! The command of a prewrite.
 
+use crate::call::Call;
 use crate::command::effects::Effects;
 use crate::command::proposal::Plan;
+use crate::eval::lock_marks;
 use crate::eval::prewrite::evaluate::Allowed;
 use base::Timestamp;
 use base::api::TxnStatus;
@@ -9,13 +11,23 @@ use base::api::prewrite::{PrewriteRequest, Staging};
 use storage::mvcc::{Intent, TxnRecord};
 
 /// The command: writes the missing intents and the record.
-pub(super) fn plan(request: &PrewriteRequest, allowed: Allowed, ts: Timestamp) -> Plan {
+pub(super) fn plan(
+    call: &Call,
+    request: &PrewriteRequest,
+    allowed: Allowed,
+    ts: Timestamp,
+) -> Plan {
     let mut effects = Effects::with_capacity(request.writes.len() + 1);
     let fresh = request.writes.iter().zip(&allowed.stands).filter(|(_, stands)| !**stands);
-    for (write, _) in fresh {
+    let fresh = fresh.map(|(write, _)| write);
+    for write in fresh.clone() {
         let intent = Intent { anchor: request.anchor.clone(), ts, op: write.op.clone() };
         effects.put_intent(&write.key, &intent);
     }
+
+    // An intent does not tell how its row was locked. If the transaction aborts, a mark fails only those
+    // that have lost their lock.
+    lock_marks::leave(call, &mut effects, fresh, ts);
 
     if let Some(staging) = &request.staging {
         // This becomes the commit timestamp. An intent above it would not count.

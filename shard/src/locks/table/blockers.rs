@@ -7,6 +7,11 @@ use base::{Key, TxnId};
 use smallvec::SmallVec;
 
 impl LockTable {
+    /// True when the transaction holds the key's lock, of any strength.
+    pub(crate) fn holds(&self, key: &Key, txn: TxnId) -> bool {
+        self.locks.get(key).is_some_and(|lock| lock.holds(txn).is_some())
+    }
+
     /// True when the transaction holds the key's lock exclusively.
     pub(crate) fn holds_alone(&self, key: &Key, txn: TxnId) -> bool {
         let held = self.locks.get(key).and_then(|lock| lock.holds(txn));

@@ -55,6 +55,8 @@ pub struct Applier {
     pub(crate) events: Vec<LoopInput>,
     /// A batch that could not be written because the disk is full. It is tried again.
     stalled: Option<WriteBatch>,
+    /// See [`Applier::delay_notifications`]: those of the last poll.
+    delayed: Option<Vec<Notification>>,
 }
 
 /// A batch is written when it has this many bytes, even if there are more tasks.
@@ -87,7 +89,15 @@ impl Applier {
             scratch: Vec::new(),
             events: Vec::new(),
             stalled: None,
+            delayed: None,
         }
+    }
+
+    /// From now on each poll leaves the notifications about its last batch to the next one. On real
+    /// threads requests run between the write and the notifications; a simulation has one thread, and
+    /// needs this for the same.
+    pub fn delay_notifications(&mut self) {
+        self.delayed = Some(Vec::new());
     }
 
     /// Carries out all waiting tasks. Returns true if there were any. After an error the process
@@ -102,12 +112,20 @@ impl Applier {
             self.set_out_of_space(false);
         }
 
+        if let Some(delayed) = &mut self.delayed {
+            self.notifications.append(delayed);
+            self.flush()?;
+        }
+
         let mut tasks = std::mem::take(&mut self.scratch);
         self.tasks.drain_into(&mut tasks);
         let mut did_work = !tasks.is_empty();
 
         self.carry_out_all(&mut tasks)?;
         self.scratch = tasks;
+        if let Some(delayed) = &mut self.delayed {
+            delayed.append(&mut self.notifications);
+        }
         self.flush()?;
 
         if self.stalled.is_none() {

@@ -2,7 +2,8 @@
 //!
 //! `draw a b`: draws timestamps and names them. `& x get k`: starts a request named x and goes on;
 //! its answer is printed when it arrives. `advance 5000`: lets so many milliseconds pass. `hold`,
-//! `release`: what range 1 (or `range=`) proposes waits. `elect 2`: node 2 leads, in a new term.
+//! `release`: what range 1 (or `range=`) proposes waits; `write` makes it visible already.
+//! `elect 2`: node 2 leads, in a new term.
 //! `lease off`: the leader has no lease. `cancel x`: drops a request. `over 1`: transaction 1 has ended, as its
 //! node says. Everything else is a request to the range of its first key; without `&` time passes until it is answered.
 
@@ -65,6 +66,7 @@ impl Session {
                 self.world.ended.lock().insert(txn);
             }
             ["hold"] => self.world.group(RangeId(1)).hold(),
+            ["write"] => self.world.group(RangeId(1)).write_held(),
             ["release"] => self.world.group(RangeId(1)).release(),
             ["elect", node] => {
                 let node: u64 = node.parse().expect("node");
@@ -158,6 +160,10 @@ fn begun(args: &Words<'_>, ts: Timestamp) -> Timestamp {
     args.arg("begun").map_or(ts, |name| args.names.get(name))
 }
 
+fn deadline(args: &Words<'_>) -> Timestamp {
+    args.arg("deadline").map_or(Timestamp::MAX, |name| args.names.get(name))
+}
+
 fn read_at(args: &Words<'_>) -> ReadAt {
     match args.arg("at") {
         None | Some("leader") => ReadAt::Leader,
@@ -195,7 +201,8 @@ fn body(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
             let (exact, is_retry) = (args.flag("exact"), args.flag("retry"));
             let (writes, commit_ts) = (args.writes(), args.ts("ts"));
             let at = writes[0].key.clone();
-            let request = Commit1PcRequest { writes, commit_ts, exact, is_retry };
+            let request =
+                Commit1PcRequest { writes, commit_ts, exact, deadline: deadline(args), is_retry };
             (at, RangeOp::Commit1Pc(request))
         }
         "prewrite" => prewrite(args),
@@ -284,7 +291,8 @@ fn prewrite(args: &mut Words<'_>) -> (Key, RangeOp) {
     let at = writes[0].key.clone();
     let staging = staging.then(|| Staging { ts, keys: args.key_list() });
     let (anchor, begun) = (anchor(args), begun(args, ts));
-    let request = PrewriteRequest { anchor, begun, writes, ts, exact, staging };
+    let request =
+        PrewriteRequest { anchor, begun, writes, ts, exact, deadline: deadline(args), staging };
     (at, RangeOp::Prewrite(request))
 }
 

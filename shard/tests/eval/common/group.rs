@@ -121,6 +121,18 @@ impl Group {
         self.0.lock().is_held = true;
     }
 
+    /// Makes the writes of what is held up visible, and tells nobody: the applier between two of its lines.
+    pub(crate) fn write_held(&self) {
+        let state = &mut *self.0.lock();
+        for (command, _) in &state.held {
+            for member in state.replicas.values_mut() {
+                let applied = member.applied;
+                member.write(command);
+                member.applied = applied;
+            }
+        }
+    }
+
     /// Commits what was held up.
     pub(crate) fn release(&self) {
         let held = {

@@ -70,6 +70,9 @@ const ARGUMENTS: &[&str] = &[
     "coordinator",
     "begun",
     "resume",
+    "deadline",
+    "since",
+    "sharing",
 ];
 
 impl<'a> Words<'a> {
@@ -130,7 +133,8 @@ impl<'a> Words<'a> {
     }
 
     /// `k=v` puts, `k-` deletes, `k?` checks; behind it `!` for absent, `@ts` for nothing newer,
-    /// `@=ts` for unchanged, `@!ts` for unchanged and still locked.
+    /// `@=ts` for unchanged, `@!ts` for unchanged and still locked. `since=ts` says when the locks of `@=`
+    /// were taken, `sharing=ts` the same of shared ones.
     pub(crate) fn writes(&self) -> Vec<Write> {
         let mut writes: Vec<Write> = self.bare.iter().map(|word| self.write(word)).collect();
         writes.sort_by(|a, b| a.key.cmp(&b.key));
@@ -153,7 +157,11 @@ impl<'a> Words<'a> {
 
     fn seen(&self, word: &str) -> WriteCondition {
         match (word.strip_prefix('='), word.strip_prefix('!')) {
-            (Some(ts), _) => WriteCondition::Unchanged(self.names.get(ts)),
+            (Some(ts), _) => WriteCondition::Locked {
+                observed: self.names.get(ts),
+                since: self.names.get(self.arg("since").or(self.arg("sharing")).unwrap_or("max")),
+                is_shared: self.arg("sharing").is_some(),
+            },
             (None, Some(ts)) => WriteCondition::Held(self.names.get(ts)),
             (None, None) => WriteCondition::NotNewerThan(self.names.get(word)),
         }

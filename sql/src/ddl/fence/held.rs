@@ -4,7 +4,9 @@ use super::release::release;
 use crate::session::errors;
 use crate::session::query::catalog_changed;
 use crate::session::shared::Shared;
-use catalog::{Oid, TableLock, fence};
+use base::meta_api::LeaseEpoch;
+use base::zoo::Bug;
+use catalog::{Claim, Oid, TableLock, fence};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use txn::Txn;
@@ -15,12 +17,31 @@ use types::SqlResult;
 pub(crate) struct Fences {
     shared: Arc<Shared>,
     /// False as long as it may or may not be taken yet.
-    pub(super) held: BTreeMap<(Oid, TableLock), bool>,
+    held: BTreeMap<(Oid, TableLock), bool>,
+    /// One for each table of `held`.
+    claims: BTreeMap<Oid, Claim>,
 }
 
 impl Fences {
     pub(crate) fn new(shared: Arc<Shared>) -> Fences {
-        Fences { shared, held: BTreeMap::new() }
+        Fences { shared, held: BTreeMap::new(), claims: BTreeMap::new() }
+    }
+
+    /// Notes a fence before it is taken, so that it is released whatever happens.
+    pub(super) fn claim(&mut self, table: Oid, lock: TableLock) {
+        let (catalog, owner) = (self.shared.engine.catalog(), self.shared.fence_owner());
+        self.claims.entry(table).or_insert_with(|| fence::claim(catalog, table, owner));
+        self.held.insert((table, lock), false);
+    }
+
+    /// The fence stands, and keeps others out.
+    pub(super) fn set_taken(&mut self, table: Oid, lock: TableLock) {
+        self.held.insert((table, lock), true);
+    }
+
+    /// The epoch of the lease in which the first one was claimed.
+    pub(crate) fn epoch(&self) -> Option<LeaseEpoch> {
+        self.claims.values().map(Claim::epoch).min().filter(|_| !Bug::FenceNotChecked.is_planted())
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -64,6 +85,7 @@ impl Fences {
     pub(crate) fn forget_removed(&mut self) {
         let removed: Vec<Oid> = self.tables().into_iter().filter(|t| self.has(*t)).collect();
         self.held.retain(|(table, _), is_taken| !*is_taken || !removed.contains(table));
+        self.claims.retain(|table, _| !removed.contains(table));
     }
 
     /// Removes those that are left after the transaction's end.
@@ -78,6 +100,10 @@ impl Fences {
         if tables.is_empty() {
             return Ok(());
         }
+
+        // Without their claims they protect nothing, also if the release fails.
+        self.claims.retain(|table, _| used.contains(table));
+        self.held.iter_mut().for_each(|((table, _), is_taken)| *is_taken &= used.contains(table));
 
         // Every COMMIT comes here, and few have fences: in a box, the others need not make room for it.
         let owner = self.shared.fence_owner();
@@ -95,9 +121,10 @@ impl Drop for Fences {
         let (engine, owner) = (self.shared.engine.clone(), self.shared.fence_owner());
         let tables = self.tables();
         self.held.clear();
+        self.claims.clear();
         self.shared.engine.clock().spawn(Box::pin(async move {
             if let Err(error) = release(&engine, &tables, owner).await {
-                // The next writer finds the fence abandoned once the session has ended.
+                // The next writer finds the fence abandoned.
                 tracing::warn!(%error, "fences could not be released");
             }
         }));

@@ -17,5 +17,5 @@ mod waits;
 
 pub(crate) use ahead::wait;
 pub(crate) use held::Fences;
-pub(crate) use release::{is_abandoned, release_of_earlier_life};
+pub(crate) use release::release_of_earlier_life;
 pub(crate) use waits::FenceWaits;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use txn::Isolation;
 use types::SqlResult;
 
-/// Removes fences outside of the transaction that took them.
+/// Removes fences on which their owner has no claim any more.
 pub(super) async fn release(
     engine: &Arc<Engine>,
     tables: &[Oid],
@@ -20,12 +20,26 @@ pub(super) async fn release(
     let mut txn = engine.client().begin(Isolation::ReadCommitted, false);
     let mut released = Vec::new();
     for table in tables {
-        if fence::release(&mut txn, *table, owner).await.map_err(to_sql_too)? {
+        if fence::release_abandoned(engine.catalog(), &mut txn, *table, owner)
+            .await
+            .map_err(to_sql_too)?
+        {
             released.push(*table);
         }
     }
     if released.is_empty() {
         txn.rollback().await;
+
+        // The owner's commit has removed a fence that this node still knows, and may never be announced.
+        let is_known = |table: &Oid| {
+            catalog
+                .fences()
+                .get(table)
+                .is_some_and(|all| all.iter().any(|fence| fence.owner == owner))
+        };
+        if tables.iter().any(is_known) {
+            engine.catalog().publish_all().await.map_err(to_sql_too)?;
+        }
         return Ok(());
     }
 
@@ -38,8 +52,7 @@ pub(super) async fn release(
     Ok(())
 }
 
-/// Removes what an earlier life of this process has left: no other process can tell that it is
-/// over.
+/// Removes what an earlier life of this process has left, before a writer has to wait for it.
 pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> SqlResult<()> {
     let catalog = engine.catalog().current();
     let is_earlier = |owner: &FenceOwner| {
@@ -51,21 +64,4 @@ pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> SqlResult<(
         }
     }
     Ok(())
-}
-
-/// True when the fence's owner cannot release it any more: its session or process is gone.
-pub(crate) async fn is_abandoned(engine: &Arc<Engine>, owner: &FenceOwner) -> bool {
-    // A process knows its own sessions. Of other nodes it only knows whether they live.
-    if owner.node == engine.node() {
-        return owner.process_started != engine.started_millis()
-            || !engine.sessions().iter().any(|session| session.id == owner.session);
-    }
-    let nodes = engine.client().meta(base::meta_api::MetaRequest::Nodes).await;
-    match nodes {
-        Ok(base::meta_api::MetaResponse::Nodes(nodes)) => {
-            !nodes.iter().any(|node| node.descriptor.node == owner.node && node.is_live)
-        }
-        // Without an answer the owner may still be at work.
-        _ => false,
-    }
 }

@@ -66,8 +66,7 @@ impl Ddl<'_> {
             lock = TableLock::ShareRowExclusive;
         }
 
-        // Noted before it is taken, so that a cancelled wait releases it.
-        self.tx.fences.held.insert((table, lock), false);
+        self.tx.fences.claim(table, lock);
         self.take_turn(table, lock).await?;
 
         // It does not have to wait for itself.
@@ -76,7 +75,7 @@ impl Ddl<'_> {
         }
         self.drain(table, lock).await?;
 
-        self.tx.fences.held.insert((table, lock), true);
+        self.tx.fences.set_taken(table, lock);
         // Rows that others have committed meanwhile are to be seen.
         self.tx.txn.begin_statement(false);
         Ok(())
@@ -152,12 +151,11 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        // Noted before it is taken, so that it is released whatever happens.
-        self.tx.fences.held.insert((table, lock), false);
+        self.tx.fences.claim(table, lock);
         if self.try_fence(table, lock, false).await?.is_some() {
             return Err(SqlError::internal("another session has locked a new table"));
         }
-        self.tx.fences.held.insert((table, lock), true);
+        self.tx.fences.set_taken(table, lock);
         Ok(())
     }
 

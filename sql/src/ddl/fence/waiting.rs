@@ -1,11 +1,11 @@
 //! A session that waits for the fence of another one.
 
-use super::release::{is_abandoned, release};
+use super::release::release;
 use crate::session::circle::{LOOK_AFTER, check_circle_again};
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use base::MonoTime;
-use catalog::{Fence, FenceOwner, Oid, Pin};
+use catalog::{Fence, FenceOwner, Oid, Pin, fence};
 use std::sync::Arc;
 use std::time::Duration;
 use types::{SqlError, SqlResult, sqlstate};
@@ -88,7 +88,7 @@ impl<'a> Waiting<'a> {
 
         if engine.clock().now() >= self.next_check {
             self.next_check = engine.clock().now() + LOOK_AFTER;
-            if is_abandoned(engine, &owner).await {
+            if fence::is_abandoned(engine.catalog(), table, owner).await {
                 return release(engine, &[table], owner).await;
             }
             check_circle_again(engine, self.shared.session_id, &mut self.circles).await?;

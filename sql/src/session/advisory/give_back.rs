@@ -5,7 +5,7 @@ use super::change::change;
 use crate::session::engine::Engine;
 use crate::session::shared::Shared;
 use catalog::FenceOwner;
-use catalog::advisory::{self, AdvisoryKey};
+use catalog::advisory::{self, AdvisoryKey, Holder};
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, sqlstate};
 
@@ -70,14 +70,17 @@ pub(crate) async fn end_transaction(shared: &Arc<Shared>) {
 pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> SqlResult<()> {
     let now =
         FenceOwner { node: engine.node(), session: 0, process_started: engine.started_millis() };
-    change(engine, |txn| Box::pin(advisory::forget_earlier_life(txn, now))).await
+    change(engine, |catalog, txn| Box::pin(advisory::forget_earlier_life(catalog, txn, now))).await
 }
 
 async fn give_back(shared: &Arc<Shared>, locks: Vec<Held>) -> SqlResult<()> {
     let owner = shared.fence_owner();
     for (key, is_shared) in locks {
-        change(&shared.engine, |txn| Box::pin(advisory::release(txn, key, owner, is_shared)))
-            .await?;
+        let holder = Holder { owner, is_shared };
+        change(&shared.engine, |catalog, txn| {
+            Box::pin(advisory::release(catalog, txn, key, holder))
+        })
+        .await?;
         shared.engine.freed_locks().tell();
     }
     Ok(())

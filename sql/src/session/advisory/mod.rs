@@ -1,5 +1,8 @@
 //! Advisory locks of a session: `pg_advisory_lock` and its kin. The cluster knows who holds a lock
 //! ([`catalog::advisory`]); how often it was taken, the session counts itself.
+//!
+//! As in PostgreSQL, a lock is lost only with its session: when the lease of its node is revoked, the
+//! session ends, and commits nothing more.
 
 mod change;
 mod give_back;
@@ -7,7 +10,11 @@ mod take;
 
 pub(crate) use give_back::{end_transaction, release_of_earlier_life, unlock, unlock_all};
 
+use super::engine::Engine;
 use super::shared::Shared;
+use base::meta_api::LeaseEpoch;
+use base::zoo::Bug;
+use catalog::Claim;
 use catalog::advisory::AdvisoryKey;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,8 +36,8 @@ pub(crate) struct AdvisoryLocks {
 }
 
 /// How often a lock was taken.
-#[derive(Clone, Copy, Default)]
 struct Count {
+    claim: Claim,
     /// To be given back by hand, or when the session ends.
     by_session: u32,
     /// Goes with the transaction.
@@ -54,6 +61,12 @@ impl AdvisoryLocks {
         self.held.keys().copied().collect()
     }
 
+    /// The epoch of the lease in which the oldest one was taken.
+    pub(crate) fn epoch(&self) -> Option<LeaseEpoch> {
+        let oldest = self.held.values().map(|count| count.claim.epoch()).min();
+        oldest.filter(|_| !Bug::AdvisoryLockNotChecked.is_planted())
+    }
+
     /// Changes all counts; answers the locks that the session no longer needs.
     fn end(&mut self, change: impl Fn(&mut Count)) -> Vec<Held> {
         let mut gone = Vec::new();
@@ -74,18 +87,40 @@ pub(crate) async fn lock(shared: &Arc<Shared>, request: Request) -> SqlResult<bo
     let held = (request.key, request.is_shared);
     let is_held = shared.transaction.advisory.lock().held.contains_key(&held);
     // A lock that the session has already is only counted.
-    if !is_held && !take(shared, request).await? {
-        return Ok(false);
-    }
+    if !is_held {
+        let Some(claim) = take(shared, request).await? else { return Ok(false) };
+        let (epoch, count) = (claim.epoch(), Count { claim, by_session: 0, by_transaction: false });
+        shared.transaction.advisory.lock().held.insert(held, count);
 
-    let mut locks = shared.transaction.advisory.lock();
+        // The lease was revoked before `end_revoked_sessions` could find the lock.
+        if epoch != shared.engine.catalog().lease_epoch() {
+            shared.cancel.terminate();
+        }
+    }
 
     // Each lock for the session needs an unlock of its own. Those for the transaction all end with
     // it, so they need no number.
-    let count = locks.held.entry(held).or_default();
-    match request.for_transaction {
-        true => count.by_transaction = true,
-        false => count.by_session += 1,
+    if let Some(count) = shared.transaction.advisory.lock().held.get_mut(&held) {
+        match request.for_transaction {
+            true => count.by_transaction = true,
+            false => count.by_session += 1,
+        }
     }
     Ok(true)
+}
+
+/// The lease of the node was revoked: ends the sessions whose locks others may have taken since.
+pub(crate) fn end_revoked_sessions(engine: &Engine) {
+    let epoch = engine.catalog().lease_epoch();
+    for session in engine.sessions() {
+        let made_in = session.transaction.advisory.lock().epoch();
+        if made_in.is_some_and(|made_in| made_in != epoch) {
+            let pid = session.process_id;
+            tracing::warn!(
+                pid,
+                "a session ends: the node was cut off, and has lost its advisory locks"
+            );
+            session.cancel.terminate();
+        }
+    }
 }

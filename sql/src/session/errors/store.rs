@@ -28,10 +28,13 @@ pub(crate) fn from_kv(error: KvError, catalog: &CatalogSnapshot) -> SqlError {
         | KvError::Unreachable { maybe_sent: false, .. }
         | KvError::Unavailable(_) => unavailable(message),
         // The answer to a request was lost. Clients must look whether its changes are there.
-        KvError::Ambiguous(_) | KvError::Unreachable { maybe_sent: true, .. } => ambiguous(message),
+        KvError::Ambiguous(_)
+        | KvError::Unreachable { maybe_sent: true, .. }
+        | KvError::TxnForgotten { .. } => ambiguous(message),
         // Clients repeat a transaction when the error is of class 40.
         error @ (KvError::WriteConflict { .. }
         | KvError::ReadConflict { .. }
+        | KvError::LeaseRevoked
         | KvError::TxnAborted { .. }) => not_serializable(&error),
         // The key tells which index it is in, so the error can name the constraint.
         KvError::KeyExists { key } => key_exists(&key, catalog, &Settings::default()),
@@ -79,7 +82,7 @@ fn not_serializable(error: &KvError) -> SqlError {
                 )
                 .with_hint("The transaction might succeed if retried.")
         }
-        KvError::TxnAborted { .. } => {
+        KvError::TxnAborted { .. } | KvError::LeaseRevoked => {
             failed("could not serialize access: the transaction was aborted")
                 .with_detail(error.to_string())
         }

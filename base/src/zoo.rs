@@ -1,0 +1,86 @@
+//! Planted bugs. Each one switches a safeguard off, and the simulator has to notice: that shows that
+//! its workloads, faults and checks reach the safeguard (`docs/reliability.md`).
+//!
+//! Only tests turn the feature `zoo` on. Without it [`Bug::is_planted`] is the constant `false`.
+
+/// A safeguard that is switched off.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Bug {
+    /// Recovery does not bar a missing intent that only checks its key.
+    LateCheckIntent,
+    /// A commit goes on beyond the deadline of its lease.
+    DeadlineIgnored,
+    /// DDL commits without a look at its fence.
+    FenceNotChecked,
+    /// A refresh takes the range's highest timestamp for proof while intents are resolved.
+    RefreshShortCut,
+    /// A session goes on after its advisory lock was given to another one.
+    AdvisoryLockNotChecked,
+    /// A transaction whose record is forgotten is reported as aborted.
+    ForgottenMeansAborted,
+    /// A commit that has only locked a row leaves no mark.
+    NoLockMark,
+    /// A lease is revoked before its deadline.
+    EarlyRevocation,
+    /// Locks are given up while a commit of unknown outcome may still arrive.
+    UnknownOutcomeNotAwaited,
+    /// DDL does not wait for the writers of its table.
+    NoDrain,
+    /// A statement reads storage that was abandoned since it was planned.
+    StalePlanReads,
+    /// Reads leave no trace in the timestamp cache.
+    ReadsNotRecorded,
+    /// A new leader starts with an empty timestamp cache.
+    NewLeaderForgetsReads,
+    /// SERIALIZABLE commits without a refresh.
+    NoRefresh,
+    /// A reader passes an intent without making its transaction commit later.
+    PushNotRecorded,
+    /// Intents are resolved before the record has the decision.
+    ResolveBeforeRecord,
+    /// Recovery aborts a transaction whose intents are all there.
+    RecoveryAlwaysAborts,
+    /// Recovery commits a transaction that lacks an intent.
+    RecoveryAlwaysCommits,
+    /// A repeated commit does not look for its own versions.
+    RetryNotRecognised,
+    /// A commit does not check that its locked rows are unchanged.
+    LockedRowsNotChecked,
+    /// DELETE of a referenced row commits although it has lost its lock.
+    HeldLockNotChecked,
+    /// Snapshots below the safe point are served.
+    SafePointIgnored,
+    /// A leader serves reads without a lease.
+    LeaderLeaseIgnored,
+    /// A follower reads before it has caught up.
+    FollowerReadsEarly,
+    /// A return to a savepoint keeps the later writes.
+    SavepointKeepsWrites,
+    /// COMMIT does not wait for spilled writes.
+    SpillNotAwaited,
+    /// Disks say that they have synced, and have not.
+    LogNotSynced,
+}
+
+#[cfg(feature = "zoo")]
+thread_local! {
+    /// A simulation has one thread, and tests run several at once.
+    static PLANTED: std::cell::Cell<Option<Bug>> = const { std::cell::Cell::new(None) };
+}
+
+impl Bug {
+    /// True if the code on this thread has the bug.
+    #[inline]
+    pub fn is_planted(self) -> bool {
+        #[cfg(feature = "zoo")]
+        return PLANTED.get() == Some(self);
+        #[cfg(not(feature = "zoo"))]
+        false
+    }
+}
+
+/// Plants a bug in all code that runs on this thread from now on, or none.
+#[cfg(feature = "zoo")]
+pub fn plant(bug: Option<Bug>) {
+    PLANTED.set(bug);
+}

@@ -1,0 +1,108 @@
+//! The leases of the nodes that serve SQL, as the leader of one term knows them
+//! (`docs/decisions/0027-rights-are-checked-by-the-commit.md`).
+//!
+//! **An epoch ends only after the oracle has passed every deadline that was granted in it.** Grants are not
+//! replicated. Each rests on a draw, so those of earlier leaders end at most [`LEASE_HORIZON`] behind
+//! the first timestamp of this term. Revocations are replicated.
+
+use base::meta_api::{LEASE_DURATION, LEASE_HORIZON, LeaseEpoch};
+use base::zoo::Bug;
+use base::{MonoTime, NodeId, Timestamp};
+use std::collections::BTreeMap;
+
+/// The leases of all nodes.
+#[derive(Debug, Default)]
+pub(crate) struct Leases {
+    /// What an earlier leader may have granted to any node.
+    inherited: Lease,
+    nodes: BTreeMap<NodeId, Lease>,
+}
+
+/// The lease of one node.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Lease {
+    /// The highest deadline that was granted.
+    pub(crate) deadline: Timestamp,
+    /// The epoch that the last revocation of this term has begun. The log may not have it yet.
+    pub(crate) epoch: LeaseEpoch,
+    renewed: MonoTime,
+    /// Nothing was granted since the last revocation.
+    is_revoked: bool,
+}
+
+impl Leases {
+    /// Starts a term. Earlier leaders have drawn no timestamp at or above `from`.
+    pub(crate) fn start(from: Timestamp, now: MonoTime) -> Leases {
+        let deadline = from.plus(LEASE_HORIZON);
+        let inherited = Lease { deadline, renewed: now, ..Lease::default() };
+        Leases { inherited, nodes: BTreeMap::new() }
+    }
+
+    /// Grants a node this deadline. Returns the lease as it was before.
+    pub(crate) fn renew(&mut self, node: NodeId, deadline: Timestamp, now: MonoTime) -> Lease {
+        let lease = self.nodes.entry(node).or_insert(self.inherited);
+        let before = *lease;
+        lease.deadline = lease.deadline.max(deadline);
+        (lease.renewed, lease.is_revoked) = (now, false);
+        before
+    }
+
+    /// Ends the epoch of a lease that has run out, and returns the next one. `drawn` is a fresh draw. It
+    /// names the new epoch, so that none is named twice even if a revocation never reaches the log.
+    pub(crate) fn revoke(
+        &mut self,
+        node: NodeId,
+        drawn: Timestamp,
+        now: MonoTime,
+    ) -> Option<LeaseEpoch> {
+        let lease = self.nodes.entry(node).or_insert(self.inherited);
+        if !lease.is_revoked {
+            let is_over = drawn > lease.deadline && now.since(lease.renewed) >= LEASE_DURATION;
+            if !is_over && !Bug::EarlyRevocation.is_planted() {
+                return None;
+            }
+            (lease.epoch, lease.is_revoked) = (LeaseEpoch(drawn), true);
+        }
+        Some(lease.epoch)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    const NODE: NodeId = NodeId(2);
+
+    fn at(seconds: u64) -> (Timestamp, MonoTime) {
+        let time = Duration::from_secs(seconds);
+        (Timestamp::ZERO.plus(time), MonoTime::default() + time)
+    }
+
+    #[test]
+    fn both_clocks_must_have_passed_the_lease() {
+        let mut leases = Leases::start(at(0).0, at(0).1);
+        leases.renew(NODE, at(13).0, at(10).1);
+        assert_eq!(leases.revoke(NODE, at(13).0, at(20).1), None, "commits may still arrive");
+        assert_eq!(leases.revoke(NODE, at(20).0, at(14).1), None, "statements may still begin");
+        assert_eq!(leases.revoke(NODE, at(14).0, at(15).1), Some(LeaseEpoch(at(14).0)));
+    }
+
+    #[test]
+    fn a_new_leader_honours_what_the_last_one_may_have_granted() {
+        let mut leases = Leases::start(at(100).0, at(0).1);
+        assert_eq!(leases.revoke(NODE, at(103).0, at(9).1), None);
+        assert_eq!(leases.renew(NODE, at(104).0, at(9).1).deadline, at(103).0);
+    }
+
+    #[test]
+    fn each_return_needs_another_revocation() {
+        let mut leases = Leases::start(at(0).0, at(0).1);
+        let first = leases.revoke(NODE, at(6).0, at(6).1);
+        assert_eq!(leases.revoke(NODE, at(7).0, at(7).1), first);
+
+        assert_eq!(Some(leases.renew(NODE, at(11).0, at(8).1).epoch), first);
+        assert_eq!(leases.revoke(NODE, at(9).0, at(9).1), None);
+        assert!(leases.revoke(NODE, at(20).0, at(20).1) > first);
+    }
+}

@@ -1,0 +1,109 @@
+//! Lock marks: the trace of a transaction that has locked a row and committed without changing it.
+//!
+//! A row lock is lost when its leader changes or its coordinator is silent. If the next holder changes
+//! the row, the first one's commit finds the version. But `SELECT … FOR UPDATE` also serves as a mutex
+//! for other rows, and then there is no version. **So such a commit leaves a mark, and a commit fails
+//! on a mark that is younger than its own lock.**
+//!
+//! A mark is stored as the record of a transaction that no node runs, anchored at the row. So it is
+//! replicated, split and moved with the row. Garbage collection removes it below the safe point.
+
+use super::latched::Latched;
+use super::write::conflict;
+use crate::call::{Call, View};
+use crate::command::effects::Effects;
+use crate::command::proposal::{Plan, replicate};
+use base::api::{TxnAnchor, TxnStatus, Write, WriteCondition, WriteOp};
+use base::zoo::Bug;
+use base::{Key, KvResult, NodeId, Timestamp, TxnId};
+use storage::mvcc::{self, TxnRecord};
+
+/// A row has two marks, because shared locks do not keep each other out.
+fn mark(key: &Key, is_shared: bool) -> TxnAnchor {
+    TxnAnchor { txn: TxnId::new(NodeId(0), u64::from(is_shared)), anchor: key.clone() }
+}
+
+/// True for the record of a mark.
+pub(super) fn is_mark(anchor: &TxnAnchor) -> bool {
+    anchor.txn.coordinator() == NodeId(0)
+}
+
+/// Adds the marks of a commit at `ts` to its command. The caller holds the latches of the keys.
+pub(super) fn leave<'a>(
+    call: &Call,
+    effects: &mut Effects,
+    writes: impl IntoIterator<Item = &'a Write>,
+    ts: Timestamp,
+) {
+    for write in writes.into_iter().filter(|write| write.op == WriteOp::Check) {
+        let is_shared = match write.condition {
+            _ if Bug::NoLockMark.is_planted() => continue,
+            WriteCondition::Locked { is_shared, .. } => is_shared,
+            WriteCondition::Held(_) => false,
+            // A foreign key check: whoever deletes the row must still hold its lock.
+            _ => continue,
+        };
+        let record = TxnRecord {
+            status: TxnStatus::Committed(ts),
+            heartbeat: ts,
+            min_commit_ts: Timestamp::ZERO,
+            keys: Vec::new(),
+            spans: Vec::new(),
+        };
+        call.replica.note_lock_mark(ts);
+        effects.put_record(&mark(&write.key, is_shared), &record);
+    }
+}
+
+/// Refuses writes whose lock another transaction has passed.
+pub(super) fn check<'a>(
+    call: &Call,
+    view: &View,
+    writes: impl IntoIterator<Item = &'a Write>,
+) -> KvResult<()> {
+    let newest = call.replica.newest_lock_mark();
+    for write in writes {
+        let WriteCondition::Locked { since, is_shared, .. } = write.condition else { continue };
+
+        // Most ranges have no marks at all.
+        if newest <= since {
+            continue;
+        }
+        for of_shared in [false, true].into_iter().filter(|of_shared| !(is_shared && *of_shared)) {
+            let found = mvcc::record(&view.snapshot, &mark(&write.key, of_shared))?;
+            if let Some(found) = found.filter(|found| found.heartbeat > since) {
+                return Err(conflict(write, found.heartbeat));
+            }
+        }
+
+        // A mark of that age may have been collected, so only the lock itself can tell.
+        let is_held = || call.txn.is_some_and(|txn| call.replica.locks().holds(&write.key, txn));
+        if since < call.replica.safe_point() && !is_held() {
+            return Err(conflict(write, since));
+        }
+    }
+    Ok(())
+}
+
+/// Removes those of these sorted marks that lie below the safe point, with one command.
+pub(super) async fn collect(
+    call: &Call,
+    marks: &[TxnAnchor],
+    safe_point: Timestamp,
+) -> KvResult<()> {
+    let mut keys: Vec<Key> = marks.iter().map(|mark| mark.anchor.clone()).collect();
+    keys.dedup();
+    let term = call.leading().await?;
+    let latched = Latched::of_keys(&keys);
+    let latch = call.replica.sequencer.write(latched.touch(), Timestamp::MAX).await;
+    let view = call.pin(term).await?;
+
+    // A commit may have renewed a mark since it was found.
+    let mut plan = Plan::default();
+    for mark in marks {
+        if mvcc::record(&view.snapshot, mark)?.is_some_and(|found| found.heartbeat < safe_point) {
+            plan.effects.remove_record(mark);
+        }
+    }
+    replicate(&call.replica, &view, latch, plan).await
+}

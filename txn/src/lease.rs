@@ -1,0 +1,117 @@
+//! The lease of this process, as its commits need it
+//! (`docs/decisions/0027-rights-are-checked-by-the-commit.md`).
+//!
+//! A transaction may rest on a right that others take away from a silent node: a pin on a table's
+//! definition, a fence, an advisory lock. **It commits at or below a deadline that meta has granted in
+//! the epoch in which it got the right.** Whoever takes the right away reads above that deadline, so it
+//! sees the commit or prevents it, wherever this process pauses.
+
+use crate::client::{Core, TxnClient};
+use crate::meta_client::mismatch;
+use base::meta_api::{LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse};
+use base::zoo::Bug;
+use base::{KvError, KvResult, NodeId, Timestamp};
+use parking_lot::Mutex;
+use std::time::Duration;
+
+/// Pause between two looks whether the oracle has passed a deadline.
+const SETTLE_POLL: Duration = Duration::from_millis(50);
+
+/// What the process knows of its lease.
+#[derive(Default)]
+pub(crate) struct Lease(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    /// The grant with the latest deadline.
+    grant: Option<LeaseGrant>,
+    /// Commits that no caller waits for may still arrive up to here.
+    unsettled: Option<Timestamp>,
+}
+
+impl Lease {
+    /// Records that a commit with this deadline has ended without a known outcome.
+    pub(crate) fn note_unsettled(&self, deadline: Timestamp) {
+        let mut state = self.0.lock();
+        state.unsettled = state.unsettled.max(Some(deadline));
+    }
+}
+
+impl Core {
+    async fn renew_lease(&self) -> KvResult<LeaseGrant> {
+        let node = self.env.transport.local_node();
+        let MetaResponse::Lease(grant) = self.meta.call(MetaRequest::RenewLease { node }).await?
+        else {
+            return Err(mismatch("the renewal of a lease"));
+        };
+
+        let mut state = self.lease.0.lock();
+        if state.grant.is_none() {
+            // Requests of the node's last process may still be on their way.
+            state.unsettled = state.unsettled.max(Some(grant.earlier_deadline));
+        }
+        if state.grant.is_none_or(|known| known.deadline < grant.deadline) {
+            state.grant = Some(grant);
+        }
+        Ok(grant)
+    }
+
+    /// A deadline at or above `needed` that was granted in this epoch. `needed` is at most a little
+    /// ahead of a draw.
+    pub(crate) async fn lease_deadline(
+        &self,
+        epoch: LeaseEpoch,
+        needed: Timestamp,
+    ) -> KvResult<Timestamp> {
+        let known = self.lease.0.lock().grant;
+        let grant = match known.filter(|known| known.deadline >= needed) {
+            Some(known) => known,
+            // After a pause or an election of meta. The epoch goes on unless another node has ended it.
+            None => self.renew_lease().await?,
+        };
+        if grant.epoch != epoch {
+            return Err(KvError::LeaseRevoked);
+        }
+        assert!(
+            grant.deadline >= needed,
+            "a new lease ends at {}, before {needed}",
+            grant.deadline
+        );
+        Ok(grant.deadline)
+    }
+}
+
+impl TxnClient {
+    /// Renews the lease of this node.
+    pub async fn renew_lease(&self) -> KvResult<LeaseGrant> {
+        self.core.renew_lease().await
+    }
+
+    /// Revokes the lease of another node, if it has run out: see [`MetaResponse::Revoked`].
+    pub async fn revoke_lease(&self, node: NodeId) -> KvResult<bool> {
+        match self.meta(MetaRequest::RevokeLease { node }).await? {
+            MetaResponse::Revoked(is_revoked) => Ok(is_revoked),
+            _ => Err(mismatch("the revocation of a lease")),
+        }
+    }
+
+    /// Waits until every commit of this node that has ended with an unknown outcome lies below all later
+    /// draws, if it happens at all. Only then may others have what it has rested on.
+    pub async fn settle_commits(&self) -> KvResult<()> {
+        let lease = &self.core.lease.0;
+        if lease.lock().grant.is_none() {
+            self.renew_lease().await?;
+        }
+        let unsettled = lease.lock().unsettled;
+        let Some(deadline) = unsettled.filter(|_| !Bug::UnknownOutcomeNotAwaited.is_planted())
+        else {
+            return Ok(());
+        };
+
+        while self.now().await? <= deadline {
+            self.clock().sleep(SETTLE_POLL).await;
+        }
+        lease.lock().unsettled.take_if(|latest| *latest == deadline);
+        Ok(())
+    }
+}
