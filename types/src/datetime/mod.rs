@@ -19,6 +19,7 @@ mod timestamp;
 mod timetz;
 mod tokens;
 mod trunc;
+mod tzdata;
 mod words;
 mod zone;
 mod zones;
@@ -50,8 +51,9 @@ pub use timetz::{
     timestamptz_to_timetz,
 };
 pub use trunc::{date_bin, date_trunc, date_trunc_interval};
+pub use tzdata::{NamedZone, TZDATA_VERSION};
 pub use words::{Unit, is_hour_or_less};
-pub(crate) use zone::{local_offset, named_zone, posix_zone};
+pub(crate) use zone::{local_offset, posix_zone};
 pub use zone::{offset_zone, zone_of_text};
 pub use zones::{ZoneAt, abbreviations_at, zones_at};
 

@@ -5,19 +5,12 @@ use super::abbreviations::{self, Abbreviation};
 use super::calendar::EPOCH_DAYS;
 use super::decode::parse_offset;
 use super::posix::PosixZone;
+use super::tzdata::NamedZone;
 use crate::{SqlError, SqlResult, TimeZone, sqlstate};
-use chrono_tz::Tz;
 use std::sync::Arc;
 
 /// Seconds between 1970 and 2000.
 const EPOCH_SECONDS: i64 = EPOCH_DAYS * 86_400;
-
-/// Finds an IANA zone by its name. Upper and lower case do not matter.
-pub(crate) fn named_zone(name: &str) -> Option<Tz> {
-    name.parse::<Tz>().ok().or_else(|| {
-        chrono_tz::TZ_VARIANTS.iter().find(|tz| tz.name().eq_ignore_ascii_case(name)).copied()
-    })
-}
 
 /// Reads a POSIX specification, as [`PosixZone`] explains them.
 pub(crate) fn posix_zone(text: &str) -> Option<TimeZone> {
@@ -65,14 +58,14 @@ pub(crate) fn abbreviated_zone(name: &str) -> Option<TimeZone> {
         Abbreviation::Fixed(seconds_east) => {
             Some(TimeZone::Fixed { seconds_east, abbreviation: name.to_ascii_uppercase() })
         }
-        Abbreviation::Zone(zone) => named_zone(zone).map(TimeZone::Named),
+        Abbreviation::Zone(zone) => NamedZone::find(zone).map(TimeZone::Named),
     }
 }
 
 /// The zone of `AT TIME ZONE 'text'`: an abbreviation, a name or a POSIX specification.
 pub fn zone_of_text(name: &str) -> Option<TimeZone> {
     abbreviated_zone(name)
-        .or_else(|| named_zone(name).map(TimeZone::Named))
+        .or_else(|| NamedZone::find(name).map(TimeZone::Named))
         .or_else(|| posix_zone(name))
         // Here a plain number is hours west, as if it had a sign.
         .or_else(|| posix_zone(&format!("+{name}")))

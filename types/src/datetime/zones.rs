@@ -2,9 +2,8 @@
 
 use super::abbreviations;
 use super::calendar::EPOCH_DAYS;
+use super::tzdata::NamedZone;
 use super::zone::{abbreviated_zone, offset_at};
-use chrono::{DateTime, Offset, TimeZone as _};
-use chrono_tz::{OffsetComponents, TZ_VARIANTS};
 
 /// A time zone at a moment.
 #[derive(Clone, Debug)]
@@ -18,18 +17,10 @@ pub struct ZoneAt {
 
 /// The zones of the IANA database at a moment, microseconds since 2000-01-01 UTC.
 pub fn zones_at(micros: i64) -> impl Iterator<Item = ZoneAt> {
-    // Our moments count from 2000, those of `chrono` from 1970.
     let unix_seconds = micros.div_euclid(1_000_000) + EPOCH_DAYS * 86_400;
-    let moment = DateTime::from_timestamp(unix_seconds, 0).unwrap_or_default().naive_utc();
-
-    TZ_VARIANTS.iter().map(move |zone| {
-        let offset = zone.offset_from_utc_datetime(&moment);
-        ZoneAt {
-            name: zone.name(),
-            abbreviation: offset.to_string(),
-            seconds_east: offset.fix().local_minus_utc(),
-            is_summer: !offset.dst_offset().is_zero(),
-        }
+    NamedZone::all().map(move |zone| {
+        let (seconds_east, abbreviation, is_summer) = zone.at(unix_seconds);
+        ZoneAt { name: zone.name(), abbreviation, seconds_east, is_summer }
     })
 }
 

@@ -256,6 +256,7 @@ pub(super) const TABLE: &[Parameter] = &[
     p("session_authorization", Role, User, "", true, "Ungrouped", "Sets the session user name."),
     p("session_preload_libraries", Text, Superuser, "", false, "Client Connection Defaults / Shared Library Preloading", "Lists shared libraries to preload into each backend."),
     p("session_replication_role", Enum(&["origin", "replica", "local"]), Superuser, "origin", false, "Client Connection Defaults / Statement Behavior", "Sets the session's behavior for triggers and rewrite rules."),
+    p("sharddb.tzdata_version", Text, Internal, types::datetime::TZDATA_VERSION, false, "Preset Options", "Shows the release of the time zone database."),
     p("shared_buffers", Int(16, 1073741823, "8kB"), Postmaster, "16384", false, "Resource Usage / Memory", "Sets the number of shared memory buffers used by the server."),
     p("shared_memory_size", Int(0, 2147483647, "MB"), Internal, "0", false, "Preset Options", "Shows the size of the server's main shared memory area (rounded up to the nearest MB)."),
     p("shared_memory_size_in_huge_pages", Int(-1, 2147483647, ""), Internal, "-1", false, "Preset Options", "Shows the number of huge pages needed for the main shared memory area."),

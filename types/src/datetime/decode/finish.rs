@@ -51,7 +51,7 @@ impl Decoder<'_> {
         }
 
         // PostgreSQL refuses `15:36 America/New_York` here, but not with a date in front.
-        let needs_date = matches!(&self.zone, Some(TimeZone::Named(tz)) if *tz != chrono_tz::UTC);
+        let needs_date = matches!(&self.zone, Some(TimeZone::Named(tz)) if !tz.has_one_offset());
         if needs_date && !self.has(part::DATE) {
             return Err(Problem::Format);
         }

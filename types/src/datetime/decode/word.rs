@@ -5,19 +5,20 @@ use crate::TimeZone;
 use crate::datetime::Problem;
 use crate::datetime::calendar::civil_of;
 use crate::datetime::tokens::{Field, Shape};
+use crate::datetime::tzdata::NamedZone;
 use crate::datetime::words::{DateWord, date_word};
-use crate::datetime::zone::{abbreviated_zone, named_zone, posix_zone};
+use crate::datetime::zone::{abbreviated_zone, posix_zone};
 
 impl Decoder<'_> {
     /// True if a word with punctuation is the name of a zone, although no date has been read yet.
     pub(super) fn is_zone(&self, text: &str) -> bool {
         text.starts_with(|c: char| c.is_ascii_alphabetic())
             && self.has(part::TIME)
-            && (named_zone(text).is_some() || posix_zone(text).is_some())
+            && (NamedZone::find(text).is_some() || posix_zone(text).is_some())
     }
 
     pub(super) fn zone_name(&mut self, text: &str) -> Step {
-        let zone = match named_zone(text) {
+        let zone = match NamedZone::find(text) {
             Some(zone) => TimeZone::Named(zone),
             None => posix_zone(text).ok_or_else(|| Problem::Zone(text.to_owned()))?,
         };
@@ -42,7 +43,7 @@ impl Decoder<'_> {
 
         // The name of a zone may be a single word, such as `Japan`.
         let Some(word) = date_word(text) else {
-            return match named_zone(text) {
+            return match NamedZone::find(text) {
                 Some(zone) => {
                     self.zone = Some(TimeZone::Named(zone));
                     Ok(part::ZONE)
