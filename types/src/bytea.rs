@@ -11,6 +11,10 @@ pub(crate) fn parse(input: &str) -> SqlResult<Vec<u8>> {
 
 /// Pairs of hexadecimal digits; white space between pairs is skipped.
 pub fn decode_hex(text: &str) -> SqlResult<Vec<u8>> {
+    if let Some(bytes) = decode_digits(text) {
+        return Ok(bytes);
+    }
+
     let mut out = Vec::with_capacity(text.len() / 2);
     let mut chars = text.chars();
     while let Some(high) = chars.next() {
@@ -25,6 +29,12 @@ pub fn decode_hex(text: &str) -> SqlResult<Vec<u8>> {
         out.push(high << 4 | hex_digit(low)?);
     }
     Ok(out)
+}
+
+/// Pairs of hexadecimal digits and nothing else.
+pub(crate) fn decode_digits(text: &str) -> Option<Vec<u8>> {
+    // The crate would skip a `0x` in front.
+    const_hex::check_raw(text).then(|| const_hex::decode(text).ok()).flatten()
 }
 
 fn hex_digit(digit: char) -> SqlResult<u8> {
@@ -88,11 +98,11 @@ pub(crate) fn format(value: &[u8], output: ByteaOutput, out: &mut String) {
 
 /// Appends lower-case hexadecimal digits.
 pub fn encode_hex(value: &[u8], out: &mut String) {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
     out.reserve(value.len() * 2);
-    for byte in value {
-        out.push(char::from(DIGITS[usize::from(byte >> 4)]));
-        out.push(char::from(DIGITS[usize::from(byte & 15)]));
+
+    // Piece by piece, so that the digits of a large value are in memory only once.
+    for piece in value.chunks(64 << 10) {
+        out.push_str(&const_hex::encode(piece));
     }
 }
 

@@ -2,7 +2,7 @@
 //! finds the row again as PostgreSQL's page and line do, and looks like them from afar. Pages and
 //! lines can be written as well, but no row is there.
 
-use crate::{SqlError, SqlResult};
+use crate::{SqlError, SqlResult, bytea};
 
 /// In front of a page and a line. No key begins like this.
 const PAGE: [u8; 2] = [0xff, 0xff];
@@ -21,13 +21,7 @@ pub(crate) fn parse(input: &str) -> SqlResult<Vec<u8>> {
     }
 
     // Without a comma it is the key of a row, in hex.
-    let bytes = digits.filter(|digits| digits.len() % 2 == 0 && !digits.is_empty());
-    let bytes = bytes.and_then(|digits| {
-        let pairs = digits.as_bytes().chunks(2);
-        pairs
-            .map(|pair| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok())
-            .collect::<Option<Vec<u8>>>()
-    });
+    let bytes = digits.filter(|digits| !digits.is_empty()).and_then(bytea::decode_digits);
     bytes.ok_or_else(|| SqlError::invalid_text("tid", input))
 }
 
@@ -38,6 +32,6 @@ pub(crate) fn format(key: &[u8], out: &mut String) {
         return;
     }
     out.push('(');
-    key.iter().for_each(|byte| out.push_str(&format!("{byte:02x}")));
+    bytea::encode_hex(key, out);
     out.push(')');
 }

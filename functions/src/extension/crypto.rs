@@ -3,9 +3,11 @@
 use super::bcrypt;
 use crate::errors::invalid_parameter;
 use crate::native::{Native, bytes_of, int4_of, text_of};
-use crate::text::hash::{md5, sha1};
 use crate::{EvalContext, Function};
 use bytes::Bytes;
+use hmac::{EagerHash, Hmac, KeyInit, Mac};
+use md5::Md5;
+use sha1::Sha1;
 use sha2::{Digest, Sha224, Sha256, Sha384, Sha512};
 use std::ops::RangeInclusive;
 use types::oid::*;
@@ -53,8 +55,8 @@ impl Algorithm {
 
     fn digest(self, message: &[u8]) -> Vec<u8> {
         match self {
-            Algorithm::Md5 => md5(message).to_vec(),
-            Algorithm::Sha1 => sha1(message).to_vec(),
+            Algorithm::Md5 => Md5::digest(message).to_vec(),
+            Algorithm::Sha1 => Sha1::digest(message).to_vec(),
             Algorithm::Sha224 => Sha224::digest(message).to_vec(),
             Algorithm::Sha256 => Sha256::digest(message).to_vec(),
             Algorithm::Sha384 => Sha384::digest(message).to_vec(),
@@ -62,24 +64,21 @@ impl Algorithm {
         }
     }
 
-    /// RFC 2104.
     fn keyed(self, message: &[u8], key: &[u8]) -> Vec<u8> {
-        let block = match self {
-            Algorithm::Sha384 | Algorithm::Sha512 => 128,
-            _ => 64,
-        };
-
-        // A key that is longer than a block is replaced by its digest.
-        let mut key = if key.len() > block { self.digest(key) } else { key.to_vec() };
-        key.resize(block, 0);
-
-        let padded = |pad: u8| key.iter().map(move |byte| byte ^ pad);
-
-        // With a single digest others could add to the message without the key, so there are two.
-        let inner: Vec<u8> = padded(0x36).chain(message.iter().copied()).collect();
-        let outer: Vec<u8> = padded(0x5c).chain(self.digest(&inner)).collect();
-        self.digest(&outer)
+        match self {
+            Algorithm::Md5 => keyed::<Md5>(message, key),
+            Algorithm::Sha1 => keyed::<Sha1>(message, key),
+            Algorithm::Sha224 => keyed::<Sha224>(message, key),
+            Algorithm::Sha256 => keyed::<Sha256>(message, key),
+            Algorithm::Sha384 => keyed::<Sha384>(message, key),
+            Algorithm::Sha512 => keyed::<Sha512>(message, key),
+        }
     }
+}
+
+fn keyed<D: EagerHash>(message: &[u8], key: &[u8]) -> Vec<u8> {
+    let mac = Hmac::<D>::new_from_slice(key).expect("HMAC takes a key of any length");
+    mac.chain_update(message).finalize().into_bytes().to_vec()
 }
 
 fn digest(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -164,21 +163,18 @@ pub(super) const FUNCTIONS: &[Function] = &[
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn hex(bytes: &[u8]) -> String {
-        bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-    }
+    use const_hex::encode as hex;
 
     /// The first test of RFC 2202.
     #[test]
     fn keyed_digests_are_those_of_the_standard() {
         let keyed = Algorithm::Sha1.keyed(b"Hi There", &[0x0b; 20]);
-        assert_eq!(hex(&keyed), "b617318655057264e28bc0b6fb378c8ef146be00");
+        assert_eq!(hex(keyed), "b617318655057264e28bc0b6fb378c8ef146be00");
     }
 
     #[test]
     fn digests_are_those_of_the_standard() {
-        let digest = |name: &str| hex(&Algorithm::named(name).expect("a name").digest(b"abc"));
+        let digest = |name: &str| hex(Algorithm::named(name).expect("a name").digest(b"abc"));
         assert_eq!(digest("SHA1"), "a9993e364706816aba3e25717850c26c9cd0d89d");
         assert_eq!(digest("md5"), "900150983cd24fb0d6963f7d28e17f72");
         assert!(Algorithm::named("sha3").is_err());

@@ -4,6 +4,8 @@ use super::{check_room, too_long};
 use crate::errors::invalid_parameter;
 use crate::native::{Native, bytes_of, integer_of, text as text_result, text_of};
 use crate::{EvalContext, Function, Operator};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use types::oid::*;
 use types::text::BYTES_MAX;
@@ -153,30 +155,18 @@ fn unknown_encoding(name: &str) -> SqlError {
     invalid_parameter(format!("unrecognized encoding: \"{name}\""))
 }
 
-const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-/// RFC 2045: a new line after every 76 characters.
+/// RFC 2045: a new line after every 76 characters, as in PostgreSQL also behind the last of them.
 fn base64_encode(bytes: &[u8], out: &mut String) {
-    let mut column = 0;
-    for chunk in bytes.chunks(3) {
-        if column == 76 {
+    const LINE_BYTES: usize = 57;
+    for line in bytes.chunks(LINE_BYTES) {
+        STANDARD.encode_string(line, out);
+        if line.len() == LINE_BYTES {
             out.push('\n');
-            column = 0;
         }
-
-        // Three bytes have the bits of four digits. Bytes that are missing count as zeros.
-        let word = chunk.iter().fold(0u32, |word, byte| word << 8 | u32::from(*byte))
-            << (8 * (3 - chunk.len()));
-        for at in 0..4 {
-            let digit = BASE64[(word >> (18 - 6 * at) & 63) as usize];
-
-            // A sign of equality stands for each missing byte.
-            out.push(if at <= chunk.len() { char::from(digit) } else { '=' });
-        }
-        column += 4;
     }
 }
 
+/// PostgreSQL reads on behind padding, which no decoder of the `base64` crate does.
 fn base64_decode(text: &str) -> SqlResult<Vec<u8>> {
     let mut out = Vec::with_capacity(text.len() * 3 / 4);
     let (mut word, mut count) = (0u32, 0);
@@ -215,7 +205,7 @@ fn base64_decode(text: &str) -> SqlResult<Vec<u8>> {
 
 /// The six bits that a character stands for.
 fn base64_digit(c: char) -> SqlResult<u32> {
-    let digit = BASE64.iter().position(|&digit| char::from(digit) == c);
+    let digit = base64::alphabet::STANDARD.as_str().find(c);
     digit.map(|digit| digit as u32).ok_or_else(|| {
         invalid_parameter(format!("invalid symbol \"{c}\" found while decoding base64 sequence"))
     })

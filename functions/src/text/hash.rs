@@ -7,20 +7,14 @@ use md5::Md5;
 use sha1::Sha1;
 use sha2::{Digest, Sha224, Sha256, Sha384, Sha512};
 use types::oid::*;
-use types::{Datum, SqlResult, bytea};
-
-fn hex(bytes: &[u8]) -> String {
-    let mut out = String::new();
-    bytea::encode_hex(bytes, &mut out);
-    out
-}
+use types::{Datum, SqlResult};
 
 fn md5_text(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    text_result(hex(&md5(text_of(&args[0])?.as_bytes())))
+    text_result(const_hex::encode(md5(text_of(&args[0])?.as_bytes())))
 }
 
 fn md5_bytea(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    text_result(hex(&md5(bytes_of(&args[0])?)))
+    text_result(const_hex::encode(md5(bytes_of(&args[0])?)))
 }
 
 fn sha224_bytea(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {

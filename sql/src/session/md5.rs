@@ -1,6 +1,8 @@
 //! Passwords as older versions of PostgreSQL kept them: hashed with MD5 together with the name of the role.
 //! `password_encryption = md5` asks for them, and dumps have them.
 
+use ctutils::CtEq;
+
 /// The text that is kept of a password.
 pub(crate) fn stored(password: &str, role: &str) -> String {
     format!("md5{}", hex(&[password.as_bytes(), role.as_bytes()].concat()))
@@ -18,14 +20,11 @@ pub fn proves(stored: &str, salt: [u8; 4], answer: &[u8]) -> bool {
     let digits = stored.strip_prefix("md5").unwrap_or_default();
     let expected = format!("md5{}", hex(&[digits.as_bytes(), &salt].concat()));
     let answer = answer.strip_suffix(b"\0").unwrap_or(answer);
-
-    // Every byte is looked at: the time tells nothing of the password.
-    let pairs = expected.bytes().zip(answer);
-    answer.len() == expected.len() && pairs.fold(0, |all, (a, b)| all | (a ^ b)) == 0
+    expected.as_bytes().ct_eq(answer).to_bool()
 }
 
 fn hex(message: &[u8]) -> String {
-    functions::md5(message).iter().map(|byte| format!("{byte:02x}")).collect()
+    const_hex::encode(functions::md5(message))
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@
 use super::scram_verifier::{Hash, ITERATIONS, Verifier, hmac, xor};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use ctutils::CtEq;
 use sha2::{Digest, Sha256};
 
 /// The name of the method.
@@ -94,12 +95,10 @@ impl Exchange {
 
         // The client has sent its key, hidden by the signature. Only the key's hash is kept here.
         let key: Hash = Sha256::digest(xor(proof, signature)).into();
-
-        // Every byte is looked at: the time tells nothing of the key.
-        let differs = xor(key, self.verifier.stored_key).iter().fold(0, |all, byte| all | byte);
+        let is_right = key.ct_eq(&self.verifier.stored_key).to_bool();
 
         // An unknown role fails as late as a wrong password, so the client cannot tell them apart.
-        if differs != 0 || !self.is_known {
+        if !is_right || !self.is_known {
             return Err(Failure::WrongPassword);
         }
 

@@ -3,13 +3,12 @@
 use super::scram::MECHANISM;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hmac::{Hmac, KeyInit, Mac};
+use pbkdf2::pbkdf2_hmac_array;
 use sha2::{Digest, Sha256};
 
 /// How often a password is hashed.
 pub(super) const ITERATIONS: u32 = 4096;
-
-/// Bytes that SHA-256 works on at a time.
-const BLOCK: usize = 64;
 
 pub(super) type Hash = [u8; 32];
 
@@ -49,7 +48,7 @@ impl Verifier {
     fn new(password: &str, salt: &[u8], iterations: u32) -> Verifier {
         // As PostgreSQL does, a password that the preparation refuses is taken as it is.
         let prepared = stringprep::saslprep(password).unwrap_or(password.into());
-        let salted = salted(prepared.as_bytes(), salt, iterations);
+        let salted: Hash = pbkdf2_hmac_array::<Sha256, 32>(prepared.as_bytes(), salt, iterations);
         Verifier {
             iterations,
             salt: salt.to_vec(),
@@ -75,34 +74,10 @@ impl Verifier {
     }
 }
 
-/// `Hi` of the standard: PBKDF2 for one block.
-fn salted(password: &[u8], salt: &[u8], iterations: u32) -> Hash {
-    let mut last = hmac(password, &[salt, &1u32.to_be_bytes()]);
-    let mut out = last;
-    for _ in 1..iterations {
-        last = hmac(password, &[&last]);
-        out = xor(out, last);
-    }
-    out
-}
-
 pub(super) fn hmac(key: &[u8], message: &[&[u8]]) -> Hash {
-    let mut block = [0u8; BLOCK];
-
-    // HMAC takes the hash of a key that is longer than a block.
-    match key.len() > BLOCK {
-        true => block[..32].copy_from_slice(&Sha256::digest(key)),
-        false => block[..key.len()].copy_from_slice(key),
-    }
-
-    // Both hashes begin with the key, each with another padding (RFC 2104).
-    let mut inner = Sha256::new();
-    inner.update(block.map(|byte| byte ^ 0x36));
-    message.iter().for_each(|part| inner.update(part));
-    let mut outer = Sha256::new();
-    outer.update(block.map(|byte| byte ^ 0x5c));
-    outer.update(inner.finalize());
-    outer.finalize().into()
+    let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes a key of any length");
+    message.iter().for_each(|part| mac.update(part));
+    mac.finalize().into_bytes().into()
 }
 
 pub(super) fn xor(a: Hash, b: Hash) -> Hash {

@@ -7,6 +7,7 @@ use crate::ddl::messages::{conflicting_options, invalid_connection_limit};
 use crate::session::errors::name_taken;
 use crate::session::{md5, scram_verifier};
 use catalog::{Descriptor, Header, NameKind, Role};
+use functions::FunctionEnv;
 use grammar::utility::role::{RoleName, RoleOption};
 use std::mem::discriminant;
 use std::sync::Arc;
@@ -130,7 +131,7 @@ impl Ddl<'_> {
     }
 
     /// What is kept of a password.
-    fn stored_password(&self, password: &Option<String>, role: &str) -> Option<String> {
+    fn stored_password(&mut self, password: &Option<String>, role: &str) -> Option<String> {
         let password = password.as_ref()?;
 
         if is_empty_password(password, role) {
@@ -147,9 +148,9 @@ impl Ddl<'_> {
             return Some(md5::stored(password, role));
         }
 
-        let mut random = self.shared.random.lock();
-        // 16 bytes, as in PostgreSQL.
-        let salt: Vec<u8> = (0..2).flat_map(|_| random.next().to_le_bytes()).collect();
+        // 16 bytes, as in PostgreSQL. They must not follow from `setseed`.
+        let view = self.view();
+        let salt: Vec<u8> = (0..2).flat_map(|_| view.secret_u64().to_le_bytes()).collect();
         Some(scram_verifier::verifier(password, &salt))
     }
 }
