@@ -43,8 +43,10 @@ pub fn effort(name: &str, args: &[Datum]) -> Effort {
 fn pairs(name: &str, args: &[Datum]) -> usize {
     let [first, second, ..] = args else { return 0 };
     let parts = match (name, second) {
-        ("~" | "~*" | "!~" | "!~*" | "substring", Datum::Text(pattern)) => states(pattern),
-        (_, Datum::Text(pattern)) if name.starts_with("regexp_") => states(pattern),
+        ("~" | "~*" | "!~" | "!~*" | "substring", Datum::Text(pattern)) => {
+            steps_per_byte(first, pattern)
+        }
+        (_, Datum::Text(pattern)) if name.starts_with("regexp_") => steps_per_byte(first, pattern),
         ("@>" | "<@" | "&&" | "?|" | "?&" | "-", _) => size(second),
         ("jsonb_contains" | "jsonb_contained", _) => size(second),
         ("translate" | "btrim" | "ltrim" | "rtrim", _) => size(second),
@@ -55,6 +57,15 @@ fn pairs(name: &str, args: &[Datum]) -> usize {
         _ => return 0,
     };
     size(first).saturating_mul(parts)
+}
+
+/// With look-around or back references a search may read the rest of the text from each of its bytes.
+fn steps_per_byte(text: &Datum, pattern: &str) -> usize {
+    let backtracks = pattern
+        .as_bytes()
+        .windows(2)
+        .any(|pair| matches!(pair, [b'?', b'=' | b'!' | b'<'] | [b'\\', b'1'..=b'9']));
+    if backtracks { states(pattern).max(size(text)) } else { states(pattern) }
 }
 
 /// About how many states a regular expression has: `(ab){100}` has those of `ab` a hundred times.
@@ -108,6 +119,12 @@ mod tests {
         assert_eq!(of_search(500, uuid), Effort::Small);
         assert_eq!(of_search(500, "a{1,200}b{1,200}"), Effort::Medium);
         assert_eq!(of_search(500, "(a{1,200}){1,100}"), Effort::Large);
+    }
+
+    #[test]
+    fn look_around_counts_the_text_twice() {
+        assert_eq!(of_search(5000, "a.*x"), Effort::Small);
+        assert_eq!(of_search(5000, "a(?=.*x)"), Effort::Large);
     }
 
     #[test]

@@ -1,16 +1,16 @@
 //! Finds what a compiled pattern matches. Most patterns run in time that grows with the text alone;
 //! those with look-around or back references need an engine that tries one way after the other.
 
+use super::backtracking::Backtracking;
 use super::longest::Longest;
-use super::regex_errors::too_complex;
 use super::regex_flags::Flags;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use types::SqlResult;
 
 /// A compiled pattern.
 pub(super) enum Engine {
     Linear(Linear),
-    Backtracking(Box<fancy_regex::Regex>),
+    Backtracking(Arc<Backtracking>),
 }
 
 /// A pattern without look-around.
@@ -67,7 +67,7 @@ impl Engine {
     pub(super) fn is_match(&self, text: &str) -> SqlResult<bool> {
         match self {
             Engine::Linear(linear) => Ok(linear.regex.is_match(text)),
-            Engine::Backtracking(regex) => regex.is_match(text).map_err(|_| too_complex()),
+            Engine::Backtracking(regex) => Ok(regex.find(text, 0)?.is_some()),
         }
     }
 
@@ -75,16 +75,7 @@ impl Engine {
     pub(super) fn find<'t>(&self, text: &'t str, from: usize) -> SqlResult<Option<Found<'t>>> {
         let places: Option<Vec<_>> = match self {
             Engine::Linear(linear) => linear.find(text, from),
-            Engine::Backtracking(regex) => {
-                // This engine stops after too many steps: some patterns would take years.
-                let found = regex.captures_from_pos(text, from).map_err(|_| too_complex())?;
-                found.map(|found| {
-                    found
-                        .iter()
-                        .map(|group| group.map(|group| (group.start(), group.end())))
-                        .collect()
-                })
-            }
+            Engine::Backtracking(regex) => regex.find(text, from)?,
         };
         Ok(places.map(|places| Found { text, places }))
     }

@@ -1,5 +1,6 @@
 //! Functions and operators of text.
 
+mod backtracking;
 mod bits;
 mod build;
 mod case;

@@ -1,5 +1,6 @@
 //! Compiled regular expressions, which each thread keeps.
 
+use super::backtracking::Backtracking;
 use super::engine::{Engine, Linear};
 use super::regex_errors::{
     invalid, invalid_count, invalid_escape, invalid_quantifier, invalid_range, too_complex,
@@ -7,6 +8,7 @@ use super::regex_errors::{
 };
 use super::regex_flags::Flags;
 use super::regex_translate::translate;
+use fancy_regex::{CompileError, Error, ParseError};
 use regex::RegexBuilder;
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -59,7 +61,7 @@ fn build(pattern: &str, flags: Flags) -> SqlResult<Engine> {
     let (translated, looks_back) = translate(pattern, &mut effective)?;
 
     Ok(match looks_back {
-        true => Engine::Backtracking(Box::new(backtracking(&translated, effective)?)),
+        true => Engine::Backtracking(Backtracking::new(backtracking(&translated, effective)?)),
         false => {
             let compiled = |bytes_max: usize| {
                 RegexBuilder::new(&translated)
@@ -97,7 +99,35 @@ fn backtracking(translated: &str, flags: Flags) -> SqlResult<fancy_regex::Regex>
         true => translated.to_owned(),
         false => format!("(?{letters}){translated}"),
     };
-    fancy_regex::Regex::new(&pattern).map_err(|error| complaint(&error.to_string()))
+    fancy_regex::Regex::new(&pattern).map_err(|error| backtracking_complaint(&error))
+}
+
+/// What `fancy-regex` refuses, in PostgreSQL's words if that refuses it too.
+fn backtracking_complaint(error: &Error) -> SqlError {
+    match error {
+        // The second one is about a closing parenthesis too many.
+        Error::ParseError(_, ParseError::UnclosedOpenParen | ParseError::GeneralParseError(_)) => {
+            invalid("parentheses () not balanced")
+        }
+        Error::ParseError(_, ParseError::InvalidRepeat | ParseError::TargetNotRepeatable) => {
+            invalid_quantifier()
+        }
+        Error::ParseError(_, ParseError::InvalidClass) => unbalanced_brackets(),
+        Error::ParseError(_, ParseError::RecursionExceeded) => too_complex(),
+        Error::CompileError(inner) => match &**inner {
+            CompileError::InnerError(inner) => {
+                inner.syntax_error().map_or_else(too_complex, |error| complaint(&error.to_string()))
+            }
+            CompileError::PatternTooComplex => too_complex(),
+            _ => unsupported(error),
+        },
+        _ => unsupported(error),
+    }
+}
+
+fn unsupported(reason: &Error) -> SqlError {
+    SqlError::not_supported("this form of look-around or back reference is not supported")
+        .with_detail(reason.to_string())
 }
 
 /// The other engine's complaint in PostgreSQL's words, as far as they can be told apart.

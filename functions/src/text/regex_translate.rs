@@ -124,10 +124,7 @@ impl Translator<'_> {
                 '\\' => self.escape()?,
                 '[' => self.bracket()?,
                 '(' => self.open_group()?,
-                ')' => {
-                    self.open.pop();
-                    self.out.push(')');
-                }
+                ')' => self.close_group(),
                 '{' if self.chars.peek().is_some_and(char::is_ascii_digit) => {
                     self.bound()?;
                     reluctant = self.is_next('?');
@@ -207,6 +204,17 @@ impl Translator<'_> {
             _ => return Err(invalid_quantifier()),
         }
         Ok(())
+    }
+
+    fn close_group(&mut self) {
+        self.open.pop();
+
+        // `fancy-regex` does not repeat a group that has only a look-around in it. `x{0}` matches the empty text.
+        let is_repeated = matches!(self.chars.peek(), Some('*' | '+' | '?' | '{'));
+        if self.looks_back && is_repeated && self.out.ends_with(')') {
+            self.out.push_str("x{0}");
+        }
+        self.out.push(')');
     }
 
     fn look_around(&mut self, signs: &[char]) {
