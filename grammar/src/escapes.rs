@@ -3,6 +3,7 @@
 
 use crate::code_points::{Numbers, hex, wrong};
 use crate::locate::Locator;
+use crate::strings;
 use crate::tokens::{are_adjacent, is_blank, quoted_name};
 use crate::words::is_word;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan};
@@ -86,7 +87,9 @@ fn escape_behind(tokens: &[TokenWithSpan], at: usize) -> SqlResult<Option<(char,
     }
 
     let text = behind_blanks(tokens, word + 1);
-    let Some(Token::SingleQuotedString(escape)) = tokens.get(text).map(|token| &token.token) else {
+    let mut string = tokens.get(text).map_or(Token::EOF, |token| token.token.clone());
+    strings::unify(&mut string);
+    let Token::SingleQuotedString(escape) = string else {
         return Err(wrong("UESCAPE must be followed by a simple string literal"));
     };
     let mut chars = escape.chars();

@@ -37,6 +37,7 @@ mod relations;
 pub mod row_lock;
 mod statement;
 mod storage;
+mod strings;
 mod tokenizer;
 mod tokens;
 pub mod utility;

@@ -33,6 +33,8 @@ pub(crate) trait Phrases {
     fn altered_column(&mut self) -> Parsed<Ident>;
     /// Takes a string in plain quotes if one is next.
     fn take_quoted(&mut self) -> Option<String>;
+    /// A string constant, which has to be next.
+    fn string(&mut self) -> Parsed<String>;
     /// Takes a minus if it is next, and answers the text to put in front of the digits.
     fn take_minus(&mut self) -> &'static str;
     /// The same where a plus may stand too.
@@ -109,6 +111,10 @@ impl Phrases for Parser<'_> {
         let text = text.clone();
         self.advance_token();
         Some(text)
+    }
+
+    fn string(&mut self) -> Parsed<String> {
+        self.take_quoted().map_or_else(|| self.unexpected(), Ok)
     }
 
     fn take_minus(&mut self) -> &'static str {

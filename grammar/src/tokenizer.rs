@@ -2,14 +2,17 @@
 
 use crate::dialect::Postgres;
 use crate::locate::{self, Locator};
-use crate::{continued, escape_string, escapes, numbers, operators};
+use crate::{continued, escape_string, escapes, numbers, operators, strings};
 use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Tokenizer};
 use types::SqlResult;
 
 /// Reads a text with blanks and comments.
 pub(crate) fn tokenize(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
     let mut tokens = escapes::join(continued::join(pieces(sql, locator)?)?, locator)?;
-    tokens.iter_mut().for_each(|token| shorten(&mut token.token));
+    for TokenWithSpan { token, .. } in &mut tokens {
+        shorten(token);
+        strings::unify(token);
+    }
 
     // The tokenizer takes `1a` as a number and a word, which PostgreSQL refuses.
     numbers::check(locator, &tokens)?;
@@ -145,8 +148,8 @@ mod tests {
         let texts: Vec<&str> = tokens.iter().map(text).collect();
         let (first, second) = ("E'\\303\\251'", "E'\n\\303\\251'");
         assert_eq!(texts, ["select", first, ",", "a", ",", second, ",", "b", "|>", "c"]);
-        assert_eq!(tokens[1].token, Token::EscapedStringLiteral("é".to_owned()));
-        assert_eq!(tokens[5].token, Token::EscapedStringLiteral("\né".to_owned()));
+        assert_eq!(tokens[1].token, Token::SingleQuotedString("é".to_owned()));
+        assert_eq!(tokens[5].token, Token::SingleQuotedString("\né".to_owned()));
     }
 
     /// The rest of the text must not be read again for each of them.

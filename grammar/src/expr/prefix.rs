@@ -4,6 +4,7 @@ use super::precedence::{self, is_operator, is_string};
 use super::word::word;
 use crate::node;
 use crate::query;
+use crate::strings::printable_value;
 use crate::words::{Parsed, Words, names_function};
 use sqlparser::ast::{AccessExpr, Expr, Ident, Subscript, UnaryOperator};
 use sqlparser::parser::Parser;
@@ -15,7 +16,7 @@ pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Expr>> {
         Token::Word(_) => word(parser),
         Token::LParen => parentheses(parser).map(Some),
         token if is_string(token) || matches!(token, Token::Number(..) | Token::Placeholder(_)) => {
-            parser.parse_value().map(Expr::Value).map(Some)
+            printable_value(parser).map(Expr::Value).map(Some)
         }
         Token::Minus => sign(parser, UnaryOperator::Minus).map(Some),
         Token::Plus => sign(parser, UnaryOperator::Plus).map(Some),

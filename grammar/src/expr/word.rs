@@ -5,6 +5,7 @@ use super::{call, special};
 use crate::keywords::{Category, category};
 use crate::lookahead::Lookahead;
 use crate::query;
+use crate::strings::printable_value;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{DataType, Expr, Ident, ObjectName, TypedString, UnaryOperator};
@@ -179,6 +180,6 @@ fn constant(parser: &mut Parser<'_>, data_type: DataType) -> Parsed<Expr> {
     if !is_string(parser.ahead(0)) {
         return parser.unexpected();
     }
-    let value = parser.parse_value()?;
+    let value = printable_value(parser)?;
     Ok(Expr::TypedString(TypedString { data_type, value, uses_odbc_syntax: false }))
 }

@@ -7,12 +7,20 @@ use types::{SqlError, SqlResult, sqlstate};
 
 impl Lexer<'_> {
     /// `E'…'`, with the escapes of SQL. `body`: where the text behind the first quote begins.
-    pub(super) fn escaped_string(&mut self, body: usize) -> SqlResult<Kind> {
-        let Some((value, body)) = escaped_body(self.text, body)? else {
-            return Err(self.unterminated("unterminated quoted string", self.at));
-        };
-        self.at = body.end + 1;
-        Ok(Kind::Text(value))
+    pub(super) fn escaped_string(&mut self, mut body: usize) -> SqlResult<Kind> {
+        let start = self.at;
+        let mut value = String::new();
+        loop {
+            let Some((piece, place)) = escaped_body(self.text, body)? else {
+                return Err(self.unterminated("unterminated quoted string", start));
+            };
+            value.push_str(&piece);
+            self.at = place.end + 1;
+            if !self.take_continuation() {
+                return Ok(Kind::Text(value));
+            }
+            body = self.at;
+        }
     }
 
     pub(super) fn string(&mut self) -> SqlResult<Kind> {
@@ -31,10 +39,30 @@ impl Lexer<'_> {
                     self.at += 1;
                     value.push('\'');
                 }
-                '\'' => return Ok(Kind::Text(value)),
+                '\'' => {
+                    if !self.take_continuation() {
+                        return Ok(Kind::Text(value));
+                    }
+                }
                 char => value.push(char),
             }
         }
+    }
+
+    /// If the string that has just ended goes on in a later line, moves behind the quote there.
+    fn take_continuation(&mut self) -> bool {
+        let behind = self.rest();
+        let mut rest = behind.trim_ascii_start();
+        while rest.starts_with("--") {
+            rest = rest[rest.find('\n').unwrap_or(rest.len())..].trim_ascii_start();
+        }
+
+        let gap = behind.len() - rest.len();
+        let goes_on = rest.starts_with('\'') && behind[..gap].contains(['\n', '\r']);
+        if goes_on {
+            self.at += gap + 1;
+        }
+        goes_on
     }
 
     pub(super) fn quoted_name(&mut self) -> SqlResult<Kind> {

@@ -4,20 +4,13 @@ use crate::lookahead::Lookahead;
 use crate::parts::folded;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{CopyOption, Ident, Value};
+use sqlparser::ast::{CopyOption, Ident};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 use std::mem::{Discriminant, discriminant};
 
 pub(super) fn text(parser: &mut Parser<'_>) -> Parsed<String> {
-    match parser.ahead(0) {
-        Token::SingleQuotedString(_) | Token::EscapedStringLiteral(_) => {}
-        _ => return parser.unexpected(),
-    }
-    match parser.parse_value()?.value {
-        Value::SingleQuotedString(text) | Value::EscapedStringLiteral(text) => Ok(text),
-        _ => parser.unexpected(),
-    }
+    parser.string()
 }
 
 /// The only character of a text. The tree has no place for more or less than one: instead of such a

@@ -103,9 +103,7 @@ fn value(parser: &mut Parser<'_>) -> Parsed<Expr> {
     match parser.ahead(0) {
         Token::Number(..) => Ok(value_expr(Value::Number(parser.digits_behind(sign)?, false))),
         // Only a number can have a sign.
-        Token::SingleQuotedString(_) | Token::EscapedStringLiteral(_) if sign.is_empty() => {
-            parser.parse_value().map(Expr::Value)
-        }
+        Token::SingleQuotedString(_) if sign.is_empty() => parser.parse_value().map(Expr::Value),
         _ => parser.unexpected(),
     }
 }

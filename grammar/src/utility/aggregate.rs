@@ -95,7 +95,7 @@ fn shown(parser: &mut Parser<'_>) -> Parsed<String> {
             _ => {}
         }
         match parser.ahead(0) {
-            Token::SingleQuotedString(string) | Token::EscapedStringLiteral(string) => {
+            Token::SingleQuotedString(string) => {
                 text.push_str(string);
             }
             token => text.push_str(&token.to_string()),

@@ -1,7 +1,6 @@
 //! DO: a block of code that runs once.
 
 use super::Utility;
-use super::pieces::text_of;
 use crate::lookahead::Lookahead;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
@@ -22,9 +21,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
             continue;
         }
 
-        // The code is a string of any kind, mostly one between dollar signs.
-        let constant = parser.parse_value()?.value;
-        code = Some(text_of(parser, constant)?);
+        code = Some(parser.string()?);
     }
 
     match code {

@@ -1,22 +1,11 @@
-//! ALTER TABLE … ALTER COLUMN with another source for the values of a column, also among other
-//! changes of the table.
+//! ALTER TABLE … ALTER COLUMN with another source for the values of a column.
 
-use super::{Utility, restart, sequence_option};
+use super::{restart, sequence_option};
 use crate::lookahead::Lookahead;
 use crate::phrases::Phrases;
-use crate::statement::{alter_table_head, alter_table_operation};
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{AlterTableOperation, Ident, SequenceOptions};
+use sqlparser::ast::SequenceOptions;
 use sqlparser::parser::Parser;
-
-/// One change of an ALTER TABLE.
-#[derive(Clone, Debug, PartialEq)]
-pub enum TableChange {
-    /// One that `sqlparser`'s tree has a node for.
-    Plain(AlterTableOperation),
-    /// Another source for the values of a column.
-    Source { column: Ident, change: SourceChange },
-}
 
 /// Another source for the values of a column.
 #[derive(Clone, Debug, PartialEq)]
@@ -35,23 +24,8 @@ pub enum SourceChange {
     },
 }
 
-pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    if !is_next(parser) {
-        return Ok(None);
-    }
-    let table = alter_table_head(parser)?;
-    let changes = parser.list(change)?;
-    Ok(Some(Utility::ChangeSources { table: Box::new(table), changes }))
-}
-
-/// Whether one of the changes of an ALTER TABLE is about the source of a column.
-fn is_next(parser: &Parser<'_>) -> bool {
-    let mut places = (3..).take_while(|at| !parser.is_end_ahead(*at));
-    parser.are_ahead(0, "alter table") && places.any(|at| alters_source(parser, at))
-}
-
 /// Whether `ALTER COLUMN a DROP IDENTITY` or the like stands so many places ahead.
-fn alters_source(parser: &Parser<'_>, at: usize) -> bool {
+pub(super) fn alters_source(parser: &Parser<'_>, at: usize) -> bool {
     const OPTIONS: [&str; 10] = [
         "generated",
         "as",
@@ -74,21 +48,15 @@ fn alters_source(parser: &Parser<'_>, at: usize) -> bool {
             || is(name + 1, &["set"]) && is(name + 2, &OPTIONS))
 }
 
-fn change(parser: &mut Parser<'_>) -> Parsed<TableChange> {
-    // Other changes may stand between: `ALTER TABLE t ADD b int, ALTER a DROP IDENTITY`.
-    if !alters_source(parser, 0) {
-        return alter_table_operation(parser).map(TableChange::Plain);
-    }
-    let column = parser.altered_column()?;
-
-    let change = if parser.take("drop identity") {
-        SourceChange::DropIdentity { if_exists: parser.take("if exists") }
+/// What stands behind the column.
+pub(super) fn source_change(parser: &mut Parser<'_>) -> Parsed<SourceChange> {
+    if parser.take("drop identity") {
+        Ok(SourceChange::DropIdentity { if_exists: parser.take("if exists") })
     } else if parser.take("drop expression") {
-        SourceChange::DropExpression { if_exists: parser.take("if exists") }
+        Ok(SourceChange::DropExpression { if_exists: parser.take("if exists") })
     } else {
-        alter_identity(parser)?
-    };
-    Ok(TableChange::Source { column, change })
+        alter_identity(parser)
+    }
 }
 
 /// `SET GENERATED ALWAYS SET INCREMENT BY 2 RESTART WITH 100`

@@ -4,10 +4,10 @@ use super::Utility;
 use super::cast::{CastTypes, cast_types};
 use super::function::{RoutineKind, function_name};
 use super::grant_target::large_object;
-use super::pieces::text_of;
+use crate::phrases::Phrases;
 use crate::statement::qualified_operator;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{DataType, Ident, ObjectName, Value};
+use sqlparser::ast::{DataType, Ident, ObjectName};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
@@ -98,8 +98,5 @@ pub(crate) fn operator_with_operands(
 /// `IS 'text'`; NULL is no comment.
 pub(super) fn text(parser: &mut Parser<'_>) -> Parsed<Option<String>> {
     parser.need("is")?;
-    match parser.parse_value()?.value {
-        Value::Null => Ok(None),
-        constant => text_of(parser, constant).map(Some),
-    }
+    if parser.take("null") { Ok(None) } else { parser.string().map(Some) }
 }

@@ -5,7 +5,7 @@
 
 mod absent;
 pub mod aggregate;
-mod alter_constraint;
+mod alter_table;
 mod block;
 mod cast;
 mod checked;
@@ -38,12 +38,12 @@ mod sequence;
 mod statistics;
 mod tag;
 pub mod trigger;
-mod typed;
 mod unsupported;
 
+pub use alter_table::TableChange;
 pub use cast::{CastMethod, CastTypes, CastUse};
 pub(crate) use checked::Checked;
-pub use column_source::{SourceChange, TableChange};
+pub use column_source::SourceChange;
 pub use comment::Commented;
 pub(crate) use comment::operator_with_operands;
 pub use create_schema::SchemaElement;
@@ -129,20 +129,10 @@ pub enum Utility {
     CommentOnConstraint { constraint: Ident, table: ObjectName, text: Option<String> },
     /// COMMENT ON FUNCTION, PROCEDURE and ROUTINE.
     CommentOnFunction { kind: RoutineKind, function: FunctionName, text: Option<String> },
-    /// ALTER TABLE … ALTER COLUMN … DROP IDENTITY and the like, with other changes around it. The
-    /// table stands without them.
-    ChangeSources { table: Box<AlterTable>, changes: Vec<TableChange> },
+    /// ALTER TABLE with an action that `sqlparser` does not know. The table stands without the actions.
+    AlterTable { table: Box<AlterTable>, changes: Vec<TableChange> },
     /// ALTER TABLE and ALTER SEQUENCE … SET SCHEMA.
     SetSchema { tag: &'static str, name: ObjectName, if_exists: bool, schema: Ident },
-    /// ALTER TABLE … ALTER CONSTRAINT. `modes`: DEFERRABLE, INITIALLY DEFERRED. `refused`: what cannot be said
-    /// there.
-    AlterConstraint {
-        table: ObjectName,
-        if_exists: bool,
-        constraint: Ident,
-        modes: (bool, bool),
-        refused: Option<&'static str>,
-    },
     /// ALTER INDEX.
     AlterIndex { name: ObjectName, if_exists: bool, change: IndexChange },
     /// ALTER INDEX … ATTACH PARTITION.
@@ -175,8 +165,6 @@ pub enum Utility {
     CommentOnTrigger { name: Ident, table: ObjectName, text: Option<String> },
     /// ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
     FireTriggers { table: ObjectName, if_exists: bool, changes: Vec<(Firing, TriggerChoice)> },
-    /// ALTER TABLE … OF and NOT OF.
-    SetRowType { table: ObjectName, if_exists: bool, of: Option<ObjectName> },
     /// CREATE CAST.
     CreateCast { types: CastTypes, method: CastMethod, applies: CastUse },
     /// DROP CAST.
@@ -248,10 +236,8 @@ const READERS: &[Reader] = &[
     event_trigger::read,
     extension::read,
     trigger::read,
-    typed::read,
-    column_source::read,
+    alter_table::read,
     schema::read,
-    alter_constraint::read,
     index::read,
     refresh::read,
     reindex::read,

@@ -3,7 +3,7 @@
 use crate::lookahead::Lookahead;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Expr, ObjectName, Value};
+use sqlparser::ast::{Expr, ObjectName};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
@@ -33,13 +33,4 @@ pub(super) fn executed_function(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
 /// The condition in parentheses behind these words, if they are next.
 pub(super) fn condition_behind(parser: &mut Parser<'_>, words: &str) -> Parsed<Option<Expr>> {
     parser.clause(words, |parser| parser.parenthesized(Parser::parse_expr))
-}
-
-/// The text of a string of any kind that was just read; another constant is an error.
-pub(super) fn text_of(parser: &Parser<'_>, constant: Value) -> Parsed<String> {
-    match constant {
-        Value::SingleQuotedString(text) | Value::EscapedStringLiteral(text) => Ok(text),
-        Value::DollarQuotedString(text) => Ok(text.value),
-        _ => parser.unexpected(),
-    }
 }

@@ -26,11 +26,7 @@ impl Utility {
             | Utility::CommentOnConstraint { .. }
             | Utility::CommentOnFunction { .. }
             | Utility::CommentOnTrigger { .. } => "COMMENT",
-            // All of these are forms of ALTER TABLE.
-            Utility::ChangeSources { .. }
-            | Utility::AlterConstraint { .. }
-            | Utility::FireTriggers { .. }
-            | Utility::SetRowType { .. } => "ALTER TABLE",
+            Utility::AlterTable { .. } | Utility::FireTriggers { .. } => "ALTER TABLE",
             Utility::AlterIndex { .. } | Utility::AttachIndex { .. } => "ALTER INDEX",
             Utility::CreateBaseType { .. } => "CREATE TYPE",
             Utility::AlterType { .. } => "ALTER TYPE",

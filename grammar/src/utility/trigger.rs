@@ -202,8 +202,7 @@ fn event(parser: &mut Parser<'_>) -> Parsed<Event> {
 /// An argument of the function: a constant or a word, which counts as a string.
 fn argument(parser: &mut Parser<'_>) -> Parsed<String> {
     let text = match parser.ahead(0) {
-        Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text) => text.clone(),
-        Token::DollarQuotedString(text) => text.value.clone(),
+        Token::SingleQuotedString(text) => text.clone(),
         Token::Number(number, _) => number.clone(),
         Token::Word(word) if word.quote_style.is_some() => word.value.clone(),
         Token::Word(word) => word.value.to_ascii_lowercase(),

@@ -82,7 +82,8 @@ pub(super) fn table_reference(
 /// A text or NULL without a type is one of the column's.
 pub(super) fn typed_literal(value: Expr, ty: Option<SqlType>) -> Expr {
     let is_text = matches!(&value, Expr::Value(literal)
-        if matches!(literal.value, ast::Value::SingleQuotedString(_) | ast::Value::Null));
+        if matches!(literal.value, ast::Value::SingleQuotedString(_)
+            | ast::Value::EscapedStringLiteral(_) | ast::Value::Null));
     let Some(ty) = ty.filter(|_| is_text) else { return value };
 
     // The parser makes the tree of a type from its name.

@@ -1,29 +1,34 @@
 //! In which order the changes of one ALTER TABLE are made: what goes first, then new types, new columns and new
 //! constraints, as in PostgreSQL.
 
+use grammar::utility::{SourceChange, TableChange};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, Expr, visit_expressions};
 use std::ops::ControlFlow;
 
 /// Changes that are made together.
 pub(super) enum Step<'a> {
-    One(&'a AlterTableOperation),
+    One(&'a TableChange),
     /// ALTER COLUMN … TYPE, of any number of columns.
     Types(Vec<&'a AlterTableOperation>),
 }
 
 /// The changes in the order in which they are made.
-pub(super) fn steps(operations: &[AlterTableOperation]) -> Vec<Step<'_>> {
-    let mut ordered: Vec<&AlterTableOperation> = operations.iter().collect();
+pub(super) fn steps(changes: &[TableChange]) -> Vec<Step<'_>> {
+    let mut ordered: Vec<&TableChange> = changes.iter().collect();
 
     // The sort is stable: changes of one pass stay in the order of the statement.
-    ordered.sort_by_key(|operation| pass(operation, operations));
+    ordered.sort_by_key(|change| pass(change, changes));
 
     let mut steps = Vec::with_capacity(ordered.len());
-    for operation in ordered {
-        match steps.last_mut() {
-            Some(Step::Types(types)) if is_type(operation) => types.push(operation),
-            _ if is_type(operation) => steps.push(Step::Types(vec![operation])),
-            _ => steps.push(Step::One(operation)),
+    for change in ordered {
+        match (change, steps.last_mut()) {
+            (TableChange::Plain(operation), Some(Step::Types(types))) if is_type(operation) => {
+                types.push(operation);
+            }
+            (TableChange::Plain(operation), _) if is_type(operation) => {
+                steps.push(Step::Types(vec![operation]));
+            }
+            _ => steps.push(Step::One(change)),
         }
     }
     steps
@@ -36,7 +41,16 @@ fn is_type(operation: &AlterTableOperation) -> bool {
     )
 }
 
-fn pass(operation: &AlterTableOperation, all: &[AlterTableOperation]) -> u8 {
+fn pass(change: &TableChange, all: &[TableChange]) -> u8 {
+    use SourceChange::{DropExpression, DropIdentity};
+    match change {
+        TableChange::Plain(operation) => pass_of_operation(operation, all),
+        TableChange::Source { change: DropExpression { .. } | DropIdentity { .. }, .. } => 0,
+        _ => 7,
+    }
+}
+
+fn pass_of_operation(operation: &AlterTableOperation, all: &[TableChange]) -> u8 {
     use AlterColumnOperation as Change;
     use AlterTableOperation as Op;
     match operation {
@@ -61,12 +75,12 @@ fn pass(operation: &AlterTableOperation, all: &[AlterTableOperation]) -> u8 {
 }
 
 /// The expressions of USING.
-fn usings(operations: &[AlterTableOperation]) -> impl Iterator<Item = &Expr> {
-    operations.iter().filter_map(|operation| match operation {
-        AlterTableOperation::AlterColumn {
+fn usings(changes: &[TableChange]) -> impl Iterator<Item = &Expr> {
+    changes.iter().filter_map(|change| match change {
+        TableChange::Plain(AlterTableOperation::AlterColumn {
             op: AlterColumnOperation::SetDataType { using, .. },
             ..
-        } => using.as_ref(),
+        }) => using.as_ref(),
         _ => None,
     })
 }

@@ -3,7 +3,7 @@
 use super::Ddl;
 use super::data_type::Found;
 use super::messages::not_of_kind;
-use catalog::{Attribute, Column, Table, Type, TypeBody};
+use catalog::{Attribute, Column, Oid, Table, Type, TypeBody};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -36,10 +36,10 @@ impl Ddl<'_> {
     /// ALTER TABLE … OF and NOT OF.
     pub(super) async fn set_row_type(
         &mut self,
-        table: &Table,
+        table: Oid,
         of: Option<&ObjectName>,
     ) -> SqlResult<()> {
-        self.view().need_owner(table.oid)?;
+        let table = self.lock_table(table).await?;
         let of_type = match of {
             Some(name) => {
                 let (ty, fields) = self.row_type_named(name)?;
@@ -48,7 +48,7 @@ impl Ddl<'_> {
                     return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
                 }
                 // The table keeps its columns, so they have to fit the type already.
-                check_columns(table, &fields)?;
+                check_columns(&table, &fields)?;
                 ty.oid
             }
             None if table.of_type == 0 => {
@@ -57,9 +57,8 @@ impl Ddl<'_> {
             None => 0,
         };
 
-        let old = self.lock_table(table.oid).await?;
-        let new = Table { of_type, ..Table::clone(&old) };
-        self.replace_table(&old, new).await.map(|_| ())
+        let new = Table { of_type, ..Table::clone(&table) };
+        self.replace_table(&table, new).await.map(|_| ())
     }
 }
 

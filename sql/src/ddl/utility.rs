@@ -96,29 +96,10 @@ impl Ddl<'_> {
             Utility::RenameSequence { name, if_exists, to } => {
                 self.rename_sequence(name, *if_exists, to).await?
             }
-            Utility::ChangeSources { table, changes } => {
-                self.change_sources(table, changes).await?
-            }
+            Utility::AlterTable { table, changes } => self.change_table(table, changes).await?,
             Utility::FireTriggers { table, if_exists, changes } => {
                 if self.is_there(table, *if_exists)? {
                     self.fire_triggers(table, changes).await?;
-                }
-            }
-            Utility::SetRowType { table, if_exists, of } => {
-                if self.is_there(table, *if_exists)? {
-                    let found = self.find_table(table)?;
-                    self.set_row_type(&found, of.as_ref()).await?;
-                }
-            }
-            Utility::AlterConstraint { table, if_exists, constraint, modes, refused } => {
-                // The grammar accepts these modes, so that the error can be PostgreSQL's own.
-                if let Some(refused) = refused {
-                    let what = "FOREIGN KEY constraints cannot be marked";
-                    return Err(SqlError::not_supported(format!("{what} {refused}")));
-                }
-                if self.is_there(table, *if_exists)? {
-                    let found = self.find_owned_table(table)?;
-                    self.alter_constraint(found.oid, &fold(constraint), *modes).await?;
                 }
             }
             other => self.change_index(other).await?,

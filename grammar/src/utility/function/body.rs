@@ -2,6 +2,7 @@
 
 use super::Body;
 use crate::lookahead::Lookahead;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words, is_word};
 use sqlparser::ast::Ident;
 use sqlparser::parser::Parser;
@@ -10,9 +11,9 @@ use sqlparser::tokenizer::{Span, Token};
 pub(super) fn read_body(parser: &mut Parser<'_>) -> Parsed<Option<Body>> {
     if parser.take("as") {
         // A function in C has two strings: a file, and the name of the function in it.
-        let text = string(parser)?;
+        let text = parser.string()?;
         return Ok(Some(match parser.consume_token(&Token::Comma) {
-            true => Body::Symbol(text, string(parser)?),
+            true => Body::Symbol(text, parser.string()?),
             false => Body::Text(text),
         }));
     }
@@ -46,21 +47,11 @@ fn body_since(parser: &Parser<'_>, start: Span) -> Body {
     Body::Sql(start.union(&parser.get_current_token().span))
 }
 
-fn string(parser: &mut Parser<'_>) -> Parsed<String> {
-    let text = match parser.ahead(0) {
-        Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text) => text.clone(),
-        Token::DollarQuotedString(text) => text.value.clone(),
-        _ => return parser.unexpected(),
-    };
-    parser.advance_token();
-    Ok(text)
-}
-
 /// A language is a name or, as of old, a string.
 pub(super) fn language(parser: &mut Parser<'_>) -> Parsed<Ident> {
     match parser.ahead(0) {
         Token::SingleQuotedString(_) => {
-            string(parser).map(|name| Ident::new(name.to_ascii_lowercase()))
+            parser.string().map(|name| Ident::new(name.to_ascii_lowercase()))
         }
         _ => parser.label(),
     }

@@ -113,10 +113,8 @@ fn set(parser: &mut Parser<'_>) -> Parsed<FunctionOption> {
     let values = parser.list(|parser| {
         let sign = parser.take_minus();
         let value = match parser.ahead(0) {
-            Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text) if has_names => {
-                quoted(text)
-            }
-            Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text) => text.clone(),
+            Token::SingleQuotedString(text) if has_names => quoted(text),
+            Token::SingleQuotedString(text) => text.clone(),
             Token::Word(word) if has_names && word.quote_style.is_some() => quoted(&word.value),
             Token::Word(word) if word.quote_style.is_none() => word.value.to_ascii_lowercase(),
             Token::Word(word) => word.value.clone(),

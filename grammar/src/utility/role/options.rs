@@ -3,7 +3,6 @@
 use super::{RoleName, role_name};
 use crate::lookahead::Lookahead;
 use crate::phrases::Phrases;
-use crate::utility::pieces::text_of;
 use crate::words::{Parsed, Words};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
@@ -53,9 +52,9 @@ fn option(parser: &mut Parser<'_>) -> Parsed<RoleOption> {
         O::Password(None)
     } else if parser.take("encrypted password") || parser.take("password") {
         // Passwords are always encrypted, so the word ENCRYPTED changes nothing.
-        O::Password(Some(string(parser)?))
+        O::Password(Some(parser.string()?))
     } else if parser.take("valid until") {
-        O::ValidUntil(string(parser)?)
+        O::ValidUntil(parser.string()?)
     } else if parser.take("in role") || parser.take("in group") {
         O::MemberOf(parser.list(role_name)?)
     } else if parser.take("role") || parser.take("user") {
@@ -93,17 +92,6 @@ fn switch(parser: &mut Parser<'_>) -> Option<RoleOption> {
         }
     }
     None
-}
-
-fn string(parser: &mut Parser<'_>) -> Parsed<String> {
-    match parser.ahead(0) {
-        Token::SingleQuotedString(_)
-        | Token::EscapedStringLiteral(_)
-        | Token::DollarQuotedString(_) => {}
-        _ => return parser.unexpected(),
-    }
-    let constant = parser.parse_value()?.value;
-    text_of(parser, constant)
 }
 
 fn integer(parser: &mut Parser<'_>) -> Parsed<i64> {

@@ -112,5 +112,8 @@ fn is_next(parser: &Parser<'_>) -> bool {
         }
         at += 1;
     }
-    parser.are_ahead(at, "owner to")
+
+    // Among other actions it is one of ALTER TABLE.
+    let is_listed = parser.is_ahead(1, "table") && *parser.ahead(at + 3) == Token::Comma;
+    parser.are_ahead(at, "owner to") && !is_listed
 }

@@ -19,9 +19,7 @@ impl Binder<'_> {
             Value::Number(text, _) => self.number(text),
             Value::SingleQuotedString(s)
             | Value::EscapedStringLiteral(s)
-            | Value::UnicodeStringLiteral(s)
             | Value::NationalStringLiteral(s) => Ok(self.text_literal(s, literal.span)),
-            Value::DollarQuotedString(s) => Ok(self.text_literal(&s.value, literal.span)),
             // `B'101'` and `X'1F'`.
             Value::SingleQuotedByteStringLiteral(digits) => self.bits('b', digits, literal.span),
             Value::HexStringLiteral(digits) => self.bits('x', digits, literal.span),

@@ -16,15 +16,28 @@ use super::messages::system_catalog;
 use super::passes::{Step, steps};
 use super::writers::lets_others_write;
 use super::{Ddl, fence};
+use crate::session::names::fold;
 use catalog::{Oid, Table, TableKind, TableLock};
+use grammar::utility::TableChange;
 use sqlparser::ast::{AlterTable, AlterTableOperation};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn alter_table(&mut self, alter: &AlterTable) -> SqlResult<String> {
+        let changes: Vec<_> = alter.operations.iter().cloned().map(TableChange::Plain).collect();
+        self.change_table(alter, &changes).await?;
+        Ok("ALTER TABLE".to_owned())
+    }
+
+    /// Carries out these actions on the table that `alter` names.
+    pub(super) async fn change_table(
+        &mut self,
+        alter: &AlterTable,
+        changes: &[TableChange],
+    ) -> SqlResult<()> {
         if !self.is_there(&alter.name, alter.if_exists)? {
-            return Ok("ALTER TABLE".to_owned());
+            return Ok(());
         }
         let found = self.find(&alter.name)?;
 
@@ -38,16 +51,27 @@ impl Ddl<'_> {
             catalog::Relation::Table(table) if table.materialized.is_none() => table,
             // PostgreSQL lets ALTER TABLE rename other relations and their columns, too.
             other => {
-                for operation in &alter.operations {
-                    self.alter_other(&other, operation).await?;
+                for change in changes {
+                    match change {
+                        TableChange::Plain(AlterTableOperation::OwnerTo { new_owner }) => {
+                            self.set_table_owner(&alter.name, new_owner).await?;
+                        }
+                        // An earlier action may have changed the relation.
+                        TableChange::Plain(operation) => {
+                            let now = self.view().catalog.relation_by_oid(other.oid());
+                            self.alter_other(now.as_ref().unwrap_or(&other), operation).await?;
+                        }
+                        _ => return Err(refused::no_table(&other, change)),
+                    }
                 }
-                return Ok("ALTER TABLE".to_owned());
+                return Ok(());
             }
         };
 
         self.check_family_settled(&table, alter.only)?;
 
-        match alter.operations.iter().all(lets_others_write) {
+        let is_light = |change: &TableChange| matches!(change, TableChange::Plain(operation) if lets_others_write(operation));
+        match changes.iter().all(is_light) {
             // Another session may have the table's fence, and change the table.
             true => fence::wait(self.shared, self.tx, table.oid, TableLock::Definition).await?,
             // From the first change on: a later one must not wait for writers that wait for this transaction.
@@ -55,20 +79,33 @@ impl Ddl<'_> {
             false => self.keep_writers_out_below(&table).await?,
         }
 
-        self.run_steps(alter, table.oid).await?;
-        Ok("ALTER TABLE".to_owned())
+        self.run_steps(alter, changes, table.oid).await
     }
 
-    /// Carries the operations out in their order.
-    async fn run_steps(&mut self, alter: &AlterTable, table: Oid) -> SqlResult<()> {
+    /// Carries the actions out in their order.
+    async fn run_steps(
+        &mut self,
+        alter: &AlterTable,
+        changes: &[TableChange],
+        table: Oid,
+    ) -> SqlResult<()> {
         // Changes of types are one step: each USING reads the row as it was before all of them.
-        for step in steps(&alter.operations) {
+        for step in steps(changes) {
             match step {
-                Step::One(AlterTableOperation::OwnerTo { new_owner }) => {
+                Step::One(TableChange::Plain(AlterTableOperation::OwnerTo { new_owner })) => {
                     self.set_table_owner(&alter.name, new_owner).await?;
                 }
-                Step::One(operation) => {
+                Step::One(TableChange::Plain(operation)) => {
                     self.alter_family(table, operation, alter.only).await?;
+                }
+                Step::One(TableChange::Source { column, change }) => {
+                    self.change_source(table, column, change, alter.only).await?;
+                }
+                Step::One(TableChange::Constraint { name, modes }) => {
+                    self.alter_constraint(table, &fold(name), *modes).await?;
+                }
+                Step::One(TableChange::RowType(of)) => {
+                    self.set_row_type(table, of.as_ref()).await?
                 }
                 Step::Types(types) => self.alter_types(table, &types, alter.only).await?,
             }

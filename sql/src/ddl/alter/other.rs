@@ -3,6 +3,7 @@
 use super::refused::no_table;
 use crate::ddl::{Ddl, view_options};
 use crate::session::names::{fold, simple};
+use grammar::utility::TableChange;
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, RenameTableNameKind};
 use types::{SqlError, SqlResult};
 
@@ -35,7 +36,7 @@ impl Ddl<'_> {
                 catalog::Relation::View(view) if changes_view(operation) => {
                     self.alter_as_view(view, operation).await?;
                 }
-                other => return Err(no_table(other, operation)),
+                other => return Err(no_table(other, &TableChange::Plain(operation.clone()))),
             },
         }
         Ok(())

@@ -2,14 +2,15 @@
 
 use crate::ddl::messages::{action_refused, not_of_kind, unsupported_for};
 use catalog::Relation;
+use grammar::utility::{SourceChange, TableChange};
 use grammar::{StorageChange, storage_change};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation};
 use types::SqlError;
 
 /// `ALTER action ADD COLUMN cannot be performed on relation "v"`.
-pub(super) fn no_table(relation: &Relation, operation: &AlterTableOperation) -> SqlError {
+pub(super) fn no_table(relation: &Relation, change: &TableChange) -> SqlError {
     let name = relation.name();
-    let Some(action) = action(operation) else {
+    let Some(action) = action(change) else {
         return not_of_kind(name, "a table");
     };
 
@@ -23,8 +24,22 @@ pub(super) fn no_table(relation: &Relation, operation: &AlterTableOperation) -> 
     unsupported_for(kinds, action_refused(action, name))
 }
 
-/// What PostgreSQL calls an operation.
-fn action(operation: &AlterTableOperation) -> Option<&'static str> {
+/// What PostgreSQL calls an action.
+fn action(change: &TableChange) -> Option<&'static str> {
+    Some(match change {
+        TableChange::Plain(operation) => return of_operation(operation),
+        TableChange::Source { change, .. } => match change {
+            SourceChange::DropExpression { .. } => "ALTER COLUMN ... DROP EXPRESSION",
+            SourceChange::DropIdentity { .. } => "ALTER COLUMN ... DROP IDENTITY",
+            SourceChange::AlterIdentity { .. } => "ALTER COLUMN ... SET",
+        },
+        TableChange::Constraint { .. } => "ALTER CONSTRAINT",
+        TableChange::RowType(Some(_)) => "OF",
+        TableChange::RowType(None) => "NOT OF",
+    })
+}
+
+fn of_operation(operation: &AlterTableOperation) -> Option<&'static str> {
     use AlterTableOperation as Op;
     Some(match operation {
         Op::AddColumn { .. } => "ADD COLUMN",

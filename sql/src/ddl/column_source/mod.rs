@@ -12,47 +12,22 @@ use super::alter::missing_column;
 use super::related::has_children;
 use crate::session::names::fold;
 use catalog::{Column, Identity, Oid, Table};
-use grammar::utility::{SourceChange, TableChange};
-use sqlparser::ast::{AlterTable, Ident, SequenceOptions};
+use grammar::utility::SourceChange;
+use sqlparser::ast::{Ident, SequenceOptions};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    /// ALTER TABLE with several changes, one after the other.
-    pub(super) async fn change_sources(
+    pub(super) async fn change_source(
         &mut self,
-        table: &AlterTable,
-        changes: &[TableChange],
-    ) -> SqlResult<()> {
-        // IF EXISTS gives one notice, not one for each change.
-        if !self.is_there(&table.name, table.if_exists)? {
-            return Ok(());
-        }
-
-        for change in changes {
-            match change {
-                TableChange::Plain(operation) => {
-                    let operations = vec![operation.clone()];
-                    self.alter_table(&AlterTable { operations, ..table.clone() }).await?;
-                }
-                TableChange::Source { column, change } => {
-                    self.change_source(table, column, change).await?;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    async fn change_source(
-        &mut self,
-        table: &AlterTable,
+        table: Oid,
         column: &Ident,
         change: &SourceChange,
+        is_only: bool,
     ) -> SqlResult<()> {
-        let found = self.find_owned_table(&table.name)?;
-        let old = self.lock_table(found.oid).await?;
+        let old = self.lock_table(table).await?;
         let name = fold(column);
         if let SourceChange::DropExpression { .. } = change {
-            self.check_drops_expression(&old, &name, table.only)?;
+            self.check_drops_expression(&old, &name, is_only)?;
         }
         let column = old.column_named(&name).ok_or_else(|| missing_column(&name, &old.name))?;
 
@@ -72,9 +47,7 @@ impl Ddl<'_> {
 
         // The column no longer names its sequence, which can be dropped now.
         match change {
-            SourceChange::DropIdentity { .. } => {
-                self.drop_owned_sequences(found.oid, Some(id)).await
-            }
+            SourceChange::DropIdentity { .. } => self.drop_owned_sequences(table, Some(id)).await,
             SourceChange::AlterIdentity { options, restart, .. } => {
                 self.alter_identity(sequence, options, *restart).await
             }
