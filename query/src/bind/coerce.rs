@@ -142,12 +142,15 @@ impl Binder<'_> {
         context: CastContext,
     ) -> SqlResult<Expr> {
         let explicit = context == CastContext::Explicit;
-        if let ExprKind::Const(value) = &expr.kind {
-            // A constant of a type that only text knows how to name.
-            if let (Datum::Text(text), true) = (value, is_reg(to.oid)) {
-                let value = resolve_reg_constant(self.context.catalog, to.oid, text)?;
-                return Ok(Expr::constant(value, to));
-            }
+
+        // Unlike a literal, a text finds its object when it is cast: `nextval('s'::text::regclass)` may be a default
+        // before there is such a sequence. If there is one, the statement need not look for it again and again.
+        if let ExprKind::Const(Datum::Text(text)) = &expr.kind
+            && is_reg(to.oid)
+            && !self.is_recording()
+            && let Ok(value) = resolve_reg_constant(self.context.catalog, to.oid, text)
+        {
+            return Ok(Expr::constant(value, to));
         }
         Ok(cast_expr(expr, to, explicit))
     }

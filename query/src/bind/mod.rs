@@ -171,6 +171,8 @@ pub struct Binder<'a> {
     has_own_order: Cell<bool>,
     /// The text is kept with a table: it was bound before, and means the same under any search path.
     is_stored: bool,
+    /// The expression is bound to see whether it is immutable. What a function declares counts then, not its body.
+    checks_immutability: bool,
     /// The name of the only output of the function that was called last.
     result_name: Option<String>,
 }
@@ -230,6 +232,7 @@ impl<'a> Binder<'a> {
             found_item: None,
             has_own_order: Cell::new(false),
             is_stored: false,
+            checks_immutability: false,
             result_name: None,
         }
     }

@@ -72,6 +72,8 @@ pub fn check_stored(
     let mut binder = Binder::new(context);
     // What it reads is protected by policies of its own only once it runs.
     binder.is_definition = stored == Stored::Policy;
+    binder.checks_immutability =
+        matches!(stored, Stored::Generated | Stored::Predicate | Stored::Index);
     let scope = binder.table_scope(table)?;
 
     binder.push_level(Clause::Stored(stored));
@@ -169,6 +171,8 @@ fn varies(expr: &Expr) -> bool {
             !is_immutable_operator(op, &[SqlType::new(op.left), SqlType::new(op.right)])
         }
         ExprKind::Cast { arg, .. } => !is_immutable_cast(arg.ty, expr.ty),
+        // It stands for a call of a function that is not declared immutable.
+        ExprKind::Subquery(_) => true,
         _ => false,
     }
 }

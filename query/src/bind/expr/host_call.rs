@@ -72,7 +72,8 @@ impl Binder<'_> {
     /// A function of LANGUAGE internal: the built-in function that its body names, under types of its own.
     fn internal_call(&mut self, function: &HostFunction, args: &[Expr]) -> SqlResult<Option<Expr>> {
         let code = function.code.as_ref().filter(|code| code.language == "internal");
-        let Some(code) = code.filter(|_| !self.is_recording()) else { return Ok(None) };
+        let keeps_call = self.is_recording() || self.checks_immutability;
+        let Some(code) = code.filter(|_| !keeps_call) else { return Ok(None) };
         let Some(called) = functions::function_by_source(&code.body) else { return Ok(None) };
 
         let args = args

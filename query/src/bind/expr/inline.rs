@@ -71,6 +71,12 @@ impl Binder<'_> {
         if matches!(function.returns.oid, oid::VOID | oid::RECORD) {
             return Ok(None);
         }
+
+        // As in PostgreSQL, an immutable body makes up for a missing IMMUTABLE, and IMMUTABLE for any body.
+        if self.checks_immutability && function.volatility == Volatility::Immutable {
+            return Ok(None);
+        }
+
         // Errors of the body are those of a call: they come when it is reached.
         let value = self.value_of(&Body::from(&**function), args, function.returns);
         Ok(value.unwrap_or(None))
@@ -85,7 +91,8 @@ impl Binder<'_> {
         returns: SqlType,
     ) -> SqlResult<Expr> {
         // Printed queries show the call, not what the body computes.
-        if self.is_recording() {
+        let is_declared = self.checks_immutability && function.volatility == Volatility::Immutable;
+        if self.is_recording() || is_declared {
             return Ok(function_call(function, args, returns));
         }
 

@@ -96,6 +96,7 @@ impl<'a> Binder<'a> {
         inner.guarded.clone_from(&self.guarded);
         inner.followed.clone_from(&self.followed);
         inner.is_definition = self.is_kept();
+        inner.checks_immutability = self.checks_immutability;
 
         let bound = bind(&mut inner);
         self.accesses.get_mut().extend(inner.accesses.take());

@@ -33,7 +33,7 @@ impl Ddl<'_> {
         }
 
         match default {
-            Some(default) if !is_computed && !is_volatile(default) => {
+            Some(default) if !is_computed && !is_volatile(default, &self.view().catalog) => {
                 self.fill_with_constant(old, table, position, default).await?;
                 Ok(false)
             }

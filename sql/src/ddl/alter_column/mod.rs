@@ -15,7 +15,7 @@ use super::column_source::check_alterable;
 use super::place::unplaced;
 use super::rewrite::contains_nulls;
 use crate::session::quote;
-use catalog::{ColumnId, Descriptor, Identity, Oid, Table};
+use catalog::{CatalogSnapshot, ColumnId, Descriptor, FunctionVolatility, Identity, Oid, Table};
 use functions::Volatility;
 use grammar::References;
 use sqlparser::ast::{AlterColumnOperation, GeneratedAs, SequenceOptions};
@@ -108,14 +108,18 @@ impl Ddl<'_> {
     }
 }
 
-/// True for defaults that may differ from row to row: they call functions of users, or built-in ones
-/// that are volatile.
-pub(crate) fn is_volatile(default: &str) -> bool {
+/// True for defaults that may differ from row to row: they call volatile functions, or operators of users.
+pub(crate) fn is_volatile(default: &str, catalog: &CatalogSnapshot) -> bool {
     let is_name = |c: char| c.is_alphanumeric() || c == '_';
     let mut words = default.split(|c| !is_name(c)).filter(|word| !word.is_empty());
 
-    // A function of a user counts as volatile, whatever its definition says.
-    !References::of(default).functions.is_empty() || words.any(names_volatile_function)
+    let References { functions, operators, .. } = References::of(default);
+    let is_declared_volatile = |oid: &Oid| {
+        catalog.function(*oid).is_none_or(|found| found.volatility == FunctionVolatility::Volatile)
+    };
+    functions.iter().any(is_declared_volatile)
+        || !operators.is_empty()
+        || words.any(names_volatile_function)
 }
 
 /// True for the name of a built-in function that is volatile.
