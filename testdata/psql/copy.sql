@@ -98,3 +98,81 @@ COPY letters FROM stdin (FORMAT csv, ENCODING 'windows-1252');
 SELECT a, length(a) FROM letters;
 COPY letters TO stdout (ENCODING 'latin1');
 COPY (SELECT '€') TO stdout (ENCODING 'latin1');
+
+-- The first line says how all lines end.
+RESET client_encoding;
+CREATE TABLE ends (a int, b text);
+\copy ends from program 'printf "a,b\r1,x\r2,\"y\rz\"\r"' csv header
+\copy ends from program 'printf "3,x\r\n4,\"y\nz\"\r\n5,x"' csv
+\copy ends from program 'printf "6\tx\r7\ty\\\\\rz\r\\\\.\r8\tx\r"'
+\copy ends from program 'printf "9\tx\r\n10\ty\\\\.\r\n11\tx\r\n"'
+\copy ends from program 'printf "12,\351\r13,\350\r"' (format csv, encoding 'latin1')
+SELECT a, to_json(b) FROM ends ORDER BY a;
+\copy ends from program 'printf "1\tx\n2\tx\r\n"'
+\copy ends from program 'printf "1\tx\r\n2\tx\n"'
+\copy ends from program 'printf "1\tx\r\n2\tx\r3\tx\r\n"'
+\copy ends from program 'printf "1\tx\r2\tx\r\n"'
+\copy ends from program 'printf "1,x\n2,x\r\n"' csv
+\copy ends from program 'printf "1,x\r2,x\n"' csv
+\copy ends from program 'printf "1\tx\r\n\\\\.\n"'
+\copy ends from program 'printf "1\tx\n\\\\.\r\n"'
+\copy ends from program 'printf "1\tx\n\\\\.x\n"'
+\copy ends from program 'printf "1,x\n\\\\.x\n"' csv
+
+-- Errors name their line; line ends in quotes count.
+\copy ends from program 'printf "1,x\n2,\"y\nz\"\nthree,x\n"' csv
+\copy ends from program 'printf "1,x\n2,\377\n"' csv
+\copy ends from program 'printf "1,x\r2,\201\r"' (format csv, encoding 'windows-1252')
+\copy ends (a) from program 'printf "PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0\0\0\1\0\0\0\5abcde"' binary
+CREATE TABLE keyed (id int PRIMARY KEY, u int UNIQUE);
+CREATE TABLE checked (id int PRIMARY KEY CHECK (id > 0));
+INSERT INTO keyed VALUES (1, 1);
+INSERT INTO checked VALUES (1);
+COPY keyed FROM stdin;
+5	5
+1	6
+7	7
+\.
+COPY keyed FROM stdin (FORMAT csv, HEADER);
+id,u
+5,5
+6,6
+7,5
+8,8
+\.
+BEGIN;
+COPY keyed FROM stdin;
+5	5
+6	1
+7	7
+\.
+ROLLBACK;
+COPY checked FROM stdin;
+5
+1
+7
+\.
+\copy keyed (id) from program 'seq 2 30000; echo 1; seq 30001 60000'
+\copy keyed (id) from program 'seq 2 60000; echo 17; echo 60001'
+BEGIN;
+TRUNCATE keyed;
+\copy keyed (id) from program 'seq 2 60000; echo 17; echo 60001'
+ROLLBACK;
+
+-- A function that a row calls comes first in the context.
+CREATE FUNCTION fails(int) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RAISE 'no'; END $$;
+CREATE TABLE calling (a int CHECK (fails(a)));
+COPY calling FROM stdin;
+1
+\.
+
+-- A row may refer to one that comes later.
+CREATE TABLE tree (id int PRIMARY KEY, parent int REFERENCES tree);
+COPY tree FROM stdin;
+1	2
+2	\N
+\.
+
+-- A backslash at the very end is dropped.
+\copy ends from program 'printf "20\tx\134"'
+SELECT b FROM ends WHERE a = 20;

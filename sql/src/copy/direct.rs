@@ -2,6 +2,7 @@
 //! the same for all. Few rows go into the transaction's write buffer, many past it if possible
 //! ([`crate::ddl::load`]).
 
+use super::place::write_error;
 use crate::ddl::load::{self, Load, Way};
 use crate::ddl::write_entry;
 use crate::session::shared::Shared;
@@ -128,9 +129,14 @@ impl Direct {
 
         // A row id is never handed out twice, so no other row can have the key.
         let row = IndexEntry { key, value, is_unique: self.hidden.is_none() };
-        let mut take = |index, entry| match &mut self.load {
-            Some(load) => load.put(index, entry),
-            None => write_entry(&mut tx.txn, entry),
+        let mut take = |index, entry: IndexEntry| {
+            if let Some(keys) = tx.copied_keys.as_mut().filter(|_| entry.is_unique) {
+                keys.note(&entry.key);
+            }
+            match &mut self.load {
+                Some(load) => load.put(index, entry),
+                None => write_entry(&mut tx.txn, entry),
+            }
         };
         take(PRIMARY_INDEX, row);
         for index in self.table.secondary_indexes() {
@@ -158,7 +164,7 @@ impl Direct {
         let Some(load) = &mut self.load else { return Ok(()) };
         load::announce(shared, tx, &self.table, load).await?;
         let sent = load.send(&mut tx.txn).await;
-        sent.map_err(|error| errors::from_write(error, view))
+        sent.map_err(|error| write_error(error, tx, view))
     }
 
     /// Writes what was kept until now.
@@ -171,7 +177,7 @@ impl Direct {
         let Some(mut load) = self.load.take() else { return Ok(()) };
         load::announce(shared, tx, &self.table, &mut load).await?;
         let finished = load.finish(&mut tx.txn).await;
-        finished.map_err(|error| errors::from_write(error, view))
+        finished.map_err(|error| write_error(error, tx, view))
     }
 
     fn check_not_null(&self, view: &SessionView) -> SqlResult<()> {

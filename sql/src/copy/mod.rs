@@ -5,12 +5,15 @@ mod direct;
 mod fields;
 mod from;
 mod insert;
+mod key_lines;
 mod lines;
 mod named_columns;
 mod options;
 mod out;
 mod place;
 mod target_table;
+
+pub(crate) use key_lines::KeyLines;
 
 use crate::session::RowSink;
 use crate::session::session::statement_view;
@@ -55,7 +58,14 @@ pub(crate) async fn run<S: RowSink>(
                 target_table::Target::new(shared, tx, &view, table_name, columns, condition)
                     .await?;
             options.check_columns(&target.table, &target.positions)?;
-            from::copy_in(shared, tx, target, &options, sink).await?
+            tx.copied_keys = target.key_lines();
+            let count = from::copy_in(shared, tx, target, &options, sink).await;
+
+            // Outside of a block it is the commit that checks the keys.
+            if tx.has_run {
+                tx.copied_keys = None;
+            }
+            count?
         }
         (CopySource::Query(_), false) => {
             return Err(SqlError::new(

@@ -1,7 +1,10 @@
 //! Where in the data an error of COPY FROM is.
 
 use super::from::Load;
-use super::target_table::Target;
+use crate::session::errors;
+use crate::session::transaction::Transaction;
+use crate::session::view::SessionView;
+use base::KvError;
 use types::{SqlError, sqlstate};
 
 /// Longest piece of data that an error's context repeats.
@@ -12,11 +15,17 @@ pub(super) fn bad_format(message: impl Into<String>) -> SqlError {
     SqlError::new(sqlstate::BAD_COPY_FILE_FORMAT, message)
 }
 
-impl Target {
-    /// `COPY t, line 7`: how the context of an error begins.
-    pub(super) fn place(&self, line: u64) -> String {
-        format!("COPY {}, line {line}", self.table.name)
-    }
+/// `COPY t, line 7`: how the context of an error begins.
+pub(super) fn place(table: &str, line: u64) -> String {
+    format!("COPY {table}, line {line}")
+}
+
+/// An error of the store about rows that were read earlier.
+pub(super) fn write_error(error: KvError, tx: &Transaction, view: &SessionView) -> SqlError {
+    let context = tx.copied_keys.as_ref().and_then(|keys| keys.context(&error));
+    let mut error = errors::without_values(errors::from_write(error, view), view);
+    error.context = context;
+    error
 }
 
 impl Load<'_> {
@@ -25,22 +34,34 @@ impl Load<'_> {
         self.in_line(bad_format(message), row)
     }
 
-    pub(super) fn at_line(&self, error: SqlError) -> SqlError {
-        error.with_context(self.target.place(self.line + 1))
+    pub(super) fn at_line(&self, error: SqlError, line: u64) -> SqlError {
+        within(error, place(&self.target.table.name, line))
     }
 
     pub(super) fn in_line(&self, error: SqlError, row: &[u8]) -> SqlError {
         let text = clipped(&String::from_utf8_lossy(row));
-        error.with_context(format!("{}: \"{text}\"", self.target.place(self.line)))
+        within(error, format!("{}: \"{text}\"", place(&self.target.table.name, self.line)))
     }
 
     pub(super) fn in_column(&self, error: SqlError, column: &str, text: Option<&str>) -> SqlError {
-        let place = format!("{}, column {column}", self.target.place(self.line));
-        error.with_context(match text {
-            Some(text) => format!("{place}: \"{}\"", clipped(text)),
-            None => place,
-        })
+        let place = format!("{}, column {column}", place(&self.target.table.name, self.line));
+        within(
+            error,
+            match text {
+                Some(text) => format!("{place}: \"{}\"", clipped(text)),
+                None => place,
+            },
+        )
     }
+}
+
+/// Adds a line to the context: the error may come from a function that the row has called.
+fn within(mut error: SqlError, place: String) -> SqlError {
+    let context = match error.context.take() {
+        Some(inner) => format!("{inner}\n{place}"),
+        None => place,
+    };
+    error.with_context(context)
 }
 
 fn clipped(text: &str) -> String {

@@ -89,6 +89,7 @@ pub(crate) async fn commit(
         }
     };
 
+    let copied_keys = transaction.copied_keys.take();
     let Transaction { mut txn, changes, pins, mut fences, has_garbage, is_read_only, id, .. } =
         *transaction;
     let id = id.lock().take();
@@ -123,7 +124,9 @@ pub(crate) async fn commit(
             // The release of the fences may have to wait, and others need not wait for the pins meanwhile.
             drop(pins);
             let changes = has_ddl.then_some(changes);
-            Err(Box::pin(after_failure(shared, error, id, fences, changes)).await)
+            let line = copied_keys.and_then(|keys| keys.context(&error));
+            let error = Box::pin(after_failure(shared, error, id, fences, changes)).await;
+            Err(line.into_iter().fold(error, SqlError::with_context))
         }
     };
 

@@ -83,6 +83,9 @@ impl Kv for Transaction {
     }
 
     fn insert(&mut self, key: Key, value: Bytes) {
+        if let Some(keys) = &mut self.copied_keys {
+            keys.note(&key);
+        }
         Kv::insert(&mut self.txn, key, value);
     }
 
@@ -96,6 +99,10 @@ impl Kv for Transaction {
 
     fn delete_unconditional(&mut self, key: Key) {
         Kv::delete_unconditional(&mut self.txn, key);
+    }
+
+    fn buffered_bytes(&self) -> usize {
+        self.txn.buffered_bytes()
     }
 
     fn touched(&self) -> Vec<(RangeId, NodeId)> {

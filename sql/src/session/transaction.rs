@@ -44,6 +44,8 @@ pub(crate) struct Transaction {
     pub fences: Fences,
     /// What deferred constraints have to say at its end.
     pub deferred: Deferred,
+    /// The lines from which COPY has its keys, until these are checked.
+    pub copied_keys: Option<Box<crate::copy::KeyLines>>,
     /// Its end may leave keys to be deleted.
     pub has_garbage: bool,
     /// True once a statement has run: the isolation level is settled.
@@ -135,6 +137,7 @@ impl Transaction {
             new_storages: Vec::new(),
             fences: Fences::new(shared.clone()),
             deferred: Deferred::default(),
+            copied_keys: None,
             has_garbage: false,
             has_run: false,
             first_catalog: None,

@@ -70,7 +70,7 @@ impl Fields {
     }
 }
 
-fn utf8(bytes: &[u8]) -> SqlResult<&str> {
+pub(super) fn utf8(bytes: &[u8]) -> SqlResult<&str> {
     match std::str::from_utf8(bytes) {
         Ok(text) if !bytes.contains(&0) => Ok(text),
         _ => Err(invalid_utf8(bytes)),

@@ -36,7 +36,8 @@ pub(super) fn unescape(raw: &[u8], out: &mut Vec<u8>) {
                 out.push(value.map_or(b'x', |value: u32| value as u8));
             }
             Some(other) => out.push(other),
-            None => out.push(b'\\'),
+            // PostgreSQL drops a backslash at the very end of the data.
+            None => {}
         }
     }
 }

@@ -1,52 +1,80 @@
 //! Loading the rows that have come, behind the header.
 
-use super::super::place::bad_format;
+use super::super::fields::utf8;
+use super::super::lines::{Row, Rows};
+use super::super::place::{bad_format, write_error};
 use super::{Load, Source};
+use base::KvError;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Load<'_> {
     pub(super) async fn drain(&mut self, source: &mut Source, is_last: bool) -> SqlResult<()> {
         match source {
-            Source::Lines(rows) => {
-                while let Some(row) = rows.next(is_last) {
-                    self.line += 1;
-
-                    // The first line has the names of the columns.
-                    if self.options.has_header && self.line == 1 {
-                        if self.options.match_header {
-                            self.split(row)?;
-                            self.check_header().map_err(|e| self.in_line(e, row))?;
-                        }
-                        continue;
-                    }
-
-                    let values = self.read_row(row)?;
-                    if let Err(error) = self.put(values).await {
-                        return Err(self.refusal_of(row, error));
-                    }
-                }
-                Ok(())
-            }
+            Source::Lines(rows) => self.drain_lines(rows, is_last).await,
             Source::Binary(rows) => {
                 while let Some(values) = self.read_binary(rows, is_last)? {
-                    self.line += 1;
-                    self.put(values).await?;
+                    self.put(values, None).await?;
                 }
                 Ok(())
             }
         }
     }
 
-    async fn put(&mut self, values: Vec<Datum>) -> SqlResult<()> {
+    async fn drain_lines(&mut self, rows: &mut Rows, is_last: bool) -> SqlResult<()> {
+        loop {
+            let Row { data: row, line } = match rows.next(is_last) {
+                Ok(Some(row)) => row,
+                Ok(None) => return Ok(()),
+                Err(error) => return Err(self.at_line(error, rows.line())),
+            };
+            let is_first = std::mem::replace(&mut self.line, line) == 0;
+
+            // The first row has the names of the columns.
+            if self.options.has_header && is_first {
+                utf8(row).map_err(|error| self.at_line(error, line))?;
+                if self.options.match_header {
+                    self.split(row)?;
+                    self.check_header().map_err(|e| self.in_line(e, row))?;
+                }
+                continue;
+            }
+
+            let values = self.read_row(row)?;
+            self.put(values, Some(row)).await?;
+        }
+    }
+
+    /// `text`: the row as it came, unless it is binary.
+    async fn put(&mut self, values: Vec<Datum>, text: Option<&[u8]>) -> SqlResult<()> {
         self.count += 1;
-        self.target.put(self.shared, self.tx, values, self.line).await
+        if let Some(keys) = &mut self.tx.copied_keys {
+            keys.line = self.line;
+        }
+        if let Err(error) = self.target.put(self.shared, self.tx, values).await {
+            return Err(Box::pin(self.refusal(error, text)).await);
+        }
+        self.target.send(self.shared, self.tx).await
     }
 
     /// The error with which the table has refused a row.
-    fn refusal_of(&self, row: &[u8], error: SqlError) -> SqlError {
+    async fn refusal(&mut self, error: SqlError, text: Option<&[u8]>) -> SqlError {
+        // The keys of earlier rows have been checked along with those of this one.
+        if error.code == sqlstate::UNIQUE_VIOLATION
+            && let Err(exists @ KvError::KeyExists { .. }) = self.tx.txn.check_inserts().await
+        {
+            return write_error(exists, self.tx, &self.target.view);
+        }
+
         // What is wrong with the row alone is told with its text.
-        let alone = [sqlstate::NOT_NULL_VIOLATION, sqlstate::CHECK_VIOLATION];
-        if alone.contains(&error.code) { self.in_line(error, row) } else { error }
+        let is_of_table = [
+            sqlstate::UNIQUE_VIOLATION,
+            sqlstate::EXCLUSION_VIOLATION,
+            sqlstate::FOREIGN_KEY_VIOLATION,
+        ];
+        match text.filter(|_| !is_of_table.contains(&error.code)) {
+            Some(row) => self.in_line(error, row),
+            None => self.at_line(error, self.line),
+        }
     }
 
     /// HEADER MATCH: the first line names the columns, in their order.

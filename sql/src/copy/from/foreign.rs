@@ -2,12 +2,12 @@
 
 use super::super::lines::check_length;
 use ::functions::Charset;
-use types::SqlResult;
+use types::{SqlError, SqlResult};
 
 /// Converts the data as it comes.
 pub(super) struct Foreign {
     charset: Charset,
-    /// A character may be cut between two messages. A line feed is never a part of one, so what stands behind the
+    /// A character may be cut between two messages. CR and LF are never a part of one, so what stands behind the
     /// last of them waits.
     rest: Vec<u8>,
 }
@@ -17,15 +17,41 @@ impl Foreign {
         Foreign { charset, rest: Vec::new() }
     }
 
-    /// The lines that have come whole; at the end all that is left.
-    pub(super) fn lines(&mut self, data: &[u8], is_last: bool) -> SqlResult<String> {
+    /// The lines that have come whole; at the end all that is left. If one of them cannot be converted: those in
+    /// front of it, and its error.
+    pub(super) fn lines(
+        &mut self,
+        data: &[u8],
+        is_last: bool,
+    ) -> SqlResult<(String, Option<SqlError>)> {
         check_length(self.rest.len() + data.len())?;
+        let waiting = self.rest.len();
         self.rest.extend_from_slice(data);
 
-        let last = self.rest.iter().rposition(|byte| *byte == b'\n');
-        let end = if is_last { self.rest.len() } else { last.map_or(0, |at| at + 1) };
-        let text = self.charset.decode(&self.rest[..end])?;
+        let whole = data.iter().rposition(is_line_end).map_or(0, |at| waiting + at + 1);
+        let end = if is_last { self.rest.len() } else { whole };
+        let converted = self.convert(&self.rest[..end]);
         self.rest.drain(..end);
-        Ok(text)
+        Ok(converted)
     }
+
+    fn convert(&self, data: &[u8]) -> (String, Option<SqlError>) {
+        if let Ok(text) = self.charset.decode(data) {
+            return (text, None);
+        }
+
+        let mut text = String::new();
+        for line in data.split_inclusive(is_line_end) {
+            match self.charset.decode(line) {
+                Ok(line) => text.push_str(&line),
+                // The mark stands for the bad line. It tells a CR in front of it that no LF follows.
+                Err(error) => return (text + "?", Some(error)),
+            }
+        }
+        (text, None)
+    }
+}
+
+fn is_line_end(byte: &u8) -> bool {
+    matches!(byte, b'\n' | b'\r')
 }

@@ -39,27 +39,19 @@ pub(super) async fn copy_in<S: RowSink>(
 
     loop {
         match sink.copy_data().await? {
-            CopyInput::Data(data) => {
-                match &mut foreign {
-                    None => source.push(&data)?,
-                    Some(foreign) => source.push(foreign.lines(&data, false)?.as_bytes())?,
-                }
-                load.drain(&mut source, false).await?;
-            }
+            CopyInput::Data(data) => load.take(&mut source, &mut foreign, &data, false).await?,
             CopyInput::Done => break,
             // The client itself could not read the data to its end.
             CopyInput::Fail(reason) => {
                 let message = format!("COPY from stdin failed: {reason}");
-                return Err(load.at_line(SqlError::new(sqlstate::QUERY_CANCELED, message)));
+                let error = SqlError::new(sqlstate::QUERY_CANCELED, message);
+                return Err(load.at_line(error, load.line_ahead(&source)));
             }
         }
     }
 
     // The last row may come without an end of its line.
-    if let Some(foreign) = &mut foreign {
-        source.push(foreign.lines(&[], true)?.as_bytes())?;
-    }
-    load.drain(&mut source, true).await?;
+    load.take(&mut source, &mut foreign, &[], true).await?;
 
     // The rows since the last look at the size count, too.
     pins::check_size(shared, load.tx)?;
@@ -101,4 +93,35 @@ pub(super) struct Load<'a> {
     fields: Fields,
     count: u64,
     pub(super) line: u64,
+}
+
+impl Load<'_> {
+    /// Loads the rows that a message completes.
+    async fn take(
+        &mut self,
+        source: &mut Source,
+        foreign: &mut Option<Foreign>,
+        data: &[u8],
+        is_last: bool,
+    ) -> SqlResult<()> {
+        let pushed = match foreign {
+            None => source.push(data).map(|()| None),
+            Some(foreign) => foreign
+                .lines(data, is_last)
+                .and_then(|(text, error)| source.push(text.as_bytes()).map(|()| error)),
+        };
+        let unconverted = pushed.map_err(|error| self.at_line(error, self.line_ahead(source)))?;
+
+        // Errors in the rows in front of one that cannot be converted come first.
+        self.drain(source, is_last && unconverted.is_none()).await?;
+        unconverted.map_or(Ok(()), |error| Err(self.at_line(error, self.line_ahead(source))))
+    }
+
+    /// The line behind the rows that were loaded.
+    fn line_ahead(&self, source: &Source) -> u64 {
+        match source {
+            Source::Lines(rows) => rows.line(),
+            Source::Binary(_) => self.line + 1,
+        }
+    }
 }

@@ -1,6 +1,7 @@
 //! Reading the values of a row, in all forms of the data.
 
 use super::super::binary::BinaryRows;
+use super::super::fields::utf8;
 use super::super::options::{CopyForm, CopyOptions};
 use super::super::target_table::Target;
 use super::Load;
@@ -14,7 +15,12 @@ impl Load<'_> {
             CopyForm::Csv => self.fields.split_csv(row, options),
             _ => self.fields.split_text(row, options),
         };
-        split.map_err(|error| self.in_line(error, row))?;
+
+        // A row that is no text cannot be shown.
+        split.map_err(|error| match utf8(row) {
+            Ok(_) => self.in_line(error, row),
+            Err(error) => self.at_line(error, self.line),
+        })?;
 
         // NULL is found here, since in csv it depends on the quotes and the column.
         if options.form == CopyForm::Csv {
@@ -49,14 +55,17 @@ impl Load<'_> {
     }
 
     pub(super) fn read_binary(
-        &self,
+        &mut self,
         rows: &mut BinaryRows,
         is_last: bool,
     ) -> SqlResult<Option<Vec<Datum>>> {
         let wanted = self.target.positions.len();
-        let Some(fields) = rows.next(wanted, is_last).map_err(|e| self.at_line(e))? else {
+        let Some(fields) =
+            rows.next(wanted, is_last).map_err(|e| self.at_line(e, self.line + 1))?
+        else {
             return Ok(None);
         };
+        self.line += 1;
 
         let mut values = Vec::with_capacity(fields.len());
         for (at, field) in fields.iter().enumerate() {

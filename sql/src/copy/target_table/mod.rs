@@ -7,6 +7,7 @@ mod way;
 
 use super::direct::Direct;
 use super::insert::insert_plan;
+use super::key_lines::KeyLines;
 use super::named_columns::{find_table, positions};
 use crate::session::pins;
 use crate::session::planning::{Planned, plan_single};
@@ -18,7 +19,7 @@ use gathered::Gathered;
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::{SqlResult, SqlType};
-use way::{check_allowed, direct};
+use way::{check_allowed, direct, needs_one_statement};
 
 /// The table and columns that COPY FROM fills.
 pub(super) struct Target {
@@ -36,7 +37,7 @@ enum Way {
     Direct(Box<Direct>),
     /// An INSERT with one parameter a column.
     Plan(Arc<Planned>),
-    /// For tables with triggers, and where there is a condition: all rows, for one INSERT at the end.
+    /// All rows, for one INSERT at the end: where the table needs that, or there is a condition.
     Gathered(Gathered),
 }
 
@@ -62,7 +63,7 @@ impl Target {
         pins::pin_table(shared, tx, &view.catalog, table.oid).await?;
         let condition = condition.map(str::to_owned);
         let way = match direct(shared, tx, view, &table, &positions).await? {
-            _ if !table.triggers.is_empty() || condition.is_some() => {
+            _ if needs_one_statement(&table) || condition.is_some() => {
                 Way::Gathered(Gathered::default())
             }
             Some(way) => way,
@@ -85,6 +86,12 @@ impl Target {
             error
         })?;
         Ok(())
+    }
+
+    /// `None` if one statement writes all rows: nothing tells then which of them a key belongs to.
+    pub(super) fn key_lines(&self) -> Option<Box<KeyLines>> {
+        let is_gathered = matches!(self.way, Way::Gathered(_));
+        (!is_gathered).then(|| Box::new(KeyLines::new(&self.table.name)))
     }
 
     /// Type and name of the n-th column of the data.

@@ -1,38 +1,38 @@
 //! Putting the rows of COPY FROM into the table, and the end of the load.
 
+use super::super::place::write_error;
 use super::{Target, Way};
 use crate::session::planning::Planned;
+use crate::session::query;
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
-use crate::session::{errors, query};
 use std::sync::Arc;
 use types::{Datum, SqlResult};
 
 impl Target {
-    /// Puts a row into the table; it came from this line of the data.
+    /// Puts a row into the table.
     pub(in crate::copy) async fn put(
         &mut self,
         shared: &Arc<Shared>,
         tx: &mut Transaction,
         values: Vec<Datum>,
-        line: u64,
     ) -> SqlResult<()> {
-        let done = match &mut self.way {
+        match &mut self.way {
             Way::Gathered(gathered) => gathered.push(shared, values),
             Way::Direct(direct) => {
                 direct.put(shared, tx, &self.view, &self.positions, values).await
             }
             // In a box, as each row would move this large future.
             Way::Plan(planned) => Box::pin(insert(planned, shared, tx, values)).await,
-        };
+        }
+    }
 
-        // An error in a field has told its place already.
-        done.map_err(|error| match error.context {
-            Some(_) => error,
-            None => error.with_context(self.place(line)),
-        })?;
-
-        // Errors that come here are about earlier rows.
+    /// Sends rows on their way once they are many. An error may be about any of the earlier ones.
+    pub(in crate::copy) async fn send(
+        &mut self,
+        shared: &Arc<Shared>,
+        tx: &mut Transaction,
+    ) -> SqlResult<()> {
         match &mut self.way {
             Way::Direct(direct) if direct.is_full() => {
                 Box::pin(direct.send(shared, tx, &self.view)).await
@@ -62,7 +62,7 @@ impl Target {
         // A COPY outside of a block is committed at once, and the commit checks the keys.
         if tx.has_run {
             let checked = tx.txn.check_inserts().await;
-            checked.map_err(|error| errors::from_write(error, &self.view))?;
+            checked.map_err(|error| write_error(error, tx, &self.view))?;
         }
         Ok(written)
     }

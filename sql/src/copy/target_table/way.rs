@@ -33,6 +33,12 @@ pub(super) fn check_allowed(
     Ok(())
 }
 
+/// Triggers see all rows as one statement's, and a row may refer to one that comes later in the data.
+pub(super) fn needs_one_statement(table: &Table) -> bool {
+    table.triggers.iter().any(|trigger| trigger.on_insert)
+        || table.foreign_keys.iter().any(|key| key.references == table.oid)
+}
+
 /// An INSERT plan checks or computes something for each row.
 fn needs_plan(table: &Table) -> bool {
     let has_conditions =
@@ -71,7 +77,9 @@ pub(super) async fn direct(
             // The domain says what is there without a value.
             (None, None) if types::domain_of(column.ty.oid).is_some() => return Ok(None),
             (None, None) => {}
-            (Some(default), None) if crate::ddl::is_volatile(default) => return Ok(None),
+            (Some(default), None) if crate::ddl::is_volatile(default, &view.catalog) => {
+                return Ok(None);
+            }
             // A default without volatile functions is the same for all rows, so it is computed
             // once.
             (Some(default), None) => {
