@@ -416,18 +416,50 @@ fn a_log_file_that_waits_for_its_deletion_is_no_hole() {
     assert_eq!(logs.count(), Ok(1_200));
 }
 
-#[test]
-fn a_mark_without_a_count_of_batches_is_read() {
-    let logs = Logs::write(1, 400, 400, false);
-    let mark = logs.directory.path().join("SYNCED");
-    fs::write(&mark, &fs::read(&mark).unwrap()[..16]).unwrap();
-    let path = &logs.files()[0];
-    let whole = fs::read(path).unwrap();
+/// Writes rows into several log files as earlier versions did: the manifest does not list these,
+/// and the mark has no count of batches. `flushes_first`: the older rows are flushed while it runs.
+fn write_untracked(logs: &mut Logs, flushes_first: bool) {
+    let store = logs.directory.path().join("store");
+    let db = rocksdb::DB::open_cf(&Default::default(), store, Keyspace::ALL.map(Keyspace::name));
+    let db = db.unwrap();
+    let [locks, local] = ["locks", "local"].map(|name| db.cf_handle(name).unwrap());
+    for round in 0..3 {
+        for _ in 0..400 {
+            db.put_cf(locks, logs.rows.to_be_bytes(), [1; 400]).unwrap();
+            db.put_cf(local, b"other", b"value").unwrap();
+            logs.rows += 1;
+        }
+        db.flush_cf(local).unwrap();
+        if round == 0 && flushes_first {
+            db.flush_cf(locks).unwrap();
+        }
+    }
+    let synced = db.latest_sequence_number();
+    let mark = [synced.to_le_bytes(), (!synced).to_le_bytes()].concat();
+    fs::write(logs.directory.path().join("SYNCED"), mark).unwrap();
+}
 
-    fs::write(path, &whole[..whole.len() / 2]).unwrap();
-    assert!(matches!(logs.count(), Err(StorageError::Corrupt(_))));
-    fs::write(path, whole).unwrap();
-    assert_eq!(logs.count(), Ok(400));
+#[test]
+fn the_log_of_an_earlier_version_opens_only_if_it_is_whole() {
+    for flushes_first in [false, true] {
+        let mut logs = Logs::write(1, 1, 1, false);
+        write_untracked(&mut logs, flushes_first);
+        for path in &logs.files() {
+            let whole = fs::read(path).unwrap();
+            for (shape, holed) in with_holes(&whole) {
+                replace(path, holed.as_deref());
+                let opened = logs.count();
+                assert!(
+                    matches!(opened, Err(StorageError::Corrupt(_))),
+                    "{path:?}, {shape}: {opened:?}"
+                );
+            }
+            replace(path, Some(&whole));
+        }
+
+        // Nothing is synced in between, so the mark keeps its old form.
+        assert_eq!((logs.count(), logs.count()), (Ok(logs.rows), Ok(logs.rows)));
+    }
 }
 
 #[test]

@@ -37,6 +37,9 @@ pub(super) struct Recovery<'a> {
 impl Recovery<'_> {
     pub(super) fn run(&self) -> StorageResult<DB> {
         self.check_current()?;
+        if self.synced.change > 0 && self.synced.batches == 0 {
+            self.check_untracked()?;
+        }
 
         let is_whole = |prefix: Prefix| prefix.hole.is_none() && self.check(&prefix).is_ok();
         if wal::scan(self.store, 0).is_ok_and(is_whole) {
@@ -54,13 +57,7 @@ impl Recovery<'_> {
     /// Refuses damage before the last sync, and leaves the files as they were found. Cuts the log at
     /// damage behind it.
     fn open_damaged(&self) -> StorageResult<DB> {
-        // The files of a running store change while they are read, which may look like damage.
-        self.check_unlocked()?;
-
-        // Files that only wait for their deletion need not be whole.
-        let first_file = self.open_read_only()?.property_int_value(MIN_LOG_NUMBER_TO_KEEP)?;
-        let prefix = wal::scan(self.store, first_file.unwrap_or(0));
-        let prefix = prefix.map_err(|error| unusable(self.path, &error))?;
+        let (_, prefix) = self.scan_needed_files()?;
         self.check(&prefix)?;
 
         let seal = prefix.hole.as_ref().map(Seal::write).transpose();
@@ -76,6 +73,29 @@ impl Recovery<'_> {
         let last = db.latest_sequence_number();
         tracing::warn!("the log was torn behind its last sync: it ends at change {last}");
         Ok(db)
+    }
+
+    /// For a store that an earlier version has used last. Its manifest lists no log files.
+    fn check_untracked(&self) -> StorageResult<()> {
+        let (first, prefix) = self.scan_needed_files()?;
+        let is_lacking = wal::lacks_first_file(self.store, first);
+
+        // An opening that was interrupted leaves a log file without batches, and no `OPTIONS` file.
+        if is_lacking.map_err(|error| unusable(self.path, &error))? && prefix.last.is_some() {
+            return Err(StorageError::Corrupt("the oldest file of the log is missing".into()));
+        }
+        Ok(())
+    }
+
+    /// Leaves out log files that only wait for their deletion: they need not be whole. Also returns
+    /// the number from which files are needed.
+    fn scan_needed_files(&self) -> StorageResult<(u64, Prefix)> {
+        // The files of a running store change while they are read, which may look like damage.
+        self.check_unlocked()?;
+
+        let first = self.open_read_only()?.property_int_value(MIN_LOG_NUMBER_TO_KEEP)?.unwrap_or(0);
+        let prefix = wal::scan(self.store, first).map_err(|error| unusable(self.path, &error))?;
+        Ok((first, prefix))
     }
 
     fn check(&self, prefix: &Prefix) -> StorageResult<()> {

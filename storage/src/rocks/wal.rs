@@ -50,7 +50,7 @@ pub(super) fn scan(store: &Path, first_file: u64) -> io::Result<Prefix> {
     let mut prefix = Prefix::default();
     let mut previous_end: Option<Position> = None;
 
-    for file in files(store, first_file)? {
+    for (_, file) in files(store, first_file)? {
         let mut reader = Reader::open(&file)?;
         let mut is_first = true;
         let (offset, is_garbled) = loop {
@@ -93,19 +93,39 @@ fn continues(prefix: &Prefix, previous_end: Option<&Position>, sequence: u64) ->
     }
 }
 
+/// True if the file with this number is gone, or the one that stands for it.
+///
+/// After a flush the manifest names the oldest file that is needed. After a recovery it names a
+/// number without a file, and the first log file comes before the new `OPTIONS` file.
+pub(super) fn lacks_first_file(store: &Path, first: u64) -> io::Result<bool> {
+    let options = numbered(store, |name| name.strip_prefix("OPTIONS-"))?;
+    let (Some((oldest, _)), Some((options, _))) =
+        (files(store, first)?.into_iter().next(), options.last())
+    else {
+        return Ok(false);
+    };
+    Ok(oldest != first && oldest > *options)
+}
+
 /// The log files from this number on, oldest first.
-fn files(store: &Path, first: u64) -> io::Result<Vec<PathBuf>> {
+fn files(store: &Path, first: u64) -> io::Result<Vec<(u64, PathBuf)>> {
+    let mut files = numbered(store, |name| name.strip_suffix(".log"))?;
+    files.retain(|(number, _)| *number >= first);
+    Ok(files)
+}
+
+/// The files in whose names `digits` finds a number, in its order.
+fn numbered(store: &Path, digits: fn(&str) -> Option<&str>) -> io::Result<Vec<(u64, PathBuf)>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(store)? {
         let entry = entry?;
-        let name = entry.file_name();
-        let number = name.to_str().and_then(|name| name.strip_suffix(".log")?.parse::<u64>().ok());
-        if let Some(number) = number.filter(|number| *number >= first) {
+        if let Some(number) = entry.file_name().to_str().and_then(|name| digits(name)?.parse().ok())
+        {
             files.push((number, entry.path()));
         }
     }
     files.sort();
-    Ok(files.into_iter().map(|(_, path)| path).collect())
+    Ok(files)
 }
 
 /// A record with a wrong checksum at a hole. RocksDB's recovery stops at it.
