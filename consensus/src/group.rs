@@ -2,6 +2,7 @@
 
 mod handover;
 mod hibernate;
+mod last_resort;
 mod outgoing;
 mod propose;
 mod receive;
@@ -38,6 +39,8 @@ pub struct Group {
     /// The term in which this leader told a successor to take over.
     handed_over: Option<u64>,
     retry: Retry,
+    /// Set if this replica avoids leading: the ticks for which it has delayed its candidacy.
+    held_back: Option<usize>,
     /// The last term, vote and commit index given out to be persisted.
     promised: HardState,
 }
@@ -87,6 +90,7 @@ impl Group {
             seen,
             handed_over: None,
             retry: Retry::default(),
+            held_back: None,
             promised,
         })
     }
@@ -100,6 +104,7 @@ impl Group {
 
         // The library would draw its own random timeout, which a seed could not reproduce.
         self.node.raft.set_randomized_election_timeout(self.timeout.ticks());
+        self.delay_candidacy();
 
         // A leader is known again: no repeated candidacy.
         if self.node.raft.leader_id != raft::INVALID_ID {

@@ -18,6 +18,8 @@
 //!   only after all its intents are resolved. So a request that gets the answer "no record" reads
 //!   again, and finds a version instead of the intent if the transaction was committed.
 //! * **Every written timestamp was drawn from the oracle.**
+//! * **Damaged data fails a request only if the range has no other replica.** Otherwise the request
+//!   is sent again, while replication hands the range over.
 
 use crate::admission::Admission;
 use crate::call::Call;
@@ -32,11 +34,13 @@ use crate::replica::{Env, Replica};
 use crate::replication::{ReplicaHost, ReplicaObserver, Replication};
 use base::api::stats::StatsResponse;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::{BoxFuture, KvError, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId};
+use base::{BoxFuture, KvError, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId, ReplicaKind};
+use futures::TryFutureExt;
 use parking_lot::{Mutex, RwLock};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 use std::time::Duration;
+use storage::StorageError;
 
 /// The ranges of one node.
 pub struct Store {
@@ -137,14 +141,22 @@ impl ReplicaSet {
             return ready(Err(KvError::RangeNotFound(request.range)));
         };
 
+        // A damaged store serves no follower reads. It still tells its state.
+        if self.env.engine.is_damaged()
+            && replica.replication.leader().is_none_or(|leader| leader.node != self.env.node)
+            && !matches!(request.body, RangeOp::Stats(_))
+        {
+            return ready(Err(replica.not_leader()));
+        }
+
         let RangeRequest { epoch, txn, timeout_ms, body, .. } = request;
-        let mut call = Call { replica, epoch, txn, deadline: MonoTime(u64::MAX) };
+        let mut call = Call { replica: replica.clone(), epoch, txn, deadline: MonoTime(u64::MAX) };
 
         // Without a time limit the request may wait for as long as it takes.
         if timeout_ms > 0 {
             call.deadline = call.now() + Duration::from_millis(timeout_ms);
         }
-        eval::run(call, body)
+        Box::pin(eval::run(call, body).map_err(move |error| retry_if_damaged(&replica, error)))
     }
 
     fn answer_now(&self, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
@@ -152,7 +164,8 @@ impl ReplicaSet {
         let replica = self.replica(request.range)?;
         let RangeRequest { epoch, txn, .. } = *request;
         let call = Call { replica, epoch, txn, deadline: MonoTime(u64::MAX) };
-        eval::get::try_now(&call, get).map(|result| result.map(RangeResponse::Get))
+        let result = eval::get::try_now(&call, get)?;
+        Some(result.map(RangeResponse::Get).map_err(|error| retry_if_damaged(&call.replica, error)))
     }
 
     fn replica(&self, range: RangeId) -> Option<Arc<Replica>> {
@@ -184,6 +197,16 @@ impl ReplicaSet {
             replicas.remove(&gone.range);
         }
     }
+}
+
+/// Turns an error from this node's damaged store into one that is retried, if another replica can lead.
+fn retry_if_damaged(replica: &Replica, error: KvError) -> KvError {
+    if !replica.env.engine.is_damaged() || !StorageError::is_damage(&error) {
+        return error;
+    }
+    let descriptor = replica.replication.descriptor();
+    let voters = descriptor.replicas.iter().filter(|replica| replica.kind == ReplicaKind::Voter);
+    if voters.count() > 1 { KvError::Unavailable(error.to_string()) } else { error }
 }
 
 fn ready<T: Send + 'static>(value: T) -> BoxFuture<'static, T> {

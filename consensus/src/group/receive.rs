@@ -20,6 +20,9 @@ impl Group {
 
         // The library trusts its peers, and would panic on an impossible message.
         validate::check(&self.node.raft, from, &message)?;
+        if self.declines(&message) {
+            return Ok(());
+        }
         if !self.is_mere_answer(&message) {
             self.wake(now);
         }

@@ -74,6 +74,7 @@ impl RaftLoop {
     /// data. An operator must move the replica.
     pub(super) fn quarantine(&mut self, range: RangeId, why: &str) {
         tracing::error!(%range, why, "replica is damaged and stops");
+        self.engine.report_damage(&format!("{range}: {why}"));
         if let Some(mut slot) = self.groups.remove(range) {
             slot.shared.set_destroyed();
             slot.proposals.give_up("the replica is damaged");

@@ -29,6 +29,7 @@ mod append;
 mod apply;
 mod bootstrap;
 mod config;
+mod damage;
 mod dispatch;
 mod engine_log;
 mod error;

@@ -30,6 +30,7 @@ impl RaftLoop {
         self.ticks += 1;
 
         self.tick_peers(now);
+        self.tick_damage(now);
         for range in self.groups.awake().clone() {
             self.tick_group(range, now)?;
         }
@@ -64,6 +65,7 @@ impl RaftLoop {
         // Before an election the group must know which changes of members are applied.
         slot.sync_applied();
         slot.group.tick(now);
+        slot.watch_succession();
         if slot.eager_ticks > 0 {
             slot.eager_ticks -= 1;
             // Start an election only on every third tick: votes need time to arrive.

@@ -4,6 +4,7 @@
 mod chaos;
 mod checks;
 mod cluster;
+mod damage;
 mod host;
 mod leases;
 mod lifecycle;

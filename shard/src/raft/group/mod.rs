@@ -7,6 +7,7 @@ pub(crate) mod proposals;
 pub(crate) mod reads;
 pub(crate) mod replica;
 pub(crate) mod shared;
+pub(crate) mod successor;
 pub(crate) mod truncate;
 pub(crate) mod waiter;
 
@@ -14,6 +15,7 @@ use crate::raft::config::RaftStoreConfig;
 use crate::raft::group::proposals::Proposals;
 use crate::raft::group::reads::Reads;
 use crate::raft::group::shared::ReplicaShared;
+use crate::raft::group::successor::Succession;
 use crate::raft::group::waiter::ProposalWaiter;
 use crate::raft::members::job::ChangeJob;
 use crate::raft::members::removal_notices::RemovalNotices;
@@ -39,6 +41,7 @@ pub(crate) struct Slot {
     pub(crate) change: Option<ChangeJob>,
     pub(crate) removal_notices: RemovalNotices,
     pub(crate) transfer: Option<TransferJob>,
+    pub(crate) succession: Succession,
     /// Snapshots that this replica is sending.
     pub(crate) sends: BTreeMap<ReplicaId, SnapshotSend>,
     /// The nodes of replicas. This includes some that the descriptor does not name, known from
@@ -83,6 +86,7 @@ impl Slot {
             change: None,
             removal_notices: RemovalNotices::default(),
             transfer: None,
+            succession: Succession::default(),
             sends: BTreeMap::new(),
             addresses: BTreeMap::new(),
             open_changes: BTreeSet::new(),

@@ -6,6 +6,7 @@
 use crate::raft::error::RaftError;
 use crate::raft::raft_loop::RaftLoop;
 use base::RangeId;
+use consensus::ConsensusError;
 use storage::raft_log;
 
 /// The log of a leader without followers has this part of the usual size.
@@ -61,7 +62,14 @@ impl RaftLoop {
         let Some(slot) = self.groups.get_mut(range) else { return Ok(()) };
         slot.sync_applied();
         let first = slot.group.status().first;
-        let (index, term) = slot.group.compact(index)?;
+        let (index, term) = match slot.group.compact(index) {
+            // The entry is applied, so the replica does not need it. A later cut drops it.
+            Err(ConsensusError::Corrupt(why)) => {
+                self.engine.report_damage(&why);
+                return Ok(());
+            }
+            last_dropped => last_dropped?,
+        };
 
         // Nothing is dropped if the log begins behind this entry already.
         if index >= first {

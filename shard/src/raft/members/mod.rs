@@ -188,12 +188,7 @@ fn impossible_change(slot: &Slot, add: &[NodeId], remove: &[NodeId]) -> Option<K
 fn carry_out(slot: &mut Slot, step: Step, now: MonoTime) {
     match step {
         Step::Propose(command) => propose(slot, command, now),
-        Step::HandOver(successor) => {
-            if slot.group.status().transferee.is_none() {
-                // If this fails, the next tick tries again.
-                let _ = slot.group.transfer(successor, now);
-            }
-        }
+        Step::HandOver(successor) => slot.hand_over_to(successor, now),
         Step::Wait => {}
     }
 }

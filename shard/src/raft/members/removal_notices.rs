@@ -15,7 +15,6 @@
 //! hears nothing asks, and followers forward the question to the leader.
 
 use crate::raft::group::Slot;
-use crate::raft::members::step::successor;
 use crate::raft::peer::QUESTIONS_MAX;
 use crate::raft::raft_loop::RaftLoop;
 use base::{MonoTime, NodeId, RangeId, ReplicaId};
@@ -57,11 +56,8 @@ impl RaftLoop {
 
         // The leader itself was removed: it must transfer its leadership first.
         if slot.leads_from_outside() {
-            let successor = successor(slot);
-            if let Some(successor) = successor.filter(|_| slot.group.status().transferee.is_none())
-            {
-                // If this fails, the next tick tries again.
-                let _ = slot.group.transfer(successor, now);
+            if let Some(successor) = slot.successor() {
+                slot.hand_over_to(successor, now);
             }
             return;
         }

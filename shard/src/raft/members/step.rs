@@ -28,7 +28,7 @@ pub(super) fn next_step(slot: &Slot) -> Result<Step, KvError> {
         return Ok(if membership.voters.contains(&own) {
             Step::Propose(leave(&descriptor, membership))
         } else {
-            successor(slot).map_or(Step::Wait, Step::HandOver)
+            slot.successor().map_or(Step::Wait, Step::HandOver)
         });
     }
 
@@ -77,12 +77,4 @@ fn is_caught_up(slot: &Slot, replica: u64) -> bool {
     let progress = slot.group.progress();
     let peer = progress.iter().find(|p| p.replica == replica);
     peer.is_some_and(|p| !p.is_in_snapshot && p.matched > 0 && p.matched + LAG_MAX >= last)
-}
-
-/// The best successor: the voter with the most entries.
-pub(crate) fn successor(slot: &Slot) -> Option<u64> {
-    let voters = &slot.group.membership().voters;
-    let progress = slot.group.progress();
-    let fit = progress.iter().filter(|p| voters.contains(&p.replica) && p.is_active);
-    fit.max_by_key(|p| (p.matched, u64::MAX - p.replica)).map(|p| p.replica)
 }

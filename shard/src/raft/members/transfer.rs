@@ -107,27 +107,16 @@ impl RaftLoop {
     fn drain_leaders(&mut self, now: MonoTime) {
         for range in self.groups.ranges() {
             let Some(slot) = self.groups.get_mut(range) else { continue };
-            if !can_be_handed_over(slot) || slot.group.status().transferee.is_some() {
-                continue;
+            if slot.can_be_handed_over() {
+                slot.hand_over(now);
+                self.groups.touch(range);
             }
-
-            // A hibernating group sends no messages.
-            slot.group.wake(now);
-            let voters = &slot.group.membership().voters;
-            let progress = slot.group.progress();
-            let fit = progress.iter().filter(|p| voters.contains(&p.replica) && p.is_active);
-            if let Some(best) = fit.max_by_key(|p| p.matched).map(|p| p.replica) {
-                // This fails during another transfer or change. The next tick tries again.
-                let _ = slot.group.transfer(best, now);
-            }
-
-            self.groups.touch(range);
         }
     }
 
     /// Answers the waiting request when all groups are transferred or the time is over.
     fn finish_drain(&mut self) {
-        let is_done = !self.groups.iter().any(|(_, slot)| can_be_handed_over(slot));
+        let is_done = !self.groups.iter().any(|(_, slot)| slot.can_be_handed_over());
         let Some(drain) = &mut self.drain else { return };
         if (is_done || self.ticks >= drain.deadline)
             && let Some(reply) = drain.reply.take()
@@ -136,11 +125,6 @@ impl RaftLoop {
             let _ = reply.send(if is_done { Ok(()) } else { Err(left()) });
         }
     }
-}
-
-/// True if this node leads a group that another node could lead.
-fn can_be_handed_over(slot: &Slot) -> bool {
-    slot.group.is_leader() && slot.group.membership().voters.len() > 1
 }
 
 /// The answer to a request that needs no transfer, because it is impossible or the target leads

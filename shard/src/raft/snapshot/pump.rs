@@ -6,6 +6,7 @@ use crate::raft::raft_loop::RaftLoop;
 use crate::raft::snapshot::send::Phase;
 use base::peer_api::{PeerMessage, SnapshotChunk};
 use base::{MonoTime, RangeId, ReplicaId};
+use storage::StorageError;
 
 impl RaftLoop {
     /// Sends the parts that are due, and gives up snapshots without progress.
@@ -63,7 +64,16 @@ impl RaftLoop {
             stream.id = slot.group.term() << u32::BITS | u64::from(self.outgoing.last_stream);
         }
 
-        let Some(part) = stream.next_part()? else { return Ok(()) };
+        let part = match stream.next_part() {
+            // The store has reported it, so the group is handed over, and the next leader sends its copy.
+            Err(StorageError::Corrupt(_)) => {
+                slot.group.report_snapshot(to.0, false);
+                send.rest(self.ticks);
+                return Ok(());
+            }
+            part => part?,
+        };
+        let Some(part) = part else { return Ok(()) };
         stream.due = now + pace;
         let chunk = SnapshotChunk {
             range,

@@ -1,0 +1,39 @@
+//! A node whose store has found damage leads no group that another node can lead.
+//!
+//! This holds for all its replicas: a file holds many ranges, and a damaged keyspace is no longer
+//! compacted. They still vote and store the log, so the groups tolerate as many failures as before.
+//! Where no other replica takes over, the damaged one goes on and serves what it can read:
+//! checksums keep it from giving a wrong answer.
+
+use crate::raft::raft_loop::RaftLoop;
+use base::MonoTime;
+
+/// The pause between two rounds of attempts to hand a group over doubles at most so many times.
+const DOUBLINGS_MAX: u32 = 6;
+
+impl RaftLoop {
+    /// Hands groups over, if the store is damaged.
+    pub(crate) fn tick_damage(&mut self, now: MonoTime) {
+        if !self.engine.is_damaged() {
+            return;
+        }
+
+        for range in self.groups.ranges() {
+            let Some(slot) = self.groups.get_mut(range) else { continue };
+            slot.group.avoid_leading();
+            if !slot.can_be_handed_over() || self.ticks < slot.succession.next_round {
+                continue;
+            }
+
+            // Each attempt holds writes up for an election timeout, and all replicas may decline.
+            let rounds = slot.succession.rounds;
+            slot.hand_over(now);
+            if slot.succession.rounds > rounds {
+                let timeouts = 2 + (1 << rounds.min(DOUBLINGS_MAX));
+                slot.succession.next_round =
+                    self.ticks + timeouts * self.config.election_ticks as u64;
+            }
+            self.groups.touch(range);
+        }
+    }
+}
