@@ -4,7 +4,7 @@ use crate::cli::Role;
 use crate::http::{Held, HttpState};
 use crate::metrics::{MetaSample, Metrics, ProxySample, Sample, ShardSample};
 use crate::node::{MetaContact, Node};
-use crate::pg::PgServer;
+use crate::pg::{PgServer, Trust};
 use crate::settings::Settings;
 use base::api::snapshot::{IngestRequest, SnapshotRequest, SnapshotResponse};
 use base::api::{RangeOp, RangeResponse};
@@ -29,6 +29,7 @@ pub(crate) struct Observed {
     metrics: Arc<Metrics>,
     is_meta: bool,
     is_shard: bool,
+    trust: Trust,
     token: String,
     running: OnceLock<Running>,
     is_stopping: AtomicBool,
@@ -55,6 +56,7 @@ impl Observed {
             metrics,
             is_meta: settings.has(Role::Meta),
             is_shard: settings.has(Role::Shard),
+            trust: settings.sql_trust,
             token: settings.http_token.clone(),
             // Until this is set, `/ready` says that the node is starting.
             running: OnceLock::new(),
@@ -104,7 +106,8 @@ impl Running {
             let counts = meta.counts();
             MetaSample { is_leader: counts.is_leader, nodes: counts.nodes, ranges: counts.ranges }
         });
-        Sample { proxy, shard: is_shard.then(|| self.shard_sample()), meta }
+        let storage_damage_errors = self.disk.damage().map_or(0, |damage| damage.errors);
+        Sample { storage_damage_errors, proxy, shard: is_shard.then(|| self.shard_sample()), meta }
     }
 
     fn shard_sample(&self) -> ShardSample {
@@ -156,9 +159,10 @@ impl HttpState for Observed {
         self.metrics.render(&sample)
     }
 
-    /// A process whose disk fails ends at once. So one that answers is healthy.
+    /// A process that cannot write ends at once. So only damage is left to tell of.
     fn health(&self) -> Result<(), String> {
-        Ok(())
+        let damage = self.running.get().and_then(|running| running.disk.damage());
+        damage.map_or(Ok(()), |damage| Err(format!("storage is damaged: {}", damage.first)))
     }
 
     fn ready(&self) -> Result<(), String> {
@@ -175,6 +179,10 @@ impl HttpState for Observed {
 
     fn is_shard(&self) -> bool {
         self.is_shard
+    }
+
+    fn trust(&self) -> Trust {
+        self.trust
     }
 
     fn token(&self) -> Option<String> {

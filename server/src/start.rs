@@ -7,9 +7,12 @@ use crate::http;
 use crate::metrics::Metrics;
 use crate::node::Node;
 use crate::observe::Observed;
+use crate::open_files::OpenFiles;
 use crate::pg::{self, PgServer};
 use crate::settings::Settings;
 use crate::signals::{self, StopSignal};
+use rustix::fs::Mode;
+use std::io::IsTerminal;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
@@ -31,6 +34,12 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
 
     let settings = load_settings(args)?;
     init_log(&settings)?;
+    settings.warn_of_unknown_variables();
+
+    // As in PostgreSQL, every file of the process is its owner's alone.
+    rustix::process::umask(Mode::RWXG | Mode::RWXO);
+    let sessions_max = if settings.has(Role::Proxy) { settings.max_connections } else { 0 };
+    let files = OpenFiles::claim(sessions_max as usize)?;
 
     // Open all ports first: if one is in use, the data directory stays untouched.
     let rpc = listen("rpc_listen", &settings.rpc_listen).await?;
@@ -45,15 +54,17 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
     // The HTTP endpoints answer during the start, so that it can be observed.
     let metrics = Arc::new(Metrics::new());
     let observed = Arc::new(Observed::new(metrics.clone(), &settings));
-    tokio::spawn(http::serve(http, observed.clone()));
+    tokio::spawn(http::serve(http, files.http, observed.clone()));
 
     // The start may wait for other nodes for a long time. A signal can end it.
     let node = tokio::select! {
-        node = Node::start(settings.clone(), rpc, metrics.clone()) => node?,
+        node = Node::start(settings.clone(), files, rpc, metrics.clone()) => node?,
         () = stop_signal.received() => return Ok(()),
     };
-    let server =
-        node.engine.clone().map(|engine| Arc::new(PgServer::new(engine, &settings, metrics)));
+    let server = node
+        .engine
+        .clone()
+        .map(|engine| Arc::new(PgServer::new(engine, &settings, files, metrics)));
     observed.set_running(&node, server.clone());
 
     let stop = watch::Sender::new(false);
@@ -73,7 +84,7 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
         }
     };
 
-    // Stop in order: no new statements, then the leaders move away, then replication stops.
+    // Stop in order: no new statements, the leaders move away, then replication stops.
     stop_signal.received().await;
     observed.set_stopping();
     stop.send_replace(true);
@@ -97,12 +108,15 @@ fn load_settings(args: &StartArgs) -> Result<Settings, Failure> {
     Settings::load(args, environment).map_err(|e| Failure::new(e.to_string()))
 }
 
-/// Ends the sessions first, then moves the leaders away, and stops replication last.
+/// Moves the leaders away while the sessions end, and stops replication last. The leaders do not wait
+/// for statements: a supervisor may kill the process before those have ended.
 async fn leave(node: Node, serving: Option<(JoinHandle<()>, Arc<PgServer>)>) {
-    if let Some((serving, server)) = serving {
-        end_sessions(serving, &server).await;
-    }
-    node.drain().await;
+    let sessions = async {
+        if let Some((serving, server)) = serving {
+            end_sessions(serving, &server).await;
+        }
+    };
+    tokio::join!(node.drain(), sessions);
     tokio::time::sleep(REDIRECT_TIME).await;
     node.stop();
 }
@@ -168,6 +182,10 @@ fn init_log(settings: &Settings) -> Result<(), Failure> {
     let filter = tracing_subscriber::EnvFilter::try_new(filter)
         .map_err(|e| Failure::new(format!("invalid log filter \"{filter}\": {e}")))?;
     let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
+
+    // By default there are colours unless `NO_COLOR` is set, also in files.
+    let subscriber =
+        if std::io::stderr().is_terminal() { subscriber } else { subscriber.with_ansi(false) };
     // It fails if logging was started before, as in tests.
     let _ = subscriber.try_init();
     Ok(())

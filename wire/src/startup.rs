@@ -17,6 +17,8 @@ const GSS_CODE: u32 = (1234 << 16) | 5680;
 const MAJOR_VERSION: u32 = 3;
 /// The newest supported minor version. A client that asks for a newer one is told to use this.
 const MINOR_VERSION: u32 = 0;
+/// Both as one number, as messages have it.
+pub(crate) const NEWEST_VERSION: u32 = (MAJOR_VERSION << 16) | MINOR_VERSION;
 /// A packet holds at least a length word and a code.
 const PACKET_BYTES_MIN: usize = 8;
 /// Names are cut here as PostgreSQL cuts them (`NAMEDATALEN - 1`).

@@ -90,15 +90,7 @@ async fn move_range(
 
 /// Decodes a key from hex digits; `None` if the text is something else.
 fn hex(text: &str) -> Option<Key> {
-    // The slices below have two bytes, so one could end inside a character that is not ASCII.
-    if text.is_empty() || !text.len().is_multiple_of(2) || !text.is_ascii() {
-        return None;
-    }
-    let bytes: Option<Vec<u8>> = (0..text.len())
-        .step_by(2)
-        .map(|at| u8::from_str_radix(&text[at..at + 2], 16).ok())
-        .collect();
-    bytes.map(Key::from)
+    const_hex::decode(text).ok().filter(|bytes| !bytes.is_empty()).map(Key::from)
 }
 
 impl Cluster {

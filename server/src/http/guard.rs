@@ -2,20 +2,20 @@
 
 use super::{HttpState, Refusal};
 use axum::http::{HeaderMap, StatusCode, header};
+use ctutils::CtEq;
 use std::net::{IpAddr, SocketAddr};
 
-/// Admits callers on this machine and callers with the token.
+/// Admits callers with the token, and those whom SQL would let in as a superuser without a password.
 ///
-/// A browser on this machine is a local caller too, and any web page can make it send requests.
-/// Such a request has an `Origin` header, or a `Host` header with the name of another machine, and
-/// is refused.
+/// A browser may have such an address too, and any web page can make it send requests. Such a
+/// request has an `Origin` header, or a `Host` header with the name of another machine, and is
+/// refused.
 pub(super) fn check(
     node: &dyn HttpState,
     address: SocketAddr,
     headers: &HeaderMap,
 ) -> Result<(), Refusal> {
-    // An IPv4 address may come in the form of IPv6: `::ffff:127.0.0.1`.
-    let is_local = address.ip().to_canonical().is_loopback()
+    let is_trusted = node.trust().admits(address.ip())
         && !headers.contains_key(header::ORIGIN)
         && header(headers, header::HOST).is_none_or(is_own_name);
 
@@ -25,10 +25,11 @@ pub(super) fn check(
         _ => false,
     };
 
-    if is_local || has_token {
+    if is_trusted || has_token {
         return Ok(());
     }
-    let reason = "this endpoint is open to loopback and to the bearer of the token only";
+    let reason =
+        "this endpoint is open only to the addresses of sql_trust and to the bearer of http_token";
     Err(Refusal(StatusCode::FORBIDDEN, reason.into()))
 }
 
@@ -49,8 +50,7 @@ fn is_own_name(host: &str) -> bool {
 /// Compares two texts in a time that does not depend on where they differ. Otherwise a caller could
 /// find the token character by character.
 fn is_same(left: &str, right: &str) -> bool {
-    let difference = left.bytes().zip(right.bytes()).fold(0, |sum, (l, r)| sum | (l ^ r));
-    left.len() == right.len() && difference == 0
+    left.as_bytes().ct_eq(right.as_bytes()).into()
 }
 
 #[cfg(test)]

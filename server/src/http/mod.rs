@@ -3,32 +3,37 @@
 //! | path | answers |
 //! |---|---|
 //! | `/metrics` | metrics in Prometheus' text format |
-//! | `/health` | 200 while the process works, 500 when its disk has failed |
+//! | `/health` | 200 while the process works, 500 once it has found damage in its store |
 //! | `/ready` | 200 while it can serve: started, not stopping, connected to the cluster; else 503 |
 //! | `/route?key=HEX` | the range that holds a key (meta nodes) |
 //! | `/debug/export?start=HEX&end=HEX` | the rows of a key range at one snapshot (shards) |
 //! | `/debug/ingest` | writes the rows of an export (shards) |
 //!
-//! `/route` and the debug endpoints tell what is in rows. They are open to loopback; others need the bearer token of the
-//! settings.
+//! `/route` and the debug endpoints tell what is in rows. They are open to the addresses of `sql_trust`; others need
+//! the bearer token of the settings.
 
 mod debug;
 mod guard;
 mod hex;
+mod listener;
 mod route;
 mod rows;
 #[cfg(test)]
 mod tests;
 
+use crate::open_files::Gate;
+use crate::pg::Trust;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use axum::serve::ListenerExt;
 use axum::{Json, Router};
 use base::api::snapshot::SnapshotResponse;
 use base::codec::Blob;
 use base::meta_api::RangeStatus;
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, Span, Timestamp};
+use listener::BoundedListener;
 use serde_json::json;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -48,7 +53,9 @@ pub(crate) trait HttpState: Send + Sync + 'static {
     fn is_meta(&self) -> bool;
     /// True if the process has the role shard and serves `/debug/…`.
     fn is_shard(&self) -> bool;
-    /// The token that admits callers on other machines to `/route` and `/debug/…`; `None` admits none.
+    /// The addresses that may use `/route` and `/debug/…` without the token.
+    fn trust(&self) -> Trust;
+    /// The token that admits other callers to `/route` and `/debug/…`; `None` admits none.
     fn token(&self) -> Option<String>;
     /// The range that holds a key, from the meta leader.
     fn lookup(&self, key: Key) -> BoxFuture<'static, KvResult<RangeStatus>>;
@@ -68,7 +75,13 @@ pub(crate) type Held = Box<dyn std::any::Any + Send + Sync>;
 type Node = State<Arc<dyn HttpState>>;
 
 /// Serves the endpoints until the future is dropped.
-pub(crate) async fn serve(listener: TcpListener, state: Arc<dyn HttpState>) -> std::io::Result<()> {
+pub(crate) async fn serve(
+    listener: TcpListener,
+    connections_max: usize,
+    state: Arc<dyn HttpState>,
+) -> std::io::Result<()> {
+    // axum gives handlers the address from another listener than its own only through `tap_io`.
+    let listener = BoundedListener { listener, gate: Gate::new(connections_max) }.tap_io(|_| {});
     let service = router(state).into_make_service_with_connect_info::<SocketAddr>();
     axum::serve(listener, service).await
 }

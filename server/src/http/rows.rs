@@ -7,7 +7,6 @@
 //!
 //! The last line holds the number of rows. Without it the export was cut off.
 
-use super::hex;
 use base::Key;
 use base::codec::Blob;
 use serde::Deserialize;
@@ -34,7 +33,9 @@ struct Raw {
 impl Line {
     pub(super) fn write(&self, out: &mut Vec<u8>) {
         let value = match self {
-            Line::Row(key, value) => json!({ "key": hex::text(key), "value": hex::text(value) }),
+            Line::Row(key, value) => {
+                json!({ "key": const_hex::encode(&key[..]), "value": const_hex::encode(&value[..]) })
+            }
             Line::End { rows } => json!({ "rows": rows }),
         };
         out.extend_from_slice(value.to_string().as_bytes());
@@ -45,8 +46,8 @@ impl Line {
         let raw: Raw = serde_json::from_slice(line).map_err(|error| error.to_string())?;
         match (raw.key, raw.value, raw.rows) {
             (Some(key), Some(value), None) => {
-                let key = hex::bytes(&key).ok_or("the key is not hex")?;
-                let value = hex::bytes(&value).ok_or("the value is not hex")?;
+                let key = const_hex::decode(&key).ok().ok_or("the key is not hex")?;
+                let value = const_hex::decode(&value).ok().ok_or("the value is not hex")?;
                 Ok(Line::Row(key.into(), value.into()))
             }
             (None, None, Some(rows)) => Ok(Line::End { rows }),

@@ -14,6 +14,7 @@ struct Fake {
     not_ready: Option<String>,
     is_meta: bool,
     is_shard: bool,
+    trusts_none: bool,
 }
 
 impl HttpState for Fake {
@@ -34,6 +35,9 @@ impl HttpState for Fake {
     }
     fn is_shard(&self) -> bool {
         self.is_shard
+    }
+    fn trust(&self) -> Trust {
+        if self.trusts_none { Trust::None } else { Trust::Loopback }
     }
     fn token(&self) -> Option<String> {
         Some("secret".into())
@@ -65,7 +69,7 @@ async fn serve_fake(fake: Fake) -> (Arc<Fake>, SocketAddr) {
     let fake = Arc::new(fake);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    tokio::spawn(serve(listener, fake.clone()));
+    tokio::spawn(serve(listener, 16, fake.clone()));
     (fake, address)
 }
 
@@ -190,4 +194,17 @@ async fn debug_is_for_this_machine_and_bearers_of_the_token() {
     assert_eq!(ask(address, form, "{\"rows\":0}\n").await.0, 400);
     let (_, address) = serve_fake(Fake::default()).await;
     assert_eq!(get(address, "/debug/export?start=&end=ff").await.0, 404, "not a shard");
+}
+
+#[tokio::test]
+async fn where_sql_trusts_nobody_this_machine_needs_the_token_too() {
+    let (_, address) = serve_fake(Fake { trusts_none: true, is_meta: true, ..shard(&["a"]) }).await;
+    for path in ["/debug/export?start=&end=ff", "/route?key=0a"] {
+        assert_eq!(get(address, path).await.0, 403, "{path}");
+        let head =
+            format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer secret");
+        assert_eq!(ask(address, &head, "").await.0, 200, "{path}");
+    }
+    assert_eq!(post(address, "{\"rows\":0}\n").await.0, 403);
+    assert_eq!(get(address, "/health").await.0, 200);
 }

@@ -11,6 +11,8 @@ use std::sync::atomic::Ordering;
 /// The numbers of one moment. A role that the process does not have is `None`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Sample {
+    /// Reads and compactions that have met damage. A process of any role has a store.
+    pub(crate) storage_damage_errors: u64,
     pub(crate) proxy: Option<ProxySample>,
     pub(crate) shard: Option<ShardSample>,
     pub(crate) meta: Option<MetaSample>,
@@ -77,6 +79,7 @@ impl SampleMetrics {
     }
 
     pub(super) fn update(&self, sample: &Sample) {
+        count(&self.shard.storage_damage_errors, sample.storage_damage_errors);
         sample.proxy.iter().for_each(|sample| self.proxy.update(sample));
         sample.shard.iter().for_each(|sample| self.shard.update(sample));
         sample.meta.iter().for_each(|sample| self.meta.update(sample));
@@ -108,6 +111,7 @@ struct ShardMetrics {
     raft_syncs: Counter,
     storage_bytes: Gauge,
     storage_free_bytes: Gauge,
+    storage_damage_errors: Counter,
     locks_held: Gauge,
     lock_waiting: Gauge,
     lock_waits: Counter,
@@ -119,6 +123,7 @@ impl ShardMetrics {
         let lock_wait_seconds = SampledHistogram::default();
         let help = "How long requests waited for a lock";
         to.register("lock_wait_seconds", help, lock_wait_seconds.clone());
+
         ShardMetrics {
             ranges: gauge(to, "ranges", "Replicas held"),
             leaders: gauge(to, "leaders", "Ranges led"),
@@ -128,6 +133,7 @@ impl ShardMetrics {
             raft_syncs: counter(to, "raft_syncs", "Synced writes of the log"),
             storage_bytes: gauge(to, "storage_bytes", "Bytes on disk"),
             storage_free_bytes: gauge(to, "storage_free_bytes", "Free bytes on the disk"),
+            storage_damage_errors: counter(to, "storage_damage_errors", "Reads of damaged data"),
             locks_held: gauge(to, "locks_held", "Keys that are locked now"),
             lock_waiting: gauge(to, "lock_waiting", "Requests that wait for a lock now"),
             lock_waits: counter(to, "lock_waits", "Requests that had to wait for a lock"),

@@ -37,6 +37,7 @@ mod transport;
 use crate::cli::Role;
 use crate::exit::Failure;
 use crate::metrics::Metrics;
+use crate::open_files::OpenFiles;
 use crate::settings::Settings;
 use admit::Admission;
 use base::{Clock, NodeDescriptor, NodeId};
@@ -94,14 +95,15 @@ impl Node {
     /// Starts everything except the SQL listener. Returns when SQL statements can run.
     pub(crate) async fn start(
         settings: Settings,
+        files: OpenFiles,
         rpc: TcpListener,
         metrics: Arc<Metrics>,
     ) -> Result<Node, Failure> {
-        let foundation = Foundation::open(settings, metrics)?;
+        let foundation = Foundation::open(settings, files, metrics)?;
 
         // Serve other processes before this one has an identity: the first nodes of a new cluster
         // have to find each other.
-        foundation.serve(rpc);
+        foundation.serve(rpc, files.rpc);
         let identity = foundation.identify().await?;
         foundation.assemble(identity).await
     }
@@ -119,19 +121,30 @@ impl Node {
 
 impl Foundation {
     /// Opens the data directory and creates the parts that need no identity.
-    fn open(settings: Settings, metrics: Arc<Metrics>) -> Result<Foundation, Failure> {
+    fn open(
+        settings: Settings,
+        files: OpenFiles,
+        metrics: Arc<Metrics>,
+    ) -> Result<Foundation, Failure> {
+        let defaults = EngineOptions::default();
         let options = EngineOptions {
             cache_bytes: settings.cache_bytes as usize,
             scan_cache_bytes: settings.scan_cache_bytes as usize,
             reserve_bytes: settings.reserve_bytes,
-            ..EngineOptions::default()
+            open_files_max: files.tables.min(defaults.open_files_max as usize) as i32,
+            ..defaults
         };
         let disk = Engine::open(&settings.data_dir, &options).map_err(failure)?;
         let local = LocalState::new(disk.clone());
 
         // Only now is it known that no other process uses the directory.
         let runtime = tokio::runtime::Handle::current();
-        let temp = TempFolder::open(&settings.data_dir, settings.reserve_bytes, runtime.clone());
+        let temp = TempFolder::open(
+            &settings.data_dir,
+            settings.reserve_bytes,
+            files.temp,
+            runtime.clone(),
+        );
         let temp = Arc::new(temp.map_err(|error| {
             Failure::new(format!("cannot create the folder for temporary files: {error}"))
         })?);
@@ -156,9 +169,10 @@ impl Foundation {
     }
 
     /// Starts to serve other processes.
-    fn serve(&self, listener: TcpListener) {
+    fn serve(&self, listener: TcpListener, connections_max: usize) {
         let (local, handler) = (self.rpc_identity.clone(), self.handler.clone());
-        tokio::spawn(rpc::serve(listener, local, handler, RpcConfig::default()));
+        let config = RpcConfig { connections_max, ..RpcConfig::default() };
+        tokio::spawn(rpc::serve(listener, local, handler, config));
     }
 
     /// The node's description of itself, without an id.

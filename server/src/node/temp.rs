@@ -3,14 +3,16 @@
 use crate::turns;
 use base::BoxFuture;
 use query::exec::spill::{TempFile, TempSpace};
-use std::fs::File;
+use rustix::io::Errno;
+use std::fs::{File, Permissions};
 use std::future::ready;
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::runtime::Handle;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// The folder. Work on files runs where it delays no other session, even if the disk is slow.
@@ -20,12 +22,16 @@ pub(super) struct TempFolder {
     /// Free bytes that stay free.
     reserve_bytes: u64,
     next: AtomicU64,
+    /// The share of the open files.
+    files: Arc<Semaphore>,
 }
 
 /// An open file. Its end deletes it.
 struct OpenFile {
     /// `None` once it is being deleted.
     file: Option<Arc<File>>,
+    /// Given back when the file is closed.
+    permit: Option<OwnedSemaphorePermit>,
     path: PathBuf,
     runtime: Handle,
     reserve_bytes: u64,
@@ -34,25 +40,38 @@ struct OpenFile {
 impl TempFolder {
     /// Creates the folder, and deletes what an earlier process has left in it. The database itself stops
     /// writing when less than `reserve_bytes` are free, so temporary files stop at twice as much.
-    pub(super) fn open(data_dir: &Path, reserve_bytes: u64, runtime: Handle) -> io::Result<Self> {
+    pub(super) fn open(
+        data_dir: &Path,
+        reserve_bytes: u64,
+        files_max: usize,
+        runtime: Handle,
+    ) -> io::Result<Self> {
         let path = data_dir.join("temp");
         std::fs::create_dir_all(&path)?;
+        // This fails where the data directory cannot be restricted either, which the store has logged.
+        let _ = std::fs::set_permissions(&path, Permissions::from_mode(0o700));
         for file in std::fs::read_dir(&path)? {
             std::fs::remove_file(file?.path())?;
         }
         let reserve_bytes = reserve_bytes.saturating_mul(2);
-        Ok(TempFolder { path, runtime, reserve_bytes, next: AtomicU64::new(1) })
+        let files = Arc::new(Semaphore::new(files_max.min(Semaphore::MAX_PERMITS)));
+        Ok(TempFolder { path, runtime, reserve_bytes, next: AtomicU64::new(1), files })
     }
 }
 
 impl TempSpace for TempFolder {
     fn create(&self) -> BoxFuture<'static, SqlResult<Arc<dyn TempFile>>> {
         let path = self.path.join(self.next.fetch_add(1, Ordering::Relaxed).to_string());
+        let Ok(permit) = self.files.clone().try_acquire_owned() else {
+            return Box::pin(ready(Err(failed("create", &path, &Errno::MFILE.into()))));
+        };
+
         let (runtime, reserve_bytes) = (self.runtime.clone(), self.reserve_bytes);
         apart(&self.runtime, move || {
             let file = File::options().read(true).write(true).create_new(true).open(&path);
             let file = file.map_err(|error| failed("create", &path, &error))?;
-            let open = OpenFile { file: Some(Arc::new(file)), path, runtime, reserve_bytes };
+            let (file, permit) = (Some(Arc::new(file)), Some(permit));
+            let open = OpenFile { file, permit, path, runtime, reserve_bytes };
             Ok(Arc::new(open) as Arc<dyn TempFile>)
         })
     }
@@ -96,9 +115,10 @@ impl TempFile for OpenFile {
 impl Drop for OpenFile {
     fn drop(&mut self) {
         let (file, path) = (self.file.take(), std::mem::take(&mut self.path));
+        let permit = self.permit.take();
         // The deletion of a large file takes a while. What it leaves behind is gone at the next start.
         self.runtime.spawn_blocking(move || {
-            drop(file);
+            drop((file, permit));
             if let Err(error) = std::fs::remove_file(&path) {
                 tracing::warn!(%error, path = %path.display(), "a temporary file stays");
             }
@@ -130,6 +150,9 @@ fn failed(verb: &str, path: &Path, error: &io::Error) -> SqlError {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
             (sqlstate::DISK_FULL, "No space left on device".to_owned())
         }
+        _ if Errno::from_io_error(error) == Some(Errno::MFILE) => {
+            (sqlstate::INSUFFICIENT_RESOURCES, "Too many open files".to_owned())
+        }
         _ => (sqlstate::IO_ERROR, error.to_string()),
     };
     let name = path.file_name().unwrap_or_default().display();
@@ -151,7 +174,7 @@ mod tests {
         std::fs::create_dir_all(left.parent().unwrap()).unwrap();
         std::fs::write(&left, "of an earlier process").unwrap();
 
-        let folder = TempFolder::open(dir.path(), 0, Handle::current()).unwrap();
+        let folder = TempFolder::open(dir.path(), 0, 1, Handle::current()).unwrap();
         assert_eq!(files(dir.path()), 0);
         let file = folder.create().await.unwrap();
         file.write(0, b"one".to_vec()).await.unwrap();
@@ -160,16 +183,20 @@ mod tests {
         assert_eq!(file.read(4, 3).await.unwrap_err().code, sqlstate::IO_ERROR);
         assert_eq!(files(dir.path()), 1);
 
+        // The share of the open files is used up until this one is closed.
+        let refused = folder.create().await.err().unwrap();
+        assert_eq!(refused.code, sqlstate::INSUFFICIENT_RESOURCES);
         drop(file);
         while files(dir.path()) > 0 {
             tokio::task::yield_now().await;
         }
+        folder.create().await.unwrap();
     }
 
     #[tokio::test]
     async fn temporary_files_leave_the_reserve_alone() {
         let dir = tempfile::tempdir().unwrap();
-        let folder = TempFolder::open(dir.path(), u64::MAX, Handle::current()).unwrap();
+        let folder = TempFolder::open(dir.path(), u64::MAX, 1, Handle::current()).unwrap();
         let file = folder.create().await.unwrap();
         assert_eq!(file.write(0, vec![0]).await.unwrap_err().code, sqlstate::DISK_FULL);
     }

@@ -23,7 +23,7 @@ const INVALID_PASSWORD: &str = "28P01";
 const PROTOCOL_VIOLATION: &str = "08P01";
 
 /// Why a client is not let in. `None`: it is gone.
-type Refusal = Option<Box<ErrorFields>>;
+pub(super) type Refusal = Option<Box<ErrorFields>>;
 
 /// Asks a client for its password. `Ok`: it knows it.
 pub(super) async fn authenticate(

@@ -1,10 +1,11 @@
 //! The socket of one client with its input and output buffers.
 
+use super::keepalive::Keepalive;
 use super::presence::Presence;
 use crate::turns::beside_tasks;
 use bytes::BufMut;
 use socket2::SockRef;
-use sql::session::{Charset, Field, Format};
+use sql::session::{Charset, Field, Format, TcpSettings};
 use std::io;
 use std::net::{Shutdown, SocketAddr};
 use std::sync::Arc;
@@ -42,6 +43,7 @@ pub(super) struct Client {
     reader: OwnedReadHalf,
     /// Shared with [`Presence`].
     writer: Arc<OwnedWriteHalf>,
+    pub(super) keepalive: Keepalive,
     pub(super) input: Connection,
     pub(super) out: Writer,
     /// Bytes sent since the connection began, without those that are still in `out`. `RowSink::mark` counts
@@ -60,10 +62,12 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(stream: TcpStream) -> Client {
+        let keepalive = Keepalive::enable(&stream);
         let (reader, writer) = stream.into_split();
         Client {
             reader,
             writer: Arc::new(writer),
+            keepalive,
             input: Connection::new(Limits::default()),
             out: Writer::new(),
             sent: 0,
@@ -79,6 +83,11 @@ impl Client {
     /// The addresses of the connection: the client's, and the server's. `None` once it is lost.
     pub(super) fn ends(&self) -> Option<[SocketAddr; 2]> {
         Some([self.reader.peer_addr().ok()?, self.reader.local_addr().ok()?])
+    }
+
+    /// Gives the socket the options of its session.
+    pub(super) fn set_tcp_options(&mut self, asked: TcpSettings) {
+        self.keepalive.follow(self.reader.as_ref(), asked);
     }
 
     /// A handle that checks the socket while the connection uses it.

@@ -4,6 +4,7 @@ use super::cancel::CancelRegistry;
 use super::connection;
 use super::trust::{Auth, Trust};
 use crate::metrics::Metrics;
+use crate::open_files::{Gate, OpenFiles};
 use crate::settings::Settings;
 use sql::Engine;
 use std::sync::Arc;
@@ -25,12 +26,21 @@ pub(crate) struct PgServer {
     pub(super) auth: Auth,
     /// A secret of the process: see [`sql::session::scram::Exchange::begin`].
     pub(super) seed: [u8; 32],
+    /// The setting, or less if the process may not open as many files.
+    pub(super) max_connections: u32,
     slots: Arc<Semaphore>,
+    /// Bounds all sockets, with or without a session.
+    gate: Arc<Gate>,
 }
 
 impl PgServer {
     /// A server without sessions.
-    pub(crate) fn new(engine: Arc<Engine>, settings: &Settings, metrics: Arc<Metrics>) -> PgServer {
+    pub(crate) fn new(
+        engine: Arc<Engine>,
+        settings: &Settings,
+        files: OpenFiles,
+        metrics: Arc<Metrics>,
+    ) -> PgServer {
         PgServer {
             engine,
             cancels: Arc::default(),
@@ -38,7 +48,9 @@ impl PgServer {
             trust: settings.sql_trust,
             auth: settings.sql_auth,
             seed: rand::random(),
-            slots: Arc::new(Semaphore::new(settings.max_connections as usize)),
+            max_connections: files.sessions as u32,
+            slots: Arc::new(Semaphore::new(files.sessions)),
+            gate: Gate::new(files.sessions + files.logins),
         }
     }
 
@@ -73,7 +85,12 @@ pub(crate) async fn serve(
                     // Otherwise small answers wait for the client's acknowledgement. If this fails,
                     // the connection is only slower.
                     let _ = stream.set_nodelay(true);
-                    connections.spawn(connection::run(stream, peer.ip(), server.clone(), stop.clone()));
+                    let place = tokio::select! {
+                        place = server.gate.enter() => place,
+                        _ = stop.changed() => break,
+                    };
+                    let (server, stop) = (server.clone(), stop.clone());
+                    connections.spawn(connection::run(stream, place, peer.ip(), server, stop));
                 }
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a connection");

@@ -13,6 +13,7 @@ mod client;
 mod connection;
 mod dispatch;
 mod errors;
+mod keepalive;
 mod listener;
 mod presence;
 mod sink;

@@ -45,10 +45,13 @@ pub(crate) struct Settings {
     pub reserve_bytes: u64,
     /// Every so many seconds ANALYZE runs for tables that have changed much; 0: never.
     pub analyze_every_s: u64,
-    /// Bearer token that opens the debug endpoints to other than loopback; empty: loopback only.
+    /// Bearer token that opens the debug endpoints to other addresses than those of `sql_trust`; empty: none.
     pub http_token: String,
     /// For tests: the moment of a commit at which the process ends; empty: none.
     pub failpoint: String,
+    /// Names of variables that begin like those of settings, but are none.
+    #[serde(skip)]
+    unknown_variables: Vec<String>,
 }
 
 /// The reason why the settings are invalid, in one line.
@@ -77,6 +80,11 @@ impl Settings {
             builder = builder.add_source(source(file)?);
         }
 
+        // Kubernetes sets `SHARDDB_PORT` and others for a service of that name.
+        let unknown = environment.extract_if(|name, _| is_unknown_variable(name));
+        let mut unknown_variables: Vec<String> = unknown.map(|(name, _)| name).collect();
+        unknown_variables.sort();
+
         let variables = config::Environment::with_prefix("SHARDDB").source(Some(environment));
         builder = builder.add_source(variables);
 
@@ -86,6 +94,7 @@ impl Settings {
 
         let mut settings: Settings =
             builder.build().and_then(config::Config::try_deserialize).map_err(wrong)?;
+        settings.unknown_variables = unknown_variables;
         if settings.advertise_rpc.is_empty() {
             settings.advertise_rpc.clone_from(&settings.rpc_listen);
         }
@@ -102,6 +111,14 @@ impl Settings {
                 format!("{advertised}:{port}")
             }
             _ => listen.to_owned(),
+        }
+    }
+
+    /// Warns of variables that were ignored: one of them may be a misspelled setting.
+    pub(crate) fn warn_of_unknown_variables(&self) {
+        if !self.unknown_variables.is_empty() {
+            let names = self.unknown_variables.join(", ");
+            tracing::warn!("these environment variables are no settings, and are ignored: {names}");
         }
     }
 
@@ -190,6 +207,13 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("http_token", ""),
     ("failpoint", ""),
 ];
+
+/// True for a variable with the prefix of settings that names none. Like `config`, it ignores case.
+fn is_unknown_variable(name: &str) -> bool {
+    let name = name.to_lowercase();
+    name.strip_prefix("sharddb_")
+        .is_some_and(|name| DEFAULTS.iter().all(|(known, _)| *known != name))
+}
 
 /// Reads the settings file.
 fn source(

@@ -55,6 +55,19 @@ fn what_is_not_a_setting_is_refused() {
 }
 
 #[test]
+fn variables_that_are_no_settings_are_only_noted() {
+    let variables = [
+        ("SHARDDB_SERVICE_HOST", "10.0.0.1"),
+        ("SHARDDB_PORT", "tcp://10.0.0.1:5433"),
+        ("SHARDDB_LOG", "info"),
+        ("HOME", "/"),
+    ];
+    let settings = load(&args(), &variables).unwrap();
+    assert_eq!(settings.log, "info");
+    assert_eq!(settings.unknown_variables, ["SHARDDB_PORT", "SHARDDB_SERVICE_HOST"]);
+}
+
+#[test]
 fn lists_come_as_lists_or_with_commas() {
     let file = file("join = [\"a:1\", \"b:2\"]\nroles = \"shard,proxy\"\n");
     let args = StartArgs { config: Some(file.path().into()), ..args() };

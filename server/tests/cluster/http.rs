@@ -8,7 +8,7 @@ pub(crate) fn ask(port: u16, head: &str, body: &str) -> (u16, String) {
 }
 
 /// A metric's value.
-fn metric(port: u16, name: &str) -> f64 {
+pub(crate) fn metric(port: u16, name: &str) -> f64 {
     let (status, text) = ask(port, "GET /metrics", "");
     assert_eq!(status, 200);
     let line = text.lines().find(|line| line.starts_with(name));

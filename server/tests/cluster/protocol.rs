@@ -4,7 +4,7 @@
 #[path = "../../../wire/tests/support/scenario.rs"]
 mod scenario;
 
-use crate::common::{Cluster, PATIENCE};
+use crate::common::{Cluster, PATIENCE, eventually};
 use scenario::Scenario;
 use std::fmt::Write as _;
 use std::io::{Read, Write};
@@ -113,4 +113,32 @@ async fn a_message_that_is_too_long_is_told_so() {
     bytes.resize(bytes.len() + length as usize - 4, b' ');
     let words = answer(cluster.nodes[0].sql, &bytes);
     assert!(words.iter().any(|word| word.ends_with(":54000")), "{words:?}");
+}
+
+/// PostgreSQL sends the whole version 3.0, and sends it before a password is asked for.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_newer_protocol_is_negotiated_down_first() {
+    let plain = &b"\0\0\0\x17\0\x03\0\x02user\0postgres\0\0"[..];
+    let with_option = b"\0\0\0\x20\0\x03\0\0user\0postgres\0_pq_.a\0b\0\0";
+    let cases = [
+        (plain, &b"v\0\0\0\x0c\0\x03\0\0\0\0\0\0"[..]),
+        (with_option, b"v\0\0\0\x13\0\x03\0\0\0\0\0\x01_pq_.a\0"),
+    ];
+    for (trust, auth, next) in
+        [("loopback", "trust", b'R'), ("none", "scram", b'R'), ("none", "trust", b'E')]
+    {
+        let mut cluster = Cluster::plan(&[None]);
+        cluster.restart_with(0, &[("SHARDDB_SQL_TRUST", trust), ("SHARDDB_SQL_AUTH", auth)]);
+        let node = &cluster.nodes[0];
+        eventually("it serves", async || node.log().contains("ready:")).await;
+
+        for (startup, expected) in cases {
+            let mut stream = TcpStream::connect(("127.0.0.1", node.sql)).expect("connects");
+            stream.set_read_timeout(Some(PATIENCE)).expect("a timeout");
+            stream.write_all(startup).expect("sends");
+            let mut answer = vec![0; expected.len() + 1];
+            stream.read_exact(&mut answer).expect("an answer");
+            assert_eq!(answer, [expected, &[next]].concat(), "{trust}, {auth}");
+        }
+    }
 }

@@ -68,6 +68,27 @@ async fn a_leader_that_stops_hands_over_under_writes() {
     assert_eq!(value(&client, "SELECT count(*) FROM ledger").await, count.to_string());
 }
 
+/// The statement waits for a lock that is released only once another node leads.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leaders_move_before_statements_have_ended() {
+    let mut cluster = Cluster::start(3).await;
+    let victim = leader(&cluster.client(0).await).await;
+    let holder = cluster.client((victim + 1) % 3).await;
+    holder.batch_execute("SELECT pg_advisory_lock(1)").await.expect("locks");
+    let (waiter, watcher) = (cluster.client(victim).await, cluster.client(victim).await);
+    let statement =
+        tokio::spawn(async move { waiter.batch_execute("SELECT pg_advisory_lock(1)").await });
+    let runs = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT pg_advisory%'";
+    eventually("the statement runs", async || value(&watcher, runs).await == "1").await;
+
+    cluster.signal(victim, Signal::TERM);
+    let led = format!("SELECT count(*) FROM sharddb.ranges WHERE leader <> {}", victim + 1);
+    eventually("another node leads", async || value(&holder, &led).await == "1").await;
+    holder.batch_execute("SELECT pg_advisory_unlock(1)").await.expect("unlocks");
+    statement.await.expect("no panic").expect("the statement was not interrupted");
+    assert_eq!(cluster.ended(victim).await.code(), Some(0));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn statements_end_and_idle_sessions_are_told() {
     let mut cluster = Cluster::start(1).await;

@@ -58,9 +58,11 @@ impl Writer {
         })
     }
 
-    /// This server's newest minor version, and the options it did not know.
+    /// This server's newest version, and the options it did not know. The manual speaks of the minor
+    /// version, but PostgreSQL sends the whole number, and libpq expects it.
     pub fn negotiate_protocol_version(&mut self, unknown_options: &[String]) {
-        self.message(NegotiateProtocolVersion::new(0, unknown_options.to_vec()));
+        let newest = crate::startup::NEWEST_VERSION as i32;
+        self.message(NegotiateProtocolVersion::new(newest, unknown_options.to_vec()));
     }
 
     /// Tells the client the key with which it can cancel a statement of this session.

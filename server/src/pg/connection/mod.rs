@@ -1,7 +1,7 @@
 //! One client connection, from startup to the end.
 //!
 //! ```text
-//!   run ─► start     startup packets, until the client has named user and database
+//!   run ─► log_in    startup packets and password, until it is known who the client is
 //!       ─► converse  opens the session and greets the client
 //!       ─► messages  one message after the other ─► measured ─► dispatch
 //! ```
@@ -9,15 +9,14 @@
 mod client_watch;
 mod startup;
 
-use super::auth;
 use super::client::Client;
 use super::dispatch::{Next, dispatch, status};
 use super::listener::PgServer;
-use super::trust::Auth;
 use crate::metrics::{Metrics, Protocol};
+use crate::open_files::Place;
 use client_watch::{Watch, turns_of};
 use sql::session::{Session, TxnStatus};
-use startup::{STARTUP_TIMEOUT, converse, not_trusted, start};
+use startup::{STARTUP_TIMEOUT, converse, log_in, too_many_clients};
 use std::io;
 use std::net::IpAddr;
 use std::pin::{Pin, pin};
@@ -34,38 +33,27 @@ const ADMIN_SHUTDOWN: &str = "57P01";
 /// Serves one client until it disconnects, violates the protocol, or the server stops.
 pub(super) async fn run(
     stream: TcpStream,
+    mut place: Place,
     peer: IpAddr,
     server: Arc<PgServer>,
     stop: watch::Receiver<bool>,
 ) {
     let mut client = Client::new(stream);
     let mut stopping = stop.clone();
-    let started = tokio::select! {
-        started = tokio::time::timeout(STARTUP_TIMEOUT, start(&mut client, &server)) => started,
+    let login = tokio::time::timeout(STARTUP_TIMEOUT, log_in(&mut client, peer, &server));
+    let logged_in = tokio::select! {
+        logged_in = login => logged_in.unwrap_or(Err(None)),
+        () = place.evicted() => Err(Some(Box::new(too_many_clients()))),
         // The client has no session yet, so it gets no message.
         () = stopped(&mut stopping) => return,
     };
-    let Ok(Some(startup)) = started else { return };
-
-    if !server.trust.admits(peer) {
-        let refusal = match server.auth {
-            Auth::Trust => Some(Box::new(not_trusted(peer, &startup))),
-            Auth::Scram => {
-                let asked = auth::authenticate(&mut client, &server, &startup);
-                match tokio::time::timeout(STARTUP_TIMEOUT, asked).await {
-                    Ok(Ok(())) => None,
-                    Ok(Err(Some(fields))) => Some(fields),
-                    // It is gone, or it takes too long.
-                    Ok(Err(None)) | Err(_) => return,
-                }
-            }
-        };
-        if let Some(fields) = refusal {
-            // Sending fails if the client has disconnected already.
-            let _ = refuse(&mut client, *fields).await;
-            return;
-        }
-    }
+    let startup = match logged_in {
+        Ok(startup) => startup,
+        Err(None) => return,
+        // Sending fails if the client has disconnected already.
+        Err(Some(fields)) => return drop(refuse(&mut client, *fields).await),
+    };
+    place.keep();
 
     // An I/O error means that the client has disconnected, which ends the session like any other
     // end.
@@ -126,6 +114,7 @@ async fn pause(
     stopping: Pin<&mut impl Future<Output = ()>>,
     is_owed: &mut bool,
 ) -> io::Result<bool> {
+    client.set_tcp_options(session.tcp_settings());
     if std::mem::take(is_owed) {
         client.flush().await?;
     }

@@ -5,7 +5,7 @@ use super::super::source::{Items, source};
 use crate::session::errors;
 use crate::session::view::SessionView;
 use base::BoxFuture;
-use base::meta_api::{MetaRequest, MetaResponse};
+use base::meta_api::{CATALOG_VERSION, MetaRequest, MetaResponse};
 use types::SqlResult;
 
 source! {
@@ -21,8 +21,14 @@ fn settings(view: &SessionView) -> BoxFuture<'_, SqlResult<Vec<(String, String)>
         let answer = view.shared.engine.client().meta(request).await;
         let answer = answer.map_err(|error| errors::from_kv(error, &view.catalog))?;
         let MetaResponse::Settings(settings) = answer else { return Ok(Vec::new()) };
-        let settings = settings.into_iter();
-        let text = |value: &[u8]| String::from_utf8_lossy(value).into_owned();
-        Ok(settings.map(|(name, value)| (name, text(&value))).collect())
+        Ok(settings.into_iter().map(|(name, value)| (name.clone(), shown(&name, &value))).collect())
     })
+}
+
+/// Users set text. The cluster itself keeps the catalog's version here, as a little-endian number.
+fn shown(name: &str, value: &[u8]) -> String {
+    match <[u8; 8]>::try_from(value) {
+        Ok(number) if name == CATALOG_VERSION => u64::from_le_bytes(number).to_string(),
+        _ => value.escape_ascii().to_string(),
+    }
 }

@@ -1,0 +1,148 @@
+//! A wrong bit in a table file is reported, ends no node, and fails a statement only if there is no
+//! other copy.
+
+use crate::common::{Cluster, answered_by, eventually, http, value};
+use crate::http::{ask, metric};
+use std::fs;
+
+const ERRORS: &str = "sharddb_storage_damage_errors_total";
+const SUM: &str = "SELECT sum(length(v)) FROM t";
+const RIGHT_SUM: &str = "640064";
+
+/// The node that gets the damage.
+const DAMAGED: usize = 0;
+
+/// Inserts rows into `t`, and starts the node anew: that moves them from its log into a table file.
+async fn insert_and_flush(cluster: &mut Cluster, series: &[String]) {
+    let client = cluster.client(DAMAGED).await;
+    for bounds in series {
+        let insert =
+            format!("INSERT INTO t SELECT i, md5(i::text) FROM generate_series({bounds}) i");
+        client.batch_execute(&insert).await.expect("inserts");
+    }
+
+    // This read waits until the node's own replica has the rows.
+    client
+        .batch_execute("SET sharddb.follower_reads = on; SELECT count(*) FROM t")
+        .await
+        .expect("reads");
+    cluster.kill(DAMAGED);
+    cluster.restart(DAMAGED);
+    cluster.client(DAMAGED).await;
+}
+
+/// Fills the table `t`, and flips a bit among its rows on one node, which is left stopped.
+async fn fill_and_damage(cluster: &mut Cluster) {
+    let client = cluster.client(DAMAGED).await;
+    client.batch_execute("CREATE TABLE t (id int PRIMARY KEY, v text)").await.expect("creates");
+
+    // RocksDB soon rewrites a file that has no older one below it. So the large file gets one.
+    insert_and_flush(cluster, &["0, 20001, 20001".to_owned()]).await;
+    let batches = (0..20).map(|n| format!("{}, {}", n * 1_000 + 1, (n + 1) * 1_000));
+    insert_and_flush(cluster, &batches.collect::<Vec<_>>()).await;
+    cluster.kill(DAMAGED);
+
+    // Only the files of rows name this prefix extractor.
+    let name = b"sharddb.without_timestamp";
+    let files = fs::read_dir(cluster.nodes[DAMAGED].dir.join("store")).expect("a store");
+    let (mut bytes, path) = files
+        .map(|file| file.expect("a file").path())
+        .filter(|path| path.extension().is_some_and(|ending| ending == "sst"))
+        .map(|path| (fs::read(&path).expect("reads"), path))
+        .filter(|(bytes, _)| bytes.windows(name.len()).any(|window| window == name))
+        .max_by_key(|(bytes, _)| bytes.len())
+        .expect("a table file");
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 0x40;
+    fs::write(path, bytes).expect("writes");
+}
+
+/// Three nodes, of which the leader has damage that it has not found yet.
+async fn with_damaged_leader() -> Cluster {
+    let mut cluster = Cluster::start(3).await;
+    fill_and_damage(&mut cluster).await;
+    cluster.restart(DAMAGED);
+    let client = cluster.client(DAMAGED).await;
+
+    // The others depose a leader whose restart they notice late. Each transfer takes a tick, so
+    // after these they have had its heartbeats.
+    for node in [1, 2, 1, 2, 1, 2, 1] {
+        let transfer = format!("SELECT sharddb.transfer_leader(1, {node})");
+        eventually("it leads", async || client.batch_execute(&transfer).await.is_ok()).await;
+    }
+    assert_eq!(ask(cluster.nodes[DAMAGED].http, "GET /health", "").0, 200);
+    cluster
+}
+
+fn assert_reported(cluster: &Cluster) {
+    let node = &cluster.nodes[DAMAGED];
+    let (status, reason) = ask(node.http, "GET /health", "");
+    assert!(status == 500 && reason.contains(".sst"), "{status}: {reason}");
+    assert!(metric(node.http, ERRORS) >= 1.0);
+    assert!(node.log().contains("storage is damaged"), "{}", node.log());
+    assert!(!node.log().contains("fatal"), "{}", node.log());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_good_copy_answers_in_place_of_a_damaged_leader() {
+    let cluster = with_damaged_leader().await;
+    let client = cluster.client(DAMAGED).await;
+    assert_eq!(value(&client, SUM).await, RIGHT_SUM);
+    assert_reported(&cluster);
+    let other = cluster.nodes[1].http;
+    assert_eq!((ask(other, "GET /health", "").0, metric(other, ERRORS)), (200, 0.0));
+
+    let port = cluster.nodes[DAMAGED].http;
+    eventually("it leads nothing", async || {
+        metric(port, "sharddb_leaders") + metric(port, "sharddb_meta_is_leader") == 0.0
+    })
+    .await;
+
+    // Not even rows that it could read.
+    client.batch_execute("SET sharddb.follower_reads = on").await.expect("sets");
+    let answered = answered_by(&client, "SELECT v FROM t WHERE id = 1").await;
+    assert!(!answered.contains(&format!("(n{})", DAMAGED + 1)), "{answered}");
+    client.batch_execute("UPDATE t SET v = upper(v) WHERE id % 10 = 0").await.expect("updates");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_replica_gets_its_snapshot_from_a_good_copy() {
+    let mut cluster = with_damaged_leader().await;
+    let new = cluster.add(None).await;
+    let client = cluster.client(new).await;
+    let moving = format!("SELECT sharddb.move_range(1, {}, {})", DAMAGED + 1, new + 1);
+    let transfer = format!("SELECT sharddb.transfer_leader(1, {})", new + 1);
+    eventually("the new replica leads", async || {
+        // The change of leader may end the first attempt.
+        let _ = client.batch_execute(&moving).await;
+        client.batch_execute(&transfer).await.is_ok()
+    })
+    .await;
+    assert_eq!(value(&client, SUM).await, RIGHT_SUM);
+    assert_reported(&cluster);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_single_copy_serves_what_is_not_damaged() {
+    let mut cluster = Cluster::start(1).await;
+    fill_and_damage(&mut cluster).await;
+
+    // Each start adds a table file, until a compaction has to read them all.
+    for _ in 0..5 {
+        cluster.kill(0);
+        cluster.restart(0);
+        let client = cluster.client(0).await;
+        client.batch_execute("UPDATE t SET v = v WHERE id IN (1, 19999)").await.expect("updates");
+    }
+    let port = cluster.nodes[0].http;
+    let is_found = async || http(port, "GET /health", "").is_ok_and(|(status, _)| status == 500);
+    eventually("a compaction meets the damage", is_found).await;
+    assert_reported(&cluster);
+
+    let client = cluster.client(0).await;
+    let error = client.simple_query(SUM).await.expect_err("rows are lost");
+    let message = error.as_db_error().expect("an error of the server").message();
+    assert!(message.starts_with("storage is damaged") && message.contains(".sst"), "{message}");
+    client.batch_execute("INSERT INTO t VALUES (-1, 'new')").await.expect("inserts");
+    assert_eq!(value(&client, "SELECT count(v) FROM t WHERE id < 1000").await, "1001");
+}
