@@ -1,4 +1,7 @@
 # Two stages: build with the compiler and RocksDB's needs, run with neither.
+#
+# Clients of a published port do not come from loopback, so the node has to be told to trust them:
+#   docker run -p 127.0.0.1:5433:5433 -e SHARDDB_SQL_TRUST=private sharddb
 FROM rust:1.95-bookworm AS build
 # The compiler is there already: `rust-toolchain.toml` would fetch another one.
 ENV RUSTUP_TOOLCHAIN=$RUST_VERSION

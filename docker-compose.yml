@@ -4,10 +4,9 @@
 name: sharddb
 
 x-node: &node
-  build:
-    context: .
-    target: run
+  # The first service builds it. Several builds of one tag would collide.
   image: sharddb:latest
+  pull_policy: never
   restart: unless-stopped
   # Leaders are handed over before a node goes.
   stop_grace_period: 30s
@@ -23,6 +22,10 @@ x-node: &node
 services:
   shard1:
     <<: *node
+    build:
+      context: .
+      target: run
+    pull_policy: build
     command:
       - start
       - --data-dir=/data

@@ -185,10 +185,14 @@ fn the_image_has_the_stages_and_the_command_that_it_names() {
         }
     }
     let compose = compose();
+    let mut targets = Vec::new();
     for (name, service) in services(&compose) {
-        let target = text(&service["build"]["target"]);
-        assert!(stages.contains(&target.as_str()), "{name}: stage {target}");
+        assert_eq!(service["image"], "sharddb:latest", "{name}");
+        let policy = if service.get("build").is_some() { "build" } else { "never" };
+        assert_eq!(service["pull_policy"], policy, "{name}: no registry has this image");
+        targets.extend(service.get("build").map(|build| text(&build["target"])));
     }
+    assert_eq!(targets, ["run"], "one service builds the image");
     let list = |instruction: &str| -> Vec<String> {
         let line =
             dockerfile.lines().rfind(|line| line.starts_with(instruction)).expect(instruction);
