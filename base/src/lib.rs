@@ -13,6 +13,7 @@ mod ids;
 mod key;
 pub mod layout;
 pub mod limits;
+pub mod memory;
 pub mod meta_api;
 pub mod peer_api;
 mod pushdown;

@@ -1,9 +1,6 @@
 //! Limits and timeouts of the traffic between processes. `rpc` uses them, and so does the simulated
 //! network, so that a simulation behaves like a cluster.
 
-#[path = "memory.rs"]
-pub mod memory;
-
 use std::time::Duration;
 
 /// Longest payload of one frame. A longer request is refused before it is sent; a longer Raft

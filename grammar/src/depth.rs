@@ -38,6 +38,9 @@ impl Level {
 
 /// Refuses statements whose tree would be too deep for recursion.
 pub(super) fn check(tokens: &[TokenWithSpan]) -> SqlResult<()> {
+    // The trees of many short statements take more memory than their tokens.
+    types::memory::check()?;
+
     let mut outer: Vec<Level> = Vec::new();
     let mut level = Level::default();
 

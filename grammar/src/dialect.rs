@@ -86,6 +86,10 @@ impl Dialect for Postgres {
     }
 
     fn parse_prefix(&self, parser: &mut Parser<'_>) -> Option<Result<Expr, ParserError>> {
+        // A statement that is rewritten is copied, so there has to be room for its tree once more.
+        if let Err(refusal) = types::memory::need(parser.index() * size_of::<Expr>() / 2) {
+            return Some(Err(ParserError::ParserError(refusal.to_string())));
+        }
         expr::prefix::read(parser).transpose()
     }
 

@@ -145,6 +145,11 @@ pub(super) fn parser_error(
     tokens: &[TokenWithSpan],
     message: &str,
 ) -> SqlError {
+    // A parser that was refused memory may complain of anything.
+    if let Err(refusal) = types::memory::check() {
+        return refusal.into();
+    }
+
     if let Some(text) = message.strip_prefix(UNSUPPORTED) {
         return SqlError::not_supported(text);
     }

@@ -12,9 +12,11 @@ mod cli;
 mod demo;
 mod exit;
 mod http;
+mod memory;
 mod metrics;
 mod node;
 mod observe;
+mod open_files;
 mod pg;
 mod settings;
 mod signals;
@@ -31,7 +33,7 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 
 #[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+static ALLOCATOR: memory::Allocator = memory::Allocator;
 
 /// Time limit for background tasks to end.
 const SHUTDOWN: Duration = Duration::from_secs(2);
@@ -64,7 +66,10 @@ fn run(command: &Command) -> Result<(), Failure> {
             timers::keep_one_due(sessions.handle());
 
             let freeing = sessions.handle().clone();
-            types::set_freer(move |remains| drop(freeing.spawn_blocking(move || drop(remains))));
+            types::set_freer(move |remains| {
+                let job = memory::Job::new();
+                freeing.spawn_blocking(move || job.call(|| drop(remains)));
+            });
 
             let watched = vec![runtime.handle().clone(), sessions.handle().clone()];
             turns::keep_watch(watched)

@@ -34,6 +34,7 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
 
     let settings = load_settings(args)?;
     init_log(&settings)?;
+    crate::memory::start(&settings)?;
     settings.warn_of_unknown_variables();
 
     // As in PostgreSQL, every file of the process is its owner's alone.

@@ -1,8 +1,6 @@
 //! The memory budget ([`base::memory`]), and what work on values asks of it.
 
-pub use base::limits::memory::{
-    OutOfMemory, Reservation, SMALL_BYTES, check, is_short, need, reserve,
-};
+pub use base::memory::{OutOfMemory, Reservation, SMALL_BYTES, check, is_short, need, reserve};
 
 use crate::size_limits::LARGE_BYTES;
 use crate::{Datum, Jsonb, SqlError, SqlResult, SqlType, oid, sqlstate, text};

@@ -3,7 +3,7 @@
 use crate::long_work::{change_apart, is_large, may_run_user_code};
 use crate::{AggState, EvalContext};
 use std::cell::RefCell;
-use types::memory::{estimated_size, reserve};
+use types::memory::{check, estimated_size, reserve};
 use types::size_limits::HUGE_BYTES;
 use types::{Datum, SqlResult};
 
@@ -16,6 +16,8 @@ impl<S: AggState + Default + 'static> AggState for Apart<S> {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
         let state = self.0.get_mut();
         if !args.iter().any(is_large) {
+            // A batch of smaller values may be gigabytes too.
+            check()?;
             return state.update(args, context);
         }
         let args = args.to_vec();

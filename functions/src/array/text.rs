@@ -56,18 +56,24 @@ fn pieces(args: Args<'_>) -> SqlResult<Vec<Datum>> {
     // Each piece takes more memory than its text, so they are counted before they are made.
     Ok(match &args[1] {
         Datum::Null => {
-            check_size(text.chars().count())?;
+            check_pieces(text, text.chars().count())?;
             text.chars().map(|c| piece(c.encode_utf8(&mut [0; 4]))).collect()
         }
         delimiter => match text_of(delimiter)? {
             // An empty delimiter does not cut.
             "" => vec![piece(text)],
             delimiter => {
-                check_size(text.matches(delimiter).count())?;
+                check_pieces(text, text.matches(delimiter).count())?;
                 text.split(delimiter).map(piece).collect()
             }
         },
     })
+}
+
+/// Fails unless an array can hold so many pieces of a text, and there is memory for them.
+fn check_pieces(text: &str, count: usize) -> SqlResult<()> {
+    check_size(count)?;
+    Ok(types::memory::need(text.len() + 2 * count * types::memory::VALUE_BYTES)?)
 }
 
 fn string_to_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

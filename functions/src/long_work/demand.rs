@@ -5,18 +5,51 @@
 use types::memory::{Reservation, estimated_size, reserve};
 use types::{Datum, SqlResult};
 
+/// What an element of a `json` text takes once it is read.
+const JSON_ELEMENT_BYTES: usize = 140;
+
+/// What a byte of a regular expression takes while it is compiled.
+const PATTERN_BYTES: usize = 400;
+
 /// Reserves the memory for a call of the function or operator with this name.
 pub fn reserve_call(name: &str, args: &[Datum]) -> SqlResult<Reservation> {
-    let bytes = args.iter().map(estimated_size).fold(0, usize::saturating_add);
-    Ok(reserve(bytes.saturating_mul(factor(name)))?)
+    let demands = args.iter().enumerate().map(|(at, value)| demand(name, at, value));
+    Ok(reserve(demands.fold(0, usize::saturating_add))?)
 }
 
-/// How many times the size of its arguments a function takes.
+/// The bytes that a function takes for one of its arguments.
+fn demand(name: &str, at: usize, value: &Datum) -> usize {
+    let is_regex = matches!(name, "~" | "~*" | "!~" | "!~*" | "substring" | "similar_to_escape")
+        || name.starts_with("regexp_");
+    let reads_json = matches!(name, "->" | "->>" | "#>" | "#>>") || name.starts_with("json_");
+
+    match value {
+        Datum::Text(pattern) if is_regex && at == 1 => pattern.len() * PATTERN_BYTES,
+        Datum::Text(json) if reads_json => {
+            let elements = json.bytes().filter(|byte| *byte == b',').count();
+            elements * JSON_ELEMENT_BYTES + json.len() * 3
+        }
+        Datum::Text(_) | Datum::Bytea(_) => estimated_size(value) * factor(name),
+        _ => estimated_size(value).saturating_mul(factor(name).min(3)),
+    }
+}
+
+/// How many times the length of a text a function takes.
 fn factor(name: &str) -> usize {
     match name {
         // These only read.
         "length" | "char_length" | "character_length" | "md5" | "sha256" | "starts_with" => 0,
         "=" | "<>" | "<" | "<=" | ">" | ">=" => 0,
+
+        // These make a node or a string of each word, or even of each character.
+        "to_tsvector" | "@@" | "ts_parse" | "ts_debug" | "ts_headline" => 140,
+        _ if name.ends_with("to_tsquery") => 140,
+        "to_char" | "to_date" | "to_timestamp" | "to_number" | "parse_ident" => 100,
+        "%" | "<%" | "%>" | "<<%" | "%>>" | "<->" | "<<->" | "<->>" | "<<<->" | "<->>>" => 48,
+        _ if name.starts_with("pg_trgm.") => 48,
+        _ if name.starts_with("hstore.") => 20,
+        "translate" | "normalize" | "is_normalized" => 12,
+
         // A result, and its copy in a value.
         _ => 3,
     }

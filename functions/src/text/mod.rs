@@ -84,7 +84,8 @@ fn long_escape() -> SqlError {
 /// Refuses to add so many bytes to a text that would then be longer than any value may be.
 pub(super) fn check_room(text: &str, more: usize) -> SqlResult<()> {
     if text.len().saturating_add(more) <= BYTES_MAX {
-        return Ok(());
+        // The text is copied when it grows, and into a value at the end.
+        return Ok(types::memory::need(text.len() + 2 * more)?);
     }
     let length = text.len();
     let detail =

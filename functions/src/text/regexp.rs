@@ -99,8 +99,11 @@ fn all_matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
     let regex = compile(text_of(&args[1])?, Flags { global: false, ..flags })?;
     let limit = if flags.global { usize::MAX } else { 1 };
     let found = regex.find_all(text_of(&args[0])?, Some(0), limit)?;
-    let rows: Vec<_> = found.iter().map(|found| Ok(vec![groups(found)])).collect();
-    Ok(Box::new(rows.into_iter()))
+    let rows = found.iter().map(|found| {
+        types::memory::check()?;
+        Ok(vec![groups(found)])
+    });
+    Ok(Box::new(rows.collect::<SqlResult<Vec<_>>>()?.into_iter().map(Ok)))
 }
 
 /// The pieces between matches; empty matches at the ends and beside others cut nothing.

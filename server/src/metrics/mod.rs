@@ -7,7 +7,7 @@
 //! * *Sampled* metrics are numbers that other parts of the process keep anyway. The handler of
 //!   `/metrics` collects them in a [`Sample`] and passes it to [`Metrics::render`].
 //!
-//! Every metric has a label with its role: proxy, shard or meta.
+//! Every metric has a label with its role: proxy, shard, meta, or node for the process as a whole.
 
 mod histogram;
 mod operation;
@@ -49,6 +49,7 @@ impl Metrics {
         let shard = RequestMetrics::register(role(&mut registry, "shard"), "range");
         let meta = RequestMetrics::register(role(&mut registry, "meta"), "meta");
         let samples = SampleMetrics::register(&mut registry);
+        role(&mut registry, "node").register_collector(Box::new(crate::memory::MemoryMetrics));
         Metrics { registry, proxy, shard, meta, samples }
     }
 

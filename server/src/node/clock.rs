@@ -1,5 +1,6 @@
 //! The real clock, behind [`base::Clock`].
 
+use crate::memory::Job;
 use crate::turns::{self, in_long_turns, in_turns};
 use base::{BoxFuture, Clock, MonoTime};
 use rustix::time::{ClockId, clock_gettime};
@@ -50,7 +51,7 @@ impl Clock for RealClock {
     }
 
     fn spawn_long(&self, future: BoxFuture<'static, ()>) {
-        self.runtime.spawn(in_long_turns(future));
+        self.runtime.spawn(in_long_turns(Job::new().run(future)));
     }
 
     fn is_turn_over(&self) -> bool {
@@ -58,6 +59,7 @@ impl Clock for RealClock {
     }
 
     fn compute(&self, work: Box<dyn FnOnce() + Send>) {
-        self.runtime.spawn_blocking(work);
+        let job = Job::new();
+        self.runtime.spawn_blocking(move || job.call(work));
     }
 }

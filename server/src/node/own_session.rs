@@ -19,7 +19,8 @@ pub(crate) async fn run_in(engine: &Arc<Engine>, database: &str, sql: &str) -> R
         ..ConnectParams::default()
     };
     let mut session = engine.connect(params).await.map_err(|e| e.message.clone())?;
-    let outcome = session.simple_query(&sql.into(), &mut DiscardRows).await;
+    let outcome =
+        crate::memory::statement(session.simple_query(&sql.into(), &mut DiscardRows)).await;
     session.close().await;
     outcome.map_err(|e| e.message.clone())
 }

@@ -46,12 +46,13 @@ impl NodeTransport {
         match self.store.get() {
             Some(store) => {
                 let (store, metrics) = (store.clone(), self.metrics.clone());
-                Box::pin(async move {
+                let charged = crate::memory::serve(&request.body);
+                charged(Box::pin(async move {
                     let (operation, start) = (range_operation(&request.body), Instant::now());
                     let answer = store.execute(request).await;
                     metrics.range(operation, start.elapsed(), answer.is_ok());
                     answer
-                })
+                }))
             }
             None => Box::pin(std::future::ready(Err(KvError::RangeNotFound(request.range)))),
         }

@@ -3,6 +3,7 @@
 use super::keepalive::Keepalive;
 use super::presence::Presence;
 use crate::turns::beside_tasks;
+use base::memory::OutOfMemory;
 use bytes::BufMut;
 use socket2::SockRef;
 use sql::session::{Charset, Field, Format, TcpSettings};
@@ -101,6 +102,9 @@ impl Client {
         // copying hundreds of megabytes would keep other tasks waiting. Unused space takes no memory.
         let missing = self.input.message_bytes().unwrap_or(0).saturating_sub(self.input.buffered());
         let buffer = self.input.input_mut();
+        if buffer.capacity() - buffer.len() < missing {
+            types::memory::need(missing).map_err(io::Error::other)?;
+        }
         buffer.reserve(missing.max(READ_BYTES));
         Ok(self.reader.read_buf(&mut buffer.limit(READ_BYTES_MAX)).await? > 0)
     }
@@ -168,6 +172,18 @@ impl Client {
         };
         // A client that keeps sending for longer does not read the error anyway.
         tokio::time::timeout(GOODBYE, hearing_out).await.unwrap_or(Ok(()))
+    }
+
+    /// Ends the connection of a session that had no memory for a message, or held too much while it was idle.
+    pub(super) async fn end_out_of_memory(&mut self, refusal: OutOfMemory) -> io::Result<()> {
+        self.input.close();
+
+        // A client that does not read its rows would not read the error either.
+        if self.out.len() > KEPT_BYTES_MAX {
+            return Ok(());
+        }
+        self.out.error(&super::errors::fatal(&refusal.into()));
+        tokio::time::timeout(GOODBYE, self.say_goodbye()).await.unwrap_or(Ok(()))
     }
 
     /// Sends the output if much has gathered.

@@ -7,8 +7,9 @@ use query::exec::Batch;
 use sql::session::{Charset, CopyFormat, CopyInput, Field, Format, Returned, RowSink};
 use std::borrow::Cow;
 use std::sync::Arc;
+use types::memory::OutOfMemory;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
-use wire::{Column, FrontendEvent};
+use wire::{Column, FrontendEvent, RowWriter};
 
 impl RowSink for Client {
     fn begin_rows(
@@ -100,7 +101,10 @@ impl RowSink for Client {
                     return Err(SqlError::new(sqlstate::PROTOCOL_VIOLATION, message));
                 }
                 Ok(None) => {
-                    if !self.read().await.map_err(|_| gone())? {
+                    let failed = |error: std::io::Error| {
+                        error.downcast::<OutOfMemory>().map_or_else(|_| gone(), SqlError::from)
+                    };
+                    if !self.read().await.map_err(failed)? {
                         return Err(gone());
                     }
                 }
@@ -142,6 +146,13 @@ impl Client {
             return Err(SqlError::internal("a row without a description"));
         };
         let charset = self.charset;
+
+        // Many columns may show the same value, and the output is copied as it grows.
+        let mut row_bytes = 0;
+        let mut put = |bytes: &[u8], writer: &mut RowWriter<'_>| {
+            row_bytes += bytes.len();
+            types::memory::need(row_bytes).map(|()| writer.value(bytes))
+        };
         let mut writer = self.out.data_row(u16::try_from(width).map_err(|_| too_long())?);
 
         // Each value is formatted in a buffer that is reused for all values.
@@ -149,14 +160,14 @@ impl Client {
             let format = format_of(&shape.formats, at);
             let form = Form { ty: field.ty, format, charset };
             match cell(at) {
-                Cell::Text(text) => writer.value(&value::converted(text, charset)?),
+                Cell::Text(text) => put(&value::converted(text, charset)?, &mut writer)?,
                 Cell::Value(value) if matches!(*value, Datum::Null) => writer.null(),
                 Cell::Value(value) if functions::is_large(&value) => {
                     value::put_large(value.into_owned(), form, &shape.settings, &mut writer)?;
                 }
                 Cell::Value(value) => {
                     let buffers = (&mut self.text, &mut self.binary);
-                    writer.value(&value::encode(&value, form, &shape.settings, buffers)?);
+                    put(&value::encode(&value, form, &shape.settings, buffers)?, &mut writer)?;
                 }
             }
         }

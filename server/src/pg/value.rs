@@ -60,6 +60,7 @@ pub(super) fn put_large(
 ) -> SqlResult<()> {
     let settings = settings.clone();
     let bytes = run_apart(&NoEnv, move || {
+        let _reserved = types::memory::reserve_output([&value])?;
         let (mut text, mut binary) = (String::new(), Vec::new());
         Ok(match encode(&value, form, &settings, (&mut text, &mut binary))? {
             Cow::Owned(bytes) => bytes,
@@ -74,6 +75,7 @@ pub(super) fn put_large(
 /// Appends bytes to the output, unless the statement ends before.
 pub(super) fn append(bytes: &[u8], out: &mut BytesMut) -> SqlResult<()> {
     // With room to spare, what comes behind a large value does not move it again.
+    types::memory::need(out.len() + bytes.len() + bytes.len() / 8)?;
     out.reserve(bytes.len() + bytes.len() / 8);
     copy_in_parts(bytes, |part| out.extend_from_slice(part))
 }

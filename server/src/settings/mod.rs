@@ -37,6 +37,8 @@ pub(crate) struct Settings {
     pub sql_auth: Auth,
     /// Most SQL connections at a time.
     pub max_connections: u32,
+    /// The memory budget of the process; 0: three quarters of what its control group or the machine has.
+    pub memory_bytes: u64,
     /// Bytes of RocksDB block cache.
     pub cache_bytes: u64,
     /// Most bytes of rows that large scans leave in memory for the next ones; 0: none.
@@ -200,6 +202,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("sql_trust", "loopback"),
     ("sql_auth", "trust"),
     ("max_connections", "1000"),
+    ("memory_bytes", "0"),
     ("cache_bytes", "134217728"),
     ("scan_cache_bytes", "268435456"),
     ("reserve_bytes", "67108864"),

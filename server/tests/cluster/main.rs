@@ -23,6 +23,7 @@ mod kept_directory;
 mod ledger;
 mod life;
 mod lock_waits;
+mod memory;
 mod notifications;
 mod outage;
 mod passwords;

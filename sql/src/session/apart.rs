@@ -6,6 +6,7 @@ use super::cancel::out_of_memory;
 use super::errors::cancelled_by_user;
 use super::host::LOOK_EVERY;
 use super::shared::Shared;
+use super::tokens::parse_within_budget;
 use base::Clock;
 use functions::{BoxedCall, Waiter, with_waiter};
 use std::ops::{Deref, DerefMut};
@@ -94,7 +95,7 @@ pub(super) fn read<T: Send + 'static>(
         return parse(text);
     }
     let text = text.to_owned();
-    run(shared, move || parse(&text))
+    run(shared, move || parse_within_budget(&text, parse))
 }
 
 /// Holds syntax trees. Those of a long text are freed on another thread, so the client gets its

@@ -155,6 +155,7 @@ mod sink;
 mod statements;
 pub(crate) mod stored;
 mod text;
+mod tokens;
 pub(crate) mod transaction;
 pub(crate) mod transaction_functions;
 pub(crate) mod transaction_id;

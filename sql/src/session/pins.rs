@@ -11,6 +11,7 @@ use base::Timestamp;
 use base::api::lock::LockStrength;
 use base::zoo::Bug;
 use catalog::{CatalogChanges, CatalogSnapshot, Fence, Oid, Table, TableLock};
+pub(crate) use query::exec::transaction_too_large as too_large;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -114,14 +115,6 @@ pub(crate) fn check_size(shared: &Shared, transaction: &Transaction) -> SqlResul
         return Ok(());
     }
     Err(too_large(bytes))
-}
-
-/// The error of a transaction that would write so many bytes.
-pub(crate) fn too_large(bytes: usize) -> SqlError {
-    let error = SqlError::new(sqlstate::OUT_OF_MEMORY, "the transaction is too large");
-    error
-        .with_detail(format!("It would write {bytes} bytes."))
-        .with_hint("Write less at a time, or raise \"sharddb.transaction_bytes_max\".")
 }
 
 /// A transaction is about to write to a table under this catalog.

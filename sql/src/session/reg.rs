@@ -105,7 +105,9 @@ fn composite(object: &Descriptor) -> Option<Oid> {
 
 /// A type by any of its spellings: `integer`, `int4[]`, `character varying(3)`.
 pub(super) fn type_named(view: &SessionView, text: &str) -> Option<Oid> {
-    let cast = grammar::parse_expression(&format!("NULL::{text}")).ok()?;
+    let cast =
+        super::tokens::parse_within_budget(&format!("NULL::{text}"), grammar::parse_expression)
+            .ok()?;
     let Expr::Cast { data_type, .. } = cast else { return None };
     query::bind::data_type(&data_type, view).ok().map(|ty| ty.oid)
 }

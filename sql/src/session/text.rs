@@ -5,6 +5,7 @@ use super::apart::LONG_TEXT_BYTES;
 use super::cancel::interruptible;
 use super::session::Session;
 use super::shared::Shared;
+use super::tokens::parse_within_budget;
 use bytestring::ByteString;
 use futures::channel::oneshot;
 use grammar::{Parsed, cut_names, function_body, parse, standard_strings};
@@ -61,7 +62,7 @@ async fn parse_long(
     let (sender, receiver) = oneshot::channel();
     clock.compute(Box::new(move || {
         // A session that was interrupted does not wait.
-        let _ = sender.send(parse(&sql));
+        let _ = sender.send(parse_within_budget(&sql, parse));
     }));
 
     let lost = |_| Err(SqlError::internal("the text could not be read"));

@@ -6,8 +6,8 @@ use crate::Txn;
 /// the same process.
 const KEY_BYTES: usize = 320;
 
-/// Copies of a command between the coordinator and the disk: the request, its effects, the log entry, the write batch.
-const COPIES: usize = 4;
+/// Copies of a command that exist at a time on its way to the disk: its effects, the log entry, the write batch.
+const COPIES: usize = 3;
 
 impl Txn {
     /// About how many bytes a commit would take now, which cannot be interrupted once it has begun.

@@ -1,5 +1,6 @@
 //! Watches the client while its statement runs.
 
+use crate::memory::Busy;
 use crate::pg::client::{Client, LONG_MESSAGE_BYTES};
 use crate::pg::presence::Presence;
 use crate::turns::Turns;
@@ -40,6 +41,8 @@ impl Watch {
         mut turns: Turns,
         now: Instant,
     ) -> T {
+        let _busy = Busy::begin();
+
         // Each turn may run on another thread, which has to know the session's types.
         let mut turn =
             |cx: &mut Context<'_>, now| self.drafts.apply(|| turns.poll(work.as_mut(), cx, now));

@@ -1,6 +1,7 @@
 //! The start of a connection, until the client has a session.
 
 use super::{messages, refuse};
+use crate::memory;
 use crate::pg::auth::{self, Refusal};
 use crate::pg::client::Client;
 use crate::pg::dispatch::status;
@@ -124,9 +125,14 @@ pub(super) async fn converse(
     greet(client, &session, registered.key);
     client.flush().await?;
 
-    let outcome = messages(client, &mut session, &server.metrics, &mut stop).await;
+    let outcome = memory::session(messages(client, &mut session, &server.metrics, &mut stop)).await;
     session.close().await;
-    outcome
+    match outcome {
+        Ok(Ok(())) => Ok(()),
+        // There was no memory for a message, or the client has disconnected.
+        Ok(Err(error)) => client.end_out_of_memory(error.downcast()?).await,
+        Err(eviction) => client.end_out_of_memory(eviction).await,
+    }
 }
 
 /// Writes the greeting: authentication, settings, the key for cancel requests, and the first

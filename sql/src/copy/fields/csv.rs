@@ -12,6 +12,7 @@ impl Fields {
         row: &[u8],
         options: &CopyOptions,
     ) -> SqlResult<()> {
+        super::text::need_memory(row, options.delimiter)?;
         self.fields.clear();
 
         let mut text = self.take_buffer();

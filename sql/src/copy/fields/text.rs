@@ -5,6 +5,15 @@ use super::unescape::unescape;
 use super::{Field, Fields, utf8};
 use types::SqlResult;
 
+/// Makes room for the fields of a long row. It is copied into them, into their values, and into the stored row.
+pub(super) fn need_memory(row: &[u8], delimiter: u8) -> SqlResult<()> {
+    if row.len() < types::size_limits::LARGE_BYTES {
+        return Ok(());
+    }
+    let fields = row.iter().filter(|byte| **byte == delimiter).count();
+    Ok(types::memory::need(3 * row.len() + fields * size_of::<Field>())?)
+}
+
 impl Fields {
     /// Cuts a row of text form.
     pub(in crate::copy) fn split_text(
@@ -12,6 +21,7 @@ impl Fields {
         row: &[u8],
         options: &CopyOptions,
     ) -> SqlResult<()> {
+        need_memory(row, options.delimiter)?;
         self.fields.clear();
         let (delimiter, null) = (options.delimiter, options.null.as_bytes());
         if row.contains(&b'\\') {

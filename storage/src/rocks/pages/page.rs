@@ -39,7 +39,12 @@ impl Page {
     }
 
     /// Ends the page before this key, which is the next one in the store or a bound.
-    pub(super) fn finish(mut self, keyspace: Keyspace, end: &[u8]) -> Page {
+    pub(super) fn finish(self, keyspace: Keyspace, end: &[u8]) -> Page {
+        // The page belongs to the cache from now on, not to the session whose scan has made it.
+        base::memory::uncharged(|| self.finished(keyspace, end))
+    }
+
+    fn finished(mut self, keyspace: Keyspace, end: &[u8]) -> Page {
         self.end = end.into();
         self.heads = Heads::of((0..self.len()).map(|at| self.entry(at).0));
         // Scans take many versions or intents at once, where that is possible.

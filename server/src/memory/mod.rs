@@ -1,0 +1,226 @@
+//! One memory budget for the process: see `docs/decisions/0028-memory-budget.md`.
+//!
+//! ```text
+//! allocator ─charges─► account of the thread's work ─► pool ◄─measures─ system
+//!                           ▲                           │
+//!     base::memory::check ──┴──── verdict for the largest taker
+//! ```
+//!
+//! A session has an account, and so has a request of another node that may take much. What they hand to other threads
+//! is a [`Job`], which is charged to the same account.
+
+mod account;
+mod allocator;
+mod metrics;
+mod pool;
+mod requests;
+mod system;
+
+pub(crate) use allocator::Allocator;
+pub(crate) use metrics::MemoryMetrics;
+pub(crate) use requests::serve;
+
+use crate::exit::Failure;
+use crate::settings::Settings;
+use account::Account;
+use base::memory::{Budget, OutOfMemory, Reservation};
+use pool::{Limits, Pool};
+use std::cell::RefCell;
+use std::future::poll_fn;
+use std::mem::ManuallyDrop;
+use std::pin::pin;
+use std::sync::{Arc, OnceLock};
+use std::task::Poll;
+
+static POOL: OnceLock<Pool> = OnceLock::new();
+
+thread_local! {
+    /// The allocator reads it, so it must not have a destructor. [`Work::enter`] leaves nothing in it.
+    static CURRENT: RefCell<ManuallyDrop<Option<Work>>> =
+        const { RefCell::new(ManuallyDrop::new(None)) };
+}
+
+/// Gives the process its budget.
+pub(crate) fn start(settings: &Settings) -> Result<(), Failure> {
+    let limits = Limits::new(settings.memory_bytes, system::memory_limit());
+    let pool = POOL.get_or_init(|| Pool::new(limits, system::usage));
+    base::memory::set_budget(&ThreadBudget);
+
+    let caches = settings.cache_bytes.saturating_add(settings.scan_cache_bytes);
+    if caches > limits.budget as u64 / 4 * 3 {
+        let budget = limits.budget;
+        tracing::warn!(caches, budget, "cache_bytes and scan_cache_bytes leave little memory");
+    }
+
+    let monitor = std::thread::Builder::new().name("memory".into()).spawn(|| pool.monitor());
+    monitor.map(drop).map_err(|error| Failure::new(format!("cannot start threads: {error}")))
+}
+
+/// What a thread is working for.
+#[derive(Clone)]
+struct Work {
+    account: Arc<Account>,
+    /// For a job: the account's number of refusals when it began. It ends with the next one.
+    epoch: Option<u64>,
+}
+
+impl Work {
+    /// Charges what this thread allocates to the work, until the result is dropped.
+    fn enter(&self) -> Outer {
+        Outer::replace(Some(self.clone()))
+    }
+}
+
+/// Restores the thread's former work when it is dropped, even after a panic.
+struct Outer(Option<Work>);
+
+impl Outer {
+    fn replace(work: Option<Work>) -> Outer {
+        Outer(ManuallyDrop::into_inner(CURRENT.replace(ManuallyDrop::new(work))))
+    }
+}
+
+impl Drop for Outer {
+    fn drop(&mut self) {
+        drop(ManuallyDrop::into_inner(CURRENT.replace(ManuallyDrop::new(self.0.take()))));
+    }
+}
+
+/// `None` if the thread works for the process as a whole.
+#[inline]
+fn with_current<T>(look: impl FnOnce(&Work) -> T) -> Option<T> {
+    CURRENT.with(|current| current.try_borrow().ok()?.as_ref().map(look))
+}
+
+/// The budget as the other crates see it.
+struct ThreadBudget;
+
+impl Budget for ThreadBudget {
+    fn check(&self) -> Result<(), OutOfMemory> {
+        with_current(|work| work.account.pool.check(work)).unwrap_or(Ok(()))
+    }
+
+    fn need(&self, bytes: usize) -> Result<(), OutOfMemory> {
+        with_current(|work| work.account.pool.need(work, bytes)).unwrap_or(Ok(()))
+    }
+
+    fn reserve(&self, bytes: usize) -> Result<Reservation, OutOfMemory> {
+        let reserved = with_current(|work| work.account.pool.reserve(work, bytes)).transpose()?;
+        Ok(reserved.map_or_else(Reservation::default, Reservation::new))
+    }
+
+    fn is_short(&self) -> bool {
+        POOL.get().is_some_and(Pool::is_short)
+    }
+
+    fn uncharged(&self, work: &mut dyn FnMut()) {
+        let _outer = Outer::replace(None);
+        work();
+    }
+}
+
+/// Closes an account when it is dropped.
+struct Owner(Work);
+
+impl Drop for Owner {
+    fn drop(&mut self) {
+        self.0.account.close();
+    }
+}
+
+/// Runs a session with an account of its own. Between two [`Busy`] times it cannot be told to free its memory: if it
+/// is the largest taker then, it is dropped.
+pub(crate) async fn session<F: Future>(session: F) -> Result<F::Output, OutOfMemory> {
+    let Some(pool) = POOL.get() else { return Ok(session.await) };
+    let owner = Owner(Work { account: pool.open(), epoch: None });
+
+    let mut session = pin!(session);
+    poll_fn(|cx| {
+        let account = &owner.0.account;
+        if account.is_evicted() {
+            return Poll::Ready(Err(pool.note_eviction(account)));
+        }
+
+        let _outer = owner.0.enter();
+        let polled = session.as_mut().poll(cx);
+        if polled.is_pending() {
+            account.wake_on_verdict(cx.waker());
+        }
+        polled.map(Ok)
+    })
+    .await
+}
+
+/// Runs a statement of the node itself, or a request of another one, with an account of its own.
+pub(crate) async fn statement<F: Future>(statement: F) -> F::Output {
+    let Some(pool) = POOL.get() else { return statement.await };
+    let owner = Owner(Work { account: pool.open(), epoch: None });
+    let _busy = Busy::of(&owner.0);
+    charged(&owner.0, statement).await
+}
+
+async fn charged<F: Future>(work: &Work, future: F) -> F::Output {
+    let mut future = pin!(future);
+    poll_fn(|cx| {
+        let _outer = work.enter();
+        future.as_mut().poll(cx)
+    })
+    .await
+}
+
+/// The time in which a session handles one message. A verdict holds to its end.
+pub(crate) struct Busy(Arc<Account>);
+
+impl Busy {
+    /// For the session that this thread is working for.
+    pub(crate) fn begin() -> Option<Busy> {
+        with_current(Busy::of)
+    }
+
+    fn of(work: &Work) -> Busy {
+        work.account.begin_message();
+        Busy(work.account.clone())
+    }
+}
+
+impl Drop for Busy {
+    fn drop(&mut self) {
+        self.0.end_message();
+    }
+}
+
+/// Work that a statement hands to another thread or task. It may go on, or free memory, after the statement's end.
+pub(crate) struct Job(Option<Work>);
+
+impl Job {
+    /// A job of the work that this thread is doing.
+    pub(crate) fn new() -> Job {
+        Job(with_current(|work| {
+            let epoch = work.account.begin_job();
+            Work { account: work.account.clone(), epoch: work.epoch.or(Some(epoch)) }
+        }))
+    }
+
+    pub(crate) fn call(self, call: impl FnOnce()) {
+        let _outer = self.0.as_ref().map(Work::enter);
+        call();
+    }
+
+    pub(crate) async fn run<F: Future>(self, future: F) -> F::Output {
+        match &self.0 {
+            Some(work) => charged(work, future).await,
+            None => future.await,
+        }
+    }
+}
+
+impl Drop for Job {
+    fn drop(&mut self) {
+        if let Some(work) = &self.0 {
+            work.account.end_job();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,116 @@
+//! What the operating system and jemalloc say: how much memory the process may have, and how much it has.
+
+use std::ffi::CString;
+use std::path::{Path, PathBuf};
+use tikv_jemalloc_ctl::{Access, Name, arenas, epoch, stats};
+
+/// The memory of the process, in bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Usage {
+    /// Blocks that are in use, RocksDB's too. They may not have been touched yet.
+    pub(super) allocated: usize,
+    /// Pages that the system cannot take back: also stacks, and freed pages that jemalloc keeps.
+    pub(super) resident: usize,
+}
+
+/// Whether freed pages are given back to the system before a measurement.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Purge {
+    Never,
+    /// If there are more bytes of them than this.
+    Above(usize),
+}
+
+pub(super) fn usage(purge: Purge) -> Usage {
+    // The statistics are those of the last epoch.
+    let _ = epoch::advance();
+    let read = |bytes: tikv_jemalloc_ctl::Result<usize>| bytes.unwrap_or(0);
+    let in_use = read(stats::active::read()) + read(stats::metadata::read());
+    let freed = read(stats::resident::read()).saturating_sub(in_use);
+
+    if matches!(purge, Purge::Above(bytes) if freed > bytes) {
+        // An arena that was never used has no such setting.
+        for arena in 0..arenas::narenas::read().unwrap_or(0) {
+            purge_arena(arena);
+        }
+        return usage(Purge::Never);
+    }
+
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let resident =
+        number_of(&status, "RssAnon:").map_or(in_use + freed, |kilobytes| kilobytes << 10);
+    Usage { allocated: read(stats::allocated::read()), resident }
+}
+
+/// An arena gives all its freed pages back when their time to stay is set to 0.
+#[expect(unsafe_code, reason = "the crate has no typed name for the settings of one arena")]
+fn purge_arena(arena: u32) -> Option<()> {
+    let name = CString::new(format!("arena.{arena}.dirty_decay_ms")).ok()?;
+    let default = c"arenas.dirty_decay_ms";
+
+    // SAFETY: both settings are of the type `ssize_t`, and any thread may read and write them.
+    let (decay, default) = unsafe {
+        (Name::<isize>::from_c_str(&name).ok()?, Name::<isize>::from_c_str(default).ok()?)
+    };
+    let before = default.read().ok()?;
+    decay.write(0).ok()?;
+    decay.write(before).ok()
+}
+
+/// The bytes beyond which the process is killed or throttled: the least of the machine's memory and the limits of its
+/// control groups. `None` if the system does not tell.
+pub(super) fn memory_limit() -> Option<usize> {
+    limit_by(&|path| std::fs::read_to_string(path).unwrap_or_default())
+}
+
+/// `read` gives the text of a file, which is empty if there is none.
+pub(super) fn limit_by(read: &dyn Fn(&Path) -> String) -> Option<usize> {
+    let machine = number_of(&read("/proc/meminfo".as_ref()), "MemTotal:").map(|kb| kb << 10);
+    let groups = read("/proc/self/cgroup".as_ref());
+    let mounts = read("/proc/self/mountinfo".as_ref());
+
+    // A group is bound by the limits of all groups above it. `max` is no number, and so no limit.
+    let folders =
+        mounts.lines().flat_map(|mount| group_folders(mount, &groups).unwrap_or_default());
+    let limits = folders.flat_map(|folder| {
+        let file = |name: &str| read(&folder.join(name));
+        [
+            file("memory.max").trim().parse().ok(),
+            file("memory.high").trim().parse().ok(),
+            file("memory.limit_in_bytes").trim().parse().ok(),
+            // Version 1 also tells of the groups that a container cannot see.
+            number_of(&file("memory.stat"), "hierarchical_memory_limit"),
+        ]
+    });
+    limits.chain([machine]).flatten().min()
+}
+
+/// For a line of `mountinfo` that mounts control groups of memory: the folders of the process's group and of those
+/// above it.
+fn group_folders(mount: &str, groups: &str) -> Option<Vec<PathBuf>> {
+    let (place, kind) = mount.split_once(" - ")?;
+    let (place, kind): (Vec<_>, Vec<_>) = (place.split(' ').collect(), kind.split(' ').collect());
+    let (root, mount_point) = (place.get(3)?, Path::new(place.get(4)?));
+
+    // Version 2 has one tree, whose line in `/proc/self/cgroup` names no controller.
+    let has = |list: &str, controller: &str| list.split(',').any(|name| name == controller);
+    let controller = match kind[..] {
+        ["cgroup2", ..] => "",
+        ["cgroup", _, options] if has(options, "memory") => "memory",
+        _ => return None,
+    };
+    let group = groups.lines().find_map(|line| {
+        let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
+        has(controllers, controller).then_some(Path::new(group))
+    })?;
+
+    // A container may have its own group mounted as the root.
+    let below = group.strip_prefix(root).unwrap_or(Path::new(""));
+    Some(below.ancestors().map(|group| mount_point.join(group)).collect())
+}
+
+/// The number behind a name, in a text with one name a line.
+fn number_of(text: &str, name: &str) -> Option<usize> {
+    let rest = text.lines().find_map(|line| line.strip_prefix(name))?;
+    rest.split_whitespace().next()?.parse().ok()
+}

@@ -1,0 +1,215 @@
+//! The memory budget, on nodes with a small one: the largest taker gets 53200, and all others go on.
+
+use crate::common::{Cluster, eventually, http, value};
+use futures::SinkExt;
+use futures::future::join_all;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use tokio_postgres::Client;
+
+const BUDGET: u64 = 400 << 20;
+
+async fn start(roles: &[Option<&'static str>]) -> Cluster {
+    let mut cluster = Cluster::plan(roles);
+    let budget = BUDGET.to_string();
+    let settings = [("SHARDDB_MEMORY_BYTES", &*budget), ("SHARDDB_SCAN_CACHE_BYTES", "0")];
+    cluster.nodes.iter_mut().for_each(|node| node.spawn_with(&settings));
+    cluster
+}
+
+async fn run(client: &Client, sql: &str) {
+    client.batch_execute(sql).await.unwrap_or_else(|error| panic!("{sql:.200}: {error:?}"));
+}
+
+/// The SQLSTATE and the message of a statement that has to fail.
+async fn failure(client: &Client, sql: &str) -> String {
+    let Err(error) = client.batch_execute(sql).await else { panic!("{sql:.200} succeeds") };
+    let error = error.as_db_error().unwrap_or_else(|| panic!("{sql:.200}: {error:?}"));
+    format!("{} {}", error.code().code(), error.message())
+}
+
+fn metric(cluster: &Cluster, node: usize, name: &str) -> u64 {
+    let (_, text) = http(cluster.nodes[node].http, "GET /metrics", "").expect("metrics");
+    let start = format!("sharddb_memory_{name}{{role=\"node\"}} ");
+    let number = text.lines().find_map(|line| line.strip_prefix(&start)?.parse().ok());
+    number.unwrap_or_else(|| panic!("no {start} in {text}"))
+}
+
+/// Code that gathers so many megabytes in a variable, and then goes on.
+fn gathering(megabytes: u32, then: &str) -> String {
+    format!(
+        "DO $$ DECLARE a text[]; BEGIN
+           FOR i IN 1..{megabytes} LOOP a[i] := repeat('x', 1000000 + i); END LOOP; {then}
+         END $$"
+    )
+}
+
+#[tokio::test]
+async fn statements_beyond_the_budget_fail_and_their_session_goes_on() {
+    let cluster = start(&[None]).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE big (a int, b text)").await;
+    assert_eq!(metric(&cluster, 0, "budget_bytes"), BUDGET);
+
+    let statements = [
+        "SELECT length(repeat('x', 900000000))".into(),
+        "SELECT cardinality(array_fill(0, ARRAY[40000000]))".into(),
+        "SELECT length(array_fill(repeat('x', 100000), ARRAY[9000])::text)".into(),
+        "SELECT cardinality(string_to_array(repeat('a,', 20000000), ','))".into(),
+        "SELECT length(replace(repeat('a', 30000), 'a', repeat('b', 30000)))".into(),
+        "SELECT length(string_agg(repeat('x', 100000), '')) FROM generate_series(1, 4500)".into(),
+        "SELECT jsonb_array_length(('[' || repeat('0,', 12000000) || '0]')::jsonb)".into(),
+        "DO $$ DECLARE t text := 'x'; BEGIN LOOP t := t || t; END LOOP; END $$".into(),
+        gathering(1000, ""),
+        "INSERT INTO big SELECT g, repeat('x', 10000) FROM generate_series(1, 80000) g".into(),
+        format!("SELECT 1 WHERE 5 IN ({}0)", "1,".repeat(3_000_000)),
+        format!("SELECT 1 WHERE 5 IN ({}0)", "1,".repeat(700_000)),
+        "SELECT 1;".repeat(200_000),
+    ];
+    for (sql, count) in statements.iter().zip(1..) {
+        assert_eq!(failure(&client, sql).await, "53200 out of memory", "{sql:.200}");
+        assert_eq!(value(&client, "SELECT count(*) FROM big").await, "0");
+        assert_eq!(metric(&cluster, 0, "refusals_total"), count, "{sql:.200}");
+    }
+
+    eventually("all is freed", async || metric(&cluster, 0, "charged_bytes") < 16 << 20).await;
+    assert_eq!(value(&client, "SELECT length(repeat('x', 20000000))").await, "20000000");
+}
+
+#[tokio::test]
+async fn the_largest_taker_fails_even_if_it_waits() {
+    let cluster = start(&[None]).await;
+    let (large, small) = (cluster.client(0).await, cluster.client(0).await);
+    let holding = gathering(250, "PERFORM pg_sleep(3600);");
+
+    let (refused, ()) = tokio::join!(failure(&large, &holding), async {
+        eventually("it holds", async || metric(&cluster, 0, "charged_bytes") > 240 << 20).await;
+        run(&small, &gathering(190, "")).await;
+    });
+    assert_eq!(refused, "53200 out of memory");
+    assert_eq!(value(&large, "SELECT 1").await, "1");
+}
+
+#[tokio::test]
+async fn an_idle_session_that_is_the_largest_taker_is_ended() {
+    let cluster = start(&[None]).await;
+    let (idle, other) = (cluster.client(0).await, cluster.client(0).await);
+    run(&idle, "CREATE TABLE t (a int PRIMARY KEY, b text)").await;
+    run(&idle, "BEGIN").await;
+    for part in 0..25 {
+        let rows = format!("{part} * 100 + g, repeat('x', 100000) FROM generate_series(1, 100) g");
+        run(&idle, &format!("INSERT INTO t SELECT {rows}")).await;
+    }
+
+    run(&other, &gathering(190, "")).await;
+    eventually("the session ends", async || idle.is_closed()).await;
+    assert_eq!(metric(&cluster, 0, "evictions_total"), 1);
+
+    // Its locks are gone with it.
+    run(&other, "INSERT INTO t VALUES (1, '')").await;
+}
+
+#[tokio::test]
+async fn sorts_spill_when_they_do_not_fit_together() {
+    let cluster = start(&[None]).await;
+    let clients = join_all((0..4).map(|_| cluster.client(0))).await;
+
+    // Each cursor would keep 150 MB of sorted rows, which a statement alone may do.
+    let sorted = "SELECT g, repeat('x', 10000) || g FROM generate_series(1, 15000) g ORDER BY -g";
+    for client in &clients {
+        run(client, &format!("BEGIN; DECLARE c NO SCROLL CURSOR FOR {sorted}")).await;
+        assert_eq!(value(client, "FETCH c").await, "15000");
+    }
+    for client in &clients {
+        assert_eq!(value(client, "FETCH c").await, "14999");
+    }
+    assert_eq!(metric(&cluster, 0, "refusals_total"), 0);
+}
+
+#[tokio::test]
+async fn the_limit_of_a_transaction_fires_while_rows_gather() {
+    let cluster = start(&[None]).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE t (a int, b text); INSERT INTO t SELECT generate_series(1, 5000)")
+        .await;
+    run(&client, "SET sharddb.transaction_bytes_max = '16MB'").await;
+
+    // Otherwise these would meet the budget first.
+    for sql in [
+        "INSERT INTO t SELECT g, 'x' FROM generate_series(1, 500000000) g",
+        "UPDATE t SET b = repeat('x', 200000) || a",
+    ] {
+        assert_eq!(failure(&client, sql).await, "53200 the transaction is too large");
+    }
+}
+
+#[tokio::test]
+async fn an_insert_in_portions_is_one_statement() {
+    let cluster = start(&[None]).await;
+    let client = cluster.client(0).await;
+    run(
+        &client,
+        "CREATE TABLE t (a int PRIMARY KEY, next int REFERENCES t, u int UNIQUE DEFERRABLE)",
+    )
+    .await;
+
+    // The first row refers to the last one, or clashes with it.
+    let insert =
+        |columns| format!("INSERT INTO t SELECT {columns} FROM generate_series(1, 40000) g");
+    assert!(failure(&client, &insert("g % 39999, NULL, NULL")).await.starts_with("23505"));
+    assert!(failure(&client, &insert("g, NULL, g % 39999")).await.starts_with("23505"));
+    assert!(failure(&client, &insert("g, 40002 - g, NULL")).await.starts_with("23503"));
+    let returned =
+        format!("WITH r AS ({} RETURNING a) SELECT sum(a) FROM r", insert("g, 40001 - g, g"));
+    assert_eq!(value(&client, &returned).await, "800020000");
+    assert_eq!(client.execute("INSERT INTO t SELECT -a FROM t", &[]).await.expect("rows"), 40000);
+}
+
+#[tokio::test]
+async fn a_line_of_copy_without_an_end_fails() {
+    let cluster = start(&[None]).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE t (b text)").await;
+
+    let mut sink = std::pin::pin!(client.copy_in("COPY t FROM STDIN").await.expect("COPY"));
+    let part = bytes::Bytes::from(vec![b'x'; 1 << 20]);
+    for _ in 0..200 {
+        sink.send(part.clone()).await.expect("sent");
+    }
+    let error = sink.finish().await.expect_err("no memory");
+    assert_eq!(error.code().map(|code| code.code()), Some("53200"));
+}
+
+#[tokio::test]
+async fn messages_that_do_not_fit_together_end_a_connection() {
+    let cluster = start(&[None]).await;
+    let client = cluster.client(0).await;
+
+    // Each announces a query and sends nothing of it. The second one is the larger.
+    let announce = |megabytes: u32| {
+        let mut socket = TcpStream::connect(("127.0.0.1", cluster.nodes[0].sql)).expect("connects");
+        socket.write_all(b"\0\0\0\x17\0\x03\0\0user\0postgres\0\0Q").expect("sent");
+        socket.write_all(&(megabytes << 20).to_be_bytes()).expect("sent");
+        socket
+    };
+    let _first = announce(200);
+    eventually("it is charged", async || metric(&cluster, 0, "charged_bytes") >= 200 << 20).await;
+    let mut answer = Vec::new();
+    announce(250).read_to_end(&mut answer).expect("an answer");
+
+    assert!(answer.windows(6).any(|field| field == b"C53200"), "{answer:?}");
+    assert_eq!(value(&client, "SELECT 1").await, "1");
+}
+
+#[tokio::test]
+async fn a_shard_refuses_a_fragment_by_its_own_budget() {
+    let mut cluster = start(&[Some("meta,shard")]).await;
+    let proxy = cluster.add(Some("proxy")).await;
+    let client = cluster.client(proxy).await;
+    run(&client, "CREATE TABLE t (a int PRIMARY KEY); INSERT INTO t VALUES (200000000)").await;
+
+    let sql = "SELECT count(*) FROM t WHERE length(repeat('x', a)) > 0";
+    assert_eq!(failure(&client, sql).await, "53200 out of memory");
+    assert_eq!(metric(&cluster, 0, "refusals_total"), 1);
+    assert_eq!(value(&client, "SELECT count(*) FROM t").await, "1");
+}
