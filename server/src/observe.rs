@@ -101,7 +101,10 @@ impl Observed {
 impl Running {
     /// Collects the numbers for `/metrics`.
     fn sample(&self, is_shard: bool) -> Sample {
-        let proxy = self.server.as_ref().map(|s| ProxySample { connections: s.sessions() as u64 });
+        let proxy = self.server.as_ref().map(|server| ProxySample {
+            connections: server.sessions() as u64,
+            contradicted_commits: self.client.contradicted_commits(),
+        });
         let meta = self.meta.as_ref().map(|meta| {
             let counts = meta.counts();
             MetaSample { is_leader: counts.is_leader, nodes: counts.nodes, ranges: counts.ranges }

@@ -23,6 +23,8 @@ pub(crate) struct Sample {
 pub(crate) struct ProxySample {
     /// SQL connections open now.
     pub(crate) connections: u64,
+    /// Commits whose record has contradicted what their client was told.
+    pub(crate) contradicted_commits: u64,
 }
 
 /// Numbers of the role shard. Counts begin at the start of the process.
@@ -89,15 +91,21 @@ impl SampleMetrics {
 #[derive(Debug)]
 struct ProxyMetrics {
     connections: Gauge,
+    contradicted_commits: Counter,
 }
 
 impl ProxyMetrics {
     fn register(registry: &mut Registry) -> ProxyMetrics {
-        ProxyMetrics { connections: gauge(registry, "sql_connections", "SQL connections open") }
+        let help = "Commits whose record has contradicted what their client was told";
+        ProxyMetrics {
+            connections: gauge(registry, "sql_connections", "SQL connections open"),
+            contradicted_commits: counter(registry, "txn_contradicted_commits", help),
+        }
     }
 
     fn update(&self, sample: &ProxySample) {
         set(&self.connections, sample.connections);
+        count(&self.contradicted_commits, sample.contradicted_commits);
     }
 }
 

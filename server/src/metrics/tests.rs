@@ -44,6 +44,7 @@ fn recorded_and_sampled_metrics_carry_their_role() {
         "sharddb_lock_wait_seconds_sum{role=\"shard\"} 1.5",
         "sharddb_meta_is_leader{role=\"meta\"} 0",
         "sharddb_sql_connections{role=\"proxy\"} 0",
+        "sharddb_txn_contradicted_commits_total{role=\"proxy\"} 0",
     ] {
         assert!(text.lines().any(|is| is == line), "{line}\n{text}");
     }
