@@ -32,6 +32,7 @@ use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp};
 use futures::future::{BoxFuture, Either, select};
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// Most attempts of an explicit commit, each at a later timestamp.
@@ -51,6 +52,8 @@ enum Prewritten {
     All(Timestamp),
     /// A range could not write at the given timestamp, and was allowed no later one.
     TooLate,
+    /// The same after an answer was lost. The intents that the range misses may have been there.
+    TooLateOrResolved,
 }
 
 impl CommitJob {
@@ -87,6 +90,7 @@ impl CommitJob {
 
         match highest {
             Prewritten::TooLate => Ok(Step::TooLate),
+            Prewritten::TooLateOrResolved => self.ask_record(record, keys, ts).await,
             // The STAGING record and all intents exist at its timestamp: that is the commit.
             Prewritten::All(at) if is_parallel && at == ts => {
                 self.finish_in_background(record, keys, Verdict::Commit(ts));
@@ -125,7 +129,10 @@ impl CommitJob {
 
         // Without a STAGING record, the intents decide nothing, and may take as long as they need.
         let deadline = if staging.is_some() { self.deadline } else { Timestamp::MAX };
-        let make = |writes: &[&Write], _: Attempt| {
+        let is_repeated = AtomicBool::new(false);
+        let make = |writes: &[&Write], attempt: Attempt| {
+            is_repeated.fetch_or(attempt == Attempt::Retry, Ordering::Relaxed);
+
             // Only the range of the anchor writes the record.
             let has_anchor = writes.iter().any(|write| write.key == record.anchor.anchor);
             RangeOp::Prewrite(PrewriteRequest {
@@ -155,7 +162,32 @@ impl CommitJob {
 
         match scattered.error.take() {
             Some(error) => Err((error, scattered.maybe_done)),
-            None => highest(&scattered, ts).map_err(|error| (error, true)),
+            None => {
+                let has_lost_answer = scattered.maybe_done || is_repeated.load(Ordering::Relaxed);
+                match highest(&scattered, ts).map_err(|error| (error, true))? {
+                    Prewritten::TooLate if has_lost_answer && staging.is_some() => {
+                        Ok(Prewritten::TooLateOrResolved)
+                    }
+                    prewritten => Ok(prewritten),
+                }
+            }
+        }
+    }
+
+    /// Finds out whether others have committed an attempt that seems to be too late. An intent that only
+    /// checks leaves no version, but it is resolved only after the record has the decision.
+    async fn ask_record(
+        &mut self,
+        record: Record,
+        keys: Vec<Key>,
+        now: Timestamp,
+    ) -> KvResult<Step> {
+        match end_txn(&self.core, &record, EndTxnAction::Heartbeat { now }).await {
+            Ok(TxnStatus::Pending | TxnStatus::Staging(_)) => Ok(Step::TooLate),
+            // It has ended one way or the other, or cannot be asked.
+            _ => {
+                self.settle_failure(record, keys, KvError::TxnAborted { txn: self.txn }, true).await
+            }
         }
     }
 

@@ -43,6 +43,8 @@ pub(crate) enum Fault {
     LoseAnswer,
     /// It never arrives.
     LoseRequest,
+    /// It takes effect and its answer is lost. Others commit its transaction, resolve it, and read its keys.
+    Recovered,
     /// It arrives when the lease of its node is revoked, and all keys were read since.
     Late,
     /// It is answered like this.
@@ -210,6 +212,19 @@ impl State {
             Some(Fault::Answer(error)) => Err(error),
             Some(Fault::LoseAnswer) => {
                 let _ = self.evaluate(node, request);
+                Err(KvError::Unreachable { node, maybe_sent: true })
+            }
+            Some(Fault::Recovered) => {
+                let txn = request.txn.expect("a prewrite");
+                let _ = self.evaluate(node, request);
+                let Some(TxnStatus::Staging(ts)) = self.records.get(&txn).copied() else {
+                    panic!("not staged")
+                };
+                self.records.insert(txn, TxnStatus::Committed(ts));
+                for key in self.intents.keys().cloned().collect::<Vec<_>>() {
+                    self.resolve(&key, txn, TxnStatus::Committed(ts));
+                }
+                self.read_everywhere = self.draw(1);
                 Err(KvError::Unreachable { node, maybe_sent: true })
             }
             Some(Fault::Late) => {

@@ -158,6 +158,7 @@ impl Interpreter {
             "ambiguous" => Fault::Answer(KvError::Ambiguous("leadership lost".into())),
             // By a range where the transaction has ended.
             "cancelled" => Fault::Answer(KvError::Cancelled),
+            "recovered" => Fault::Recovered,
             "late" => Fault::Late,
             "forgotten" => Fault::Answer(KvError::TxnForgotten { txn: base::TxnId::default() }),
             "no-leader" => {
