@@ -32,6 +32,15 @@ pub(crate) async fn prepare_write(
     for (table, lock) in &planned.read {
         pin_to_read(shared, transaction, *table, *lock).await?;
     }
+
+    // A leader would pick the time of its last write. In abandoned storage that lies before the DDL, and
+    // `check_storage` would pass rows that were out of date when the statement began.
+    let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
+    let may_pick = !planned.read.is_empty() && transaction.txn.snapshot_ts().is_none();
+    if may_pick && !catalog.is_undisturbed(known) {
+        transaction.txn.snapshot().await.map_err(|error| errors::from_kv(error, known))?;
+    }
+
     if !planned.is_write() {
         return Ok(());
     }
