@@ -1,6 +1,7 @@
-# make run     installs what is missing (Debian), builds, starts one node in ./sharddb-data
-# make test    format, lints, import edges, all tests
-# make check   the quick loop: format, and tests of the crates that need no RocksDB
+# make run       installs what is missing (Debian), builds, starts one node in ./sharddb-data
+# make test      format, lints, import edges, all tests
+# make check     the quick loop: format, and tests of the crates that need no RocksDB
+# make simulate  the simulator's long run (docs/reliability.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
 
 SHELL := /bin/bash
@@ -10,7 +11,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: run build test check fmt clippy edges deny tests deps rocksdb
+.PHONY: run build test check simulate fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -53,3 +54,6 @@ deny:
 
 tests:
 	cargo test $(QUICKER) --release --locked --workspace
+
+simulate: deps rocksdb
+	SEEDS=$(or $(SEEDS),5000) cargo test $(QUICKER) --release --locked --workspace --test seeds -- --exact seeds

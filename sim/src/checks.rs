@@ -4,8 +4,7 @@ use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::executor::Executor;
 use crate::history;
-use crate::model::Fate;
-use crate::workload::{bank, bulk, counter, ledger, lists, row_key, tags};
+use crate::workload::{bank, bulk, counter, ledger, lists, row_key, spill, statements, tags};
 use base::api::lock::{LockStrength, LockWait};
 use base::{BoxFuture, Key, KvResult};
 use std::time::Duration;
@@ -27,6 +26,18 @@ const INTENTS_MAX: Duration = Duration::from_secs(60);
 
 /// Runs all checks; findings go to the model.
 pub(crate) async fn run(clients: Clients) {
+    match clients.cluster.scenario().has_sql() {
+        true => statements::check_at_end(&clients, RECOVERY_MAX).await,
+        false => check_keys(clients.clone()).await,
+    }
+
+    // These two look again for a while: replicas catch up, and garbage collection resolves intents.
+    check_replicas(&clients.cluster, &clients).await;
+    check_intents(&clients).await;
+}
+
+/// The checks of the workloads on keys and values.
+async fn check_keys(clients: Clients) {
     let world = clients.cluster.executor.clone();
     // Locks come first, while everything that was left behind is still there.
     check_locks(&clients).await;
@@ -47,7 +58,12 @@ pub(crate) async fn run(clients: Clients) {
 
     let tags = |client| -> BoxFuture<'static, KvResult<_>> { Box::pin(tags::check(client)) };
     let bulk = |client| -> BoxFuture<'static, KvResult<_>> { Box::pin(bulk::check(client)) };
+    let spills = clients.model.with(|known| known.spills.clone());
+    let spills = |client| -> BoxFuture<'static, KvResult<_>> {
+        Box::pin(spill::check(client, spills.clone()))
+    };
     for wrong in [
+        retry(&clients, "final look at the spilled rows", spills).await,
         retry(&clients, "final look at the index", tags).await,
         retry(&clients, "final look at the rewritten rows", bulk).await,
     ] {
@@ -55,10 +71,6 @@ pub(crate) async fn run(clients: Clients) {
             clients.model.violation(format!("at the end: {wrong}"));
         }
     }
-
-    // These two look again for a while: replicas catch up, and garbage collection resolves intents.
-    check_replicas(&clients.cluster, &clients).await;
-    check_intents(&clients).await;
 }
 
 async fn check_counters(clients: &Clients) {
@@ -129,12 +141,7 @@ async fn check_ledger(clients: &Clients) {
         let is_absent = found == (None, None);
         expected += usize::from(is_there);
 
-        let is_right = match fate {
-            Fate::Done => is_there,
-            Fate::Failed => is_absent,
-            Fate::Unknown => is_there || is_absent,
-        };
-        if !is_right {
+        if !(is_there || is_absent) || !fate.allows(is_there) {
             clients.model.violation(format!("entry {id:x} ({fate:?}) ends as {found:?}"));
         }
     }

@@ -4,11 +4,12 @@
 use crate::cluster::Cluster;
 use crate::executor::{Executor, Owner};
 use crate::model::{Fate, Model};
-use crate::workload::{bank, bulk, counter, duty, fate_of, ledger, lists, tags};
+use crate::scenario::Scenario;
+use crate::workload::{bank, bulk, counter, duty, fate_of, ledger, lists, spill, statements, tags};
 use base::KvResult;
 use rand::Rng;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 /// What the clients of a run share.
@@ -22,13 +23,16 @@ pub struct Clients {
     pub is_over: Arc<AtomicBool>,
     /// How many have not.
     pub running: Arc<AtomicUsize>,
+    /// When the storm has ended; the end of time until then.
+    pub calm_since: Arc<AtomicU64>,
 }
 
 impl Clients {
     /// Clients of a cluster.
     pub fn new(cluster: Cluster) -> Clients {
         let (is_over, running) = (Arc::default(), Arc::default());
-        Clients { cluster, model: Model::default(), is_over, running }
+        let calm_since = Arc::new(AtomicU64::new(u64::MAX));
+        Clients { cluster, model: Model::default(), is_over, running, calm_since }
     }
 
     /// Starts one that works until the end of the run.
@@ -53,9 +57,22 @@ impl Clients {
 
     /// One operation; `id` is unique.
     async fn one(&self, id: u64) {
+        match self.cluster.scenario() {
+            Scenario::Mixed => self.one_of_all(id).await,
+            Scenario::Serializable if self.world().chance(0.2) => self.change_duty().await,
+            Scenario::Serializable => self.change_lists(id).await,
+            Scenario::References | Scenario::Schema | Scenario::Locks => {
+                statements::session(self, id).await
+            }
+        }
+    }
+
+    async fn one_of_all(&self, id: u64) {
         // The shares of the operations in percent.
         match self.world().random(|rng| rng.random_range(0..100)) {
-            0..24 => self.transfer().await,
+            0..20 => self.transfer().await,
+            20..22 => self.spill(id).await,
+            22..24 => self.find_spilled().await,
             24..36 => self.audit().await,
             36..48 => self.increment().await,
             48..60 => self.read_counter().await,
@@ -64,8 +81,8 @@ impl Clients {
             75..80 => self.change_duty().await,
             80..86 => self.change_tag().await,
             86..89 => self.check_tags().await,
-            89..97 => self.change_lists(id).await,
-            97..99 => self.rewrite().await,
+            89..98 => self.change_lists(id).await,
+            98 => self.rewrite().await,
             _ => self.check_rewritten().await,
         }
     }
@@ -153,6 +170,22 @@ impl Clients {
         }
     }
 
+    async fn spill(&self, id: u64) {
+        self.model.with(|known| known.spills.insert(id, Fate::Unknown));
+        let world = self.world().clone();
+        let result = self.run("spill", |client| Box::pin(spill::write(client, world, id))).await;
+        self.model.with(|known| known.spills.insert(id, fate(&result)));
+        self.ended("spill", result);
+    }
+
+    async fn find_spilled(&self) {
+        let known = self.model.with(|known| known.spills.clone());
+        let run = self.run("spilled", |client| Box::pin(spill::check(client, known)));
+        if let Some(Err(wrong)) = self.ended("spilled", run.await) {
+            self.violation(wrong);
+        }
+    }
+
     async fn change_duty(&self) {
         let world = self.world().clone();
         let patience = self.lock_timeout();
@@ -228,7 +261,7 @@ impl Clients {
         self.model.violation(what);
     }
 
-    fn world(&self) -> &Executor {
+    pub(crate) fn world(&self) -> &Executor {
         &self.cluster.executor
     }
 }

@@ -3,7 +3,8 @@
 use crate::executor::Executor;
 use crate::limits::Limits;
 use crate::network::{Network, Weather};
-use crate::node::{Disks, Life, Node, Site};
+use crate::node::{Life, Node, Site};
+use crate::scenario::Scenario;
 use base::NodeId;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -27,7 +28,7 @@ impl Cluster {
         executor: &Executor,
         (count, founders): (u64, u64),
         limits: Limits,
-        disks: Disks,
+        scenario: Scenario,
     ) -> Cluster {
         let members: Vec<NodeId> = (1..=founders).map(NodeId).collect();
         let network = Network::new(executor.clone(), limits.frame_bytes_max());
@@ -39,6 +40,7 @@ impl Cluster {
             network: network.clone(),
             members,
             limits,
+            scenario,
             on_failure: Arc::new(|_, _| {}),
         };
 
@@ -60,10 +62,20 @@ impl Cluster {
 
         let cluster = Cluster { executor: executor.clone(), network, site, nodes };
         for id in (1..=count).map(NodeId) {
-            cluster.nodes.lock().insert(id, Node::new(id, disks));
+            cluster.nodes.lock().insert(id, Node::new(id));
             cluster.restart(id);
         }
         cluster
+    }
+
+    /// What its clients do.
+    pub fn scenario(&self) -> Scenario {
+        self.site.scenario
+    }
+
+    /// How often the record of a transaction has contradicted what a client was told.
+    pub(crate) fn contradicted_commits(&self) -> u64 {
+        self.nodes.lock().values().map(Node::contradicted_commits).sum()
     }
 
     /// All node ids.
@@ -137,18 +149,6 @@ impl Cluster {
     pub fn jump_clock(&self, id: NodeId, millis: i64) {
         if let Some(node) = self.nodes.lock().get(&id) {
             node.jump_clock(millis);
-        }
-    }
-
-    /// Cuts one node off from all others, in both directions or in one.
-    pub fn isolate(&self, id: NodeId, inbound: bool, outbound: bool) {
-        for other in self.ids().into_iter().filter(|other| *other != id) {
-            if inbound {
-                self.network.block(other, id);
-            }
-            if outbound {
-                self.network.block(id, other);
-            }
         }
     }
 

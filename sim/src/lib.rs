@@ -1,9 +1,10 @@
-//! The simulated cluster: meta, shard and txn as they are, on one thread, from one seed.
+//! The simulated cluster: everything from `sql` down as it is, on one thread, from one seed
+//! (`docs/reliability.md`).
 //!
 //! ```text
-//!   clients, nemesis, checks          what happens to the cluster, and what must hold
+//!   clients, nemeses, checks          what happens to the cluster, and what must hold
 //!   Cluster of Nodes                  storage in memory that forgets unsynced writes at a crash,
-//!     │                               shard, meta and txn as in the server
+//!     │                               sql, catalog, txn, shard and meta as in the server
 //!   Network, SimClock                 base::Transport, shard::Outbox, base::Clock
 //!     │
 //!   Executor                          virtual time, tasks in an order drawn from the seed
@@ -26,8 +27,10 @@ mod network;
 mod node;
 mod plugs;
 mod run;
+mod scenario;
 mod session;
 mod trace;
+mod trap;
 pub mod workload;
 
 pub use clients::Clients;
@@ -39,5 +42,6 @@ pub use limits::Limits;
 pub use model::{Counter, Fate, Knowledge, Model};
 pub use nemesis::{Fault, Trouble};
 pub use network::{Network, Weather};
-pub use node::{Disks, Life, Node};
-pub use run::{Outcome, run, run_on};
+pub use node::{Life, Node};
+pub use run::{Outcome, run};
+pub use scenario::Scenario;

@@ -18,6 +18,10 @@ pub struct Limits {
     pub log_entries_max: u64,
     /// How old versions get before they are collected.
     pub gc_retention: Duration,
+    /// How long a silent transaction keeps its row locks.
+    pub lock_expiry: Duration,
+    /// How long the applier usually takes for a round, at most.
+    pub apply_time: Duration,
 }
 
 impl Limits {
@@ -29,6 +33,8 @@ impl Limits {
             log_entries_max: rng.random_range(20..2_000),
             gc_retention: Duration::from_millis(retentions[rng.random_range(0..retentions.len())]),
             shrink: shrinks[rng.random_range(0..shrinks.len())],
+            lock_expiry: Duration::from_secs([12, 60][rng.random_range(0..2)]),
+            apply_time: Duration::from_micros([400, 400, 8_000][rng.random_range(0..3)]),
         }
     }
 
@@ -56,6 +62,7 @@ impl Limits {
         StoreConfig {
             ts_cache_bytes: if is_small { 2 << 10 } else { usual.ts_cache_bytes },
             gc_versions_max: if is_small { 256 } else { usual.gc_versions_max },
+            lock_expiry: self.lock_expiry,
             page_bytes_max: usual.page_bytes_max / self.shrink,
             command_bytes_max: usual.command_bytes_max / self.shrink,
             ..usual

@@ -17,6 +17,13 @@ pub enum Fate {
     Unknown,
 }
 
+impl Fate {
+    /// True if an operation with this end may have left its effect, or not.
+    pub(crate) fn allows(self, is_there: bool) -> bool {
+        self == Fate::Unknown || is_there == (self == Fate::Done)
+    }
+}
+
 /// A counter: increments that were acknowledged, and those that may have happened.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Counter {
@@ -29,8 +36,12 @@ pub struct Counter {
 /// Everything the clients know.
 #[derive(Default)]
 pub struct Knowledge {
-    /// Ledger entries, by id.
+    /// Rows that are inserted once and stay, by id.
     pub ledger: BTreeMap<u64, Fate>,
+    /// Transactions that have spilled their writes, by id.
+    pub spills: BTreeMap<u64, Fate>,
+    /// The values to which increments under a lock have set their counters.
+    pub increments: BTreeSet<(u32, i64)>,
     /// Counters, by number.
     pub counters: BTreeMap<u32, Counter>,
     /// What transactions over lists have read, if they were acknowledged.

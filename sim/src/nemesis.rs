@@ -1,17 +1,20 @@
-//! Everything that goes wrong, and the operator who splits ranges and moves leaders meanwhile.
+//! Everything that goes wrong, and the operator who splits ranges and moves leaders meanwhile. Several
+//! nemeses are at work at once, so faults overlap.
 
 use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::executor::Executor;
-use crate::workload::{bank, bulk, counter, duty, ledger, lists, row_key, tags};
+use crate::network::within;
+use crate::trap::{Moment, Step};
 use base::api::RangeOp;
 use base::api::admin::{ChangeReplicasRequest, TransferLeaderRequest};
-use base::{Key, NodeId, RangeDescriptor, RangeId};
+use base::layout::FIRST_USER_OID;
+use base::{Key, NodeId, RangeDescriptor};
 use rand::Rng;
 use std::time::Duration;
 
-/// How long one fault lasts at most.
-pub(crate) const FAULT_MAX: Duration = Duration::from_secs(6);
+/// How long a trap stays set.
+const TRAP_TIME: Duration = Duration::from_millis(700);
 
 /// How much goes wrong in a run.
 #[derive(Clone, Debug)]
@@ -20,6 +23,8 @@ pub struct Trouble {
     pub pause: Duration,
     /// Kinds of faults that happen at all.
     pub kinds: Vec<Fault>,
+    /// How many faults may be under way at once.
+    pub nemeses: usize,
 }
 
 /// Kinds of faults.
@@ -43,11 +48,13 @@ pub enum Fault {
     Transfer,
     /// A replica is exchanged for one on another node, added, or removed.
     Move,
+    /// A request is stopped at a step of the protocol, and its node is paused, cut off or killed there.
+    Ambush,
 }
 
 impl Fault {
-    /// All kinds.
-    pub const ALL: [Fault; 9] = [
+    /// The kinds that strike at a random moment.
+    pub const UNAIMED: [Fault; 9] = [
         Fault::Crash,
         Fault::PowerFailure,
         Fault::BadDisk,
@@ -70,32 +77,83 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
             continue;
         }
 
-        let pick = world.random(|rng| rng.random_range(0..trouble.kinds.len()));
-        let ids = cluster.ids();
-        let node = ids[world.random(|rng| rng.random_range(0..ids.len()))];
-        world.note(|| format!("fault {:?} at {node}", trouble.kinds[pick]));
+        let (ids, fault) = (cluster.ids(), world.pick(&trouble.kinds));
+        let node = world.pick(&ids);
+        world.note(|| format!("fault {fault:?} at {node}"));
 
-        match trouble.kinds[pick] {
-            Fault::Crash => crash(&cluster, &[node], &world).await,
-            Fault::PowerFailure => crash(&cluster, &ids, &world).await,
+        match fault {
+            Fault::Crash => crash(&cluster, &[node], lasting(&world)).await,
+            Fault::PowerFailure => crash(&cluster, &ids, lasting(&world) / 4).await,
             Fault::BadDisk => bad_disk(&cluster, node, &world).await,
-            Fault::Isolation => isolate(&cluster, node, &world).await,
-            Fault::Pause => pause(&cluster, &[node], FAULT_MAX, &world).await,
+            Fault::Isolation => isolate(&cluster, node, lasting(&world)).await,
+            Fault::Pause => pause(&cluster, node, lasting(&world)).await,
             Fault::ClockJump => {
                 // Nothing may rest on a wall clock, so it may jump by an hour.
                 let millis = world.random(|rng| rng.random_range(-3_600_000..3_600_000));
                 cluster.jump_clock(node, millis);
             }
-            Fault::Split => split(&clients, random_key(&world)).await,
-            Fault::Transfer => transfer(&clients, node).await,
+            Fault::Split => split(&clients, random_key(&cluster)).await,
+            Fault::Transfer => transfer(&clients, random_key(&cluster), node).await,
             Fault::Move => move_replica(&clients, node).await,
+            Fault::Ambush => ambush(&cluster).await,
         }
     }
 }
 
-async fn crash(cluster: &Cluster, nodes: &[NodeId], world: &Executor) {
+/// How long a fault lasts: often longer than leases, the expiry of transactions and of locks, the patience of
+/// requests and the retention of records.
+fn lasting(world: &Executor) -> Duration {
+    let (low, high) = match world.random(|rng| rng.random_range(0..10)) {
+        0..4 => (20, 3_000),
+        4..8 => (5_000, 9_500),
+        _ => (9_500, 16_000),
+    };
+    world.between(Duration::from_millis(low), Duration::from_millis(high))
+}
+
+/// Stops a request at some step, and strikes its node while it stands there.
+async fn ambush(cluster: &Cluster) {
+    let world = &cluster.executor;
+    let (step, moment, catch) = loop {
+        let step = world.pick(&Step::AIMS);
+        let moment = match step {
+            Step::MovedStaging => Moment::Answered,
+            _ => world.pick(&[Moment::Sending, Moment::UnderWay, Moment::Answered]),
+        };
+
+        // Not every workload takes every step. But nodes always draw timestamps, so this ends.
+        if let Some(Ok(catch)) =
+            within(world, TRAP_TIME, cluster.network.traps.set(step, moment)).await
+        {
+            break (step, moment, catch);
+        }
+    };
+    let (node, time) = (catch.sender, lasting(world));
+    let blow =
+        world.pick(&[Fault::Pause, Fault::Pause, Fault::Isolation, Fault::Isolation, Fault::Crash]);
+    world.note(|| format!("fault {blow:?} at {node} for {time:?}: {step:?} {moment:?}"));
+
+    // The requests that were sent beside this one may get ahead.
+    let lead = world.between(Duration::ZERO, Duration::from_millis(5));
+    let straggles = if moment == Moment::UnderWay {
+        world.between(Duration::ZERO, time)
+    } else {
+        Duration::ZERO
+    };
+    world.after(lead + straggles + Duration::from_micros(1), move || drop(catch));
+    world.sleep(lead).await;
+
+    match blow {
+        Fault::Pause => pause(cluster, node, time).await,
+        Fault::Isolation => isolate(cluster, node, time).await,
+        // It may be back before its last requests arrive.
+        _ => crash(cluster, &[node], world.pick(&[time, time / 50])).await,
+    }
+}
+
+async fn crash(cluster: &Cluster, nodes: &[NodeId], time: Duration) {
     nodes.iter().for_each(|node| cluster.crash(*node));
-    world.sleep(world.between(Duration::from_millis(10), Duration::from_secs(4))).await;
+    cluster.executor.sleep(time).await;
     nodes.iter().for_each(|node| cluster.restart(*node));
 }
 
@@ -108,23 +166,43 @@ async fn bad_disk(cluster: &Cluster, node: NodeId, world: &Executor) {
     cluster.restart(node);
 }
 
-async fn isolate(cluster: &Cluster, node: NodeId, world: &Executor) {
-    // A node that can send but not receive still looks alive to the others.
-    let (inbound, outbound) = match world.random(|rng| rng.random_range(0..4)) {
-        0 => (true, false),
-        1 => (false, true),
-        _ => (true, true),
-    };
-    cluster.isolate(node, inbound, outbound);
-    world.sleep(world.between(Duration::from_millis(100), Duration::from_secs(5))).await;
-    cluster.network.heal();
+async fn isolate(cluster: &Cluster, node: NodeId, time: Duration) {
+    let world = &cluster.executor;
+    let mut others = cluster.ids();
+    others.retain(|other| *other != node);
+
+    // A node that can send but not receive still looks alive to the others, and so does one that has lost
+    // a single neighbour.
+    let (inbound, outbound) =
+        world.pick(&[(true, false), (false, true), (true, true), (true, true)]);
+    if world.chance(0.15) {
+        others = vec![world.pick(&others)];
+    }
+    let ways = others
+        .iter()
+        .flat_map(|other| [inbound.then_some((*other, node)), outbound.then_some((node, *other))]);
+    let ways: Vec<(NodeId, NodeId)> = ways.flatten().collect();
+
+    ways.iter().for_each(|(from, to)| cluster.network.block(*from, *to));
+    world.sleep(time).await;
+    ways.iter().for_each(|(from, to)| cluster.network.unblock(*from, *to));
 }
 
-/// Stops processes for some time, up to `longest`.
-async fn pause(cluster: &Cluster, nodes: &[NodeId], longest: Duration, world: &Executor) {
-    nodes.iter().for_each(|node| cluster.pause(*node));
-    world.sleep(world.between(longest / 60, longest)).await;
-    nodes.iter().for_each(|node| cluster.resume(*node));
+async fn pause(cluster: &Cluster, node: NodeId, time: Duration) {
+    cluster.pause(node);
+    cluster.executor.sleep(time).await;
+    cluster.resume(node);
+}
+
+/// Gives the rows of the workloads ranges of their own, most of them, with leaders all over the cluster.
+pub(crate) async fn spread(clients: &Clients) {
+    let world = &clients.cluster.executor;
+    for key in split_keys(&clients.cluster) {
+        if world.chance(0.8) {
+            split(clients, key.clone()).await;
+            transfer(clients, key, world.pick(&clients.cluster.ids())).await;
+        }
+    }
 }
 
 /// Splits where rows are.
@@ -139,8 +217,8 @@ async fn split(clients: &Clients, key: Key) {
     });
 }
 
-async fn transfer(clients: &Clients, target: NodeId) {
-    let Some(range) = some_range(clients).await else { return };
+async fn transfer(clients: &Clients, key: Key, target: NodeId) {
+    let Some(RangeDescriptor { range, .. }) = descriptor_at(clients, key).await else { return };
     let op = RangeOp::TransferLeader(TransferLeaderRequest { target });
     let run =
         clients.through_some_node(|client| Box::pin(async move { client.admin(range, op).await }));
@@ -151,7 +229,9 @@ async fn transfer(clients: &Clients, target: NodeId) {
 /// Exchanges the node's replica of some range for one on a node without, in one change. Where every
 /// node has one, it is taken away; where only this one has none, it gets one.
 async fn move_replica(clients: &Clients, node: NodeId) {
-    let Some(descriptor) = some_descriptor(clients).await else { return };
+    let Some(descriptor) = descriptor_at(clients, random_key(&clients.cluster)).await else {
+        return;
+    };
     let is_free = |id: &NodeId| descriptor.replica_on(*id).is_none();
     let (add, remove) = if is_free(&node) {
         (vec![node], vec![])
@@ -168,13 +248,7 @@ async fn move_replica(clients: &Clients, node: NodeId) {
     clients.cluster.executor.note(|| format!("{change}: {result:?}"));
 }
 
-async fn some_range(clients: &Clients) -> Option<RangeId> {
-    some_descriptor(clients).await.map(|descriptor| descriptor.range)
-}
-
-async fn some_descriptor(clients: &Clients) -> Option<RangeDescriptor> {
-    let world = &clients.cluster.executor;
-    let key = random_key(world);
+async fn descriptor_at(clients: &Clients, key: Key) -> Option<RangeDescriptor> {
     let run = clients.through_some_node(|client| {
         Box::pin(
             async move { client.router().lookup(&key).await.map(|route| route.descriptor.clone()) },
@@ -183,22 +257,16 @@ async fn some_descriptor(clients: &Clients) -> Option<RangeDescriptor> {
     run.await?.ok()
 }
 
-fn random_key(world: &Executor) -> Key {
-    world.random(|rng| match rng.random_range(0..9) {
-        // Not account 0: a split in front of it would separate no accounts.
-        0 | 1 => row_key(bank::TABLE, rng.random_range(1..bank::ACCOUNTS)),
-        2 => row_key(counter::TABLE, rng.random_range(0..counter::COUNTERS)),
-        // A split here puts the two rows into different ranges.
-        3 => row_key(duty::TABLE, 2),
-        4 => row_key(bulk::TABLE, rng.random_range(0..bulk::ROWS)),
-        5 => row_key(tags::TABLE, rng.random_range(0..tags::ROWS)),
-        6 => tags::entry(i64::from(rng.random_range(0..tags::TAGS)), 0),
-        7 => row_key(lists::TABLE, rng.random_range(0..lists::LISTS)),
-        _ => {
-            let table = if rng.random() { ledger::TABLE } else { ledger::COPIES };
+fn split_keys(cluster: &Cluster) -> Vec<Key> {
+    let lives = cluster.alive().into_iter().filter_map(|id| cluster.life(id));
+    let catalog = lives.filter_map(|life| Some(life.sql()?.catalog().current())).next();
+    let tables = catalog.iter().flat_map(|catalog| catalog.tables());
+    let mut tables: Vec<u32> =
+        tables.map(|table| table.storage_id).filter(|id| *id >= FIRST_USER_OID).collect();
+    tables.sort_unstable();
+    cluster.executor.random(|rng| cluster.scenario().split_keys(&tables, rng))
+}
 
-            // The ledger uses row numbers of 31 bits.
-            row_key(table, rng.random::<u32>() >> 1)
-        }
-    })
+fn random_key(cluster: &Cluster) -> Key {
+    cluster.executor.pick(&split_keys(cluster))
 }

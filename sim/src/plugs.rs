@@ -1,17 +1,26 @@
 //! Where crates that do not know each other meet, as in the server.
 
 use crate::network::Network;
+use crate::trap::{Moment, Step};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::meta_api::{MetaRequest, MetaResponse};
+use base::meta_api::{LEASE_DURATION, MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
-use base::{
-    BoxFuture, FragmentRun, Key, KvError, KvResult, NodeId, Pushdown, Timestamp, Transport, TxnId,
-};
+use base::{BoxFuture, Key, KvError, KvResult, NodeId, Timestamp, Transport, TxnId};
+use catalog::{CatalogBroadcast, DRAIN_TIMEOUT, Drain, FenceOwner, TableLock};
 use meta::MetaService;
+use query::exec::spill::{TempFile, TempSpace};
 use shard::raft::Outbox;
 use shard::{Coordinator, Lookup, Oracle, Route, Store};
 use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
 use txn::TxnClient;
+use types::{SqlError, SqlResult};
+
+/// How long it takes until a sender notices that its connection has broken.
+const NOTICE_LOSS: Duration = Duration::from_millis(20);
+
+/// How long a node may take to tell of its claims.
+const CLAIMS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// One life's way to the ranges and to meta.
 pub(crate) struct SimTransport {
@@ -33,27 +42,35 @@ impl Transport for SimTransport {
         node: NodeId,
         request: RangeRequest,
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
-        let (own, executor) = (self.node, self.network.executor().clone());
-        let what = format!("{}/{} {}", request.range, request.epoch, name(&request.body));
-        executor.detail(|| {
-            format!(
-                "{own} -> {node} {:?} {}/{} {:?}",
-                request.txn, request.range, request.epoch, request.body
-            )
-        });
-
-        let txn = request.txn;
-        // As in the server, a request to the node itself is a plain call.
-        let answer = match self.store.get().and_then(Weak::upgrade) {
-            Some(store) if node == self.node => store.execute(request),
-            _ => self.network.call_range(self.node, node, request),
+        let (own, network) = (self.node, self.network.clone());
+        let (range, txn, step) = (request.range, request.txn, Step::of_range(&request.body));
+        network.executor().detail(|| format!("{own} -> {node} {request:?}"));
+        let asked = match &request.body {
+            RangeOp::Prewrite(prewrite) => prewrite.ts,
+            _ => Timestamp::MAX,
         };
 
+        // As in the server, a request to the node itself is a plain call.
+        let local = self.store.get().and_then(Weak::upgrade).filter(|_| node == own);
         Box::pin(async move {
-            let answer = answer.await;
-            executor.detail(|| format!("{own} <- {node} {txn:?} {what} {answer:?}"));
-            if let Err(error) = &answer {
-                executor.note(|| format!("{own} -> {node} {what}: {error}"));
+            network.traps.hold(own, step, Moment::Sending).await;
+            let answer = if let Some(store) = local {
+                store.execute(request).await
+            } else if let Some(released) = network.traps.pass(own, step, Moment::UnderWay) {
+                network.straggle(node, request, released);
+                network.executor().sleep(NOTICE_LOSS).await;
+                Err(KvError::Unreachable { node, maybe_sent: true })
+            } else {
+                network.call_range(own, node, request).await
+            };
+
+            let step = step.map(|step| step.answered(asked, &answer));
+            network.executor().detail(|| format!("{own} <- {node} {txn:?} {range} {answer:?}"));
+            match &answer {
+                Ok(_) => network.traps.hold(own, step, Moment::Answered).await,
+                Err(error) => {
+                    network.executor().note(|| format!("{own} -> {node} {range} {step:?}: {error}"))
+                }
             }
             answer
         })
@@ -64,21 +81,20 @@ impl Transport for SimTransport {
         node: NodeId,
         request: MetaRequest,
     ) -> BoxFuture<'static, KvResult<MetaResponse>> {
-        let (own, executor) = (self.node, self.network.executor().clone());
-        executor.detail(|| format!("{own} -> {node} meta {request:?}"));
+        let (own, network, step) = (self.node, self.network.clone(), Step::of_meta(&request));
+        network.executor().detail(|| format!("{own} -> {node} meta {request:?}"));
 
         // The node's own replica of meta is called directly, too.
-        let answer = match self.meta.get() {
-            Some(meta) if node == self.node => {
-                let meta = meta.clone();
-                Box::pin(async move { meta.execute(request).await })
-            }
-            _ => self.network.call_meta(self.node, node, request),
-        };
-
+        let local = self.meta.get().filter(|_| node == own).cloned();
         Box::pin(async move {
-            let answer = answer.await;
-            executor.detail(|| format!("{own} <- {node} meta {answer:?}"));
+            network.traps.hold(own, step, Moment::Sending).await;
+            let answer = match local {
+                Some(meta) => meta.execute(request).await,
+                None => network.call_meta(own, node, request).await,
+            };
+
+            network.executor().detail(|| format!("{own} <- {node} meta {answer:?}"));
+            network.traps.hold(own, step, Moment::Answered).await;
             answer
         })
     }
@@ -88,11 +104,46 @@ impl Transport for SimTransport {
     }
 }
 
-/// The kind of a request, for the trace.
-fn name(op: &RangeOp) -> String {
-    // The debug text begins with the name of the variant, as in `Get(…)`.
-    let all = format!("{op:?}");
-    all.split(['(', ' ']).next().unwrap_or_default().to_owned()
+/// The catalog's way to other nodes.
+pub(crate) struct SimBroadcast {
+    pub(crate) node: NodeId,
+    pub(crate) network: Network,
+}
+
+impl CatalogBroadcast for SimBroadcast {
+    fn adopt(&self, node: NodeId, at: Timestamp, drain: Option<Drain>) -> BoxFuture<'static, bool> {
+        let timeout = if drain.is_some() { DRAIN_TIMEOUT } else { LEASE_DURATION };
+        let request = (at, drain.map(|drain| (drain.table, drain.lock.number())));
+        let answer =
+            self.network.call((self.node, node), request, timeout, |endpoint, (at, drain)| {
+                let drain = drain.and_then(|(table, lock)| {
+                    Some(Drain { table, lock: TableLock::of_number(lock)? })
+                });
+                let catalog = endpoint.catalog.clone();
+                Box::pin(async move {
+                    Ok(catalog.ok_or(KvError::Shutdown)?.adopt(at, drain).await.is_ok())
+                })
+            });
+        Box::pin(async move { answer.await.unwrap_or(false) })
+    }
+
+    fn is_claimed(&self, owner: FenceOwner, lock: Key) -> BoxFuture<'static, Option<bool>> {
+        let request = (owner.node, owner.session, owner.process_started, lock);
+        let answer = self.network.call(
+            (self.node, owner.node),
+            request,
+            CLAIMS_TIMEOUT,
+            |endpoint, request| {
+                let (node, session, process_started, lock) = request;
+                let (owner, catalog) =
+                    (FenceOwner { node, session, process_started }, endpoint.catalog.clone());
+                Box::pin(async move {
+                    Ok(catalog.ok_or(KvError::Shutdown)?.is_claimed(owner, lock).await)
+                })
+            },
+        );
+        Box::pin(async move { answer.await.ok() })
+    }
 }
 
 /// Raft's way to other nodes.
@@ -151,11 +202,11 @@ impl Lookup for FromTxn {
     }
 }
 
-/// The simulation runs no SQL.
-pub(crate) struct NoFragments;
+/// No statement of the simulation has more rows than its memory holds.
+pub(crate) struct NoTempSpace;
 
-impl Pushdown for NoFragments {
-    fn start(&self, _: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
-        Err(KvError::Fatal("the simulation runs no fragments".into()))
+impl TempSpace for NoTempSpace {
+    fn create(&self) -> BoxFuture<'static, SqlResult<Arc<dyn TempFile>>> {
+        Box::pin(async { Err(SqlError::internal("the simulation has no temporary files")) })
     }
 }

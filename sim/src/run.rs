@@ -7,9 +7,11 @@ use crate::executor::{Executor, Owner};
 use crate::limits::Limits;
 use crate::nemesis::{self, Fault, Trouble};
 use crate::network::Weather;
-use crate::node::Disks;
-use crate::workload::{bank, duty};
-use base::NodeId;
+use crate::scenario::Scenario;
+use crate::workload::{bank, duty, statements};
+use base::zoo::Bug;
+use base::{KvError, NodeId};
+use futures::future::join_all;
 use parking_lot::Mutex;
 use rand::Rng;
 use std::collections::BTreeMap;
@@ -17,8 +19,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// How long the storm lasts.
-const STORM: Duration = Duration::from_secs(25);
+/// For how long faults begin.
+const STORM: Duration = Duration::from_secs(20);
+/// How long the last of them may take.
+const LAST_FAULT_MAX: Duration = Duration::from_secs(17);
 /// How long a majority of the founders is silent afterwards, in some runs: longer than any
 /// transaction may take.
 const SILENCE: Duration = Duration::from_secs(150);
@@ -47,20 +51,15 @@ const NODES: (u64, u64) = (4, 3);
 
 /// Runs one seed.
 pub fn run(seed: u64) -> Outcome {
-    run_on(seed, Disks::Honest)
-}
-
-/// Runs one seed on disks of this kind.
-pub fn run_on(seed: u64, disks: Disks) -> Outcome {
-    let executor = Executor::new(seed);
+    let (executor, scenario) = (Executor::new(seed), Scenario::of(seed));
     let mut climate = Climate::draw(&executor);
     // Writes that were never synced are missed only when all replicas lose them at once.
-    if disks == Disks::Lying {
+    if Bug::LogNotSynced.is_planted() {
         climate.trouble.kinds = vec![Fault::PowerFailure];
     }
-    executor.note(|| format!("seed {seed}: {climate:?}"));
+    executor.note(|| format!("seed {seed}: {scenario:?} {climate:?}"));
 
-    let cluster = Cluster::start(&executor, NODES, climate.limits.clone(), disks);
+    let cluster = Cluster::start(&executor, NODES, climate.limits.clone(), scenario);
     let clients = Clients::new(cluster.clone());
     if found(&clients) {
         // Until now the network was calm, so that the cluster could form and fill its tables.
@@ -68,12 +67,14 @@ pub fn run_on(seed: u64, disks: Disks) -> Outcome {
         (1..=CLIENTS).for_each(|number| clients.start(number));
 
         let end = executor.now() + STORM.as_nanos() as u64;
-        let storm = nemesis::run(clients.clone(), climate.trouble, end);
-        executor.spawn(Owner::OUTSIDE, Box::pin(storm));
-        // The last fault may take so long to repair what it has broken.
-        executor.run_until(end + nemesis::FAULT_MAX.as_nanos() as u64);
+        let trouble = &climate.trouble;
+        let nemeses =
+            (0..trouble.nemeses).map(|_| nemesis::run(clients.clone(), trouble.clone(), end));
+        let storm = join_all(nemeses);
+        until_done(&clients, STORM + LAST_FAULT_MAX, async move { drop(storm.await) });
 
         cluster.heal();
+        clients.calm_since.store(executor.now(), Ordering::Relaxed);
         if climate.has_silence {
             silence(&executor, &cluster);
         }
@@ -81,6 +82,9 @@ pub fn run_on(seed: u64, disks: Disks) -> Outcome {
         finish(&clients);
     }
 
+    if cluster.contradicted_commits() > 0 {
+        clients.violation("the record of a transaction has contradicted its coordinator".into());
+    }
     let (violations, tally) =
         clients.model.with(|known| (known.violations.clone(), known.tally.clone()));
     let trace_hash = executor.trace_hash();
@@ -109,13 +113,16 @@ impl Climate {
             };
 
             // A run with few kinds of faults reaches states that a run with all of them does not.
-            let kinds = Fault::ALL.into_iter().filter(|_| rng.random_bool(0.5)).collect();
+            let mut kinds: Vec<Fault> =
+                Fault::UNAIMED.into_iter().filter(|_| rng.random_bool(0.4)).collect();
+            let ambushes = [0, 3, 10, 10][rng.random_range(0..4)];
+            kinds.extend(vec![Fault::Ambush; ambushes]);
             let pause = Duration::from_millis(rng.random_range(300..3_000));
             Climate {
                 weather,
-                trouble: Trouble { pause, kinds },
+                trouble: Trouble { pause, kinds, nemeses: rng.random_range(1..=3) },
                 limits: Limits::draw(rng),
-                has_silence: rng.random_bool(0.2),
+                has_silence: rng.random_bool(0.1),
             }
         })
     }
@@ -137,19 +144,13 @@ fn found(clients: &Clients) -> bool {
     let founding = clients.clone();
     let is_done = until_done(clients, BIRTH_MAX, async move {
         let world = founding.cluster.executor.clone();
+
         // The first attempts find no cluster yet.
-        while !matches!(
-            founding.through_some_node(|client| Box::pin(bank::open(client))).await,
-            Some(Ok(()))
-        ) {
+        while !fill(&founding).await {
             world.sleep(Duration::from_millis(100)).await;
         }
-
-        while !matches!(
-            founding.through_some_node(|client| Box::pin(duty::open(client))).await,
-            Some(Ok(()))
-        ) {
-            world.sleep(Duration::from_millis(100)).await;
+        if world.chance(0.8) {
+            nemesis::spread(&founding).await;
         }
     });
 
@@ -157,6 +158,18 @@ fn found(clients: &Clients) -> bool {
         clients.model.violation("no cluster has formed".into());
     }
     is_done
+}
+
+/// Makes the tables of the workloads; false if that has to be tried again.
+async fn fill(clients: &Clients) -> bool {
+    if clients.cluster.scenario().has_sql() {
+        return statements::set_up(clients).await;
+    }
+
+    // An earlier attempt may have done a part.
+    let is_done = |result| matches!(result, Some(Ok(()) | Err(KvError::KeyExists { .. })));
+    is_done(clients.through_some_node(|client| Box::pin(bank::open(client))).await)
+        && is_done(clients.through_some_node(|client| Box::pin(duty::open(client))).await)
 }
 
 /// Lets the clients come to an end, then checks.

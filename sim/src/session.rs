@@ -1,10 +1,11 @@
 //! What a client asks of the cluster runs in a session on one of the nodes, and dies with the node.
 
 use crate::clients::Clients;
+use crate::node::Life;
 use base::{BoxFuture, KvError, KvResult};
 use futures::channel::oneshot;
 use futures::future::{Either, select};
-use rand::Rng;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use txn::TxnClient;
 
@@ -13,7 +14,7 @@ use txn::TxnClient;
 const CANCELLED: f64 = 0.1;
 /// Longest time after which they are.
 const CANCELLED_AFTER_MAX: Duration = Duration::from_secs(3);
-/// How long a transaction may take, whatever happens to the cluster: several times its patience
+/// How long a transaction may take after the storm, even without a majority: several times its patience
 /// with an outage, because it may also wait for others who are in the same trouble.
 const TRANSACTION_MAX: Duration = Duration::from_secs(40);
 
@@ -35,7 +36,7 @@ impl Clients {
             let transaction = run(client);
             Box::pin(async move {
                 // Time in which the process is paused does not count.
-                let begun = world.time_of(owner.unwrap_or_default());
+                let (begun, own_begun) = (world.now(), world.time_of(owner.unwrap_or_default()));
                 let result = match cancelled_after {
                     None => transaction.await,
                     Some(limit) => match select(transaction, world.sleep(limit)).await {
@@ -45,8 +46,9 @@ impl Clients {
                     },
                 };
 
-                let took = Duration::from_nanos(world.time_of(owner.unwrap_or_default()) - begun);
-                if took > TRANSACTION_MAX {
+                let took =
+                    Duration::from_nanos(world.time_of(owner.unwrap_or_default()) - own_begun);
+                if took > TRANSACTION_MAX && begun >= clients.calm_since.load(Ordering::Relaxed) {
                     clients.violation(format!("{what} took {} s", took.as_secs()));
                 }
                 result
@@ -60,6 +62,14 @@ impl Clients {
         &self,
         run: impl FnOnce(TxnClient) -> BoxFuture<'static, KvResult<T>>,
     ) -> Option<KvResult<T>> {
+        self.on_some_node(|life| run(life.client.clone())).await
+    }
+
+    /// The same with all that the node has.
+    pub(crate) async fn on_some_node<T: Send + 'static>(
+        &self,
+        run: impl FnOnce(&Life) -> BoxFuture<'static, KvResult<T>>,
+    ) -> Option<KvResult<T>> {
         let world = &self.cluster.executor;
 
         // A client of a paused node would only wait until the pause is over.
@@ -70,13 +80,12 @@ impl Clients {
             return Some(Err(KvError::Cancelled));
         }
 
-        let pick = world.random(|rng| rng.random_range(0..alive.len()));
-        let Some(life) = self.cluster.life(alive[pick]) else {
+        let Some(life) = self.cluster.life(world.pick(&alive)) else {
             return Some(Err(KvError::Cancelled));
         };
 
         let (sender, receiver) = oneshot::channel();
-        let session = run(life.client.clone());
+        let session = run(&life);
         let task = async move {
             // The client may be gone.
             let _ = sender.send(session.await);

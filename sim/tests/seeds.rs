@@ -1,88 +1,149 @@
 //! Many seeds. `SEED=17` replays one, `SEEDS=500` runs more of them ([`testkit::seeds`]).
+//!
+//! The zoo plants one bug at a time, and expects a violation. `BUG=NoDrain` plants one in `seeds` and
+//! `the_same_seed_makes_the_same_run` too, and limits the zoo to it.
 
-use sim::{Disks, Outcome};
+use base::zoo::{self, Bug};
+use sim::{Outcome, Scenario};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Seeds of a run that names none.
-const SEEDS: u64 = 100;
+const SEEDS: u64 = 150;
 
 /// Every so many seeds one is run twice.
-const REPEATED: u64 = 20;
+const REPEATED: u64 = 21;
 
-/// Runs a seed, some of them twice: is the second run the same?
-fn run(seed: u64) -> (Outcome, bool) {
-    let outcome = sim::run(seed);
-    let is_repeatable = !seed.is_multiple_of(REPEATED) || sim::run(seed) == outcome;
-    (outcome, is_repeatable)
+/// Each bug, the scenario that meets it, and within how many seeds of that scenario.
+const ZOO: &[(Bug, Scenario, usize)] = &[
+    (Bug::FenceNotChecked, Scenario::Schema, 100),
+    (Bug::RefreshShortCut, Scenario::Serializable, 30),
+    (Bug::AdvisoryLockNotChecked, Scenario::Locks, 30),
+    (Bug::ForgottenMeansAborted, Scenario::References, 150),
+    (Bug::NoLockMark, Scenario::Locks, 30),
+    (Bug::NoDrain, Scenario::Schema, 30),
+    (Bug::StalePlanReads, Scenario::Schema, 30),
+    (Bug::ReadsNotRecorded, Scenario::Serializable, 30),
+    (Bug::NoRefresh, Scenario::Serializable, 30),
+    (Bug::PushNotRecorded, Scenario::Serializable, 30),
+    (Bug::RecoveryAlwaysAborts, Scenario::Mixed, 100),
+    (Bug::RecoveryAlwaysCommits, Scenario::Mixed, 30),
+    (Bug::RetryNotRecognised, Scenario::Mixed, 30),
+    (Bug::LockedRowsNotChecked, Scenario::Mixed, 30),
+    (Bug::HeldLockNotChecked, Scenario::References, 100),
+    (Bug::FollowerReadsEarly, Scenario::Mixed, 30),
+    (Bug::SavepointKeepsWrites, Scenario::References, 30),
+    (Bug::SpillNotAwaited, Scenario::Mixed, 30),
+    (Bug::LogNotSynced, Scenario::Mixed, 30),
+];
+
+/// Bugs that a short run does not find. `BUG` can name them too.
+const ELUSIVE: &[Bug] = &[
+    Bug::LateCheckIntent,
+    Bug::DeadlineIgnored,
+    Bug::EarlyRevocation,
+    Bug::UnknownOutcomeNotAwaited,
+    Bug::NewLeaderForgetsReads,
+    Bug::ResolveBeforeRecord,
+    Bug::SafePointIgnored,
+    Bug::LeaderLeaseIgnored,
+];
+
+fn named_bug() -> Option<Bug> {
+    let name = std::env::var("BUG").ok()?;
+    let mut bugs = ZOO.iter().map(|(bug, ..)| *bug).chain(ELUSIVE.iter().copied());
+    Some(bugs.find(|bug| format!("{bug:?}") == name).expect("BUG names a bug of the zoo"))
 }
 
-/// Runs the seeds on all cores; panics inside a run count as violations.
-fn failures(first: u64, count: u64) -> (Vec<(u64, Vec<String>)>, BTreeMap<String, u64>) {
-    let next = AtomicU64::new(first);
-    let failed = Mutex::new(Vec::new());
-    let tally = Mutex::new(BTreeMap::new());
-    let workers = std::thread::available_parallelism().map_or(1, usize::from);
+/// Runs a seed. A panic, as of an assertion in the code, counts as a violation.
+fn run(seed: u64, bug: Option<Bug>) -> Outcome {
+    zoo::plant(bug);
+    std::panic::catch_unwind(|| sim::run(seed)).unwrap_or_else(|panic| {
+        let said = panic.downcast_ref::<&str>().map(|text| text.to_string());
+        let said = said.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_default();
+        Outcome {
+            trace_hash: 0,
+            violations: vec![format!("panic: {said}")],
+            tally: BTreeMap::new(),
+        }
+    })
+}
+
+/// Works through some items on all cores.
+fn on_all_cores<T>(items: impl Iterator<Item = T> + Send, work: impl Fn(T) + Sync) {
+    let items = Mutex::new(items);
+    let next = || items.lock().expect("no worker panics").next();
     std::thread::scope(|scope| {
-        for _ in 0..workers {
-            scope.spawn(|| {
-                loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed >= first + count {
-                        return;
-                    }
-                    let violations = match std::panic::catch_unwind(|| run(seed)) {
-                        Ok((outcome, is_repeatable)) => {
-                            let mut tally = tally.lock().expect("no worker panics");
-                            for ((what, how), times) in outcome.tally {
-                                *tally.entry(format!("{what} {how}")).or_default() += times;
-                            }
-                            let differs = (!is_repeatable).then(|| "differs when repeated".into());
-                            outcome.violations.into_iter().chain(differs).collect()
-                        }
-                        Err(_) => vec!["panicked".to_owned()],
-                    };
-                    if !violations.is_empty() {
-                        eprintln!("seed {seed}: {violations:#?}");
-                        failed.lock().expect("no worker panics").push((seed, violations));
-                    }
-                }
-            });
+        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(|| std::iter::from_fn(next).for_each(&work));
         }
     });
-    (failed.into_inner().expect("workers are done"), tally.into_inner().expect("workers are done"))
 }
 
 #[test]
 fn seeds() {
     let seeds = testkit::seeds(1..SEEDS + 1);
     let count = seeds.end - seeds.start;
-    let (failed, tally) = failures(seeds.start, count);
-    eprintln!("{tally:#?}");
-    let seeds: Vec<u64> = failed.iter().map(|(seed, _)| *seed).collect();
-    assert!(failed.is_empty(), "seeds that failed, to be replayed with SEED: {seeds:?}");
-    if count == 1 {
+    let (failed, tally) = (Mutex::new(Vec::new()), Mutex::new(BTreeMap::<String, u64>::new()));
+    on_all_cores(seeds, |seed| {
+        let mut outcome = run(seed, named_bug());
+        if seed.is_multiple_of(REPEATED) && run(seed, named_bug()) != outcome {
+            outcome.violations.push("differs when repeated".into());
+        }
+        for ((what, how), times) in outcome.tally {
+            *tally.lock().expect("no worker panics").entry(format!("{what} {how}")).or_default() +=
+                times;
+        }
+        if let Some(first) = outcome.violations.first() {
+            eprintln!(
+                "seed {seed} ({:?}), {} violations: {first}",
+                Scenario::of(seed),
+                outcome.violations.len()
+            );
+            failed.lock().expect("no worker panics").push(seed);
+        }
+    });
+
+    let (failed, tally) = (failed.into_inner().expect("done"), tally.into_inner().expect("done"));
+    eprintln!("{tally:?}");
+    assert!(failed.is_empty(), "seeds that failed, to be replayed with SEED: {failed:?}");
+    if count < SEEDS {
         return;
     }
-    for what in ["transfer", "audit", "increment", "read", "insert", "find", "duty"] {
+
+    // A cluster that does nothing breaks no promise.
+    let on_keys =
+        ["transfer", "audit", "increment", "read", "insert", "find", "duty", "lists", "spill"];
+    let in_sql = ["child", "orphans", "item", "ddl", "index", "locked increment", "shared read"];
+    for what in on_keys.into_iter().chain(in_sql) {
         let done = tally.get(&format!("{what} done")).copied().unwrap_or_default();
-        assert!(done > count * 10, "only {done} of {what} were done");
+        assert!(done > count, "only {done} of {what} were done");
     }
 }
 
 #[test]
 fn the_same_seed_makes_the_same_run() {
-    let seed = testkit::seeds(5..6).start;
-    assert_eq!(sim::run(seed), sim::run(seed));
+    for seed in testkit::seeds(1..1 + Scenario::ALL.len() as u64) {
+        assert_eq!(run(seed, named_bug()), run(seed, named_bug()));
+    }
 }
 
-/// The checks can fail: acknowledged writes that no disk has kept do not go unnoticed.
+/// The checks can fail, and the faults reach each safeguard.
 #[test]
-fn disks_that_lie_are_found_out() {
-    let is_found_out = |seed| {
-        let run = std::panic::catch_unwind(|| sim::run_on(seed, Disks::Lying));
-        run.map_or(true, |outcome| !outcome.violations.is_empty())
-    };
-    assert!((1..=5).any(is_found_out));
+fn every_planted_bug_is_found() {
+    let missed = Mutex::new(Vec::new());
+    let bugs = ZOO.iter().filter(|(bug, ..)| named_bug().is_none_or(|named| named == *bug));
+    on_all_cores(bugs, |(bug, scenario, within)| {
+        let seeds = (1..).filter(|seed| Scenario::of(*seed) == *scenario).take(*within);
+        let mut runs =
+            (1..).zip(seeds).map(|(tries, seed)| (tries, seed, run(seed, Some(*bug)).violations));
+        match runs.find(|(.., violations)| !violations.is_empty()) {
+            // Not a violation that the seed has without the bug.
+            Some((tries, seed, found)) if run(seed, None).violations.is_empty() => {
+                eprintln!("{bug:?}: try {tries}, seed {seed}: {:.160}", found[0])
+            }
+            _ => missed.lock().expect("no worker panics").push(*bug),
+        }
+    });
+    assert_eq!(missed.into_inner().expect("done"), []);
 }

@@ -87,6 +87,11 @@ impl Executor {
         self.random(|rng| rng.random_bool(probability.clamp(0.0, 1.0)))
     }
 
+    /// One of some things.
+    pub fn pick<T: Clone>(&self, things: &[T]) -> T {
+        things[self.random(|rng| rng.random_range(0..things.len()))].clone()
+    }
+
     /// A duration between two bounds.
     pub fn between(&self, low: Duration, high: Duration) -> Duration {
         let (low, high) = (low.as_nanos() as u64, high.as_nanos() as u64);

@@ -4,12 +4,13 @@
 
 use super::calls::Awaited;
 use super::{Endpoint, Network};
-use crate::executor::Executor;
+use crate::executor::{Executor, Owner};
 use base::api::{RangeRequest, RangeResponse};
 use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, NodeId, limits};
 use bincode::{Decode, Encode};
+use futures::channel::oneshot;
 use futures::future::{Either, abortable, select};
 use std::pin::pin;
 use std::time::Duration;
@@ -51,6 +52,24 @@ impl Network {
         self.call((from, to), request, timeout, |endpoint, request| endpoint.store.execute(request))
     }
 
+    /// A request that the network keeps until it is released, long after its sender has given up.
+    pub(crate) fn straggle(
+        &self,
+        to: NodeId,
+        request: RangeRequest,
+        released: oneshot::Receiver<()>,
+    ) {
+        let network = self.clone();
+        let deliver = async move {
+            let _ = released.await;
+            let Some(endpoint) = network.endpoint(to) else { return };
+            let owner = endpoint.owner;
+            let work = async move { drop(endpoint.store.execute(request).await) };
+            network.executor.spawn(owner, Box::pin(work));
+        };
+        self.executor.spawn(Owner::OUTSIDE, Box::pin(deliver));
+    }
+
     /// A request to the meta replica on another node.
     pub(crate) fn call_meta(
         &self,
@@ -64,7 +83,8 @@ impl Network {
         })
     }
 
-    pub(super) fn call<Q, A>(
+    /// A request to another node, which `handle` answers there.
+    pub(crate) fn call<Q, A>(
         &self,
         way: (NodeId, NodeId),
         request: Q,
@@ -262,7 +282,7 @@ fn check_size(bytes: &[u8], limit: usize) -> KvResult<()> {
 }
 
 /// Ends with `None` when the time is over first.
-async fn within<T>(
+pub(crate) async fn within<T>(
     executor: &Executor,
     limit: Duration,
     future: impl Future<Output = T>,

@@ -9,11 +9,15 @@ mod call;
 mod calls;
 mod line;
 
+pub(crate) use call::within;
+
 use crate::executor::{Executor, Owner};
+use crate::trap::Traps;
 use base::codec::to_message;
 use base::peer_api::PeerMessage;
 use base::{NodeId, limits};
 use calls::Calls;
+use catalog::Catalog;
 use line::Line;
 use meta::MetaService;
 use parking_lot::Mutex;
@@ -30,6 +34,8 @@ pub(crate) struct Endpoint {
     pub(crate) store: Arc<Store>,
     pub(crate) meta: Arc<MetaService>,
     pub(crate) raft: RaftHandle,
+    /// `None` in a world without SQL.
+    pub(crate) catalog: Option<Arc<Catalog>>,
 }
 
 /// How bad the network is.
@@ -68,6 +74,7 @@ struct State {
 pub struct Network {
     executor: Executor,
     frame_bytes_max: usize,
+    pub(crate) traps: Traps,
     state: Arc<Mutex<State>>,
 }
 
@@ -83,7 +90,12 @@ impl Network {
             lines: BTreeMap::new(),
             calls: Calls::default(),
         };
-        Network { executor, frame_bytes_max, state: Arc::new(Mutex::new(state)) }
+        Network {
+            executor,
+            frame_bytes_max,
+            traps: Traps::default(),
+            state: Arc::new(Mutex::new(state)),
+        }
     }
 
     pub(crate) fn executor(&self) -> &Executor {
@@ -117,6 +129,11 @@ impl Network {
         self.end_silent_lines();
     }
 
+    /// The way from one node to the other is open again.
+    pub fn unblock(&self, from: NodeId, to: NodeId) {
+        self.state.lock().blocked.remove(&(from, to));
+    }
+
     /// All partitions end.
     pub fn heal(&self) {
         self.state.lock().blocked.clear();
@@ -126,7 +143,7 @@ impl Network {
     pub(crate) fn pause(&self, node: NodeId, is_paused: bool) {
         let now = self.executor.now();
         if is_paused {
-            self.state.lock().paused.insert(node, now);
+            self.state.lock().paused.entry(node).or_insert(now);
             self.end_silent_lines();
         } else {
             self.state.lock().paused.remove(&node);
@@ -155,7 +172,9 @@ impl Network {
         }
         let count = messages.len();
         // One large message must not keep back the others.
-        if to_message(&messages).len() > self.frame_bytes_max {
+        let bytes = to_message(&messages);
+        self.executor.mark(&bytes);
+        if bytes.len() > self.frame_bytes_max {
             messages.retain(|message| to_message(&[message]).len() <= self.frame_bytes_max);
         }
         let all_fit = messages.len() == count;
@@ -180,8 +199,7 @@ impl Network {
                 return;
             }
             if let Some(endpoint) = network.endpoint(to) {
-                network.executor.note(|| format!("{from} -> {to} raft x{}", messages.len()));
-                network.executor.mark(&to_message(&messages));
+                network.executor.detail(|| format!("{from} -> {to} raft x{}", messages.len()));
                 endpoint.raft.receive(from, messages);
             }
         });

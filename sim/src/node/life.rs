@@ -3,6 +3,7 @@
 use super::Site;
 use crate::bell::Bell;
 use crate::executor::{Executor, Owner};
+use base::api::stats::StatsResponse;
 use base::meta_api::{IdKind, MetaRequest, MetaResponse, NodeHeartbeat, RangeReport};
 use base::{Clock, MonoTime, NodeDescriptor, NodeId, Timestamp};
 use futures::future::select;
@@ -10,12 +11,13 @@ use shard::Store;
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use storage::Engine;
 use txn::TxnClient;
 
 /// Time between two heartbeats.
-const HEARTBEAT: Duration = Duration::from_millis(500);
+const HEARTBEAT: Duration = Duration::from_secs(1);
 /// Time between two rounds of garbage collection.
 const COLLECTION: Duration = Duration::from_secs(3);
 
@@ -29,18 +31,28 @@ pub struct Life {
     /// Its disk, opened.
     pub engine: Engine,
     pub(super) store: Arc<Store>,
+    pub(super) sql: Option<Arc<sql::Engine>>,
+    /// Its catalog is loaded.
+    pub(super) is_open: Arc<AtomicBool>,
 }
 
 impl Life {
-    fn heartbeat(&self, id: NodeId) -> NodeHeartbeat {
-        let leads = self.led_by(id);
+    /// Its SQL engine, once that takes connections.
+    pub(crate) fn sql(&self) -> Option<&Arc<sql::Engine>> {
+        self.sql.as_ref().filter(|_| self.is_open.load(Ordering::Relaxed))
+    }
+
+    /// `drawn`: no later snapshot lies below it.
+    fn heartbeat(&self, id: NodeId, drawn: Timestamp) -> NodeHeartbeat {
+        let ranges = self.store.ranges();
+        let (replicas, leads) = (ranges.len() as u64, reports(ranges, id));
         NodeHeartbeat {
             node: id,
-            replicas: self.store.ranges().len() as u64,
+            replicas,
             // All nodes report the same, so meta places replicas by their number alone.
             bytes: 0,
             free_bytes: 1 << 40,
-            min_snapshot: self.client.oldest_snapshot().min(Timestamp::MAX),
+            min_snapshot: self.client.oldest_snapshot().min(drawn),
             leaders: leads.len() as u64,
             leads,
         }
@@ -48,16 +60,21 @@ impl Life {
 
     /// Ranges that this node believes to lead.
     pub(crate) fn led_by(&self, id: NodeId) -> Vec<RangeReport> {
-        let ranges = self.store.ranges().into_iter();
-        let led = ranges.filter(|range| range.leader.is_some_and(|leader| leader.node == id));
-        led.map(|range| RangeReport {
-            descriptor: range.descriptor,
-            leader: id,
-            term: range.term,
-            bytes: range.bytes,
-        })
-        .collect()
+        reports(self.store.ranges(), id)
     }
+}
+
+/// The reports of those ranges that the node leads.
+fn reports(ranges: Vec<StatsResponse>, id: NodeId) -> Vec<RangeReport> {
+    let led =
+        ranges.into_iter().filter(|range| range.leader.is_some_and(|leader| leader.node == id));
+    led.map(|range| RangeReport {
+        descriptor: range.descriptor,
+        leader: id,
+        term: range.term,
+        bytes: range.bytes,
+    })
+    .collect()
 }
 
 /// Polls a loop whenever it may have something to do. Every round of work takes a little time.
@@ -67,6 +84,7 @@ pub(super) async fn drive(
     site: Site,
     clock: Arc<dyn Clock>,
     bell: Bell,
+    usual: Duration,
     mut poll: impl FnMut(MonoTime) -> Result<(bool, Option<MonoTime>), String>,
 ) {
     let executor = &site.executor;
@@ -75,9 +93,8 @@ pub(super) async fn drive(
         match poll(clock.now()) {
             Ok((true, _)) => {
                 // Now and then a round takes long, as with a slow disk.
-                let longest = if executor.chance(0.01) { 30_000 } else { 400 };
-                let work = executor.between(Duration::ZERO, Duration::from_micros(longest));
-                executor.sleep(work).await;
+                let longest = if executor.chance(0.01) { Duration::from_millis(30) } else { usual };
+                executor.sleep(executor.between(Duration::ZERO, longest)).await;
             }
             Ok((false, None)) => bell.wait().await,
             // Raft wants to run at this time even if nothing arrives, for example to start an election.
@@ -111,24 +128,39 @@ pub(super) async fn beat(id: NodeId, life: Life, site: Site) {
         executor.sleep(HEARTBEAT).await;
     }
 
-    let mut lives = BTreeMap::new();
+    if let Some(sql) = &life.sql {
+        executor.spawn(life.owner, Box::pin(sql.clone().keep_lease()));
+        executor.spawn(life.owner, Box::pin(open(sql.clone(), life.is_open.clone())));
+    }
+
+    let (mut lives, mut last_drawn) = (BTreeMap::new(), Timestamp::ZERO);
     loop {
         executor.detail(|| {
             let groups = site.network.endpoint(id).map(|endpoint| endpoint.raft.groups());
             format!("{id}: {groups:?}")
         });
         // A heartbeat that is lost is followed by another one.
-        let _ = life.client.meta(MetaRequest::Heartbeat(life.heartbeat(id))).await;
+        let answer = life.client.meta(MetaRequest::Heartbeat(life.heartbeat(id, last_drawn))).await;
+        if let Ok(MetaResponse::Heartbeat { nodes, drawn, .. }) = answer {
+            last_drawn = drawn;
 
-        // A node that has restarted has forgotten the transactions of its earlier life.
-        for node in life.client.nodes().await.unwrap_or_default() {
-            let node = node.descriptor;
-            if lives.insert(node.node, node.life) != Some(node.life) {
-                life.store.release_locks_of(node.node, node.life);
+            // A node that has restarted has forgotten the transactions of its earlier life.
+            for node in nodes.into_iter().map(|node| node.descriptor) {
+                if lives.insert(node.node, node.life) != Some(node.life) {
+                    life.store.release_locks_of(node.node, node.life);
+                }
             }
         }
         executor.sleep(HEARTBEAT).await;
     }
+}
+
+/// Loads the catalog as soon as its ranges answer.
+async fn open(sql: Arc<sql::Engine>, is_open: Arc<AtomicBool>) {
+    while sql.open().await.is_err() {
+        sql.clock().sleep(HEARTBEAT).await;
+    }
+    is_open.store(true, Ordering::Relaxed);
 }
 
 fn descriptor(id: NodeId, life: u64, site: &Site) -> NodeDescriptor {

@@ -9,26 +9,24 @@ use crate::clock::SimClock;
 use crate::executor::{Executor, Owner};
 use crate::limits::Limits;
 use crate::network::{Endpoint, Network};
-use crate::plugs::{FromTxn, NoFragments, SimOutbox, SimTransport};
+use crate::plugs::{FromTxn, NoTempSpace, SimBroadcast, SimOutbox, SimTransport};
+use crate::scenario::Scenario;
+use base::zoo::Bug;
 use base::{Clock, ClusterId, NodeId, RangeDescriptor, RangeId};
 use life::{beat, collect, drive};
 use meta::{MetaConfig, MetaMachine, MetaService};
+use query::pushdown::FragmentHost;
 use rand::Rng;
 use shard::raft::{Applier, RaftHandle, RaftLoop, RaftNotify};
 use shard::{Store, StoreEnv};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use storage::{Engine, MemDisk};
 use txn::{TxnClient, TxnEnv};
 
-/// What the disks of a world do when they are told to sync.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Disks {
-    /// They sync.
-    Honest,
-    /// Nothing, although they say so. For runs that must find something wrong.
-    Lying,
-}
+/// How long a round of the Raft loop usually takes, at most.
+const RAFT_TIME: Duration = Duration::from_micros(400);
 
 /// A node, alive or not.
 pub struct Node {
@@ -36,6 +34,8 @@ pub struct Node {
     disk: MemDisk,
     wall_offset_millis: Arc<AtomicI64>,
     life: Option<Life>,
+    /// Those of its earlier lives: see [`TxnClient::contradicted_commits`].
+    contradicted_commits: u64,
 }
 
 /// What all nodes of a world share.
@@ -46,17 +46,18 @@ pub(crate) struct Site {
     /// The nodes on which the cluster was born: voters of meta and of the first range.
     pub(crate) members: Vec<NodeId>,
     pub(crate) limits: Limits,
+    pub(crate) scenario: Scenario,
     /// Told when a life ends by itself: its disk failed.
     pub(crate) on_failure: Arc<dyn Fn(NodeId, Owner) + Send + Sync>,
 }
 
 impl Node {
-    pub(crate) fn new(id: NodeId, disks: Disks) -> Node {
+    pub(crate) fn new(id: NodeId) -> Node {
         let disk = MemDisk::new();
-        if disks == Disks::Lying {
+        if Bug::LogNotSynced.is_planted() {
             disk.ignore_syncs();
         }
-        Node { id, disk, wall_offset_millis: Arc::default(), life: None }
+        Node { id, disk, wall_offset_millis: Arc::default(), life: None, contradicted_commits: 0 }
     }
 
     /// The present life.
@@ -64,9 +65,15 @@ impl Node {
         self.life.as_ref()
     }
 
+    /// How often the record of a transaction has contradicted what a client of this node was told.
+    pub(crate) fn contradicted_commits(&self) -> u64 {
+        self.contradicted_commits + self.life().map_or(0, |life| life.client.contradicted_commits())
+    }
+
     /// Ends the life; unsynced writes are lost, but for the first few of them.
     pub(crate) fn crash(&mut self, site: &Site) {
         let Some(life) = self.life.take() else { return };
+        self.contradicted_commits += life.client.contradicted_commits();
         site.network.unplug(self.id);
         site.executor.kill(life.owner);
         let unsynced = self.disk.unsynced();
@@ -111,7 +118,7 @@ impl Node {
             peers: transport.clone(),
             router: Arc::new(FromTxn(client.clone())),
             coordinator: Arc::new(FromTxn(client.clone())),
-            pushdown: Arc::new(NoFragments),
+            pushdown: Arc::new(FragmentHost),
             config: site.limits.store(),
         });
 
@@ -134,10 +141,22 @@ impl Node {
         let _ = transport.meta.set(meta.clone());
 
         // From here on other nodes reach it.
-        site.network.plug(self.id, Endpoint { owner, store: store.clone(), meta, raft });
-        let life = Life { owner, client, engine, store };
+        let sql = site.scenario.has_sql().then(|| self.new_sql_engine(site, &client));
+        let catalog = sql.as_ref().map(|sql| sql.catalog().clone());
+        site.network.plug(self.id, Endpoint { owner, store: store.clone(), meta, raft, catalog });
+        let life = Life { owner, client, engine, store, sql, is_open: Arc::default() };
         self.spawn_loops(site, &life, raft_loop, applier, (raft_bell, apply_bell), clock);
         self.life = Some(life);
+    }
+
+    fn new_sql_engine(&self, site: &Site, client: &TxnClient) -> Arc<sql::Engine> {
+        sql::Engine::new(sql::EngineEnv {
+            client: client.clone(),
+            clock: client.clock().clone(),
+            node: self.id,
+            broadcast: Arc::new(SimBroadcast { node: self.id, network: site.network.clone() }),
+            temp: Arc::new(NoTempSpace),
+        })
     }
 
     fn new_clock(&self, site: &Site, owner: Owner) -> Arc<dyn Clock> {
@@ -198,13 +217,30 @@ impl Node {
             let poll = raft_loop.poll(|| now).map_err(|error| error.to_string())?;
             Ok((poll.did_work, poll.next_wake))
         };
-        spawn(Box::pin(drive(self.id, life.owner, site.clone(), clock.clone(), bells.0, poll)));
+        spawn(Box::pin(drive(
+            self.id,
+            life.owner,
+            site.clone(),
+            clock.clone(),
+            bells.0,
+            RAFT_TIME,
+            poll,
+        )));
 
+        applier.delay_notifications();
         let poll = move |now| {
             let did_work = applier.poll(now).map_err(|error| error.to_string())?;
             Ok((did_work, applier.next_wake()))
         };
-        spawn(Box::pin(drive(self.id, life.owner, site.clone(), clock, bells.1, poll)));
+        spawn(Box::pin(drive(
+            self.id,
+            life.owner,
+            site.clone(),
+            clock,
+            bells.1,
+            site.limits.apply_time,
+            poll,
+        )));
 
         spawn(Box::pin(beat(self.id, life.clone(), site.clone())));
         spawn(Box::pin(collect(life.clone(), self.id, site.executor.clone())));
@@ -215,7 +251,7 @@ fn new_client(site: &Site, transport: Arc<SimTransport>, clock: Arc<dyn Clock>) 
     TxnClient::new(TxnEnv {
         transport,
         clock,
-        pushdown: Arc::new(NoFragments),
+        pushdown: Arc::new(FragmentHost),
         config: site.limits.txn(),
     })
 }

@@ -12,7 +12,7 @@ use txn::{Isolation, TxnClient, TxnScan};
 /// The table.
 pub const TABLE: u32 = 105;
 /// How many rows it has, once it has any.
-pub const ROWS: u32 = 400;
+pub const ROWS: u32 = 260;
 
 /// Rewrites all rows with one value.
 pub async fn rewrite(client: TxnClient, world: Executor) -> KvResult<()> {

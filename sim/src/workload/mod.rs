@@ -9,6 +9,8 @@
 //! * `tags`: a table with an index in other ranges, rows coming and going; both agree in every snapshot.
 //! * `lists`: lists to which all clients append at SERIALIZABLE; an order of all transactions exists.
 //! * `bulk`: transactions of many commands; every snapshot shows all of one or nothing.
+//! * `spill`: transactions whose writes leave before COMMIT; all of them are there, or none.
+//! * `statements`: the workloads in SQL.
 
 pub mod bank;
 pub mod bulk;
@@ -16,6 +18,8 @@ pub mod counter;
 pub mod duty;
 pub mod ledger;
 pub mod lists;
+pub mod spill;
+pub(crate) mod statements;
 pub mod tags;
 
 use base::codec::put_i32;

@@ -117,7 +117,7 @@ impl Tables {
     pub(crate) fn bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> usize {
         let end = (!upper.is_empty()).then_some((upper.max(lower), false));
         let range = self.table(keyspace).range::<[u8], _>(stretch(lower, end));
-        range.filter_map(|(key, history)| Some(key.len() + visible(history, u64::MAX)?.len())).sum()
+        range.filter_map(|(key, history)| Some(key.len() + history.last()?.1.as_ref()?.len())).sum()
     }
 
     fn table(&self, keyspace: Keyspace) -> &BTreeMap<Bytes, History> {

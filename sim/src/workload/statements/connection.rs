@@ -1,0 +1,184 @@
+//! A client's session, with what the server's connection would do for it.
+
+use crate::clients::Clients;
+use crate::executor::Executor;
+use crate::model::{Fate, Model};
+use base::{KvError, KvResult};
+use sql::session::{ConnectParams, CopyFormat, CopyInput, Field, Format, RowSink, TxnStatus};
+use sql::{Engine, Session};
+use std::sync::Arc;
+use std::time::Duration;
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
+
+/// The part of the operations that get a cancel request, and how soon at the latest.
+const CANCELLED: f64 = 0.1;
+const CANCELLED_AFTER_MAX: Duration = Duration::from_millis(1500);
+
+/// A session. All values that it reads are whole numbers; NULL counts as 0.
+pub(super) struct Connection {
+    session: Session,
+    clients: Clients,
+}
+
+impl Connection {
+    pub(super) async fn open(engine: &Arc<Engine>, clients: Clients) -> KvResult<Connection> {
+        let params = ConnectParams { user: "postgres".into(), ..ConnectParams::default() };
+        let session = engine.connect(params).await.map_err(|_| KvError::Shutdown)?;
+        Ok(Connection { session, clients })
+    }
+
+    pub(super) async fn close(self) {
+        self.session.close().await;
+    }
+
+    pub(super) fn world(&self) -> Executor {
+        self.clients.world().clone()
+    }
+
+    pub(super) fn model(&self) -> &Model {
+        &self.clients.model
+    }
+
+    /// Reports a violation unless something holds.
+    pub(super) fn expect(&self, holds: bool, wrong: impl FnOnce() -> String) {
+        if !holds {
+            self.clients.violation(wrong());
+        }
+    }
+
+    /// BEGIN with some isolation level.
+    pub(super) fn begin_at_any_level(&self) -> String {
+        let levels = ["READ COMMITTED", "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"];
+        format!("BEGIN ISOLATION LEVEL {}", self.world().pick(&levels))
+    }
+
+    /// The client does something else for a while. Faults find it with whatever it holds.
+    pub(super) async fn think(&mut self) {
+        let world = self.world();
+        world.sleep(world.between(Duration::ZERO, Duration::from_millis(250))).await;
+    }
+
+    /// The client thinks, and may lose its patience later.
+    pub(super) async fn begin_operation(&mut self) {
+        let world = self.world();
+        self.think().await;
+        if world.chance(CANCELLED) {
+            let token = self.session.cancel_token();
+            world.after(world.between(Duration::ZERO, CANCELLED_AFTER_MAX), move || token.cancel());
+        }
+    }
+
+    /// Counts an operation, and rolls back what it has left. An error ends the session.
+    pub(super) async fn end_operation(
+        &mut self,
+        what: &'static str,
+        result: &SqlResult<()>,
+    ) -> SqlResult<()> {
+        self.model().count(what, fate(result));
+        if self.session.status() != TxnStatus::Idle {
+            self.run("ROLLBACK").await?;
+        }
+        Ok(())
+    }
+
+    /// Runs a text of statements, and returns their rows.
+    pub(super) async fn rows(&mut self, text: &str) -> SqlResult<Vec<Vec<i64>>> {
+        let world = self.world();
+        world.sleep(world.between(Duration::ZERO, Duration::from_millis(6))).await;
+        if self.session.cancel_token().is_terminated() {
+            return Err(SqlError::new(sqlstate::ADMIN_SHUTDOWN, "the connection is closed"));
+        }
+
+        let mut sink = Numbers::default();
+        let result = self.session.simple_query(&text.into(), &mut sink).await;
+        world.note(|| match &result {
+            Ok(()) => format!("{text}: {:?}", &sink.0[..sink.0.len().min(3)]),
+            Err(error) => format!("{text}: {} {}", error.code.0, error.message),
+        });
+
+        // No fault is an excuse for an internal error, and the workloads make no mistakes of syntax.
+        if let Err(error) = &result {
+            let is_excused = !error.code.0.starts_with("XX") && !error.code.0.starts_with("426");
+            self.expect(is_excused, || format!("{text}: {}", error.message));
+        }
+        result.map(|()| sink.0)
+    }
+
+    pub(super) async fn run(&mut self, text: &str) -> SqlResult<()> {
+        self.rows(text).await.map(drop)
+    }
+
+    /// Runs statements one by one, up to the first that fails.
+    pub(super) async fn run_all(&mut self, statements: &[String]) -> SqlResult<()> {
+        for statement in statements {
+            self.run(statement).await?;
+        }
+        Ok(())
+    }
+
+    /// Runs a query that has one row.
+    pub(super) async fn row(&mut self, text: &str) -> SqlResult<Vec<i64>> {
+        let mut rows = self.rows(text).await?;
+        self.expect(rows.len() == 1, || format!("{text} gives {rows:?}"));
+        rows.pop().ok_or_else(|| SqlError::internal("no row"))
+    }
+}
+
+/// What the end of a transaction's last statement means to its client.
+pub(super) fn fate<T>(result: &SqlResult<T>) -> Fate {
+    match result {
+        Ok(_) => Fate::Done,
+        Err(error) if error.code == sqlstate::T_R_STATEMENT_COMPLETION_UNKNOWN => Fate::Unknown,
+        Err(_) => Fate::Failed,
+    }
+}
+
+/// Keeps rows as numbers.
+#[derive(Default)]
+struct Numbers(Vec<Vec<i64>>);
+
+impl RowSink for Numbers {
+    fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
+        let number = |value: &Datum| match value {
+            Datum::Int4(number) => i64::from(*number),
+            Datum::Int8(number) => *number,
+            _ => 0,
+        };
+        self.0.push(row.iter().map(number).collect());
+        Ok(())
+    }
+
+    fn mark(&self) -> usize {
+        self.0.len()
+    }
+
+    fn rewind(&mut self, mark: usize) -> bool {
+        self.0.truncate(mark);
+        true
+    }
+
+    async fn ready(&mut self) -> SqlResult<()> {
+        Ok(())
+    }
+
+    async fn begin_copy_in(&mut self, _: &CopyFormat) -> SqlResult<()> {
+        Ok(())
+    }
+
+    async fn copy_data(&mut self) -> SqlResult<CopyInput> {
+        Ok(CopyInput::Done)
+    }
+
+    fn copy_out(&mut self, _: &[u8]) -> SqlResult<()> {
+        Ok(())
+    }
+
+    fn begin_rows(&mut self, _: &Arc<[Field]>, _: &[Format], _: &Settings, _: bool) {}
+    fn complete(&mut self, _: &str) {}
+    fn empty_query(&mut self) {}
+    fn suspended(&mut self) {}
+    fn notice(&mut self, _: &SqlError) {}
+    fn parameter_status(&mut self, _: &str, _: &str) {}
+    fn begin_copy_out(&mut self, _: &CopyFormat) {}
+    fn end_copy_out(&mut self) {}
+}

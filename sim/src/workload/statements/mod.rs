@@ -1,0 +1,121 @@
+//! The workloads in SQL. Their statements run in real sessions, with the catalog, its lease and its fences.
+//!
+//! * `references`: children and their parents in other ranges; no child is lost, and none is an orphan.
+//! * `schema`: indexes are built and dropped and the table is rewritten, beside writers.
+//! * `locks`: counters that are read and written under a lock; no two holders at once.
+
+mod connection;
+mod locks;
+mod references;
+mod schema;
+
+use crate::clients::Clients;
+use crate::model::Fate;
+use crate::scenario::Scenario;
+use base::{BoxFuture, KvError};
+use connection::Connection;
+use std::collections::BTreeSet;
+use std::time::Duration;
+use types::SqlResult;
+
+/// Most transactions of one session.
+const TRANSACTIONS_MAX: u64 = 4;
+
+/// Runs something in a session on some node. `None` if that fails or the node dies.
+async fn connected(
+    clients: &Clients,
+    work: impl for<'c> FnOnce(&'c mut Connection) -> BoxFuture<'c, SqlResult<()>> + Send + 'static,
+) -> Option<()> {
+    let own = clients.clone();
+    let result = clients.on_some_node(|life| {
+        let engine = life.sql().cloned();
+        Box::pin(async move {
+            let mut connection = Connection::open(&engine.ok_or(KvError::Shutdown)?, own).await?;
+            let result = work(&mut connection).await;
+            connection.close().await;
+            Ok(result.ok())
+        })
+    });
+    result.await?.ok()?
+}
+
+/// Makes the tables; false if that has to be tried again.
+pub(crate) async fn set_up(clients: &Clients) -> bool {
+    let text = match clients.cluster.scenario() {
+        Scenario::References => references::TABLES,
+        Scenario::Schema => schema::TABLES,
+        _ => locks::TABLES,
+    };
+    let made =
+        connected(clients, move |connection| Box::pin(async move { connection.run(text).await }));
+    made.await.is_some()
+}
+
+/// One session with a few transactions; `id` is unique.
+pub(crate) async fn session(clients: &Clients, id: u64) {
+    let scenario = clients.cluster.scenario();
+    let session = connected(clients, move |connection| {
+        Box::pin(async move {
+            for id in (0..TRANSACTIONS_MAX).map(|number| id * TRANSACTIONS_MAX + number) {
+                connection.begin_operation().await;
+                let (what, result) = match scenario {
+                    Scenario::References => references::one(connection, id).await,
+                    Scenario::Schema => schema::one(connection, id).await,
+                    _ => locks::one(connection, id).await,
+                };
+                connection.end_operation(what, &result).await?;
+            }
+            Ok(())
+        })
+    });
+    session.await;
+}
+
+/// No client works any more: every lock can be had, and all that was acknowledged is there.
+pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
+    let (world, scenario) = (clients.world(), clients.cluster.scenario());
+    let end = world.now() + limit.as_nanos() as u64;
+
+    while world.now() < end {
+        let checked = connected(clients, move |connection| {
+            Box::pin(async move {
+                connection.run("SET statement_timeout = '15s'").await?;
+                match scenario {
+                    Scenario::References => references::check_at_end(connection).await,
+                    Scenario::Schema => schema::check_at_end(connection).await,
+                    _ => locks::check_at_end(connection).await,
+                }
+            })
+        });
+        if checked.await.is_some() {
+            return;
+        }
+        world.sleep(Duration::from_millis(200)).await;
+    }
+    clients.violation("the final statements fail although all is well".into());
+}
+
+/// Runs the statements that insert a row which stays, and keeps account of their end.
+async fn insert_for_good(
+    connection: &mut Connection,
+    id: u64,
+    statements: &[String],
+) -> SqlResult<()> {
+    connection.model().with(|known| known.ledger.insert(id, Fate::Unknown));
+    let result = connection.run_all(statements).await;
+    connection.model().with(|known| known.ledger.insert(id, connection::fate(&result)));
+    result
+}
+
+/// Compares the ids that a query finds with what clients were told before it.
+async fn check_ledger(connection: &mut Connection, query: &str) -> SqlResult<()> {
+    let known = connection.model().with(|known| known.ledger.clone());
+    let found: BTreeSet<u64> =
+        connection.rows(query).await?.iter().map(|row| row[0] as u64).collect();
+    for (id, fate) in known {
+        let is_there = found.contains(&id);
+        connection
+            .expect(fate.allows(is_there), || format!("row {id} ({fate:?}) is there: {is_there}"));
+    }
+    Ok(())
+}
