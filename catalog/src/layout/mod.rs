@@ -78,8 +78,13 @@ pub(crate) fn set_row_key(table: &Table, row: &[Datum], out: &mut Vec<u8>) -> Sq
 /// columns are not stored.
 pub fn row_value(table: &Table, row: &[Datum]) -> SqlResult<Bytes> {
     let columns = table.columns.iter().zip(row).filter(|(column, _)| !column.is_dropped);
-    let value = tuple::encode(columns.map(|(column, datum)| (column.id, datum)));
+    let mut value = tuple::encode(columns.map(|(column, datum)| (column.id, datum)));
     check_value(&value)?;
+
+    // A transaction keeps it until COMMIT, and a long one may have as much room to spare as it has bytes.
+    if value.capacity() - value.len() > 256 {
+        value.shrink_to_fit();
+    }
     Ok(value.into())
 }
 

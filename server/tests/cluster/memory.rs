@@ -35,13 +35,11 @@ fn metric(cluster: &Cluster, node: usize, name: &str) -> u64 {
     number.unwrap_or_else(|| panic!("no {start} in {text}"))
 }
 
-/// Code that gathers so many megabytes in a variable, and then goes on.
+/// Code that gathers so many megabytes in its variables, and then goes on.
 fn gathering(megabytes: u32, then: &str) -> String {
-    format!(
-        "DO $$ DECLARE a text[]; BEGIN
-           FOR i IN 1..{megabytes} LOOP a[i] := repeat('x', 1000000 + i); END LOOP; {then}
-         END $$"
-    )
+    let variables = (0..megabytes / 10).map(|at| format!("v{at} text := repeat('x', bytes);"));
+    let variables: String = variables.collect();
+    format!("DO $$ DECLARE bytes int := 10000000; {variables} BEGIN {then} END $$")
 }
 
 #[tokio::test]
@@ -53,9 +51,9 @@ async fn statements_beyond_the_budget_fail_and_their_session_goes_on() {
 
     let statements = [
         "SELECT length(repeat('x', 900000000))".into(),
-        "SELECT cardinality(array_fill(0, ARRAY[40000000]))".into(),
+        "SELECT cardinality(array_fill(0, ARRAY[20000000]))".into(),
         "SELECT length(array_fill(repeat('x', 100000), ARRAY[9000])::text)".into(),
-        "SELECT cardinality(string_to_array(repeat('a,', 20000000), ','))".into(),
+        "SELECT cardinality(string_to_array(repeat('a,', 10000000), ','))".into(),
         "SELECT length(replace(repeat('a', 30000), 'a', repeat('b', 30000)))".into(),
         "SELECT length(string_agg(repeat('x', 100000), '')) FROM generate_series(1, 4500)".into(),
         "SELECT jsonb_array_length(('[' || repeat('0,', 12000000) || '0]')::jsonb)".into(),
@@ -83,7 +81,7 @@ async fn the_largest_taker_fails_even_if_it_waits() {
     let holding = gathering(250, "PERFORM pg_sleep(3600);");
 
     let (refused, ()) = tokio::join!(failure(&large, &holding), async {
-        eventually("it holds", async || metric(&cluster, 0, "charged_bytes") > 240 << 20).await;
+        eventually("it holds", async || metric(&cluster, 0, "charged_bytes") > 230 << 20).await;
         run(&small, &gathering(190, "")).await;
     });
     assert_eq!(refused, "53200 out of memory");

@@ -110,9 +110,12 @@ impl Derived {
             is_deferrable: parse_bool(text("default_transaction_deferrable")).unwrap_or(false),
             is_replica: text("session_replication_role") == "replica",
             follower_reads: parse_bool(text("sharddb.follower_reads")).unwrap_or(false),
-            transaction_bytes_max: text("sharddb.transaction_bytes_max")
-                .parse()
-                .unwrap_or(TRANSACTION_BYTES_MAX),
+            transaction_bytes_max: super::units::parse_integer(
+                text("sharddb.transaction_bytes_max"),
+                "B",
+            )
+            .and_then(|bytes| usize::try_from(bytes).ok())
+            .unwrap_or(TRANSACTION_BYTES_MAX),
             work_mem: guc.written("work_mem").and_then(|text| text.parse().ok()).map(kilobytes),
             temp_file_limit: text("temp_file_limit").parse().ok(),
             min_messages: least_level(text("client_min_messages")),
