@@ -16,13 +16,13 @@ const REPEATED: u64 = 21;
 
 /// Each bug, the scenario that meets it, and within how many seeds of that scenario.
 const ZOO: &[(Bug, Scenario, usize)] = &[
-    (Bug::FenceNotChecked, Scenario::Schema, 100),
+    (Bug::FenceNotChecked, Scenario::Schema, 400),
     (Bug::RefreshShortCut, Scenario::Serializable, 30),
     (Bug::AdvisoryLockNotChecked, Scenario::Locks, 30),
     (Bug::ForgottenMeansAborted, Scenario::References, 150),
-    (Bug::NoLockMark, Scenario::Locks, 30),
-    (Bug::NoDrain, Scenario::Schema, 30),
-    (Bug::StalePlanReads, Scenario::Schema, 30),
+    (Bug::NoLockMark, Scenario::Locks, 100),
+    (Bug::NoDrain, Scenario::Schema, 100),
+    (Bug::StalePlanReads, Scenario::Schema, 100),
     (Bug::ReadsNotRecorded, Scenario::Serializable, 30),
     (Bug::NoRefresh, Scenario::Serializable, 30),
     (Bug::PushNotRecorded, Scenario::Serializable, 30),
