@@ -12,7 +12,7 @@ const ELEMENT_BYTES: usize = 2;
 /// The size of a longer list is estimated from its first, its middle and its last element.
 const SHORT_LIST: usize = 8;
 
-/// Deeper levels of a document are not looked at.
+/// Deeper levels of a document are estimated from their first elements.
 const DEPTH_MAX: usize = 4;
 
 /// True if a function may take long for this value.
@@ -49,12 +49,29 @@ fn fields_size(fields: &[Datum]) -> usize {
 }
 
 fn document_size(document: &Jsonb, depth: usize) -> usize {
-    let below = |part: &Jsonb| if depth == 0 { 0 } else { document_size(part, depth - 1) };
+    let below = |part: &Jsonb| match depth {
+        0 => deep_size(part),
+        _ => document_size(part, depth - 1),
+    };
     match document {
         Jsonb::String(text) => text.len(),
         Jsonb::Array(elements) => list_size(elements, below),
         Jsonb::Object(members) => list_size(members, |(_, value)| below(value)),
         _ => 0,
+    }
+}
+
+/// A document that has doubled itself many times has short lists on all levels.
+fn deep_size(mut part: &Jsonb) -> usize {
+    let mut count = 1usize;
+    loop {
+        let (len, first) = match part {
+            Jsonb::Array(elements) => (elements.len(), elements.first()),
+            Jsonb::Object(members) => (members.len(), members.first().map(|(_, value)| value)),
+            _ => (0, None),
+        };
+        let Some(first) = first else { return count.saturating_mul(ELEMENT_BYTES) };
+        (count, part) = (count.saturating_mul(len), first);
     }
 }
 
