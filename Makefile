@@ -31,7 +31,7 @@ test: deps rocksdb fmt clippy edges deny tests
 QUICKER := --config .ci/tests.toml
 
 # Crates below which no RocksDB lies. All of their tests are compiled before the first one runs.
-LIGHT := base types wire rpc consensus meta txn catalog grammar functions query sql testkit
+LIGHT := base types wire rpc consensus meta txn schema catalog grammar functions plan binder planner executor sql testkit
 
 # `base` first: cargo runs no test before it has compiled all of them, and these are there within a minute.
 check: deps fmt

@@ -2,12 +2,13 @@
 //! which is replicated like all others: a lock outlives the leader of its range, and ends with the
 //! session that holds it.
 
-use crate::descriptor::Oid;
-use crate::fence::{FenceOwner, damaged};
+use crate::fence::damaged;
 use crate::{Catalog, CatalogError, Claim};
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::{CodecError, Direction, put_i64, put_present};
 use base::{Key, layout};
+use schema::FenceOwner;
+use schema::descriptor::Oid;
 use txn::{Txn, TxnLocked, TxnScan};
 
 /// System table of advisory locks.

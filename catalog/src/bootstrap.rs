@@ -1,15 +1,14 @@
 //! The objects that exist from the start.
 
-use crate::CatalogError;
-use crate::acl::{AclKind, EVERYBODY, right};
-use crate::changes;
-use crate::descriptor::{AclItem, Database, Descriptor, Header, Membership, Oid, Role, Schema};
 use crate::pending::CatalogChanges;
-use crate::snapshot::{
-    INFORMATION_SCHEMA, PG_CATALOG, PG_TOAST, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC, SHARDDB,
-};
-use crate::store;
+use crate::{CatalogError, changes, store};
 use base::KvError;
+use schema::acl::{AclKind, EVERYBODY, right};
+use schema::descriptor::{AclItem, Database, Descriptor, Header, Oid, Role, Schema};
+use schema::{
+    INFORMATION_SCHEMA, PG_CATALOG, PG_DATABASE_OWNER, PG_TOAST, POSTGRES_DATABASE, POSTGRES_ROLE,
+    PUBLIC, SHARDDB,
+};
 use txn::{Isolation, TxnClient};
 
 /// Writes the first descriptors unless they are there. Several processes may try at once: names
@@ -49,48 +48,6 @@ pub(crate) fn builtin_schemas() -> impl Iterator<Item = Schema> {
     let header = Header::new(PG_TOAST, 0, "pg_toast").owned_by(POSTGRES_ROLE);
     let header = header.with_comment("reserved schema for TOAST tables");
     [own, standard, cluster, Schema { header, ..Schema::default() }].into_iter()
-}
-
-/// The role that the owner of a database is a member of in it.
-pub const PG_DATABASE_OWNER: Oid = 6171;
-/// The role that may read everything.
-pub const PG_READ_ALL_DATA: Oid = 6181;
-/// The role that may write everything.
-pub const PG_WRITE_ALL_DATA: Oid = 6182;
-/// The role that may end what others do.
-pub const PG_SIGNAL_BACKEND: Oid = 4200;
-/// The role that may see what all sessions do.
-pub const PG_READ_ALL_STATS: Oid = 3375;
-/// The role that may run CHECKPOINT.
-pub const PG_CHECKPOINT: Oid = 4544;
-
-/// PostgreSQL's own roles, which are in no row: the privileges that they stand for are granted with
-/// them.
-pub(crate) fn builtin_roles() -> impl Iterator<Item = Role> {
-    const ROLES: [(Oid, &str, &[Oid]); 12] = [
-        // OID, name, and the roles that it is a member of.
-        (PG_DATABASE_OWNER, "pg_database_owner", &[]),
-        (PG_READ_ALL_DATA, "pg_read_all_data", &[]),
-        (PG_WRITE_ALL_DATA, "pg_write_all_data", &[]),
-        (3373, "pg_monitor", &[3374, 3375, 3377]),
-        (3374, "pg_read_all_settings", &[]),
-        (PG_READ_ALL_STATS, "pg_read_all_stats", &[]),
-        (3377, "pg_stat_scan_tables", &[]),
-        (4569, "pg_read_server_files", &[]),
-        (4570, "pg_write_server_files", &[]),
-        (4571, "pg_execute_server_program", &[]),
-        (PG_SIGNAL_BACKEND, "pg_signal_backend", &[]),
-        (PG_CHECKPOINT, "pg_checkpoint", &[]),
-    ];
-
-    let member =
-        |role: &Oid| Membership { role: *role, grantor: POSTGRES_ROLE, ..Membership::default() };
-    ROLES.into_iter().map(move |(oid, name, of)| Role {
-        header: Header::new(oid, 0, name),
-        inherits: true,
-        memberships: of.iter().map(member).collect(),
-        ..Role::default()
-    })
 }
 
 fn first_objects() -> Vec<Descriptor> {

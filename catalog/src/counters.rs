@@ -2,12 +2,12 @@
 //! counter once and then used up in memory by all sessions of the process; what is left of it when
 //! the process ends is skipped for ever. Index numbers are drawn one by one.
 
-use crate::descriptor::{Sequence, Table};
-use crate::layout::{index_number_key, row_id_key, sequence_key};
 use base::KvResult;
 use base::api::increment::IncrementOp;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
+use schema::descriptor::{Sequence, Table};
+use schema::layout::{index_number_key, row_id_key, sequence_key};
 use std::sync::Arc;
 use txn::TxnClient;
 

@@ -1,8 +1,7 @@
 //! What can go wrong in the catalog.
 
-use crate::names::Name;
-use crate::wire::Malformed;
 use base::KvError;
+use schema::{Malformed, Name};
 
 /// An error of the catalog, by what the caller does about it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -5,67 +5,19 @@
 //! transaction removes, so that the end of the fence and the new descriptor become visible
 //! together.
 
-use crate::descriptor::Oid;
-use crate::layout::{FENCE_TABLE, counter_key};
-use crate::table_lock::TableLock;
 use crate::{Catalog, CatalogError, Claim};
 use base::codec::{CodecError, Direction, KeyReader};
 use base::zoo::Bug;
-use base::{Key, KvError, NodeId, layout};
+use base::{Key, KvError, layout};
+use schema::descriptor::Oid;
+use schema::fence::{VERSION, is_in_the_way};
+use schema::layout::{FENCE_TABLE, counter_key};
+use schema::{Fence, FenceOwner, TableLock};
 use std::collections::BTreeMap;
 use txn::{Txn, TxnScan};
 
-/// Whose fence it is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FenceOwner {
-    pub node: NodeId,
-    /// The session, unique within the node's process.
-    pub session: u64,
-    /// When the process of the owner started, milliseconds since 1970: a fence of an earlier life
-    /// of the node has no owner any more.
-    pub process_started: u64,
-}
-
-/// A lock of one session on a table.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Fence {
-    pub owner: FenceOwner,
-    pub lock: TableLock,
-}
-
-/// Version of an owner's byte form. A row that begins with it has one fence, of a change of definitions.
-const VERSION: u8 = 1;
 /// Version of a list of fences.
 const LIST_VERSION: u8 = 2;
-
-impl FenceOwner {
-    /// Length of its byte form.
-    pub(crate) const BYTES: usize = 25;
-
-    pub(crate) fn encode(self) -> Vec<u8> {
-        let mut out = vec![VERSION];
-        out.extend_from_slice(&self.node.0.to_le_bytes());
-        out.extend_from_slice(&self.session.to_le_bytes());
-        out.extend_from_slice(&self.process_started.to_le_bytes());
-        out
-    }
-
-    pub(crate) fn decode(bytes: &[u8]) -> Result<FenceOwner, CodecError> {
-        let (&[VERSION], rest) = bytes.split_at_checked(1).ok_or(CodecError("fence"))? else {
-            return Err(CodecError("fence version"));
-        };
-        let number = |at: usize| -> Result<u64, CodecError> {
-            let bytes = rest.get(at * 8..at * 8 + 8).ok_or(CodecError("fence"))?;
-            bytes.try_into().map(u64::from_le_bytes).map_err(|_| CodecError("fence"))
-        };
-
-        Ok(FenceOwner {
-            node: NodeId(number(0)?),
-            session: number(1)?,
-            process_started: number(2)?,
-        })
-    }
-}
 
 fn encode(fences: &[Fence]) -> Vec<u8> {
     let mut out = vec![LIST_VERSION];
@@ -138,11 +90,6 @@ pub async fn take(
     // Also if the row stays as it is: another session may be about to remove the owner as abandoned.
     txn.put(key, encode(&fences).into());
     Ok(None)
-}
-
-/// True for a fence of another owner that keeps this lock out.
-pub(crate) fn is_in_the_way(fence: &Fence, wanted: Fence) -> bool {
-    fence.owner != wanted.owner && fence.lock.conflicts(wanted.lock)
 }
 
 /// Removes an owner's fences of a table with the transaction's commit; false when there are none any

@@ -8,12 +8,11 @@
 //! back in its own. So the note outlives a rollback, a failure and the end of the process. As long
 //! as the table's fence stands the work may still be under way; note and fence go in one commit.
 
-use crate::CatalogError;
-use crate::descriptor::Oid;
-use crate::fence;
-use crate::layout::GARBAGE_TABLE;
+use crate::{CatalogError, fence};
 use base::codec::{CodecError, Direction, KeyReader, put_i64, put_present};
 use base::{Key, KvError, Span, layout};
+use schema::descriptor::Oid;
+use schema::layout::GARBAGE_TABLE;
 use std::collections::BTreeSet;
 use txn::{Isolation, Txn, TxnClient, TxnScan};
 

@@ -8,14 +8,15 @@
 //! A transaction locks the object before it changes a page, and so every two of them come one after the other.
 
 use crate::CatalogError;
-use crate::descriptor::{AclItem, Oid};
-use crate::layout::LARGE_OBJECT_TABLE;
-use crate::record::{UnknownFields, get_field, record};
-use crate::wire::{Malformed, Wire};
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::{Direction, KeyReader, put_i64, put_present};
 use base::{Key, Span, layout};
 use bytes::Bytes;
+use schema::descriptor::{AclItem, Oid};
+use schema::layout::LARGE_OBJECT_TABLE;
+use schema::record::{get_field, record};
+use schema::wire::Wire;
+use schema::{Malformed, UnknownFields};
 use txn::{Txn, TxnLocked, TxnScan};
 
 /// Bytes of a page.

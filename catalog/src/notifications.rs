@@ -9,13 +9,14 @@
 //! number is missing.
 
 use crate::CatalogError;
-use crate::descriptor::Oid;
-use crate::layout::NOTIFICATION_TABLE;
-use crate::record::{get_field, plain_record};
-use crate::wire::{Malformed, Wire};
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::{Direction, KeyReader, put_i64, put_present};
 use base::{Key, KvError, Span, layout};
+use schema::Malformed;
+use schema::descriptor::Oid;
+use schema::layout::NOTIFICATION_TABLE;
+use schema::record::{get_field, plain_record};
+use schema::wire::Wire;
 use txn::{Isolation, Txn, TxnClient, TxnLocked, TxnScan};
 
 /// How long rows stay at least.

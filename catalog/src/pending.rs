@@ -1,17 +1,16 @@
 //! What a transaction has changed in the catalog and not committed yet.
 
-use crate::descriptor::{Descriptor, Oid};
-use crate::map::Map;
-use crate::snapshot::CatalogSnapshot;
-use crate::statistics::Statistics;
 use parking_lot::Mutex;
+use schema::descriptor::{Descriptor, Oid};
+use schema::map::Map;
+use schema::{CatalogSnapshot, Statistics};
 use std::sync::Arc;
 
 /// Statistics that a transaction has made. It plans by them before others do. Copies are cheap.
 #[derive(Clone, Default)]
-pub struct Analysed(Map<Oid, Arc<Statistics>>);
+pub struct PendingStatistics(Map<Oid, Arc<Statistics>>);
 
-impl Analysed {
+impl PendingStatistics {
     /// Those of a table, if there are new ones.
     pub fn get(&self, table: Oid) -> Option<&Arc<Statistics>> {
         self.0.get(&table)
@@ -26,7 +25,7 @@ pub struct CatalogChanges {
     /// Objects made by the transaction itself: no other session can be using them.
     created: Map<Oid, ()>,
     /// Tables with new statistics.
-    analysed: Analysed,
+    analysed: PendingStatistics,
     /// The catalog with all changes so far, once it was asked for: each further change is added to
     /// it, so that a transaction of many statements does not apply all changes for each of them.
     seen: Mutex<Option<Arc<CatalogSnapshot>>>,
@@ -92,7 +91,7 @@ impl CatalogChanges {
     }
 
     /// New statistics.
-    pub fn statistics(&self) -> Analysed {
+    pub fn statistics(&self) -> PendingStatistics {
         self.analysed.clone()
     }
 
@@ -135,7 +134,7 @@ impl CatalogChanges {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::descriptor::{Header, Table, TableKind};
+    use schema::descriptor::{Header, Table, TableKind};
 
     fn table(oid: Oid, name: &str) -> Descriptor {
         Table::new(Header::new(oid, 2200, name), TableKind::Ordinary).into()

@@ -1,14 +1,13 @@
 //! Descriptors and names as rows: the only code that reads or writes them.
 
-use crate::CatalogError;
-use crate::descriptor::{Descriptor, Oid};
-use crate::layout::{DESCRIPTOR_TABLE, NAME_TABLE, counter_key};
-use crate::names::Name;
 use crate::pending::CatalogChanges;
-use crate::statistics;
+use crate::{CatalogError, statistics};
 use base::api::lock::{LockStrength, LockWait};
 use base::{Key, layout};
 use bytes::Bytes;
+use schema::Name;
+use schema::descriptor::{Descriptor, Oid};
+use schema::layout::{DESCRIPTOR_TABLE, NAME_TABLE, counter_key};
 use std::collections::{BTreeMap, BTreeSet};
 use txn::{Txn, TxnLocked, TxnScan};
 
@@ -94,7 +93,7 @@ pub(crate) async fn read(
     let pairs = oids.iter().zip(values);
     Ok(pairs
         .map(|(oid, value)| Ok((*oid, decode(value)?)))
-        .collect::<Result<_, crate::Malformed>>()?)
+        .collect::<Result<_, schema::Malformed>>()?)
 }
 
 fn names_of(descriptor: &Descriptor) -> BTreeSet<Name> {

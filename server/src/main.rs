@@ -42,7 +42,7 @@ const SHUTDOWN: Duration = Duration::from_secs(2);
 const COMPUTING_MAX: usize = 4_096;
 
 /// Size of a thread's stack. Only what is used of it takes memory. Statements are copied, run and dropped by recursion,
-/// for which half of it is enough: see `query::plan::walk`.
+/// for which half of it is enough: see `plan::walk`.
 const STACK: usize = 64 << 20;
 
 fn main() -> ExitCode {

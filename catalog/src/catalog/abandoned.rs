@@ -6,10 +6,10 @@
 //! name their storage.** Mostly that is known without a read.
 
 use super::Catalog;
-use crate::descriptor::{Descriptor, Table};
-use crate::snapshot::CatalogSnapshot;
 use crate::{CatalogError, store};
 use base::{KvError, Timestamp};
+use schema::CatalogSnapshot;
+use schema::descriptor::{Descriptor, Table};
 use txn::Isolation;
 
 impl Catalog {

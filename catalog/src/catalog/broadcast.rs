@@ -15,14 +15,13 @@
 
 use super::Catalog;
 use super::drain::Drain;
-use crate::CatalogError;
-use crate::changes::{self};
-use crate::descriptor::Oid;
-use crate::fence::FenceOwner;
+use crate::{CatalogError, changes};
 use base::meta_api::{CATALOG_VERSION, LEASE_DURATION, MetaRequest, NodeStatus};
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvResult, MonoTime, NodeId, Timestamp};
 use futures::future::try_join_all;
+use schema::FenceOwner;
+use schema::descriptor::Oid;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;

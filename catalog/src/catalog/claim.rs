@@ -6,10 +6,10 @@
 //! writes it, so a claim that comes later fails the commit of the removal.
 
 use super::Catalog;
-use crate::fence::FenceOwner;
 use base::Key;
 use base::meta_api::LeaseEpoch;
 use parking_lot::Mutex;
+use schema::FenceOwner;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

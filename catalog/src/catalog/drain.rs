@@ -2,11 +2,11 @@
 
 use super::Catalog;
 use crate::CatalogError;
-use crate::descriptor::Oid;
-use crate::table_lock::TableLock;
 use base::Timestamp;
 use base::zoo::Bug;
 use parking_lot::Mutex;
+use schema::TableLock;
+use schema::descriptor::Oid;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -24,19 +24,19 @@ pub struct Drain {
 }
 
 /// A drain that is noted as long as it lasts.
-struct Draining<'a> {
+struct DrainGuard<'a> {
     all: &'a Mutex<Vec<(Drain, Timestamp)>>,
     own: (Drain, Timestamp),
 }
 
-impl<'a> Draining<'a> {
-    fn begin(all: &'a Mutex<Vec<(Drain, Timestamp)>>, own: (Drain, Timestamp)) -> Draining<'a> {
+impl<'a> DrainGuard<'a> {
+    fn begin(all: &'a Mutex<Vec<(Drain, Timestamp)>>, own: (Drain, Timestamp)) -> DrainGuard<'a> {
         all.lock().push(own);
-        Draining { all, own }
+        DrainGuard { all, own }
     }
 }
 
-impl Drop for Draining<'_> {
+impl Drop for DrainGuard<'_> {
     fn drop(&mut self) {
         let mut all = self.all.lock();
         if let Some(place) = all.iter().position(|drain| *drain == self.own) {
@@ -73,7 +73,7 @@ impl Catalog {
         // New pins carry the version that is loaded by now, so those of older versions only become
         // fewer.
         if let Some(drain) = drain.filter(|_| !Bug::NoDrain.is_planted()) {
-            let _noted = Draining::begin(&self.draining, (drain, at));
+            let _noted = DrainGuard::begin(&self.draining, (drain, at));
             while is_pinned(&self.pins.lock(), drain, at) {
                 self.clock.sleep(DRAIN_POLL).await;
             }

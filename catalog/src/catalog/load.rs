@@ -2,21 +2,19 @@
 
 use super::Catalog;
 use crate::changes::{self, News};
-use crate::descriptor::{Descriptor, Oid};
-use crate::fence::Fence;
-use crate::map::Map;
-use crate::snapshot::CatalogSnapshot;
-use crate::statistics::{self, Statistics};
-use crate::{CatalogError, bootstrap, fence, store};
+use crate::{CatalogError, bootstrap, fence, statistics, store};
 use base::Timestamp;
 use base::layout::FIRST_USER_OID;
+use schema::descriptor::{Descriptor, Oid};
+use schema::map::Map;
+use schema::{CatalogSnapshot, Fence, Statistics, builtin_roles};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use txn::{Isolation, Txn};
 
 #[derive(Clone)]
-pub(super) struct Loaded {
+pub(super) struct LoadedCatalog {
     pub(super) snapshot: Arc<CatalogSnapshot>,
     pub(super) at: Timestamp,
     /// By table.
@@ -66,7 +64,7 @@ impl Catalog {
     }
 
     /// Reads everything.
-    async fn whole(&self, txn: &mut Txn, at: Timestamp) -> Result<Loaded, CatalogError> {
+    async fn whole(&self, txn: &mut Txn, at: Timestamp) -> Result<LoadedCatalog, CatalogError> {
         let objects = store::load(txn).await?;
         let fences = fence::load(txn).await?;
         let snapshot = Arc::new(with_builtin(objects, &self.builtin).with_fences(fences));
@@ -78,7 +76,7 @@ impl Catalog {
         for (table, found) in statistics::load(txn).await? {
             statistics.insert(table, Arc::new(found));
         }
-        Ok(Loaded { snapshot, at, statistics })
+        Ok(LoadedCatalog { snapshot, at, statistics })
     }
 }
 
@@ -101,11 +99,11 @@ async fn is_complete(
 
 /// Reads what has changed since an earlier load.
 async fn changed(
-    known: Loaded,
+    known: LoadedCatalog,
     news: &News,
     txn: &mut Txn,
     at: Timestamp,
-) -> Result<Loaded, CatalogError> {
+) -> Result<LoadedCatalog, CatalogError> {
     let objects = store::read(txn, &news.objects).await?;
     let fences = changed_fences(known.snapshot.fences(), news, txn).await?;
 
@@ -128,7 +126,7 @@ async fn changed(
     for (dropped, _) in objects.iter().filter(|(_, object)| object.is_none()) {
         statistics.remove(dropped);
     }
-    Ok(Loaded { snapshot, at, statistics })
+    Ok(LoadedCatalog { snapshot, at, statistics })
 }
 
 /// The fences that stand now. Those of thousands of tables leave deleted rows behind, so only the rows that have
@@ -155,7 +153,7 @@ async fn changed_fences(
 
 pub(super) fn with_builtin(objects: Vec<Descriptor>, builtin: &[Descriptor]) -> CatalogSnapshot {
     let schemas = bootstrap::builtin_schemas().map(|s| Descriptor::Schema(Arc::new(s)));
-    let roles = bootstrap::builtin_roles().map(Descriptor::from);
+    let roles = builtin_roles::builtin_roles().map(Descriptor::from);
     let builtin = builtin.iter().cloned();
     CatalogSnapshot::new(objects.into_iter().chain(schemas).chain(roles).chain(builtin))
 }

@@ -25,18 +25,16 @@ pub use drain::{DRAIN_TIMEOUT, Drain};
 pub use pin::Pin;
 
 use crate::changes::Log;
-use crate::descriptor::{Descriptor, Oid};
-use crate::map::Map;
-use crate::snapshot::CatalogSnapshot;
-use crate::statistics::Statistics;
 use crate::sweeper::Sweeper;
-use crate::table_lock::TableLock;
 use crate::{CatalogError, bootstrap};
 use base::{Clock, Timestamp};
 use claim::Claims;
 use lease::Lease;
-use load::{Loaded, with_builtin};
+use load::{LoadedCatalog, with_builtin};
 use parking_lot::{Mutex, RwLock};
+use schema::descriptor::{Descriptor, Oid};
+use schema::map::Map;
+use schema::{CatalogSnapshot, Statistics, TableLock};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -48,7 +46,7 @@ pub struct Catalog {
     clock: Arc<dyn Clock>,
     broadcast: Arc<dyn CatalogBroadcast>,
     builtin: Vec<Descriptor>,
-    current: RwLock<Loaded>,
+    current: RwLock<LoadedCatalog>,
     /// Id of the current snapshot, to be compared without a lock.
     current_id: AtomicU64,
     lease: Lease,
@@ -83,7 +81,7 @@ impl Catalog {
             broadcast,
             builtin,
             current_id: AtomicU64::new(snapshot.id()),
-            current: RwLock::new(Loaded {
+            current: RwLock::new(LoadedCatalog {
                 snapshot,
                 // Older than every commit, so that the first load reads everything.
                 at: Timestamp::ZERO,

@@ -2,12 +2,11 @@
 
 use super::Catalog;
 use super::drain::{Drain, is_pinned};
-use super::load::Loaded;
-use crate::descriptor::Oid;
-use crate::fence::{Fence, FenceOwner};
-use crate::table_lock::TableLock;
+use super::load::LoadedCatalog;
 use base::Timestamp;
 use base::meta_api::LeaseEpoch;
+use schema::descriptor::Oid;
+use schema::{Fence, FenceOwner, TableLock};
 use std::sync::Arc;
 
 /// A transaction uses a table under one version of the catalog; dropping the pin lets drains of the
@@ -110,7 +109,7 @@ impl Catalog {
     }
 
     /// `current` is locked: a newer version that is adopted afterwards finds the pin.
-    fn add_pin(self: &Arc<Self>, current: &Loaded, table: Oid, lock: TableLock) -> Pin {
+    fn add_pin(self: &Arc<Self>, current: &LoadedCatalog, table: Oid, lock: TableLock) -> Pin {
         let epoch = self.lease_epoch();
         *self.pins.lock().entry((table, lock, current.at)).or_insert(0) += 1;
         Pin { catalog: self.clone(), table, lock, at: current.at, epoch }

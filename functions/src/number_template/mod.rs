@@ -11,7 +11,7 @@ use special::{roman, scientific, scientific_float};
 use std::cell::RefCell;
 use std::rc::Rc;
 use types::oid::*;
-use types::{Datum, Kept, Numeric, SqlResult, numeric};
+use types::{Datum, Numeric, ParseCache, SqlResult, numeric};
 
 /// A piece of a number template.
 #[derive(Clone, Copy, PartialEq)]
@@ -82,7 +82,7 @@ pub(super) struct Template {
 
 thread_local! {
     /// A query has the same template for all rows.
-    static READ: RefCell<Kept<Template>> = const { RefCell::new(Kept::new()) };
+    static READ: RefCell<ParseCache<Template>> = const { RefCell::new(ParseCache::new()) };
 }
 
 impl Template {

@@ -15,7 +15,7 @@ use crate::cli::Role;
 use crate::exit::Failure;
 use crate::turns::in_turns;
 use base::{NodeId, Transport};
-use query::pushdown::FragmentHost;
+use executor::pushdown::FragmentHost;
 use rpc::{Pool, RpcConfig};
 use shard::Store;
 use sql::Engine as SqlEngine;
@@ -33,7 +33,7 @@ impl Foundation {
 
         // `types` checks the values of domains, but only `query` can evaluate the expression of a
         // CHECK.
-        types::set_domain_checker(query::bind::check_domain_value);
+        types::set_domain_checker(binder::check_domain_value);
 
         // All services send through the transport, and it needs the local ones in turn: so it is
         // created first, and they are added to it afterwards.

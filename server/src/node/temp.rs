@@ -2,7 +2,7 @@
 
 use crate::turns;
 use base::BoxFuture;
-use query::exec::spill::{TempFile, TempSpace};
+use executor::spill::{TempFile, TempSpace};
 use rustix::io::Errno;
 use std::fs::{File, Permissions};
 use std::future::ready;

@@ -6,7 +6,7 @@ use crate::session::quote;
 use crate::session::view::SessionView;
 use crate::views::missing::missing_object;
 use catalog::{Descriptor, Oid};
-use query::bind::CatalogView;
+use plan::CatalogView;
 use types::{Datum, SqlError, SqlResult, oid, sqlstate};
 
 /// What a question is about.

@@ -14,7 +14,7 @@ pub(crate) fn acl_kind(object: &Descriptor) -> Option<AclKind> {
         Descriptor::Type(_) => AclKind::Type,
         Descriptor::Function(_) => AclKind::Function,
         Descriptor::Role(_)
-        | Descriptor::Preset(_)
+        | Descriptor::DbRoleSetting(_)
         | Descriptor::Extension(_)
         | Descriptor::EventTrigger(_)
         | Descriptor::Operator(_)
@@ -52,7 +52,7 @@ pub(crate) fn word(object: &Descriptor) -> &'static str {
             _ => "function",
         },
         Descriptor::Role(_) => "role",
-        Descriptor::Preset(_) => "setting",
+        Descriptor::DbRoleSetting(_) => "setting",
         Descriptor::Extension(_) => "extension",
         Descriptor::EventTrigger(_) => "event trigger",
         Descriptor::Operator(_) => "operator",

@@ -7,7 +7,7 @@ use super::{Acting, denied, word};
 use crate::session::view::SessionView;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, TableKind};
-use query::bind::Access;
+use plan::Access;
 use std::collections::BTreeSet;
 use types::SqlResult;
 

@@ -11,7 +11,7 @@ use crate::session::query::catalog_changed;
 use base::{Key, KvError, layout as keys};
 use catalog::layout::{IndexEntry, RowReader, read_key, row_span};
 use catalog::{CatalogError, Index, RowWriter, Table};
-use query::exec::{Context, ExecError, PartialIndexes};
+use executor::{Context, ExecError, PartialIndexes};
 use std::sync::Arc;
 use txn::{Isolation, Txn, TxnScan, TxnScanPage};
 use types::{Datum, SqlError, SqlResult};

@@ -8,7 +8,7 @@ use crate::session::stored::columns_in;
 use crate::session::view::SessionView;
 use catalog::{Oid, Table};
 use grammar::type_reference;
-use query::bind::{self, CatalogView};
+use plan::CatalogView;
 use sqlparser::ast::{Expr, Function, FunctionArguments, ObjectName, UnaryOperator, Value};
 use std::sync::Arc;
 use types::{Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -27,13 +27,13 @@ impl Ddl<'_> {
 
         // A default cannot read columns, so it is checked without the table.
         if let Some(expr) = default {
-            self.check_expression(expr, None, bind::Stored::Default, ty)
+            self.check_expression(expr, None, binder::Stored::Default, ty)
                 .map_err(|e| default_error(e, &name, "default"))?;
             table.columns[position].default = self.default_text(expr, ty)?;
         }
 
         if let Some(expr) = generated {
-            self.check_expression(expr, Some(table), bind::Stored::Generated, ty)
+            self.check_expression(expr, Some(table), binder::Stored::Generated, ty)
                 .map_err(|e| default_error(e, &name, "generation"))?;
             let text = self.stored_text(expr, Some(table), ty)?;
             check_generation(table, &text)?;
@@ -97,7 +97,7 @@ fn constant(expr: &Expr, column: SqlType, view: &Arc<SessionView>) -> SqlResult<
         Expr::Cast { expr, data_type, .. } => match &**expr {
             Expr::Value(value) => match &value.value {
                 Value::SingleQuotedString(text) | Value::EscapedStringLiteral(text) => {
-                    literal(text, bind::data_type(data_type, &**view)?, view)
+                    literal(text, binder::data_type(data_type, &**view)?, view)
                 }
                 _ => Ok(None),
             },

@@ -5,7 +5,7 @@ use super::messages::{not_of_kind, system_catalog};
 use super::schema::check_schema_exists;
 use crate::session::names::simple;
 use catalog::{Table, TableKind};
-use query::bind::CatalogView;
+use plan::CatalogView;
 use sqlparser::ast::{ObjectName, ObjectType};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};

@@ -98,9 +98,9 @@ use crate::session::session::make_view;
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
+use binder::{BindContext, Stored};
 use catalog::{Oid, Table};
 use grammar::Utility;
-use query::bind::{BindContext, Stored};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
 use types::{SqlResult, SqlType};
@@ -195,6 +195,6 @@ impl Ddl<'_> {
         let names = Some(types::Names(view.clone()));
         let settings = types::Settings { names, ..self.shared.settings() };
         let context = BindContext::new(self.sql, &*view, &settings);
-        query::bind::check_stored(expr, table, stored, target, &context)
+        binder::check_stored(expr, table, stored, target, &context)
     }
 }

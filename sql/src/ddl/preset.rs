@@ -5,7 +5,7 @@ use crate::access::refused;
 use crate::session::guc;
 use crate::session::identity::check_may_set;
 use crate::session::names::{fold, parts};
-use catalog::{Descriptor, Header, Oid, Preset, SYSTEM, Setting};
+use catalog::{DbRoleSetting, Descriptor, Header, Oid, SYSTEM, Setting};
 use grammar::utility::PresetOf;
 use grammar::utility::function::FunctionOption;
 use types::{SqlError, SqlResult};
@@ -29,14 +29,19 @@ impl Ddl<'_> {
             database => self.view().need_owner(database)?,
         }
 
-        let known = self.view().catalog.preset(database, role).map(|preset| preset.oid);
+        let known = self.view().catalog.db_role_setting(database, role).map(|preset| preset.oid);
         let old = match known {
             Some(oid) => Some(self.lock(oid).await?),
             None => None,
         };
         let mut preset = match &old {
-            Some(Descriptor::Preset(preset)) => Preset::clone(preset),
-            _ => Preset { header: Header::new(0, 0, ""), database, role, ..Preset::default() },
+            Some(Descriptor::DbRoleSetting(preset)) => DbRoleSetting::clone(preset),
+            _ => DbRoleSetting {
+                header: Header::new(0, 0, ""),
+                database,
+                role,
+                ..DbRoleSetting::default()
+            },
         };
         self.change_settings(&mut preset.settings, change)?;
 
@@ -97,7 +102,7 @@ impl Ddl<'_> {
     pub(super) async fn drop_presets(&mut self, of: Oid) -> SqlResult<()> {
         let view = self.view();
         let presets = view.catalog.referencing(of);
-        let presets = presets.filter(|object| matches!(object, Descriptor::Preset(_)));
+        let presets = presets.filter(|object| matches!(object, Descriptor::DbRoleSetting(_)));
         let presets: Vec<Oid> = presets.map(Descriptor::oid).collect();
         for preset in presets {
             let old = self.lock(preset).await?;

@@ -6,7 +6,7 @@ use base::layout::{PRIMARY_INDEX, table_span};
 use base::{BoxFuture, KvError};
 use catalog::layout::{IndexEntry, RowReader, row_span};
 use catalog::{Index, RowWriter, Table};
-use query::exec::{ExecError, ExecResult, Kv, RowExpr};
+use executor::{ExecError, ExecResult, Kv, RowExpr};
 use std::sync::Arc;
 use txn::TxnScan;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};

@@ -5,10 +5,10 @@
 use super::Ddl;
 use crate::session::quote::literal;
 use crate::session::stored::expression_text;
+use binder::notes::spliced;
+use binder::{BindContext, StoredPart};
 use catalog::{Oid, Table};
 use grammar::{column_reference, function_reference, type_reference, with_operators};
-use query::bind::notes::spliced;
-use query::bind::{self, BindContext, StoredPart};
 use sqlparser::ast::Expr;
 use std::ops::Range;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ impl Ddl<'_> {
         table: Option<&Table>,
         target: SqlType,
     ) -> SqlResult<String> {
-        self.kept_text(expr, |context| bind::parts_of(table, Some(target), context))
+        self.kept_text(expr, |context| binder::parts_of(table, Some(target), context))
     }
 
     /// The same for WHEN of a trigger of the table.
@@ -32,7 +32,7 @@ impl Ddl<'_> {
         condition: &Expr,
         table: &Arc<Table>,
     ) -> SqlResult<String> {
-        self.kept_text(condition, |context| bind::parts_of_condition(table, context))
+        self.kept_text(condition, |context| binder::parts_of_condition(table, context))
     }
 
     /// True when two stored expressions, each over the columns of its table, say the same. They may be kept in other

@@ -5,7 +5,7 @@ use super::related::children_of;
 use super::table_facts::refers_to;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, Statistics, Table, TableLock, TriggerTiming, statistics};
-use query::bind::CatalogView;
+use plan::CatalogView;
 use sqlparser::ast::{CascadeOption, Truncate, TruncateIdentityOption};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};

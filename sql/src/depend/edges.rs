@@ -58,7 +58,7 @@ impl Edges<'_> {
             Descriptor::Database(_)
             | Descriptor::Schema(_)
             | Descriptor::Role(_)
-            | Descriptor::Preset(_) => {}
+            | Descriptor::DbRoleSetting(_) => {}
         }
     }
 

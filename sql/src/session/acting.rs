@@ -5,7 +5,7 @@ use super::guc::ActingAs;
 use super::shared::Shared;
 use super::view::SessionView;
 use catalog::Oid;
-use query::exec::Acting;
+use executor::Acting;
 use std::sync::Arc;
 
 /// The role that counted before.

@@ -8,7 +8,6 @@ use super::prepared::Statement;
 use super::session::Session;
 use super::{Field, Format, apart, errors};
 use bytes::Bytes;
-use query::bind;
 use std::sync::Arc;
 use types::size_limits::LARGE_BYTES;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -117,7 +116,7 @@ impl Session {
                 // The name of an object needs the catalog.
                 Some(bytes) if types::is_reg(ty.oid) && format == Format::Text => {
                     let text = text_of(bytes).map_err(in_parameter)?;
-                    bind::resolve_reg_constant(&*self.view(), ty.oid, text)?
+                    binder::resolve_reg_constant(&*self.view(), ty.oid, text)?
                 }
                 Some(bytes) => {
                     let text = self.binary_text(*ty, format, bytes).map_err(in_parameter)?;

@@ -10,7 +10,7 @@ use super::prepared::Statement;
 use super::shared::Shared;
 use super::view::SessionView;
 use super::{Format, blocks, errors, names, pins};
-use ::query::exec::spill::KeptRows;
+use executor::spill::CursorRows;
 use sqlparser::ast::{self, SetExpr};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
@@ -114,7 +114,7 @@ impl Declaring<'_> {
             is_held: false,
             wants_hold,
             listing: Some(self.shared.cursors.add(number, listed)),
-            kept: (wants_hold || can_scroll).then(|| KeptRows::new(self.shared.room())),
+            kept: (wants_hold || can_scroll).then(|| CursorRows::new(self.shared.limits())),
             keeps_all: wants_hold || declare.scroll == Some(true),
             is_one_way: !can_scroll,
             position: 0,

@@ -5,7 +5,7 @@ use super::referential::plan_text;
 use super::stored::expression_text;
 use super::view::SessionView;
 use catalog::{Column, Index, Oid, Table};
-use query::plan::Plan;
+use plan::Plan;
 use std::sync::Arc;
 use types::SqlResult;
 

@@ -116,7 +116,7 @@ impl FunctionEnv for SessionView {
     }
 
     fn reg_lookup(&self, reg_type: Oid, name: &str) -> SqlResult<Option<Oid>> {
-        use query::bind::CatalogView;
+        use plan::CatalogView;
         match CatalogView::reg_oid(self, reg_type, name) {
             Some(found) => Ok(Some(found)),
             None => super::reg_text::problem(reg_type, name).map_or(Ok(None), Err),
@@ -124,7 +124,7 @@ impl FunctionEnv for SessionView {
     }
 
     fn reg_missing(&self, reg_type: Oid, name: &str) -> SqlError {
-        query::bind::no_such_object(self, reg_type, name)
+        binder::no_such_object(self, reg_type, name)
     }
 
     fn catalog_function(&self, name: &str, args: &[Datum]) -> Option<SqlResult<Datum>> {

@@ -8,10 +8,10 @@ use super::{
 use crate::views;
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
-use query::bind::catalog_view::{HostFunction, Relation};
-use query::exec::spill::Room;
-use query::exec::{Acting, Action, ExecResult, Firing, Host, Kv, WantedRows};
-use query::plan::Plan;
+use executor::spill::ResourceLimits;
+use executor::{Acting, Action, ExecResult, Firing, Host, Kv, WantedRows};
+use plan::Plan;
+use plan::catalog_view::{HostFunction, Relation};
 use std::sync::Arc;
 use std::time::Duration;
 use types::{Datum, Record, SqlError, SqlResult};
@@ -104,8 +104,8 @@ impl Host for SessionView {
         self.shared.engine.clock().compute(Box::new(move || drop(remains)));
     }
 
-    fn room(&self) -> Room {
-        self.shared.room()
+    fn limits(&self) -> ResourceLimits {
+        self.shared.limits()
     }
 
     fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, SqlResult<i64>> {

@@ -5,7 +5,7 @@ use super::transaction::Transaction;
 use base::api::lock::{LockStrength, LockWait};
 use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
 use bytes::Bytes;
-use query::exec::Kv;
+use executor::Kv;
 use std::any::Any;
 use txn::{TxnLocked, TxnScan, TxnScanPage};
 

@@ -91,7 +91,7 @@ fn set_initial(
 /// What is set for all sessions, for the database and for the role. A setting that is wrong by now
 /// must not keep the role from logging in.
 fn set_stored(guc: &mut Guc, catalog: &CatalogSnapshot, role: &Role, database: Oid) {
-    for setting in catalog.presets(database).flat_map(|preset| &preset.settings) {
+    for setting in catalog.db_role_settings(database).flat_map(|preset| &preset.settings) {
         if let Err(error) = set_initial(guc, catalog, role, &setting.name, &setting.value) {
             tracing::warn!(%error, "a setting of a database or of all roles was skipped");
         }

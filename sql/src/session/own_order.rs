@@ -1,4 +1,4 @@
-//! Values in the order that a function of a user gives them: see [`query::bind::ORDER_KEY`].
+//! Values in the order that a function of a user gives them: see [`binder::ORDER_KEY`].
 //!
 //! The session keeps the values that a transaction has compared in their order, and gives each one a key between
 //! those of its neighbours. A key never changes, so rows that were sorted by it stay so.
@@ -6,9 +6,9 @@
 use super::functions::host_function;
 use super::language;
 use super::view::SessionView;
-use query::bind::catalog_view::HostFunction;
-use query::bind::{ORDER_KEY, ORDER_VALUE};
-use query::exec::{ExecError, Kv};
+use binder::{ORDER_KEY, ORDER_VALUE};
+use executor::{ExecError, Kv};
+use plan::catalog_view::HostFunction;
 use rustc_hash::FxHashMap;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;

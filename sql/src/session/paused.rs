@@ -9,7 +9,7 @@ use super::prepared::Statement;
 use super::session::Session;
 use super::sink::NoSink;
 use base::BoxFuture;
-use query::exec::spill::KeptRows;
+use executor::spill::CursorRows;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::Txn;
@@ -249,7 +249,7 @@ impl TakeRow for Skipper {
 }
 
 /// Rows are kept for a cursor that can go back.
-impl TakeRow for KeptRows {
+impl TakeRow for CursorRows {
     fn take(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.push(row);
         Ok(())

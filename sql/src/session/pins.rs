@@ -11,7 +11,7 @@ use base::Timestamp;
 use base::api::lock::LockStrength;
 use base::zoo::Bug;
 use catalog::{CatalogChanges, CatalogSnapshot, Fence, Oid, Table, TableLock};
-pub(crate) use query::exec::transaction_too_large as too_large;
+pub(crate) use executor::transaction_too_large as too_large;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

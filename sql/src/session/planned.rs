@@ -8,9 +8,8 @@ use super::view::SessionView;
 use crate::access::Needs;
 use base::api::lock::LockStrength;
 use catalog::{Oid, TableLock};
-use query::bind::Command;
-use query::exec::{self, Batch, Execution};
-use query::plan::Plan;
+use executor::Execution;
+use plan::{Batch, Command, Plan};
 use std::collections::VecDeque;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -167,8 +166,8 @@ impl Planned {
     ) -> Run {
         let (mut settings, host) = (settings, self.view.for_functions());
         settings.names = Some(types::Names(host.clone()));
-        let context = exec::Context { host, settings: settings.clone() };
-        let execution = exec::start(&self.plan, params, context);
+        let context = executor::Context { host, settings: settings.clone() };
+        let execution = executor::start(&self.plan, params, context);
         Run { execution, planned: self.clone(), settings, rows_sent: 0 }
     }
 }

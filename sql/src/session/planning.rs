@@ -6,11 +6,11 @@ pub(crate) use super::planned::{Planned, PlannedStatement, Run};
 use super::planned_tables::{locked_tables, read_tables, runs_code, written_tables};
 use super::view::SessionView;
 use crate::access::Needs;
+use binder::{BindContext, Parameters, TextIndex};
 use catalog::{Oid, ViewSource};
 use functions::with_waiter;
-use query::bind::{self, BindContext, Bound, Command, Parameters, TextIndex};
-use query::plan;
-use query::plan::rel::Rel;
+use plan::logical::LogicalPlan;
+use plan::{BoundStatement, Command};
 use sqlparser::ast;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -62,7 +62,7 @@ pub(super) fn plan_statement(
     let noting = view.noting();
     let context =
         BindContext { index, param_types: declared, ..BindContext::new(sql, &noting, settings) };
-    plan_bound(bind::bind_statement(statement, &context)?, &noting, view, settings)
+    plan_bound(binder::bind_statement(statement, &context)?, &noting, view, settings)
 }
 
 /// Binds and plans a statement of a function's body. `sources`: the relations that its names stand for, if that was
@@ -79,7 +79,7 @@ pub(crate) fn plan_in_function(
     let noting = view.noting();
     let context =
         BindContext { index, param_types: args, ..BindContext::new(text, &noting, settings) };
-    let bound = bind::bind_in_function(statement, parameters, sources, &context)?;
+    let bound = binder::bind_in_function(statement, parameters, sources, &context)?;
     plan_bound(bound, &noting, view, settings)
 }
 
@@ -88,27 +88,27 @@ pub(crate) fn plan_in_code(
     view: &Arc<SessionView>,
     statement: &ast::Statement,
     text: &str,
-    variables: &dyn bind::Variables,
+    variables: &dyn binder::Variables,
     settings: &Settings,
 ) -> SqlResult<Planned> {
     let settings = &naming(view, settings);
     let noting = view.noting();
     let context = noting.bind_context(text, settings);
-    let bound = bind::bind_in_code(statement, variables, &context)?;
+    let bound = binder::bind_in_code(statement, variables, &context)?;
     plan_bound(bound, &noting, view, settings)
 }
 
-/// Binds and plans the value of a variable of which a part changes: see [`bind::bind_part`].
+/// Binds and plans the value of a variable of which a part changes: see [`binder::bind_part`].
 pub(crate) fn plan_part(
     view: &Arc<SessionView>,
     (names, steps): (&[String], &[ast::ObjectNamePart]),
     value: &ast::Statement,
-    variables: &dyn bind::Variables,
+    variables: &dyn binder::Variables,
     settings: &Settings,
 ) -> SqlResult<Planned> {
     let noting = view.noting();
     let context = noting.bind_context("", settings);
-    let bound = bind::bind_part(names, steps, value, variables, &context)?;
+    let bound = binder::bind_part(names, steps, value, variables, &context)?;
     plan_bound(bound, &noting, view, settings)
 }
 
@@ -120,7 +120,7 @@ pub(crate) fn plan_view(
 ) -> SqlResult<Planned> {
     let noting = view.noting();
     let context = noting.bind_context("", settings);
-    plan_bound(bind::bind_view_query(definition, &context)?, &noting, view, settings)
+    plan_bound(binder::bind_view_query(definition, &context)?, &noting, view, settings)
 }
 
 /// The same settings for constants whose values depend on the catalog.
@@ -130,7 +130,7 @@ fn naming(view: &Arc<SessionView>, settings: &Settings) -> Settings {
 
 /// Plans a bound statement. `noting` is the view with which it was bound.
 fn plan_bound(
-    mut bound: Bound,
+    mut bound: BoundStatement,
     noting: &SessionView,
     view: &Arc<SessionView>,
     settings: &Settings,
@@ -153,11 +153,11 @@ fn plan_bound(
     // that.
     let needs =
         Needs::new(std::mem::take(&mut bound.accesses), std::mem::take(&mut bound.functions));
-    let planner = plan::Planner { settings, catalog: noting };
-    let plan = with_waiter(view.shared.clone(), || plan::plan(bound, &planner))?;
+    let planner = planner::PlanContext { settings, catalog: noting };
+    let plan = with_waiter(view.shared.clone(), || planner::plan(bound, &planner))?;
 
     // The plan keeps the errors of its constants. An interruption must not stay as one of them.
-    bind::CatalogView::interrupted(noting).map_or(Ok(()), Err)?;
+    plan::CatalogView::interrupted(noting).map_or(Ok(()), Err)?;
 
     // Other sessions may use this plan too, so it says for whom and for how long it is right.
     let statement = PlannedStatement {
@@ -182,12 +182,12 @@ fn plan_bound(
 }
 
 /// What EXPLAIN would run.
-fn explained_command(rel: &Rel) -> Command {
+fn explained_command(rel: &LogicalPlan) -> Command {
     match rel {
-        Rel::Insert(_) => Command::Insert,
-        Rel::Update(_) => Command::Update,
-        Rel::Delete(_) => Command::Delete,
-        Rel::Merge(_) => Command::Merge,
+        LogicalPlan::Insert(_) => Command::Insert,
+        LogicalPlan::Update(_) => Command::Update,
+        LogicalPlan::Delete(_) => Command::Delete,
+        LogicalPlan::Merge(_) => Command::Merge,
         _ => Command::Select,
     }
 }
@@ -197,7 +197,7 @@ pub(super) fn state_of(view: &SessionView) -> [u64; 2] {
     [view.catalog.id(), view.shared.engine.catalog().counts_id()]
 }
 
-fn fields_of(bound: &Bound) -> Option<Arc<[Field]>> {
+fn fields_of(bound: &BoundStatement) -> Option<Arc<[Field]>> {
     if let Some(explain) = &bound.explain {
         let ty = if explain.json { SqlType::new(types::oid::JSON) } else { SqlType::TEXT };
         return Some(Arc::new([Field::computed("QUERY PLAN", ty)]));
@@ -210,7 +210,7 @@ fn fields_of(bound: &Bound) -> Option<Arc<[Field]>> {
 }
 
 /// A column as clients are told of it.
-pub(super) fn field_of(column: &bind::OutputColumn) -> Field {
+pub(super) fn field_of(column: &plan::OutputColumn) -> Field {
     Field {
         name: column.name.clone(),
         table_oid: column.table_oid,

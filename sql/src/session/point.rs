@@ -7,8 +7,8 @@ use super::planning::Planned;
 use super::query::exec_error;
 use super::session::Session;
 use super::transaction::{State, Transaction};
-use query::exec::PointRead;
-use query::exec::eval::Env;
+use executor::PointRead;
+use plan::eval::Env;
 use std::sync::Arc;
 use types::{Datum, SqlResult};
 

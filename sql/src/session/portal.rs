@@ -10,7 +10,7 @@ use super::prepared::Statement;
 use super::session::Session;
 use super::transaction::State;
 use super::{Field, Format, RowSink, errors};
-use query::exec::spill::KeptRows;
+use executor::spill::CursorRows;
 use sqlparser::ast::Statement as Ast;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -31,7 +31,7 @@ pub(crate) struct Portal {
     /// Its place in `pg_cursors`, if DECLARE has made it.
     pub listing: Option<Listing>,
     /// Rows read so far, of cursors that can move back or outlive their transaction.
-    pub kept: Option<KeptRows>,
+    pub kept: Option<CursorRows>,
     /// Without SCROLL and WITH HOLD only so many rows are kept: see `movement`.
     pub keeps_all: bool,
     /// It goes forward only, though it may keep its rows.

@@ -6,7 +6,6 @@ use super::prepared::Statement;
 use super::session::Session;
 use super::{RowSink, errors, names};
 use crate::ddl::placed;
-use query::bind;
 use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
@@ -111,11 +110,11 @@ fn declared_types(
     name: &ast::Ident,
     data_types: &[ast::DataType],
     sql: &str,
-    view: &dyn bind::CatalogView,
+    view: &dyn plan::CatalogView,
 ) -> SqlResult<Vec<types::Oid>> {
     let mut declared = Vec::with_capacity(data_types.len());
     for (number, ty) in data_types.iter().enumerate() {
-        let ty = bind::data_type(ty, view).map_err(|error| {
+        let ty = binder::data_type(ty, view).map_err(|error| {
             placed(error, sql, |places| match number {
                 0 => places.nth_after(name.span, 1),
                 _ => None,

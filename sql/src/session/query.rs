@@ -7,7 +7,7 @@ use super::shared::Shared;
 use super::transaction::Transaction;
 use super::{RowSink, errors};
 use base::KvError;
-use query::exec::{Deferred, ExecError};
+use executor::{Deferred, ExecError};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -97,7 +97,7 @@ fn put_off(shared: &Shared, transaction: &mut Transaction, deferred: Deferred) -
 
 /// Sends the rows of queries that rules have added to a statement.
 async fn tell<S: RowSink>(run: &mut Run, sink: &mut S) -> SqlResult<()> {
-    for told in run.execution.take_told() {
+    for told in run.execution.take_rule_results() {
         let fields = told.columns.iter().map(field_of).collect();
         sink.begin_rows(&fields, &[], &run.settings, true);
         for batch in &told.rows {

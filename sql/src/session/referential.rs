@@ -5,11 +5,11 @@ use super::shared::Shared;
 use super::transaction::Transaction;
 use super::view::SessionView;
 use super::{errors, names};
+use binder::BindContext;
 use catalog::descriptor::{ForeignKey, ForeignKeyAction};
 use catalog::{Descriptor, Index, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
-use query::bind::{self, BindContext};
-use query::exec::{Action, Change, Context, Deferred, ExecError};
-use query::plan::{self, Plan};
+use executor::{Action, Change, Context, Deferred, ExecError};
+use plan::Plan;
 use sqlparser::ast::ObjectName;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -80,14 +80,15 @@ pub(super) fn plan_text(view: &SessionView, sql: &str, declared: &[Oid]) -> SqlR
     let (settings, view) = (view.shared.settings(), view.of_role(POSTGRES_ROLE));
     let statement = grammar::parse_statement(sql)?;
     let context = BindContext { param_types: declared, ..BindContext::new(sql, &view, &settings) };
-    let bound = bind::bind_statement(&statement, &context)?;
-    plan::plan(bound, &plan::Planner { settings: &settings, catalog: &view }).map(Arc::new)
+    let bound = binder::bind_statement(&statement, &context)?;
+    planner::plan(bound, &planner::PlanContext { settings: &settings, catalog: &view })
+        .map(Arc::new)
 }
 
 /// Tables that actions of foreign keys may write to when rows of a table go or change.
 pub(super) fn add_acting(view: &SessionView, table: Oid, written: &mut Vec<Oid>) {
     let acts = |key: &ForeignKey| key.references == table && changes_rows(key);
-    for child in bind::CatalogView::referencing(view, table) {
+    for child in plan::CatalogView::referencing(view, table) {
         if child.foreign_keys.iter().any(acts) {
             add_written(view, &child, written);
         }
@@ -109,7 +110,7 @@ fn add_written(view: &SessionView, table: &Table, written: &mut Vec<Oid>) {
     written.push(table.oid);
     add_acting(view, table.oid, written);
     let partitions = table.children.iter().filter(|_| table.is_partitioned());
-    for partition in partitions.filter_map(|oid| bind::CatalogView::table_by_oid(view, *oid)) {
+    for partition in partitions.filter_map(|oid| plan::CatalogView::table_by_oid(view, *oid)) {
         add_written(view, &partition, written);
     }
 }

@@ -109,5 +109,5 @@ pub(super) fn type_named(view: &SessionView, text: &str) -> Option<Oid> {
         super::tokens::parse_within_budget(&format!("NULL::{text}"), grammar::parse_expression)
             .ok()?;
     let Expr::Cast { data_type, .. } = cast else { return None };
-    query::bind::data_type(&data_type, view).ok().map(|ty| ty.oid)
+    binder::data_type(&data_type, view).ok().map(|ty| ty.oid)
 }

@@ -14,8 +14,8 @@ use super::prepared::Statement;
 use super::referential::ConstraintModes;
 use super::transaction_info::TransactionInfo;
 use catalog::{FenceOwner, Oid};
+use executor::spill::ResourceLimits;
 use parking_lot::Mutex;
-use query::exec::spill::Room;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
@@ -169,9 +169,9 @@ impl Shared {
     }
 
     /// What the session may use for rows that operators and cursors keep.
-    pub(crate) fn room(&self) -> Room {
+    pub(crate) fn limits(&self) -> ResourceLimits {
         let guc = self.guc.lock();
-        Room {
+        ResourceLimits {
             work_mem: guc.derived().work_mem,
             file_limit: guc.derived().temp_file_limit,
             used: self.temp_bytes.clone(),

@@ -7,7 +7,7 @@ use super::shared::Shared;
 use super::transaction::{State, Transaction};
 use base::Timestamp;
 use base::meta_api::{MetaRequest, MetaResponse};
-use query::exec::{ExecError, Kv};
+use executor::{ExecError, Kv};
 use txn::Isolation;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 

@@ -2,7 +2,7 @@
 
 use ::functions::Charset;
 use bytes::Bytes;
-use query::exec::Batch;
+use plan::Batch;
 use std::sync::Arc;
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 

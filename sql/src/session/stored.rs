@@ -1,11 +1,12 @@
 //! Expressions that tables keep as text, with their columns by number.
 
 use super::view::SessionView;
+use binder::BindContext;
+use binder::deparse::Style;
 use catalog::{ColumnId, Condition, Function, Oid, Table};
 use grammar::referenced_columns;
-use query::bind::catalog_view::{HostFunction, WrittenOperator};
-use query::bind::{self, BindContext, CatalogView};
-use query::print::Style;
+use plan::CatalogView;
+use plan::catalog_view::{HostFunction, UserOperator};
 use std::sync::Arc;
 use types::{Settings, SqlResult};
 
@@ -25,7 +26,7 @@ pub(crate) fn expression_text(
     with_style(view, is_pretty, 0, |style| {
         // It was written under these settings, and is shown under those of the session.
         let settings = Settings::default();
-        bind::print_expression(table, &view.bind_context(stored, &settings), style)
+        binder::print_expression(table, &view.bind_context(stored, &settings), style)
     })
 }
 
@@ -36,7 +37,7 @@ pub(crate) fn policy_text(view: &SessionView, condition: &Condition) -> String {
         let catalog = view.with_search_path(&condition.search_path);
         let sql = &condition.query;
         let context = BindContext::new(sql, &*catalog, &settings);
-        bind::print_policy(condition, &context, style)
+        binder::print_policy(condition, &context, style)
     });
     text.unwrap_or_else(|_| condition.query.clone())
 }
@@ -61,7 +62,7 @@ pub(crate) fn with_style<T>(
         if is_own && functions::operator(symbol, operands[0], operands[1]).is_some() {
             return None;
         }
-        let is_meant = |known: &&WrittenOperator| [known.left, known.right] == operands;
+        let is_meant = |known: &&UserOperator| [known.left, known.right] == operands;
         let all = view.all_operators(symbol);
         let found = all.iter().find(is_meant)?;
         let is_in_path = view.path.contains(&found.schema);

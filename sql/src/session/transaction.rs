@@ -12,7 +12,7 @@ use super::transaction_info::Pins;
 use crate::ddl::fence::Fences;
 use crate::depend::Address;
 use catalog::{CatalogChanges, CatalogSnapshot, Oid, TableLock};
-use query::exec::Deferred;
+use executor::Deferred;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

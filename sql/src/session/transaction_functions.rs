@@ -5,7 +5,7 @@ use super::errors;
 use super::transaction::Transaction;
 use super::transaction_id::{TransactionId, whole};
 use super::view::SessionView;
-use query::exec::{ExecError, Kv};
+use executor::{ExecError, Kv};
 use std::sync::Arc;
 use txn::Txn;
 use types::{Datum, SqlError, SqlResult, sqlstate};

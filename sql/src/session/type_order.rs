@@ -2,7 +2,7 @@
 
 use super::view::SessionView;
 use catalog::{Cast, CastApplies, IndexMethod, Object, Oid, OperatorClass};
-use query::bind::TypeOrder;
+use plan::TypeOrder;
 use std::sync::Arc;
 
 impl SessionView {

@@ -7,8 +7,7 @@ use super::shared::Shared;
 use super::uses::{Notes, Uses};
 use crate::access::Acting;
 use catalog::acl::right;
-use catalog::{Analysed, CatalogSnapshot, Oid, PG_CATALOG, Statistics};
-use query::bind;
+use catalog::{CatalogSnapshot, Oid, PG_CATALOG, PendingStatistics, Statistics};
 use std::sync::{Arc, OnceLock};
 use types::Datum;
 
@@ -23,7 +22,7 @@ pub(crate) struct SessionView {
     /// The tables of the trigger whose code it is for.
     pub transition: Option<Arc<Transition>>,
     /// Statistics that the transaction itself has made.
-    pub analysed: Analysed,
+    pub analysed: PendingStatistics,
     /// The role whose privileges count: `current_user`.
     pub role: Oid,
     pub is_superuser: bool,
@@ -91,7 +90,7 @@ impl SessionView {
             catalog,
             path,
             path_names,
-            analysed: Analysed::default(),
+            analysed: PendingStatistics::default(),
             role,
             is_superuser,
             lent: identity.lent,
@@ -193,7 +192,7 @@ impl SessionView {
             return Vec::new();
         }
         let settings = self.shared.settings();
-        bind::updatable_columns(schema, view, &self.bind_context("", &settings))
+        binder::updatable_columns(schema, view, &self.bind_context("", &settings))
     }
 
     /// The rows of a table that a trigger names.

@@ -117,7 +117,7 @@ fn address_of(args: &[Datum], part: i16) -> Address {
 }
 
 fn serial_sequence(view: &SessionView, args: &[Datum]) -> Datum {
-    use query::bind::CatalogView;
+    use plan::CatalogView;
     let (Some(Datum::Text(table)), Some(Datum::Text(column))) = (args.first(), args.get(1)) else {
         return Datum::Null;
     };

@@ -8,7 +8,7 @@ use crate::depend::is_visible_statistics;
 use crate::session::reg_text;
 use crate::session::view::SessionView;
 use catalog::{Descriptor, Oid, Relation};
-use query::bind::CatalogView;
+use plan::CatalogView;
 use types::{Datum, SqlResult, oid};
 
 /// The answer of such a function; `None` for other ones.
@@ -56,7 +56,7 @@ fn relation(view: &SessionView, text: &str) -> SqlResult<Oid> {
         return Err(problem);
     }
     view.reg_oid(oid::REGCLASS, text)
-        .ok_or_else(|| missing_relation(None, &query::bind::folded_name(text)))
+        .ok_or_else(|| missing_relation(None, &binder::folded_name(text)))
 }
 
 fn check_column(view: &SessionView, relation: Oid, column: &str) -> SqlResult<()> {

@@ -12,7 +12,7 @@ use crate::depend::{
 use crate::session::quote::identifier;
 use crate::session::view::SessionView;
 use catalog::Oid;
-use query::bind::CatalogView;
+use plan::CatalogView;
 use types::{SqlError, SqlResult, oid, sqlstate};
 
 /// Kinds of objects that have one name, with the catalog that lists them.

@@ -2,10 +2,11 @@
 
 use crate::session::stored::with_style;
 use crate::session::view::SessionView;
+use binder::{BindContext, Parameters, print_body_statement};
 use catalog::Function;
 use grammar::{Parsed, body_parts};
-use query::bind::{BindContext, CatalogView, Parameters, print_body_statement};
-use query::plan::expr::{Expr, ExprKind};
+use plan::CatalogView;
+use plan::expr::{Expr, ExprKind};
 use types::{Settings, SqlError, SqlResult, SqlType};
 
 /// The body of a function; as it was written, if it has a form that cannot be printed.

@@ -8,7 +8,7 @@ use crate::session::quote;
 use crate::session::stored::with_style;
 use crate::session::view::SessionView;
 use catalog::{Condition, Descriptor, Oid, Rule, RuleEvent};
-use query::bind::{self, CatalogView};
+use plan::CatalogView;
 
 /// A rule with its relation.
 #[derive(Clone)]
@@ -125,7 +125,7 @@ fn shown(
         // Names mean what they meant when the rule was made.
         let printed = with_context(view, &text.query, &text.search_path, |context| {
             with_style(view, is_pretty, 0, |style| {
-                bind::print_rule_text(text, &relation, condition_of, context, style)
+                binder::print_rule_text(text, &relation, condition_of, context, style)
             })
         });
         printed.ok()

@@ -2,8 +2,9 @@
 
 use crate::session::stored::with_style;
 use crate::session::view::SessionView;
+use binder::BindContext;
 use catalog::{Oid, View, ViewColumn};
-use query::bind::{self, BindContext, CatalogView};
+use plan::CatalogView;
 use types::{Settings, SqlResult};
 
 /// Objects of users have OIDs from here on.
@@ -27,7 +28,7 @@ pub(super) fn view_definition(
 
 fn printed(view: &SessionView, found: &View, is_pretty: bool, wrap: usize) -> SqlResult<String> {
     let print = |context: &BindContext<'_>| {
-        with_style(view, is_pretty, wrap, |style| bind::print_view(found, context, style))
+        with_style(view, is_pretty, wrap, |style| binder::print_view(found, context, style))
     };
     with_context(view, &found.query, &found.search_path, print)
 }
@@ -63,7 +64,7 @@ fn target_entry(number: usize, column: &ViewColumn, (table, attnum): (Oid, i16))
 
 fn origins(view: &SessionView, found: &View) -> SqlResult<Vec<(Oid, i16)>> {
     with_context(view, &found.query, &found.search_path, |context| {
-        bind::view_origins(found, context)
+        binder::view_origins(found, context)
     })
 }
 

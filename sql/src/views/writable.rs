@@ -2,8 +2,8 @@
 //! triggers that write instead of them.
 
 use crate::session::view::SessionView;
+use binder::BindContext;
 use catalog::{Descriptor, Oid, RuleEvent, TableKind, Trigger, TriggerTiming, View};
-use query::bind::{self, BindContext};
 use std::sync::Arc;
 
 const UPDATE: i32 = 4;
@@ -61,7 +61,7 @@ fn allowed(
     let context = BindContext::new("", view, &settings);
 
     // A simple view passes its writes on to the relation whose rows it shows.
-    let Some((below, places)) = bind::shown_relation(found, &context) else { return events };
+    let Some((below, places)) = binder::shown_relation(found, &context) else { return events };
     let shown: Vec<usize> = match columns {
         Some(columns) => columns.iter().filter_map(|column| *places.get(*column)?).collect(),
         None => places.iter().copied().flatten().collect(),

@@ -1,6 +1,6 @@
 //! `jsonb_ops`: the keys of objects and the scalars of documents.
 
-use super::jsonpath::{self, Documented};
+use super::jsonpath::{self, DocumentClass};
 use super::{Class, Search};
 use crate::{Datum, Jsonb, Oid, SqlType, numeric, oid};
 
@@ -58,7 +58,7 @@ impl Class for Documents {
     }
 }
 
-impl Documented for Documents {
+impl DocumentClass for Documents {
     fn member(&self, name: &str) -> Search {
         Search::Key(tagged(tag::NAME, name.as_bytes()))
     }

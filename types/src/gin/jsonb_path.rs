@@ -1,7 +1,7 @@
 //! `jsonb_path_ops`: the scalars of documents, each with the names that lead to it. A key is the hash
 //! of both.
 
-use super::jsonpath::{self, Documented};
+use super::jsonpath::{self, DocumentClass};
 use super::{Class, HASH_START, Search, hash};
 use crate::{Datum, Jsonb, Oid, SqlType, jsonb, oid};
 
@@ -38,7 +38,7 @@ impl Class for Paths {
     }
 }
 
-impl Documented for Paths {
+impl DocumentClass for Paths {
     fn member(&self, _name: &str) -> Search {
         Search::Everything
     }

@@ -5,7 +5,7 @@ use crate::Jsonb;
 use crate::jsonpath::{Comparison, Path, Predicate, Step, parse};
 
 /// How an operator class knows documents.
-pub(super) trait Documented {
+pub(super) trait DocumentClass {
     /// Documents with an object that has this member.
     fn member(&self, name: &str) -> Search;
 
@@ -14,7 +14,7 @@ pub(super) trait Documented {
 }
 
 /// The documents for which `@?` or `@@` may be true.
-pub(super) fn search(operator: &str, path: &str, class: &dyn Documented) -> Search {
+pub(super) fn search(operator: &str, path: &str, class: &dyn DocumentClass) -> Search {
     let Ok(path) = parse(path) else { return Search::Everything };
     let trail = Trail { names: Some(Vec::new()), is_stored: true };
     match (&path.root, operator) {
@@ -39,7 +39,11 @@ impl Trail<'_> {
 }
 
 /// The documents in which the path finds a value, and where such values stand.
-fn follow<'a>(path: &'a Path, current: &Trail<'a>, class: &dyn Documented) -> (Search, Trail<'a>) {
+fn follow<'a>(
+    path: &'a Path,
+    current: &Trail<'a>,
+    class: &dyn DocumentClass,
+) -> (Search, Trail<'a>) {
     let (from, step) = match path {
         Path::Root => {
             return (Search::Everything, Trail { names: Some(Vec::new()), is_stored: true });
@@ -76,7 +80,7 @@ fn follow<'a>(path: &'a Path, current: &Trail<'a>, class: &dyn Documented) -> (S
 }
 
 /// The documents for which a condition may be true.
-fn holds<'a>(predicate: &'a Predicate, current: &Trail<'a>, class: &dyn Documented) -> Search {
+fn holds<'a>(predicate: &'a Predicate, current: &Trail<'a>, class: &dyn DocumentClass) -> Search {
     match predicate {
         Predicate::And(left, right) => {
             Search::all([holds(left, current, class), holds(right, current, class)])
@@ -104,7 +108,7 @@ fn holds<'a>(predicate: &'a Predicate, current: &Trail<'a>, class: &dyn Document
     }
 }
 
-fn equal(value: &Jsonb, trail: &Trail<'_>, class: &dyn Documented) -> Search {
+fn equal(value: &Jsonb, trail: &Trail<'_>, class: &dyn DocumentClass) -> Search {
     match trail.is_stored && !matches!(value, Jsonb::Array(_) | Jsonb::Object(_)) {
         true => class.scalar(trail.names.as_deref(), value),
         false => Search::Everything,

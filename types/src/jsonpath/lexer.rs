@@ -16,7 +16,7 @@ pub(super) enum Token {
 }
 
 /// A token and its text in the input.
-pub(super) type Placed<'a> = (Token, &'a str);
+pub(super) type SpannedToken<'a> = (Token, &'a str);
 
 /// Longer ones first.
 const SYMBOLS: [&str; 30] = [
@@ -33,7 +33,7 @@ pub(super) fn near(text: &str) -> SqlError {
 }
 
 /// Cuts an expression into tokens.
-pub(super) fn tokens(input: &str) -> SqlResult<Vec<Placed<'_>>> {
+pub(super) fn tokens(input: &str) -> SqlResult<Vec<SpannedToken<'_>>> {
     let mut out = Vec::new();
     let mut rest = input;
     loop {

@@ -1,6 +1,6 @@
 //! From tokens to the tree, loosest operators first.
 
-use super::lexer::{Placed, Token, near, tokens};
+use super::lexer::{SpannedToken, Token, near, tokens};
 use super::{Arithmetic, JsonPath, Path, Predicate};
 use crate::{Jsonb, SqlError, SqlResult, numeric, sqlstate};
 
@@ -57,7 +57,7 @@ fn too_deep() -> SqlError {
 }
 
 pub(super) struct Parser<'a> {
-    tokens: Vec<Placed<'a>>,
+    tokens: Vec<SpannedToken<'a>>,
     pub(super) at: usize,
     depth: usize,
     /// How many filters are around: `@` needs one.

@@ -9,8 +9,8 @@ use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use crate::session::{internal, pins};
-use ::query::bind::CatalogView;
 use catalog::{Column, Index, Oid, Table};
+use plan::CatalogView;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult};
 

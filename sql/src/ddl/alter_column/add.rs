@@ -9,7 +9,7 @@ use crate::ddl::type_kinds::default_of_domain;
 use crate::session::names::fold;
 use crate::session::stored::expression_text;
 use catalog::{Descriptor, Table};
-use query::exec::{Kv, RowExpr};
+use executor::{Kv, RowExpr};
 use sqlparser::ast::ColumnDef;
 use std::collections::BTreeSet;
 use std::sync::Arc;

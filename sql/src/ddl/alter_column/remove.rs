@@ -8,7 +8,7 @@ use crate::ddl::table_facts::is_computed_from;
 use crate::depend::Address;
 use crate::session::stored;
 use catalog::{ColumnId, Index, Oid, StatisticsObject, Table};
-use query::exec::Kv;
+use executor::Kv;
 use types::{Datum, SqlResult};
 
 impl Ddl<'_> {

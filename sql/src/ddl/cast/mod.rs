@@ -11,9 +11,9 @@ use super::{Ddl, is_missing};
 use crate::access::refused;
 use crate::depend::{Address, CAST};
 use crate::session::view::SessionView;
+use binder::data_type;
 use catalog::{Cast, CastApplies, Header, Oid};
 use grammar::utility::{CastMethod, CastTypes, CastUse};
-use query::bind::data_type;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

@@ -6,8 +6,8 @@ use crate::ddl::operator_class_name;
 use crate::ddl::related::tables_needing;
 use crate::depend::{Address, FUNCTION, Graph, POLICY, RELATION, RULE, TRIGGER, describe};
 use crate::session::stored;
+use binder::Stored;
 use catalog::{Column, Table};
-use query::bind::Stored;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {

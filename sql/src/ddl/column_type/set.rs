@@ -6,7 +6,7 @@ use crate::ddl::Ddl;
 use crate::ddl::place::unplaced;
 use crate::ddl::rewrite::{Changed, RowChange};
 use catalog::{Oid, Table};
-use query::exec::Kv;
+use executor::Kv;
 use types::{Datum, SqlResult};
 
 /// Changes of several columns. Each of them sees the row as it was.

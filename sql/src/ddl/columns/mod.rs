@@ -22,7 +22,6 @@ use super::Ddl;
 use super::place::placed;
 use crate::session::names::fold;
 use catalog::Column;
-use query::bind;
 use sqlparser::ast::{ColumnDef, ColumnOption, SequenceOptions, TableConstraint};
 use sqlparser::tokenizer::Span;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
@@ -106,7 +105,7 @@ impl Ddl<'_> {
     }
 
     fn written_type(&mut self, def: &ColumnDef) -> SqlResult<SqlType> {
-        bind::data_type(&def.data_type, &*self.view())
+        binder::data_type(&def.data_type, &*self.view())
             .map_err(|e| placed(e, self.sql, |places| places.after(def.name.span)))
     }
 }

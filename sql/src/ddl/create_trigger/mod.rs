@@ -10,13 +10,13 @@ use super::Ddl;
 use super::attached::{attached_named, taken};
 use crate::session::language;
 use crate::session::names::{fold, parts};
+use binder::BindContext;
 use catalog::acl::right;
 use catalog::{Oid, Relation, Table, Trigger};
 use check::{check_family, check_form, check_relation};
 use functions::postgres::{Proc, procs};
 use grammar::utility::function::{FunctionName, RoutineKind};
 use grammar::utility::trigger::CreateTrigger;
-use query::bind::{self, BindContext};
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, oid, sqlstate};
@@ -32,7 +32,7 @@ impl Ddl<'_> {
 
         let table = match &relation {
             Relation::Table(table) => Some(table.clone()),
-            Relation::View(view) => Some(bind::rows_of(view)),
+            Relation::View(view) => Some(binder::rows_of(view)),
             _ => None,
         };
 
@@ -133,7 +133,7 @@ impl Ddl<'_> {
         };
         let (view, settings) = (self.view(), self.shared.settings());
         let context = BindContext::new(self.sql, &*view, &settings);
-        bind::check_trigger_condition(condition, table, trigger, &context)?;
+        binder::check_trigger_condition(condition, table, trigger, &context)?;
         self.stored_condition(condition, table).map(Some)
     }
 }

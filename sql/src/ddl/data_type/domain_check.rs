@@ -4,9 +4,9 @@ use super::super::Ddl;
 use super::super::names::free_name;
 use crate::session::names::fold;
 use crate::session::quote;
+use binder::{BindContext, bind_domain_condition};
 use catalog::{DomainBody, DomainCheck, Type};
 use grammar::utility::DomainCondition;
-use query::bind::{self, BindContext, bind_domain_condition};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
@@ -131,7 +131,7 @@ impl Ddl<'_> {
         let (base, view, settings) = (body.base, self.view(), self.shared.settings());
         let context = BindContext::new(self.sql, &*view, &settings);
         bind_domain_condition(&check.condition, base, &context)?;
-        let parts = |context: &BindContext<'_>| bind::parts_of_domain_condition(base, context);
+        let parts = |context: &BindContext<'_>| binder::parts_of_domain_condition(base, context);
         let condition = self.kept_text(&check.condition, parts)?;
 
         body.checks.push(DomainCheck {

@@ -5,9 +5,9 @@ use super::super::Ddl;
 use super::texts::{texts_of, users_of};
 use crate::depend::{Address, Graph, Kind, RELATION, TYPE};
 use crate::session::quote;
+use binder::FieldOf;
+use binder::notes::spliced;
 use catalog::{Descriptor, Oid, Table, Type};
-use query::bind::FieldOf;
-use query::bind::notes::spliced;
 use types::{SqlError, SqlResult};
 
 /// A type with fields: its OID, and the address of the type or table whose it is.

@@ -5,7 +5,7 @@ use crate::ddl::messages::{no_object, not_of_kind, required_by_system};
 use crate::ddl::schema::{check_schema_exists, reaches_built_in};
 use crate::depend::{Address, TYPE};
 use catalog::{Oid, Type, TypeBody};
-use query::bind::CatalogView;
+use plan::CatalogView;
 use sqlparser::ast::{DataType, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType};
@@ -45,7 +45,7 @@ impl Ddl<'_> {
     /// The type of a part of an object, which the role has to have USAGE on.
     pub(in crate::ddl) fn part_type(&mut self, written: &DataType) -> SqlResult<SqlType> {
         let view = self.view();
-        let ty = query::bind::data_type(written, &*view)?;
+        let ty = binder::data_type(written, &*view)?;
         view.need_type(ty.oid)?;
         Ok(ty)
     }

@@ -3,7 +3,6 @@
 use super::super::Ddl;
 use super::super::collation::collation_of;
 use catalog::{Header, Oid, RangeBody, Type, TypeBody};
-use query::bind;
 use sqlparser::ast::{ObjectName, UserDefinedTypeRangeOption};
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -28,7 +27,7 @@ impl Ddl<'_> {
         for option in options {
             match option {
                 UserDefinedTypeRangeOption::Subtype(ty) => {
-                    subtype = Some(bind::data_type(ty, &*self.view())?.oid);
+                    subtype = Some(binder::data_type(ty, &*self.view())?.oid);
                 }
                 UserDefinedTypeRangeOption::MultirangeTypeName(name) => {
                     let (schema, name) = self.schema_for(name, false).await?;

@@ -7,11 +7,11 @@ use crate::ddl::messages::no_object;
 use crate::ddl::type_kinds::is_pseudo_type;
 use crate::ddl::view::kept_as;
 use crate::session::language::{EXTENSION, INTERNAL, internal_function, is_language};
+use binder::Uses;
+use binder::notes::spliced;
 use catalog::{Function, Oid, ViewSource};
 use grammar::utility::function::{Body, CreateFunction};
 use grammar::{Locator, Parsed};
-use query::bind::Uses;
-use query::bind::notes::spliced;
 use sqlparser::ast::Statement;
 use types::{SqlError, SqlResult, oid, sqlstate};
 

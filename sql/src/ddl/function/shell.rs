@@ -5,9 +5,9 @@ use super::{Ddl, invalid};
 use crate::ddl::data_type::Found;
 use crate::session::language::INTERNAL;
 use crate::session::names::fold;
+use binder::data_type;
 use catalog::Function;
 use grammar::utility::function::{CreateFunction, FunctionOption};
-use query::bind::data_type;
 use sqlparser::ast::DataType;
 use types::{Severity, SqlError, SqlResult, SqlType, sqlstate};
 

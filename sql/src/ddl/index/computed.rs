@@ -3,9 +3,9 @@
 use crate::ddl::Ddl;
 use crate::ddl::rewrite::{Changed, RowChange};
 use crate::session::stored::expression_text;
+use binder::Stored;
 use catalog::{ColumnId, Table};
-use query::bind::Stored;
-use query::exec::{Kv, RowExpr};
+use executor::{Kv, RowExpr};
 use sqlparser::ast::Expr;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};

@@ -10,7 +10,7 @@ use crate::ddl::written_class::find_in;
 use crate::session::names::{fold, simple};
 use base::codec::Direction;
 use catalog::{ColumnId, IndexColumn, IndexMethod, Oid, Table};
-use query::bind::TypeOrder;
+use plan::TypeOrder;
 use sqlparser::ast::{self, Expr, OrderBySort};
 use types::{SqlError, SqlResult, SqlType};
 

@@ -7,7 +7,7 @@ use crate::ddl::related::children_of;
 use crate::ddl::table_facts::is_default_partition;
 use crate::views::partition_text::condition_in;
 use catalog::{BoundKind, BoundValue, PartitionBound, PartitionKey, Table};
-use query::partition::Bound;
+use plan::partition::Bound;
 use sqlparser::ast::{Expr, ForValues, Spanned};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};

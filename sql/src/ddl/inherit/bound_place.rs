@@ -1,7 +1,7 @@
 //! Where in the statement the value of a bound is that does not go together with others.
 
 use catalog::{BoundValue, PartitionBound, PartitionKey};
-use query::partition::Bound;
+use plan::partition::Bound;
 use sqlparser::ast::{Expr, ForValues, PartitionBoundValue};
 use types::SqlResult;
 

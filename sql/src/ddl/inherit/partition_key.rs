@@ -4,10 +4,10 @@ use crate::ddl::alter_column::type_text;
 use crate::ddl::columns::is_system_column;
 use crate::ddl::{Ddl, default_class};
 use crate::session::names::fold;
+use binder::Stored;
 use catalog::{
     IndexMethod, PartitionKey, PartitionKeyPart, PartitionStrategy, Table, UnknownFields,
 };
-use query::bind::Stored;
 use sqlparser::ast::{
     Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, ObjectName,
 };

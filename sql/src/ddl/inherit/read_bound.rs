@@ -3,10 +3,10 @@
 use crate::ddl::Ddl;
 use crate::ddl::alter_column::type_text;
 use crate::session::internal;
+use binder::Stored;
 use catalog::{
     BoundKind, BoundValue, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy, Table,
 };
-use query::bind::Stored;
 use sqlparser::ast::{Expr, ForValues, PartitionBoundValue, Value};
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
 

@@ -11,7 +11,7 @@ use crate::ddl::Ddl;
 use crate::ddl::related::children_of;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, ForeignKey, Oid, Table};
-use query::partition::Partitions;
+use plan::partition::Partitions;
 use sqlparser::ast::{AlterTableOperation, TableConstraint};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};

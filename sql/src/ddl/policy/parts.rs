@@ -3,11 +3,11 @@
 use crate::ddl::Ddl;
 use crate::ddl::place::{placed, unplaced};
 use crate::session::names::fold;
+use binder::{BoundView, Stored};
 use catalog::acl::EVERYBODY;
 use catalog::{Condition, Oid, PolicyCommand as Command, Table, UnknownFields};
 use grammar::utility::policy::PolicyParts;
 use grammar::utility::role::RoleName;
-use query::bind::{BoundView, Stored};
 use sqlparser::ast::{Expr, Ident, Statement};
 use types::{Severity, SqlError, SqlResult, SqlType, sqlstate};
 

@@ -1,9 +1,10 @@
 //! Which relations may have rules, and what a rule may return.
 
 use crate::ddl::messages::unsupported_for;
+use binder::BoundRule;
 use catalog::Relation;
 use grammar::utility::rule::CreateRule;
-use query::bind::{BoundRule, OutputColumn};
+use plan::OutputColumn;
 use sqlparser::ast::Statement;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 

@@ -4,11 +4,12 @@ use super::check::{check_returned, returns};
 use crate::ddl::place::unplaced;
 use crate::ddl::view::kept_as;
 use crate::ddl::{Ddl, missing_relation};
+use binder::notes::spliced;
+use binder::{BindContext, BoundRule, RuleOf};
 use catalog::{Condition, Relation, RuleEvent, UnknownFields};
 use grammar::Locator;
 use grammar::utility::rule::{CreateRule, RuleAction};
-use query::bind::notes::spliced;
-use query::bind::{self, BindContext, BoundRule, CatalogView, RuleOf};
+use plan::CatalogView;
 use sqlparser::ast::{Expr, Statement};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -63,7 +64,7 @@ impl Ddl<'_> {
         let context = BindContext::new(self.sql, &*view, &settings);
         let of = self.rule_of(relation)?;
         let of = RuleOf { relation: &of, event, is_condition: false };
-        bind::bind_rule(&action.statement, &of, &context)?;
+        binder::bind_rule(&action.statement, &of, &context)?;
 
         // The parser keeps where the action begins and ends, so its text is a part of the statement.
         let locator = Locator::new(self.sql);
@@ -72,7 +73,7 @@ impl Ddl<'_> {
         self.kept_rule(&text, relation, event, false)
     }
 
-    fn rule_of(&mut self, relation: &Relation) -> SqlResult<bind::Relation> {
+    fn rule_of(&mut self, relation: &Relation) -> SqlResult<plan::Relation> {
         let found = CatalogView::relation_by_oid(&*self.view(), relation.oid());
         found.ok_or_else(|| missing_relation(None, relation.name()))
     }
@@ -89,7 +90,7 @@ impl Ddl<'_> {
         let statement = grammar::parse_statement(text)?;
         let of = self.rule_of(relation)?;
         let mut bound =
-            bind::bind_rule(&statement, &RuleOf { relation: &of, event, is_condition }, &context)
+            binder::bind_rule(&statement, &RuleOf { relation: &of, event, is_condition }, &context)
                 .map_err(unplaced)?;
 
         // An INSERT has no old row, and a DELETE has no new one.

@@ -15,7 +15,6 @@ use super::place::placed;
 use crate::session::functions::sequence::state;
 use bounds::{change_type, check_restart};
 use catalog::{Descriptor, Oid, Relation, Sequence};
-use query::bind;
 use sqlparser::ast::{ObjectName, SequenceOptions, Spanned};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType};
@@ -148,7 +147,7 @@ impl Ddl<'_> {
     fn type_option(&mut self, options: &[SequenceOptions]) -> SqlResult<Option<SqlType>> {
         let view = self.view();
         let ty = options.iter().find_map(|option| match option {
-            SequenceOptions::DataType(ty) => Some(bind::data_type(ty, &*view)),
+            SequenceOptions::DataType(ty) => Some(binder::data_type(ty, &*view)),
             _ => None,
         });
         ty.transpose()

@@ -5,7 +5,7 @@ use crate::ddl::Ddl;
 use crate::ddl::messages::no_object;
 use crate::ddl::schema::{existing_schema, temporary_schema_oid};
 use catalog::{NameKind, Oid, StatisticsObject};
-use query::bind::CatalogView;
+use plan::CatalogView;
 use sqlparser::ast::ObjectName;
 use types::{SqlError, SqlResult};
 

@@ -3,7 +3,7 @@
 use crate::ddl::Ddl;
 use crate::session::{internal, language};
 use catalog::{Column, Table, Trigger, TriggerTiming};
-use query::exec::{TransitionTables, TriggerEvent};
+use executor::{TransitionTables, TriggerEvent};
 use std::sync::Arc;
 use types::{Datum, Field, RowType, SqlResult};
 
@@ -46,7 +46,7 @@ impl Ddl<'_> {
         }
 
         // TRUNCATE does not read the rows, so there are none for the function.
-        let firing = query::exec::Firing {
+        let firing = executor::Firing {
             relation: table.oid,
             name: &table.name,
             schema: &schema,

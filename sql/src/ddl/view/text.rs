@@ -4,8 +4,9 @@ use crate::copy::creates_table;
 use crate::ddl::Ddl;
 use crate::ddl::stored::relation_constant;
 use crate::session::quote;
-use query::bind::notes::{Meaning, spliced};
-use query::bind::{self, BindContext, BoundView, Command};
+use binder::notes::{Meaning, spliced};
+use binder::{BindContext, BoundView};
+use plan::Command;
 use sqlparser::ast::{Query, Statement};
 use std::ops::Range;
 use types::{SqlError, SqlResult};
@@ -22,7 +23,7 @@ impl Ddl<'_> {
         // As the user wrote it, so that errors have their place.
         let context = BindContext::new(self.sql, &*view, &settings);
         let statement = Statement::Query(Box::new(query.clone()));
-        let bound = bind::bind_definition(&statement, &context)?;
+        let bound = binder::bind_definition(&statement, &context)?;
 
         if bound.command != Command::Select || bound.rel.writes() {
             return Err(SqlError::not_supported(
@@ -36,7 +37,7 @@ impl Ddl<'_> {
             return Err(cannot_be_kept());
         };
         let context = BindContext::new(&text, &*view, &settings);
-        let bound = bind::bind_view(&query, &[], &context).map_err(|_| cannot_be_kept())?;
+        let bound = binder::bind_view(&query, &[], &context).map_err(|_| cannot_be_kept())?;
         let edits: Vec<_> =
             bound.places.iter().filter_map(|(place, what)| kept_as(&text, place, what)).collect();
         Ok((grammar::with_operators(spliced(&text, &edits), &bound.operators), bound))

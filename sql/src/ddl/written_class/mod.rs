@@ -28,7 +28,7 @@ impl Ddl<'_> {
         let view = self.view();
         check_may_create(&view, create, method)?;
 
-        let input = query::bind::data_type(&create.for_type, &*view)?.oid;
+        let input = binder::data_type(&create.for_type, &*view)?.oid;
         let (schema, name) = self.schema_for(&create.name, false).await?;
         if find_in(&view.catalog, schema.oid, method, &name).is_some() {
             return Err(class_exists(method, &name));

@@ -48,7 +48,7 @@ impl Ddl<'_> {
         arguments: &[DataType],
     ) -> SqlResult<Vec<Oid>> {
         let view = self.view();
-        let types = arguments.iter().map(|ty| query::bind::data_type(ty, &*view).map(|ty| ty.oid));
+        let types = arguments.iter().map(|ty| binder::data_type(ty, &*view).map(|ty| ty.oid));
 
         // Without argument types the function has those that PostgreSQL expects for its number: a
         // value, a value and a seed, or two values.

@@ -2,18 +2,18 @@
 
 use crate::session::view::SessionView;
 use catalog::{CastApplies, CatalogSnapshot, Descriptor, Oid};
-use query::bind::catalog_view::WrittenCast;
+use plan::catalog_view::UserCast;
 use types::SqlType;
 use types::cast::CastContext;
 
 impl SessionView {
-    pub(super) fn written_cast(&self, source: Oid, target: Oid) -> Option<WrittenCast> {
+    pub(super) fn written_cast(&self, source: Oid, target: Oid) -> Option<UserCast> {
         // The casts of a domain are those of its base type.
         let plain = |ty: Oid| types::plain_type(SqlType::new(ty)).oid;
         let (source, target) = (plain(source), plain(target));
         let Some(found) = self.catalog.cast(self.shared.database, source, target) else {
             let is_row = is_row_of(&self.catalog, source, target);
-            return is_row.then_some(WrittenCast {
+            return is_row.then_some(UserCast {
                 context: CastContext::Implicit,
                 function: None,
                 is_relabel: true,
@@ -24,7 +24,7 @@ impl SessionView {
         if found.is_relabel && !is_own {
             return None;
         }
-        Some(WrittenCast {
+        Some(UserCast {
             context: context_of(found.applies),
             // Casts without a function have 0 there.
             function: Some(found.function).filter(|function| *function != 0),

@@ -8,9 +8,7 @@ mod type_lookup;
 use super::view::SessionView;
 use catalog::acl::right;
 use catalog::{Oid, PG_CATALOG, Policy, Statistics, Table, TableKind, TriggerFiring};
-use query::bind::catalog_view::{
-    CatalogView, HostFunction, Relation, TypeOrder, WrittenCast, WrittenOperator,
-};
+use plan::catalog_view::{CatalogView, HostFunction, Relation, TypeOrder, UserCast, UserOperator};
 use relations::readable;
 use std::sync::Arc;
 use types::{RowType, SqlError, SqlResult};
@@ -120,11 +118,11 @@ impl CatalogView for SessionView {
         Some(Arc::new(super::functions::host_function(self, found)))
     }
 
-    fn operators(&self, schema: Option<&str>, symbol: &str) -> Vec<WrittenOperator> {
+    fn operators(&self, schema: Option<&str>, symbol: &str) -> Vec<UserOperator> {
         self.operators_in_sight(schema, symbol)
     }
 
-    fn all_operators(&self, symbol: &str) -> Vec<WrittenOperator> {
+    fn all_operators(&self, symbol: &str) -> Vec<UserOperator> {
         self.operators_anywhere(symbol)
     }
 
@@ -132,7 +130,7 @@ impl CatalogView for SessionView {
         self.order_of_type(ty)
     }
 
-    fn cast(&self, source: Oid, target: Oid) -> Option<WrittenCast> {
+    fn cast(&self, source: Oid, target: Oid) -> Option<UserCast> {
         self.written_cast(source, target)
     }
 

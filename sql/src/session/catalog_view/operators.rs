@@ -2,28 +2,28 @@
 
 use crate::session::view::SessionView;
 use catalog::{CatalogSnapshot, Oid};
-use query::bind::catalog_view::WrittenOperator;
+use plan::catalog_view::UserOperator;
 
 impl SessionView {
     pub(super) fn operators_in_sight(
         &self,
         schema: Option<&str>,
         symbol: &str,
-    ) -> Vec<WrittenOperator> {
+    ) -> Vec<UserOperator> {
         operators_in(&self.catalog, &self.schemas_to_search(schema), symbol)
     }
 
-    pub(super) fn operators_anywhere(&self, symbol: &str) -> Vec<WrittenOperator> {
+    pub(super) fn operators_anywhere(&self, symbol: &str) -> Vec<UserOperator> {
         operators_in(&self.catalog, &self.path_with_all_schemas(), symbol)
     }
 }
 
-fn operators_in(catalog: &CatalogSnapshot, schemas: &[Oid], symbol: &str) -> Vec<WrittenOperator> {
+fn operators_in(catalog: &CatalogSnapshot, schemas: &[Oid], symbol: &str) -> Vec<UserOperator> {
     let named = schemas.iter().flat_map(|schema| catalog.operators_named(*schema, symbol));
     named.map(|operator| for_binder(operator)).collect()
 }
 
-fn for_binder(operator: &catalog::Operator) -> WrittenOperator {
+fn for_binder(operator: &catalog::Operator) -> UserOperator {
     let catalog::Operator { left, right, function, .. } = *operator;
-    WrittenOperator { oid: operator.oid, schema: operator.schema, left, right, function }
+    UserOperator { oid: operator.oid, schema: operator.schema, left, right, function }
 }

@@ -3,7 +3,7 @@
 use crate::session::firing::fires;
 use crate::session::view::SessionView;
 use catalog::{Object, Oid, Table, TriggerFiring};
-use query::bind::catalog_view::Relation;
+use plan::catalog_view::Relation;
 use std::sync::Arc;
 
 impl SessionView {

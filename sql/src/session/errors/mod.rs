@@ -34,7 +34,7 @@ pub(crate) fn name_taken(kind: NameKind, name: &str) -> SqlError {
         NameKind::Relation => (sqlstate::DUPLICATE_TABLE, "relation"),
         NameKind::Role => (sqlstate::DUPLICATE_OBJECT, "role"),
         NameKind::Type => (sqlstate::DUPLICATE_OBJECT, "type"),
-        NameKind::Preset => (sqlstate::DUPLICATE_OBJECT, "settings of role"),
+        NameKind::DbRoleSetting => (sqlstate::DUPLICATE_OBJECT, "settings of role"),
         NameKind::Extension => (sqlstate::DUPLICATE_OBJECT, "extension"),
         NameKind::EventTrigger => (sqlstate::DUPLICATE_OBJECT, "event trigger"),
         NameKind::Operator => (sqlstate::DUPLICATE_FUNCTION, "operator"),

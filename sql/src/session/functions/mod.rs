@@ -15,7 +15,7 @@ use super::notify;
 use super::values::has_null;
 use super::view::SessionView;
 use crate::access::denied;
-use query::bind::catalog_view::HostFunction;
+use plan::catalog_view::HostFunction;
 use std::sync::{Arc, LazyLock};
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 

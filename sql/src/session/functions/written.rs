@@ -4,7 +4,7 @@ use crate::session::language::AGGREGATE;
 use crate::session::view::SessionView;
 use ::functions::Volatility;
 use catalog::{Function, FunctionKind, FunctionVolatility, Oid, Parameter, ParameterMode};
-use query::bind::catalog_view::{Code, HostFunction, States};
+use plan::catalog_view::{Code, HostFunction, States};
 use std::sync::Arc;
 use types::{SqlType, oid};
 

@@ -42,7 +42,7 @@ pub(crate) fn on_off(on: bool) -> String {
 
 /// The full name of a configuration of full-text search.
 fn text_search(name: &str) -> Option<String> {
-    let name = query::bind::folded_name(name);
+    let name = binder::folded_name(name);
     let plain = name.strip_prefix("pg_catalog.").unwrap_or(&name);
     let mut known = functions::postgres::recorded("pg_ts_config")?;
     let column = known.column("cfgname")?;

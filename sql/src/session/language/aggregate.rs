@@ -5,7 +5,7 @@ use super::Call;
 use super::statement::{Cached, run_statement};
 use crate::session::values::{first_value, has_null};
 use functions::Volatility;
-use query::bind::HostFunction;
+use plan::HostFunction;
 use std::sync::Arc;
 use types::{Datum, Oid, SqlError, SqlResult};
 

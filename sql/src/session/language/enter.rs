@@ -6,7 +6,7 @@ use crate::session::identity::set_parameter;
 use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use catalog::{CatalogSnapshot, Oid};
-use query::exec::{ExecError, Kv};
+use executor::{ExecError, Kv};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use types::{SqlError, SqlResult, sqlstate};

@@ -30,9 +30,9 @@ use super::shared::Shared;
 use super::transaction::Transaction;
 use super::view::SessionView;
 use base::BoxFuture;
+use executor::{Deep, ExecError, Kv};
 use functions::Volatility;
-use query::bind::HostFunction;
-use query::exec::{Deep, ExecError, Kv};
+use plan::HostFunction;
 use std::sync::Arc;
 use types::{Datum, Record, SqlResult};
 

@@ -10,10 +10,11 @@ use crate::session::apart::{self, Trees};
 use crate::session::errors::with_context_line;
 use crate::session::view::SessionView;
 use crate::utility::Command;
+use binder::notes::Meaning;
+use binder::{BindContext, TextIndex, Uses, uses_of_statement};
 use catalog::{Dependency, Function};
 use grammar::{Parsed, function_body, text_of_body};
-use query::bind::notes::Meaning;
-use query::bind::{BindContext, CatalogView, TextIndex, Uses, uses_of_statement};
+use plan::CatalogView;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 
 /// Runs a function's statements.

@@ -8,7 +8,7 @@ use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use catalog::{Column, FunctionVolatility, Header, Oid, Table, TableKind, TriggerTiming};
-use query::exec::{ExecError, Firing, Kv, TransitionTables, TriggerEvent};
+use executor::{ExecError, Firing, Kv, TransitionTables, TriggerEvent};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use types::{Datum, Record, SqlError, SqlResult, SqlType, sqlstate};

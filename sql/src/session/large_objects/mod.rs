@@ -13,8 +13,8 @@ use crate::access::refused;
 use catalog::Oid;
 use catalog::acl::right;
 use catalog::large_objects::{self as store, SIZE_MAX};
+use executor::{ExecError, Kv};
 use opened::small;
-use query::exec::{ExecError, Kv};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// What `lo_open` is asked for.

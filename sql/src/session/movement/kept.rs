@@ -2,7 +2,7 @@
 
 use crate::session::paused::{Advances, advance};
 use crate::session::portal::Portal;
-use query::exec::spill::KeptRows;
+use executor::spill::CursorRows;
 use types::{Datum, SqlResult};
 
 /// Rows that a cursor keeps that was not declared as SCROLL.
@@ -28,7 +28,7 @@ pub(in crate::session) async fn read_until<R: Advances>(
 
 /// Rows by their numbers, first and last included; those that do not exist are left out.
 pub(super) async fn kept_rows(
-    kept: &Option<KeptRows>,
+    kept: &Option<CursorRows>,
     first: u64,
     last: u64,
 ) -> SqlResult<Vec<Vec<Datum>>> {

@@ -48,7 +48,7 @@ pub(super) fn view_of(view: &SessionView, args: &[Datum]) -> Option<String> {
     // `pg_get_viewdef('v')` names the view, `pg_get_viewdef(16400)` has its OID.
     let oid = match args.first()? {
         Datum::Text(name) => {
-            use query::bind::CatalogView;
+            use plan::CatalogView;
             view.reg_oid(oid::REGCLASS, name)?
         }
         other => oid_of(Some(other)),

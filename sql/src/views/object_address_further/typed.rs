@@ -6,7 +6,7 @@ use super::recorded::row;
 use crate::depend::{Address, CAST, CONSTRAINT, OPERATOR};
 use crate::session::view::SessionView;
 use catalog::{Oid, Type, TypeBody};
-use query::bind::CatalogView;
+use plan::CatalogView;
 use types::{SqlError, SqlResult, oid, sqlstate};
 
 pub(in crate::views) fn type_named(view: &SessionView, name: &str) -> SqlResult<Oid> {

@@ -4,7 +4,7 @@ use super::super::cell::{assignments, id};
 use super::super::source::{Items, Wanted, ascending, source};
 use super::pg_authid::configuration;
 use crate::session::view::SessionView;
-use catalog::{Oid, Preset, Role, SYSTEM};
+use catalog::{DbRoleSetting, Oid, Role, SYSTEM};
 use types::Datum;
 
 /// A database and a role, 0 for all, and their settings.
@@ -20,7 +20,7 @@ source! {
 
 /// Those of databases and of all roles, then roles with each of the databases for which they have settings.
 fn settings(view: &SessionView, _wanted: &Wanted<'_>) -> Vec<Found> {
-    let of_all = view.catalog.all::<Preset>().filter(|preset| preset.role != SYSTEM);
+    let of_all = view.catalog.all::<DbRoleSetting>().filter(|preset| preset.role != SYSTEM);
     let of_all = of_all.map(|preset| (preset.database, preset.role, assignments(&preset.settings)));
     of_all.chain(view.catalog.roles().flat_map(|role| of_role(role))).collect()
 }

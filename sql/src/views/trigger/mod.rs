@@ -6,7 +6,6 @@ mod part;
 use super::own;
 use crate::session::view::SessionView;
 use catalog::{Descriptor, Oid, Table, Trigger};
-use query::bind;
 use std::sync::Arc;
 
 /// What the OIDs begin with of triggers that partitions have from the tables above them.
@@ -40,7 +39,7 @@ pub(in crate::views) fn triggers(view: &SessionView, oids: Option<&[Oid]>) -> Ve
             Descriptor::View(found) if !found.triggers.is_empty() => {
                 // A table with the view's columns stands for the view, so that all triggers look
                 // alike.
-                (bind::rows_of(found), &found.triggers)
+                (binder::rows_of(found), &found.triggers)
             }
             _ => continue,
         };
@@ -63,7 +62,7 @@ fn of_partition(view: &SessionView, table: &Arc<Table>) -> Vec<Found> {
     {
         let direct = table.parents.first().copied().unwrap_or_default();
         for trigger in above.triggers.iter().filter(|trigger| trigger.is_for_rows) {
-            let copy = bind::trigger_below(trigger, &above, table);
+            let copy = binder::trigger_below(trigger, &above, table);
 
             // The table directly above has the trigger itself or a copy of it, too.
             let parent = match above.oid == direct {

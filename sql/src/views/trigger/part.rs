@@ -4,9 +4,9 @@ use super::Found;
 use crate::session::quote;
 use crate::session::stored::with_style;
 use crate::session::view::SessionView;
+use binder::BindContext;
 use catalog::{Function, TriggerTiming};
 use functions::postgres::proc_by_oid;
-use query::bind::{self, BindContext};
 
 impl Found {
     /// The numbers of the columns of UPDATE OF.
@@ -49,7 +49,7 @@ impl Found {
         let settings = types::Settings::default();
         let context = BindContext::new(stored, view, &settings);
         let shown = with_style(view, is_pretty, 0, |style| {
-            bind::print_trigger_condition(&self.table, &context, style)
+            binder::print_trigger_condition(&self.table, &context, style)
         });
 
         // A condition that cannot be read any more is shown as it is stored.

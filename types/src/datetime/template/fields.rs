@@ -1,7 +1,7 @@
 //! Reads the fields that a template can have.
 
 use super::reader::Reader;
-use super::scan::Found;
+use super::scan::FieldValues;
 use super::tokens::Field;
 use crate::datetime::calendar::{MONTHS, WEEKDAYS};
 use crate::{SqlError, SqlResult, sqlstate};
@@ -22,7 +22,7 @@ const ROMAN: [(&str, i64); 12] = [
 ];
 
 impl Reader<'_> {
-    pub(super) fn field(&mut self, field: Field, found: &mut Found) -> SqlResult<()> {
+    pub(super) fn field(&mut self, field: Field, found: &mut FieldValues) -> SqlResult<()> {
         match field {
             Field::YearComma => self.year_with_comma(found),
             Field::Year(digits) | Field::IsoYear(digits) => {
@@ -62,7 +62,7 @@ impl Reader<'_> {
     }
 
     /// `Y,YYY`.
-    fn year_with_comma(&mut self, found: &mut Found) -> SqlResult<()> {
+    fn year_with_comma(&mut self, found: &mut FieldValues) -> SqlResult<()> {
         let comma = || {
             SqlError::new(sqlstate::INVALID_DATETIME_FORMAT, "invalid input string for \"Y,YYY\"")
         };
@@ -79,7 +79,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    pub(super) fn name(&mut self, field: Field, found: &mut Found) -> SqlResult<()> {
+    pub(super) fn name(&mut self, field: Field, found: &mut FieldValues) -> SqlResult<()> {
         match field {
             Field::MonthName => {
                 let month = self.word(MONTHS)? + 1;
@@ -105,7 +105,7 @@ impl Reader<'_> {
         }
     }
 
-    fn clock_field(&mut self, field: Field, found: &mut Found) -> SqlResult<()> {
+    fn clock_field(&mut self, field: Field, found: &mut FieldValues) -> SqlResult<()> {
         match field {
             Field::Hour24 => self.number_into(2, &mut found.hour),
             Field::Hour12 => {
@@ -143,7 +143,7 @@ impl Reader<'_> {
         }
     }
 
-    fn zone_field(&mut self, field: Field, found: &mut Found) -> SqlResult<()> {
+    fn zone_field(&mut self, field: Field, found: &mut FieldValues) -> SqlResult<()> {
         match field {
             Field::ZoneHour => {
                 let after_minus = self.after_minus;

@@ -1,6 +1,6 @@
 //! `to_date` and `to_timestamp`: from the fields of a text to a day and a time.
 
-use super::scan::{Found, field_range, scan};
+use super::scan::{FieldValues, field_range, scan};
 use super::tokens::tokens_of;
 use crate::datetime::calendar::{
     Civil, EPOCH_JULIAN, civil_of, days_in_month, days_of, is_leap, iso_week_start,
@@ -42,7 +42,7 @@ pub fn to_timestamp(input: &str, template: &str, settings: &Settings) -> SqlResu
 }
 
 /// Seconds east of Greenwich that `TZH` and `TZM` gave.
-pub(super) fn offset_of(found: &Found, input: &str) -> SqlResult<Option<i32>> {
+pub(super) fn offset_of(found: &FieldValues, input: &str) -> SqlResult<Option<i32>> {
     if found.zone_sign == 0 {
         return Ok(None);
     }
@@ -58,7 +58,7 @@ pub(super) fn offset_of(found: &Found, input: &str) -> SqlResult<Option<i32>> {
 }
 
 /// Microseconds since midnight.
-pub(super) fn clock_of(found: &Found, input: &str) -> SqlResult<i64> {
+pub(super) fn clock_of(found: &FieldValues, input: &str) -> SqlResult<i64> {
     // Fields of their own replace what the seconds of the day say.
     let part = |own: i64, of_day: i64| if own == 0 { of_day } else { own };
     let of_day = found.second_of_day;
@@ -96,7 +96,7 @@ pub(super) fn clock_of(found: &Found, input: &str) -> SqlResult<i64> {
 }
 
 /// The year, where 0 is 1 BC.
-fn year_of(found: &Found) -> i64 {
+fn year_of(found: &FieldValues) -> i64 {
     let era = if found.before_christ { -1 } else { 1 };
     let century = found.century * era;
     if found.year == 0 {
@@ -123,7 +123,7 @@ fn year_of(found: &Found) -> i64 {
 }
 
 /// Days since 2000-01-01.
-pub(super) fn day_of(found: &Found, input: &str) -> SqlResult<i64> {
+pub(super) fn day_of(found: &FieldValues, input: &str) -> SqlResult<i64> {
     let year = year_of(found);
     let mut date = Civil { year, month: 1, day: 1 };
     if found.julian != 0 {
@@ -170,7 +170,7 @@ pub(super) fn day_of(found: &Found, input: &str) -> SqlResult<i64> {
 
 /// The date of a day of the year.
 fn by_day_of_year(
-    found: &Found,
+    found: &FieldValues,
     mut date: Civil,
     day_of_year: i64,
     input: &str,

@@ -6,7 +6,7 @@ use crate::{SqlError, SqlResult, sqlstate};
 
 /// The values of the template's fields. Zero is a field that the text does not have.
 #[derive(Default)]
-pub(super) struct Found {
+pub(super) struct FieldValues {
     pub(super) year: i64,
     /// Digits that the template's year has.
     pub(super) year_digits: u32,
@@ -38,7 +38,7 @@ pub(super) struct Found {
     pub(super) zone_minute: i64,
 }
 
-impl Found {
+impl FieldValues {
     pub(super) fn is_iso(&self) -> bool {
         self.calendar == Some(true)
     }
@@ -54,8 +54,8 @@ pub(super) fn field_range(input: &str) -> SqlError {
 /// Reads a text by a template. What the text does not reach keeps its default.
 ///
 /// A strict template must fit exactly. Only white space in front of fields is free.
-pub(super) fn scan(input: &str, tokens: &[Token], is_strict: bool) -> SqlResult<Found> {
-    let mut found = Found::default();
+pub(super) fn scan(input: &str, tokens: &[Token], is_strict: bool) -> SqlResult<FieldValues> {
+    let mut found = FieldValues::default();
     let mut rest = input;
     // Separators of the text that the template has not accounted for.
     let mut surplus = 0;
@@ -123,7 +123,7 @@ fn behind_field<'a>(
     mut reader: Reader<'a>,
     field: Field,
     has_ending: bool,
-    found: &mut Found,
+    found: &mut FieldValues,
 ) -> SqlResult<&'a str> {
     check_calendar(field, found)?;
     reader.field(field, found)?;
@@ -175,7 +175,7 @@ fn starts_with_digit(next: Option<&Token>) -> bool {
 }
 
 /// ISO 8601 weeks and the usual calendar do not go together.
-fn check_calendar(field: Field, found: &mut Found) -> SqlResult<()> {
+fn check_calendar(field: Field, found: &mut FieldValues) -> SqlResult<()> {
     let is_iso = match field {
         // `IYYY`, `IDDD`, `ID` and `IW`.
         Field::IsoYear(_) | Field::IsoDayOfYear | Field::IsoDayOfWeek | Field::IsoWeek => true,

@@ -1,6 +1,6 @@
 //! Splits a template into fields and literal text. For example, `DD "of" Month` has two fields.
 
-use crate::Kept;
+use crate::ParseCache;
 use std::cell::RefCell;
 use std::convert::Infallible;
 use std::rc::Rc;
@@ -137,7 +137,7 @@ const FIELDS: &[(&str, Field)] = &[
 
 thread_local! {
     /// A query has the same template for all rows.
-    static SPLIT: RefCell<Kept<Vec<Token>>> = const { RefCell::new(Kept::new()) };
+    static SPLIT: RefCell<ParseCache<Vec<Token>>> = const { RefCell::new(ParseCache::new()) };
 }
 
 /// Splits a template, unless that was done before.

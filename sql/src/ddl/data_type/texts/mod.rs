@@ -8,7 +8,6 @@ use crate::depend::{Address, CONSTRAINT, DEFAULT, FUNCTION, Graph, RELATION, TYP
 use crate::session::view::SessionView;
 use catalog::{Descriptor, Function, Oid, RuleEvent, Table, Type, TypeBody, View};
 use parts::{of_rules, of_triggers};
-use query::bind;
 use std::sync::Arc;
 use table::of_table;
 use types::SqlType;
@@ -86,7 +85,7 @@ fn of_view(view: &mut Arc<View>) -> Vec<Text<'_>> {
         let owner = Address::new(DEFAULT, column.default_oid);
         out.extend(Text::of_default(&mut column.default, column.ty, owner));
     }
-    of_triggers(&mut view.triggers, &bind::rows_of(&known), &mut out);
+    of_triggers(&mut view.triggers, &binder::rows_of(&known), &mut out);
     of_rules(known.oid, &mut view.rules, &mut out);
     out
 }

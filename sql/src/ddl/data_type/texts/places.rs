@@ -4,9 +4,10 @@ use super::{Over, Text};
 use crate::session::language::{read_body, uses_of_body};
 use crate::session::quote;
 use crate::session::view::SessionView;
-use query::bind::kept_places::{self, Places};
-use query::bind::notes::{Meaning, spliced};
-use query::bind::{self, BindContext, CatalogView, FieldOf, RuleOf};
+use binder::kept_places::{self, Places};
+use binder::notes::{Meaning, spliced};
+use binder::{BindContext, FieldOf, RuleOf};
+use plan::CatalogView;
 use std::ops::Range;
 use types::{Settings, SqlResult};
 
@@ -77,7 +78,7 @@ impl Text<'_> {
                 };
                 let of = RuleOf { relation: &relation, event: *event, is_condition: *is_condition };
                 let statement = grammar::parse_statement(self.text.as_str())?;
-                Ok(bind::bind_rule(&statement, &of, &context)?.uses.places)
+                Ok(binder::bind_rule(&statement, &of, &context)?.uses.places)
             }
             Over::Body(function) => {
                 let statements = read_body(view, function)?;

@@ -2,7 +2,7 @@
 
 use catalog::{Function, FunctionVolatility, Header, Oid, Parameter, ParameterMode};
 use functions::Volatility;
-use query::bind::HostFunction;
+use plan::HostFunction;
 use std::sync::{Arc, LazyLock};
 use types::{SqlType, oid};
 

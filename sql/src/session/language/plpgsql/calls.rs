@@ -4,8 +4,8 @@ use super::Interpreter;
 use crate::session::planning::Planned;
 use grammar::Parsed;
 use grammar::plpgsql::{Place, Sql};
-use query::plan::physical::{Node, Op};
-use query::plan::rel::FunctionSource;
+use plan::logical::FunctionSource;
+use plan::physical::{Op, PhysicalPlan};
 use sqlparser::ast::{
     Expr, FunctionArg, FunctionArgExpr, FunctionArgumentList, FunctionArguments, Ident, Statement,
 };
@@ -124,7 +124,7 @@ fn folded(ident: &Ident) -> String {
 }
 
 /// The procedure that a plan calls.
-fn called(node: &Node) -> Option<types::Oid> {
+fn called(node: &PhysicalPlan) -> Option<types::Oid> {
     match &node.op {
         Op::Function { source: FunctionSource::Host(function), .. } => Some(function.oid),
         Op::Project { input, .. } => called(input),

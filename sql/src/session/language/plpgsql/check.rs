@@ -7,7 +7,7 @@ use crate::session::language::is_pseudo;
 use crate::session::view::SessionView;
 use catalog::Function;
 use grammar::plpgsql::Misread;
-use query::bind::HostFunction;
+use plan::HostFunction;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, SqlType, oid, sqlstate};

@@ -8,7 +8,7 @@ use crate::views::routine::Routine;
 use catalog::{Function, FunctionKind};
 use grammar::Parsed;
 use grammar::plpgsql::{self, Given, Header, Host, Misread, Returning};
-use query::bind::{self, CatalogView, HostFunction};
+use plan::{CatalogView, HostFunction};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -34,7 +34,7 @@ struct CatalogHost<'a>(&'a SessionView);
 
 impl Host for CatalogHost<'_> {
     fn named(&self, text: &str) -> SqlResult<SqlType> {
-        bind::data_type(&grammar::parse_data_type(text)?, self.0)
+        binder::data_type(&grammar::parse_data_type(text)?, self.0)
     }
 
     fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<SqlType>> {
@@ -90,23 +90,23 @@ pub(crate) fn type_of_column(view: &SessionView, path: &[String]) -> SqlResult<O
     CatalogHost(view).copied(path, false)
 }
 
-fn relation_oid(relation: &bind::Relation) -> catalog::Oid {
+fn relation_oid(relation: &plan::Relation) -> catalog::Oid {
     match relation {
-        bind::Relation::Table(table) => table.oid,
-        bind::Relation::View(view) => view.oid,
-        bind::Relation::Sequence(sequence) => sequence.oid,
+        plan::Relation::Table(table) => table.oid,
+        plan::Relation::View(view) => view.oid,
+        plan::Relation::Sequence(sequence) => sequence.oid,
     }
 }
 
-fn column_type(relation: &bind::Relation, name: &str) -> Option<SqlType> {
+fn column_type(relation: &plan::Relation, name: &str) -> Option<SqlType> {
     match relation {
-        bind::Relation::Table(table) => {
+        plan::Relation::Table(table) => {
             table.visible_columns().find(|column| column.name == name).map(|column| column.ty)
         }
-        bind::Relation::View(view) => {
+        plan::Relation::View(view) => {
             view.columns.iter().find(|column| column.name == name).map(|column| column.ty)
         }
-        bind::Relation::Sequence(_) => None,
+        plan::Relation::Sequence(_) => None,
     }
 }
 

@@ -11,7 +11,7 @@ use crate::session::movement::{Movement, move_cursor};
 use crate::session::paused::{Paused, Progress};
 use crate::session::portal::Portal;
 use crate::session::prepared::Statement;
-use ::query::exec::spill::KeptRows;
+use executor::spill::CursorRows;
 use grammar::Parsed;
 use grammar::plpgsql::{Direction, Opened, Place, Query, Sql, Step, Target};
 use std::sync::Arc;
@@ -121,7 +121,7 @@ impl Interpreter<'_> {
             is_held: false,
             wants_hold: false,
             // Unless NO SCROLL forbids it, the code may go back to rows that it has read.
-            kept: (scroll != Some(false)).then(|| KeptRows::new(self.shared.room())),
+            kept: (scroll != Some(false)).then(|| CursorRows::new(self.shared.limits())),
             keeps_all: scroll == Some(true),
             is_one_way: scroll == Some(false),
             has_failed: false,

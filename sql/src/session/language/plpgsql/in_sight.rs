@@ -2,9 +2,9 @@
 
 use super::frame::{Frame, no_field, not_assigned};
 use super::program::Used;
+use binder::{Variable, Variables};
 use grammar::plpgsql::{Code, Conflict, Names, Place, is_row};
 use parking_lot::Mutex;
-use query::bind::{Variable, Variables};
 use types::{SqlResult, oid};
 
 /// In front of a variable's number; no name begins like this.

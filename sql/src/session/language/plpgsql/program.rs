@@ -7,7 +7,7 @@ use crate::session::view::SessionView;
 use catalog::{Function, Oid};
 use grammar::plpgsql::{Code, Cursor, Misread};
 use parking_lot::Mutex;
-use query::bind::HostFunction;
+use plan::HostFunction;
 use rustc_hash::FxHashMap;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;

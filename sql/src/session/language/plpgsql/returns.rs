@@ -6,7 +6,7 @@ use super::frame::converted;
 use super::run::{Answer, statement_line};
 use crate::session::language::{columns, is_procedure};
 use grammar::plpgsql::{Query, Sql, is_row};
-use query::bind::HostFunction;
+use plan::HostFunction;
 use std::sync::Arc;
 use types::{Datum, Record, SqlError, SqlResult, SqlType, oid, sqlstate};
 

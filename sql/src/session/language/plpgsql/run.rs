@@ -14,10 +14,9 @@ use crate::session::planning::Planned;
 use crate::session::query::next_rows;
 use crate::session::show::show_in_code;
 use crate::utility::{Code, Command, Language};
+use executor::simple_row;
 use grammar::Parsed;
 use grammar::plpgsql::{Sql, SqlKind};
-use query::bind;
-use query::exec::simple_row;
 use sqlparser::ast::Statement;
 use std::sync::Arc;
 use std::time::Duration;
@@ -157,7 +156,7 @@ impl Interpreter<'_> {
 
         let columns = columns_of(planned);
         let count = count_in(&run.tag());
-        Ok(Answer { columns, rows, count, is_select: planned.command == bind::Command::Select })
+        Ok(Answer { columns, rows, count, is_select: planned.command == plan::Command::Select })
     }
 
     /// Runs a statement that has no plan.

@@ -7,8 +7,8 @@ use crate::session::shared::Shared;
 use crate::session::transaction::Transaction;
 use crate::session::view::SessionView;
 use catalog::{Function, Trigger, TriggerTiming};
-use query::bind::{CatalogView, HostFunction};
-use query::exec::{Firing, TriggerEvent};
+use executor::{Firing, TriggerEvent};
+use plan::{CatalogView, HostFunction};
 use std::sync::Arc;
 use types::{Array, Datum, Record, SqlError, SqlResult, SqlType, oid, sqlstate};
 

@@ -9,9 +9,9 @@ use super::{Interpreter, current_view};
 use crate::session::planning::{Planned, plan_in_code};
 use crate::session::values::first_value;
 use crate::session::view::SessionView;
+use executor::{is_calculated, is_simple, simple_row};
 use grammar::Parsed;
 use grammar::plpgsql::{Conflict, Sql, SqlKind};
-use query::exec::{is_calculated, is_simple, simple_row};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, cast, sqlstate};
 

@@ -1,0 +1,56 @@
+//! What binding depends on besides the statement.
+
+use grammar::{LineIndex, Locator};
+use plan::CatalogView;
+use types::{Oid, Settings};
+
+/// What binding depends on besides the statement.
+pub struct BindContext<'a> {
+    /// The whole query string: errors carry positions in it.
+    pub sql: &'a str,
+    /// Its index, if it has several statements. Without one the binder reads the whole string.
+    pub index: Option<&'a TextIndex>,
+    /// The catalog, seen through the search path.
+    pub catalog: &'a dyn CatalogView,
+    /// Settings that the meaning of literals depends on.
+    pub settings: &'a Settings,
+    /// Declared types of parameters; oid 0 or beyond the end: to be inferred.
+    pub param_types: &'a [Oid],
+}
+
+impl<'a> BindContext<'a> {
+    /// For a text of one statement that declares no parameters.
+    pub fn new(sql: &'a str, catalog: &'a dyn CatalogView, settings: &'a Settings) -> Self {
+        BindContext { sql, index: None, catalog, settings, param_types: &[] }
+    }
+
+    pub(crate) fn locator(&self) -> Locator<'a> {
+        match self.index {
+            Some(index) => Locator::with_index(self.sql, &index.lines),
+            None => Locator::new(self.sql),
+        }
+    }
+
+    /// False if the text cannot ask for the collation of a value.
+    pub(crate) fn asks_collation(&self) -> bool {
+        self.index.map_or_else(|| asks_collation(self.sql), |index| index.asks_collation)
+    }
+}
+
+/// What the binder needs to know of a whole query string. A migration may have thousands of
+/// statements in one string, and they share this.
+pub struct TextIndex {
+    lines: LineIndex,
+    asks_collation: bool,
+}
+
+impl TextIndex {
+    /// Reads the whole string.
+    pub fn new(sql: &str) -> TextIndex {
+        TextIndex { lines: LineIndex::new(sql), asks_collation: asks_collation(sql) }
+    }
+}
+
+fn asks_collation(sql: &str) -> bool {
+    ["ollation", "OLLATION"].iter().any(|word| sql.contains(word))
+}

@@ -1,0 +1,188 @@
+//! Calls of functions.
+
+use super::Printer;
+use super::simple::Parent;
+use super::tree::Form;
+use functions::{ARRAY_SLICE, LABELLED, quote_identifier as quoted};
+use plan::HostFunction;
+use plan::expr::{Expr, ExprKind};
+use plan::logical::{AggregateCall, WindowCall};
+use types::{Datum, oid};
+
+/// The arguments of an aggregate of a user, which are gathered as rows.
+fn row_values(args: &[Expr]) -> Vec<Expr> {
+    match args {
+        [Expr { kind: ExprKind::Row(_, values), .. }] => values.clone(),
+        args => args.to_vec(),
+    }
+}
+
+impl Printer<'_> {
+    pub(super) fn call(&mut self, name: &str, args: &[Expr]) {
+        match args {
+            [value, bounds @ ..] if name == ARRAY_SLICE.name => self.slice(value, bounds),
+            // `days => 3`
+            [label, value] if name == LABELLED.name => {
+                if let ExprKind::Const(Datum::Text(label)) = &label.kind {
+                    self.out.push_str(label);
+                }
+                self.expr(value, true);
+            }
+            args if self.in_words(name, args) => {}
+            args => {
+                self.identifier(name);
+                self.arguments(args);
+            }
+        }
+    }
+
+    /// Functions that have words of their own in SQL: `a IS NFC NORMALIZED`. False for all others.
+    fn in_words(&mut self, name: &str, args: &[Expr]) -> bool {
+        let form = |expr: &Expr| match &expr.kind {
+            // NFC goes without saying.
+            ExprKind::Const(Datum::Text(form)) if &**form == "NFC" => Some(String::new()),
+            ExprKind::Const(Datum::Text(form)) => Some(form.to_string()),
+            _ => None,
+        };
+        match (name, args) {
+            ("normalize", [text, kind]) => {
+                let Some(kind) = form(kind) else { return false };
+                self.out.push_str("NORMALIZE(");
+                self.expr(text, false);
+                self.out.push_str(if kind.is_empty() { "" } else { ", " });
+                self.out.push_str(&kind);
+                self.out.push(')');
+            }
+            ("is_normalized", [text, kind]) => {
+                let Some(kind) = form(kind) else { return false };
+                self.out.push('(');
+                self.operand(text);
+                self.out.push_str(" IS ");
+                self.out.push_str(&kind);
+                self.out.push_str(if kind.is_empty() { "NORMALIZED)" } else { " NORMALIZED)" });
+            }
+            // `(a, b) OVERLAPS (c, d)`
+            ("overlaps", [_, _, _, _]) => {
+                self.out.push_str("((");
+                for (at, arg) in args.iter().enumerate() {
+                    self.out.push_str(["", ", ", ") OVERLAPS (", ", "][at]);
+                    self.expr(arg, false);
+                }
+                self.out.push_str("))");
+            }
+            // `SUBSTRING(text SIMILAR pattern ESCAPE escape)`
+            ("substring", [text, pattern, escape]) if pattern.ty.oid == oid::TEXT => {
+                self.out.push_str("SUBSTRING(");
+                self.expr(text, false);
+                self.with_words(&[(" SIMILAR ", pattern), (" ESCAPE ", escape)]);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    pub(super) fn host_call(&mut self, function: &HostFunction, args: &[Expr]) {
+        // A function whose schema is not in the path is found only with it.
+        if function.schema != "pg_catalog" && !(self.style.is_in_path)(function) {
+            let schema = quoted(&function.schema);
+            self.out.push_str(&format!("{schema}."));
+        }
+
+        // The rows of an aggregate come as an array, which the text does not have.
+        if let ([Expr { kind: ExprKind::Column(rows, _), .. }], true) =
+            (args, function.is_aggregate())
+        {
+            match self.written.forms.get(rows) {
+                Some(Form::Aggregate { call, .. }) => {
+                    let call = AggregateCall { args: row_values(&call.args), ..call.clone() };
+                    return self.aggregate_called(&function.name, &call, false);
+                }
+                Some(Form::Window { call, name, window, frame }) => {
+                    let call = WindowCall { args: row_values(&call.args), ..call.clone() };
+                    return self.window_call(&call, name, window.as_deref(), *frame);
+                }
+                _ => {}
+            }
+        }
+        self.call(&function.name, args);
+    }
+
+    pub(super) fn arguments(&mut self, args: &[Expr]) {
+        self.out.push('(');
+        self.exprs(args);
+        self.out.push(')');
+    }
+
+    /// `array[from:to]`; a bound that was left out is the lowest or highest integer.
+    fn slice(&mut self, value: &Expr, bounds: &[Expr]) {
+        self.subscripted(value);
+        for pair in bounds.chunks(2) {
+            self.out.push('[');
+            for (at, bound) in pair.iter().enumerate() {
+                if at > 0 {
+                    self.out.push(':');
+                }
+
+                // A bound that was left out is kept as the lowest or the highest number.
+                let is_open =
+                    matches!(bound.kind, ExprKind::Const(Datum::Int4(i32::MIN | i32::MAX)));
+                if !is_open {
+                    self.expr(bound, false);
+                }
+            }
+            self.out.push(']');
+        }
+    }
+
+    /// `count(*)`, `string_agg(DISTINCT a, b ORDER BY a) FILTER (WHERE c)`.
+    pub(super) fn aggregate(&mut self, call: &AggregateCall, is_ordered_set: bool) {
+        self.aggregate_called(call.function.name, call, is_ordered_set);
+    }
+
+    fn aggregate_called(&mut self, name: &str, call: &AggregateCall, is_ordered_set: bool) {
+        self.identifier(name);
+        self.out.push('(');
+        if call.distinct {
+            self.out.push_str("DISTINCT ");
+        }
+        // An ordered-set aggregate has what it orders by among its arguments.
+        let direct = match is_ordered_set {
+            true if call.function.proc.is_some_and(|proc| proc.variadic != 0) => {
+                &call.args[..call.order.len()]
+            }
+            true => &call.args[..call.args.len() - call.order.len()],
+            false => call.args.as_slice(),
+        };
+
+        // Only `count(*)` comes without arguments.
+        if call.args.is_empty() && call.function.name == "count" {
+            self.out.push('*');
+        }
+        self.exprs(direct);
+
+        if !call.order.is_empty() {
+            self.out.push_str(if is_ordered_set {
+                ") WITHIN GROUP (ORDER BY "
+            } else {
+                " ORDER BY "
+            });
+            self.sort_keys(&call.order);
+        }
+
+        self.filter(call.filter.as_ref());
+        self.out.push(')');
+    }
+
+    /// FILTER, up to its last parenthesis.
+    pub(super) fn filter(&mut self, filter: Option<&Expr>) {
+        if let Some(filter) = filter {
+            self.out.push_str(") FILTER (WHERE ");
+            self.expr(filter, false);
+        }
+    }
+
+    /// An operand that has words around it.
+    pub(super) fn operand(&mut self, expr: &Expr) {
+        self.inside(expr, false, Parent::Other);
+    }
+}

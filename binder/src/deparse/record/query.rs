@@ -1,0 +1,238 @@
+//! What the printer wants to know of the clauses of a query: see [`crate::deparse::record`].
+
+use crate::Binder;
+use crate::deparse::GROUPING_SETS;
+use crate::deparse::tree::{Body, Cte, CtePart, Distinct, Form, FromItem, Group, Select};
+use crate::expr::sort_key;
+use crate::query::OutputExpr;
+use crate::query::output_reference::Place;
+use crate::scope::{Scope, fold};
+use functions::quote_identifier as quoted;
+use grammar::row_lock::RowLock;
+use plan::OutputColumn;
+use plan::expr::{ColId, Expr, ExprKind};
+use sqlparser::ast;
+use types::{Datum, SqlResult};
+
+/// A SELECT while it is bound.
+pub(crate) struct SelectParts<'s> {
+    pub(crate) select: &'s ast::Select,
+    pub(crate) query: Option<&'s ast::Query>,
+    pub(crate) outputs: &'s [OutputExpr],
+    pub(crate) named: &'s [(ColId, OutputColumn)],
+    pub(crate) scope: &'s Scope<'s>,
+}
+
+impl SelectParts<'_> {
+    /// The expression that a place stands for.
+    fn expr_at(&self, place: &Place) -> Expr {
+        match place {
+            Place::Hidden(expr) => expr.clone(),
+            Place::Output(id) => {
+                let at = self.named.iter().position(|(named, _)| named == id).unwrap_or(0);
+                self.outputs[at].expr.clone()
+            }
+        }
+    }
+}
+
+impl Binder<'_> {
+    /// Records a SELECT with its ORDER BY and locks, before GROUP BY changes its expressions.
+    pub(crate) fn record_select(
+        &mut self,
+        parts: SelectParts<'_>,
+        from: Vec<FromItem>,
+        filter: Option<Expr>,
+        having: Option<Expr>,
+        keys: &[(Place, ast::OrderByOptions)],
+        distinct_on: Option<&[Place]>,
+    ) -> SqlResult<()> {
+        let distinct = match (&parts.select.distinct, distinct_on) {
+            (Some(ast::Distinct::On(_)), Some(places)) => {
+                Distinct::On(places.iter().map(|place| parts.expr_at(place)).collect())
+            }
+            (Some(ast::Distinct::Distinct), _) => Distinct::Yes,
+            _ => Distinct::No,
+        };
+
+        // The plan has only grouping sets, so ROLLUP and CUBE are taken from the text once more.
+        let groups = self.written_groups(&parts)?;
+        let locks = locks(parts.query, &from);
+        let select = Select {
+            distinct,
+            outputs: parts.outputs.iter().map(|o| (o.name.clone(), o.expr.clone())).collect(),
+            from,
+            filter,
+            groups,
+            having,
+            windows: self.named_windows(parts.select),
+        };
+        self.record_body(|| Body::Select(Box::new(select)));
+
+        // `ORDER BY 1` is printed with the expression that it means.
+        let key = |(place, options): &(Place, _)| sort_key(parts.expr_at(place), options);
+        self.record_clause(|query| {
+            query.order = keys.iter().map(key).collect();
+            query.locks = locks;
+        });
+        Ok(())
+    }
+
+    /// GROUP BY as it was written, ROLLUP and CUBE included.
+    fn written_groups(&mut self, parts: &SelectParts<'_>) -> SqlResult<Vec<Group>> {
+        let ast::GroupByExpr::Expressions(items, _) = &parts.select.group_by else {
+            return Ok(Vec::new());
+        };
+
+        let mut groups = Vec::with_capacity(items.len());
+        for item in items {
+            // The printer needs the words. The plan has only the sets that they stand for.
+            let (words, sets) = match item {
+                ast::Expr::GroupingSets(sets) => (GROUPING_SETS, sets),
+                ast::Expr::Rollup(sets) => ("ROLLUP(", sets),
+                ast::Expr::Cube(sets) => ("CUBE(", sets),
+                // `GROUP BY (a, b)` means the same as `GROUP BY a, b`.
+                ast::Expr::Tuple(items) => {
+                    let items = self.written_group(items, parts)?;
+                    groups.extend(items.into_iter().map(Group::One));
+                    continue;
+                }
+                item => {
+                    let items = self.written_group(std::slice::from_ref(item), parts)?;
+                    groups.extend(items.into_iter().map(Group::One));
+                    continue;
+                }
+            };
+
+            let sets = sets.iter().map(|set| self.written_group(set, parts));
+            groups.push(Group::Sets(words, sets.collect::<Result<_, _>>()?));
+        }
+        Ok(groups)
+    }
+
+    fn written_group(
+        &mut self,
+        items: &[ast::Expr],
+        parts: &SelectParts<'_>,
+    ) -> SqlResult<Vec<Expr>> {
+        let mut out = Vec::with_capacity(items.len());
+        for item in items {
+            out.push(self.group_item(item, parts.outputs, parts.named, parts.scope)?.0);
+        }
+        Ok(out)
+    }
+
+    /// The windows of the WINDOW clause that are used, each by a call over it.
+    fn named_windows(&self, select: &ast::Select) -> Vec<(String, ColId)> {
+        let (Some(recorder), Some(level)) = (&self.recorder, self.levels.last()) else {
+            return Vec::new();
+        };
+        let call_over = |wanted: &str| {
+            level.windows.iter().map(|call| call.column).find(|column| {
+                matches!(recorder.written.forms.get(column),
+                    Some(Form::Window { window: Some(window), .. }) if window == wanted)
+            })
+        };
+        let names = select.named_window.iter().map(|window| fold(&window.0));
+        names.filter_map(|name| call_over(&name).map(|call| (name, call))).collect()
+    }
+}
+
+/// FOR UPDATE and its kin: one clause for each table that is locked.
+fn locks(query: Option<&ast::Query>, from: &[FromItem]) -> Vec<String> {
+    let names: Vec<&str> = from
+        .iter()
+        .filter_map(|item| match item {
+            FromItem::Reference(reference) => Some(reference.name.as_str()),
+            FromItem::Join(_) => None,
+        })
+        .collect();
+
+    // PostgreSQL prints one clause for each table.
+    let mut out = Vec::new();
+    for clause in query.map(|query| query.locks.as_slice()).unwrap_or_default() {
+        let (strength, of) = RowLock::of(clause);
+        let of = of.map(fold);
+        let wait = match clause.nonblock {
+            None => "",
+            Some(ast::NonBlock::Nowait) => " NOWAIT",
+            Some(ast::NonBlock::SkipLocked) => " SKIP LOCKED",
+        };
+
+        // `FOR UPDATE OF a` locks only the rows of a.
+        for name in names.iter().filter(|name| of.as_deref().is_none_or(|of| of == **name)) {
+            let name = functions::quote_identifier(name);
+            out.push(format!("{} OF {name}{wait}", strength.name()));
+        }
+    }
+    out
+}
+
+// How the WITH clause of a query was written.
+
+impl Binder<'_> {
+    pub(crate) fn record_cte(&mut self, cte: &ast::Cte) {
+        let Some(recorder) = &mut self.recorder else { return };
+        let Some(query) = recorder.queries.pop() else { return };
+
+        recorder.ctes.push(Cte {
+            name: fold(&cte.alias.name),
+            columns: cte.alias.columns.iter().map(|column| fold(&column.name)).collect(),
+            is_materialized: cte
+                .materialized
+                .as_ref()
+                .map(|how| matches!(how, ast::CteAsMaterialized::Materialized)),
+            query,
+            behind: behind(&cte.query, recorder.cycle_values.take()),
+        });
+    }
+
+    pub(crate) fn record_cycle_values(&mut self, again: &Expr, otherwise: &Expr) {
+        if let Some(recorder) = &mut self.recorder {
+            recorder.cycle_values = Some((again.clone(), otherwise.clone()));
+        }
+    }
+
+    /// The WITH clause of the query that was begun last.
+    pub(crate) fn record_with(&mut self, mark: usize, with: Option<&ast::With>) {
+        let Some(recorder) = &mut self.recorder else { return };
+        let ctes = recorder.ctes.split_off(mark);
+        if let (Some(query), Some(with)) = (recorder.queries.last_mut(), with) {
+            query.ctes = ctes;
+            query.is_recursive = with.recursive;
+        }
+    }
+}
+
+/// SEARCH and CYCLE of a WITH query.
+fn behind(query: &ast::Query, values: Option<(Expr, Expr)>) -> Vec<CtePart> {
+    let (search, cycle) = grammar::node::search_and_cycle(query);
+    let name = |ident: &ast::Ident| quoted(&fold(ident));
+    let names = |idents: &[ast::Ident]| idents.iter().map(name).collect::<Vec<_>>().join(", ");
+    let mut out = Vec::new();
+
+    if let Some(search) = search {
+        let order = if search.depth_first { "DEPTH" } else { "BREADTH" };
+        let (by, column) = (names(&search.by), name(&search.column));
+        out.push(CtePart::Words(format!(" SEARCH {order} FIRST BY {by} SET {column}")));
+    }
+
+    if let Some(cycle) = cycle {
+        let (columns, mark) = (names(&cycle.columns), name(&cycle.mark));
+        out.push(CtePart::Words(format!(" CYCLE {columns} SET {mark}")));
+        // True and false go without saying.
+        let is_said = |(again, otherwise): &(Expr, Expr)| !is(again, true) || !is(otherwise, false);
+        if let Some((again, otherwise)) = values.filter(is_said) {
+            out.push(CtePart::Words(" TO ".to_owned()));
+            out.push(CtePart::Value(again));
+            out.push(CtePart::Words(" DEFAULT ".to_owned()));
+            out.push(CtePart::Value(otherwise));
+        }
+        out.push(CtePart::Words(format!(" USING {}", name(&cycle.path))));
+    }
+    out
+}
+
+fn is(value: &Expr, wanted: bool) -> bool {
+    matches!(value.kind, ExprKind::Const(Datum::Bool(value)) if value == wanted)
+}

@@ -1,0 +1,334 @@
+//! A query as it was written, with every expression bound.
+
+use plan::expr::{ColId, Expr};
+use plan::logical::{AggregateCall, FunctionSource, JoinKind, SetOpKind, SortKey, WindowCall};
+use rustc_hash::FxHashMap;
+use std::sync::Arc;
+use types::{Oid, RowType, SqlType};
+
+/// What the binder records for the printer besides a query's own structure.
+#[derive(Debug, Default)]
+pub(crate) struct DeparseInfo {
+    /// Columns that stand for an expression with a form of its own.
+    pub(crate) forms: FxHashMap<ColId, Form>,
+    /// Subqueries in expressions, by their first output column.
+    pub(crate) queries: FxHashMap<ColId, Query>,
+    /// The row types of records, by their number.
+    pub(crate) row_types: Vec<Arc<RowType>>,
+    /// In the body of a function: its name and those of its parameters, empty where there are none.
+    pub(crate) function: String,
+    pub(crate) parameters: Vec<String>,
+}
+
+/// How an expression was written where its bound form does not tell.
+#[derive(Clone, Debug)]
+pub(crate) enum Form {
+    Aggregate {
+        call: AggregateCall,
+        /// WITHIN GROUP.
+        is_ordered_set: bool,
+    },
+    Window {
+        call: WindowCall,
+        name: String,
+        /// `OVER w`.
+        window: Option<String>,
+        frame: FrameForm,
+    },
+    /// A set-returning function.
+    Set(FunctionSource, Vec<Expr>),
+    /// `grouping(a, b)`.
+    Grouping(Vec<Expr>),
+    /// A call with a syntax of its own.
+    Special(Special, Vec<Expr>),
+    /// `CURRENT_DATE` and its kin.
+    Word(String),
+    /// `CASE operand WHEN value THEN result`.
+    Case { operand: Expr, whens: Vec<(Expr, Expr)>, otherwise: Expr },
+    /// `a COLLATE "C"`.
+    Collate(Expr, String),
+    /// `a IS [NOT] UNKNOWN`.
+    Unknown { arg: Expr, negated: bool },
+    /// An operator of a user, which is a call in the plan.
+    Operator(String, Vec<Expr>),
+    /// `(a, b) < (c, d)`.
+    Rows { symbol: String, left: Vec<Expr>, right: Vec<Expr> },
+    /// The column that FULL JOIN USING makes of two.
+    Merged(String),
+    /// The column that another join makes of two of different types: it shows this one.
+    Same(ColId),
+    /// All columns of a table reference as one value, by one of them.
+    Row(ColId, SqlType),
+}
+
+/// Calls with a syntax of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Special {
+    AtTimeZone,
+    Extract,
+    Overlay,
+    Position,
+    Substring,
+    /// TRIM with BOTH, LEADING or TRAILING.
+    Trim(&'static str),
+}
+
+/// How a frame was written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FrameForm {
+    /// Not at all.
+    Default,
+    /// Only where it starts.
+    Start,
+    Between,
+}
+
+/// A query with its WITH, ORDER BY and LIMIT.
+#[derive(Clone, Debug)]
+pub(crate) struct Query {
+    pub(crate) ctes: Vec<Cte>,
+    pub(crate) is_recursive: bool,
+    pub(crate) body: Body,
+    pub(crate) order: Vec<SortKey>,
+    pub(crate) limit: Option<Expr>,
+    pub(crate) offset: Option<Expr>,
+    pub(crate) with_ties: bool,
+    /// FOR UPDATE and the like, in words.
+    pub(crate) locks: Vec<String>,
+}
+
+impl Query {
+    /// How many columns it has.
+    pub(crate) fn width(&self) -> usize {
+        match &self.body {
+            Body::Select(select) => select.outputs.len(),
+            Body::Values(rows) => rows.first().map_or(0, Vec::len),
+            Body::SetOp { columns, .. } => columns.len(),
+        }
+    }
+}
+
+/// A WITH query.
+#[derive(Clone, Debug)]
+pub(crate) struct Cte {
+    pub(crate) name: String,
+    /// The names behind it.
+    pub(crate) columns: Vec<String>,
+    pub(crate) is_materialized: Option<bool>,
+    pub(crate) query: Query,
+    /// SEARCH and CYCLE.
+    pub(crate) behind: Vec<CtePart>,
+}
+
+/// A part of what stands behind a WITH query.
+#[derive(Clone, Debug)]
+pub(crate) enum CtePart {
+    Words(String),
+    Value(Expr),
+}
+
+/// What a query is without its WITH, ORDER BY and LIMIT.
+#[derive(Clone, Debug)]
+pub(crate) enum Body {
+    Select(Box<Select>),
+    Values(Vec<Vec<Expr>>),
+    SetOp { kind: SetOpKind, all: bool, left: Box<Query>, right: Box<Query>, columns: Vec<ColId> },
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Select {
+    pub(crate) distinct: Distinct,
+    pub(crate) outputs: Vec<(String, Expr)>,
+    pub(crate) from: Vec<FromItem>,
+    pub(crate) filter: Option<Expr>,
+    pub(crate) groups: Vec<Group>,
+    pub(crate) having: Option<Expr>,
+    /// Named windows, with a call over each.
+    pub(crate) windows: Vec<(String, ColId)>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Distinct {
+    No,
+    Yes,
+    On(Vec<Expr>),
+}
+
+/// An item of GROUP BY.
+#[derive(Clone, Debug)]
+pub(crate) enum Group {
+    One(Expr),
+    /// GROUPING SETS, ROLLUP or CUBE: its words up to the parenthesis, and what stands in it.
+    Sets(&'static str, Vec<Vec<Expr>>),
+}
+
+// What stands behind FROM.
+
+/// An item of FROM.
+#[derive(Clone, Debug)]
+pub(crate) enum FromItem {
+    Reference(Reference),
+    Join(Box<Join>),
+}
+
+/// A table reference.
+#[derive(Clone, Debug)]
+pub(crate) struct Reference {
+    pub(crate) source: Source,
+    /// The name by which the query refers to it.
+    pub(crate) name: String,
+    /// The query gives it that name.
+    pub(crate) is_aliased: bool,
+    /// It gives names to the columns.
+    pub(crate) has_column_names: bool,
+    pub(crate) columns: Vec<(ColId, String)>,
+    pub(crate) sample: Option<Sample>,
+    /// `ONLY t`.
+    pub(crate) is_only: bool,
+}
+
+impl Reference {
+    /// Its first column, by which the printer knows the reference.
+    pub(crate) fn first_column(&self) -> Option<ColId> {
+        self.columns.first().map(|(id, _)| *id)
+    }
+}
+
+/// TABLESAMPLE.
+#[derive(Clone, Debug)]
+pub(crate) struct Sample {
+    pub(crate) method: String,
+    pub(crate) percent: Expr,
+    /// REPEATABLE.
+    pub(crate) seed: Option<Expr>,
+}
+
+/// Where the rows of a table reference come from.
+#[derive(Clone, Debug)]
+pub(crate) enum Source {
+    /// A table or view, and its columns as they are now.
+    Relation(Oid, Vec<OwnColumn>),
+    /// A WITH query.
+    Cte(String),
+    Query {
+        query: Box<Query>,
+        is_lateral: bool,
+    },
+    Function {
+        /// One call; or the arguments of `unnest(a, b)`.
+        calls: Vec<Expr>,
+        has_ordinality: bool,
+        /// `AS t(a int, b text)`.
+        definitions: Vec<(String, SqlType)>,
+    },
+    /// ROWS FROM.
+    Functions {
+        functions: Vec<RowSource>,
+        has_ordinality: bool,
+    },
+}
+
+/// A function of ROWS FROM. The fields are as in [`Source::Function`].
+#[derive(Clone, Debug)]
+pub(crate) struct RowSource {
+    pub(crate) calls: Vec<Expr>,
+    pub(crate) definitions: Vec<(String, SqlType)>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Join {
+    pub(crate) kind: JoinKind,
+    pub(crate) left: FromItem,
+    pub(crate) right: FromItem,
+    pub(crate) on: Option<Expr>,
+    pub(crate) using: Vec<Using>,
+    /// `USING (…) AS alias`.
+    pub(crate) using_alias: Option<String>,
+    pub(crate) alias: Option<JoinAlias>,
+}
+
+/// A column of a relation.
+#[derive(Clone, Debug)]
+pub(crate) struct OwnColumn {
+    pub(crate) id: ColId,
+    pub(crate) name: String,
+    /// The relation has got it after the query was written.
+    pub(crate) is_new: bool,
+}
+
+/// A name of `USING (a, b)`.
+#[derive(Clone, Debug)]
+pub(crate) struct Using {
+    pub(crate) name: String,
+    pub(crate) left: ColId,
+    pub(crate) right: ColId,
+    /// The column that the join makes of the two.
+    pub(crate) column: ColId,
+}
+
+/// `(a JOIN b …) AS alias (c, d)`.
+#[derive(Clone, Debug)]
+pub(crate) struct JoinAlias {
+    pub(crate) name: String,
+    /// How many columns it names.
+    pub(crate) named: usize,
+    pub(crate) columns: Vec<(ColId, String)>,
+}
+
+// Statements of rules.
+
+/// A statement of a rule.
+#[derive(Debug)]
+pub(crate) enum Action {
+    Query(Query),
+    Insert {
+        relation: Oid,
+        alias: Option<String>,
+        columns: Vec<String>,
+        /// OVERRIDING in words; empty without it.
+        overriding: &'static str,
+        source: InsertSource,
+        conflict: Option<Conflict>,
+        /// What RETURNING selects from the table.
+        returning: Option<Query>,
+    },
+    /// The names of the assigned columns, and whether they take their defaults; `query` has the values, the
+    /// target as the first table reference, and the condition.
+    Update {
+        assigned: Vec<(String, bool)>,
+        query: Query,
+        returning: Option<Query>,
+    },
+    Delete {
+        query: Query,
+        returning: Option<Query>,
+    },
+    /// NOTIFY as it is written.
+    Notify(String),
+}
+
+/// ON CONFLICT.
+#[derive(Debug)]
+pub(crate) struct Conflict {
+    pub(crate) target: ConflictTarget,
+    /// DO UPDATE: as [`Action::Update`] has it, over the table and `excluded`.
+    pub(crate) update: Option<(Vec<(String, bool)>, Query)>,
+}
+
+/// What ON CONFLICT names.
+#[derive(Debug)]
+pub(crate) enum ConflictTarget {
+    Nothing,
+    Constraint(String),
+    /// A query over the table: its outputs are what an index holds, its condition is that of the index.
+    Index(Query),
+}
+
+/// What INSERT puts into the table.
+#[derive(Debug)]
+pub(crate) enum InsertSource {
+    Default,
+    /// The outputs of a query, and which of them stand for DEFAULT.
+    Row(Query, Vec<bool>),
+    Rows(Query),
+}

@@ -1,0 +1,111 @@
+//! DELETE.
+
+use super::result_relation::{CommandType, ResultRelation};
+use super::statement::DmlStatement;
+use crate::Binder;
+use crate::columns::with_places;
+use crate::query::{BoundQuery, Clause};
+use crate::scope::{Item, Scope, fold};
+use crate::syntax::deleted_from;
+use plan::expr::ColId;
+use plan::logical::{Delete, LogicalPlan};
+use schema::PolicyCommand;
+use sqlparser::ast::{self, TableFactor};
+use types::{SqlError, SqlResult};
+
+impl Binder<'_> {
+    pub fn delete(&mut self, delete: &ast::Delete, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
+        match self.by_rules(DmlStatement::Delete(delete), outer)? {
+            Some(bound) => Ok(bound),
+            None => self.delete_itself(delete, outer),
+        }
+    }
+
+    /// The same without the rules of the target.
+    pub(super) fn delete_itself(
+        &mut self,
+        delete: &ast::Delete,
+        outer: &Scope<'_>,
+    ) -> SqlResult<BoundQuery> {
+        let given = self.given.take();
+        let Some(TableFactor::Table { name, alias, inheritance, .. }) =
+            deleted_from(delete).first().map(|f| &f.relation)
+        else {
+            return Err(SqlError::not_supported("DELETE needs a table"));
+        };
+        let written = self.written(name, CommandType::Delete)?;
+
+        // Each table that holds rows has a plan of its own: columns and indexes differ.
+        let mut parts = Vec::new();
+        let targets = self.targets(&written, inheritance.as_ref());
+        for written in &targets {
+            // The binding of each table takes the rows of a rule, if there are any.
+            self.given.clone_from(&given);
+            parts.push(self.delete_from(delete, alias.as_ref(), written, outer)?);
+        }
+        let all = self.together(parts);
+
+        // The parts run only triggers for rows. Those for the statement run once, around all
+        // parts.
+        match targets.iter().any(|written| written.is_part) {
+            true => self.with_statement_triggers(&written, None, all),
+            false => Ok(all),
+        }
+    }
+
+    /// DELETE of rows that one table holds.
+    fn delete_from(
+        &mut self,
+        delete: &ast::Delete,
+        alias: Option<&ast::TableAlias>,
+        written: &ResultRelation,
+        outer: &Scope<'_>,
+    ) -> SqlResult<BoundQuery> {
+        let table = written.table.clone();
+        let shown = alias.map_or_else(|| written.name.clone(), |a| fold(&a.name));
+        let (rows, item, row_key, old) = self.found_rows(written, &shown)?;
+
+        // Policies and rules look at the stored row, whatever a view shows of it.
+        let found = with_places(&old);
+        self.found_item = Some(item.clone());
+        let (rows, item) = self.through(written, rows, item, true)?;
+
+        let target = (written, row_key);
+        let (input, items) =
+            self.in_level(Clause::From, |b| b.delete_parts(delete, rows, item, target, outer))?;
+
+        // No new row is written: the policies only decide which rows are found.
+        let returning = delete.returning.as_deref();
+        self.write_policies(written, PolicyCommand::Delete, &found, &[], returning)?;
+        self.target = written.access;
+        let (mut target, _) = self.write_target(&table, &shown)?;
+        written.fit(&mut target);
+        let rel = LogicalPlan::Delete(Box::new(Delete { target, input, row_key, old }));
+        let returned = self.write_scope(items);
+        self.returning(rel, delete.returning.as_deref(), &returned)
+    }
+
+    fn delete_parts(
+        &mut self,
+        delete: &ast::Delete,
+        found: LogicalPlan,
+        item: Item,
+        (written, row_key): (&ResultRelation, ColId),
+        outer: &Scope<'_>,
+    ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
+        let mut scope = self.level_scope(outer);
+        let using = delete.using.as_deref().unwrap_or_default();
+        let mut rel = self.beside_tables((found, item), using, &mut scope)?;
+        if let Some(selection) = &delete.selection {
+            self.enter(Clause::Where);
+            let predicate = self.rows_to_change(selection, written, row_key, &scope)?;
+            rel = rel.filter(predicate);
+        }
+
+        // Rows for which a conditional INSTEAD rule acts are left to that rule.
+        if let Some(item) = scope.items.first() {
+            rel = self.without_excepted_rows(written, rel, item, &[])?;
+        }
+        Ok((rel, scope.items))
+    }
+}

@@ -1,0 +1,101 @@
+//! The rows that a statement changes, and columns that stand for one.
+
+use super::result_relation::ResultRelation;
+use crate::Binder;
+use crate::query::with_columns;
+use crate::scope::{Item, ScopeColumn, key_column};
+use plan::expr::{ColId, Expr};
+use plan::logical::{Get, LogicalPlan};
+use schema::descriptor::Table;
+use std::sync::Arc;
+use types::{SqlResult, SqlType};
+
+impl Binder<'_> {
+    /// A fresh column for every position of a table, dropped ones included.
+    pub(crate) fn row_columns(
+        &mut self,
+        table: &Arc<Table>,
+        alias: &str,
+    ) -> SqlResult<(Item, Vec<ColId>)> {
+        let mut ids = Vec::with_capacity(table.columns.len());
+        let mut visible = Vec::with_capacity(table.columns.len());
+        for column in &table.columns {
+            // Stored rows keep a place for dropped columns, so these need an id too.
+            let id = self.new_column_of(alias, &column.name, column.ty);
+            self.meta_mut(id).origin = column.is_visible().then_some((table.oid, column.attnum));
+            ids.push(id);
+            if column.is_visible() {
+                visible.push(ScopeColumn::new(column.name.clone(), id, column.ty));
+            }
+        }
+
+        if visible.is_empty() {
+            let hidden = table.columns.iter().zip(&ids).find(|(column, _)| !column.is_dropped);
+            visible.extend(hidden.map(|(column, id)| key_column(*id, column.ty)));
+        }
+        self.note_target_row(table, &ids);
+        // Under its own name it may have its schema in front.
+        let schema = self.context.catalog.schema_name(table.schema);
+        let item = Item {
+            name: alias.to_owned(),
+            schema: schema.filter(|_| alias == table.name),
+            columns: visible,
+            qualified_only: false,
+            table: Some(table.oid),
+            view: None,
+        };
+        Ok((item, ids))
+    }
+
+    /// The scan that finds the rows to change: all columns, and the row's key.
+    pub(crate) fn target_scan(
+        &mut self,
+        table: &Arc<Table>,
+        alias: &str,
+    ) -> SqlResult<(Get, Item, ColId)> {
+        let (item, ids) = self.row_columns(table, alias)?;
+
+        // By its key the write finds the stored row again.
+        let key = self.new_row_key();
+        let stored = table.columns.iter().zip(&ids).enumerate();
+        let columns: Vec<(ColId, usize)> =
+            stored.filter(|(_, (c, _))| !c.is_dropped).map(|(i, (_, id))| (*id, i)).collect();
+        let get = Get {
+            table: table.clone(),
+            alias: alias.to_owned(),
+            predicates: self.index_predicates(table, &columns)?,
+            columns,
+            row_key: Some(key),
+            lock: None,
+            statistics: self.context.catalog.statistics(table),
+            expressions: Vec::new(),
+        };
+
+        // Expressions may ask for `ctid`, which is this key, or for a column that holds an indexed
+        // expression.
+        self.note_row_key(&get, key);
+        self.note_computed(table, &item, &get.columns)?;
+        Ok((get, item, key))
+    }
+
+    /// The rows to change as the statement reads them: the rows, their names, the column with the key
+    /// of each, and the columns by position.
+    pub(crate) fn found_rows(
+        &mut self,
+        written: &ResultRelation,
+        alias: &str,
+    ) -> SqlResult<(LogicalPlan, Item, ColId, Vec<ColId>)> {
+        let table = &written.table;
+        let Some(view) = &written.instead else {
+            let (get, item, key) = self.target_scan(table, alias)?;
+            let old = self.old_columns(&get.columns, table.columns.len(), table);
+            return Ok((LogicalPlan::Get(get), item, key, old));
+        };
+        // Rows of a view have no keys.
+        let (rel, item) = self.view(view, alias, &[], None)?;
+        let key = self.new_row_key();
+        let rel = with_columns(rel, vec![(key, Expr::null(SqlType::BYTEA))]);
+        let old = item.columns.iter().map(|column| column.id).collect();
+        Ok((rel, item, key, old))
+    }
+}

@@ -1,0 +1,380 @@
+//! INSERT … ON CONFLICT.
+
+use super::result_relation::ResultRelation;
+use super::target;
+use super::through::{spell_out, view_check};
+use crate::Binder;
+use crate::columns::sorted_once;
+use crate::errors::{syntax_error, undefined_column};
+use crate::query::Clause;
+use crate::scope::{Item, Scope, fold};
+use crate::syntax::last_name;
+use grammar::node::arbiter_elements;
+use plan::expr::equal::same_expr;
+use plan::expr::{ColId, Expr};
+use plan::logical::{Conflict, ConflictUpdate, PolicyCheck, Target};
+use plan::simplify::{fold_expr, is_implied_by};
+use schema::descriptor::{ColumnId, Index, Table};
+use sqlparser::ast;
+use types::{SqlError, SqlResult, sqlstate};
+
+impl Binder<'_> {
+    /// ON CONFLICT: the indexes that it is about, and what happens to the row in the way. `target` has
+    /// all that is asked of new rows.
+    pub(super) fn conflict(
+        &mut self,
+        insert: &ast::Insert,
+        written: &ResultRelation,
+        alias: &str,
+        target: &Target,
+    ) -> SqlResult<Option<Conflict>> {
+        let on = match &insert.on {
+            None => return Ok(None),
+            Some(ast::OnInsert::OnConflict(on)) => on,
+            Some(_) => return Err(SqlError::not_supported("ON DUPLICATE KEY is not supported")),
+        };
+        let indexes = self.arbiters(on, written, alias)?;
+
+        // The columns of the conflict target are read, which needs the SELECT privilege.
+        if on.conflict_target.is_some() {
+            self.note_conflict_keys(written, &indexes);
+        }
+
+        // DO NOTHING needs to know only the indexes.
+        let ast::OnConflictAction::DoUpdate(update) = &on.action else {
+            return Ok(Some(Conflict { indexes, update: None }));
+        };
+        if on.conflict_target.is_none() {
+            return Err(needs_target());
+        }
+
+        let mut update = self.conflict_update(update, written, alias, &target.new)?;
+        update.new_policies.extend(asked_by_views(target));
+        Ok(Some(Conflict { indexes, update: Some(update) }))
+    }
+
+    fn note_conflict_keys(&mut self, written: &ResultRelation, indexes: &[u16]) {
+        let table = &written.table;
+        let keys = table.indexes.iter().filter(|index| indexes.contains(&index.id));
+        let keys = keys.flat_map(|index| &index.columns).map(|key| key.column);
+        let is_stored = |place: &usize| table.columns[*place].is_visible();
+        let places = keys.filter_map(|id| table.position(id)).filter(is_stored);
+        self.note_conflicting(written, &places.collect::<Vec<_>>());
+    }
+
+    fn conflict_update(
+        &mut self,
+        update: &ast::DoUpdate,
+        written: &ResultRelation,
+        alias: &str,
+        new: &[ColId],
+    ) -> SqlResult<ConflictUpdate> {
+        // SET and WHERE see the row in the way by the table's name, the new one as `excluded`.
+        let (scope, computed, [old, excluded]) = self.conflict_rows(written, alias)?;
+        self.push_level(Clause::Set);
+        let mut assignments = self.assignments(&update.assignments, written, &scope);
+
+        // An error in SET is told before one in WHERE.
+        let mut filter = match (&update.selection, &assignments) {
+            (Some(selection), Ok(_)) => {
+                self.enter(Clause::Where);
+                Some(self.condition(selection, "WHERE", &scope))
+            }
+            _ => None,
+        };
+
+        // Neither row has the columns that views compute, so their expressions take the place.
+        let values = assignments.iter_mut().flatten().map(|(_, value)| value);
+        let mut values = values.chain(filter.iter_mut().flatten());
+        let spelled = values.try_for_each(|expr| spell_out(expr, &computed));
+
+        self.levels.pop();
+        spelled?;
+
+        // Through a view, policies count for the role that the view acts as.
+        let (old_policies, new_policies) =
+            self.as_target(written, |binder| binder.conflict_policies(&written.table, &old, new))?;
+        Ok(ConflictUpdate {
+            old_policies,
+            new_policies,
+            old,
+            excluded,
+            assignments: assignments?,
+            filter: filter.transpose()?,
+        })
+    }
+
+    /// The names of both rows, what views compute of them, and the columns of each by position.
+    fn conflict_rows(
+        &mut self,
+        written: &ResultRelation,
+        alias: &str,
+    ) -> SqlResult<(Scope<'static>, Vec<(ColId, Expr)>, [Vec<ColId>; 2])> {
+        let table = &written.table;
+        let (old_item, old) = self.row_columns(table, alias)?;
+        let (excluded_item, excluded) = self.row_columns(table, "excluded")?;
+        let (old_item, mut computed) = self.shown(written, old_item)?;
+        let (excluded_item, more) = self.shown(written, excluded_item)?;
+        computed.extend(more);
+        let excluded_item = Item { qualified_only: true, ..excluded_item };
+        let scope = self.write_scope(vec![old_item, excluded_item]);
+        Ok((scope, computed, [old, excluded]))
+    }
+}
+
+/// What views WITH CHECK OPTION ask of a row that DO UPDATE has changed, besides what is asked of each row that is
+/// written to the target.
+fn asked_by_views(target: &Target) -> Vec<PolicyCheck> {
+    // Conditions with subqueries stand among the policies for new rows.
+    let waiting = target.policy_checks.iter().filter(|check| check.view.is_some()).cloned();
+
+    // The rows of a partitioned table are written to its partitions, which do not know the view.
+    let routed = target.view_checks.iter().filter(|_| target.table.is_partitioned());
+    let routed = routed.map(|(view, condition)| view_check(view.clone(), condition.clone()));
+    waiting.chain(routed).collect()
+}
+
+fn needs_target() -> SqlError {
+    syntax_error("ON CONFLICT DO UPDATE requires inference specification or constraint name")
+        .with_hint("For example, ON CONFLICT (column_name).")
+}
+
+// ON CONFLICT: the indexes that decide whether a row conflicts.
+
+impl Binder<'_> {
+    /// The indexes that the conflict target names; without a target all unique ones, and all EXCLUDE constraints.
+    fn arbiters(
+        &mut self,
+        on: &ast::OnConflict,
+        written: &ResultRelation,
+        alias: &str,
+    ) -> SqlResult<Vec<u16>> {
+        let table = &written.table;
+        self.check_arbiters(on, table)?;
+
+        match &on.conflict_target {
+            // `ON CONFLICT DO NOTHING` needs no target: any conflict counts.
+            None => Ok(table.indexes.iter().filter(|i| i.arbitrates()).map(|i| i.id).collect()),
+            Some(ast::ConflictTarget::OnConstraint(name)) => {
+                constraint_named(table, &fold(target(name)?.0))
+            }
+            Some(ast::ConflictTarget::Columns { columns, predicate }) => {
+                self.arbiters_for(columns, predicate.as_ref(), written, alias)
+            }
+        }
+    }
+
+    /// Refuses constraints that cannot decide about conflicts.
+    fn check_arbiters(&self, on: &ast::OnConflict, table: &Table) -> SqlResult<()> {
+        let is_meant = |index: &&Index| match &on.conflict_target {
+            None => true,
+            Some(ast::ConflictTarget::OnConstraint(name)) => {
+                last_name(name).as_ref() == Some(&index.name)
+            }
+            Some(ast::ConflictTarget::Columns { .. }) => false,
+        };
+
+        // PostgreSQL knows no row that DO UPDATE could change: several may be in the way.
+        let updates = matches!(on.action, ast::OnConflictAction::DoUpdate(_));
+        let is_named = on.conflict_target.is_some();
+        let mut meant = table.indexes.iter().filter(|index| is_meant(index));
+        if updates && is_named && meant.clone().any(Index::is_exclusion) {
+            let message = "ON CONFLICT DO UPDATE not supported with exclusion constraints";
+            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+        }
+
+        // The conflict with a deferrable constraint may show only at the end of the transaction.
+        if let Some(index) = meant.find(|index| index.is_deferrable) {
+            let schema = self.schema_name(table.schema);
+            return Err(no_deferrable()
+                .with_table(schema, table.name.clone())
+                .with_constraint(index.name.clone()));
+        }
+        Ok(())
+    }
+
+    /// The unique indexes for `ON CONFLICT (a, b) WHERE …`.
+    fn arbiters_for(
+        &mut self,
+        columns: &[ast::Ident],
+        predicate: Option<&ast::Expr>,
+        written: &ResultRelation,
+        alias: &str,
+    ) -> SqlResult<Vec<u16>> {
+        let table = &written.table;
+
+        // The parser's tree has no place for `ON CONFLICT (lower(a))`, so expressions come
+        // with the WHERE.
+        let (wanted, predicate) = match arbiter_elements(predicate) {
+            Some((elements, predicate)) => {
+                (self.conflict_elements(written, elements, alias)?, predicate)
+            }
+            None => (self.conflict_columns(written, columns)?, predicate),
+        };
+
+        // PostgreSQL takes any unique index of these columns, in whatever order.
+        let unique = table.indexes.iter().filter(|index| index.is_unique);
+        let candidates: Vec<&Index> = unique.filter(|index| indexed(index) == wanted).collect();
+        let found = self.inferred(&candidates, predicate, written, alias)?;
+
+        let deferrable = table.indexes.iter().filter(|index| index.is_deferrable);
+        if found.is_empty() && deferrable.map(indexed).any(|columns| columns == wanted) {
+            return Err(no_deferrable());
+        }
+
+        if found.is_empty() {
+            return Err(no_matching_constraint());
+        }
+        Ok(found)
+    }
+
+    /// The columns of `ON CONFLICT (a, b)`, in the order of their ids.
+    fn conflict_columns(
+        &self,
+        written: &ResultRelation,
+        columns: &[ast::Ident],
+    ) -> SqlResult<Vec<ColumnId>> {
+        let mut wanted = Vec::with_capacity(columns.len());
+        for ident in columns {
+            // PostgreSQL points at the parenthesis in front of the columns.
+            let position = self
+                .assigned_column(written, ident)
+                .map_err(|_| self.parenthesis_before(undefined_column(&fold(ident)), ident.span))?;
+            wanted.push(written.table.columns[position].id);
+        }
+
+        // The order does not matter: `ON CONFLICT (b, a)` means an index on `(a, b)` too.
+        Ok(sorted_once(wanted))
+    }
+
+    /// The columns of `ON CONFLICT (a, lower(b))`; an expression has one if it has an index.
+    fn conflict_elements(
+        &mut self,
+        written: &ResultRelation,
+        elements: &[ast::Expr],
+        alias: &str,
+    ) -> SqlResult<Vec<ColumnId>> {
+        let table = &written.table;
+        let scope = self.row_scope(written, alias)?;
+        let mut wanted = Vec::with_capacity(elements.len());
+        let mut is_complete = true;
+        for element in elements {
+            if let ast::Expr::Identifier(name) = element {
+                wanted.extend(self.conflict_columns(written, std::slice::from_ref(name))?);
+                continue;
+            }
+
+            let found = self.columns_for(element, table, &scope)?;
+            is_complete &= !found.is_empty();
+            wanted.extend(found);
+        }
+
+        // No index can match an element without a column.
+        Ok(if is_complete { sorted_once(wanted) } else { Vec::new() })
+    }
+
+    /// What the conflict target sees: a row of the table.
+    fn row_scope(&mut self, written: &ResultRelation, alias: &str) -> SqlResult<Scope<'static>> {
+        let (item, _) = self.row_columns(&written.table, alias)?;
+        Ok(Scope::of(vec![written.row_then(item)]))
+    }
+
+    /// The hidden columns that hold an expression.
+    fn columns_for(
+        &mut self,
+        element: &ast::Expr,
+        table: &Table,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Vec<ColumnId>> {
+        // The parts of an index are bound like conditions: without aggregates and windows.
+        let bound = self.in_level(Clause::Where, |binder| binder.expr(element, scope))?;
+        let mut found = Vec::new();
+
+        // An expression with an index has a hidden column, which holds its values.
+        for computed in table.computed_columns() {
+            let Some(text) = &computed.generated else { continue };
+            if same_expr(&self.table_expression(text, scope)?, &bound) {
+                found.push(computed.id);
+            }
+        }
+        Ok(found)
+    }
+
+    /// The candidates that hold every row for which the WHERE of the conflict target is true.
+    ///
+    /// That is certain of an index without a predicate, and of one whose predicate follows from the
+    /// WHERE: an index with `WHERE a > 0` answers `ON CONFLICT (b) WHERE a > 1 AND c`.
+    fn inferred(
+        &mut self,
+        candidates: &[&Index],
+        predicate: Option<&ast::Expr>,
+        written: &ResultRelation,
+        alias: &str,
+    ) -> SqlResult<Vec<u16>> {
+        let scope = self.row_scope(written, alias)?;
+        let given = self.given_conditions(predicate, &scope)?;
+
+        let mut found = Vec::new();
+        for index in candidates {
+            // An index without a predicate holds all rows.
+            let Some(sql) = &index.predicate else {
+                found.push(index.id);
+                continue;
+            };
+
+            let mut needed = self.table_expression(sql, &scope)?;
+            fold_expr(&mut needed, self.context.settings);
+            if is_implied_by(&needed, &given) {
+                found.push(index.id);
+            }
+        }
+        Ok(found)
+    }
+
+    /// What the WHERE of a conflict target says of rows.
+    fn given_conditions(
+        &mut self,
+        predicate: Option<&ast::Expr>,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Vec<Expr>> {
+        let Some(predicate) = predicate else { return Ok(Vec::new()) };
+
+        // PostgreSQL takes a value of any type here; one that is not a boolean matches no index.
+        let mut bound = self.in_level(Clause::Where, |binder| binder.expr(predicate, scope))?;
+
+        // Folded constants make equal conditions look alike.
+        fold_expr(&mut bound, self.context.settings);
+        Ok(bound.into_conjuncts())
+    }
+}
+
+/// The index of a constraint that ON CONFLICT ON CONSTRAINT names.
+fn constraint_named(table: &Table, name: &str) -> SqlResult<Vec<u16>> {
+    let is_named =
+        |i: &&Index| i.arbitrates() && (i.is_constraint || i.is_exclusion()) && i.name == name;
+    let index = table.indexes.iter().find(is_named).ok_or_else(|| no_constraint(table, name))?;
+    Ok(vec![index.id])
+}
+
+/// The columns of an index, in the order of their ids.
+fn indexed(index: &Index) -> Vec<ColumnId> {
+    sorted_once(index.columns.iter().map(|column| column.column).collect())
+}
+
+fn no_deferrable() -> SqlError {
+    SqlError::new(
+        sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE,
+        "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters",
+    )
+}
+
+fn no_constraint(table: &Table, name: &str) -> SqlError {
+    let message = format!("constraint \"{name}\" for table \"{}\" does not exist", table.name);
+    SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+}
+
+fn no_matching_constraint() -> SqlError {
+    let message =
+        "there is no unique or exclusion constraint matching the ON CONFLICT specification";
+    SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, message)
+}

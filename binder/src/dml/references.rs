@@ -1,0 +1,92 @@
+//! Foreign keys that a write has to answer for.
+
+use crate::Binder;
+use plan::references::{ChildKey, ParentKey, PartitionedParent, ReferencedPartition};
+use schema::descriptor::{ColumnId, Table};
+use std::sync::Arc;
+use types::{SqlError, SqlResult};
+
+impl Binder<'_> {
+    /// The foreign keys of a table.
+    pub(super) fn parent_keys(&mut self, table: &Table) -> SqlResult<Vec<ParentKey>> {
+        let mut out = Vec::new();
+
+        // A key that refers to a partitioned table has copies for its partitions. They add
+        // nothing.
+        for key in table.foreign_keys.iter().filter(|key| !table.is_copy_for_partition(key)) {
+            let Some(parent) = self.context.catalog.table_by_oid(key.references) else { continue };
+            let partitions = self.partitioned_parent(&parent, &key.referenced_columns)?;
+            let partitions = partitions.map(Arc::new);
+            out.push(ParentKey { key: key.clone(), table: parent, partitions });
+        }
+        Ok(out)
+    }
+
+    /// The partitions of a referenced table; `None` if it has none.
+    fn partitioned_parent(
+        &mut self,
+        table: &Arc<Table>,
+        columns: &[ColumnId],
+    ) -> SqlResult<Option<PartitionedParent>> {
+        let Some(key) = &table.partition_key else { return Ok(None) };
+
+        // A unique index of a partitioned table includes the partition key. So the values of a
+        // foreign key tell in which partition the referenced row lies.
+        let place = |part: &schema::PartitionKeyPart| {
+            columns.iter().position(|column| *column == part.column)
+        };
+        let places: Option<Vec<usize>> = key.parts.iter().map(place).collect();
+        let places =
+            places.ok_or_else(|| SqlError::internal("a unique key lacks the partition key"))?;
+
+        let partitions = self.partitions(table)?;
+        let mut children = Vec::new();
+
+        // Columns have ids of their own in each partition.
+        for child in self.partitions_of(table) {
+            let columns = same_columns(table, columns, &child)?;
+            let below = self.partitioned_parent(&child, &columns)?;
+            children.push(ReferencedPartition { table: child, columns, below });
+        }
+        Ok(Some(PartitionedParent { partitions, places, children }))
+    }
+
+    /// The foreign keys that refer to a table.
+    pub(super) fn child_keys(&mut self, table: &Table) -> SqlResult<Vec<ChildKey>> {
+        let mut out = Vec::new();
+        for child in self.context.catalog.referencing(table.oid) {
+            let refers = child.foreign_keys.iter().filter(|key| key.references == table.oid);
+
+            // The keys of partitions repeat that of the partitioned table.
+            for key in refers.filter(|key| child.acts_by(key)) {
+                // Tables that inherit from others have foreign keys of their own, partitions do not.
+                let tables = match child.is_partitioned() {
+                    true => self.holders(&child),
+                    false => vec![child.clone()],
+                };
+
+                let mut holders = Vec::with_capacity(tables.len());
+                for holder in tables {
+                    let columns = same_columns(&child, &key.columns, &holder)?;
+                    holders.push((holder, columns));
+                }
+                out.push(ChildKey { key: key.clone(), table: child.clone(), holders });
+            }
+        }
+        Ok(out)
+    }
+}
+
+/// Columns of a table in a partition of it.
+fn same_columns(
+    table: &Table,
+    columns: &[ColumnId],
+    partition: &Table,
+) -> SqlResult<Vec<ColumnId>> {
+    if table.oid == partition.oid {
+        return Ok(columns.to_vec());
+    }
+    let there = |id: &ColumnId| Some(partition.column_named(&table.column(*id)?.name)?.id);
+    let found: Option<Vec<ColumnId>> = columns.iter().map(there).collect();
+    found.ok_or_else(|| SqlError::internal("a partition lacks a column of a foreign key"))
+}

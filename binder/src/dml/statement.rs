@@ -1,0 +1,78 @@
+//! The statement that rules look at.
+
+use super::result_relation::CommandType;
+use crate::scope::fold;
+use crate::syntax::deleted_from;
+use sqlparser::ast::{self, SelectItem, TableFactor, TableObject};
+use std::ops::ControlFlow;
+
+/// INSERT, UPDATE or DELETE.
+#[derive(Clone, Copy)]
+pub(super) enum DmlStatement<'a> {
+    Insert(&'a ast::Insert),
+    Update(&'a ast::Update),
+    Delete(&'a ast::Delete),
+}
+
+impl<'a> DmlStatement<'a> {
+    pub(super) fn verb(self) -> CommandType {
+        match self {
+            DmlStatement::Insert(_) => CommandType::Insert,
+            DmlStatement::Update(_) => CommandType::Update,
+            DmlStatement::Delete(_) => CommandType::Delete,
+        }
+    }
+
+    pub(super) fn target(self) -> Option<&'a ast::ObjectName> {
+        if let DmlStatement::Insert(ast::Insert { table: TableObject::TableName(name), .. }) = self
+        {
+            return Some(name);
+        }
+        let TableFactor::Table { name, .. } = self.changed_table()? else { return None };
+        Some(name)
+    }
+
+    /// The target of UPDATE or DELETE, which is written like an item of FROM.
+    fn changed_table(self) -> Option<&'a TableFactor> {
+        match self {
+            DmlStatement::Insert(_) => None,
+            DmlStatement::Update(update) => Some(&update.table.relation),
+            DmlStatement::Delete(delete) => Some(&deleted_from(delete).first()?.relation),
+        }
+    }
+
+    pub(super) fn returning(self) -> Option<&'a [SelectItem]> {
+        match self {
+            DmlStatement::Insert(insert) => insert.returning.as_deref(),
+            DmlStatement::Update(update) => update.returning.as_deref(),
+            DmlStatement::Delete(delete) => delete.returning.as_deref(),
+        }
+    }
+
+    /// The name by which the statement refers to the target.
+    pub(super) fn alias(self) -> Option<String> {
+        if let DmlStatement::Insert(insert) = self {
+            return insert.table_alias.as_ref().map(|alias| fold(&alias.alias));
+        }
+        let TableFactor::Table { alias, .. } = self.changed_table()? else { return None };
+        alias.as_ref().map(|alias| fold(&alias.name))
+    }
+
+    /// Whether it decides by rows: `WHERE true` does not.
+    pub(super) fn has_condition(self) -> bool {
+        match self {
+            DmlStatement::Insert(_) => true,
+            DmlStatement::Update(update) => names_column(update.selection.as_ref()),
+            DmlStatement::Delete(delete) => names_column(delete.selection.as_ref()),
+        }
+    }
+}
+
+/// Whether a text of a rule names columns of `old` or `new`.
+fn names_column(condition: Option<&ast::Expr>) -> bool {
+    let look = |expr: &ast::Expr| match expr {
+        ast::Expr::Identifier(_) | ast::Expr::CompoundIdentifier(_) => ControlFlow::Break(()),
+        _ => ControlFlow::Continue(()),
+    };
+    condition.is_some_and(|condition| ast::visit_expressions(condition, look).is_break())
+}

@@ -1,0 +1,90 @@
+//! Expressions that the catalog keeps as text: defaults, and the predicates of indexes.
+
+use crate::scope::{Item, Scope};
+use crate::{Binder, unknown_text};
+use plan::expr::{ColId, Expr};
+use schema::descriptor::{Column, Table};
+use types::{SqlResult, SqlType};
+
+impl Binder<'_> {
+    /// An expression that the catalog keeps as text, over a table's columns.
+    pub(crate) fn table_expression(&mut self, sql: &str, scope: &Scope<'_>) -> SqlResult<Expr> {
+        let ast = grammar::parse_expression(sql)?;
+        // Variables of the code around the statement mean nothing to it, and its places are not those of the
+        // statement's text.
+        let (variables, notes) = (self.variables.take(), self.notes.take());
+        let outer = std::mem::replace(&mut self.is_stored, true);
+        self.view_depth += 1;
+        self.accesses.get_mut().paused += 1;
+        let bound = self.expr(&ast, scope);
+        self.accesses.get_mut().paused -= 1;
+        self.view_depth -= 1;
+        self.is_stored = outer;
+        (self.variables, self.notes) = (variables, notes);
+        bound
+    }
+
+    /// The same for a condition. `what`: the word by which errors call it.
+    pub fn table_condition(&mut self, sql: &str, what: &str, scope: &Scope<'_>) -> SqlResult<Expr> {
+        let expr = self.table_expression(sql, scope)?;
+        self.boolean(expr, what)
+    }
+
+    /// A default that the catalog keeps as text, as a value for this column.
+    pub(super) fn stored_default(&mut self, sql: &str, column: &Column) -> SqlResult<Expr> {
+        let expr = self.table_expression(sql, &Scope::default())?;
+        self.assign(expr, column.ty, &column.name)
+    }
+
+    /// What is true of the rows in the partial indexes of a table, over its columns in a query.
+    pub(crate) fn index_predicates(
+        &mut self,
+        table: &Table,
+        columns: &[(ColId, usize)],
+    ) -> SqlResult<Vec<(u16, Expr)>> {
+        // A text that is only kept or printed needs no index.
+        if self.is_kept() || table.indexes.iter().all(|index| index.predicate.is_none()) {
+            return Ok(Vec::new());
+        }
+
+        let scope = Scope::of(vec![Item::of_table(table, columns)]);
+
+        // The planner may use a partial index if the query's conditions imply these.
+        let mut out = Vec::new();
+        for index in &table.indexes {
+            if let Some(sql) = &index.predicate {
+                out.push((index.id, self.table_condition(sql, "WHERE", &scope)?));
+            }
+        }
+        Ok(out)
+    }
+
+    /// A column's default value; NULL without one.
+    pub(crate) fn default_value(&mut self, column: &Column) -> SqlResult<Expr> {
+        // The value of a generated column is computed later, from the whole row.
+        if column.generated.is_some() {
+            return Ok(Expr::null(column.ty));
+        }
+
+        let sql = match (&column.default, column.sequence, column.identity) {
+            (Some(sql), _, _) => sql.clone(),
+            (None, Some(sequence), Some(_)) => format!("nextval('{sequence}'::regclass)"),
+            // A column without a default takes that of its domain.
+            _ => match types::domain_of(column.ty.oid) {
+                Some(domain) => match &domain.default {
+                    Some(sql) => sql.clone(),
+                    None => return self.implicit(Expr::null(SqlType::UNKNOWN), column.ty),
+                },
+                None => return self.implicit(type_default(column.ty), column.ty),
+            },
+        };
+        self.stored_default(&sql, column)
+    }
+}
+
+/// The default of a type that is no domain, as a literal.
+fn type_default(ty: SqlType) -> Expr {
+    // A base type may have a default of its own, as text.
+    let default = types::own_base_type(ty.oid).and_then(|base| base.default.as_deref());
+    default.map_or_else(|| Expr::null(SqlType::UNKNOWN), unknown_text)
+}

@@ -1,0 +1,183 @@
+//! UPDATE.
+
+use super::result_relation::{CommandType, ResultRelation};
+use super::statement::DmlStatement;
+use crate::Binder;
+use crate::columns::with_places;
+use crate::query::{BoundQuery, Clause};
+use crate::scope::{Item, Scope, fold};
+use plan::expr::{ColId, Expr};
+use plan::logical::{LogicalPlan, Target, Update};
+use plan::routes::Routes;
+use schema::PolicyCommand;
+use sqlparser::ast::{self, SelectItem, TableFactor};
+use std::sync::Arc;
+use types::{SqlError, SqlResult, SqlType};
+
+impl Binder<'_> {
+    pub fn update(&mut self, update: &ast::Update, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
+        match self.by_rules(DmlStatement::Update(update), outer)? {
+            Some(bound) => Ok(bound),
+            None => self.update_itself(update, outer),
+        }
+    }
+
+    /// The same without the rules of the target.
+    pub(super) fn update_itself(
+        &mut self,
+        update: &ast::Update,
+        outer: &Scope<'_>,
+    ) -> SqlResult<BoundQuery> {
+        let given = self.given.take();
+        let TableFactor::Table { name, alias, inheritance, .. } = &update.table.relation else {
+            return Err(SqlError::not_supported("UPDATE needs a table"));
+        };
+        let written = self.written(name, CommandType::Update)?;
+
+        // Each table that holds rows has a plan of its own: columns and indexes differ.
+        let mut routes = None;
+        let mut parts = Vec::new();
+        let targets = self.targets(&written, inheritance.as_ref());
+        for written in &targets {
+            // The binding of each table takes the rows of a rule, if there are any.
+            self.given.clone_from(&given);
+            parts.push(self.update_table(update, alias.as_ref(), written, &mut routes, outer)?);
+        }
+        let all = self.together(parts);
+        if !targets.iter().any(|written| written.is_part) {
+            return Ok(all);
+        }
+
+        // The parts run only triggers for rows. Those for the statement run once, around all
+        // parts.
+        let assigned = self.assigned_positions(&update.assignments, &written)?;
+        self.with_statement_triggers(&written, Some(assigned), all)
+    }
+
+    /// UPDATE of the rows that one table holds. `routes`: where rows may go that leave it, once known.
+    fn update_table(
+        &mut self,
+        update: &ast::Update,
+        alias: Option<&ast::TableAlias>,
+        written: &ResultRelation,
+        routes: &mut Option<Arc<Routes>>,
+        outer: &Scope<'_>,
+    ) -> SqlResult<BoundQuery> {
+        let shown = alias.map_or_else(|| written.name.clone(), |a| fold(&a.name));
+        let (rows, item, row_key, old) = self.found_rows(written, &shown)?;
+
+        // Policies and rules look at the stored row, whatever a view shows of it.
+        let found = with_places(&old);
+        self.found_item = Some(item.clone());
+        let (rows, item) = self.through(written, rows, item, true)?;
+        let from = tables_beside(update);
+
+        let target = (written, row_key);
+        let parts =
+            |binder: &mut Self| binder.update_parts(update, from, rows, item, target, outer);
+        let (input, assignments, items) = self.in_level(Clause::From, parts)?;
+        self.target = written.access;
+        let returning = update.returning.as_deref();
+        let (target, new_item) = self.update_target(written, &shown, &found, returning)?;
+
+        // A new value in the partition key may take the row to another partition, whose name is
+        // then the answer to `RETURNING tableoid`.
+        let moves = self.moves(written, &assignments, routes)?;
+        let is_filtered = moves.is_some() && returning.is_some();
+
+        // RETURNING has the columns in the order of the parent, which a partition need not share.
+        let first = is_filtered.then(|| written.as_seen(new_item.clone()).first_id()).flatten();
+        let placed = first.map(|first| self.placed_column(first));
+
+        let update_rows = Update { target, input, row_key, old, assignments, moves, placed };
+        let rel = LogicalPlan::Update(Box::new(update_rows));
+        let (rel, new_item) = self.through(written, rel, new_item, false)?;
+
+        // RETURNING sees the new row first, then the tables of FROM.
+        let mut visible = vec![new_item];
+        visible.extend(items.into_iter().skip(1));
+        let returned = self.write_scope(visible);
+        self.returning(rel, update.returning.as_deref(), &returned)
+    }
+
+    /// What a write to the target has to do for changed rows. `found`: the columns of a row as it
+    /// is stored.
+    fn update_target(
+        &mut self,
+        written: &ResultRelation,
+        alias: &str,
+        found: &[(ColId, usize)],
+        returning: Option<&[SelectItem]>,
+    ) -> SqlResult<(Target, Item)> {
+        let (mut target, new_item) = self.write_target(&written.table, alias)?;
+        written.fit(&mut target);
+
+        // WITH CHECK OPTION: the new row has to stay visible in the view.
+        let (view_checks, waiting) = self.view_checks(written, &new_item)?;
+        target.view_checks = view_checks;
+        let command = PolicyCommand::Update;
+        target.policy_checks =
+            self.write_policies(written, command, found, &target.new, returning)?;
+        target.policy_checks.extend(waiting);
+        Ok((target, new_item))
+    }
+
+    /// The column for the table that a row goes to. `first`: the first column of the row.
+    pub(super) fn placed_column(&mut self, first: ColId) -> ColId {
+        let column = self.new_column("tableoid", SqlType::OID);
+        self.facts.placed.push((first, column));
+        column
+    }
+
+    #[allow(clippy::type_complexity)]
+    fn update_parts(
+        &mut self,
+        update: &ast::Update,
+        from: &[ast::TableWithJoins],
+        found: LogicalPlan,
+        item: Item,
+        (written, row_key): (&ResultRelation, ColId),
+        outer: &Scope<'_>,
+    ) -> SqlResult<(LogicalPlan, Vec<(usize, Expr)>, Vec<Item>)> {
+        let mut scope = self.level_scope(outer);
+        let mut rel = self.beside_tables((found, item), from, &mut scope)?;
+        self.enter(Clause::Set);
+        let assignments = self.assignments(&update.assignments, written, &scope)?;
+        if let Some(selection) = &update.selection {
+            self.enter(Clause::Where);
+            let predicate = self.rows_to_change(selection, written, row_key, &scope)?;
+            rel = rel.filter(predicate);
+        }
+
+        // Rows for which a conditional INSTEAD rule acts are left to that rule.
+        if let Some(item) = scope.items.first() {
+            rel = self.without_excepted_rows(written, rel, item, &assignments)?;
+        }
+        Ok((rel, assignments, scope.items))
+    }
+
+    /// Ids of the old row's columns by position; dropped ones get a column that nothing produces.
+    pub(super) fn old_columns(
+        &mut self,
+        columns: &[(ColId, usize)],
+        count: usize,
+        table: &schema::descriptor::Table,
+    ) -> Vec<ColId> {
+        (0..count)
+            .map(|position| match columns.iter().find(|(_, p)| *p == position) {
+                Some((id, _)) => *id,
+                None => self.new_column("?dropped?", table.columns[position].ty),
+            })
+            .collect()
+    }
+}
+
+/// The tables of `UPDATE … FROM`.
+pub(crate) fn tables_beside(update: &ast::Update) -> &[ast::TableWithJoins] {
+    match &update.from {
+        None => &[][..],
+        Some(
+            ast::UpdateTableFromKind::AfterSet(from) | ast::UpdateTableFromKind::BeforeSet(from),
+        ) => from.as_slice(),
+    }
+}

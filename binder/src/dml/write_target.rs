@@ -1,0 +1,129 @@
+//! Everything that a write to a table has to do besides storing the row.
+
+use crate::Binder;
+use crate::scope::{Item, Scope};
+use crate::trigger::trigger_below;
+use plan::expr::ColId;
+use plan::logical::{Target, Triggers};
+use schema::descriptor::{Table, Trigger};
+use std::sync::Arc;
+use types::SqlResult;
+
+impl Binder<'_> {
+    /// Everything a write has to do besides storing the row; expressions are over fresh columns
+    /// that stand for the new row. Returns the name scope of those columns too.
+    pub(crate) fn write_target(
+        &mut self,
+        table: &Arc<Table>,
+        alias: &str,
+    ) -> SqlResult<(Target, Item)> {
+        let (mut target, item) = self.free_target(table, alias)?;
+        target.memberships = self.memberships(table, &item, None)?;
+        Ok((target, item))
+    }
+
+    /// The same, whatever the partitioned tables above say of its rows.
+    pub(super) fn free_target(
+        &mut self,
+        table: &Arc<Table>,
+        alias: &str,
+    ) -> SqlResult<(Target, Item)> {
+        let (item, new) = self.row_columns(table, alias)?;
+        let scope = Scope::of(vec![item.clone()]);
+        let mut target = self.bare_target(table, new)?;
+
+        // Besides GENERATED ALWAYS AS columns these are the hidden ones of indexed expressions.
+        for (position, column) in table.columns.iter().enumerate() {
+            if let Some(sql) = column.generated.as_ref().filter(|_| !column.is_dropped) {
+                let expr = self.table_expression(sql, &scope)?;
+                target.generated.push((position, self.assign(expr, column.ty, &column.name)?));
+            }
+        }
+
+        for check in &table.checks {
+            let condition = self.table_condition(&check.expr, "CHECK", &scope)?;
+            target.checks.push((check.name.clone(), condition));
+        }
+
+        // A partial index has entries only for rows that its WHERE accepts.
+        for index in &table.indexes {
+            if let Some(sql) = &index.predicate {
+                target.predicates.push((index.id, self.table_condition(sql, "WHERE", &scope)?));
+            }
+        }
+
+        // DISABLE TRIGGER ALL also turns off the checks of foreign keys.
+        if table.skips_foreign_keys {
+            return Ok((target, item));
+        }
+
+        target.parents = self.parent_keys(table)?;
+        target.children = self.child_keys(table)?;
+        Ok((target, item))
+    }
+
+    /// A table with its triggers alone.
+    pub(super) fn bare_target(&mut self, table: &Arc<Table>, new: Vec<ColId>) -> SqlResult<Target> {
+        Ok(Target {
+            table: table.clone(),
+            schema: self.schema_name(table.schema),
+            new,
+            // The caller adds what the row itself decides.
+            generated: Vec::new(),
+            checks: Vec::new(),
+            memberships: Vec::new(),
+            view_checks: Vec::new(),
+            policy_checks: Vec::new(),
+            predicates: Vec::new(),
+            parents: Vec::new(),
+            children: Vec::new(),
+            triggers: self.triggers(table)?,
+            seen_by: None,
+        })
+    }
+
+    /// The triggers that act for a table. Those for rows of a partitioned table are its partitions', too.
+    pub(crate) fn triggers_of(&self, table: &Arc<Table>) -> Vec<Trigger> {
+        let is_own = |trigger: &&Trigger| !(table.is_partitioned() && trigger.is_for_rows);
+        let mut out: Vec<Trigger> = table.triggers.iter().filter(is_own).cloned().collect();
+
+        // Triggers for rows of a partitioned table run with its partitions, where its columns have
+        // other numbers.
+        let mut lower = table.clone();
+        while lower.is_partition() {
+            let Some(parent) = self.parent_of(&lower) else { break };
+            for trigger in parent.triggers.iter().filter(|trigger| trigger.is_for_rows) {
+                out.push(trigger_below(trigger, &parent, table));
+            }
+            lower = parent;
+        }
+
+        // PostgreSQL runs triggers in the order of their names.
+        out.sort_by(|a, b| a.name.cmp(&b.name));
+        out
+    }
+
+    /// The triggers of a table. Their conditions name columns of `old` and `new`.
+    fn triggers(&mut self, table: &Arc<Table>) -> SqlResult<Option<Box<Triggers>>> {
+        let triggers = self.triggers_of(table);
+        if triggers.is_empty() {
+            return Ok(None);
+        }
+
+        // Conditions may compare the two rows: `WHEN (old.a <> new.a)`.
+        let (old, mut columns) = self.row_columns(table, "old")?;
+        let (new, more) = self.row_columns(table, "new")?;
+        columns.extend(more);
+        let scope = Scope::of(vec![old, new]);
+
+        let mut list = Vec::with_capacity(triggers.len());
+        for trigger in triggers {
+            let condition = match &trigger.condition {
+                Some(sql) => Some(self.table_condition(sql, "WHEN", &scope)?),
+                None => None,
+            };
+            list.push((trigger, condition));
+        }
+        Ok(Some(Box::new(Triggers { columns, list })))
+    }
+}

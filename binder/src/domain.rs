@@ -1,0 +1,181 @@
+//! Conditions of domains: CHECK expressions over VALUE. They are evaluated wherever a value becomes
+//! one of the domain's, on shards too, so they see built-in functions and nothing of the catalog. Those
+//! that call functions of users are left to the session ([`types::ObjectNames::domain_condition`]).
+
+use crate::query::{Clause, Level};
+use crate::scope::{Item, Scope, ScopeColumn};
+use crate::{BindContext, Binder, Stored, StoredPart};
+use plan::catalog_view::HostFunction;
+use plan::eval::{Env, eval_row};
+use plan::expr::{Expr, ExprKind};
+use plan::{CatalogView, Relation};
+use schema::Table;
+use sqlparser::ast;
+use std::collections::HashMap;
+use std::ops::Range;
+use std::sync::{Arc, LazyLock, PoisonError, RwLock};
+use types::{Datum, Domain, Oid, Settings, SqlError, SqlResult, SqlType, sqlstate};
+
+/// A condition with the name of its constraint.
+type Condition = (String, Meaning);
+
+/// How a condition is evaluated.
+enum Meaning {
+    Plain(Expr),
+    /// It names something of the catalog.
+    Text(String),
+}
+
+/// Bound conditions by the place of the domain's definition, which never moves.
+static BOUND: LazyLock<RwLock<HashMap<usize, Arc<Vec<Condition>>>>> =
+    LazyLock::new(RwLock::default);
+
+/// Fails when a value does not satisfy the conditions of a domain ([`types::DomainChecker`]).
+pub fn check_domain_value(
+    type_oid: Oid,
+    domain: &'static Domain,
+    value: &Datum,
+    settings: &Settings,
+) -> SqlResult<()> {
+    let row = std::slice::from_ref(value);
+    for (name, condition) in conditions(domain)?.iter() {
+        let holds = match condition {
+            Meaning::Plain(condition) => eval_row(condition, row, &Env::bare(settings))?,
+            // Only the session can look up what the text names.
+            Meaning::Text(text) => match &settings.names {
+                Some(names) => names.0.domain_condition(domain.base, text, value)?,
+                None => {
+                    let message =
+                        "the condition of the domain calls a function that is not known here";
+                    return Err(SqlError::not_supported(message));
+                }
+            },
+        };
+
+        // NULL passes, as in every CHECK.
+        if matches!(holds, Datum::Bool(false)) {
+            return Err(violation(type_oid, name, settings));
+        }
+    }
+    Ok(())
+}
+
+/// The error for a value that does not satisfy the constraint of this name.
+fn violation(type_oid: Oid, name: &str, settings: &Settings) -> SqlError {
+    let shown = types::type_in_sight(type_oid, settings);
+    let message = format!("value for domain {shown} violates check constraint \"{name}\"");
+    let error = SqlError::new(sqlstate::CHECK_VIOLATION, message).with_constraint(name);
+    types::about_domain(error, type_oid, settings)
+}
+
+fn conditions(domain: &'static Domain) -> SqlResult<Arc<Vec<Condition>>> {
+    let place = std::ptr::from_ref(domain) as usize;
+    if let Some(found) = BOUND.read().unwrap_or_else(PoisonError::into_inner).get(&place) {
+        return Ok(found.clone());
+    }
+
+    let mut bound = Vec::with_capacity(domain.checks.len());
+    for (name, text) in &domain.checks {
+        let ast = grammar::parse_expression(text)?;
+        let meaning = match bind_plain_condition(&ast, text, domain.base) {
+            Ok(bound) => Meaning::Plain(bound),
+            // It was checked when it was made.
+            Err(_) => Meaning::Text(text.clone()),
+        };
+        bound.push((name.clone(), meaning));
+    }
+
+    // Two threads may bind the same conditions at once, which does no harm.
+    let bound = Arc::new(bound);
+    let mut known = BOUND.write().unwrap_or_else(PoisonError::into_inner);
+    known.insert(place, bound.clone());
+    Ok(bound)
+}
+
+/// Binds a condition that needs no catalog.
+fn bind_plain_condition(ast: &ast::Expr, text: &str, base: SqlType) -> SqlResult<Expr> {
+    let settings = Settings::default();
+    let context = BindContext::new(text, &NoCatalog, &settings);
+    bind_domain_condition(ast, base, &context)
+}
+
+/// Binds a condition of a domain over values of a type: they are in the first slot.
+pub fn bind_domain_condition(
+    ast: &ast::Expr,
+    base: SqlType,
+    context: &BindContext<'_>,
+) -> SqlResult<Expr> {
+    let mut binder = Binder::new(context);
+    let scope = binder.domain_value(base);
+    binder.push_level(Clause::Stored(Stored::Check));
+    let mut bound = binder.condition(ast, "CHECK", &scope)?;
+
+    // The only column is the value itself, which is in the first slot when the condition runs.
+    bound.rewrite(&mut |expr| {
+        if let ExprKind::Column(..) = expr.kind {
+            expr.kind = ExprKind::Slot(0);
+        }
+    });
+    Ok(bound)
+}
+
+/// What does not stay as it is in the text of a condition that was checked before: see
+/// [`parts_of`](crate::parts_of).
+pub fn parts_of_domain_condition(
+    base: SqlType,
+    context: &BindContext<'_>,
+) -> SqlResult<Vec<(Range<usize>, StoredPart)>> {
+    let mut binder = Binder::new(context);
+    let scope = binder.domain_value(base);
+    binder.levels.push(Level::default());
+    binder.parts(&scope, Some(SqlType::BOOL))
+}
+
+impl Binder<'_> {
+    /// The value that a condition is about.
+    pub(crate) fn domain_value(&mut self, base: SqlType) -> Scope<'static> {
+        let id = self.new_column("value", base);
+        let value = ScopeColumn::new("value".to_owned(), id, base);
+
+        // A condition says `value`, and never a table name in front of it.
+        let item = Item::new(String::new(), vec![value]);
+        Scope::of(vec![item])
+    }
+}
+
+/// What conditions of domains see of the catalog.
+struct NoCatalog;
+
+impl CatalogView for NoCatalog {
+    fn relation(&self, _: Option<&str>, _: &str) -> Option<Relation> {
+        None
+    }
+
+    fn relation_by_oid(&self, _: Oid) -> Option<Relation> {
+        None
+    }
+
+    fn schema_name(&self, _: Oid) -> Option<String> {
+        None
+    }
+
+    fn schema_exists(&self, _: &str) -> bool {
+        false
+    }
+
+    fn referencing(&self, _: Oid) -> Vec<Arc<Table>> {
+        Vec::new()
+    }
+
+    fn reg_oid(&self, _: Oid, _: &str) -> Option<Oid> {
+        None
+    }
+
+    fn host_functions(&self, _: Option<&str>, _: &str) -> Vec<Arc<HostFunction>> {
+        Vec::new()
+    }
+
+    fn with_search_path(&self, _: &[String]) -> Arc<dyn CatalogView> {
+        Arc::new(NoCatalog)
+    }
+}

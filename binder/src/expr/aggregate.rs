@@ -1,0 +1,400 @@
+//! Calls of aggregates.
+
+use super::arguments::Args;
+use super::call::{CallName, is_window, no_function, plain_args, sort_key, spread_all};
+use crate::Binder;
+use crate::deparse::tree::Form;
+use crate::make::{columns_read, int4, is_among, type_oids};
+use crate::query::Clause;
+use crate::resolve::Choice;
+use crate::scope::Scope;
+use functions::Aggregate;
+use plan::HostFunction;
+use plan::expr::{ColId, Expr, ExprKind};
+use plan::logical::{AggregateCall, SortKey};
+use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments, Spanned};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use types::{Oid, SqlResult, SqlType, sqlstate};
+
+/// The function that computes an aggregate of a user from the rows that the plan has gathered. Other
+/// aggregates have none: the plan computes them.
+pub(crate) type OverRows = Option<Arc<HostFunction>>;
+
+/// The value of an aggregate, given the column that the plan computes for it.
+pub(crate) fn value_of(column: Expr, function: OverRows) -> Expr {
+    match function {
+        Some(function) => {
+            let ty = function.returns;
+            Expr::new(ExprKind::Host(function, vec![column]), ty)
+        }
+        None => column,
+    }
+}
+
+impl Binder<'_> {
+    /// `is_written`: an aggregate that a user has made is called so. There may be built-in ones of this name.
+    pub(super) fn aggregate(
+        &mut self,
+        call: &ast::Function,
+        name: &CallName,
+        is_written: bool,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Expr> {
+        let parts = |binder: &mut Self| binder.aggregate_parts(call, name, is_written, scope);
+        let (bound, function) = self.in_clause(Clause::AggregateArgument, parts)?;
+        Ok(value_of(self.place_aggregate(call, name, scope, bound)?, function))
+    }
+
+    /// What the plan computes for an aggregate, and what is left to do.
+    pub(crate) fn aggregate_parts(
+        &mut self,
+        call: &ast::Function,
+        name: &CallName,
+        is_written: bool,
+        scope: &Scope<'_>,
+    ) -> SqlResult<(AggregateCall, OverRows)> {
+        let (distinct, star, mut order_asts) = aggregate_modifiers(call);
+        self.check_within_group(call, name, order_asts)?;
+
+        // The ORDER BY of an ordered-set aggregate stands in WITHIN GROUP.
+        if !call.within_group.is_empty() {
+            order_asts = &call.within_group;
+        }
+
+        let given = if star { Args::default() } else { self.arguments(call, name, scope)? };
+        if distinct {
+            self.check_distinct_args(call, name, &given.values)?;
+        }
+
+        let mut args = given.values;
+        let order = self.aggregate_order(order_asts, scope)?;
+
+        // What stands in front of WITHIN GROUP has one value for the whole group.
+        let direct = if call.within_group.is_empty() { 0 } else { args.len() };
+        if !call.within_group.is_empty() {
+            args = self.ordered_set_args(args, &order, name)?;
+        }
+
+        if distinct {
+            self.check_distinct_order(&args, &order, order_asts)?;
+        }
+
+        let is_written = is_written && self.means_user_aggregate(call, name, &args, star);
+        let ((function, args, ty), over_rows) = match is_written {
+            true => {
+                let (gathering, function) = self.gathering(name, Args { values: args, ..given })?;
+                (gathering, Some(function))
+            }
+            false => (self.resolve_aggregate(name, args, star)?, None),
+        };
+        let filter = self.in_clause(Clause::Filter, |binder| {
+            call.filter.as_ref().map(|filter| binder.condition(filter, "FILTER", scope)).transpose()
+        })?;
+        if let Some(function) = &over_rows {
+            self.note_called(function.oid);
+        }
+        let call = AggregateCall { function, args, direct, distinct, order, filter, ty };
+        Ok((call, over_rows))
+    }
+
+    /// DISTINCT compares the arguments, so their types have to allow that.
+    fn check_distinct_args(
+        &self,
+        call: &ast::Function,
+        name: &CallName,
+        args: &[Expr],
+    ) -> SqlResult<()> {
+        let places = plain_args(call).unwrap_or_default();
+        for (at, arg) in args.iter().enumerate() {
+            let place = places.get(at).map_or(name.span, |arg| arg.span());
+            self.check_distinct(arg.ty, place)?;
+        }
+        Ok(())
+    }
+
+    fn aggregate_order(
+        &mut self,
+        items: &[ast::OrderByExpr],
+        scope: &Scope<'_>,
+    ) -> SqlResult<Vec<SortKey>> {
+        items.iter().map(|item| self.sort_item(item, scope)).collect()
+    }
+
+    /// An item of the ORDER BY of an aggregate or a window.
+    pub fn sort_item(&mut self, item: &ast::OrderByExpr, scope: &Scope<'_>) -> SqlResult<SortKey> {
+        let expr = self.expr(&item.expr, scope)?;
+        self.check_order(expr.ty, item.expr.span())?;
+        Ok(sort_key(self.decided(expr)?, &item.options))
+    }
+
+    /// Fails if an aggregate with DISTINCT orders by something else than its arguments.
+    fn check_distinct_order(
+        &self,
+        args: &[Expr],
+        order: &[SortKey],
+        items: &[ast::OrderByExpr],
+    ) -> SqlResult<()> {
+        // The rows that DISTINCT takes for one may differ in every other value.
+        if let Some(at) = order.iter().position(|key| !is_among(&key.expr, args)) {
+            return Err(self.error_at(
+                items[at].expr.span(),
+                sqlstate::INVALID_COLUMN_REFERENCE,
+                "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list",
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// DISTINCT, `*`, ORDER BY of a call.
+pub(super) fn aggregate_modifiers(call: &ast::Function) -> (bool, bool, &[ast::OrderByExpr]) {
+    let FunctionArguments::List(list) = &call.args else { return (false, false, &[]) };
+    let distinct = matches!(list.duplicate_treatment, Some(ast::DuplicateTreatment::Distinct));
+    let star = matches!(
+        list.args.as_slice(),
+        [FunctionArg::Unnamed(FunctionArgExpr::Wildcard | FunctionArgExpr::WildcardWithOptions(_))]
+    );
+    let order = list.clauses.iter().find_map(|clause| match clause {
+        ast::FunctionArgumentClause::OrderBy(order) => Some(order.as_slice()),
+        _ => None,
+    });
+    (distinct, star, order.unwrap_or_default())
+}
+
+// Which aggregate a call means.
+
+/// An aggregate with its arguments and the type of its result.
+pub(super) type ResolvedAggregate = (&'static Aggregate, Vec<Expr>, SqlType);
+
+impl Binder<'_> {
+    pub(super) fn resolve_aggregate(
+        &mut self,
+        name: &CallName,
+        args: Vec<Expr>,
+        star: bool,
+    ) -> SqlResult<ResolvedAggregate> {
+        let actual = type_oids(&args);
+
+        // PostgreSQL has a message of its own for `count()`.
+        if args.is_empty() && !star && name.name == "count" {
+            return Err(self.error_at(
+                name.span,
+                sqlstate::WRONG_OBJECT_TYPE,
+                "count(*) must be used to call a parameterless aggregate function",
+            ));
+        }
+
+        let candidates: Vec<&'static Aggregate> = functions::aggregates(&name.name).to_vec();
+
+        // A variadic aggregate competes with one parameter for each argument.
+        let (signatures, declared) = spread_all(
+            candidates
+                .iter()
+                .enumerate()
+                .map(|(i, a)| (i, a.args, a.proc.is_some_and(|proc| proc.variadic != 0))),
+            actual.len(),
+        );
+
+        match self.choose(&signatures, &actual) {
+            Choice::One(i) => {
+                self.typed_aggregate(name, candidates[declared[i]], &signatures[i].args, args)
+            }
+            choice => {
+                let shown = Args::from(args).shown(name);
+                Err(self.place(no_function(&shown, choice), name.span))
+            }
+        }
+    }
+
+    /// An aggregate with its arguments in the types that it declares.
+    fn typed_aggregate(
+        &mut self,
+        name: &CallName,
+        function: &'static Aggregate,
+        declared: &[Oid],
+        args: Vec<Expr>,
+    ) -> SqlResult<ResolvedAggregate> {
+        if function.state.is_none() {
+            return Err(self.place(function.missing(), name.span));
+        }
+
+        // The parameters of many aggregates stand for any type, and the result's type
+        // follows from the arguments.
+        let (bound, poly) = self.converted(args, declared)?;
+        let returns = poly.or_declared(function.returns);
+        Ok((function, bound, SqlType::new(returns)))
+    }
+}
+
+// The query that an aggregate belongs to.
+
+impl Binder<'_> {
+    /// Makes an aggregate a column of the query that it belongs to.
+    fn place_aggregate(
+        &mut self,
+        call: &ast::Function,
+        name: &CallName,
+        scope: &Scope<'_>,
+        aggregate: AggregateCall,
+    ) -> SqlResult<Expr> {
+        // An aggregate may belong to an outer query. Then the rules are those of the clause there,
+        // in which the subquery stands.
+        let (owner, is_nested) = self.owner(&aggregate, scope);
+        self.check_direct(&aggregate, owner, name, scope)?;
+        let clause = match self.levels.get(owner) {
+            Some(_) if is_nested => Clause::AggregateArgument,
+            level => level.map_or(Clause::None, |level| level.clause),
+        };
+
+        if let Some(error) = clause.aggregate_error() {
+            return Err(self.error_at(name.span, sqlstate::GROUPING_ERROR, error));
+        }
+        let ty = aggregate.ty;
+        let column = self.new_column(&name.name, ty);
+        let is_ordered_set = !call.within_group.is_empty();
+        self.record_form(column, || Form::Aggregate { call: aggregate.clone(), is_ordered_set });
+        if let Some(level) = self.levels.get_mut(owner) {
+            level.aggregates.push((column, aggregate));
+        }
+        Ok(Expr::column(column, ty))
+    }
+
+    /// The query level that an aggregate belongs to: the innermost one whose columns it uses, or the
+    /// one where it stands. In `SELECT (SELECT sum(t.id)) FROM t` it is the outer query's. Also tells
+    /// whether it is given an aggregate of that level.
+    fn owner(&self, aggregate: &AggregateCall, scope: &Scope<'_>) -> (usize, bool) {
+        let exprs = aggregate.args[aggregate.direct..].iter().chain(&aggregate.filter);
+        let used = columns_read(exprs.chain(aggregate.order.iter().map(|key| &key.expr)));
+        let owner = self.owner_of(&used, scope);
+        (owner, self.aggregates_in(owner, &used))
+    }
+
+    /// An aggregate of an outer query cannot know columns of this one.
+    fn check_direct(
+        &self,
+        aggregate: &AggregateCall,
+        owner: usize,
+        name: &CallName,
+        scope: &Scope<'_>,
+    ) -> SqlResult<()> {
+        let used = columns_read(&aggregate.args[..aggregate.direct]);
+        if used.is_empty() || self.owner_of(&used, scope) <= owner {
+            return Ok(());
+        }
+        let message =
+            "outer-level aggregate cannot contain a lower-level variable in its direct arguments";
+        Err(self.error_at(name.span, sqlstate::GROUPING_ERROR, message))
+    }
+
+    /// Whether an aggregate of a query level is among the columns.
+    fn aggregates_in(&self, level: usize, used: &BTreeSet<ColId>) -> bool {
+        self.levels.get(level).is_some_and(|level| level.has_aggregate_in(used))
+    }
+
+    /// The innermost query level that has one of these columns, or the present one.
+    pub(crate) fn owner_of(&self, used: &BTreeSet<ColId>, scope: &Scope<'_>) -> usize {
+        let here = self.levels.len().saturating_sub(1);
+        if scope.has_any(used) || self.aggregates_in(here, used) {
+            return here;
+        }
+        let is_owner =
+            |scope: &&Scope<'_>| scope.has_any(used) || self.aggregates_in(scope.level, used);
+        scope.levels().skip(1).find(is_owner).map_or(here, |scope| scope.level)
+    }
+}
+
+// Ordered-set aggregates: `percentile_cont(0.5) WITHIN GROUP (ORDER BY a)`.
+
+impl Binder<'_> {
+    /// The arguments of a call with WITHIN GROUP. `direct`: those in front of it.
+    fn ordered_set_args(
+        &mut self,
+        mut direct: Vec<Expr>,
+        order: &[SortKey],
+        name: &CallName,
+    ) -> SqlResult<Vec<Expr>> {
+        // An ordered-set aggregate takes what it orders by as its last argument.
+        if is_window(&name.name) {
+            return self.hypothetical_args(direct, order, name);
+        }
+        direct.extend(order.iter().map(|k: &SortKey| k.expr.clone()));
+        Ok(direct)
+    }
+
+    /// Ordered-set aggregates, and they alone, have WITHIN GROUP.
+    fn check_within_group(
+        &self,
+        call: &ast::Function,
+        name: &CallName,
+        order: &[ast::OrderByExpr],
+    ) -> SqlResult<()> {
+        let function = &name.name;
+
+        // Without WITHIN GROUP, `rank` is a window function, so only these three demand it.
+        let is_ordered = name.oid.is_none()
+            && matches!(function.as_str(), "mode" | "percentile_disc" | "percentile_cont");
+        let is_within = !call.within_group.is_empty();
+
+        let (code, message) = match is_within {
+            // For example `mode(ORDER BY a) WITHIN GROUP (ORDER BY a)`.
+            true if !order.is_empty() => (
+                sqlstate::SYNTAX_ERROR,
+                "cannot use multiple ORDER BY clauses with WITHIN GROUP".to_owned(),
+            ),
+            true if !is_ordered && !is_window(function) => (
+                sqlstate::WRONG_OBJECT_TYPE,
+                format!(
+                    "{function} is not an ordered-set aggregate, so it cannot have WITHIN GROUP"
+                ),
+            ),
+            false if is_ordered => (
+                sqlstate::WRONG_OBJECT_TYPE,
+                format!("WITHIN GROUP is required for ordered-set aggregate {function}"),
+            ),
+            _ => return Ok(()),
+        };
+
+        Err(self.error_at(name.span, code, message))
+    }
+
+    /// The arguments of `rank(x) WITHIN GROUP (ORDER BY y)`: the keys of the row that is asked about,
+    /// those of the group's rows, and how each key is sorted.
+    fn hypothetical_args(
+        &mut self,
+        direct: Vec<Expr>,
+        order: &[SortKey],
+        name: &CallName,
+    ) -> SqlResult<Vec<Expr>> {
+        if direct.len() != order.len() {
+            let (wanted, keys) = (direct.len(), order.len());
+            let all = direct.into_iter().chain(order.iter().map(|key| key.expr.clone()));
+            let shown = Args::from(all.collect::<Vec<_>>()).shown(name);
+            let error = no_function(&shown, Choice::None).with_hint(format!(
+                "To use the hypothetical-set aggregate {}, the number of hypothetical direct arguments \
+                 (here {wanted}) must match the number of ordering columns (here {keys}).",
+                name.name
+            ));
+            return Err(self.place(error, name.span));
+        }
+
+        let (mut wanted, mut found, mut sorting) = (Vec::new(), Vec::new(), Vec::new());
+        for (direct, key) in direct.into_iter().zip(order) {
+            // Rows are compared key by key, so both values of a pair need one type.
+            let (mut pair, _) = self.unify(vec![key.expr.clone(), direct], "WITHIN GROUP")?;
+            wanted.extend(pair.pop());
+            found.extend(pair.pop());
+            sorting.push(sort_flags(key));
+        }
+        wanted.append(&mut found);
+        wanted.append(&mut sorting);
+        Ok(wanted)
+    }
+}
+
+/// How a key is sorted, as an argument of the aggregate.
+fn sort_flags(key: &SortKey) -> Expr {
+    let descending = if key.desc { functions::DESCENDING } else { 0 };
+    let nulls_first = if key.nulls_first { functions::NULLS_FIRST } else { 0 };
+    int4(descending | nulls_first)
+}

@@ -1,0 +1,449 @@
+//! Calls by name: scalar functions, aggregates, window functions, set-returning functions, functions
+//! of the session, and types used as functions.
+
+use super::aggregate::aggregate_modifiers;
+use super::arguments::Args;
+use super::resolve_call::{AnyFunction, Meaning, ResolvedCall};
+use crate::Binder;
+use crate::coerce::category;
+use crate::deparse::tree::Form;
+use crate::errors::{sets_not_allowed, too_many_dots, unsupported_argument};
+use crate::make::{function_call, type_oids};
+use crate::polymorphic::{Polymorphic, check_known, polymorphic};
+use crate::resolve::{self, Choice, Signature};
+use crate::scope::{Scope, fold};
+use crate::syntax::idents;
+use functions::{Body, Function};
+use plan::expr::{Expr, ExprKind};
+use plan::logical::{FunctionSource, SortKey};
+use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments};
+use sqlparser::tokenizer::Span;
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+impl Binder<'_> {
+    pub(super) fn function(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Expr> {
+        let name = call_name(&call.name)?;
+        if let Some(over) = &call.over {
+            return self.window_call(call, &name, over, scope);
+        }
+
+        // `current_date` and its kin are calls without parentheses.
+        if crate::names::is_bare_call(call)
+            && let Some(expr) = self.bare_word(&name.name)?
+        {
+            return Ok(expr);
+        }
+
+        // A stored text that names a function by its OID means one of a user, and no built-in one.
+        let is_plain = name.oid.is_none();
+        if is_plain && name.may_be_in_pg_catalog() {
+            if let Some(expr) = self.keyword_call(call, &name, scope)? {
+                return Ok(expr);
+            }
+            if is_aggregate(call, &name) {
+                let is_written = self.is_user_aggregate(&name);
+                return self.aggregate(call, &name, is_written, scope);
+            }
+        }
+
+        if self.is_user_aggregate(&name) {
+            return self.aggregate(call, &name, true, scope);
+        }
+
+        // DISTINCT, FILTER and the like belong to aggregates.
+        self.check_plain_call(call, &name)?;
+        let args = self.arguments(call, &name, scope)?;
+        self.call(&name, args)
+    }
+
+    /// The positional arguments of a call.
+    pub fn call_args(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Vec<Expr>> {
+        let FunctionArguments::List(list) = &call.args else {
+            return self.exprs(&plain_args(call)?, scope);
+        };
+        let mut args = Vec::with_capacity(list.args.len());
+        for arg in &list.args {
+            args.push(match arg {
+                // `f(t.*)` is `f(t)`.
+                FunctionArg::Unnamed(FunctionArgExpr::QualifiedWildcard(name)) => {
+                    self.wildcard_row(name, scope)?
+                }
+                arg => self.expr(plain_arg(arg)?, scope)?,
+            });
+        }
+        Ok(args)
+    }
+
+    /// A call of a function by name from another construct (`LIKE … ESCAPE`, EXTRACT).
+    pub fn call_named(&mut self, name: &str, args: Vec<Expr>, span: Span) -> SqlResult<Expr> {
+        self.call(&CallName::plain(name, span), args)
+    }
+
+    pub(super) fn named_call(
+        &mut self,
+        name: &str,
+        args: &[&ast::Expr],
+        span: Span,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Expr> {
+        let args = self.exprs(args, scope)?;
+        self.call_named(name, args, span)
+    }
+
+    /// Resolves and builds a call of a scalar, set-returning or session function.
+    pub(crate) fn call(&mut self, name: &CallName, args: impl Into<Args>) -> SqlResult<Expr> {
+        let resolved = match self.resolve_call(name, args.into())? {
+            Meaning::Call(resolved) => resolved,
+            Meaning::Cast(cast) => return Ok(cast),
+        };
+        let ResolvedCall { function, args, declared, is_repeated, written } = resolved;
+        let mut result_name = None;
+        let built = match function {
+            AnyFunction::Builtin(function) => {
+                self.builtin_call(function, args, declared, is_repeated)
+            }
+            AnyFunction::Host(function) => {
+                self.note_called(function.oid);
+                result_name.clone_from(&function.result_name);
+                self.host_call(name, function, &declared, args, is_repeated)
+            }
+        };
+
+        // Calls among the arguments were bound before this one.
+        self.result_name = result_name;
+        let built = built.map_err(|error| self.place_misplaced(error, name))?;
+        Ok(match written {
+            Some(written) => self.with_written_args(built, &written),
+            None => built,
+        })
+    }
+
+    /// `is_repeated`: the last parameter is given value by value.
+    fn builtin_call(
+        &mut self,
+        function: &'static Function,
+        mut args: Vec<Expr>,
+        mut declared: Vec<Oid>,
+        mut is_repeated: bool,
+    ) -> SqlResult<Expr> {
+        // The EXECUTE privilege of built-in functions can be revoked, too.
+        self.note_called(function.proc.map_or(0, |proc| proc.oid));
+        if let ("pg_collation_for", [arg], false) =
+            (function.name, args.as_slice(), self.is_recording())
+        {
+            return self.collation_for(arg);
+        }
+
+        if function.name == "satisfies_hash_partition" {
+            (args, is_repeated) = self.hashed_key(args, is_repeated)?;
+            declared.resize(args.len(), oid::ANY);
+        }
+
+        // An array in the place of many arguments.
+        let function = match function.variadic && !is_repeated {
+            true => functions::taking_array(function),
+            false => function,
+        };
+        self.build_call(function, &declared, args)
+    }
+
+    /// Functions that are not allowed where they stand.
+    fn place_misplaced(&self, error: SqlError, name: &CallName) -> SqlError {
+        match error.code == sqlstate::FEATURE_NOT_SUPPORTED {
+            true => self.place(error, name.span),
+            false => error,
+        }
+    }
+}
+
+pub(super) fn spread_all<'f>(
+    candidates: impl Iterator<Item = (usize, &'f [Oid], bool)>,
+    count: usize,
+) -> (Vec<Signature>, Vec<usize>) {
+    let mut signatures = Vec::new();
+    let mut declared = Vec::new();
+    for (i, args, variadic) in candidates {
+        if let Some(spread) = resolve::spread(args, variadic, count) {
+            signatures.push(spread);
+            declared.push(i);
+        }
+    }
+    (signatures, declared)
+}
+
+/// A sort key with PostgreSQL's default for NULLs.
+pub(crate) fn sort_key(expr: Expr, options: &ast::OrderByOptions) -> SortKey {
+    let desc = matches!(options.sort, Some(ast::OrderBySort::Desc));
+    SortKey { expr, desc, nulls_first: options.nulls_first.unwrap_or(desc) }
+}
+
+// The name of a called function, and what it says by itself.
+
+/// A call's name, taken apart.
+#[derive(Clone, Debug)]
+pub struct CallName {
+    pub schema: Option<String>,
+    pub name: String,
+    pub span: Span,
+    /// Where the name ends that begins at `span`.
+    pub end: Span,
+    /// A stored text says which function of a user it means.
+    pub oid: Option<Oid>,
+}
+
+impl CallName {
+    /// A name without a schema.
+    pub(crate) fn plain(name: &str, span: Span) -> CallName {
+        CallName { schema: None, name: name.to_owned(), span, end: span, oid: None }
+    }
+
+    /// The name of the function with this OID. `shown`: what errors call it.
+    pub(crate) fn of_oid(oid: Oid, shown: &str) -> CallName {
+        CallName { oid: Some(oid), ..CallName::plain(shown, Span::empty()) }
+    }
+
+    /// True unless another schema than `pg_catalog` stands in front of the name.
+    pub(crate) fn may_be_in_pg_catalog(&self) -> bool {
+        self.schema.as_deref().is_none_or(|schema| schema == "pg_catalog")
+    }
+}
+
+/// Takes a function's name apart.
+pub(crate) fn call_name(name: &ast::ObjectName) -> SqlResult<CallName> {
+    let idents: Vec<&ast::Ident> = idents(name).collect();
+    match idents.as_slice() {
+        [ident] => {
+            let name = fold(ident);
+
+            // In stored texts the name includes the OID of the function.
+            let oid = grammar::referenced_object(&name);
+            Ok(CallName { oid, ..CallName::plain(grammar::plain_name(&name), ident.span) })
+        }
+        [schema, ident] => Ok(CallName {
+            schema: Some(fold(schema)),
+            end: ident.span,
+            ..CallName::plain(&fold(ident), schema.span)
+        }),
+        _ => Err(too_many_dots(name)),
+    }
+}
+
+/// True for aggregates. `rank` and its kin are window functions too: only WITHIN GROUP tells.
+pub(crate) fn is_aggregate(call: &ast::Function, name: &CallName) -> bool {
+    let may_be = !is_window(&name.name) || !call.within_group.is_empty();
+    may_be && !functions::aggregates(&name.name).is_empty()
+}
+
+/// True where the schema of a built-in function is meant. Those of `information_schema` begin with
+/// `_pg_`, and are found there alone.
+pub(super) fn is_builtin(name: &CallName) -> bool {
+    match name.schema.as_deref() {
+        None | Some("pg_catalog") => !name.name.starts_with("_pg_"),
+        Some("information_schema") => name.name.starts_with("_pg_"),
+        Some(_) => false,
+    }
+}
+
+/// Functions that are nothing but window functions.
+pub(super) fn is_window(name: &str) -> bool {
+    const NAMES: [&str; 11] = [
+        "row_number",
+        "rank",
+        "dense_rank",
+        "percent_rank",
+        "cume_dist",
+        "ntile",
+        "lag",
+        "lead",
+        "first_value",
+        "last_value",
+        "nth_value",
+    ];
+    NAMES.contains(&name)
+}
+
+// Calls without the clauses that only aggregates have, and errors about calls.
+
+impl Binder<'_> {
+    /// What only aggregates have, in the call of a function that is none.
+    fn check_plain_call(&self, call: &ast::Function, name: &CallName) -> SqlResult<()> {
+        let (distinct, star, order) = aggregate_modifiers(call);
+
+        // The first of these is told.
+        let what = match call {
+            _ if star => "(*) specified",
+            call if !call.within_group.is_empty() => " WITHIN GROUP specified",
+            _ if distinct => " DISTINCT specified",
+            _ if !order.is_empty() => " ORDER BY specified",
+            call if call.filter.is_some() => " FILTER specified",
+            _ => return Ok(()),
+        };
+
+        // One that does not exist is missed first.
+        if !self.has_function(name) {
+            // Without a star, the call fails later, when its arguments are known.
+            return match star {
+                true => {
+                    let shown = Args::default().shown(name);
+                    Err(self.place(no_function(&shown, Choice::None), name.span))
+                }
+                false => Ok(()),
+            };
+        }
+
+        let function = &name.name;
+        let what = match star {
+            true => format!("{function}{what}"),
+            false => what.trim_start().to_owned(),
+        };
+        let message = format!("{what}, but {function} is not an aggregate function");
+        Err(self.error_at(name.span, sqlstate::WRONG_OBJECT_TYPE, message))
+    }
+}
+
+/// The expressions of a call's arguments; named and starred ones are refused.
+pub(crate) fn plain_args(call: &ast::Function) -> SqlResult<Vec<&ast::Expr>> {
+    match &call.args {
+        FunctionArguments::None => Ok(Vec::new()),
+        FunctionArguments::Subquery(_) => {
+            Err(SqlError::not_supported("a subquery as the only argument needs more parentheses"))
+        }
+        FunctionArguments::List(list) => list.args.iter().map(plain_arg).collect(),
+    }
+}
+
+pub(super) fn plain_arg(arg: &FunctionArg) -> SqlResult<&ast::Expr> {
+    match arg {
+        FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Ok(expr),
+        FunctionArg::Named { arg: FunctionArgExpr::Expr(expr), .. } => Ok(expr),
+        other => Err(unsupported_argument(other)),
+    }
+}
+
+/// The error for a call, shown with the types of its arguments, that means no function, or several.
+pub(crate) fn no_function(shown: &str, choice: Choice) -> SqlError {
+    if choice == Choice::Ambiguous {
+        return ambiguous(shown);
+    }
+    SqlError::new(sqlstate::UNDEFINED_FUNCTION, format!("function {shown} does not exist"))
+        .with_hint(
+            "No function matches the given name and argument types. You might need to add \
+             explicit type casts.",
+        )
+}
+
+pub(super) fn ambiguous(shown: &str) -> SqlError {
+    SqlError::new(sqlstate::AMBIGUOUS_FUNCTION, format!("function {shown} is not unique"))
+        .with_hint(
+            "Could not choose a best candidate function. You might need to add explicit type casts.",
+        )
+}
+
+// Makes the expression of a call whose function is known.
+
+impl Binder<'_> {
+    pub(super) fn build_call(
+        &mut self,
+        function: &'static Function,
+        declared: &[Oid],
+        args: Vec<Expr>,
+    ) -> SqlResult<Expr> {
+        // `pg_typeof('a')` is `unknown`, although the literal is text for the function.
+        let is_type_question = function.name == "pg_typeof";
+        let literal = |arg: &Expr| {
+            arg.ty.oid == types::oid::UNKNOWN && matches!(arg.kind, ExprKind::Const(_))
+        };
+        let literals: Vec<bool> = args.iter().map(literal).collect();
+        let (mut bound, poly) = self.converted(args, declared)?;
+        for (arg, _) in bound.iter_mut().zip(literals).filter(|(_, l)| *l && is_type_question) {
+            arg.ty = SqlType::new(types::oid::UNKNOWN);
+        }
+
+        let returns = poly.or_declared(function.returns);
+        // A record has the fields of the one that it stands for.
+        let same = bound.iter().zip(declared).find(|(arg, declared)| {
+            (returns, arg.ty.oid, **declared) == (oid::RECORD, oid::RECORD, oid::ANYELEMENT)
+        });
+        let ty = same.map_or(SqlType::new(returns), |(arg, _)| arg.ty);
+
+        match function.body {
+            Body::Missing => return Err(function.missing()),
+            Body::Sql(text) => return self.builtin_in_sql(function, text, bound, ty),
+            _ if function.returns_set() => {
+                return self.set_call(FunctionSource::Set(function), bound, ty);
+            }
+            _ => {}
+        }
+        Ok(function_call(function, bound, ty))
+    }
+
+    /// Brings arguments to their declared types; what polymorphic types stand for.
+    pub(super) fn converted(
+        &mut self,
+        args: Vec<Expr>,
+        declared: &[Oid],
+    ) -> SqlResult<(Vec<Expr>, Polymorphic)> {
+        let actual = type_oids(&args);
+        check_known(declared, &actual)?;
+        let poly = polymorphic(declared, &actual).unwrap_or_default();
+        let bound = args.into_iter().zip(declared);
+        let bound = bound.map(|(arg, declared)| self.argument(arg, *declared, &poly));
+        Ok((bound.collect::<Result<_, _>>()?, poly))
+    }
+
+    pub(super) fn set_call(
+        &mut self,
+        function: FunctionSource,
+        args: Vec<Expr>,
+        ty: SqlType,
+    ) -> SqlResult<Expr> {
+        // The fields of its records are known, so that `(f()).a` finds them.
+        let ty = match function.row_type() {
+            Some(row_type) if !row_type.fields.is_empty() && ty.oid == oid::RECORD => {
+                self.record_type(row_type)
+            }
+            _ => ty,
+        };
+
+        // Equal calls are one column, so that they go through their values together.
+        if let Some(known) = self.known_set(&function, &args) {
+            return Ok(Expr::column(known, ty));
+        }
+        let column = self.new_column(function.name(), ty);
+        self.record_form(column, || Form::Set(function.clone(), args.clone()));
+
+        // Only in some clauses may one row become several.
+        let Some(level) = self.levels.last_mut().filter(|l| l.clause.allows_sets()) else {
+            return Err(sets_not_allowed(self.clause().words()));
+        };
+        level.sets.push((column, function, args));
+        Ok(Expr::column(column, ty))
+    }
+
+    /// `float8('1')`: a type's name called with one argument is a cast.
+    pub(super) fn function_style_cast(
+        &mut self,
+        name: &CallName,
+        args: &[Expr],
+    ) -> SqlResult<Option<Expr>> {
+        if let Some(range) = self.range_call(name, args)? {
+            return Ok(Some(range));
+        }
+        let [arg] = args else { return Ok(None) };
+        let built_in = types::type_by_name(&name.name).filter(|info| info.name == name.name);
+        let made = || self.context.catalog.type_named(name.schema.as_deref(), &name.name);
+        let Some(to) = built_in.map(|info| info.oid).or_else(made) else { return Ok(None) };
+        let to = SqlType::new(to);
+
+        // The text of a row has to be asked for by a cast.
+        if types::is_row_type(arg.ty.oid) && category(to.oid) == 'S' {
+            return Ok(None);
+        }
+
+        // Without such a cast the name stays that of an unknown function.
+        if !crate::can_coerce(arg.ty.oid, to.oid, types::cast::CastContext::Explicit) {
+            return Ok(None);
+        }
+        self.explicit(arg.clone(), to).map(Some)
+    }
+}

@@ -1,0 +1,159 @@
+//! Binds the body of a function whose code is SQL.
+
+use super::inline::Parameters;
+use crate::Binder;
+use crate::make::int8;
+use crate::query::{BoundQuery, Clause};
+use crate::scope::Scope;
+use crate::syntax::has_group_by;
+use functions::Volatility;
+use grammar::{Parsed, ParsedStatement};
+use plan::expr::{Expr, ExprKind, Subquery, SubqueryKind};
+use plan::logical::LogicalPlan;
+use plan::volatility::is_pure;
+use plan::{CatalogView, HostFunction};
+use schema::ViewSource;
+use sqlparser::ast::{self, SelectItem, SetExpr, Statement};
+use types::{Oid, SqlResult};
+
+/// Longest text by which a query in place of a call is known.
+const TEXT_MAX: usize = 4 << 20;
+
+/// The body of a function and what its call has to keep to.
+pub(super) struct Body<'f> {
+    pub(super) oid: Oid,
+    pub(super) name: &'f str,
+    pub(super) names: Vec<String>,
+    pub(super) text: &'f str,
+    pub(super) search_path: Option<&'f [String]>,
+    pub(super) sources: &'f [ViewSource],
+    pub(super) strict: bool,
+    pub(super) volatility: Volatility,
+}
+
+impl<'f> From<&'f HostFunction> for Body<'f> {
+    fn from(function: &'f HostFunction) -> Self {
+        Body {
+            oid: function.oid,
+            name: &function.name,
+            names: function.names.clone(),
+            text: function.code.as_ref().map_or("", |code| &code.body),
+            search_path: function.code.as_ref().and_then(|code| code.search_path.as_deref()),
+            sources: function.sources(),
+            strict: function.strict,
+            volatility: function.volatility,
+        }
+    }
+}
+
+impl Binder<'_> {
+    /// Binds something of a function's body. Also answers which parameters it has used, one by one.
+    pub(super) fn inside_function<T>(
+        &mut self,
+        body: &Body<'_>,
+        args: &[Expr],
+        bind: impl FnOnce(&mut Binder<'_>) -> SqlResult<T>,
+    ) -> SqlResult<(T, Vec<usize>)> {
+        // The function may have a search path of its own, which decides what its names mean.
+        let own = body.search_path.map(|path| self.context.catalog.with_search_path(path));
+        let catalog: &dyn CatalogView = match &own {
+            Some(own) => own.as_ref(),
+            None => self.context.catalog,
+        };
+
+        let context = self.context.for_text(body.text, catalog);
+        let parameters = Parameters {
+            function: body.name.to_owned(),
+            names: body.names.clone(),
+            values: args.to_vec(),
+        };
+
+        // A function that calls itself would be replaced without end.
+        let mut active = self.active.clone();
+        active.push(body.oid);
+        self.inside(&context, |inner| {
+            inner.parameters = Some(parameters);
+            inner.sources = body.sources;
+            inner.active = active;
+            let bound = bind(inner)?;
+            Ok((bound, std::mem::take(&mut inner.parameter_uses)))
+        })
+    }
+
+    /// `SELECT value` without rows: the value. `None` where it needs a query after all.
+    pub(crate) fn plain_value(&mut self, value: &ast::Expr) -> SqlResult<Option<Expr>> {
+        self.push_level(Clause::Select);
+        let bound = self.expr(value, &Scope::default());
+        let level = self.levels.pop().unwrap_or_default();
+        let is_plain =
+            level.aggregates.is_empty() && level.windows.is_empty() && level.sets.is_empty();
+        Ok(Some(bound?).filter(|_| is_plain))
+    }
+
+    /// The first row's value of a query.
+    pub(super) fn first_value(&mut self, query: &ast::Query) -> SqlResult<Option<Expr>> {
+        let BoundQuery { rel, output } = self.query(query, &Scope::default())?;
+        let [(column, meta)] = output.as_slice() else { return Ok(None) };
+        if !is_pure(&rel) {
+            return Ok(None);
+        }
+
+        // The function returns the value of the first row, however many rows its query has.
+        let one = Some(int8(1));
+        let rel = LogicalPlan::Limit { input: Box::new(rel), limit: one, offset: None, ties: 0 };
+        let values = self.parameters.as_ref().map(|parameters| shown(&parameters.values));
+        let text = format!("{}({})", self.context.sql, values.unwrap_or_default());
+
+        // With calls in calls it doubles each time.
+        if text.len() > TEXT_MAX {
+            return Ok(None);
+        }
+        let sub =
+            Subquery { kind: SubqueryKind::Scalar, rel, columns: vec![*column], text: text.into() };
+        Ok(Some(Expr::new(ExprKind::Subquery(Box::new(sub)), meta.ty)))
+    }
+}
+
+/// The query that a body consists of.
+pub(super) fn only_query(statements: &[Parsed]) -> Option<&ast::Query> {
+    match statements {
+        [Parsed::Statement(ParsedStatement { ast: Statement::Query(query), .. })] => Some(query),
+        _ => None,
+    }
+}
+
+/// The value of a `SELECT value` without any clause.
+pub(crate) fn only_value(query: &ast::Query) -> Option<&ast::Expr> {
+    let SetExpr::Select(select) = query.body.as_ref() else { return None };
+    let [SelectItem::UnnamedExpr(value) | SelectItem::ExprWithAlias { expr: value, .. }] =
+        select.projection.as_slice()
+    else {
+        return None;
+    };
+
+    // Only without any clause is it certain that there is one row with this value.
+    let is_bare = query.with.is_none()
+        && query.order_by.is_none()
+        && query.limit_clause.is_none()
+        && query.fetch.is_none()
+        && select.from.is_empty()
+        && select.selection.is_none()
+        && select.having.is_none()
+        && select.distinct.is_none()
+        && !has_group_by(select);
+    is_bare.then_some(value)
+}
+
+/// Arguments as text that is the same for the same arguments, wherever they stand in the query.
+fn shown(args: &[Expr]) -> String {
+    let mut args = args.to_vec();
+    for arg in &mut args {
+        arg.rewrite(&mut |expr| {
+            if let ExprKind::Column(_, position) = &mut expr.kind {
+                // The position in the text serves only error messages.
+                *position = 0;
+            }
+        });
+    }
+    format!("{args:?}")
+}

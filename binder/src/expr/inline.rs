@@ -1,0 +1,256 @@
+//! Functions whose code is SQL, bound in place of their calls: `f(a)` becomes the expression that
+//! the body computes, and `FROM f(a)` its query. So indexes are found and shards do the work.
+//!
+//! What cannot stand in place of a call is called when the statement runs: bodies that write, that
+//! have effects or see them, and functions that call themselves.
+
+use super::function_body::{Body, only_query, only_value};
+use super::host_call::parameter_names;
+use crate::Binder;
+use crate::make::{function_call, null_test, null_when};
+use crate::query::BoundQuery;
+use crate::scope::{Scope, fold};
+use functions::{Function, Volatility};
+use grammar::function_body;
+use plan::expr::equal::same_expr;
+use plan::expr::{Callee, Expr, ExprKind};
+use plan::volatility::{is_pure, is_volatile};
+use plan::{HostFunction, OutputColumn};
+use sqlparser::ast::Ident;
+use std::sync::Arc;
+use types::cast::CastContext;
+use types::{SqlResult, SqlType, oid};
+
+/// What an argument may cost that is computed more than once: PostgreSQL's limit.
+const PRICE_MAX: usize = 10;
+
+/// What the names and numbers of parameters stand for in the body of a function.
+#[derive(Clone, Debug)]
+pub struct Parameters {
+    /// The function's name: it may stand in front of a parameter's.
+    pub function: String,
+    /// The names, empty where there are none.
+    pub names: Vec<String>,
+    /// Their values.
+    pub values: Vec<Expr>,
+}
+
+impl Binder<'_> {
+    /// A parameter of the function whose body is bound, by its name or `function.name`.
+    pub(crate) fn parameter_named(&mut self, idents: &[Ident]) -> Option<Expr> {
+        let parameters = self.parameters.as_ref()?;
+        let name = match idents {
+            [name] => name,
+            // `f.a` is the parameter a of the function f.
+            [function, name] if fold(function) == parameters.function => name,
+            _ => return None,
+        };
+        let name = fold(name);
+        let at = parameters.names.iter().position(|known| *known == name)?;
+        self.parameter(at)
+    }
+
+    /// The same by its number, from 0.
+    pub(crate) fn parameter(&mut self, at: usize) -> Option<Expr> {
+        let value = self.parameters.as_ref()?.values.get(at)?.clone();
+        self.parameter_uses.push(at);
+        Some(value)
+    }
+
+    /// A call of a user's function as the expression that its body computes; `None` when it has to
+    /// be called.
+    pub(super) fn inlined(
+        &mut self,
+        function: &Arc<HostFunction>,
+        args: &[Expr],
+    ) -> SqlResult<Option<Expr>> {
+        // Who prints a query wants to see the call.
+        let is_plain = is_inlinable(function) && !self.is_recording();
+        if !is_plain || function.returns_set || !function.columns.is_empty() {
+            return Ok(None);
+        }
+        if matches!(function.returns.oid, oid::VOID | oid::RECORD) {
+            return Ok(None);
+        }
+
+        // As in PostgreSQL, an immutable body makes up for a missing IMMUTABLE, and IMMUTABLE for any body.
+        if self.checks_immutability && function.volatility == Volatility::Immutable {
+            return Ok(None);
+        }
+
+        // Errors of the body are those of a call: they come when it is reached.
+        let value = self.value_of(&Body::from(&**function), args, function.returns);
+        Ok(value.unwrap_or(None))
+    }
+
+    /// A built-in function whose code is SQL.
+    pub(super) fn builtin_in_sql(
+        &mut self,
+        function: &'static Function,
+        text: &str,
+        args: Vec<Expr>,
+        returns: SqlType,
+    ) -> SqlResult<Expr> {
+        // Printed queries show the call, not what the body computes.
+        let is_declared = self.checks_immutability && function.volatility == Volatility::Immutable;
+        if self.is_recording() || is_declared {
+            return Ok(function_call(function, args, returns));
+        }
+
+        let body = Body {
+            oid: function.oid(),
+            name: function.name,
+            names: parameter_names(function),
+            text,
+            search_path: None,
+            sources: &[],
+            strict: function.strict,
+            volatility: Volatility::Stable,
+        };
+
+        // A function that returns rows cannot become one expression.
+        if function.returns_set() {
+            return Err(function.missing());
+        }
+        self.value_of(&body, &args, returns)?.ok_or_else(|| function.missing())
+    }
+
+    fn value_of(
+        &mut self,
+        body: &Body<'_>,
+        args: &[Expr],
+        returns: SqlType,
+    ) -> SqlResult<Option<Expr>> {
+        // A function that calls itself would be replaced without end.
+        if self.active.contains(&body.oid) {
+            return Ok(None);
+        }
+        let statements = function_body(body.text)?;
+        let Some(query) = only_query(&statements) else { return Ok(None) };
+        let (value, uses) = self.inside_function(body, args, |inner| match only_value(query) {
+            Some(value) => inner.plain_value(value),
+            // A volatile function sees changes that the statement around it does not see.
+            None if body.volatility == Volatility::Volatile => Ok(None),
+            None => inner.first_value(query),
+        })?;
+        let Some(value) = value else { return Ok(None) };
+
+        // An argument with effects is computed once, neither twice nor not at all.
+        let once = |at: usize| uses.iter().filter(|used| **used == at).count() == 1;
+        let changes = |arg: &Expr| arg.any(&is_volatile);
+        if args.iter().enumerate().any(|(at, arg)| changes(arg) && (body.strict || !once(at))) {
+            return Ok(None);
+        }
+
+        // As in PostgreSQL, a body that is more volatile than its function claims stays a call.
+        if body.volatility != Volatility::Volatile && changes(&value) && !args.iter().any(changes) {
+            return Ok(None);
+        }
+        let Some(value) = self.try_coerce(value, returns, CastContext::Assignment)? else {
+            return Ok(None);
+        };
+
+        // A strict function answers NULL for NULL, which most bodies do by themselves.
+        let is_tested = |arg: &&Expr| body.strict && may_be_null(arg) && !passes_null(&value, arg);
+        let tested: Vec<&Expr> = args.iter().filter(is_tested).collect();
+
+        // An argument that is used twice would be there twice, and four times with a call around this one. As in
+        // PostgreSQL, only a cheap one is repeated.
+        let is_repeated = |(at, arg): (usize, &Expr)| {
+            let used = uses.iter().filter(|used| **used == at).count();
+            let is_tested = tested.iter().any(|tested| std::ptr::eq(*tested, arg));
+            used + usize::from(is_tested) > 1 && arg.price() > PRICE_MAX
+        };
+        if body.oid > types::BUILT_IN_MAX && args.iter().enumerate().any(is_repeated) {
+            return Ok(None);
+        }
+        Ok(Some(unless_null(value, &tested)))
+    }
+
+    /// The query of a function that returns rows, for FROM; `None` when it has to be called.
+    pub(crate) fn inlined_rows(
+        &mut self,
+        function: &Arc<HostFunction>,
+        args: &[Expr],
+    ) -> SqlResult<Option<BoundQuery>> {
+        let is_plain = is_inlinable(function)
+            && !self.is_recording()
+            && function.returns_set
+            && !function.strict
+            && function.volatility != Volatility::Volatile
+            && !self.active.contains(&function.oid);
+        if !is_plain || args.iter().any(|arg| arg.any(&is_volatile) || arg.has_subquery()) {
+            return Ok(None);
+        }
+        let body = Body::from(&**function);
+
+        // An error in the body counts only when the function is called.
+        let Ok(statements) = function_body(body.text) else { return Ok(None) };
+        let Some(query) = only_query(&statements) else { return Ok(None) };
+        let bound =
+            self.inside_function(&body, args, |inner| inner.query(query, &Scope::default()));
+        let Ok((BoundQuery { rel, output }, _)) = bound else { return Ok(None) };
+
+        // Nothing converts the columns of the query, so they have to be what the function
+        // declares.
+        let wanted = declared_types(function);
+
+        let is_same = |((_, column), ty): (&(_, OutputColumn), &SqlType)| {
+            column.ty.oid == ty.oid && (ty.typmod < 0 || column.ty.typmod == ty.typmod)
+        };
+        let fits = output.len() == wanted.len() && output.iter().zip(&wanted).all(is_same);
+        Ok((fits && is_pure(&rel)).then_some(BoundQuery { rel, output }))
+    }
+}
+
+/// The types of the columns that a function declares.
+fn declared_types(function: &HostFunction) -> Vec<SqlType> {
+    match function.columns.as_slice() {
+        [] => match types::fields_of(types::base_oid(function.returns.oid)) {
+            Some(row_type) => row_type.fields.iter().map(|field| field.ty).collect(),
+            None => vec![function.returns],
+        },
+        columns => columns.iter().map(|(_, ty)| *ty).collect(),
+    }
+}
+
+/// Longer bodies are called: the binder could not pause while it reads them.
+const BODY_BYTES_MAX: usize = 64 << 10;
+
+/// True for functions in SQL that say nothing about how they run.
+fn is_inlinable(function: &HostFunction) -> bool {
+    function.code.as_ref().is_some_and(|code| {
+        let is_plain = code.settings.is_empty() && code.acts_for.is_none();
+        code.language == "sql" && is_plain && code.body.len() < BODY_BYTES_MAX
+    })
+}
+
+/// Constants other than NULL need no test.
+fn may_be_null(arg: &Expr) -> bool {
+    arg.is_null_const() || !matches!(arg.kind, ExprKind::Const(_))
+}
+
+/// Whether a value is NULL wherever this argument of it is: all that stands between them answers NULL for NULL.
+fn passes_null(value: &Expr, arg: &Expr) -> bool {
+    let is_strict = match &value.kind {
+        ExprKind::Call(Callee::Function(function), _) => function.strict,
+        ExprKind::Call(Callee::Operator(operator), _) => operator.strict,
+        // A domain may refuse NULL.
+        ExprKind::Cast { .. } => value.ty.oid <= types::BUILT_IN_MAX,
+        _ => false,
+    };
+    let mut passes = same_expr(value, arg);
+    if is_strict {
+        value.children(&mut |child| passes = passes || passes_null(child, arg));
+    }
+    passes
+}
+
+/// NULL where one of these arguments is.
+fn unless_null(value: Expr, args: &[&Expr]) -> Expr {
+    if args.is_empty() {
+        return value;
+    }
+    let tests = args.iter().map(|arg| null_test(Expr::clone(arg), false)).collect();
+    null_when(Expr::new(ExprKind::Or(tests), SqlType::BOOL), value)
+}

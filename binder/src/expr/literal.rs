@@ -1,0 +1,221 @@
+//! Literals, parameters, typed strings, intervals, arrays.
+
+use crate::coerce::is_vector;
+use crate::errors::{no_array_type, syntax_error};
+use crate::make::{int4, int8};
+use crate::scope::Scope;
+use crate::{Binder, unknown_text};
+use plan::expr::{Expr, ExprKind};
+use sqlparser::ast::{self, Value};
+use sqlparser::tokenizer::Span;
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
+
+/// Highest number of a parameter, as the protocol counts them in 16 bits.
+const PARAM_MAX: usize = 65_535;
+
+impl Binder<'_> {
+    pub(super) fn value(&mut self, literal: &ast::ValueWithSpan) -> SqlResult<Expr> {
+        match &literal.value {
+            Value::Number(text, _) => self.number(text),
+            Value::SingleQuotedString(s)
+            | Value::EscapedStringLiteral(s)
+            | Value::NationalStringLiteral(s) => Ok(self.text_literal(s, literal.span)),
+            // `B'101'` and `X'1F'`.
+            Value::SingleQuotedByteStringLiteral(digits) => self.bits('b', digits, literal.span),
+            Value::HexStringLiteral(digits) => self.bits('x', digits, literal.span),
+            Value::Boolean(b) => Ok(Expr::bool(*b)),
+            Value::Null => Ok(Expr::null(SqlType::UNKNOWN)),
+            Value::Placeholder(text) => self.placeholder(text, literal.span),
+            other => Err(self.place(
+                SqlError::not_supported(format!("literal is not supported: {other}")),
+                literal.span,
+            )),
+        }
+    }
+
+    fn text_literal(&mut self, text: &str, span: Span) -> Expr {
+        let expr = unknown_text(text);
+        self.note_literal(&expr, span);
+        expr
+    }
+
+    fn bits(&self, base: char, digits: &str, span: Span) -> SqlResult<Expr> {
+        let ty = SqlType::new(oid::BIT);
+        let value = types::text::parse(ty, &format!("{base}{digits}"), self.context.settings);
+        Ok(Expr::constant(value.map_err(|e| self.place(e, span))?, ty))
+    }
+
+    pub(super) fn number(&mut self, text: &str) -> SqlResult<Expr> {
+        if let Ok(value) = text.parse::<i32>() {
+            return Ok(int4(value));
+        }
+        if let Ok(value) = text.parse::<i64>() {
+            return Ok(int8(value));
+        }
+
+        // As in PostgreSQL, `1.5` and numbers too large for a bigint are numerics.
+        let value = types::text::parse(SqlType::NUMERIC, text, self.context.settings)?;
+        Ok(Expr::constant(value, SqlType::NUMERIC))
+    }
+
+    fn placeholder(&mut self, text: &str, span: Span) -> SqlResult<Expr> {
+        let number = text.strip_prefix('$').and_then(|n| n.parse::<usize>().ok());
+        // In PL/pgSQL, `$1` is a variable like others.
+        if self.variables.is_some() {
+            let ident = sqlparser::ast::Ident::with_span(span, text);
+            if let Some(variable) = self.variable(&[ident])? {
+                return Ok(variable);
+            }
+            return Err(self.no_parameter(text, span));
+        }
+
+        match number {
+            // In the body of an SQL function, `$1` is an argument of the call.
+            Some(n) if self.parameters.is_some() => {
+                self.parameter(n.wrapping_sub(1)).ok_or_else(|| self.no_parameter(text, span))
+            }
+            // Everywhere else it is a value that the client sends.
+            Some(n) if (1..=PARAM_MAX).contains(&n) => {
+                let ty = self.param(n - 1);
+                Ok(Expr::new(ExprKind::Param(n - 1), ty))
+            }
+            _ => Err(self.no_parameter(text, span)),
+        }
+    }
+
+    fn no_parameter(&self, text: &str, span: Span) -> SqlError {
+        let message = format!("there is no parameter {text}");
+        self.error_at(span, sqlstate::UNDEFINED_PARAMETER, message)
+    }
+
+    pub(super) fn typed_string(&mut self, typed: &ast::TypedString) -> SqlResult<Expr> {
+        let to = self.data_type(&typed.data_type)?;
+        let literal = self.value(&typed.value)?;
+        self.explicit(literal, to).map_err(|e| self.place(e, typed.value.span))
+    }
+
+    pub(super) fn interval(
+        &mut self,
+        interval: &ast::Interval,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Expr> {
+        // `second(2)`, `day to second(2)`: the digits of the seconds that stay.
+        const ALL_DIGITS: i32 = 0xffff;
+        let precision = interval.fractional_seconds_precision.or(interval.leading_precision);
+        let precision = precision.map_or(ALL_DIGITS, |digits| digits.min(6) as i32);
+        let to = match interval_words(interval) {
+            None => SqlType::INTERVAL,
+            Some(words) => interval_fields(&words)
+                .map(|range| SqlType::with_typmod(oid::INTERVAL, (range << 16) | precision))
+                .ok_or_else(|| syntax_error("syntax error in interval"))?,
+        };
+        let value = self.expr(&interval.value, scope)?;
+        self.explicit(value, to)
+    }
+
+    pub(crate) fn array(&mut self, elements: &[ast::Expr], scope: &Scope<'_>) -> SqlResult<Expr> {
+        if elements.is_empty() {
+            return Err(empty_array());
+        }
+        let mut bound = Vec::with_capacity(elements.len());
+        for element in elements {
+            bound.push(self.array_element(element, scope)?);
+        }
+
+        // All elements get one type: `ARRAY[1, 2.5]` has numeric ones.
+        let (bound, ty) = self.unify(bound, "ARRAY")?;
+        self.finish_array(bound, ty)
+    }
+
+    /// Inner brackets of a nested constructor come without the word ARRAY.
+    fn array_element(&mut self, element: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
+        match element {
+            ast::Expr::Array(inner) => self.array(&inner.elem, scope),
+            other => self.expr(other, scope),
+        }
+    }
+
+    /// ARRAY[…]::element[].
+    pub(super) fn array_of(
+        &mut self,
+        elements: &[ast::Expr],
+        element: SqlType,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Expr> {
+        // The cast goes to each element, however deep: `ARRAY[['1'], ['2']]::int[]`.
+        let mut bound = Vec::with_capacity(elements.len());
+        let mut nested = false;
+        for item in elements {
+            bound.push(match item {
+                ast::Expr::Array(inner) => {
+                    nested = true;
+                    self.array_of(&inner.elem, element, scope)?
+                }
+                other => {
+                    let expr = self.expr(other, scope)?;
+                    self.explicit(expr, element)?
+                }
+            });
+        }
+
+        let array = types::array_of(element.oid)
+            .ok_or_else(|| SqlError::internal("type has no array type"))?;
+        let array = SqlType::with_typmod(array, element.typmod);
+        Ok(Expr::new(ExprKind::Array(bound, nested), array))
+    }
+
+    fn finish_array(&mut self, elements: Vec<Expr>, ty: SqlType) -> SqlResult<Expr> {
+        // A vector is one value, not a row of a wider array.
+        if types::element_of(ty.oid).is_some() && !is_vector(ty.oid) {
+            return Ok(Expr::new(ExprKind::Array(elements, true), ty));
+        }
+        // A modifier that all elements have holds for the array too: `varchar(3)[]`.
+        let first = elements.first().map_or(ty, |first| first.ty);
+        let is_common = first.oid == ty.oid && elements.iter().all(|element| element.ty == first);
+        let typmod = if is_common { first.typmod } else { -1 };
+
+        let array = types::array_of(ty.oid).ok_or_else(|| no_array_type(ty))?;
+        Ok(Expr::new(ExprKind::Array(elements, false), SqlType::with_typmod(array, typmod)))
+    }
+}
+
+fn empty_array() -> SqlError {
+    SqlError::new(sqlstate::INDETERMINATE_DATATYPE, "cannot determine type of empty array")
+        .with_hint("Explicitly cast to the desired type, for example ARRAY[]::integer[].")
+}
+
+/// The fields behind the text of an interval: `day`, `day to second`.
+fn interval_words(interval: &ast::Interval) -> Option<String> {
+    let first = field_word(interval.leading_field.as_ref()?);
+    match &interval.last_field {
+        None => Some(first),
+        Some(last) => Some(format!("{first} to {}", field_word(last))),
+    }
+}
+
+fn field_word(field: &ast::DateTimeField) -> String {
+    field.to_string().to_ascii_lowercase()
+}
+
+/// PostgreSQL's mask of an interval's fields.
+fn interval_fields(words: &str) -> Option<i32> {
+    const NAMES: [(&str, i32); 6] = [
+        ("year", 1 << 2),
+        ("month", 1 << 1),
+        ("day", 1 << 3),
+        ("hour", 1 << 10),
+        ("minute", 1 << 11),
+        ("second", 1 << 12),
+    ];
+
+    let place = |word: &str| NAMES.iter().position(|(name, _)| *name == word);
+    match words.split_once(" to ") {
+        None => place(words).map(|i| NAMES[i].1),
+        Some((first, last)) => {
+            let (from, to) = (place(first)?, place(last)?);
+
+            // `day to minute` includes the fields in between.
+            (from < to).then(|| NAMES[from..=to].iter().map(|(_, bit)| bit).sum())
+        }
+    }
+}

@@ -1,0 +1,36 @@
+//! `floatrange(1, 2)`: a range type that CREATE TYPE has made is a function that makes its values.
+
+use super::call::CallName;
+use crate::Binder;
+use functions::{MULTIRANGE, RANGE};
+use plan::expr::{Callee, Expr, ExprKind};
+use types::cast::CastContext::Implicit;
+use types::{SqlResult, SqlType};
+
+impl Binder<'_> {
+    /// The range between two bounds or the multirange of some ranges, if the name is of such a type.
+    pub(super) fn range_call(&mut self, name: &CallName, args: &[Expr]) -> SqlResult<Option<Expr>> {
+        let made = self.context.catalog.type_named(name.schema.as_deref(), &name.name);
+        let Some(made) = made else { return Ok(None) };
+
+        // A range has two bounds and perhaps their kind, a multirange any number of ranges.
+        let (function, part) = match (types::subtype_of(made), types::range_of(made)) {
+            (Some(subtype), _) if matches!(args.len(), 2 | 3) => (&RANGE, subtype),
+            (None, Some(range)) => (&MULTIRANGE, range),
+            _ => return Ok(None),
+        };
+
+        let mut bound = Vec::with_capacity(args.len());
+        for (at, arg) in args.iter().enumerate() {
+            // The third argument of a range says which bounds are in it.
+            let is_kind = at == 2 && types::subtype_of(made).is_some();
+            let to = if is_kind { SqlType::TEXT } else { SqlType::new(part) };
+            match self.try_coerce(arg.clone(), to, Implicit)? {
+                Some(arg) => bound.push(arg),
+                None => return Ok(None),
+            }
+        }
+        let call = ExprKind::Call(Callee::Function(function), bound);
+        Ok(Some(Expr::new(call, SqlType::new(made))))
+    }
+}

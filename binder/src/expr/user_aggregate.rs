@@ -1,0 +1,90 @@
+//! Aggregates that users have made. Their rows are gathered in an array, as `array_agg` does it; over that
+//! the session runs the functions that the aggregate is made of.
+
+use super::aggregate::ResolvedAggregate;
+use super::arguments::Args;
+use super::call::{CallName, is_aggregate, is_builtin};
+use super::host_call::{concrete, with_variadic_array};
+use super::resolve_call::{AnyFunction, Meaning};
+use crate::Binder;
+use crate::make::type_oids;
+use plan::HostFunction;
+use plan::expr::Expr;
+use sqlparser::ast;
+use std::sync::Arc;
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
+
+impl Binder<'_> {
+    /// True when a name is that of such an aggregate.
+    pub(crate) fn is_user_aggregate(&self, name: &CallName) -> bool {
+        self.host_functions_meant(name).iter().any(|function| function.is_aggregate())
+    }
+
+    /// Whether a call means such an aggregate, and no built-in one of the same name: people make `min(uuid)`.
+    pub(super) fn means_user_aggregate(
+        &mut self,
+        call: &ast::Function,
+        name: &CallName,
+        args: &[Expr],
+        star: bool,
+    ) -> bool {
+        if name.oid.is_some() || !is_builtin(name) || !is_aggregate(call, name) {
+            return true;
+        }
+
+        // The one that takes the arguments as they are comes before those that need them converted.
+        let types = type_oids(args);
+        let built_in = functions::aggregates(&name.name);
+        if star || built_in.iter().any(|aggregate| aggregate.args == types.as_slice()) {
+            return false;
+        }
+        let written = self.host_functions_named(name);
+        written.iter().any(|function| function.is_aggregate() && function.args == types)
+            || self.resolve_aggregate(name, args.to_vec(), star).is_err()
+    }
+
+    /// The aggregate that gathers the rows for one of these, and the function that the session runs
+    /// over them.
+    pub(super) fn gathering(
+        &mut self,
+        name: &CallName,
+        args: Args,
+    ) -> SqlResult<(ResolvedAggregate, Arc<HostFunction>)> {
+        let (function, row) = self.gathered_row(name, args)?;
+
+        // `array_agg` has another form for arrays, which would join them. The one that takes any
+        // other value is meant.
+        let is_general = |aggregate: &&&functions::Aggregate| aggregate.args == [oid::ANYNONARRAY];
+        let gather = functions::aggregates("array_agg").iter().find(is_general);
+        let gather = gather.ok_or_else(|| SqlError::internal("there is no array_agg"))?;
+        Ok(((*gather, vec![row], SqlType::new(oid::RECORD_ARRAY)), function))
+    }
+
+    /// The aggregate that takes these arguments, and the arguments as one row.
+    fn gathered_row(
+        &mut self,
+        name: &CallName,
+        args: Args,
+    ) -> SqlResult<(Arc<HostFunction>, Expr)> {
+        let resolved = match self.resolve_call(name, args)? {
+            Meaning::Call(resolved) => resolved,
+            Meaning::Cast(_) => return Err(SqlError::internal("an aggregate is no cast")),
+        };
+        let AnyFunction::Host(function) = resolved.function else {
+            return Err(SqlError::internal("an aggregate of a user is none of the program"));
+        };
+
+        if !function.is_aggregate() {
+            let message = format!("{} is not an aggregate function", name.name);
+            return Err(self.error_at(name.span, sqlstate::WRONG_OBJECT_TYPE, message));
+        }
+        let (args, poly) = self.converted(resolved.args, &resolved.declared)?;
+
+        // The functions of the aggregate see the values of a VARIADIC parameter as one array.
+        let args = with_variadic_array(&function, args, resolved.is_repeated);
+        let function = concrete(function, &args, &poly);
+
+        // They find the arguments of each row in a record.
+        Ok((function, self.unnamed_record(args)))
+    }
+}

@@ -1,0 +1,25 @@
+//! What is known about the table references of a statement, each by its first column.
+
+use crate::inherit::InheritanceSet;
+use crate::scope::ScopeColumn;
+use plan::expr::{ColId, Expr};
+
+/// Notes of the binder about table references.
+#[derive(Default)]
+pub(crate) struct TableFacts {
+    /// The first column of each table reference that an outer join may leave without a row.
+    pub(crate) nullable: Vec<ColId>,
+    /// Columns of functions in FROM that return plain values.
+    pub(crate) plain_functions: Vec<ColId>,
+    /// Columns that a relation has got since a view that names it was made, by the first column of the table
+    /// reference: they are part of its whole row alone.
+    pub(crate) added: Vec<(ColId, ScopeColumn)>,
+    /// The columns that JOIN USING makes of one or both sides, with what they are computed from.
+    pub(crate) merged: Vec<(ColId, Expr)>,
+    /// Table references whose rows come from several tables: see `inherit`.
+    pub(crate) inherited: Vec<InheritanceSet>,
+    /// `xmax` of rows that ON CONFLICT may have updated, by the first column of the table reference.
+    pub(crate) replaced: Vec<(ColId, ColId)>,
+    /// The partitions that inserted rows went to, by the first column of the table reference.
+    pub(crate) placed: Vec<(ColId, ColId)>,
+}

@@ -1,0 +1,244 @@
+//! Tables whose rows lie in several tables: those that others inherit from, and partitioned ones.
+//!
+//! A reference to such a table becomes a UNION ALL of the tables that hold its rows:
+//!
+//! ```text
+//! SELECT a FROM m      m ─┬─ m_old (a, b)       UNION ALL   Get m_old (a, b)
+//!                         └─ m_new (b, a, c)                Get m_new (a, b)
+//! ```
+
+use crate::Binder;
+use crate::columns::{column_ids, visible_position};
+use crate::make::oid_constant;
+use crate::query::{BoundQuery, with_columns};
+use crate::scope::Item;
+use plan::expr::ColId;
+use plan::logical::{Get, LogicalPlan, SetOp, SetOpKind};
+use plan::partition::Limits;
+use schema::descriptor::Table;
+use sqlparser::ast::TableInheritance;
+use std::sync::Arc;
+use types::{SqlError, SqlResult, SqlType};
+
+/// A table reference whose rows come from several tables.
+#[derive(Clone, Debug)]
+pub(crate) struct InheritanceSet {
+    pub table: Arc<Table>,
+    pub alias: String,
+    /// Its first column; `table_oid` if it has none.
+    pub first: ColId,
+    /// The table that a row lies in.
+    pub table_oid: ColId,
+    /// The row's full key.
+    pub row_key: ColId,
+}
+
+/// A part of a UNION ALL with the columns that it gives.
+type Branch = (LogicalPlan, Vec<ColId>);
+
+/// `ONLY t`: the rows of that table alone.
+pub(crate) fn is_only(inheritance: Option<&TableInheritance>) -> bool {
+    matches!(inheritance, Some(TableInheritance::Only { .. }))
+}
+
+impl Binder<'_> {
+    /// The tables that hold the rows that a table stands for, itself first. A partitioned table has none.
+    pub(crate) fn holders(&self, table: &Arc<Table>) -> Vec<Arc<Table>> {
+        let mut waiting = vec![table.clone()];
+        let mut found: Vec<Arc<Table>> = Vec::new();
+        let mut at = 0;
+
+        // A table may be reached by way of several parents.
+        while let Some(next) = waiting.get(at).cloned() {
+            at += 1;
+            let children = next.children.iter();
+            for child in children.filter_map(|oid| self.context.catalog.table_by_oid(*oid)) {
+                let is_known = waiting.iter().any(|known| known.oid == child.oid);
+                if !is_known && !self.context.catalog.is_anothers(&child) {
+                    waiting.push(child);
+                }
+            }
+            if !next.is_partitioned() {
+                found.push(next);
+            }
+        }
+        found
+    }
+
+    /// The rows of a table reference and of all tables below it.
+    pub(crate) fn with_children(&mut self, get: Get, item: &Item) -> SqlResult<LogicalPlan> {
+        // Each row tells which table it lies in, and its key there.
+        let table_oid = self.new_column("tableoid", SqlType::OID);
+        let row_key = self.new_row_key();
+
+        // A parent without columns has rows all the same.
+        let first = item.columns.first().map_or(table_oid, |column| column.id);
+        let inherited = InheritanceSet {
+            table: get.table.clone(),
+            alias: get.alias.clone(),
+            first,
+            table_oid,
+            row_key,
+        };
+        self.note_inherited(inherited);
+
+        // Hidden columns belong to the indexes of one table, so they are not inherited.
+        let is_visible = |(_, at): &&(ColId, usize)| get.table.columns[*at].is_visible();
+        let shown: Vec<(ColId, usize)> = get.columns.iter().filter(is_visible).copied().collect();
+        let mut branches = Vec::new();
+        for table in self.holders(&get.table) {
+            branches.push(self.branch(&get, &shown, table)?);
+        }
+        let columns = shown.iter().map(|(column, _)| *column);
+        Ok(self.append(branches, columns.chain([table_oid, row_key]).collect()))
+    }
+
+    /// The rows of one table as another one shows them.
+    fn branch(
+        &mut self,
+        get: &Get,
+        shown: &[(ColId, usize)],
+        table: Arc<Table>,
+    ) -> SqlResult<Branch> {
+        let columns = self.branch_columns(get, shown, &table)?;
+        self.note_limits(&table, &columns)?;
+
+        let oid = self.new_column("tableoid", SqlType::OID);
+        let key = self.new_row_key();
+        let ids = columns.iter().map(|(column, _)| *column).chain([oid, key]).collect();
+        let scan = Get {
+            alias: table.name.clone(),
+            statistics: self.context.catalog.statistics(&table),
+            expressions: Vec::new(),
+            predicates: self.index_predicates(&table, &columns)?,
+            columns,
+            row_key: Some(key),
+            lock: None,
+            table: table.clone(),
+        };
+        let value = oid_constant(table.oid);
+        Ok((with_columns(LogicalPlan::Get(scan), vec![(oid, value)]), ids))
+    }
+
+    /// Columns for one table's rows under another one's names, with their places in that table.
+    fn branch_columns(
+        &mut self,
+        get: &Get,
+        shown: &[(ColId, usize)],
+        table: &Table,
+    ) -> SqlResult<Vec<(ColId, usize)>> {
+        let mut columns = Vec::with_capacity(shown.len());
+        // Columns are found by name: a child may have them in another order, and others between
+        // them.
+        for (_, position) in shown {
+            let wanted = &get.table.columns[*position];
+            let here = visible_position(table, &wanted.name);
+            let here = here.ok_or_else(|| lacks_column(table, &wanted.name))?;
+            let column = self.new_column_of(&table.name, &wanted.name, wanted.ty);
+            // Conditions of partial indexes know columns by their numbers.
+            self.meta_mut(column).origin = Some((table.oid, table.columns[here].attnum));
+            columns.push((column, here));
+        }
+        Ok(columns)
+    }
+
+    /// Notes what columns of a partition can hold, by the bounds of all partitioned tables above it.
+    pub(crate) fn note_limits(
+        &mut self,
+        table: &Arc<Table>,
+        columns: &[(ColId, usize)],
+    ) -> SqlResult<()> {
+        let mut lower = table.clone();
+        while let Some(bound) = &lower.bound {
+            let Some(parent) = self.parent_of(&lower) else { break };
+            let Some(key) = &parent.partition_key else { break };
+
+            // Only the first part of a key has limits of its own. The others count where the first
+            // ones are equal to those of the bound.
+            let part = key.parts.first().and_then(|part| parent.column(part.column));
+            let here = part.and_then(|part| {
+                let is_same = |(_, at): &&(ColId, usize)| table.columns[*at].name == part.name;
+                columns.iter().find(is_same)
+            });
+            if let Some((column, _)) = here {
+                let limits = Limits::new(bound, key)?;
+                let meta = &mut self.columns[column.0 as usize];
+                meta.limits = meta.limits.take().or(limits.map(Arc::new));
+            }
+            lower = parent;
+        }
+
+        Ok(())
+    }
+
+    /// The partitioned table that a partition belongs to.
+    pub(crate) fn parent_of(&self, partition: &Table) -> Option<Arc<Table>> {
+        self.context.catalog.table_by_oid(*partition.parents.first()?)
+    }
+
+    /// The rows of all branches, under new columns. The tree is balanced: a thousand partitions are ten
+    /// levels deep.
+    fn append(&mut self, mut branches: Vec<Branch>, columns: Vec<ColId>) -> LogicalPlan {
+        // A partitioned table may have no partitions yet.
+        if branches.is_empty() {
+            return LogicalPlan::Values { columns, rows: Vec::new() };
+        }
+
+        // A single table needs no UNION ALL, only other columns.
+        if branches.len() == 1 {
+            let (rel, from) = branches.remove(0);
+            let exprs = columns.iter().zip(&from).map(|(to, from)| (*to, self.column_expr(*from)));
+            return LogicalPlan::Project { exprs: exprs.collect(), input: Box::new(rel) };
+        }
+
+        let second = branches.split_off(branches.len() / 2);
+        let (left, left_columns) = self.joined(branches);
+        let (right, right_columns) = self.joined(second);
+        LogicalPlan::SetOp(SetOp {
+            kind: SetOpKind::Union,
+            all: true,
+            columns,
+            left: Box::new(left),
+            left_columns,
+            right: Box::new(right),
+            right_columns,
+        })
+    }
+
+    fn joined(&mut self, mut branches: Vec<Branch>) -> Branch {
+        if branches.len() == 1 {
+            return branches.remove(0);
+        }
+        let first = branches.first().map_or(&[][..], |(_, columns)| columns).to_vec();
+
+        // Each UNION ALL has columns of its own, named like those of its first branch.
+        let mut columns = Vec::with_capacity(first.len());
+        for column in first {
+            let (name, ty) = (self.meta(column).name.clone(), self.meta(column).ty);
+            columns.push(self.new_column(&name, ty));
+        }
+        (self.append(branches, columns.clone()), columns)
+    }
+
+    /// One statement for each table that holds rows, as one: the rows that all of them return.
+    pub(crate) fn together(&mut self, mut parts: Vec<BoundQuery>) -> BoundQuery {
+        if parts.len() == 1 {
+            return parts.remove(0);
+        }
+
+        // Like any UNION ALL, the result has columns of its own.
+        let mut output = parts.first().map(|part| part.output.clone()).unwrap_or_default();
+        for (id, column) in &mut output {
+            *id = self.new_column(&column.name, column.ty);
+        }
+
+        let branch = |part: BoundQuery| (part.rel, column_ids(&part.output));
+        let branches = parts.into_iter().map(branch).collect();
+        let columns = column_ids(&output);
+        BoundQuery { rel: self.append(branches, columns), output }
+    }
+}
+
+fn lacks_column(table: &Table, column: &str) -> SqlError {
+    SqlError::internal(format!("\"{}\" lacks the inherited column \"{column}\"", table.name))
+}

@@ -1,0 +1,138 @@
+//! Marks: columns that tell whether a table reference has a row at all.
+//!
+//! A mark is the key of the stored row, or a constant for other references: never NULL, except where
+//! an outer join has found no row. The expressions of a query ask for marks while they are bound;
+//! [`Binder::place_marks`] then adds them to the scans below.
+
+use crate::Binder;
+use crate::errors::unsupported_system_column;
+use crate::inherit::InheritanceSet;
+use crate::make::{add_columns, null_test, null_when};
+use crate::scope::Item;
+use plan::expr::{ColId, Expr};
+use plan::logical::{Get, LogicalPlan, Update};
+use types::{Datum, SqlResult, SqlType};
+
+/// The column that tells that a table reference has a row.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Mark {
+    /// The first column of the table reference.
+    first: ColId,
+    pub column: ColId,
+    is_placed: bool,
+}
+
+impl Binder<'_> {
+    /// The value, or NULL where an outer join has found no row of the table reference.
+    pub(crate) fn if_present(&mut self, item: &Item, value: Expr) -> Expr {
+        let first = item.first_id();
+        let Some(first) = first.filter(|first| self.facts.nullable.contains(first)) else {
+            return value;
+        };
+
+        // All columns of a row that exists may be NULL, so another column has to tell.
+        let mark = self.mark(first);
+        null_when(null_test(self.column_expr(mark), false), value)
+    }
+
+    /// These table references may come without a row from here on.
+    pub(crate) fn note_nullable(&mut self, items: &[Item]) {
+        self.facts.nullable.extend(items.iter().filter_map(Item::first_id));
+    }
+
+    /// The mark of the table reference whose first column this is.
+    pub(crate) fn mark(&mut self, first: ColId) -> ColId {
+        if let Some(known) = self.marks.iter().find(|mark| mark.first == first) {
+            return known.column;
+        }
+        let column = self.new_column("*", SqlType::BYTEA);
+        self.marks.push(Mark { first, column, is_placed: false });
+        column
+    }
+
+    /// The scan hands out the keys of its rows already: they are its mark.
+    pub(crate) fn note_row_key(&mut self, get: &Get, column: ColId) {
+        let is_visible = |(_, at): &&(ColId, usize)| get.table.columns[*at].is_visible();
+        let first = get.columns.iter().find(is_visible).or(get.columns.first());
+        if let Some((first, _)) = first {
+            self.marks.push(Mark { first: *first, column, is_placed: true });
+        }
+    }
+
+    /// A table reference whose rows come from several tables: their keys are its mark.
+    pub(crate) fn note_inherited(&mut self, rows: InheritanceSet) {
+        self.marks.push(Mark { first: rows.first, column: rows.row_key, is_placed: true });
+        self.facts.inherited.push(rows);
+    }
+
+    /// The marks of a table reference, which a grouped query has to group by like its columns.
+    pub(crate) fn marks_of(&self, item: &Item) -> impl Iterator<Item = ColId> {
+        let first = item.first_id();
+        self.marks.iter().filter(move |mark| Some(mark.first) == first).map(|mark| mark.column)
+    }
+
+    /// Adds the marks that expressions have asked for to the scans that they belong to.
+    pub(crate) fn place_marks(&mut self, rel: &mut LogicalPlan) {
+        for mark in self.marks.iter_mut().filter(|mark| !mark.is_placed) {
+            mark.is_placed = place(rel, mark);
+        }
+    }
+
+    /// After everything is bound: a mark without a place belongs to rows that are not read, such as
+    /// those that a statement writes.
+    pub(crate) fn check_marks(&self) -> SqlResult<()> {
+        match self.marks.iter().all(|mark| mark.is_placed) {
+            true => Ok(()),
+            false => Err(unsupported_system_column("ctid")),
+        }
+    }
+}
+
+/// True when rows stay where they are.
+fn keeps_key(update: &Update) -> bool {
+    let table = &update.target.table;
+    let key = table.primary_key().map(|index| index.columns.as_slice()).unwrap_or_default();
+    let is_key = |at: usize| key.iter().any(|part| part.column == table.columns[at].id);
+    update.moves.is_none() && !update.assignments.iter().any(|(at, _)| is_key(*at))
+}
+
+/// Looks for the table reference in the FROM clause of a query, or in what a statement changes.
+fn place(rel: &mut LogicalPlan, mark: &Mark) -> bool {
+    match rel {
+        LogicalPlan::Join { left, right, .. } => place(left, mark) || place(right, mark),
+        LogicalPlan::Filter { input, .. }
+        | LogicalPlan::Extend { input, .. }
+        | LogicalPlan::Barrier { input } => place(input, mark),
+        // The old row, or one of the FROM list.
+        LogicalPlan::Update(update) if !update.target.new.contains(&mark.first) => {
+            place(&mut update.input, mark)
+        }
+        LogicalPlan::Delete(delete) => place(&mut delete.input, mark),
+        LogicalPlan::Merge(merge) => place(&mut merge.input, mark),
+        LogicalPlan::Get(get) if get.row_key.is_none() => {
+            let is_here = get.columns.iter().any(|(column, _)| *column == mark.first);
+            if is_here {
+                get.row_key = Some(mark.column);
+            }
+            is_here
+        }
+        other if other.columns().contains(&mark.first) => place_above(other, mark),
+        _ => false,
+    }
+}
+
+/// Adds a mark above rows that cannot hand it out themselves.
+fn place_above(rel: &mut LogicalPlan, mark: &Mark) -> bool {
+    // A stored row whose key has a column already gives that one; all else a constant.
+    let value = match rel {
+        LogicalPlan::Get(Get { row_key: Some(key), .. }) => Expr::column(*key, SqlType::BYTEA),
+        // The new row has the key of the old one, unless the key itself changes.
+        LogicalPlan::Update(update) if keeps_key(update) => {
+            Expr::column(update.row_key, SqlType::BYTEA)
+        }
+        LogicalPlan::Update(_) => return false,
+        _ => Expr::constant(Datum::Bytea(Default::default()), SqlType::BYTEA),
+    };
+    add_columns(rel, vec![(mark.column, value)]);
+    true
+}

@@ -1,0 +1,236 @@
+//! Notes on what the names in a text stand for. DDL takes them while it binds a text that is to be
+//! kept, so that the text goes on to mean the same objects when these get other names.
+
+use crate::Binder;
+use crate::columns::sorted_once;
+use crate::scope::fold;
+use crate::syntax::idents;
+use plan::expr::ColId;
+use schema::ViewSource;
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+use std::cell::RefCell;
+use std::ops::Range;
+use types::{Datum, Oid, Settings, SqlType, oid};
+
+/// What stands at a place of the text.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Meaning {
+    /// The name of a column, with its qualifier.
+    Column(ColId),
+    /// The text of a `regclass` constant.
+    Relation(Oid),
+    /// The name of a function that a user has written.
+    Function(Oid, String),
+    /// The name of a type that was made at run time.
+    Type(Oid, String),
+    /// The name of a field, and the composite type that it is a field of.
+    Field(Oid, String),
+    /// A literal whose look depends on settings or on the labels of an enum, as it reads now under any settings.
+    Literal(String),
+    /// A relation in FROM, with its alias unless that names columns.
+    Source(SourceUse),
+    /// `*` or `t.*`: the columns it stands for, by table reference (empty for merged columns of
+    /// JOIN USING) and name.
+    Star(Vec<(String, String)>),
+}
+
+/// How a query names a relation in FROM.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SourceUse {
+    pub oid: Oid,
+    /// The name by which the query refers to it.
+    pub name: String,
+    /// The names by which it refers to the columns; `None` if the alias lists them.
+    pub columns: Option<Vec<String>>,
+}
+
+/// Notes of one statement, in no order; a name may be noted several times.
+#[derive(Default)]
+pub struct Notes {
+    places: RefCell<Vec<(Range<usize>, Meaning)>>,
+    /// Operators of users.
+    operators: RefCell<Vec<Oid>>,
+    /// Primary keys by which further columns follow from those of GROUP BY.
+    keys: RefCell<Vec<Oid>>,
+    /// The types of the relations whose whole rows it reads.
+    whole_rows: RefCell<Vec<Oid>>,
+    /// What statements write to is noted, too.
+    has_targets: bool,
+    /// Relations that the statement itself names, with the columns that stand for theirs.
+    sources: Vec<(ViewSource, Vec<ColId>)>,
+}
+
+impl Notes {
+    /// For a text that writes: the relations that it writes to are noted with those that it reads.
+    pub(crate) fn with_targets() -> Notes {
+        Notes { has_targets: true, ..Notes::default() }
+    }
+
+    pub(crate) fn has_targets(&self) -> bool {
+        self.has_targets
+    }
+
+    /// What was noted of places, in the order of the text.
+    pub fn places(&self) -> Vec<(Range<usize>, Meaning)> {
+        let mut places = self.places.borrow().clone();
+        places.sort_by_key(|(place, _)| place.start);
+        places.dedup_by(|b, a| a.0 == b.0);
+        places
+    }
+
+    /// The operators of users that the statement uses.
+    pub fn operators(&self) -> Vec<Oid> {
+        sorted_once(self.operators.borrow().clone())
+    }
+
+    /// The constraints that make GROUP BY enough.
+    pub fn keys(&self) -> Vec<Oid> {
+        sorted_once(self.keys.borrow().clone())
+    }
+
+    /// The types of the relations whose whole rows the statement reads.
+    pub(crate) fn whole_rows(&self) -> Vec<Oid> {
+        self.whole_rows.borrow().clone()
+    }
+
+    /// The relations that the statement names, each once.
+    pub fn sources(self) -> Vec<(ViewSource, Vec<ColId>)> {
+        self.sources
+    }
+
+    /// Adds a relation, or further columns that stand for those of a known one.
+    pub(crate) fn add_source(&mut self, source: ViewSource, columns: Vec<ColId>) {
+        let is_same = |(known, _): &&mut (ViewSource, Vec<ColId>)| {
+            (known.oid, &known.qualifier, &known.name)
+                == (source.oid, &source.qualifier, &source.name)
+        };
+        match self.sources.iter_mut().find(is_same) {
+            // A query may name the same table several times.
+            Some((_, known)) => known.extend(columns),
+            None => self.sources.push((source, columns)),
+        }
+    }
+}
+
+impl Binder<'_> {
+    /// Notes what the text from the start of one span to the end of another stands for.
+    pub(crate) fn note(&self, from: Span, to: Span, meaning: impl FnOnce() -> Meaning) {
+        if let Some(notes) = &self.notes
+            && from != Span::empty()
+        {
+            let mut place = self.locator.byte(from.start)..self.locator.byte(to.end);
+            // `(t).a` is a column too, and its name begins with the parenthesis.
+            let text = self.context.sql;
+            let Some(named) = text.get(place.clone()) else { return };
+            let closed = named.chars().take_while(|c| *c != '"').filter(|c| *c == ')');
+            for _ in 0..closed.count() {
+                place.start = text[..place.start].rfind('(').unwrap_or(place.start);
+            }
+            notes.places.borrow_mut().push((place, meaning()));
+        }
+    }
+
+    /// Notes the use of an operator of a user.
+    pub(crate) fn note_operator(&self, operator: Oid) {
+        if let Some(notes) = &self.notes {
+            notes.operators.borrow_mut().push(operator);
+        }
+    }
+
+    /// Notes that a row of this type is read as one value. Rows of subqueries do not count.
+    pub(crate) fn note_whole_row(&self, row_type: Oid) {
+        if let Some(notes) = self.notes.as_ref().filter(|_| row_type != oid::RECORD) {
+            notes.whole_rows.borrow_mut().push(row_type);
+        }
+    }
+
+    /// Notes a primary key that makes GROUP BY enough.
+    pub(crate) fn note_key(&self, constraint: Oid) {
+        if let Some(notes) = &self.notes {
+            notes.keys.borrow_mut().push(constraint);
+        }
+    }
+
+    /// Notes the value of a literal: a date is not to be read under other settings later.
+    pub(crate) fn note_value(&self, text: &str, value: &Datum, ty: SqlType) {
+        if self.notes.is_some()
+            && (is_ambiguous(ty.oid) || types::has_labels(ty.oid))
+            && let Some(span) = self.literal_span(text)
+        {
+            self.note(span, span, || {
+                Meaning::Literal(types::text::to_string(value, ty, &Settings::default()))
+            });
+        }
+    }
+
+    /// Notes the types of users in the name of a type.
+    pub(crate) fn note_type(&self, ty: &ast::DataType) {
+        if self.notes.is_none() {
+            return;
+        }
+
+        match ty {
+            ast::DataType::Array(
+                ast::ArrayElemTypeDef::SquareBracket(element, _)
+                | ast::ArrayElemTypeDef::Qualified(element, _),
+            ) => self.note_type(element),
+            ast::DataType::Custom(name, _) => {
+                let Ok(found) = self.data_type_of(ty) else { return };
+                let idents: Vec<&ast::Ident> = idents(name).collect();
+
+                // Built-in types keep their names.
+                if let (Some(first), Some(last)) = (idents.first(), idents.last())
+                    && found.oid > types::BUILT_IN_MAX
+                {
+                    let name = grammar::plain_name(&fold(last)).to_owned();
+                    self.note(first.span, last.span, || Meaning::Type(found.oid, name));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Notes the relation that a `regclass` constant names.
+    pub(crate) fn note_relation(&self, text: &str, relation: Oid) {
+        if self.notes.is_some()
+            && let Some(span) = self.literal_span(text)
+        {
+            self.note(span, span, || Meaning::Relation(relation));
+        }
+    }
+}
+
+/// True for types whose values are read as `DateStyle`, `IntervalStyle` and `TimeZone` say.
+fn is_ambiguous(ty: Oid) -> bool {
+    let ty = types::element_of(ty).unwrap_or(ty);
+    matches!(ty, oid::DATE | oid::TIME | oid::TIMESTAMP | oid::TIMESTAMPTZ | oid::INTERVAL)
+}
+
+/// A text with some of its places replaced; `edits` are in the order of the text.
+pub fn spliced(text: &str, edits: &[(Range<usize>, String)]) -> String {
+    let mut out = String::with_capacity(text.len());
+    let mut done = 0;
+    for (place, new) in edits {
+        // An edit inside another one is left out.
+        if place.start < done {
+            continue;
+        }
+        out.push_str(&text[done..place.start]);
+        out.push_str(new);
+        done = place.end;
+    }
+    out.push_str(&text[done..]);
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn places_are_replaced() {
+        let edits = [(0..1, "b".to_owned()), (4..7, "42".to_owned())];
+        assert_eq!(spliced("a > 'x' or a", &edits), "b > 42 or a");
+    }
+}

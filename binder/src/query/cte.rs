@@ -1,0 +1,306 @@
+//! WITH.
+
+use super::BoundQuery;
+use crate::Binder;
+use crate::columns::column_ids;
+use crate::deparse::tree::Source;
+use crate::scope::{Item, Scope, ScopeColumn, fold};
+use crate::suggest::with_later;
+use crate::syntax::{alias_columns, aliased};
+use plan::OutputColumn;
+use plan::expr::ColId;
+use plan::logical::{Cte, LogicalPlan};
+use sqlparser::ast::{self, SetExpr};
+use sqlparser::tokenizer::Span;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use types::{SqlError, SqlResult, SqlType, sqlstate};
+
+/// A WITH query in sight.
+#[derive(Clone, Debug)]
+pub(crate) struct CteEntry {
+    pub name: String,
+    pub cte: usize,
+    /// Names and types of its columns.
+    pub columns: Vec<(String, SqlType)>,
+    /// What SEARCH and CYCLE add to them while the query is bound.
+    pub carried: Vec<(String, SqlType)>,
+    /// Writes without RETURNING cannot be read from.
+    pub readable: bool,
+    /// Something names it.
+    pub is_read: bool,
+    /// What it needs privileges for, by the places in the list of the text.
+    pub accesses: Range<usize>,
+}
+
+impl Binder<'_> {
+    /// Binds the queries of a WITH clause and brings their names in sight.
+    pub fn with(&mut self, with: &ast::With, scope: &Scope<'_>) -> SqlResult<Vec<Cte>> {
+        self.check_items(with)?;
+        let mut out = Vec::with_capacity(with.cte_tables.len());
+        for (at, cte) in self.with_in_order(with)?.into_iter().enumerate() {
+            let query = self.with_query(cte, with.recursive, scope);
+            out.push(query.map_err(|error| match with.recursive {
+                true => error,
+                false => with_later(error, &with.cte_tables[at..]),
+            })?);
+        }
+        Ok(out)
+    }
+
+    /// Binds a query of a WITH clause; those that follow may read it. `may_recur`: the clause is
+    /// RECURSIVE.
+    fn with_query(&mut self, cte: &ast::Cte, may_recur: bool, scope: &Scope<'_>) -> SqlResult<Cte> {
+        let name = fold(&cte.alias.name);
+        self.check_top_level(cte)?;
+        let first_access = self.accesses.get_mut().count();
+        let mut number = self.new_cte_number();
+
+        // RECURSIVE changes only queries that read themselves.
+        let is_recursive = may_recur && reads(cte).contains(&name);
+        let bound = self.cte_rows(cte, &name, number, is_recursive, scope)?;
+        self.record_cte(cte);
+
+        // The number of a recursive query is that of its last round's rows.
+        if is_recursive {
+            number = self.new_cte_number();
+        }
+        let columns = self.cte_columns(cte, &name, &bound.output)?;
+
+        // A write without RETURNING gives no rows.
+        let readable = !is_write(&cte.query) || !bound.output.is_empty();
+
+        // The queries that follow may read this one.
+        self.ctes.push(CteEntry {
+            name: name.clone(),
+            cte: number,
+            columns,
+            carried: Vec::new(),
+            readable,
+            is_read: false,
+            accesses: first_access..self.accesses.get_mut().count(),
+        });
+        let ids = column_ids(&bound.output);
+        let is_materialized =
+            matches!(cte.materialized, Some(ast::CteAsMaterialized::Materialized));
+        Ok(Cte { cte: number, name, rel: bound.rel, columns: ids, is_materialized })
+    }
+
+    fn new_cte_number(&mut self) -> usize {
+        let number = self.next_cte;
+        self.next_cte += 1;
+        number
+    }
+
+    /// Fails for a write in the WITH clause of a subquery.
+    fn check_top_level(&self, cte: &ast::Cte) -> SqlResult<()> {
+        // A subquery may run several times or not at all, but a write has to run once.
+        if self.depth > 1 && is_write(&cte.query) {
+            return Err(self.place(write_below_top(), cte.alias.name.span));
+        }
+        Ok(())
+    }
+
+    /// The rows of a WITH query. `number`: the one that a recursive query has in its step.
+    fn cte_rows(
+        &mut self,
+        cte: &ast::Cte,
+        name: &str,
+        number: usize,
+        is_recursive: bool,
+        scope: &Scope<'_>,
+    ) -> SqlResult<BoundQuery> {
+        Ok(if is_recursive {
+            let parts = self.recursive_parts(cte, name)?;
+            self.check_recursive(&cte.query)?;
+            self.recursive_query(cte, name, number, parts, scope)?
+        } else if grammar::node::search_and_cycle(&cte.query) != (None, None) {
+            // SEARCH and CYCLE look at the rounds of a recursive query.
+            let message = "WITH query is not recursive";
+            let place = cte.alias.name.span;
+            return Err(self.error_at(place, sqlstate::SYNTAX_ERROR, message));
+        } else {
+            self.query(&cte.query, &inner(scope))?
+        })
+    }
+
+    /// The names of a WITH clause go out of sight; `mark`: how many were there before. Answers those of its
+    /// queries that run: a query that nothing reads does not, unless it writes.
+    pub fn leave_with(&mut self, mut ctes: Vec<Cte>, mark: usize) -> Vec<Cte> {
+        let unread = self.ctes.split_off(mark).into_iter().filter(|entry| !entry.is_read);
+        let unread: BTreeMap<usize, Range<usize>> =
+            unread.map(|entry| (entry.cte, entry.accesses)).collect();
+        ctes.retain(|cte| match unread.get(&cte.cte) {
+            Some(accesses) if !cte.rel.writes() => {
+                self.accesses.get_mut().forget(accesses.clone());
+                false
+            }
+            _ => true,
+        });
+        ctes
+    }
+
+    fn check_items(&self, with: &ast::With) -> SqlResult<()> {
+        let mut names = BTreeSet::new();
+        for cte in &with.cte_tables {
+            if matches!(*cte.query.body, SetExpr::Merge(_)) {
+                return Err(self.error_at(
+                    cte.alias.name.span,
+                    sqlstate::FEATURE_NOT_SUPPORTED,
+                    "MERGE not supported in WITH query",
+                ));
+            }
+
+            let name = fold(&cte.alias.name);
+            if names.contains(&name) {
+                return Err(self.error_at(
+                    cte.alias.name.span,
+                    sqlstate::DUPLICATE_ALIAS,
+                    format!("WITH query name \"{name}\" specified more than once"),
+                ));
+            }
+            names.insert(name);
+        }
+        Ok(())
+    }
+
+    /// The queries of a WITH clause, each behind those that it reads. With RECURSIVE they may stand in
+    /// any order.
+    fn with_in_order<'w>(&self, with: &'w ast::With) -> SqlResult<Vec<&'w ast::Cte>> {
+        let mut ctes: Vec<&ast::Cte> = with.cte_tables.iter().collect();
+        if !with.recursive || ctes.len() < 2 {
+            return Ok(ctes);
+        }
+
+        let mut waiting: Vec<(String, BTreeSet<String>)> =
+            ctes.iter().map(|cte| (fold(&cte.alias.name), reads(cte))).collect();
+
+        // Each round takes a query that reads none of those that still wait. If there is none, some
+        // of them read each other.
+        for at in 0..ctes.len() {
+            let is_ready = |(name, reads): &(String, BTreeSet<String>)| {
+                !waiting[at..].iter().any(|(other, _)| other != name && reads.contains(other))
+            };
+            let Some(next) = waiting[at..].iter().position(is_ready) else {
+                return Err(self.error_at(
+                    ctes[at].alias.name.span,
+                    sqlstate::FEATURE_NOT_SUPPORTED,
+                    "mutual recursion between WITH items is not implemented",
+                ));
+            };
+            ctes.swap(at, at + next);
+            waiting.swap(at, at + next);
+        }
+        Ok(ctes)
+    }
+
+    pub(super) fn cte_columns(
+        &self,
+        cte: &ast::Cte,
+        name: &str,
+        output: &[(ColId, OutputColumn)],
+    ) -> SqlResult<Vec<(String, SqlType)>> {
+        let aliases = &cte.alias.columns;
+        if aliases.len() > output.len() {
+            return Err(self.error_at(
+                cte.alias.name.span,
+                sqlstate::INVALID_COLUMN_REFERENCE,
+                format!(
+                    "WITH query \"{name}\" has {} columns available but {} columns specified",
+                    output.len(),
+                    aliases.len()
+                ),
+            ));
+        }
+
+        // `WITH t (a)` may name only the first columns.
+        let named = |i, column: &OutputColumn| (aliased(aliases, i, &column.name), column.ty);
+        Ok(output.iter().enumerate().map(|(i, (_, c))| named(i, c)).collect())
+    }
+}
+
+pub(super) fn inner<'s>(scope: &'s Scope<'s>) -> Scope<'s> {
+    Scope { items: Vec::new(), ..*scope }
+}
+
+pub(crate) fn is_write(query: &ast::Query) -> bool {
+    matches!(
+        query.body.as_ref(),
+        SetExpr::Insert(_) | SetExpr::Update(_) | SetExpr::Delete(_) | SetExpr::Merge(_)
+    )
+}
+
+fn write_below_top() -> SqlError {
+    let message = "WITH clause containing a data-modifying statement must be at the top level";
+    SqlError::not_supported(message)
+}
+
+/// The relations that a WITH query reads by plain names, those of its own WITH clause left out.
+fn reads(cte: &ast::Cte) -> BTreeSet<String> {
+    let mut names = grammar::relations_read(&cte.query);
+    for own in cte.query.with.iter().flat_map(|with| &with.cte_tables) {
+        names.remove(&fold(&own.alias.name));
+    }
+    names
+}
+
+// References to WITH queries in FROM.
+
+impl Binder<'_> {
+    /// A reference to a WITH query in FROM.
+    pub(super) fn cte_reference(
+        &mut self,
+        name: &str,
+        alias: &str,
+        table_alias: Option<&ast::TableAlias>,
+        span: Span,
+    ) -> SqlResult<Option<(LogicalPlan, Item)>> {
+        // The innermost WITH query of a name hides the others.
+        let Some(entry) = self.ctes.iter_mut().rev().find(|e| e.name == name) else {
+            return Ok(None);
+        };
+        entry.is_read = true;
+        let entry = entry.clone();
+        if !entry.readable {
+            return Err(self.error_at(
+                span,
+                sqlstate::FEATURE_NOT_SUPPORTED,
+                format!("WITH query \"{name}\" does not have a RETURNING clause"),
+            ));
+        }
+
+        let (columns, visible) = self.reference_columns(&entry, alias, alias_columns(table_alias));
+
+        let item = Item::new(alias.to_owned(), visible);
+        self.record_reference(|| Source::Cte(name.to_owned()), table_alias, &item, None);
+        Ok(Some((LogicalPlan::CteRef { cte: entry.cte, name: name.to_owned(), columns }, item)))
+    }
+
+    /// Columns for a reference to a WITH query, with their places in its rows, and what names see
+    /// of them.
+    fn reference_columns(
+        &mut self,
+        entry: &CteEntry,
+        alias: &str,
+        column_aliases: &[ast::TableAliasColumnDef],
+    ) -> (Vec<(ColId, usize)>, Vec<ScopeColumn>) {
+        // Each reference has columns of its own, as a query may join a WITH query to itself.
+        let mut columns = Vec::with_capacity(entry.columns.len());
+        let mut visible = Vec::with_capacity(entry.columns.len());
+        for (i, (column, ty)) in entry.columns.iter().enumerate() {
+            let column = aliased(column_aliases, i, column);
+            let id = self.new_column_of(alias, &column, *ty);
+            columns.push((id, i));
+            visible.push(ScopeColumn::new(column, id, *ty));
+        }
+
+        // The step may name the columns of SEARCH and CYCLE, but `*` leaves them out.
+        for (i, (column, ty)) in (entry.columns.len()..).zip(&entry.carried) {
+            let id = self.new_column(column, *ty);
+            columns.push((id, i));
+            let name = column.clone();
+            visible.push(ScopeColumn { name, id, ty: *ty, merged: false, system: true });
+        }
+        (columns, visible)
+    }
+}

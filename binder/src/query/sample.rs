@@ -1,0 +1,147 @@
+//! TABLESAMPLE: each row of a table with the same chance. Rows do not lie in pages here, so that SYSTEM
+//! chooses them one by one, as BERNOULLI does.
+
+use crate::Binder;
+use crate::deparse::tree::Sample;
+use crate::make::function_call;
+use crate::scope::{Item, Scope};
+use crate::syntax::{first_ident, folded_parts};
+use functions::{Function, ROW_VERSION, SAMPLE_SEED, SAMPLE_SHARE};
+use plan::eval::{Env, eval_scalar};
+use plan::expr::{Expr, ExprKind};
+use plan::logical::LogicalPlan;
+use sqlparser::ast::{self, ObjectName, TableSampleKind};
+use sqlparser::tokenizer::Span;
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+impl Binder<'_> {
+    /// Some rows of a table reference.
+    pub(super) fn sampled(
+        &mut self,
+        rel: LogicalPlan,
+        item: &Item,
+        sample: &TableSampleKind,
+        scope: &Scope<'_>,
+    ) -> SqlResult<LogicalPlan> {
+        if !matches!(rel, LogicalPlan::Get(_)) && self.inherited_in(&rel).is_none() {
+            let message = "TABLESAMPLE clause can only be applied to tables and materialized views";
+            return Err(SqlError::not_supported(message));
+        }
+        let Some(sample) = grammar::Sample::of(sample) else {
+            return Err(SqlError::internal("not TABLESAMPLE"));
+        };
+        let method = self.sample_method(sample.method)?;
+        let percent = self.only_argument(&sample, method)?;
+
+        // The share may come from a table reference to the left, the seed from nowhere.
+        let (shown, percent) =
+            self.sample_argument("TABLESAMPLE", percent, SqlType::FLOAT4, scope)?;
+        let nothing = Scope::default();
+        let seed = match sample.seed {
+            Some(seed) => {
+                Some(self.sample_argument("REPEATABLE", seed, SqlType::FLOAT8, &nothing)?)
+            }
+            None => None,
+        };
+        let (shown_seed, seed) = seed.unzip();
+        self.record_sample(|| Sample { method: method.into(), percent: shown, seed: shown_seed });
+
+        let share = self.checked(&SAMPLE_SHARE, percent)?;
+
+        // Each row has a number between 0 and `all`: a fresh one, or with REPEATABLE one that the seed
+        // and its values give.
+        let (number, all) = self.row_number(item, seed)?;
+
+        let all = Expr::constant(Datum::Float8(all), SqlType::FLOAT8);
+        let end = self.operator("*", share, all)?;
+        let predicate = self.operator("<", number, end)?;
+        Ok(LogicalPlan::Filter { input: Box::new(rel), predicate })
+    }
+
+    fn only_argument<'s>(
+        &self,
+        sample: &grammar::Sample<'s>,
+        method: &str,
+    ) -> SqlResult<&'s ast::Expr> {
+        let [percent] = sample.arguments[..] else {
+            let count = sample.arguments.len();
+            return Err(self.error_at(
+                start(sample.method),
+                sqlstate::INVALID_TABLESAMPLE_ARGUMENT,
+                format!("tablesample method {method} requires 1 argument, not {count}"),
+            ));
+        };
+        Ok(percent)
+    }
+
+    /// A number for each row, and the end of the range that it lies in.
+    fn row_number(&mut self, item: &Item, seed: Option<Expr>) -> SqlResult<(Expr, f64)> {
+        Ok(match seed {
+            None => (self.call_named("random", Vec::new(), Span::empty())?, 1.0),
+            Some(seed) => {
+                let mut values = vec![self.checked(&SAMPLE_SEED, seed)?];
+                values.extend(item.values());
+                let number = function_call(&ROW_VERSION, values, SqlType::OID);
+                let number = self.explicit(number, SqlType::INT8)?;
+                (number, f64::from(i32::MAX))
+            }
+        })
+    }
+
+    /// The method of this name. These two belong to PostgreSQL itself; others come with extensions.
+    fn sample_method(&self, name: &ObjectName) -> SqlResult<&'static str> {
+        let names = folded_parts(name);
+        let own = match &names[..] {
+            [schema, name] if schema == "pg_catalog" => Some(name),
+            [name] => Some(name),
+            _ => None,
+        };
+        match own.map(String::as_str) {
+            Some("bernoulli") => Ok("bernoulli"),
+            Some("system") => Ok("system"),
+            _ => Err(self.error_at(
+                start(name),
+                sqlstate::UNDEFINED_OBJECT,
+                format!("tablesample method {} does not exist", names.join(".")),
+            )),
+        }
+    }
+
+    /// An argument as a definition shows it, and as a value of the type that is needed.
+    fn sample_argument(
+        &mut self,
+        what: &str,
+        argument: &ast::Expr,
+        ty: SqlType,
+        scope: &Scope<'_>,
+    ) -> SqlResult<(Expr, Expr)> {
+        let given = self.expr(argument, scope)?;
+        let value = self.argument_of(what, given.clone(), argument, ty)?;
+
+        // A text in quotes is shown with the type that it gets here.
+        let shown = if given.ty.oid == oid::UNKNOWN { value.clone() } else { given };
+        Ok((shown, value))
+    }
+
+    /// An argument that this function checks when the statement runs.
+    fn checked(&self, function: &'static Function, argument: Expr) -> SqlResult<Expr> {
+        let mut arguments = vec![argument];
+        plan::simplify::fold_expr(&mut arguments[0], self.context.settings);
+        let is_known = matches!(arguments[0].kind, ExprKind::Const(_));
+        let call = function_call(function, arguments, SqlType::FLOAT8);
+
+        // A constant is wrong for a table without rows, too.
+        match is_known {
+            true => {
+                let value = eval_scalar(&call, &Env::bare(self.context.settings))?;
+                Ok(Expr::constant(value, SqlType::FLOAT8))
+            }
+            false => Ok(call),
+        }
+    }
+}
+
+/// Where a name begins.
+fn start(name: &ObjectName) -> Span {
+    first_ident(name).map_or_else(Span::empty, |part| part.span)
+}

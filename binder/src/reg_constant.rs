@@ -1,0 +1,111 @@
+//! Names of objects as constants: `'t'::regclass` is the OID of t.
+
+use crate::Binder;
+use crate::errors::{undefined_collation, undefined_schema};
+use plan::expr::Expr;
+use std::sync::Arc;
+use types::{Array, Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+/// Turns the text of a `regclass` (or its kin) into an oid: digits are taken as they are.
+pub fn resolve_reg_constant(
+    catalog: &dyn plan::CatalogView,
+    reg_type: Oid,
+    text: &str,
+) -> SqlResult<Datum> {
+    // `'1259'::regclass` is the object with this number, whether it exists or not.
+    if let Ok(number) = text.trim().parse::<u32>() {
+        return Ok(Datum::Oid(number));
+    }
+    if let Some(found) = catalog.reg_oid(reg_type, text) {
+        return Ok(Datum::Oid(found));
+    }
+    Err(no_such_object(catalog, reg_type, text))
+}
+
+/// A name without its quotes; what stands outside of them is in small letters.
+pub fn folded_name(text: &str) -> String {
+    let mut is_quoted = false;
+    let mut out = String::new();
+    let mut rest = text.trim().chars().peekable();
+    while let Some(c) = rest.next() {
+        match c {
+            // Two quotes in a quoted name stand for one.
+            '"' if is_quoted && rest.next_if_eq(&'"').is_some() => out.push('"'),
+            '"' => is_quoted = !is_quoted,
+            c if is_quoted => out.push(c),
+            // As in SQL, `T` without quotes means `t`.
+            c => out.push(c.to_ascii_lowercase()),
+        }
+    }
+    out
+}
+
+/// Where this character first stands outside of quotes.
+fn unquoted(text: &str, wanted: char) -> Option<usize> {
+    let mut is_quoted = false;
+    let found = text.char_indices().find(|(_, c)| {
+        is_quoted ^= *c == '"';
+        !is_quoted && *c == wanted
+    });
+    found.map(|(at, _)| at)
+}
+
+/// Why a name means no object of a reg type.
+pub fn no_such_object(catalog: &dyn plan::CatalogView, reg_type: Oid, text: &str) -> SqlError {
+    if let Some(problem) = catalog.reg_problem(reg_type, text) {
+        return problem;
+    }
+
+    // A missing schema is told before a missing object.
+    if let Some(end) = unquoted(text, '.') {
+        let schema = folded_name(&text[..end]);
+        if reg_type != oid::REGOPERATOR && !catalog.schema_exists(&schema) {
+            return undefined_schema(&schema);
+        }
+    }
+
+    let text = shown_name(reg_type, text);
+    let (code, what) = match reg_type {
+        oid::REGCLASS => (sqlstate::UNDEFINED_TABLE, "relation"),
+        oid::REGTYPE => (sqlstate::UNDEFINED_OBJECT, "type"),
+        oid::REGROLE => (sqlstate::UNDEFINED_OBJECT, "role"),
+        oid::REGNAMESPACE => (sqlstate::UNDEFINED_SCHEMA, "schema"),
+        // PostgreSQL names the encoding, as a collation may exist for some encodings only.
+        oid::REGCOLLATION => return undefined_collation(&text),
+        oid::REGOPER | oid::REGOPERATOR => {
+            let message = format!("operator does not exist: {text}");
+            return SqlError::new(sqlstate::UNDEFINED_FUNCTION, message);
+        }
+        _ => (sqlstate::UNDEFINED_FUNCTION, "function"),
+    };
+    SqlError::new(code, format!("{what} \"{text}\" does not exist"))
+}
+
+/// The name of a missing object as the error shows it.
+fn shown_name(reg_type: Oid, text: &str) -> String {
+    // These are shown as they were looked up, a type without its length: `'Nix(3)'` is `nix`.
+    match reg_type {
+        oid::REGTYPE => folded_name(&text[..unquoted(text, '(').unwrap_or(text.len())]),
+        oid::REGCLASS | oid::REGROLE | oid::REGNAMESPACE | oid::REGCOLLATION => folded_name(text),
+        _ => text.to_owned(),
+    }
+}
+
+impl Binder<'_> {
+    /// `'{a,b}'::regclass[]`: each element names an object.
+    pub(crate) fn reg_array(&self, text: &str, element: Oid, to: SqlType) -> SqlResult<Expr> {
+        let names = SqlType::new(oid::TEXT_ARRAY);
+        let Datum::Array(names) = types::text::parse(names, text, self.context.settings)? else {
+            return Ok(Expr::null(to));
+        };
+
+        let mut objects = Array::clone(&names);
+        objects.element_oid = element;
+        for value in &mut objects.values {
+            if let Datum::Text(name) = value {
+                *value = resolve_reg_constant(self.context.catalog, element, name)?;
+            }
+        }
+        Ok(Expr::constant(Datum::Array(Arc::new(objects)), to))
+    }
+}

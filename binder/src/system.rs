@@ -1,0 +1,134 @@
+//! System columns: `tableoid`, `ctid`, `xmin`, `xmax`.
+
+use crate::Binder;
+use crate::errors::{ambiguous_column, unsupported_system_column};
+use crate::inherit::InheritanceSet;
+use crate::make::{cast_expr, function_call, oid_constant};
+use crate::query::Clause;
+use crate::scope::{Item, fold};
+use crate::stored::Stored;
+use functions::ROW_VERSION;
+use plan::expr::{ColId, Expr};
+use schema::descriptor::{TableKind, TriggerTiming};
+use sqlparser::ast::Ident;
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+impl Binder<'_> {
+    /// A system column by its plain name: of the only table in sight that is stored.
+    pub(crate) fn system_column(
+        &mut self,
+        ident: &Ident,
+        items: &[Item],
+    ) -> SqlResult<Option<Expr>> {
+        let name = fold(ident);
+        if !is_system_name(&name) {
+            return Ok(None);
+        }
+
+        // A plain `xmin` is ambiguous as soon as two tables have one.
+        let mut tables = items.iter().filter(|item| item.table.is_some() && !item.qualified_only);
+        let Some(item) = tables.next() else { return Ok(None) };
+        if tables.next().is_some() {
+            return Err(self.place(ambiguous_column(&name), ident.span));
+        }
+        self.system_column_of(item, &name)
+    }
+
+    /// A system column of a table reference; `None` when it has none of this name.
+    pub(crate) fn system_column_of(&mut self, item: &Item, name: &str) -> SqlResult<Option<Expr>> {
+        let (Some(table), Some(first)) = (item.table, item.first_id()) else {
+            return Ok(None);
+        };
+
+        if !is_system_name(name) {
+            return Ok(None);
+        }
+        self.check_kept(name)?;
+        if self.clause() == Clause::Trigger(TriggerTiming::Before) && item.name == "new" {
+            let message = "BEFORE trigger's WHEN condition cannot reference NEW system columns";
+            return Err(SqlError::not_supported(message));
+        }
+        if let Some(own) = self.told_by_rows(name, table, first) {
+            return Ok(Some(own));
+        }
+
+        let value = match name {
+            "tableoid" => oid_constant(table),
+            "xmin" => row_version(item),
+            "xmax" => Expr::constant(Datum::Oid(0), SqlType::new(oid::XID)),
+            // Rows of the catalog are made anew for each query: they have no place.
+            "ctid" => Expr::null(SqlType::new(oid::TID)),
+            _ => return Err(unsupported_system_column(name)),
+        };
+        Ok(Some(self.if_present(item, value)))
+    }
+
+    /// A system column that each row of a table reference tells by itself.
+    fn told_by_rows(&mut self, name: &str, table: types::Oid, first: ColId) -> Option<Expr> {
+        let noted = |columns: &[(ColId, ColId)]| {
+            columns.iter().find(|(column, _)| *column == first).map(|(_, noted)| *noted)
+        };
+        let column = match name {
+            // If the rows come from several tables, each row tells its own.
+            "tableoid" => match self.inherited(first) {
+                Some(rows) => rows.table_oid,
+                None => noted(&self.facts.placed)?,
+            },
+            "xmax" => noted(&self.facts.replaced)?,
+            // PostgreSQL's `ctid` is the place of a row. Here the row's key takes its part.
+            "ctid" if self.has_row_keys(table) => {
+                let key = self.mark(first);
+                return Some(cast_expr(self.column_expr(key), SqlType::new(oid::TID), true));
+            }
+            _ => return None,
+        };
+        Some(self.column_expr(column))
+    }
+
+    /// Expressions that are kept with a table read its own columns. Only checks may ask which table it is.
+    fn check_kept(&self, name: &str) -> SqlResult<()> {
+        let Some(stored) = self.stored_clause() else { return Ok(()) };
+
+        // In PostgreSQL these columns change while the values stay, so that a kept result could
+        // become wrong.
+        let (code, message) = match stored {
+            Stored::Check if name != "tableoid" => (
+                sqlstate::INVALID_COLUMN_REFERENCE,
+                format!("system column \"{name}\" reference in check constraint is invalid"),
+            ),
+            Stored::Generated => (
+                sqlstate::INVALID_COLUMN_REFERENCE,
+                format!("cannot use system column \"{name}\" in column generation expression"),
+            ),
+            Stored::Index | Stored::Predicate => (
+                sqlstate::FEATURE_NOT_SUPPORTED,
+                "index creation on system columns is not supported".to_owned(),
+            ),
+            Stored::Policy | Stored::Transform if name != "tableoid" => (
+                sqlstate::FEATURE_NOT_SUPPORTED,
+                format!("system column \"{name}\" is not supported in a {}", stored.word()),
+            ),
+            _ => return Ok(()),
+        };
+        Err(SqlError::new(code, message))
+    }
+
+    fn has_row_keys(&self, table: types::Oid) -> bool {
+        let table = self.context.catalog.table_by_oid(table);
+        table.is_some_and(|table| table.kind != TableKind::Virtual)
+    }
+
+    /// The table reference with this first column, if its rows come from several tables.
+    fn inherited(&self, first: ColId) -> Option<&InheritanceSet> {
+        self.facts.inherited.iter().find(|rows| rows.first == first)
+    }
+}
+
+fn is_system_name(name: &str) -> bool {
+    matches!(name, "tableoid" | "ctid" | "xmin" | "xmax" | "cmin" | "cmax")
+}
+
+/// `xmin`: a number made of all that the row holds.
+fn row_version(item: &Item) -> Expr {
+    function_call(&ROW_VERSION, item.values().collect(), SqlType::new(oid::XID))
+}

@@ -1,0 +1,136 @@
+//! Values of undecided type, literals and parameters: the place where one stands gives it its type.
+
+use crate::Binder;
+use crate::coerce::is_polymorphic;
+use crate::make::cast_expr;
+use crate::reg_constant::resolve_reg_constant;
+use plan::expr::{Expr, ExprKind};
+use types::cast::{self, CastContext};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, is_reg, oid, sqlstate};
+
+impl Binder<'_> {
+    pub(crate) fn coerce_unknown(
+        &mut self,
+        expr: Expr,
+        to: SqlType,
+        context: CastContext,
+    ) -> SqlResult<Expr> {
+        // Whether a value is one of the domain's is asked when it is needed.
+        if types::domain_of(to.oid).is_some() && matches!(expr.kind, ExprKind::Const(_)) {
+            let value = self.coerce_unknown(expr, types::base_type(to), context)?;
+            return self.cast_to(value, to, context);
+        }
+        match expr.kind {
+            ExprKind::Const(Datum::Null) => Ok(Expr::null(to)),
+            ExprKind::Const(Datum::Text(text)) if !is_polymorphic(to.oid) => {
+                self.literal(&text, to, context).map_err(|e| self.place_literal(e, &text))
+            }
+            ExprKind::Param(index) if !is_polymorphic(to.oid) && to.oid != oid::UNKNOWN => {
+                self.coerce_param(index, to, context)
+            }
+            // Casts of columns of undecided type (a subquery's 'literal') go through text.
+            _ if to.oid == oid::UNKNOWN || is_polymorphic(to.oid) => Ok(expr),
+            kind => Ok(cast_expr(Expr::new(kind, SqlType::TEXT), to, true)),
+        }
+    }
+
+    /// A parameter whose type the statement decides.
+    fn coerce_param(&mut self, index: usize, to: SqlType, context: CastContext) -> SqlResult<Expr> {
+        // The first use of a parameter decides its type for all others.
+        let decided = self.decide_param(index, to);
+        let param = Expr::new(ExprKind::Param(index), decided);
+
+        // Parameters have neither length nor precision: `$1::varchar(3)` needs a cast.
+        if decided.oid == to.oid && to.typmod < 0 {
+            return Ok(param);
+        }
+        if decided.oid == to.oid {
+            return self.cast_to(param, to, context);
+        }
+
+        self.try_coerce(param, to, context)?.ok_or_else(|| inconsistent(index, decided, to))
+    }
+
+    fn literal(&mut self, text: &str, to: SqlType, context: CastContext) -> SqlResult<Expr> {
+        if is_reg(to.oid) {
+            let value = resolve_reg_constant(self.context.catalog, to.oid, text)?;
+
+            // A kept text has to mean the same relation when that gets another name.
+            if let (oid::REGCLASS, Datum::Oid(relation)) = (to.oid, &value) {
+                self.note_relation(text, *relation);
+            }
+            return Ok(Expr::constant(value, to));
+        }
+
+        // The place of the literal decides its type later.
+        if to.oid == oid::UNKNOWN {
+            return Ok(crate::unknown_text(text));
+        }
+
+        if let Some(element) = types::element_of(to.oid).filter(|element| is_reg(*element)) {
+            return self.reg_array(text, element, to);
+        }
+
+        let base = SqlType::new(to.oid);
+        // Intervals read their fields from the modifier; all others apply it afterwards.
+        let parsed_as = if to.oid == oid::INTERVAL { to } else { base };
+        let value = match types::text::parse(parsed_as, text, self.context.settings) {
+            // What the catalog keeps may call a label of an enum by a former name.
+            Err(_) if self.is_stored || self.view_depth > 0 => {
+                let settings = self.context.settings.clone();
+                let kept = Settings { reads_former_labels: true, ..settings };
+                types::text::parse(parsed_as, text, &kept)?
+            }
+            value => value?,
+        };
+        self.note_value(text, &value, parsed_as);
+        let constant = Expr::constant(value, base);
+
+        if to.typmod < 0 || to.oid == oid::INTERVAL {
+            return Ok(Expr { ty: to, ..constant });
+        }
+        let explicit = context == CastContext::Explicit;
+        Ok(self.fitted(constant, to, explicit))
+    }
+
+    /// A literal with the length or precision of its type.
+    fn fitted(&self, constant: Expr, to: SqlType, explicit: bool) -> Expr {
+        let base = constant.ty;
+        // The printer shows the cast as it was written.
+        if self.is_recording() {
+            return cast_expr(constant, to, explicit);
+        }
+        let ExprKind::Const(value) = constant.kind else { return constant };
+        // A literal that does not fit must fail when it is evaluated, not before.
+        let settings = self.context.settings;
+        match cast::cast(value.clone(), base, to, explicit, settings) {
+            Ok(value) => Expr::constant(value, to),
+            Err(_) => cast_expr(Expr::constant(value, base), to, explicit),
+        }
+    }
+
+    /// An output column of undecided type is text.
+    pub fn decided(&mut self, expr: Expr) -> SqlResult<Expr> {
+        if expr.ty.oid == oid::UNKNOWN { self.implicit(expr, SqlType::TEXT) } else { Ok(expr) }
+    }
+
+    /// The same where any type will do: a parameter is left for others to decide, and is an error
+    /// when nothing does.
+    pub fn decided_unless_param(&mut self, expr: Expr) -> SqlResult<Expr> {
+        if matches!(expr.kind, ExprKind::Param(_)) { Ok(expr) } else { self.decided(expr) }
+    }
+
+    /// Converts an expression where it stands, without being asked to.
+    pub(crate) fn convert_in_place(&mut self, expr: &mut Expr, to: SqlType) -> SqlResult<()> {
+        let given = std::mem::replace(expr, Expr::null(to));
+        *expr = self.implicit(given, to)?;
+        Ok(())
+    }
+}
+
+/// The error for a parameter whose uses ask for types that do not go together.
+fn inconsistent(index: usize, first: SqlType, second: SqlType) -> SqlError {
+    let message = format!("inconsistent types deduced for parameter ${}", index + 1);
+    let detail = format!("{} versus {}", first.name(), second.name());
+    SqlError::new(sqlstate::AMBIGUOUS_PARAMETER, message).with_detail(detail)
+}

@@ -1,0 +1,128 @@
+//! What the names in the query of a view, or in a statement of a function, stand for.
+
+use crate::notes::{Meaning, Notes};
+use crate::scope::Scope;
+use crate::{BindContext, Binder, Parameters};
+use plan::OutputColumn;
+use plan::expr::{ColId, Expr, ExprKind};
+use plan::logical::LogicalPlan;
+use schema::{Oid, ViewSource};
+use sqlparser::ast;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use types::SqlResult;
+
+/// The query of a view, bound while the view is made.
+pub struct BoundView {
+    /// Its columns.
+    pub output: Vec<OutputColumn>,
+    /// What the names in its text stand for, in order.
+    pub places: Vec<(Range<usize>, Meaning)>,
+    /// The relations that it names.
+    pub sources: Vec<ViewSource>,
+    /// The operators of users that it uses.
+    pub operators: Vec<Oid>,
+    /// The primary keys that make its GROUP BY enough.
+    pub keys: Vec<Oid>,
+}
+
+/// Binds the query of a view. The context's text is the query's own. `sources`: what its names stand
+/// for, if the view has been made already.
+pub fn bind_view<'a>(
+    query: &ast::Query,
+    sources: &'a [ViewSource],
+    context: &'a BindContext<'a>,
+) -> SqlResult<BoundView> {
+    let mut binder = Binder::new(context);
+    binder.sources = sources;
+    binder.notes = Some(Notes::default());
+    let bound = binder.top_query(query, &Scope::default())?;
+    binder.settle_params()?;
+    let Uses { places, sources, operators, keys } = binder.uses(&bound.rel);
+    let output = bound.output.into_iter().map(|(_, column)| column).collect();
+    Ok(BoundView { output, places, sources, operators, keys })
+}
+
+/// What the names in a text stand for.
+#[derive(Default)]
+pub struct Uses {
+    /// In the order of the text.
+    pub places: Vec<(Range<usize>, Meaning)>,
+    /// The relations that it names, with the columns that it reads.
+    pub sources: Vec<ViewSource>,
+    /// The operators of users that it uses.
+    pub operators: Vec<Oid>,
+    /// The primary keys that make its GROUP BY enough.
+    pub keys: Vec<Oid>,
+}
+
+/// What a statement of a function's body names. The context's text is the body. `sources`: what its names stand
+/// for, if the function has been made already.
+pub fn uses_of_statement<'a>(
+    statement: &ast::Statement,
+    parameters: Parameters,
+    sources: &'a [ViewSource],
+    context: &'a BindContext<'a>,
+) -> SqlResult<Uses> {
+    let mut binder = Binder::new(context);
+    binder.parameters = Some(parameters);
+    binder.sources = sources;
+    binder.notes = Some(Notes::with_targets());
+    let bound = binder.statement(statement)?;
+    let mut uses = binder.uses(&bound.rel);
+
+    // What it writes to is needed as a whole.
+    bound.rel.visit(&mut |node| {
+        let tables = node.targets().into_iter().map(|target| target.table.oid);
+        uses.sources.extend(tables.map(|oid| ViewSource { oid, ..ViewSource::default() }));
+    });
+    Ok(uses)
+}
+
+impl Binder<'_> {
+    /// What was noted while a plan was made.
+    pub(crate) fn uses(&mut self, rel: &LogicalPlan) -> Uses {
+        let notes = self.notes.take().unwrap_or_default();
+        let used = used_columns(rel, notes.whole_rows());
+        let (places, operators, keys) = (notes.places(), notes.operators(), notes.keys());
+        let sources = notes.sources().into_iter();
+        let sources = sources.map(|(source, ids)| with_used(source, &ids, &used));
+        Uses { places, sources: sources.collect(), operators, keys }
+    }
+}
+
+/// The columns that expressions read. `whole_rows`: the types of relations whose rows are read as one value, as in
+/// `to_json(t)`. Such a value has the columns that the relation has by then, so it needs none of them.
+fn used_columns(rel: &LogicalPlan, mut whole_rows: Vec<Oid>) -> BTreeSet<ColId> {
+    // A query that takes fields out of such a value needs them.
+    rel.visit_exprs(&mut |expr| {
+        if let ExprKind::Field(row, _) = &expr.kind {
+            whole_rows.retain(|ty| *ty != row.ty.oid);
+        }
+    });
+
+    let mut reads: BTreeMap<ColId, i64> = BTreeMap::new();
+    let mut count = |expr: &Expr, by| {
+        if let ExprKind::Column(id, _) = expr.kind {
+            *reads.entry(id).or_default() += by;
+        }
+    };
+    rel.visit_exprs(&mut |expr| match &expr.kind {
+        // The walk comes to each of these columns too, and counts it.
+        ExprKind::Row(_, columns) if whole_rows.contains(&expr.ty.oid) => {
+            columns.iter().for_each(|column| count(column, -1));
+        }
+        _ => count(expr, 1),
+    });
+    reads.into_iter().filter(|(_, count)| *count > 0).map(|(id, _)| id).collect()
+}
+
+/// Marks the columns of a relation that are read. `ids`: the columns that stand for them.
+fn with_used(mut source: ViewSource, ids: &[ColId], used: &BTreeSet<ColId>) -> ViewSource {
+    // A relation that is named twice has its columns twice, one list behind the other.
+    let width = source.columns.len().max(1);
+    for (at, id) in ids.iter().enumerate() {
+        source.columns[at % width].is_used |= used.contains(id);
+    }
+    source
+}

@@ -1,0 +1,142 @@
+//! What expressions wait for.
+//!
+//! The evaluator never waits. Where it gets to a subquery or a call into the session whose value is
+//! not known yet, it fails and leaves a question; [`Cx::evaluate`] finds the answer and evaluates
+//! again. So a subquery runs only where evaluation gets to it: not behind a CASE that takes another
+//! branch, and not for a table without rows.
+
+use crate::errors::ExecResult;
+use crate::op::Prefetcher;
+use crate::state::Cx;
+use functions::Volatility;
+use functions::vector::Vector;
+use plan::batch::{Batch, null_column};
+use plan::eval::{BatchRow, Env, eval_batch, eval_condition, eval_row, filter_batch};
+use plan::expr::{Callee, Expr, ExprKind};
+use plan::physical::Awaited;
+use std::sync::Arc;
+use types::SqlResult;
+
+/// Whether an expression reads what a call beside it may set: `SELECT log_in(), current_setting('app.user')`.
+fn reads_settings(expr: &Expr) -> bool {
+    expr.any(&|part| match &part.kind {
+        ExprKind::Call(Callee::Function(function), _) => function.name == "current_setting",
+        _ => false,
+    })
+}
+
+impl Cx<'_> {
+    /// Evaluates with everything that the expressions wait for.
+    pub async fn evaluate<T: Send>(
+        &mut self,
+        mut step: impl FnMut(&Env<'_>) -> SqlResult<T> + Send,
+    ) -> ExecResult<T> {
+        let mut only_here = Vec::new();
+
+        loop {
+            let result = step(&self.state.env());
+            let error = match result {
+                Ok(value) => {
+                    self.state.answers.forget(&only_here);
+                    return Ok(value);
+                }
+                Err(error) => error,
+            };
+
+            // An error without a question is that of the expression itself.
+            let Some(question) = self.state.answers.take_question() else {
+                return Err(error.into());
+            };
+
+            // An answer may run a subquery, whose expressions come back to this function.
+            let answer = Box::pin(self.answer(&question)).await?;
+            let is_volatile = match self.state.plan.awaited.get(question.at) {
+                Some(Awaited::Query(sub)) => sub.is_volatile,
+                Some(Awaited::Call(function)) => function.volatility == Volatility::Volatile,
+                None => true,
+            };
+
+            // A volatile call has another result for the next row.
+            if is_volatile {
+                only_here.push(question.at);
+            }
+            self.state.answers.keep(question, is_volatile, answer)?;
+        }
+    }
+
+    /// Evaluates expressions for every row of a batch.
+    pub async fn columns(&mut self, exprs: &[Expr], batch: &Batch) -> ExecResult<Vec<Arc<Vector>>> {
+        let mut columns = Vec::with_capacity(exprs.len());
+        let mut by_row = Vec::new();
+        let has_calls = exprs.iter().any(|expr| self.depends_on_row(expr));
+        for (at, expr) in exprs.iter().enumerate() {
+            // A column that waits for something in each row is filled below. Until then it has a
+            // placeholder.
+            if self.depends_on_row(expr) || has_calls && reads_settings(expr) {
+                by_row.push((at, Vector::for_type(expr.ty.oid, batch.rows)));
+                columns.push(null_column(0));
+            } else {
+                columns.push(self.evaluate(|env| eval_batch(expr, batch, env)).await?);
+            }
+        }
+
+        // Calls happen row by row, and within a row from left to right.
+        let mut ahead =
+            Prefetcher::new(by_row.iter().map(|(at, _)| &exprs[*at]), batch, &self.state.plan);
+        for row in 0..if by_row.is_empty() { 0 } else { batch.rows } {
+            ahead.reach(row, batch, self).await?;
+            for (at, values) in &mut by_row {
+                let here = BatchRow { batch, row };
+                values.push(self.evaluate(|env| eval_row(&exprs[*at], &here, env)).await?);
+            }
+        }
+        for (at, values) in by_row {
+            columns[at] = Arc::new(values);
+        }
+        Ok(columns)
+    }
+
+    /// The rows of a batch for which a condition is true.
+    pub async fn filtered(&mut self, condition: &Expr, batch: Batch) -> ExecResult<Batch> {
+        // Calls of a condition happen only for the rows that the conditions before it have left.
+        let parts = match &condition.kind {
+            ExprKind::And(parts) if self.depends_on_row(condition) => parts.as_slice(),
+            _ => std::slice::from_ref(condition),
+        };
+
+        let mut batch = batch;
+        for part in parts {
+            // No row is left for which the next condition could matter.
+            if batch.rows == 0 {
+                break;
+            }
+
+            // What a row waits for is asked for row by row.
+            let kept = if self.depends_on_row(part) {
+                let mut kept = Vec::new();
+                let mut ahead = Prefetcher::new([part], &batch, &self.state.plan);
+                for row in 0..batch.rows {
+                    ahead.reach(row, &batch, self).await?;
+                    let here = BatchRow { batch: &batch, row };
+                    if self.evaluate(|env| eval_condition(part, &here, env)).await? {
+                        kept.push(row as u32);
+                    }
+                }
+                Some(kept)
+            } else {
+                self.evaluate(|env| filter_batch(part, &batch, env)).await?
+            };
+
+            if let Some(kept) = kept {
+                batch = batch.gather(&kept);
+            }
+        }
+        Ok(batch)
+    }
+
+    /// True when rows wait for something of their own.
+    pub(crate) fn depends_on_row(&self, expr: &Expr) -> bool {
+        !self.state.plan.awaited.is_empty()
+            && expr.any(&|e| matches!(e.kind, ExprKind::Awaited { once: false, .. }))
+    }
+}

@@ -1,0 +1,71 @@
+//! EXPLAIN and EXPLAIN ANALYZE in PostgreSQL's shape, with the ranges and nodes that hold the keys
+//! a plan reads.
+
+mod deparse;
+mod json;
+mod node;
+mod scan;
+mod text;
+
+use crate::{ExecError, ExecResult, Execution, Kv, SortUse};
+use base::{NodeId, RangeId};
+use node::PlanNode;
+use plan::Batch;
+use plan::batch::BatchBuilder;
+use types::{Datum, SqlError, SqlType};
+
+/// Explains a plan, after running it for ANALYZE.
+pub async fn run(execution: &mut Execution, txn: &mut dyn Kv) -> ExecResult<Batch> {
+    let plan = execution.plan().clone();
+    let Some(options) = plan.explain else {
+        return Err(ExecError::Sql(SqlError::internal("not an EXPLAIN")));
+    };
+    let mut micros = 0;
+    if options.analyze {
+        let before = execution.state().host.functions().clock_timestamp();
+        // The statement runs to its end for the numbers, and its rows are dropped.
+        execution.reopen();
+        while execution.pull(txn).await?.is_some() {}
+        micros = execution.state().host.functions().clock_timestamp() - before;
+    }
+
+    // Without ANALYZE nothing was read.
+    let touched = if options.analyze { txn.touched() } else { Vec::new() };
+    let mut tree = PlanNode::of_plan(&plan, execution.state());
+    let host = execution.state().host.clone();
+    tree.find_ranges(&*host).await;
+
+    let lines = if options.json {
+        vec![json::render(&tree, options, micros, &touched)]
+    } else {
+        text::render(&tree, options, micros, &touched)
+    };
+
+    let mut out = BatchBuilder::new(&[SqlType::TEXT]);
+    for line in lines {
+        out.push([Datum::Text(line.into())]);
+    }
+    Ok(out.finish())
+}
+
+/// `r1 (n1), r2 (n3)`.
+fn shown_ranges(ranges: &[(RangeId, NodeId)]) -> String {
+    ranges.iter().map(|(range, node)| shown_range(*range, *node)).collect::<Vec<_>>().join(", ")
+}
+
+/// A range, with its node if that is known.
+fn shown_range(range: RangeId, node: NodeId) -> String {
+    match node.0 {
+        0 => range.to_string(),
+        _ => format!("{range} ({node})"),
+    }
+}
+
+/// PostgreSQL's words for how rows were sorted: the method, where they were, and their kilobytes.
+fn sort_use(sort: SortUse) -> (&'static str, &'static str, u64) {
+    match sort {
+        SortUse::All(bytes) => ("quicksort", "Memory", bytes.div_ceil(1024)),
+        SortUse::First(bytes) => ("top-N heapsort", "Memory", bytes.div_ceil(1024)),
+        SortUse::Merged(bytes) => ("external merge", "Disk", bytes.div_ceil(1024)),
+    }
+}

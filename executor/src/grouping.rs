@@ -1,0 +1,135 @@
+//! Rows of a batch brought together by group, so that an aggregate takes many rows at once.
+
+use functions::vector::Vector;
+use functions::{AggState, AggStates, EvalContext};
+use plan::eval::values::has_null;
+use std::ops::Range;
+use std::sync::Arc;
+use types::{Datum, SqlResult};
+
+/// Rows that a group must have in a batch, on average, before it pays to bring them together.
+const ROWS_MIN: usize = 4;
+
+/// The rows of a batch in an order in which those of one group stand together.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Runs {
+    /// Number of the row at each place; empty where they stay as they are.
+    pub(crate) order: Vec<u32>,
+    /// Groups and their places.
+    pub(crate) runs: Vec<(usize, Range<usize>)>,
+}
+
+impl Runs {
+    /// All rows in the first group.
+    pub(crate) fn whole(rows: usize) -> Runs {
+        Runs { order: Vec::new(), runs: vec![(0, 0..rows)] }
+    }
+
+    /// Brings rows together, given the group of each. `None` when the groups have few rows each.
+    /// `places` is scratch: a number for each group there is, 0 before and after.
+    pub(crate) fn new(groups: &[usize], places: &mut [u32]) -> Option<Runs> {
+        // Count the rows of each group, in the order in which the groups first appear.
+        let mut counts: Vec<(usize, usize)> = Vec::new();
+        for &group in groups {
+            if places[group] == 0 {
+                counts.push((group, 0));
+                places[group] = counts.len() as u32;
+            }
+            counts[places[group] as usize - 1].1 += 1;
+        }
+
+        let is_worth_it = counts.len() * ROWS_MIN <= groups.len();
+        let runs = is_worth_it.then(|| {
+            let mut start = 0;
+            let run = |(group, count): &(usize, usize)| {
+                start += count;
+                (*group, start - count..start)
+            };
+            let runs: Vec<(usize, Range<usize>)> = counts.iter().map(run).collect();
+
+            // Rows keep their order within a group: `array_agg` shows it.
+            let mut next: Vec<usize> = runs.iter().map(|(_, run)| run.start).collect();
+            let mut order = vec![0; groups.len()];
+            for (row, &group) in groups.iter().enumerate() {
+                let place = &mut next[places[group] as usize - 1];
+                order[*place] = row as u32;
+                *place += 1;
+            }
+            Runs { order, runs }
+        });
+
+        // Only these numbers were written, and the caller expects all of them to be 0 again.
+        counts.iter().for_each(|(group, _)| places[*group] = 0);
+        runs
+    }
+}
+
+/// Takes the rows of a batch into the states of a strict aggregate: many rows at once where they stand
+/// together. `groups` names the group of each row and counts where there are no runs.
+pub(crate) fn update(
+    states: &mut dyn AggStates,
+    args: &[Arc<Vector>],
+    runs: Option<&Runs>,
+    groups: &[usize],
+    context: &EvalContext<'_>,
+) -> SqlResult<()> {
+    let mut values = Vec::with_capacity(args.len());
+    // The groups have few rows each, so bringing them together does not pay.
+    let Some(runs) = runs else {
+        // Some aggregates take the first rows, or all of them, in one call.
+        let taken = states.update_each(groups, args)?;
+        for (row, group) in groups.iter().enumerate().skip(taken) {
+            take(states.get(*group), args, row..row + 1, &mut values, context)?;
+        }
+        return Ok(());
+    };
+
+    let column = |arg: &Arc<Vector>| match runs.order.is_empty() {
+        true => arg.clone(),
+        false => Arc::new(arg.gather(&runs.order)),
+    };
+    let args: Vec<Arc<Vector>> = args.iter().map(column).collect();
+    for (group, rows) in &runs.runs {
+        take(states.get(*group), &args, rows.clone(), &mut values, context)?;
+    }
+    Ok(())
+}
+
+/// Takes some rows into one state: at once where it can, else one by one. `values` is scratch.
+fn take(
+    state: &mut dyn AggState,
+    args: &[Arc<Vector>],
+    rows: Range<usize>,
+    values: &mut Vec<Datum>,
+    context: &EvalContext<'_>,
+) -> SqlResult<()> {
+    // Some aggregates take a whole column, which is faster than value by value.
+    if state.update_all(args, rows.clone())? {
+        return Ok(());
+    }
+    for row in rows {
+        values.clear();
+        values.extend(args.iter().map(|column| column.get(row)));
+
+        // A strict aggregate ignores a row with a NULL argument.
+        if !has_null(values) {
+            state.update(values, context)?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rows_of_a_group_stand_together_in_their_order() {
+        let mut places = vec![0; 10];
+        let runs = Runs::new(&[7, 2, 7, 7, 2, 2, 7, 2], &mut places);
+        let order = vec![0, 2, 3, 6, 1, 4, 5, 7];
+        assert_eq!(runs, Some(Runs { order, runs: vec![(7, 0..4), (2, 4..8)] }));
+        assert_eq!(Runs::new(&[1, 2, 3, 1], &mut places), None);
+        assert_eq!(places, [0; 10]);
+    }
+}

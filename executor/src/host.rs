@@ -1,0 +1,168 @@
+//! What the executor asks of the session around it.
+
+use crate::errors::ExecResult;
+use crate::kv::Kv;
+use crate::spill::ResourceLimits;
+use crate::write::{Action, TransitionTables};
+use base::{BoxFuture, Key, NodeId, RangeId, Span};
+use functions::FunctionEnv;
+use plan::Plan;
+use plan::catalog_view::{HostFunction, Relation};
+use plan::physical::WriteTarget;
+use schema::descriptor::{Index, Oid, Table, Timing, Trigger};
+use std::any::Any;
+use std::sync::Arc;
+use types::{Datum, Record, RowType, SqlError, SqlResult};
+
+/// What a query reads of a relation whose rows the session makes up.
+pub struct WantedRows<'a> {
+    /// The relation.
+    pub relation: &'a Relation,
+    /// Positions of columns, in the order in which rows are to have them.
+    pub columns: &'a [usize],
+    /// Values of which a column has to have one, by its position. The query checks that itself: more
+    /// rows than these do no harm.
+    pub equal: &'a [(usize, Vec<Datum>)],
+}
+
+/// What a trigger runs for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TriggerEvent {
+    Insert,
+    Update,
+    Delete,
+    Truncate,
+}
+
+impl TriggerEvent {
+    /// Whether a trigger runs for it.
+    pub fn is_of(self, trigger: &Trigger) -> bool {
+        match self {
+            TriggerEvent::Insert => trigger.on_insert,
+            TriggerEvent::Update => trigger.on_update,
+            TriggerEvent::Delete => trigger.on_delete,
+            TriggerEvent::Truncate => trigger.on_truncate,
+        }
+    }
+}
+
+/// A trigger that is to run.
+pub struct Firing<'a> {
+    /// The table or view.
+    pub relation: Oid,
+    pub name: &'a str,
+    pub schema: &'a str,
+    pub trigger: &'a Trigger,
+    pub event: TriggerEvent,
+    pub old: Option<Arc<Record>>,
+    pub new: Option<Arc<Record>>,
+    pub tables: TransitionTables,
+    /// The columns of the table.
+    pub row_type: Option<Arc<RowType>>,
+}
+
+impl<'a> Firing<'a> {
+    /// One without rows.
+    pub fn new(target: &'a WriteTarget, trigger: &'a Trigger, event: TriggerEvent) -> Firing<'a> {
+        Firing {
+            relation: target.table.oid,
+            name: &target.table.name,
+            schema: &target.schema,
+            trigger,
+            event,
+            old: None,
+            new: None,
+            tables: TransitionTables::default(),
+            row_type: target.triggers.as_ref().map(|triggers| triggers.row_type.clone()),
+        }
+    }
+}
+
+/// A session while it acts for another role.
+pub struct Acting {
+    pub host: Arc<dyn Surroundings>,
+    /// The role of before counts again once this is dropped.
+    pub before: Box<dyn Any + Send>,
+}
+
+/// The session as the executor sees it.
+pub trait Host: Send + Sync {
+    /// Calls a function of the session ([`HostFunction`]) for its value: sequences, settings, cluster
+    /// commands, and what users have written, which reads and writes in the same transaction.
+    fn call<'a>(
+        &'a self,
+        function: &'a HostFunction,
+        args: Vec<Datum>,
+        txn: &'a mut dyn Kv,
+    ) -> BoxFuture<'a, ExecResult<Datum>>;
+    /// Calls one for its rows.
+    fn call_rows<'a>(
+        &'a self,
+        function: &'a HostFunction,
+        args: Vec<Datum>,
+        txn: &'a mut dyn Kv,
+    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>>;
+    /// The rows of a virtual table or of a sequence.
+    fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
+    /// The ranges that overlap a span with their leaders, as far as the router knows: EXPLAIN.
+    fn ranges<'a>(&'a self, span: &'a Span) -> BoxFuture<'a, Vec<(RangeId, NodeId)>>;
+    /// True when the statement should let others run first: `base::Clock::is_turn_over`.
+    fn is_turn_over(&self) -> bool {
+        false
+    }
+    /// Frees something large where the client does not wait for it.
+    fn free_apart(&self, _remains: Box<dyn Send>) {}
+    /// How much memory and disk the operators of a statement may use.
+    fn limits(&self) -> ResourceLimits {
+        ResourceLimits::default()
+    }
+    /// The first of `count` fresh numbers for the hidden key of a table without a primary key.
+    fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, SqlResult<i64>>;
+    /// Whether a constraint is checked at the end of the transaction, not of the statement.
+    fn is_deferred(&self, timing: Timing) -> bool {
+        timing.initially_deferred
+    }
+    /// Whether the session replicates the writes of another server, which has checked them.
+    fn is_replica(&self) -> bool {
+        false
+    }
+    /// Runs a trigger. Answers the row that it returns.
+    fn fire<'a>(
+        &'a self,
+        firing: &'a Firing<'a>,
+        _txn: &'a mut dyn Kv,
+    ) -> BoxFuture<'a, ExecResult<Option<Arc<Record>>>> {
+        let message = format!("trigger \"{}\" cannot run here", firing.trigger.name);
+        Box::pin(async move { Err(SqlError::internal(message).into()) })
+    }
+    /// The session as it acts for a role from now on; `None` if it does so already.
+    fn acting_for(&self, _role: Oid) -> Option<Acting> {
+        None
+    }
+    /// Plans the statement of a foreign key's action.
+    fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>>;
+    /// Plans the query for rows that conflict with another one under an EXCLUDE constraint: their keys, then
+    /// the values in the constraint's columns. Its parameters are the values of the other row. It answers
+    /// two rows if there are so many, as the row itself may be among them.
+    fn plan_exclusion(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>>;
+    /// A unique violation found by the store (at the end of a statement or at commit) names a key:
+    /// the table it belongs to, if the catalog still has it.
+    fn table_of_key(&self, key: &Key) -> Option<Arc<Table>>;
+    /// A table as it is by now; `None` if it is gone. What a constraint has left for the end of the transaction knows
+    /// other tables as they were then, and DDL may have given them new storage since.
+    fn table_now(&self, table: &Arc<Table>) -> Option<Arc<Table>> {
+        Some(table.clone())
+    }
+}
+
+/// The whole session: what operators and what functions ask of it.
+pub trait Surroundings: Host + FunctionEnv {
+    /// The same session, as functions see it.
+    fn functions(&self) -> &dyn FunctionEnv;
+}
+
+impl<T: Host + FunctionEnv> Surroundings for T {
+    fn functions(&self) -> &dyn FunctionEnv {
+        self
+    }
+}

@@ -1,0 +1,227 @@
+//! From the key conditions of a plan to keys and spans, once parameters are known.
+
+use base::codec::Direction;
+use base::{Key, Span, layout};
+use bytes::Bytes;
+use plan::eval::values::as_key_value;
+use plan::eval::{Env, Row, eval_row};
+use plan::expr::Expr;
+use plan::physical::{KeyColumn, KeyRange, KeySpec};
+use std::cmp::Ordering;
+use std::ops::Bound;
+use types::{Datum, SqlError, SqlResult, SqlType};
+
+/// Where to look.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeySet {
+    /// These keys, sorted.
+    Points(Vec<Key>),
+    /// These spans, sorted, apart from each other.
+    Spans(Vec<Span>),
+}
+
+/// Most keys that lists in conditions may multiply to.
+const KEYS_MAX: usize = 1 << 20;
+
+/// Evaluates key conditions for an index of a table's storage. Expressions are over `row` (the
+/// left row of a lookup join) or over nothing.
+pub(crate) fn resolve<R: Row + ?Sized>(
+    spec: &KeySpec,
+    storage: u32,
+    index: u16,
+    row: &R,
+    env: &Env<'_>,
+) -> SqlResult<KeySet> {
+    let mut prefixes = vec![layout::index_prefix(storage, index)];
+
+    // `ctid = …` names a row by its whole key.
+    if let Some(wanted) = &spec.row {
+        return named_row(wanted, &prefixes[0], row, env);
+    }
+
+    // `a IN (1, 2) AND b IN (3, 4)` has four prefixes.
+    for column in &spec.equal {
+        let values = equal_values(column, row, env)?;
+        if prefixes.len().saturating_mul(values.len()) > KEYS_MAX {
+            return Err(SqlError::not_supported("too many keys in the conditions of one scan"));
+        }
+        prefixes = multiply(&prefixes, &values, column);
+    }
+
+    // With a value for each column of a unique key, rows are read by key and need no scan.
+    if spec.unique {
+        let mut keys: Vec<Key> = prefixes.into_iter().map(Key::from).collect();
+        sort(&mut keys);
+        return Ok(KeySet::Points(keys));
+    }
+
+    let mut spans = Vec::with_capacity(prefixes.len());
+    match &spec.range {
+        None => spans.extend(prefixes.into_iter().map(|p| Span::prefix(p.into()))),
+        Some(range) => {
+            if let Some((low, high)) = bounds(range, row, env)? {
+                spans.extend(prefixes.iter().map(|p| span(p, range, &low, &high)));
+            }
+        }
+    }
+    spans.retain(|s| !s.is_empty());
+
+    // `a IN ($1, $2)` may name the same value twice.
+    spans.sort_by(|a, b| a.start.cmp(&b.start));
+    spans.dedup();
+    Ok(KeySet::Spans(spans))
+}
+
+/// The row that has this whole key.
+fn named_row<R: Row + ?Sized>(
+    wanted: &Expr,
+    prefix: &[u8],
+    row: &R,
+    env: &Env<'_>,
+) -> SqlResult<KeySet> {
+    // A key of another table finds nothing here.
+    let is_own = |key: &Bytes| key.starts_with(prefix);
+    let found = match eval_row(wanted, row, env)? {
+        Datum::Bytea(key) if is_own(&key) => vec![Key(key)],
+        _ => Vec::new(),
+    };
+    Ok(KeySet::Points(found))
+}
+
+fn sort(keys: &mut Vec<Key>) {
+    if keys.len() > 1 {
+        keys.sort();
+        keys.dedup();
+    }
+}
+
+fn multiply(prefixes: &[Vec<u8>], values: &[Datum], column: &KeyColumn) -> Vec<Vec<u8>> {
+    let mut out = Vec::with_capacity(prefixes.len() * values.len());
+
+    // `a IN (1, 2) AND b IN (3, 4)` makes four keys.
+    for prefix in prefixes {
+        for value in values {
+            out.push(extended(prefix, value, column.ty, column.direction));
+        }
+    }
+    out
+}
+
+/// A prefix with the value of one more column.
+fn extended(prefix: &[u8], value: &Datum, ty: SqlType, direction: Direction) -> Vec<u8> {
+    let mut key = prefix.to_vec();
+    types::key::put(value, ty, direction, &mut key);
+    key
+}
+
+fn equal_values<R: Row + ?Sized>(
+    column: &KeyColumn,
+    row: &R,
+    env: &Env<'_>,
+) -> SqlResult<Vec<Datum>> {
+    let mut out = Vec::with_capacity(column.values.len());
+    for expr in &column.values {
+        match eval_row(expr, row, env)? {
+            // `a = ANY ($1)` has all its values in one array.
+            Datum::Array(array) if column.is_array => {
+                out.extend(array.values.iter().filter_map(|v| as_key_value(v, column.ty)));
+            }
+            // Nothing equals NULL.
+            Datum::Null => {}
+            value => out.extend(as_key_value(&value, column.ty)),
+        }
+    }
+    Ok(out)
+}
+
+/// The tightest bounds; `None` when nothing lies between them.
+#[allow(clippy::type_complexity)]
+fn bounds<R: Row + ?Sized>(
+    range: &KeyRange,
+    row: &R,
+    env: &Env<'_>,
+) -> SqlResult<Option<(Bound<Datum>, Bound<Datum>)>> {
+    let Some(low) = tightest(&range.low, range.ty, true, row, env)? else { return Ok(None) };
+    let Some(high) = tightest(&range.high, range.ty, false, row, env)? else { return Ok(None) };
+    Ok(Some((low, high)))
+}
+
+fn tightest<R: Row + ?Sized>(
+    exprs: &[(Expr, bool)],
+    ty: SqlType,
+    is_low: bool,
+    row: &R,
+    env: &Env<'_>,
+) -> SqlResult<Option<Bound<Datum>>> {
+    let mut best: Bound<Datum> = Bound::Unbounded;
+    for (expr, inclusive) in exprs {
+        let value = eval_row(expr, row, env)?;
+
+        // `a > NULL` holds for no row.
+        if matches!(value, Datum::Null) {
+            return Ok(None);
+        }
+        let bound = match as_key_value(&value, ty) {
+            Some(value) if *inclusive => Bound::Included(value),
+            Some(value) => Bound::Excluded(value),
+            // An integer beyond the column's range: no bound at all, or nothing fits.
+            None if is_positive(&value) == is_low => return Ok(None),
+            None => continue,
+        };
+        best = tighter(best, bound, ty, is_low);
+    }
+    Ok(Some(best))
+}
+
+fn is_positive(value: &Datum) -> bool {
+    matches!(value, Datum::Int8(v) if *v > 0) || matches!(value, Datum::Int4(v) if *v > 0)
+}
+
+fn tighter(a: Bound<Datum>, b: Bound<Datum>, ty: SqlType, is_low: bool) -> Bound<Datum> {
+    let order = match (value_of(&a), value_of(&b)) {
+        (None, _) => return b,
+        (_, None) => return a,
+        (Some(x), Some(y)) => types::compare::cmp_as(ty.oid, x, y),
+    };
+
+    // Of two lower bounds the higher one is tighter, of two upper bounds the lower one.
+    let keeps_a = match order {
+        // Of two equal bounds the one that leaves the value out is tighter.
+        Ordering::Equal => matches!(a, Bound::Excluded(_)),
+        Ordering::Less => !is_low,
+        Ordering::Greater => is_low,
+    };
+    if keeps_a { a } else { b }
+}
+
+fn value_of(bound: &Bound<Datum>) -> Option<&Datum> {
+    match bound {
+        Bound::Included(v) | Bound::Excluded(v) => Some(v),
+        Bound::Unbounded => None,
+    }
+}
+
+fn span(prefix: &[u8], range: &KeyRange, low: &Bound<Datum>, high: &Bound<Datum>) -> Span {
+    let key = |value: &Datum| Key::from(extended(prefix, value, range.ty, range.direction));
+    // NULLs are never inside a range; their marker is the bound on the open side.
+    let null = || key(&Datum::Null);
+    let (first, last) = match range.direction {
+        Direction::Asc => (low, high),
+        Direction::Desc => (high, low),
+    };
+
+    // Further columns may follow in the key. `after` is behind all keys that begin with this value.
+    let start = match first {
+        Bound::Included(v) => key(v),
+        Bound::Excluded(v) => key(v).after(),
+        Bound::Unbounded if range.direction == Direction::Desc => null().after(),
+        Bound::Unbounded => Key::copy_from(prefix),
+    };
+    let end = match last {
+        Bound::Included(v) => key(v).after(),
+        Bound::Excluded(v) => key(v),
+        Bound::Unbounded if range.direction == Direction::Asc => null(),
+        Bound::Unbounded => Key::copy_from(prefix).after(),
+    };
+    Span::new(start, end)
+}

@@ -1,0 +1,189 @@
+//! What operators need of a transaction: the methods of [`txn::Txn`], behind a trait so that plans
+//! run against memory in tests.
+
+use base::api::lock::{LockStrength, LockWait};
+use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
+use bytes::Bytes;
+use std::any::Any;
+use std::collections::BTreeSet;
+use txn::{Txn, TxnLocked, TxnScan, TxnScanPage};
+
+/// A transaction as operators see it.
+pub trait Kv: Send {
+    /// Reads keys at the statement's snapshot; own writes win.
+    fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>>;
+    /// Reads one page of a span.
+    fn scan(&mut self, request: TxnScan) -> BoxFuture<'_, KvResult<TxnScanPage>>;
+    /// The rows of many short spans, which are in order and apart from each other: in the order of their
+    /// keys.
+    fn probe(&mut self, spans: Vec<Span>) -> BoxFuture<'_, KvResult<Vec<(Key, Bytes)>>>;
+    /// Locks the rows under keys, in the given order, and reads what they hold now. Empty keys stay
+    /// unlocked.
+    fn lock(
+        &mut self,
+        keys: Vec<Key>,
+        strength: LockStrength,
+        wait: LockWait,
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>>;
+    /// Locks keys for rows that are inserted where nothing is, and reads what they hold now. `taken`: how
+    /// strongly keys stay locked that hold something; `None`: not at all.
+    fn lock_free(
+        &mut self,
+        keys: Vec<Key>,
+        taken: Option<LockStrength>,
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        self.lock(keys, taken.unwrap_or(LockStrength::Exclusive), LockWait::Block)
+    }
+    /// Locks keys exclusively and makes the commit rest on the locks not having been lost.
+    fn hold(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<()>>;
+    /// Reads see the newest state from now on, besides own writes.
+    fn read_newest(&mut self) -> BoxFuture<'_, KvResult<()>>;
+    /// While the newest state is read: locks fail for what the transaction's own snapshot does not show.
+    fn lock_as_seen(&mut self, _on: bool) {}
+    /// Reads see the statement's snapshot again.
+    fn read_snapshot(&mut self);
+    /// Hides what is written from now on from `get` and `scan`, or shows all of it again. Locks and
+    /// reads of the newest state see it all the same.
+    fn hide_writes(&mut self, on: bool);
+    /// True when a key was written since writes are hidden.
+    fn is_hidden(&self, key: &Key) -> bool;
+    /// True when a function that the statement has called has written the key.
+    fn is_changed_by_function(&self, key: &Key) -> bool;
+    /// Writes under a key that was locked or read before.
+    fn put(&mut self, key: Key, value: Bytes);
+    /// Deletes a key that was locked or read before.
+    fn delete(&mut self, key: Key);
+    /// Writes under a key that must be free. Checked at the end of the statement or at commit.
+    fn insert(&mut self, key: Key, value: Bytes);
+    /// Writes under a key with a number that was drawn for it, which no other transaction knows.
+    fn insert_numbered(&mut self, key: Key, value: Bytes);
+    /// Writes an index entry that its row's lock guards.
+    fn put_unconditional(&mut self, key: Key, value: Bytes);
+    /// Deletes an index entry that its row's lock guards.
+    fn delete_unconditional(&mut self, key: Key);
+    /// Rough size of what the transaction has written and holds in memory.
+    fn buffered_bytes(&self) -> usize {
+        0
+    }
+    /// Ranges and nodes that the transaction has touched, for EXPLAIN ANALYZE.
+    fn touched(&self) -> Vec<(RangeId, NodeId)>;
+    /// The session's own form of the transaction, for functions that run statements in it.
+    fn as_any(&mut self) -> Option<&mut (dyn Any + Send)> {
+        None
+    }
+}
+
+/// Keys with the values that [`Kv::get`] has found for them. Keys without a value are left out.
+pub(crate) fn present(
+    keys: impl IntoIterator<Item = Key>,
+    values: Vec<Option<Bytes>>,
+) -> impl Iterator<Item = (Key, Bytes)> {
+    keys.into_iter().zip(values).filter_map(|(key, value)| Some((key, value?)))
+}
+
+/// Keys in the order in which they are locked, each once.
+pub(crate) fn lock_order<'k>(keys: impl IntoIterator<Item = &'k Key>) -> Vec<Key> {
+    // Keys are locked in their own order, so that two statements do not wait for each other.
+    let sorted: BTreeSet<Key> = keys.into_iter().cloned().collect();
+    sorted.into_iter().collect()
+}
+
+/// Whether a lock has found that a row has changed since the statement's snapshot.
+pub(crate) fn is_changed(locked: &TxnLocked) -> bool {
+    matches!(locked, TxnLocked::Held { changed: true, .. } | TxnLocked::Younger)
+}
+
+impl Kv for Txn {
+    fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>> {
+        Box::pin(Txn::get(self, keys))
+    }
+
+    fn scan(&mut self, request: TxnScan) -> BoxFuture<'_, KvResult<TxnScanPage>> {
+        Box::pin(Txn::scan(self, request))
+    }
+
+    fn probe(&mut self, spans: Vec<Span>) -> BoxFuture<'_, KvResult<Vec<(Key, Bytes)>>> {
+        Box::pin(Txn::probe(self, spans))
+    }
+
+    fn lock(
+        &mut self,
+        keys: Vec<Key>,
+        strength: LockStrength,
+        wait: LockWait,
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        Box::pin(Txn::lock_rows(self, keys, strength, wait))
+    }
+
+    fn lock_free(
+        &mut self,
+        keys: Vec<Key>,
+        taken: Option<LockStrength>,
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        Box::pin(Txn::lock_free(self, keys, taken))
+    }
+
+    fn hold(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(Txn::hold(self, keys))
+    }
+
+    fn read_newest(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(Txn::read_newest(self))
+    }
+
+    fn lock_as_seen(&mut self, on: bool) {
+        Txn::lock_as_seen(self, on);
+    }
+
+    fn read_snapshot(&mut self) {
+        Txn::read_snapshot(self);
+    }
+
+    fn hide_writes(&mut self, on: bool) {
+        Txn::hide_writes(self, on);
+    }
+
+    fn is_hidden(&self, key: &Key) -> bool {
+        Txn::is_hidden(self, key)
+    }
+
+    fn is_changed_by_function(&self, key: &Key) -> bool {
+        Txn::is_changed_by_function(self, key)
+    }
+
+    fn put(&mut self, key: Key, value: Bytes) {
+        Txn::put(self, key, value);
+    }
+
+    fn delete(&mut self, key: Key) {
+        Txn::delete(self, key);
+    }
+
+    fn insert(&mut self, key: Key, value: Bytes) {
+        Txn::insert(self, key, value);
+    }
+
+    fn insert_numbered(&mut self, key: Key, value: Bytes) {
+        Txn::insert_numbered(self, key, value);
+    }
+
+    fn put_unconditional(&mut self, key: Key, value: Bytes) {
+        Txn::put_unconditional(self, key, value);
+    }
+
+    fn delete_unconditional(&mut self, key: Key) {
+        Txn::delete_unconditional(self, key);
+    }
+
+    fn buffered_bytes(&self) -> usize {
+        Txn::buffered_bytes(self)
+    }
+
+    fn touched(&self) -> Vec<(RangeId, NodeId)> {
+        Txn::touched(self).touched.clone()
+    }
+
+    fn as_any(&mut self) -> Option<&mut (dyn Any + Send)> {
+        Some(self)
+    }
+}

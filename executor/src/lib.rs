@@ -1,0 +1,209 @@
+//! Running plans: operators that pull column batches from each other.
+//!
+//! A plan is built once and shared; an [`Execution`] is one run of it with parameter values. It is
+//! a value that the session holds and polls for batches: a suspended portal is an `Execution` that
+//! the session does not poll.
+//!
+//! ```text
+//! let plan = planner::plan(binder::bind_statement(..)?, &context)?;   // once
+//! let mut run = executor::start(&plan, params, context);              // per Execute
+//! while let Some(batch) = run.next_batch(&mut txn).await? { .. }      // batch.row(i) -> Vec<Datum>
+//! run.rows_affected()
+//! ```
+//!
+//! Errors: [`ExecError::Sql`] is the client's; [`ExecError::Restart`] asks the session to roll back
+//! to the statement's savepoint and run it again at a fresh snapshot; [`ExecError::Kv`] is the
+//! store's, which the session decides about (retry, 40001, 57P03, ...).
+
+mod awaited;
+mod cte;
+mod deep;
+pub mod errors;
+pub mod explain;
+mod grouping;
+pub mod host;
+mod keys;
+pub mod kv;
+mod one_time;
+mod op;
+mod point;
+pub mod pushdown;
+mod row_expr;
+mod rows;
+mod runtime_filters;
+mod simple;
+mod sort;
+pub mod spill;
+mod state;
+mod subplan;
+mod write;
+
+pub use deep::Deep;
+pub use errors::{ExecError, ExecResult};
+pub use host::{Acting, Firing, Host, Surroundings, TriggerEvent, WantedRows};
+pub use keys::KeySet;
+pub use kv::Kv;
+pub use op::{Operator, build, key_set};
+pub use point::PointRead;
+pub use row_expr::RowExpr;
+pub use simple::{is_calculated, is_simple, simple_row};
+pub use sort::buffer::SortBuffer;
+pub use state::{Cx, NodeStats, RuleResult, SortUse, State};
+pub use write::{
+    Action, Change, Deferred, PartialIndexes, References, TransitionTables, transaction_too_large,
+};
+
+use plan::Plan;
+use plan::batch::Batch;
+use std::sync::Arc;
+use types::{Datum, Settings};
+
+/// What a run needs from the session.
+pub struct Context {
+    /// The session.
+    pub host: Arc<dyn Surroundings>,
+    /// Its settings, times included.
+    pub settings: Settings,
+}
+
+/// One run of a plan.
+pub struct Execution {
+    plan: Arc<Plan>,
+    root: Box<dyn Operator>,
+    state: State,
+    phase: Phase,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    New,
+    Running,
+    Done,
+}
+
+/// Begins a run. Nothing is read or written before the first [`Execution::next_batch`].
+pub fn start(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> Execution {
+    tracing::trace!(target: "statement", "executor::start");
+    let state = State::new(plan, params, context);
+    Execution { root: build(&plan.root), plan: plan.clone(), state, phase: Phase::New }
+}
+
+impl Execution {
+    /// The next rows; `None` at the end. A write without RETURNING gives no rows: its work is done
+    /// when this answers `None`.
+    pub async fn next_batch(&mut self, txn: &mut dyn Kv) -> ExecResult<Option<Batch>> {
+        if self.phase == Phase::Done {
+            return Ok(None);
+        }
+        if let Some(error) = self.state.host.interrupted() {
+            return Err(error.into());
+        }
+
+        // PREPARE accepts `SELECT 1 / 0`. The statement fails each time it is executed.
+        if let Some(error) = &self.plan.fails {
+            return Err(error.clone().into());
+        }
+        if self.plan.explain.is_some() {
+            self.phase = Phase::Done;
+            let lines = explain::run(self, txn).await?;
+            return Ok(Some(lines));
+        }
+        self.pull(txn).await
+    }
+
+    /// Pulls from the plan itself, also under EXPLAIN ANALYZE.
+    pub async fn pull(&mut self, txn: &mut dyn Kv) -> ExecResult<Option<Batch>> {
+        let plan = self.plan.clone();
+        let mut cx = Cx { txn, state: &mut self.state };
+        if self.phase == Phase::New {
+            self.phase = Phase::Running;
+            // A statement must not meet the rows that it has written itself.
+            cx.txn.hide_writes(plan.hides_writes);
+        }
+
+        // Without RETURNING, the rows of a write are not for the client.
+        let silent = plan.output.is_empty() && plan.command != plan::Command::Select;
+
+        loop {
+            match self.root.next(&plan.root, &mut cx).await? {
+                Some(_) if silent => {}
+                Some(batch) if batch.rows == 0 => {}
+                Some(batch) => return Ok(Some(batch)),
+                None => {
+                    // Foreign keys and triggers look at the result of the whole statement.
+                    write::check_references(&mut cx).await?;
+                    self.phase = Phase::Done;
+                    return Ok(None);
+                }
+            }
+        }
+    }
+
+    /// Runs a statement inside of another one; what its writes mean for foreign keys is the other's.
+    async fn run_inside(&mut self, txn: &mut dyn Kv) -> ExecResult<References> {
+        let plan = self.plan.clone();
+        let mut cx = Cx { txn, state: &mut self.state };
+        cx.txn.hide_writes(plan.hides_writes);
+        while self.root.next(&plan.root, &mut cx).await?.is_some() {}
+        self.phase = Phase::Done;
+        Ok(std::mem::take(&mut self.state.references))
+    }
+
+    /// Runs a query inside of another statement, for its rows.
+    async fn rows_inside(&mut self, txn: &mut dyn Kv) -> ExecResult<Vec<Vec<Datum>>> {
+        txn.hide_writes(self.plan.hides_writes);
+        self.rows_beside(txn).await
+    }
+
+    /// The same in the midst of a statement that goes on to write: what is hidden from that one stays hidden.
+    async fn rows_beside(&mut self, txn: &mut dyn Kv) -> ExecResult<Vec<Vec<Datum>>> {
+        let plan = self.plan.clone();
+        let mut cx = Cx { txn, state: &mut self.state };
+        let mut out = Vec::new();
+        while let Some(batch) = self.root.next(&plan.root, &mut cx).await? {
+            out.extend((0..batch.rows).map(|at| batch.row(at)));
+        }
+        self.phase = Phase::Done;
+        Ok(out)
+    }
+
+    /// What deferred constraints have to say at the end of the transaction, taken out.
+    pub fn take_deferred(&mut self) -> Deferred {
+        self.state.references.take_deferred()
+    }
+
+    /// The rows of queries that rules have added, taken out.
+    pub fn take_rule_results(&mut self) -> Vec<RuleResult> {
+        std::mem::take(&mut self.state.rule_results)
+    }
+
+    /// Rows written, or those of the outermost write.
+    pub fn rows_affected(&self) -> u64 {
+        self.state.affected
+    }
+
+    pub fn plan(&self) -> &Arc<Plan> {
+        &self.plan
+    }
+
+    pub fn state(&self) -> &State {
+        &self.state
+    }
+
+    pub fn reopen(&mut self) {
+        self.phase = Phase::New;
+    }
+}
+
+impl Drop for Execution {
+    fn drop(&mut self) {
+        // The operators of a cancelled statement may hold millions of values.
+        if self.state.holds_much() {
+            let operators = std::mem::replace(&mut self.root, op::ended());
+            self.state.host.free_apart(Box::new(operators));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

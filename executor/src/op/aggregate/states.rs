@@ -1,0 +1,256 @@
+//! Groups and the states of their aggregates, column by column.
+
+use super::call::{Call, is_plain};
+use crate::grouping::{self, Runs};
+use functions::vector::Vector;
+use plan::batch::Batch;
+use plan::eval::group_table::GroupTable;
+use plan::eval::{BatchRow, Env, eval_columns, hash_key};
+use plan::physical::AggregateNode;
+use std::ops::Range;
+use std::sync::Arc;
+use types::{Datum, SqlResult, SqlType};
+
+/// Bytes that a state takes.
+const STATE_BYTES: usize = 48;
+
+/// All groups of an aggregation.
+#[derive(Default)]
+pub(super) struct Table {
+    sets: Vec<GroupingSet>,
+    /// Number of the grouping set of each group.
+    set_of: Vec<u32>,
+    /// The values of the groups, by grouping expression; NULL where their set leaves it out.
+    values: Vec<Vector>,
+    calls: Vec<Call>,
+    /// Bytes of what the calls have put aside.
+    aside: usize,
+    /// Scratch of [`Runs::new`].
+    runs: Vec<u32>,
+}
+
+/// One of the GROUPING SETS; mostly the only one.
+struct GroupingSet {
+    /// Places of its grouping expressions.
+    columns: Vec<usize>,
+    /// Its groups, and their numbers among all.
+    table: GroupTable,
+    numbers: Vec<usize>,
+}
+
+impl GroupingSet {
+    fn new(columns: Vec<usize>) -> GroupingSet {
+        GroupingSet { columns, table: GroupTable::default(), numbers: Vec::new() }
+    }
+}
+
+/// The evaluated arguments of each call over a batch.
+type Arguments = Vec<Vec<Arc<Vector>>>;
+
+impl Table {
+    /// Without groups.
+    pub(super) fn new(plan: &AggregateNode) -> Table {
+        // A plain GROUP BY is one set with all expressions.
+        let all = || vec![(0..plan.groups.len()).collect()];
+
+        Table {
+            sets: plan.sets.clone().unwrap_or_else(all).into_iter().map(GroupingSet::new).collect(),
+            set_of: Vec::new(),
+            values: plan.groups.iter().map(|group| Vector::for_type(group.ty.oid, 0)).collect(),
+            calls: plan.calls.iter().map(Call::new).collect(),
+            aside: 0,
+            runs: Vec::new(),
+        }
+    }
+
+    /// A set without columns has its one group even if there are no rows.
+    pub(super) fn add_empty_sets(&mut self) {
+        for set in 0..self.sets.len() {
+            if self.sets[set].columns.is_empty() {
+                self.group(set, &[], |_| Datum::Null);
+            }
+        }
+        self.grow();
+    }
+
+    /// How many grouping sets there are.
+    pub(super) fn set_count(&self) -> usize {
+        self.sets.len()
+    }
+
+    /// The grouping expressions of a set, by their places.
+    pub(super) fn columns_of(&self, set: usize) -> &[usize] {
+        &self.sets[set].columns
+    }
+
+    /// Whether a set has the group with this key.
+    pub(super) fn has_group(&self, set: usize, key: &[u8]) -> bool {
+        self.sets[set].table.contains(key)
+    }
+
+    /// How many groups there are.
+    pub(super) fn len(&self) -> usize {
+        self.set_of.len()
+    }
+
+    /// Bytes held, roughly. The values take about as much as the keys.
+    pub(super) fn memory(&self) -> usize {
+        let keys: usize = self.sets.iter().map(|set| set.table.memory()).sum();
+        let gathered: usize = self.calls.iter().map(Call::gathered).sum();
+        2 * keys + self.len() * self.calls.len() * STATE_BYTES + gathered + self.aside
+    }
+
+    /// Bytes of what the calls have put aside.
+    pub(super) fn aside(&self) -> usize {
+        self.aside
+    }
+
+    /// An aggregate of all groups.
+    pub(super) fn call(&mut self, at: usize) -> &mut Call {
+        &mut self.calls[at]
+    }
+
+    /// Called when all that was put aside has been taken.
+    pub(super) fn forget_aside(&mut self) {
+        self.aside = 0;
+        self.calls.iter_mut().for_each(Call::wait);
+    }
+
+    /// Takes rows into the groups of these grouping sets.
+    pub(super) fn push(
+        &mut self,
+        plan: &AggregateNode,
+        sets: Range<usize>,
+        batch: &Batch,
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        // The groups and arguments are the same for all grouping sets.
+        let columns = eval_columns(&plan.groups, batch, env)?;
+        let args = arguments(plan, batch, env)?;
+        for set in sets {
+            let groups = self.groups_of(set, &columns, batch.rows, plan)?;
+            // Shards have aggregated the rows already and send the states.
+            if plan.merges {
+                self.merge(&groups, &batch.columns[plan.groups.len()..])?;
+                continue;
+            }
+
+            self.runs.resize(self.len(), 0);
+            let runs = Runs::new(&groups, &mut self.runs);
+            for (at, slot) in plan.calls.iter().enumerate() {
+                let call = &mut self.calls[at];
+                if is_plain(slot) {
+                    let context = env.context().typed(&call.types, slot.ty);
+                    let states = &mut *call.states;
+                    grouping::update(states, &args[at], runs.as_ref(), &groups, &context)?;
+                    continue;
+                }
+
+                // FILTER, DISTINCT and ORDER BY decide about each row on its own.
+                for (row, group) in groups.iter().enumerate() {
+                    let here = BatchRow { batch, row };
+                    self.aside += call.update(slot, *group, &args[at], &here, env)?;
+                }
+            }
+        }
+
+        Ok(())
+    }
+
+    /// The group of each row in one of the grouping sets; new ones are added.
+    fn groups_of(
+        &mut self,
+        set: usize,
+        columns: &[Arc<Vector>],
+        rows: usize,
+        plan: &AggregateNode,
+    ) -> SqlResult<Vec<usize>> {
+        let mut groups = Vec::with_capacity(rows);
+        let mut key = Vec::new();
+        for row in 0..rows {
+            key.clear();
+            for &column in &self.sets[set].columns {
+                hash_key::put_cell(&columns[column], row, plan.groups[column].ty, &mut key)?;
+            }
+            groups.push(self.group(set, &key, |column| columns[column].get(row)));
+        }
+
+        // New groups need their states before rows are taken in.
+        self.grow();
+        Ok(groups)
+    }
+
+    /// The number of a group by its key; `value` gives the values of a new one.
+    fn group(&mut self, set: usize, key: &[u8], value: impl Fn(usize) -> Datum) -> usize {
+        let GroupingSet { columns, table, numbers } = &mut self.sets[set];
+        let (place, is_new) = table.number(key);
+        if is_new {
+            numbers.push(self.set_of.len());
+            self.set_of.push(set as u32);
+
+            // `GROUP BY ROLLUP (a, b)`: in the groups of `(a)`, b is NULL.
+            for (at, values) in self.values.iter_mut().enumerate() {
+                values.push(if columns.contains(&at) { value(at) } else { Datum::Null });
+            }
+        }
+        numbers[place]
+    }
+
+    /// Gives every group its states.
+    fn grow(&mut self) {
+        let groups = self.set_of.len();
+        self.calls.iter_mut().for_each(|call| call.states.grow(groups));
+    }
+
+    /// Takes the states that shards have sent.
+    fn merge(&mut self, groups: &[usize], encoded: &[Arc<Vector>]) -> SqlResult<()> {
+        for (call, column) in self.calls.iter_mut().zip(encoded) {
+            for (row, group) in groups.iter().enumerate() {
+                if let Datum::Bytea(encoded) = column.get(row) {
+                    call.states.get(*group).merge(&encoded)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Some of the groups with the values of their aggregates.
+    pub(super) fn finish(
+        &mut self,
+        plan: &AggregateNode,
+        groups: Range<usize>,
+        types: &[SqlType],
+        env: &Env<'_>,
+    ) -> SqlResult<Batch> {
+        // The values of the groups come first, the aggregates behind them.
+        let slice = |values: &Vector| Arc::new(values.slice(groups.clone()));
+        let mut columns: Vec<Arc<Vector>> = self.values.iter().map(slice).collect();
+        for (call, slot) in self.calls.iter_mut().zip(&plan.calls) {
+            let mut column = Vector::for_type(types[columns.len()].oid, groups.len());
+            for group in groups.clone() {
+                column.push(call.finish(slot, group, env)?);
+            }
+            columns.push(Arc::new(column));
+        }
+
+        // `grouping(…)` has one value for each grouping set.
+        for mark in &plan.marks {
+            let mut column = Vector::for_type(types[columns.len()].oid, groups.len());
+            let sets = self.set_of[groups.clone()].iter();
+            sets.for_each(|set| column.push(Datum::Int4(mark[*set as usize])));
+            columns.push(Arc::new(column));
+        }
+        Ok(Batch::new(columns, groups.len()))
+    }
+}
+
+/// Evaluates the arguments of all calls. With FILTER they are evaluated only for the rows that pass.
+fn arguments(plan: &AggregateNode, batch: &Batch, env: &Env<'_>) -> SqlResult<Arguments> {
+    let mut columns = Vec::with_capacity(plan.calls.len());
+    for call in &plan.calls {
+        // When states of shards are merged, the shards have evaluated the arguments.
+        let is_needed = call.filter.is_none() && !plan.merges;
+        columns.push(if is_needed { eval_columns(&call.args, batch, env)? } else { Vec::new() });
+    }
+    Ok(columns)
+}

@@ -1,0 +1,154 @@
+//! Functions in FROM, and calls of functions of the session.
+
+use super::{Step, mismatch};
+use crate::errors::ExecResult;
+use crate::state::Cx;
+use functions::{Function, SetRows};
+use plan::HostFunction;
+use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
+use plan::eval::values::has_null;
+use plan::eval::{self, Env, Row, eval_scalars};
+use plan::expr::Expr;
+use plan::logical::FunctionSource;
+use plan::physical::{Op, PhysicalPlan};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+
+/// A function in FROM.
+#[derive(Default)]
+pub(super) struct FunctionOp {
+    rows: Option<SetRows>,
+    count: i64,
+}
+
+impl Step for FunctionOp {
+    async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        let Op::Function { source, args, ordinality, .. } = &node.op else {
+            return mismatch();
+        };
+
+        // The arguments are evaluated with the first batch, not when the plan is built.
+        if self.rows.is_none() {
+            self.rows = Some(start(source, args, node, cx).await?);
+        }
+
+        let Some(rows) = &mut self.rows else { return mismatch() };
+
+        // WITH ORDINALITY adds a column that the function does not return.
+        let width = node.types.len() - usize::from(*ordinality);
+        let mut out = BatchBuilder::new(&node.types);
+        for row in rows.by_ref().take(BATCH_ROWS) {
+            let mut row = spread(row?, &node.types[..width])?;
+            self.count += 1;
+            if *ordinality {
+                row.push(Datum::Int8(self.count));
+            }
+            out.push(row);
+        }
+        Ok((out.rows() > 0).then(|| out.finish()))
+    }
+}
+
+/// A row value stands for its fields where columns of other types are expected.
+fn spread(row: Vec<Datum>, columns: &[SqlType]) -> SqlResult<Vec<Datum>> {
+    let mut row = match (row.as_slice(), columns) {
+        // The only column has the type of the row itself.
+        ([Datum::Record(_)], [only]) if is_row(only) => row,
+        // The query names the columns itself: `f() AS t(a int, b text)`.
+        ([Datum::Record(record)], _) if record.values.len() != columns.len() => {
+            return Err(row_mismatch(record.values.len(), columns.len()));
+        }
+        ([Datum::Record(record)], _) => record.values.clone(),
+        _ => row,
+    };
+    row.resize(columns.len(), Datum::Null);
+    Ok(row)
+}
+
+fn is_row(ty: &SqlType) -> bool {
+    let base = types::base_oid(ty.oid);
+    base == types::oid::RECORD || types::fields_of(base).is_some()
+}
+
+fn row_mismatch(have: usize, want: usize) -> SqlError {
+    let message = "function return row and query-specified return row do not match";
+    let detail = format!("Returned row contains {have} attributes, but query expects {want}.");
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message).with_detail(detail)
+}
+
+/// A set with one row.
+pub(super) fn one_row(values: Vec<Datum>) -> SetRows {
+    Box::new(std::iter::once(Ok(values)))
+}
+
+async fn start(
+    source: &FunctionSource,
+    args: &[Expr],
+    node: &PhysicalPlan,
+    cx: &mut Cx<'_>,
+) -> ExecResult<SetRows> {
+    let values = |env: &Env<'_>| eval_scalars(args, env);
+
+    match source {
+        // A function without a set gives one row with its value.
+        FunctionSource::Scalar => Ok(one_row(cx.evaluate(values).await?)),
+        FunctionSource::Set(function) => {
+            let none: &[Datum] = &[];
+            let ty = node.types.first().copied().unwrap_or(SqlType::UNKNOWN);
+            start_set(function, args, none, ty, cx).await
+        }
+        FunctionSource::Host(function) => {
+            let values = cx.evaluate(values).await?;
+            host_rows(function, values, cx).await
+        }
+    }
+}
+
+/// Calls a built-in function that returns a set.
+pub(super) async fn start_set<R: Row + Sync + ?Sized>(
+    function: &'static Function,
+    args: &[Expr],
+    row: &R,
+    ty: SqlType,
+    cx: &mut Cx<'_>,
+) -> ExecResult<SetRows> {
+    let types: Vec<SqlType> = args.iter().map(|a| a.ty).collect();
+    let start =
+        |env: &Env<'_>| eval::invoke_set(function, &eval::values(args, row, env)?, &types, ty, env);
+
+    let rows = cx.evaluate(start).await?;
+    cx.state.note_set(rows.size_hint().0);
+    Ok(rows)
+}
+
+/// The rows of a function of the session: those of a set, or one with its value.
+pub(super) async fn host_rows(
+    function: &HostFunction,
+    args: Vec<Datum>,
+    cx: &mut Cx<'_>,
+) -> ExecResult<SetRows> {
+    // A strict function is not called with a NULL: it has no rows, or NULL for its value.
+    let is_null = function.strict && has_null(&args);
+    if is_null && function.returns_set {
+        return Ok(Box::new(std::iter::empty()));
+    }
+    if is_null {
+        return Ok(one_row(vec![Datum::Null]));
+    }
+
+    let host = cx.state.host.clone();
+    let rows = host.call_rows(function, args, cx.txn).await?;
+    Ok(Box::new(rows.into_iter().map(Ok)))
+}
+
+/// Calls a function of the session for one value.
+pub(crate) async fn call_host(
+    function: &HostFunction,
+    args: Vec<Datum>,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Datum> {
+    if function.strict && has_null(&args) {
+        return Ok(Datum::Null);
+    }
+    let host = cx.state.host.clone();
+    host.call(function, args, cx.txn).await
+}

@@ -1,0 +1,59 @@
+//! Rows that the session makes up, such as those of `pg_class`.
+
+use super::{Step, mismatch};
+use crate::errors::ExecResult;
+use crate::host::WantedRows;
+use crate::state::Cx;
+use plan::batch::{Batch, BatchBuilder};
+use plan::eval::{Env, eval_scalar};
+use plan::physical::{KeyColumn, Op, PhysicalPlan};
+use types::{Datum, SqlResult};
+
+/// Rows of a virtual table or a sequence.
+#[derive(Default)]
+pub(super) struct HostRowsOp {
+    done: bool,
+}
+
+impl Step for HostRowsOp {
+    async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        let Op::HostRows { relation, columns, equal, .. } = &node.op else {
+            return mismatch();
+        };
+
+        // The session gives all rows at once.
+        if std::mem::replace(&mut self.done, true) {
+            return Ok(None);
+        }
+
+        // The host can leave out rows whose keys have other values.
+        let keys = |env: &Env<'_>| -> SqlResult<Vec<(usize, Vec<Datum>)>> {
+            equal.iter().map(|(place, key)| Ok((*place, key_values(key, env)?))).collect()
+        };
+        let mut equal = cx.evaluate(keys).await?;
+
+        // The same for rows without a partner in a join.
+        let runtime_filters = cx.state.runtime_filters.of_made(node.id);
+        equal.extend(runtime_filters.map(|(slot, keys)| (columns[slot], keys.to_vec())));
+
+        let host = cx.state.host.clone();
+        let rows = host.rows(&WantedRows { relation, columns, equal: &equal }).await?;
+
+        let mut out = BatchBuilder::new(&node.types);
+        rows.into_iter().for_each(|row| out.push(row));
+        Ok(Some(out.finish()))
+    }
+}
+
+/// The values that a key column may have.
+fn key_values(key: &KeyColumn, env: &Env<'_>) -> SqlResult<Vec<Datum>> {
+    let mut out = Vec::with_capacity(key.values.len());
+    for value in &key.values {
+        match eval_scalar(value, env)? {
+            // `a = ANY ($1)`: the column may have the value of any element.
+            Datum::Array(array) if key.is_array => out.extend(array.values.iter().cloned()),
+            value => out.push(value),
+        }
+    }
+    Ok(out)
+}

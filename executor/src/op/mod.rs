@@ -1,0 +1,221 @@
+//! The operators. Each holds its own state; the plan node it runs is handed in on every call, so
+//! that a plan is shared by all its executions.
+
+mod aggregate;
+mod basic;
+mod distinct;
+mod fragment;
+mod function;
+mod hash_join;
+mod host_rows;
+mod join;
+mod limit;
+mod lock;
+mod lookup_join;
+mod materialize;
+mod nested_loop;
+mod portions;
+mod prefetch;
+mod project_set;
+mod scan;
+mod search;
+mod set_op;
+mod sort;
+mod steps;
+mod window;
+mod with;
+
+pub(crate) use function::call_host;
+pub(crate) use hash_join::build::BuildSide;
+pub(crate) use limit::bounds;
+pub(crate) use prefetch::{PrefetchedRows, Prefetcher};
+pub use scan::key_set;
+
+use crate::deep::Deep;
+use crate::errors::{ExecResult, wrong_node};
+use crate::spill::Store;
+use crate::state::Cx;
+use crate::write::{DeleteOp, InheritedWriteOp, InsertOp, MergeOp, UpdateOp};
+use base::BoxFuture;
+use plan::batch::Batch;
+use plan::physical::{Op, PhysicalPlan};
+use plan::walk::{deep, is_deep};
+
+/// A running operator.
+pub trait Operator: Send {
+    /// The next rows; `None` at the end, and then no more calls.
+    fn next<'a>(
+        &'a mut self,
+        node: &'a PhysicalPlan,
+        cx: &'a mut Cx<'_>,
+    ) -> BoxFuture<'a, ExecResult<Option<Batch>>>;
+}
+
+/// What an operator does for its next rows. This is how operators are written: it makes them an
+/// [`Operator`], which can be called without knowing which one it is.
+pub(crate) trait Step: Send {
+    /// As [`Operator::next`].
+    fn step(
+        &mut self,
+        node: &PhysicalPlan,
+        cx: &mut Cx<'_>,
+    ) -> impl Future<Output = ExecResult<Option<Batch>>> + Send;
+}
+
+impl<T: Step> Operator for T {
+    fn next<'a>(
+        &'a mut self,
+        node: &'a PhysicalPlan,
+        cx: &'a mut Cx<'_>,
+    ) -> BoxFuture<'a, ExecResult<Option<Batch>>> {
+        Box::pin(self.step(node, cx))
+    }
+}
+
+/// Starts an operator.
+pub fn build(node: &PhysicalPlan) -> Box<dyn Operator> {
+    let inner = deep(|| build_inner(node));
+    Box::new(CountingOp { inner, started: false })
+}
+
+/// Takes the place of operators that are not called any more.
+pub(crate) fn ended() -> Box<dyn Operator> {
+    Box::new(basic::ValuesOp::default())
+}
+
+fn build_inner(node: &PhysicalPlan) -> Box<dyn Operator> {
+    match &node.op {
+        // `Unit` gives one row without columns, `Empty` gives no row.
+        Op::Unit | Op::Empty | Op::Values { .. } => Box::new(basic::ValuesOp::default()),
+        Op::Scan(scan) => Box::new(scan::ScanOp::new(scan)),
+        Op::HostRows { .. } => Box::new(host_rows::HostRowsOp::default()),
+        Op::Function { .. } => Box::new(function::FunctionOp::default()),
+        Op::CteScan { .. } => Box::new(with::CteScanOp::default()),
+        Op::Materialize { .. } => Box::new(materialize::MaterializeOp::default()),
+        Op::Filter { input, .. } => {
+            Box::new(basic::FilterOp { input: portions::Portions::new(build(input)), rest: None })
+        }
+        Op::Project { input, .. } => {
+            Box::new(basic::ProjectOp { input: portions::Portions::new(build(input)) })
+        }
+        Op::Aggregate(a) => Box::new(aggregate::AggregateOp::new(build(&a.input))),
+        Op::Window { input, .. } => Box::new(window::WindowOp::new(build(input))),
+        Op::ProjectSet { input, .. } => Box::new(project_set::ProjectSetOp::new(build(input))),
+        Op::HashJoin(join) => {
+            Box::new(hash_join::HashJoinOp::new(build(&join.left), build(&join.right)))
+        }
+        Op::LookupJoin(join) => Box::new(lookup_join::LookupOp::new(build(&join.left))),
+        Op::NestedLoop(join) => {
+            // A lateral side is started anew for each left row.
+            let right = (!join.lateral).then(|| build(&join.right));
+            Box::new(nested_loop::NestedOp::new(build(&join.left), right))
+        }
+        Op::Sort { input, .. } => Box::new(sort::SortOp::new(build(input))),
+        Op::Limit { input, .. } => Box::new(limit::LimitOp::new(build(input))),
+        Op::Distinct { input, .. } => Box::new(distinct::DistinctOp::new(build(input))),
+        Op::Append { inputs } => {
+            Box::new(basic::AppendOp { inputs: inputs.iter().map(build).collect(), at: 0 })
+        }
+        Op::SetOp { left, right, .. } => Box::new(set_op::SetOpOp::new(build(left), build(right))),
+        Op::Recursive { base, .. } => Box::new(with::RecursiveOp::new(build(base))),
+        Op::Lock { input, .. } => Box::new(lock::LockOp::new(build(input))),
+        Op::With { body, .. } => Box::new(with::WithOp { body: build(body), started: false }),
+        Op::Steps { .. } => Box::new(steps::StepsOp::default()),
+        Op::Insert(insert) => Box::new(InsertOp::new(build(&insert.input))),
+        Op::Update(update) => Box::new(UpdateOp::new(build(&update.input))),
+        Op::Delete(delete) => Box::new(DeleteOp::new(build(&delete.input))),
+        Op::Merge(merge) => Box::new(MergeOp::new(build(&merge.input))),
+        Op::InheritedWrite(spread) => Box::new(InheritedWriteOp::new(build(&spread.input))),
+    }
+}
+
+/// Where a statement pauses or ends, between two batches of any operator. Counts for EXPLAIN ANALYZE.
+struct CountingOp {
+    inner: Box<dyn Operator>,
+    started: bool,
+}
+
+impl CountingOp {
+    /// The next rows of the operator itself. It polls those below it, so a deep plan may need more stack than there is.
+    fn pull<'a>(
+        &'a mut self,
+        node: &'a PhysicalPlan,
+        cx: &'a mut Cx<'_>,
+    ) -> BoxFuture<'a, ExecResult<Option<Batch>>> {
+        let next = self.inner.next(node, cx);
+        if is_deep() { Box::pin(Deep::new(next)) } else { next }
+    }
+}
+
+impl Operator for CountingOp {
+    fn next<'a>(
+        &'a mut self,
+        node: &'a PhysicalPlan,
+        cx: &'a mut Cx<'_>,
+    ) -> BoxFuture<'a, ExecResult<Option<Batch>>> {
+        // The client has cancelled the statement, for example, or its time is over.
+        if let Some(error) = cx.state.host.interrupted() {
+            return Box::pin(std::future::ready(Err(error.into())));
+        }
+
+        // Most calls need neither a pause nor statistics, and should not cost a further allocation.
+        let is_turn_over = cx.state.host.is_turn_over();
+        if cx.state.stats.is_none() && !is_turn_over {
+            return self.pull(node, cx);
+        }
+
+        Box::pin(async move {
+            cx.state.give_way().await;
+            if cx.state.stats.is_none() {
+                return self.pull(node, cx).await;
+            }
+
+            let before = cx.state.host.functions().clock_timestamp();
+            let batch = self.pull(node, cx).await?;
+            let after = cx.state.host.functions().clock_timestamp();
+
+            // A lateral side is built anew for each left row, and each of these runs is a loop.
+            let first = !std::mem::replace(&mut self.started, true);
+            if let Some(stats) = cx.state.stats_of(node.id) {
+                stats.loops += u64::from(first);
+                stats.rows += batch.as_ref().map_or(0, |b| b.rows as u64);
+                stats.micros += after - before;
+            }
+            Ok(batch)
+        })
+    }
+}
+
+/// Pulls everything from an operator, accounting for the memory.
+pub(crate) async fn drain(
+    operator: &mut Box<dyn Operator>,
+    node: &PhysicalPlan,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Vec<Batch>> {
+    let mut out = Vec::new();
+    while let Some(batch) = operator.next(node, cx).await? {
+        if batch.rows > 0 {
+            // A statement that needs too much memory fails here.
+            cx.state.charge(batch.memory())?;
+            out.push(batch);
+        }
+    }
+    Ok(out)
+}
+
+/// Pulls everything from an operator, to be read again and again.
+async fn keep(
+    operator: &mut Box<dyn Operator>,
+    node: &PhysicalPlan,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Store> {
+    let mut out = Store::default();
+    while let Some(batch) = operator.next(node, cx).await? {
+        out.push(batch, cx.state).await?;
+    }
+    Ok(out)
+}
+
+pub(crate) fn mismatch<T>() -> ExecResult<T> {
+    Err(wrong_node())
+}

@@ -1,0 +1,105 @@
+//! The input of an operator that computes expressions, in batches of a size that suits them.
+//!
+//! `length(repeat(name, 1000000))` over a full batch would hold a thousand values of megabytes
+//! each. So an operator that makes texts tries a few rows first, and then takes as many as fit.
+
+use super::Operator;
+use crate::errors::ExecResult;
+use crate::state::{Cx, State};
+use plan::batch::Batch;
+use plan::expr::{Expr, ExprKind};
+use plan::physical::{Op, PhysicalPlan};
+use types::oid;
+
+/// Bytes that the largest computed column of a batch should not exceed.
+const COLUMN_BYTES: usize = 8 << 20;
+
+/// Rows with which an operator finds out how large its values are.
+const TRIAL_ROWS: usize = 2;
+
+/// After large values, each batch is at most so many times larger than the one before it.
+const GROWTH: usize = 2;
+
+/// Cuts the batches of an input.
+pub(super) struct Portions {
+    input: Box<dyn Operator>,
+    /// A batch that is given in portions, and its next row.
+    rest: Option<(Batch, usize)>,
+    /// Most rows of the next portion.
+    rows_max: usize,
+    /// The size of the values is known, or does not matter.
+    is_tried: bool,
+}
+
+impl Portions {
+    pub(super) fn new(input: Box<dyn Operator>) -> Portions {
+        Portions { input, rest: None, rows_max: usize::MAX, is_tried: false }
+    }
+
+    /// The next rows of `input` for the operator `owner`. They come one by one if `exprs` call
+    /// functions that see what was done to the rows before.
+    pub(super) async fn next(
+        &mut self,
+        owner: &PhysicalPlan,
+        input: &PhysicalPlan,
+        exprs: &[Expr],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
+        let (batch, at) = match self.rest.take() {
+            Some(rest) => {
+                cx.state.pause().await?;
+                rest
+            }
+            None => match self.input.next(input, cx).await? {
+                Some(batch) => (batch, 0),
+                None => return Ok(None),
+            },
+        };
+
+        let is_single = cx.state.plan.row_by_row && exprs.iter().any(|e| cx.depends_on_row(e));
+        let most = if is_single { 1 } else { self.most_rows(owner, batch.rows) };
+        if at == 0 && batch.rows <= most {
+            return Ok(Some(batch));
+        }
+
+        let portion = batch.slice(at, most.min(batch.rows - at));
+        let next = at + portion.rows;
+        self.rest = (next < batch.rows).then_some((batch, next));
+        Ok(Some(portion))
+    }
+
+    /// Most rows to take now of a batch that has so many.
+    fn most_rows(&mut self, owner: &PhysicalPlan, rows: usize) -> usize {
+        let is_first = rows > TRIAL_ROWS && !std::mem::replace(&mut self.is_tried, true);
+        match is_first && may_make_large_values(&owner.op) {
+            true => TRIAL_ROWS.min(self.rows_max),
+            false => self.rows_max,
+        }
+    }
+
+    /// Called when the operator has computed its expressions for a portion.
+    pub(super) fn adapt(&mut self, state: &State) {
+        let fitting = COLUMN_BYTES.checked_div(state.largest.take()).unwrap_or(usize::MAX);
+        self.rows_max = fitting.clamp(1, self.rows_max.saturating_mul(GROWTH));
+    }
+}
+
+/// True if the operator calls a function or operator whose results may be of any size.
+fn may_make_large_values(op: &Op) -> bool {
+    let is_such_call = |part: &Expr| {
+        let ty = part.ty.oid;
+        matches!(part.kind, ExprKind::Call(..))
+            && (matches!(ty, oid::TEXT | oid::BYTEA) || types::element_of(ty).is_some())
+    };
+    let has_such_call = |expr: &Expr| expr.any(&is_such_call);
+
+    match op {
+        Op::Filter { predicate, .. } => has_such_call(predicate),
+        Op::Project { exprs, .. } => exprs.iter().any(has_such_call),
+        Op::Aggregate(plan) => {
+            let args = plan.calls.iter().flat_map(|call| &call.args);
+            plan.groups.iter().chain(args).any(has_such_call)
+        }
+        _ => false,
+    }
+}

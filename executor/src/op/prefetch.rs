@@ -1,0 +1,228 @@
+//! Prefetching for subqueries that run for each row: what all of them look up by key is fetched with few
+//! requests.
+//!
+//! ```text
+//! SELECT (SELECT name FROM b WHERE b.id = a.b) FROM a       one request for many rows of a, not one for each
+//! ```
+//!
+//! It does not hold for statements that write or call into the session: their reads may change from row to row.
+
+use super::lookup_join::{behind_entries, fetch};
+use super::scan::key_set;
+use crate::errors::ExecResult;
+use crate::keys::KeySet;
+use crate::rows::has_all_columns;
+use crate::state::Cx;
+use base::{Key, Span};
+use bytes::Bytes;
+use plan::batch::Batch;
+use plan::expr::{Expr, ExprKind};
+use plan::physical::{Awaited, KeySpec, Op, PhysicalPlan, Plan, Scan, SubPlan};
+use rustc_hash::FxHashMap;
+use std::ops::Range;
+
+/// Rows of the surrounding query for which is read at first. If that is little, it doubles each time.
+const FIRST_ROWS: usize = 16;
+const LITTLE_BYTES: usize = 256 << 10;
+const ROWS_MAX: usize = 1024;
+
+/// What scans will find, by their numbers and the key or span that they look for.
+#[derive(Default)]
+pub(crate) struct PrefetchedRows(FxHashMap<usize, FxHashMap<Place, Vec<(Key, Bytes)>>>);
+
+/// A key, or where a span starts and ends.
+type Place = (Key, Option<Key>);
+
+/// The subqueries of some expressions that are about to be computed for each row of a batch.
+pub(crate) struct Prefetcher {
+    /// By their places in the plan, with their arguments.
+    queries: Vec<(usize, Vec<Expr>)>,
+    /// The first row for which nothing was read.
+    next: usize,
+    width: usize,
+}
+
+impl PrefetchedRows {
+    /// The rows of a scan that looks for one key or span, if they were read ahead.
+    pub(super) fn rows(
+        &self,
+        scan: usize,
+        keys: &[Key],
+        spans: &[Span],
+    ) -> Option<Vec<(Key, Bytes)>> {
+        self.0.get(&scan)?.get(&place(keys, spans)?).cloned()
+    }
+}
+
+/// Only single keys and spans are remembered.
+fn place(keys: &[Key], spans: &[Span]) -> Option<Place> {
+    match (keys, spans) {
+        ([key], []) => Some((key.clone(), None)),
+        ([], [span]) => Some((span.start.clone(), Some(span.end.clone()))),
+        _ => None,
+    }
+}
+
+fn place_of(wanted: &KeySet) -> Option<Place> {
+    match wanted {
+        KeySet::Points(keys) => place(keys, &[]),
+        KeySet::Spans(spans) => place(&[], spans),
+    }
+}
+
+impl Prefetcher {
+    pub(crate) fn new<'e>(
+        exprs: impl IntoIterator<Item = &'e Expr>,
+        batch: &Batch,
+        plan: &Plan,
+    ) -> Prefetcher {
+        let mut queries = Vec::new();
+        let mut note = |e: &Expr| {
+            if let ExprKind::Awaited { at, args, once: false } = &e.kind
+                && let Some(Awaited::Query(sub)) = plan.awaited.get(*at)
+                && !lookups(sub).is_empty()
+            {
+                queries.push((*at, args[..sub.params.len()].to_vec()));
+            }
+        };
+        if plan.is_read_only && batch.rows > 1 {
+            exprs.into_iter().for_each(|expr| expr.visit(&mut note));
+        }
+        Prefetcher { queries, next: 0, width: FIRST_ROWS }
+    }
+
+    /// The expressions are about to be computed for a row.
+    pub(crate) async fn reach(
+        &mut self,
+        row: usize,
+        batch: &Batch,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        if self.queries.is_empty() || row < self.next {
+            return Ok(());
+        }
+        let to = batch.rows.min(row + self.width);
+        let plan = cx.state.plan.clone();
+        let mut bytes = 0;
+        for (at, args) in &self.queries {
+            let Some(Awaited::Query(sub)) = plan.awaited.get(*at) else { continue };
+            for (id, scan) in lookups(sub) {
+                let Some(sets) = key_sets(sub, scan, args, batch, row..to, cx) else { continue };
+                bytes += read(id, scan, &sets, cx).await?;
+            }
+        }
+
+        self.next = to;
+        if bytes < LITTLE_BYTES {
+            self.width = (self.width * 2).min(ROWS_MAX);
+        }
+        Ok(())
+    }
+}
+
+/// What a scan will look for when its subquery runs for these rows; `None` if that cannot be computed.
+fn key_sets(
+    sub: &SubPlan,
+    scan: &Scan,
+    args: &[Expr],
+    batch: &Batch,
+    rows: Range<usize>,
+    cx: &mut Cx<'_>,
+) -> Option<Vec<KeySet>> {
+    let mut sets = Vec::with_capacity(rows.len());
+    for row in rows {
+        for (outer, arg) in sub.params.iter().zip(args) {
+            cx.state.outer[*outer] = match arg.kind {
+                ExprKind::Slot(slot) => batch.get(slot, row),
+                ExprKind::Outer(further_out) => cx.state.outer[further_out].clone(),
+                _ => return None,
+            };
+        }
+
+        // Now the scan finds the keys that this outer row asks for.
+        let set = key_set(scan, &cx.state.env()).ok()?;
+        sets.extend(place_of(&set).map(|_| set));
+    }
+    Some(sets)
+}
+
+/// Reads the rows of all key sets for a scan. Answers their bytes.
+async fn read(id: usize, scan: &Scan, sets: &[KeySet], cx: &mut Cx<'_>) -> ExecResult<usize> {
+    let mut stored = fetch(sets, cx).await?;
+    if !has_all_columns(scan) {
+        stored = behind_entries(scan, stored, cx).await?;
+    }
+    cx.state.count_read(id, stored.len() as u64);
+
+    let mut found = FxHashMap::default();
+    for place in sets.iter().filter_map(place_of) {
+        let from = stored.partition_point(|row| row.place < place.0);
+        let is_inside = |at: &Key| match &place.1 {
+            Some(end) => at < end,
+            None => *at == place.0,
+        };
+        let rows = stored[from..].iter().take_while(|row| is_inside(&row.place));
+        let mut rows: Vec<(Key, Bytes)> =
+            rows.map(|row| (row.key.clone(), row.value.clone())).collect();
+
+        // This is the order in which the scan itself reads them.
+        if !scan.ordered {
+            rows.sort_by(|(a, _), (b, _)| a.cmp(b));
+        }
+        found.insert(place, rows);
+    }
+    cx.state.ahead.0.insert(id, found);
+    Ok(stored.iter().map(|row| row.value.len()).sum())
+}
+
+/// The scans of a subquery that look up few rows by values of the row around it.
+fn lookups(sub: &SubPlan) -> Vec<(usize, &Scan)> {
+    let mut found = Vec::new();
+    find(&sub.node, sub, &mut found);
+    found
+}
+
+fn find<'p>(node: &'p PhysicalPlan, sub: &SubPlan, out: &mut Vec<(usize, &'p Scan)>) {
+    match &node.op {
+        Op::Scan(scan) => {
+            // Rows that are read ahead come without locks, and in no order.
+            let is_plain = scan.lock.is_none()
+                && scan.partial.is_none()
+                && scan.top.is_none()
+                && scan.search.is_none()
+                && !scan.reverse;
+            if is_plain && scan.looks_up_few(node.rows) && is_by_argument(&scan.keys, sub) {
+                out.push((node.id, scan));
+            }
+        }
+        Op::Aggregate(plan) => find(&plan.input, sub, out),
+        Op::Filter { input, .. }
+        | Op::Project { input, .. }
+        | Op::Sort { input, .. }
+        | Op::Limit { input, .. }
+        | Op::Distinct { input, .. } => find(input, sub, out),
+        Op::LookupJoin(join) => find(&join.left, sub, out),
+        Op::HashJoin(join) => {
+            find(&join.left, sub, out);
+            find(&join.right, sub, out);
+        }
+        _ => {}
+    }
+}
+
+/// Whether keys are made of the subquery's arguments alone.
+fn is_by_argument(keys: &KeySpec, sub: &SubPlan) -> bool {
+    let values = keys.equal.iter().flat_map(|column| &column.values);
+    let range = keys.range.iter().flat_map(|range| range.low.iter().chain(&range.high));
+    let mut all = values.chain(range.map(|(value, _)| value));
+    !all.any(|e| e.any(&|part| !is_argument(part, sub)))
+}
+
+/// False for values from outside of a subquery that are not among its arguments.
+fn is_argument(part: &Expr, sub: &SubPlan) -> bool {
+    match part.kind {
+        ExprKind::Outer(outer) => sub.params.contains(&outer),
+        ExprKind::Awaited { .. } => false,
+        _ => true,
+    }
+}

@@ -1,0 +1,616 @@
+//! Scans of stored tables.
+//!
+//! Three ways to rows: keys that are known one by one, or found by a search, are fetched (or locked)
+//! directly; spans of the primary key or of a covering index run a fragment on the shards; a
+//! secondary index that does not cover the columns gives row keys, and the rows are fetched by them.
+
+use super::fragment::fragment;
+use super::limit::bounds;
+use super::{Operator, Step, mismatch, search};
+use crate::errors::{ExecError, ExecResult};
+use crate::keys::{KeySet, resolve};
+use crate::kv::present;
+use crate::one_time::Rest;
+use crate::pushdown::{KeyFilter, LocalFragment, Reader, decode_batch};
+use crate::rows::{RowDecoder, filters, has_all_columns, reader};
+use crate::state::Cx;
+use base::layout::PRIMARY_INDEX;
+use base::{Key, Span};
+use bytes::Bytes;
+use plan::batch::{BATCH_ROWS, Batch, row_count};
+use plan::eval::Env;
+use plan::expr::parts::and_parts;
+use plan::expr::{Expr, ExprKind};
+use plan::logical::RowLock;
+use plan::physical::{Op, PhysicalPlan, Scan};
+use schema::descriptor::Table;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use txn::{TxnLocked, TxnScan};
+use types::{Datum, SqlResult};
+
+/// Stretches that are read at once where the order of rows does not matter.
+const SCATTER_SPANS: usize = 16;
+
+/// A running scan.
+pub(super) struct ScanOp {
+    reader: Reader,
+    plan: Option<Work>,
+    /// Rows still wanted; `None` is all.
+    left: Option<u64>,
+    ready: VecDeque<Batch>,
+    /// Outputs of fragments that have run ahead, with the key at which each begins.
+    waiting: Vec<(Key, Bytes)>,
+}
+
+/// What is left to do.
+#[derive(Default)]
+struct Work {
+    keys: VecDeque<Key>,
+    spans: VecDeque<Span>,
+    fragment: Option<Bytes>,
+    /// In place of `fragment`, if that is too large to be sent with each page.
+    local: Option<Box<LocalFragment>>,
+}
+
+impl Work {
+    fn new(wanted: KeySet) -> Work {
+        match wanted {
+            KeySet::Points(keys) => Work { keys: keys.into(), ..Work::default() },
+            KeySet::Spans(spans) => Work { spans: spans.into(), ..Work::default() },
+        }
+    }
+
+    fn reverse(&mut self) {
+        self.keys.make_contiguous().reverse();
+        self.spans.make_contiguous().reverse();
+    }
+}
+
+/// The keys of a scan without a left row.
+pub fn key_set(scan: &Scan, env: &Env<'_>) -> SqlResult<KeySet> {
+    let none: &[Datum] = &[];
+    resolve(&scan.keys, scan.table.storage_id, scan.index, none, env)
+}
+
+impl ScanOp {
+    pub(super) fn new(scan: &Scan) -> ScanOp {
+        ScanOp {
+            reader: reader(scan, needs_key(scan)),
+            plan: None,
+            left: None,
+            ready: VecDeque::new(),
+            waiting: Vec::new(),
+        }
+    }
+
+    fn start(
+        &mut self,
+        scan: &Scan,
+        runtime_filters: &[(usize, Arc<KeyFilter>)],
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        self.left = match &scan.limit {
+            None => None,
+            Some(limit) => bounds(limit, env)?.wanted(),
+        };
+        let mut work = Work::new(key_set(scan, env)?);
+        if scan.reverse {
+            work.reverse();
+        }
+
+        // The entries of an index that lacks columns are only the way to the rows, so shards cannot
+        // filter them.
+        if has_all_columns(scan) && !work.spans.is_empty() {
+            let mut fragment = fragment(scan, env, self.left)?;
+            fragment.runtime_filters = runtime_filters.to_vec();
+            match fragment.has_huge_value() {
+                true => work.local = Some(Box::new(LocalFragment::new(fragment))),
+                false => work.fragment = Some(fragment.encode().into()),
+            }
+        }
+        self.plan = Some(work);
+        Ok(())
+    }
+
+    /// Takes the rows that were read before the subquery around the scan has begun.
+    async fn take_ahead(&mut self, id: usize, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let Some(work) = &mut self.plan else { return Ok(()) };
+        let (keys, spans) = (work.keys.make_contiguous(), work.spans.make_contiguous());
+        let Some(rows) = cx.state.ahead.rows(id, keys, spans) else { return Ok(()) };
+        *work = Work::default();
+        self.gather(scan, rows, false, cx).await
+    }
+
+    /// Replaces the whole table by the rows that an index finds.
+    async fn search(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let (Some(search), Some(work)) = (&scan.search, &mut self.plan) else { return Ok(()) };
+        if let Some(keys) = search::find(scan, search, cx).await? {
+            work.spans.clear();
+            work.keys = keys.into();
+
+            // The rows are wanted in descending order of their keys.
+            if scan.reverse {
+                work.reverse();
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Step for ScanOp {
+    async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        let Op::Scan(scan) = &node.op else { return mismatch() };
+        if self.plan.is_none() {
+            // A subquery may want no rows at all for the row around it.
+            if let Some(filter) = &scan.filter
+                && matches!(cx.rest_of(filter).await?, Rest::Never)
+            {
+                self.plan = Some(Work::default());
+                return Ok(None);
+            }
+            let runtime_filters = cx.state.runtime_filters.of_scan(node.id);
+            let started = cx.evaluate(|env| self.start(scan, &runtime_filters, env)).await;
+            if let Err(error) = started {
+                check(error, node, scan, cx).await?;
+                self.plan = Some(Work::default());
+                return Ok(None);
+            }
+            self.search(scan, cx).await?;
+            self.take_ahead(node.id, scan, cx).await?;
+        }
+
+        loop {
+            // The LIMIT is reached.
+            if self.left == Some(0) {
+                return Ok(None);
+            }
+            if let Some(batch) = self.ready.pop_front() {
+                return Ok(Some(self.limited(batch)));
+            }
+            let Some(work) = &mut self.plan else { return mismatch() };
+            if !work.keys.is_empty() {
+                let chunk = work.keys.len().min(BATCH_ROWS);
+                let keys: Vec<Key> = work.keys.drain(..chunk).collect();
+                self.points(scan, keys, cx).await?;
+            } else if let Some(span) = work.spans.pop_front() {
+                // Several spans are read at once if the order of the rows does not matter and no
+                // LIMIT ends the scan early.
+                let scatter = work.fragment.is_some() && self.left.is_none() && may_scatter(scan);
+                let more = if scatter { work.spans.len().min(SCATTER_SPANS - 1) } else { 0 };
+                let also = work.spans.drain(..more).collect();
+                self.page(node, scan, TxnScan { span, scatter, also, ..TxnScan::default() }, cx)
+                    .await?;
+            } else {
+                return Ok(None);
+            }
+        }
+    }
+}
+
+impl ScanOp {
+    fn limited(&mut self, batch: Batch) -> Batch {
+        let Some(left) = &mut self.left else { return batch };
+
+        // The last batch may have more rows than the LIMIT allows.
+        let rows = batch.rows.min(*left as usize);
+        *left -= rows as u64;
+        if rows < batch.rows { batch.slice(0, rows) } else { batch }
+    }
+}
+
+/// The order of the rows does not matter, and all of them are wanted.
+fn may_scatter(scan: &Scan) -> bool {
+    !scan.ordered && !scan.reverse && scan.lock.is_none()
+}
+
+/// True when the row's key is a slot: an operator above wants it, or the scan locks by it.
+pub(super) fn needs_key(scan: &Scan) -> bool {
+    scan.row_key || scan.lock.is_some()
+}
+
+// Spans of keys, read page by page.
+
+/// Bytes of a page of a scan whose rows shards do not reduce.
+const PAGE_BYTES: u64 = 1 << 20;
+/// Bytes that may wait for rows which stand before them; beyond that, rows come out of order.
+const WAITING_BYTES: usize = 32 << 20;
+
+impl ScanOp {
+    /// One page of a span, or of several.
+    async fn page(
+        &mut self,
+        node: &PhysicalPlan,
+        scan: &Scan,
+        place: TxnScan,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let Some(work) = &self.plan else { return mismatch() };
+
+        let is_reduced = work.local.is_none() && (scan.partial.is_some() || scan.top.is_some());
+        let is_scattered = place.scatter;
+        let request = TxnScan {
+            reverse: scan.reverse,
+            // Whole tables keep the order of their rows, though the statement asks for none.
+            share: is_reduced || scan.joined || scan.filter.is_some(),
+            limit_rows: self.row_limit(scan),
+            // Shards that reduce the rows send little, however much they read.
+            limit_bytes: if is_reduced { 0 } else { PAGE_BYTES },
+            fragment: work.fragment.clone(),
+            ..place
+        };
+        let page = cx.txn.scan(request).await?;
+        cx.state.count_read(node.id, page.rows_read);
+        if let Some(work) = &mut self.plan {
+            // The rest of this span comes before the others.
+            page.resume.into_iter().for_each(|rest| work.spans.push_front(rest));
+            work.spans.extend(page.more);
+        }
+
+        if self.plan.as_ref().is_some_and(|w| w.fragment.is_some()) {
+            self.waiting.extend(page.starts.into_iter().zip(page.outputs));
+            for output in self.in_order(is_scattered) {
+                self.take_output(scan, &output, cx).await?;
+            }
+            return Ok(());
+        }
+
+        if let Some(local) = self.plan.as_ref().and_then(|work| work.local.as_ref()) {
+            let output = local.run(&page.rows)?;
+            return self.take_output(scan, &output, cx).await;
+        }
+
+        // These entries only lead to the rows.
+        let entries = page.rows.into_iter().map(|(_, value)| value).collect();
+        self.through_entries(scan, entries, cx).await
+    }
+
+    /// Takes what a fragment has made of a page.
+    async fn take_output(&mut self, scan: &Scan, output: &[u8], cx: &mut Cx<'_>) -> ExecResult<()> {
+        let batch = decode_batch(output)?;
+        if batch.rows > 0 {
+            self.take_fragment(scan, batch, cx).await?;
+        }
+        Ok(())
+    }
+
+    /// The outputs before which nothing is unread. PostgreSQL reads a table in the order in which
+    /// its rows were written, and window functions without ORDER BY show it.
+    fn in_order(&mut self, is_scattered: bool) -> Vec<Bytes> {
+        let waiting = self.waiting.iter().map(|(_, output)| output.len()).sum::<usize>();
+        let unread = match &self.plan {
+            Some(work) if is_scattered && waiting <= WAITING_BYTES => {
+                work.spans.iter().map(|span| &span.start).min()
+            }
+            _ => None,
+        };
+
+        if is_scattered {
+            // Pages that were read at the same time may come in any order.
+            self.waiting.sort_by(|(a, _), (b, _)| a.cmp(b));
+        }
+        let is_next = |(start, _): &(Key, Bytes)| unread.is_none_or(|unread| start < unread);
+        let ready = self.waiting.iter().take_while(|output| is_next(output)).count();
+        self.waiting.drain(..ready).map(|(_, output)| output).collect()
+    }
+
+    /// Raw entries of an index need no more than the rows wanted, when nothing filters them.
+    fn row_limit(&self, scan: &Scan) -> u64 {
+        let filtered = scan.filter.is_some() || scan.local_filter.is_some();
+        match self.left {
+            Some(left) if !filtered && scan.partial.is_none() && scan.lock.is_none() => left,
+            _ if has_all_columns(scan) => 0,
+            _ => BATCH_ROWS as u64,
+        }
+    }
+}
+
+// Rows whose keys are known, and those that index entries lead to.
+
+impl ScanOp {
+    /// Rows under known keys.
+    async fn points(&mut self, scan: &Scan, keys: Vec<Key>, cx: &mut Cx<'_>) -> ExecResult<()> {
+        // Keys of another index have entries, which lead to the rows.
+        if scan.index != PRIMARY_INDEX {
+            let values = cx.txn.get(&keys).await?;
+            let entries: Vec<Bytes> = values.into_iter().flatten().collect();
+            return self.through_entries(scan, entries, cx).await;
+        }
+
+        match scan.lock {
+            None => {
+                let values = cx.txn.get(&keys).await?;
+                self.gather(scan, present(keys, values).collect(), false, cx).await
+            }
+            // A search may have found too many rows, and those stay unlocked.
+            Some(_) if scan.search.is_some() => {
+                let values = cx.txn.get(&keys).await?;
+                match self.passing(scan, present(keys, values), cx).await? {
+                    Some(batch) => self.take_fragment(scan, batch, cx).await,
+                    None => Ok(()),
+                }
+            }
+            Some(lock) => {
+                let rows = lock_rows(keys, lock, cx).await?;
+                self.gather(scan, rows, false, cx).await
+            }
+        }
+    }
+
+    /// Rows behind index entries.
+    async fn through_entries(
+        &mut self,
+        scan: &Scan,
+        entries: Vec<Bytes>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        // Its entries have all columns that the scan reads.
+        if scan.covering {
+            let rows = entries.into_iter().map(|value| (Key::MIN, value)).collect();
+            return self.gather(scan, rows, false, cx).await;
+        }
+        let mut keys = Vec::with_capacity(entries.len());
+        let mut finder = RowKeys::new(&scan.table);
+        for entry in &entries {
+            keys.push(finder.row_key(&scan.table, entry)?);
+        }
+        // Neighbours are read together, unless the plan relies on the order of the index.
+        if !scan.ordered {
+            keys.sort();
+        }
+
+        for chunk in keys.chunks(BATCH_ROWS) {
+            match scan.lock {
+                None => {
+                    let values = cx.txn.get(chunk).await?;
+                    let rows = present(chunk.iter().cloned(), values).collect();
+                    self.gather(scan, rows, false, cx).await?;
+                }
+                Some(lock) => self.lock_entries(scan, chunk, lock, cx).await?,
+            }
+
+            // A range on this node answers without any wait, and a page may hold very many entries.
+            cx.state.pause().await?;
+        }
+        Ok(())
+    }
+
+    /// Locks the rows behind index entries.
+    async fn lock_entries(
+        &mut self,
+        scan: &Scan,
+        keys: &[Key],
+        lock: RowLock,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        // Keys are locked in their own order, so that two statements do not wait for each other.
+        let mut sorted = keys.to_vec();
+        sorted.sort();
+        for part in sorted.chunks(self.lock_chunk()) {
+            let rows = lock_rows(part.to_vec(), lock, cx).await?;
+            self.gather(scan, rows, true, cx).await?;
+            if self.enough() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Rows locked at a time: no more than are wanted, so that SKIP LOCKED leaves the rest alone.
+    fn lock_chunk(&self) -> usize {
+        self.left.map_or(BATCH_ROWS, |left| (left as usize).clamp(1, BATCH_ROWS))
+    }
+
+    fn enough(&self) -> bool {
+        let ready = row_count(&self.ready);
+        self.left.is_some_and(|left| ready as u64 >= left)
+    }
+}
+
+/// Locks rows and reads their newest versions. Rows that are gone or skipped are left out, and those
+/// that the statement itself has written: a statement changes a row once.
+async fn lock_rows(
+    keys: Vec<Key>,
+    lock: RowLock,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Vec<(Key, Bytes)>> {
+    let locked = cx.txn.lock(keys.clone(), lock.strength, lock.wait).await?;
+    let mut out = Vec::with_capacity(keys.len());
+    for (key, found) in keys.into_iter().zip(locked) {
+        // `SKIP LOCKED` leaves out rows, and others may have deleted some.
+        if let TxnLocked::Held { value: Some(value), .. } = found
+            && !cx.txn.is_hidden(&key)
+        {
+            out.push((key, value));
+        }
+    }
+    Ok(out)
+}
+
+/// Finds the rows that index entries belong to: entries repeat the columns of the row's key.
+pub(super) struct RowKeys {
+    decoder: RowDecoder,
+}
+
+impl RowKeys {
+    pub(super) fn new(table: &Table) -> RowKeys {
+        let ids = table.key.iter().map(|k| (k.column, Datum::Null));
+        RowKeys { decoder: RowDecoder::for_ids(ids, false) }
+    }
+
+    pub(super) fn row_key(&mut self, table: &Table, entry: &[u8]) -> ExecResult<Key> {
+        let values = self.decoder.decode(&[], entry)?;
+        let mut out = base::layout::index_prefix(table.storage_id, PRIMARY_INDEX);
+        schema::layout::put_key_prefix(table, &table.key, values, &mut out)?;
+        Ok(out.into())
+    }
+}
+
+// Rows are decoded, and those that pass the conditions are kept.
+
+impl ScanOp {
+    async fn take_fragment(
+        &mut self,
+        scan: &Scan,
+        batch: Batch,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        // Partial aggregates are no rows, so no condition is left to check.
+        if scan.partial.is_some() {
+            self.ready.push_back(batch);
+            return Ok(());
+        }
+        let Some(lock) = scan.lock else {
+            return self.finish(scan, batch, scan.local_filter.is_some(), cx).await;
+        };
+        // The fragment has filtered at the snapshot; the newest versions decide.
+        let last = batch.columns.len().saturating_sub(1);
+        let mut keys = Vec::with_capacity(batch.rows);
+        keys.extend((0..batch.rows).filter_map(|row| batch.key_at(last, row)));
+
+        for chunk in keys.chunks(self.lock_chunk()) {
+            let rows = lock_rows(chunk.to_vec(), lock, cx).await?;
+            self.gather(scan, rows, true, cx).await?;
+
+            // Rows beyond the limit stay unlocked.
+            if self.enough() {
+                break;
+            }
+
+            // A range on this node locks without any wait, and a page may hold very many rows.
+            cx.state.pause().await?;
+        }
+        Ok(())
+    }
+
+    fn decoded(
+        &mut self,
+        rows: impl IntoIterator<Item = (Key, Bytes)>,
+    ) -> ExecResult<Option<Batch>> {
+        let mut columns = self.reader.fresh(0);
+        let mut count = 0;
+        for (key, value) in rows {
+            self.reader.push(&key, &value, &mut columns)?;
+            count += 1;
+        }
+        Ok((count > 0).then(|| Batch::of_vectors(columns, count)))
+    }
+
+    /// The rows that satisfy the conditions, with all slots.
+    async fn passing(
+        &mut self,
+        scan: &Scan,
+        rows: impl IntoIterator<Item = (Key, Bytes)>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
+        let Some(mut batch) = self.decoded(rows)? else { return Ok(None) };
+        for filter in filters(scan) {
+            batch = cx.filtered(filter, batch).await?;
+        }
+        Ok((batch.rows > 0).then_some(batch))
+    }
+
+    /// Decodes rows, checks all conditions on them, and keeps what passes. `recheck` also checks the
+    /// condition that led to the key: the row may have moved on since.
+    async fn gather(
+        &mut self,
+        scan: &Scan,
+        rows: Vec<(Key, Bytes)>,
+        recheck: bool,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let Some(mut batch) = self.decoded(rows)? else { return Ok(()) };
+        if recheck && scan.index != PRIMARY_INDEX {
+            for condition in &scan.condition {
+                batch = cx.filtered(condition, batch).await?;
+            }
+        }
+
+        if let Some(filter) = &scan.filter {
+            batch = cx.filtered(filter, batch).await?;
+        }
+        self.finish(scan, batch, true, cx).await
+    }
+
+    async fn finish(
+        &mut self,
+        scan: &Scan,
+        mut batch: Batch,
+        all_slots: bool,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        if let Some(filter) = &scan.local_filter {
+            batch = cx.filtered(filter, batch).await?;
+        }
+        if batch.rows > 0 {
+            // Fragments have left out the other slots already.
+            let batch = if all_slots { batch.project(&scan.emit) } else { batch };
+            match batch.rows {
+                ..=BATCH_ROWS => self.ready.push_back(batch),
+                _ => self.ready.extend(batch.parts()),
+            }
+        }
+        Ok(())
+    }
+}
+
+// Subqueries that fail before the scan begins, although no row would get to them:
+//
+// ```text
+// SELECT * FROM t WHERE v > (SELECT 100 / count(*) FROM t)      no rows for an empty t
+// ```
+//
+// Their values go to the shards with the scan, so they are computed first.
+
+/// Classes of errors that stem from values: too many rows of a subquery, data, RAISE.
+const OF_VALUES: [&str; 3] = ["21", "22", "P0"];
+
+/// Gives the error back if a row gets to what has failed.
+async fn check(
+    error: ExecError,
+    node: &PhysicalPlan,
+    scan: &Scan,
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    let Some(filter) = scan.filter.as_ref().filter(|filter| is_of_value(&error) && waits(filter))
+    else {
+        return Err(error);
+    };
+
+    // The rows that the conditions in front of the subquery let pass.
+    let parts = and_parts(filter);
+    let front: Vec<Expr> = parts.iter().take_while(|part| !waits(part)).cloned().collect();
+    let bare = Scan {
+        filter: (!front.is_empty()).then(|| Expr::and(front)),
+        local_filter: None,
+        emit: Vec::new(),
+        row_key: false,
+        partial: None,
+        limit: None,
+        top: None,
+        lock: None,
+        search: None,
+        ..scan.clone()
+    };
+
+    let mut rows = ScanOp::new(&bare);
+    let op = Op::Scan(Box::new(bare));
+    let node = PhysicalPlan { id: node.id, op, types: Vec::new(), columns: Vec::new(), rows: 0.0 };
+    while let Some(batch) = rows.next(&node, cx).await? {
+        if batch.rows > 0 {
+            return Err(error);
+        }
+    }
+    Ok(())
+}
+
+fn is_of_value(error: &ExecError) -> bool {
+    match error {
+        ExecError::Sql(sql) => OF_VALUES.iter().any(|class| sql.code.0.starts_with(class)),
+        _ => false,
+    }
+}
+
+fn waits(expr: &Expr) -> bool {
+    expr.any(&|e| matches!(e.kind, ExprKind::Awaited { .. }))
+}

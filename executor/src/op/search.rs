@@ -1,0 +1,232 @@
+//! Finding rows through GIN indexes: the entries of several search keys, joined or intersected.
+//!
+//! The result may have rows for which the condition does not hold, so a search stops where looking at
+//! these rows is cheaper than to read more entries.
+
+use crate::errors::ExecResult;
+use crate::state::Cx;
+use base::{BoxFuture, Key, Span};
+use plan::eval::values::has_null;
+use plan::eval::{Env, eval_scalars};
+use plan::physical::{IndexSearch, Scan, SearchFor, SearchTest};
+use schema::descriptor::{Index, Table};
+use schema::search_keys::{class, key_span, range_span, row_key};
+use txn::TxnScan;
+use types::gin::Search;
+use types::{SqlError, SqlResult};
+
+/// Entries of each search key that are read before the first look at which keys are rare.
+const FIRST_ROWS: usize = 1000;
+/// How much more is read if none of them is.
+const GROWTH: usize = 16;
+/// About what the key of a row takes in memory.
+const KEY_BYTES: usize = 64;
+/// So few rows are looked at without reading further entries.
+const FEW_ROWS: usize = 50;
+
+/// The keys of the rows that a search finds, in order and each once. `None`: so many that the whole
+/// table should be read.
+pub(super) async fn find(
+    scan: &Scan,
+    search: &IndexSearch,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Option<Vec<Key>>> {
+    let table = &*scan.table;
+    let rows = cx.evaluate(|env| Resolver { table, env }.all(&search.wanted)).await?;
+
+    // The entries are needed only until the rows are known.
+    let mark = cx.state.memory_mark();
+    let found = read(table, &rows, search.rows_max.unwrap_or(usize::MAX), cx).await?;
+    cx.state.memory_reset(mark);
+    cx.state.charge(found.as_ref().map_or(0, Vec::len) * KEY_BYTES)?;
+    Ok(found)
+}
+
+/// A set of rows, described by entries of indexes.
+enum Rows {
+    All,
+    Behind(Span),
+    /// In at least so many of these sets.
+    Some(usize, Vec<Rows>),
+}
+
+struct Resolver<'a> {
+    table: &'a Table,
+    env: &'a Env<'a>,
+}
+
+impl Resolver<'_> {
+    fn rows(&self, wanted: &SearchFor) -> SqlResult<Rows> {
+        match wanted {
+            SearchFor::Test(test) => self.test(test),
+            SearchFor::All(parts) => self.all(parts),
+            SearchFor::Any(parts) => self.any(parts),
+        }
+    }
+
+    fn any(&self, parts: &[SearchFor]) -> SqlResult<Rows> {
+        let parts = parts.iter().map(|part| self.rows(part)).collect::<SqlResult<Vec<Rows>>>()?;
+
+        // If one part may hold for any row, so may the whole OR.
+        let has_all = parts.iter().any(|part| matches!(part, Rows::All));
+        Ok(if has_all { Rows::All } else { Rows::Some(1, parts) })
+    }
+
+    fn all(&self, parts: &[SearchFor]) -> SqlResult<Rows> {
+        let mut kept = Vec::with_capacity(parts.len());
+        for part in parts {
+            match self.rows(part)? {
+                Rows::All => {}
+                // Sets within the set are seen together, so that the rarest key of all decides.
+                Rows::Some(least, inner) if least == inner.len() => kept.extend(inner),
+                part => kept.push(part),
+            }
+        }
+        Ok(if kept.is_empty() { Rows::All } else { Rows::Some(kept.len(), kept) })
+    }
+
+    fn test(&self, test: &SearchTest) -> SqlResult<Rows> {
+        let operands = eval_scalars(&test.operands, self.env)?;
+        // The operators hold for no NULL.
+        if has_null(&operands) {
+            return Ok(Rows::Some(1, Vec::new()));
+        }
+        let Some(index) = self.table.index(test.index) else {
+            return Err(SqlError::internal("the index of a search is missing"));
+        };
+        let (class, ty) = class(self.table, index, test.place)?;
+        Ok(self.entries(index, test.place, &class.search(test.operator, &operands, ty)))
+    }
+
+    fn entries(&self, index: &Index, place: usize, search: &Search) -> Rows {
+        match search {
+            Search::Everything => Rows::All,
+            Search::Key(key) => Rows::Behind(key_span(self.table, index, place, key)),
+            Search::Range(from, to) => {
+                Rows::Behind(range_span(self.table, index, place, from, to.as_deref()))
+            }
+            Search::Some(least, parts) => {
+                let parts = parts.iter().map(|part| self.entries(index, place, part));
+                Rows::Some(*least, parts.collect())
+            }
+        }
+    }
+}
+
+/// The keys of rows, sorted; `None` if there may be more than `most`.
+fn read<'a>(
+    table: &'a Table,
+    rows: &'a Rows,
+    most: usize,
+    cx: &'a mut Cx<'_>,
+) -> BoxFuture<'a, ExecResult<Option<Vec<Key>>>> {
+    Box::pin(async move {
+        match rows {
+            // Reading the whole table needs no index.
+            Rows::All => Ok(None),
+            Rows::Behind(span) => read_span(table, span, most, cx).await,
+            Rows::Some(least, parts) => read_some(table, *least, parts, most, cx).await,
+        }
+    })
+}
+
+async fn read_span(
+    table: &Table,
+    span: &Span,
+    most: usize,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Option<Vec<Key>>> {
+    let mut out = Vec::new();
+    let mut rest = (!span.is_empty()).then(|| span.clone());
+    while let Some(span) = rest.take() {
+        // One more tells that there are too many. 0 is no limit.
+        let limit_rows = most.checked_add(1).map_or(0, |enough| enough - out.len()) as u64;
+        let page = cx.txn.scan(TxnScan { limit_rows, ..TxnScan::forward(span) }).await?;
+        cx.state.charge(page.rows.len() * KEY_BYTES)?;
+        for (entry, _) in &page.rows {
+            let key = row_key(table, entry);
+            out.push(key.ok_or_else(|| SqlError::internal("malformed entry of a GIN index"))?);
+        }
+        if out.len() > most {
+            return Ok(None);
+        }
+        rest = page.resume;
+    }
+
+    // The entries of several search keys may lead to one row.
+    out.sort_unstable();
+    out.dedup();
+    Ok(Some(out))
+}
+
+/// Rows that are in at least `least` of these sets. A set that is too large is left out: then the others
+/// decide alone.
+async fn read_some(
+    table: &Table,
+    least: usize,
+    parts: &[Rows],
+    most: usize,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Option<Vec<Key>>> {
+    if parts.len() < least {
+        return Ok(Some(Vec::new()));
+    }
+    let mut found: Vec<Option<Vec<Key>>> = parts.iter().map(|_| None).collect();
+
+    // A rare key is read with few entries, and it may make the frequent ones unnecessary.
+    let mut limit = FIRST_ROWS.min(most);
+    loop {
+        for (at, part) in parts.iter().enumerate() {
+            // Only sets that were too large for the last limit are read again.
+            if found[at].is_some() {
+                continue;
+            }
+            found[at] = read(table, part, limit, cx).await?;
+            let is_small = found[at].as_ref().is_some_and(|keys| keys.len() <= FEW_ROWS);
+            if is_small
+                && let Some(keys) = common(&found, least)
+                && keys.len() <= FEW_ROWS
+            {
+                return Ok(Some(keys));
+            }
+        }
+
+        if let Some(keys) = common(&found, least) {
+            return Ok((keys.len() <= most).then_some(keys));
+        }
+        if limit >= most {
+            return Ok(None);
+        }
+        limit = limit.saturating_mul(GROWTH).min(most);
+    }
+}
+
+/// The rows that may be in at least `least` sets, of which some were not read; `None` if these could be
+/// enough alone.
+fn common(found: &[Option<Vec<Key>>], least: usize) -> Option<Vec<Key>> {
+    // A row may be in any set that was not read.
+    let unread = found.iter().filter(|keys| keys.is_none()).count();
+    let needed = least.checked_sub(unread).filter(|needed| *needed > 0)?;
+
+    let mut all: Vec<&Key> = found.iter().flatten().flatten().collect();
+    all.sort_unstable();
+    let same = all.chunk_by(|a, b| a == b).filter(|same| same.len() >= needed);
+    Some(same.map(|same| same[0].clone()).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sets_that_were_not_read_may_have_any_row() {
+        let keys = |names: &[&str]| {
+            let keys = names.iter().map(|name| Key::copy_from(name.as_bytes()));
+            Some(keys.collect::<Vec<_>>())
+        };
+        let found = [keys(&["a", "b"]), None, keys(&["b", "c"])];
+        assert_eq!(common(&found, 3), keys(&["b"]));
+        assert_eq!(common(&found, 2), keys(&["a", "b", "c"]));
+        assert_eq!(common(&found, 1), None);
+    }
+}

@@ -1,0 +1,69 @@
+//! Sorting, whole or only the first rows.
+
+use super::limit::bounds;
+use super::{Operator, Step, mismatch};
+use crate::errors::ExecResult;
+use crate::spill::{Sorter, SorterOutput};
+use crate::state::Cx;
+use plan::batch::Batch;
+use plan::physical::{Op, PhysicalPlan};
+
+/// A running sort.
+pub(super) struct SortOp {
+    input: Box<dyn Operator>,
+    sorted: Option<SorterOutput>,
+    /// Rows that OFFSET still leaves out.
+    skip: usize,
+}
+
+impl SortOp {
+    pub(super) fn new(input: Box<dyn Operator>) -> SortOp {
+        SortOp { input, sorted: None, skip: 0 }
+    }
+}
+
+impl Step for SortOp {
+    async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        if self.sorted.is_none() {
+            self.sorted = Some(self.sort(node, cx).await?);
+        }
+        let Some(sorted) = &mut self.sorted else { return mismatch() };
+
+        while let Some(batch) = sorted.next(&node.types, cx.state).await? {
+            let skipped = self.skip.min(batch.rows);
+            self.skip -= skipped;
+            if skipped < batch.rows {
+                return Ok(Some(batch.slice_from(skipped)));
+            }
+            cx.state.pause().await?;
+        }
+        Ok(None)
+    }
+}
+
+impl SortOp {
+    /// Sorts everything.
+    async fn sort(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<SorterOutput> {
+        let Op::Sort { input, keys, limit } = &node.op else { return mismatch() };
+
+        // With the limit known, the sort keeps only the first rows.
+        let bounds = match limit {
+            None => None,
+            Some(exprs) => Some(cx.evaluate(|env| bounds(exprs, env)).await?),
+        };
+        let wanted = bounds.and_then(|bounds| bounds.wanted());
+        let mut sorter = Sorter::new(node.types.clone(), keys.clone(), wanted.map(|n| n as usize));
+
+        // LIMIT 0 reads no row.
+        if bounds.is_some_and(|bounds| bounds.take == Some(0)) {
+            return sorter.finish(Some(node.id), cx.state).await;
+        }
+
+        while let Some(batch) = self.input.next(input, cx).await? {
+            sorter.push(batch, cx.state).await?;
+        }
+        let mut sorted = sorter.finish(Some(node.id), cx.state).await?;
+        self.skip = sorted.skip(bounds.map_or(0, |bounds| bounds.skip as usize));
+        Ok(sorted)
+    }
+}

@@ -1,0 +1,132 @@
+//! WITH queries that are computed once, and WITH RECURSIVE.
+
+use super::distinct::{all_columns, put_key};
+use super::{Operator, Step, build, mismatch};
+use crate::cte::CteRows;
+use crate::errors::ExecResult;
+use crate::spill::Store;
+use crate::state::Cx;
+use plan::batch::Batch;
+use plan::eval::group_table::GroupTable;
+use plan::physical::{Op, PhysicalPlan};
+
+/// Runs the body, and WITH queries as far as it reads them; those that write to their end.
+pub(super) struct WithOp {
+    pub body: Box<dyn Operator>,
+    pub started: bool,
+}
+
+impl Step for WithOp {
+    async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        let Op::With { ctes, body } = &node.op else { return mismatch() };
+        if !std::mem::replace(&mut self.started, true) {
+            let plan = cx.state.plan.clone();
+            for cte in ctes {
+                cx.state.ctes.insert(cte.cte, CteRows::begin(&cte.node));
+
+                // The answers of subqueries that have read an earlier run no longer hold.
+                cx.state.answers.forget_readers(&plan.awaited, cte.cte);
+            }
+        }
+        if let Some(batch) = self.body.next(body, cx).await? {
+            return Ok(Some(batch));
+        }
+
+        // The last ones first, as PostgreSQL does: they may still read from earlier ones.
+        for cte in ctes.iter().rev().filter(|cte| cte.writes) {
+            let mut at = 0;
+            while cx.cte_batch(cte.cte, at).await?.is_some() {
+                at += 1;
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Rows of a WITH query.
+#[derive(Default)]
+pub(super) struct CteScanOp {
+    at: usize,
+}
+
+impl Step for CteScanOp {
+    async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        let Op::CteScan { cte, columns, .. } = &node.op else { return mismatch() };
+        let batch = cx.cte_batch(*cte, self.at).await?;
+        self.at += 1;
+        Ok(batch.map(|batch| batch.project(columns)))
+    }
+}
+
+/// WITH RECURSIVE: the step runs over the last round's rows until there are none.
+///
+/// Each row is given as soon as it is there: a round may never end, and its reader may want a few rows of it.
+pub(super) struct RecursiveOp {
+    /// What gives the rows of this round: the base, and then the step, started anew for each round.
+    source: Box<dyn Operator>,
+    is_first: bool,
+    /// The rows of this round so far, which the next one reads.
+    round: Store,
+    seen: GroupTable,
+}
+
+impl RecursiveOp {
+    pub(super) fn new(base: Box<dyn Operator>) -> RecursiveOp {
+        let (round, seen) = (Store::default(), GroupTable::default());
+        RecursiveOp { source: base, is_first: true, round, seen }
+    }
+}
+
+impl Step for RecursiveOp {
+    async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        let Op::Recursive { cte, base, step, distinct } = &node.op else { return mismatch() };
+
+        loop {
+            let input = if self.is_first { base } else { step };
+            if let Some(batch) = self.source.next(input, cx).await? {
+                let batch = match distinct {
+                    true => new_rows(&mut self.seen, &batch, node, cx)?,
+                    false => batch,
+                };
+                if batch.rows > 0 {
+                    self.round.push(batch.clone(), cx.state).await?;
+                    return Ok(Some(batch));
+                }
+                continue;
+            }
+
+            // The step reads only the rows of the last round.
+            if let Some(mut former) = cx.state.ctes.remove(cte) {
+                former.clear(cx.state);
+            }
+
+            // A round without rows ends the recursion.
+            let round = std::mem::take(&mut self.round);
+            if round.len() == 0 {
+                return Ok(None);
+            }
+            cx.state.ctes.insert(*cte, CteRows::all(round));
+            (self.source, self.is_first) = (build(step), false);
+        }
+    }
+}
+
+/// UNION leaves out rows of all earlier rounds.
+fn new_rows(
+    seen: &mut GroupTable,
+    batch: &Batch,
+    node: &PhysicalPlan,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Batch> {
+    let compared = all_columns(node);
+    let (mut kept, mut key) = (Vec::new(), Vec::new());
+    for row in 0..batch.rows {
+        key.clear();
+        put_key(batch, row, &compared, &mut key)?;
+        if let (_, true) = seen.number(&key) {
+            cx.state.charge(key.len())?;
+            kept.push(row as u32);
+        }
+    }
+    Ok(batch.gather(&kept))
+}

@@ -1,0 +1,61 @@
+//! An expression over the columns of a table, evaluated row by row without running a statement:
+//! the USING of ALTER COLUMN … TYPE.
+
+use crate::Context;
+use crate::errors::ExecResult;
+use crate::kv::Kv;
+use crate::point::below_projection;
+use crate::state::{Cx, State};
+use plan::Plan;
+use plan::eval::eval_row;
+use plan::physical::{Op, PhysicalPlan, Scan};
+use std::sync::Arc;
+use types::{Datum, SqlError, SqlResult, SqlType};
+
+/// The expression, ready to be evaluated.
+pub struct RowExpr {
+    plan: Arc<Plan>,
+    state: State,
+}
+
+impl RowExpr {
+    /// Takes the expression from the plan of `SELECT expression FROM table`.
+    pub fn new(plan: &Arc<Plan>, context: Context) -> SqlResult<RowExpr> {
+        if scan(&plan.root).is_none() {
+            return Err(SqlError::not_supported("such an expression over a table's own columns"));
+        }
+        let state = State::new(plan, Arc::new([]), context);
+        Ok(RowExpr { plan: plan.clone(), state })
+    }
+
+    /// Type of the value.
+    pub fn ty(&self) -> SqlType {
+        self.plan.output.first().map_or(SqlType::TEXT, |column| column.ty)
+    }
+
+    /// The value for a row, a datum for each of the table's columns. Functions of users run in the transaction.
+    pub async fn value(&mut self, row: &[Datum], txn: &mut dyn Kv) -> ExecResult<Datum> {
+        let lost = || SqlError::internal("the plan of an expression has another shape");
+        let plan = self.plan.clone();
+        let scan = scan(&plan.root).ok_or_else(lost)?;
+
+        // The scan reads some of the columns, in an order of its own.
+        let place = |slot: &usize| row.get(scan.columns.get(*slot)?.position).cloned();
+        let slots = scan.emit.iter().map(place).collect::<Option<Vec<Datum>>>().ok_or_else(lost)?;
+        let Op::Project { exprs, .. } = &plan.root.op else {
+            return Ok(slots.into_iter().next().ok_or_else(lost)?);
+        };
+        let expr = exprs.first().ok_or_else(lost)?;
+        let mut cx = Cx { txn, state: &mut self.state };
+        cx.evaluate(|env| eval_row(expr, &slots[..], env)).await
+    }
+}
+
+/// The scan of a plan that has nothing else but a projection.
+fn scan(root: &PhysicalPlan) -> Option<&Scan> {
+    let (node, _) = below_projection(root);
+    match &node.op {
+        Op::Scan(scan) => Some(scan),
+        _ => None,
+    }
+}

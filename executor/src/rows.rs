@@ -1,0 +1,72 @@
+//! Stored rows: decoding the wanted columns into batches.
+
+use crate::pushdown::Reader;
+use base::codec::CodecError;
+use base::layout::PRIMARY_INDEX;
+use plan::expr::Expr;
+use plan::physical::{Scan, ScanColumn};
+use types::{Datum, tuple};
+
+/// Decodes rows of one table into slots.
+pub(crate) struct RowDecoder {
+    /// Column id and slot, ascending by id.
+    wanted: Vec<(u32, usize)>,
+    /// What slots hold before a row is read.
+    missing: Vec<Datum>,
+    slots: Vec<Datum>,
+    with_key: bool,
+}
+
+impl RowDecoder {
+    /// For these columns; with the row's key as one more slot.
+    pub(crate) fn new(columns: &[ScanColumn], with_key: bool) -> RowDecoder {
+        let columns = columns.iter().map(|c| (c.id, c.missing.clone()));
+        RowDecoder::for_ids(columns, with_key)
+    }
+
+    /// For columns given by id and default.
+    pub(crate) fn for_ids(
+        columns: impl IntoIterator<Item = (u32, Datum)>,
+        with_key: bool,
+    ) -> RowDecoder {
+        let (ids, mut missing): (Vec<u32>, Vec<Datum>) = columns.into_iter().unzip();
+        let mut wanted: Vec<(u32, usize)> =
+            ids.into_iter().enumerate().map(|(slot, id)| (id, slot)).collect();
+        wanted.sort_unstable();
+
+        // The row's key is one more slot, behind the columns.
+        if with_key {
+            missing.push(Datum::Null);
+        }
+        RowDecoder { wanted, slots: missing.clone(), missing, with_key }
+    }
+
+    /// Decodes a row; the slots are valid until the next call.
+    pub(crate) fn decode(&mut self, key: &[u8], value: &[u8]) -> Result<&[Datum], CodecError> {
+        // A row that is older than a column does not have it and takes its default.
+        self.slots.clone_from_slice(&self.missing);
+        tuple::read_into(value, &self.wanted, &mut self.slots)?;
+        if self.with_key
+            && let Some(last) = self.slots.last_mut()
+        {
+            *last = Datum::Bytea(bytes::Bytes::copy_from_slice(key));
+        }
+        Ok(&self.slots)
+    }
+}
+
+/// Reads stored rows into the columns of a scan, with the row's key as one more.
+pub(crate) fn reader(scan: &Scan, with_key: bool) -> Reader {
+    let columns = scan.columns.iter().map(|c| (c.id, c.ty, c.missing.clone())).collect();
+    Reader::new(columns, with_key)
+}
+
+/// Whether the index of a scan has all columns that it reads. The entries of others only lead to the rows.
+pub(crate) fn has_all_columns(scan: &Scan) -> bool {
+    scan.index == PRIMARY_INDEX || scan.covering
+}
+
+/// The conditions of a scan: first the one that shards can check, then the other.
+pub(crate) fn filters(scan: &Scan) -> impl Iterator<Item = &Expr> {
+    scan.filter.iter().chain(&scan.local_filter)
+}

@@ -1,0 +1,130 @@
+//! Rows that a cursor keeps so that it can go back.
+
+use super::{Block, ResourceLimits, RowFile};
+use functions::vector::Vector;
+use plan::batch::Batch;
+use types::{Datum, SqlResult};
+
+/// Rows that are kept together.
+const GROUP_ROWS: usize = 256;
+
+/// Bytes of the groups that stay in memory, unless `work_mem` is set.
+const HELD_BYTES: usize = 32 << 20;
+
+/// Rows by their numbers. Those for which there is no room are in a file.
+pub struct CursorRows {
+    limits: ResourceLimits,
+    /// The first groups, and their bytes.
+    held: Vec<Batch>,
+    held_bytes: usize,
+    /// The further groups.
+    file: Option<RowFile>,
+    blocks: Vec<Block>,
+    /// The last rows, which are no whole group yet.
+    last: Vec<Vec<Datum>>,
+}
+
+impl CursorRows {
+    pub fn new(limits: ResourceLimits) -> CursorRows {
+        let (held, blocks, last) = (Vec::new(), Vec::new(), Vec::new());
+        CursorRows { limits, held, held_bytes: 0, file: None, blocks, last }
+    }
+
+    /// How many rows there are.
+    pub fn count(&self) -> usize {
+        (self.held.len() + self.blocks.len()) * GROUP_ROWS + self.last.len()
+    }
+
+    /// Appends a row.
+    pub fn push(&mut self, row: &[Datum]) {
+        self.last.push(row.to_vec());
+    }
+
+    /// Puts the last rows where they stay. Called after each one.
+    pub async fn settle(&mut self) -> SqlResult<()> {
+        if self.last.len() < GROUP_ROWS {
+            return Ok(());
+        }
+
+        // All groups have the same size, so that a row is found by its number.
+        let group = as_batch(&std::mem::take(&mut self.last));
+
+        // After the first group in the file all others go there too, so that they stay in order.
+        let bytes = self.held_bytes + group.memory();
+        let most = if types::memory::is_short() { HELD_BYTES / 32 } else { HELD_BYTES };
+        if self.file.is_none() && bytes <= self.limits.work_mem.unwrap_or(most) {
+            self.held_bytes = bytes;
+            self.held.push(group);
+            return Ok(());
+        }
+
+        let mut file = match self.file.take() {
+            Some(file) => file,
+            None => RowFile::create(&self.limits).await?,
+        };
+        self.blocks.push(file.put(&group).await?);
+        self.file = Some(file);
+        Ok(())
+    }
+
+    /// The rows of a stretch; those that do not exist are left out.
+    pub async fn rows(&self, from: usize, to: usize) -> SqlResult<Vec<Vec<Datum>>> {
+        let to = to.min(self.count());
+        let mut out = Vec::with_capacity(to.saturating_sub(from));
+        let mut at = from;
+        while at < to {
+            let group = at / GROUP_ROWS;
+            let start = group * GROUP_ROWS;
+            let rows = at - start..(to - start).min(GROUP_ROWS);
+            at = start + rows.end;
+
+            // The first groups are in memory, the next ones in the file, and the last rows are no
+            // group yet.
+            let in_file = group.checked_sub(self.held.len()).and_then(|at| self.blocks.get(at));
+            match (self.held.get(group), in_file, &self.file) {
+                (Some(batch), ..) => out.extend(rows.map(|row| batch.row(row))),
+                (None, Some(block), Some(file)) => {
+                    let batch = file.get(*block).await?;
+                    out.extend(rows.map(|row| batch.row(row)));
+                }
+                _ => out.extend_from_slice(&self.last[rows]),
+            }
+        }
+        Ok(out)
+    }
+}
+
+/// A whole group of rows, column by column.
+fn as_batch(rows: &[Vec<Datum>]) -> Batch {
+    let width = rows.first().map_or(0, Vec::len);
+    let column = |at: usize| Vector::Any(rows.iter().map(|row| row[at].clone()).collect());
+    Batch::of_vectors((0..width).map(column).collect(), GROUP_ROWS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::executor::block_on;
+
+    #[test]
+    fn rows_are_found_by_their_numbers_wherever_they_are() {
+        let mut kept = CursorRows::new(ResourceLimits {
+            work_mem: Some(64 << 10),
+            ..ResourceLimits::default()
+        });
+        let row = |at: usize| vec![Datum::Int8(at as i64), Datum::Text("x".repeat(at % 99).into())];
+        for at in 0..5000 {
+            kept.push(&row(at));
+            block_on(kept.settle()).expect("room");
+        }
+        assert_eq!(kept.count(), 5000);
+        assert!(!kept.held.is_empty() && !kept.blocks.is_empty() && !kept.last.is_empty());
+
+        for (from, to) in [(0, 5000), (4999, 9000), (700, 701), (255, 257), (10, 10), (6000, 7000)]
+        {
+            let rows = block_on(kept.rows(from, to)).expect("rows");
+            let expected: Vec<Vec<Datum>> = (from..to.min(5000)).map(row).collect();
+            assert_eq!(format!("{rows:?}"), format!("{expected:?}"), "{from}..{to}");
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Rows that are kept in their order, to be read again and again.
+
+use super::{Block, RowFile};
+use crate::errors::ExecResult;
+use crate::state::State;
+use plan::batch::Batch;
+
+/// Batches in their order. Those for which there is no room are in a file.
+#[derive(Default)]
+pub struct Store {
+    /// The first ones, and their bytes, which are charged.
+    held: Vec<Batch>,
+    bytes: usize,
+    /// The others.
+    file: Option<RowFile>,
+    blocks: Vec<Block>,
+}
+
+impl Store {
+    /// Appends rows.
+    pub(crate) async fn push(&mut self, batch: Batch, state: &mut State) -> ExecResult<()> {
+        if batch.rows == 0 {
+            return Ok(());
+        }
+
+        if self.file.is_none() {
+            state.release(self.bytes);
+            let bytes = self.bytes + batch.memory();
+            if !state.should_spill(bytes) {
+                self.bytes = bytes;
+                self.held.push(batch);
+                return state.charge(bytes);
+            }
+
+            // What is in memory stays there. Only further rows go to the file.
+            state.charge(self.bytes)?;
+            self.file = Some(RowFile::create(state.limits()).await?);
+        }
+
+        if let Some(file) = &mut self.file {
+            self.blocks.extend(file.put_all(&batch).await?);
+        }
+        Ok(())
+    }
+
+    /// How many batches there are. Their sizes may differ from those of the pushed ones.
+    pub(crate) fn len(&self) -> usize {
+        self.held.len() + self.blocks.len()
+    }
+
+    /// A batch that is in memory.
+    pub(crate) fn held(&self, at: usize) -> Option<&Batch> {
+        self.held.get(at)
+    }
+
+    /// How many rows a batch has.
+    pub(crate) fn rows(&self, at: usize) -> usize {
+        match self.held.get(at) {
+            Some(batch) => batch.rows,
+            None => self.blocks.get(at - self.held.len()).map_or(0, |block| block.rows),
+        }
+    }
+
+    /// A batch; `None` behind the last one.
+    pub(crate) async fn get(&self, at: usize) -> ExecResult<Option<Batch>> {
+        if let Some(batch) = self.held.get(at) {
+            return Ok(Some(batch.clone()));
+        }
+
+        // The first rows are in memory, and all later ones in the file.
+        match (&self.file, self.blocks.get(at - self.held.len())) {
+            (Some(file), Some(block)) => Ok(Some(file.get(*block).await?)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Gives back the memory.
+    pub(crate) fn clear(&mut self, state: &mut State) {
+        state.release(self.bytes);
+        *self = Store::default();
+    }
+}

@@ -1,0 +1,142 @@
+//! Running the subqueries of expressions, and the calls into the session.
+
+use crate::errors::ExecResult;
+use crate::op::{build, call_host};
+use crate::state::Cx;
+use plan::batch::{Batch, row_count};
+use plan::eval::values::flat_array;
+use plan::eval::{Question, SubqueryRows, eval_scalar};
+use plan::physical::{Awaited, SubPlan, SubPlanKind, Test};
+use std::sync::Arc;
+use types::{Datum, SqlError, SqlType, sqlstate};
+
+impl Cx<'_> {
+    /// Finds what an evaluation waits for.
+    pub(crate) async fn answer(&mut self, question: &Question) -> ExecResult<Datum> {
+        let plan = self.state.plan.clone();
+        match plan.awaited.get(question.at) {
+            Some(Awaited::Call(function)) => call_host(function, question.args.clone(), self).await,
+            Some(Awaited::Query(sub)) => self.run_subquery(sub, question).await,
+            None => Err(SqlError::internal("it is not known what the expression waits for").into()),
+        }
+    }
+
+    async fn run_subquery(&mut self, sub: &SubPlan, question: &Question) -> ExecResult<Datum> {
+        // The subquery reads these as outer values.
+        for (outer, value) in sub.params.iter().zip(&question.args) {
+            self.state.outer[*outer] = value.clone();
+        }
+
+        match &sub.kind {
+            SubPlanKind::Scalar => {
+                // A second row is an error, so there is no need to read further.
+                let rows = self.subquery_rows(sub, 2).await?;
+                match row_count(&rows) {
+                    0 => Ok(Datum::Null),
+                    1 => Ok(rows[0].get(0, 0)),
+                    _ => Err(too_many_rows().into()),
+                }
+            }
+            SubPlanKind::Exists => Ok(Datum::Bool(!self.subquery_rows(sub, 1).await?.is_empty())),
+            SubPlanKind::Array(element) => self.subquery_array(sub, *element).await,
+            SubPlanKind::Any(test) => self.quantified(sub, test, true, question).await,
+            SubPlanKind::All(test) => self.quantified(sub, test, false, question).await,
+            SubPlanKind::Match(test, otherwise) => {
+                let rows = self.tested_rows(sub, test, question).await?;
+                let env = self.state.env();
+                match rows.find(test, true, &question.args, &env)?.0 {
+                    Some(place) => Ok(rows.first_column(place)),
+                    None => Ok(eval_scalar(otherwise, &env)?),
+                }
+            }
+        }
+    }
+
+    /// ARRAY(SELECT …)
+    async fn subquery_array(&mut self, sub: &SubPlan, element: SqlType) -> ExecResult<Datum> {
+        let rows = self.subquery_rows(sub, usize::MAX).await?;
+        let values = rows.iter().flat_map(|b| (0..b.rows).map(|row| b.get(0, row)));
+        let values: Vec<Datum> = values.collect();
+
+        // Arrays become parts of an array with one more dimension.
+        let is_part =
+            |value: &Datum| matches!(value, Datum::Array(part) if part.element_oid == element.oid);
+        if values.iter().any(is_part) {
+            return Ok(functions::array_of_arrays(&values)?);
+        }
+        Ok(flat_array(element.oid, values))
+    }
+
+    /// The rows of a subquery, up to the batch in which there are enough. Memory that it has used is
+    /// given back.
+    async fn subquery_rows(&mut self, sub: &SubPlan, enough: usize) -> ExecResult<Vec<Batch>> {
+        let mark = self.state.memory_mark();
+        let mut operator = build(&sub.node);
+        let mut rows = Vec::new();
+        let mut count = 0;
+
+        while count < enough
+            && let Some(batch) = operator.next(&sub.node, self).await?
+        {
+            if batch.rows > 0 {
+                count += batch.rows;
+                self.state.charge(batch.memory())?;
+                rows.push(batch);
+            }
+        }
+
+        self.state.memory_reset(mark);
+        Ok(rows)
+    }
+
+    /// `x op ANY (…)` and `x op ALL (…)`. Three-valued: ANY is true as soon as one test is, ALL false
+    /// as soon as one is false.
+    async fn quantified(
+        &mut self,
+        sub: &SubPlan,
+        test: &Test,
+        any: bool,
+        question: &Question,
+    ) -> ExecResult<Datum> {
+        let rows = self.tested_rows(sub, test, question).await?;
+        Ok(match rows.find(test, any, &question.args, &self.state.env())? {
+            (Some(_), _) => Datum::Bool(any),
+            (None, true) => Datum::Null,
+            (None, false) => Datum::Bool(!any),
+        })
+    }
+
+    /// The rows that a test is about. They are read once for equal outer values.
+    async fn tested_rows(
+        &mut self,
+        sub: &SubPlan,
+        test: &Test,
+        question: &Question,
+    ) -> ExecResult<Arc<SubqueryRows>> {
+        let outer = &question.args[..sub.params.len()];
+        if let Some(rows) = self.state.answers.rows(question.at, outer)? {
+            return Ok(rows);
+        }
+
+        let batches = self.subquery_rows(sub, usize::MAX).await?;
+        let rows =
+            Arc::new(SubqueryRows::new(batches, test, question.args.len(), &self.state.env())?);
+
+        // Without outer values the subquery has the same rows for the whole run.
+        if outer.is_empty() {
+            self.state.charge(rows.memory())?;
+        }
+        if outer.is_empty() || !sub.is_volatile {
+            self.state.answers.keep_rows(question.at, outer, &rows)?;
+        }
+        Ok(rows)
+    }
+}
+
+/// A scalar subquery with two rows.
+fn too_many_rows() -> SqlError {
+    SqlError::new(
+        sqlstate::CARDINALITY_VIOLATION,
+        "more than one row returned by a subquery used as an expression",
+    )
+}

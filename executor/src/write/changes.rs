@@ -1,0 +1,301 @@
+//! Changes of stored rows and of the entries of their indexes.
+
+use super::row::belongs;
+use super::triggers::{TriggerOp, check_untouched};
+use super::{ENTRY_BYTES, check_size, lock_all};
+use crate::errors::ExecResult;
+use crate::state::Cx;
+use base::Key;
+use base::api::lock::LockStrength;
+use bytes::Bytes;
+use functions::{is_large, run_apart};
+use plan::batch::BATCH_ROWS;
+use plan::eval::Env;
+use plan::physical::WriteTarget;
+use schema::Table;
+use schema::descriptor::{Index, IndexColumn};
+use schema::layout::{self, IndexEntry};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use types::{Datum, SqlResult};
+
+/// Unique entries that one statement locks because they go. To lock those of a large DELETE would take as long, and as
+/// much memory, as to lock its rows; and rarely does anybody want their keys at the same time.
+const FREED_MAX: usize = 8 * BATCH_ROWS;
+
+/// Changes to be made, in two steps: what goes, then what comes.
+#[derive(Default)]
+pub(super) struct Changes {
+    gone: Vec<RemovedEntry>,
+    new: Vec<NewEntry>,
+    /// The unique entries among those that go, until they are locked.
+    freed: Vec<Key>,
+    /// What the rows among them will take in the write buffer.
+    bytes: usize,
+}
+
+enum RemovedEntry {
+    Row(Key),
+    Entry(Key),
+}
+
+enum NewEntry {
+    Put(Key, Bytes),
+    Insert(Key, Bytes),
+    /// A row whose key is a number that was drawn for it, so that no other row can have it.
+    Numbered(Key, Bytes),
+    Entry(Key, Bytes),
+}
+
+impl Changes {
+    /// A new row.
+    pub(super) fn insert(
+        &mut self,
+        target: &WriteTarget,
+        row: &[Datum],
+        env: &Env<'_>,
+    ) -> SqlResult<Key> {
+        let key = layout::row_key(&target.table, row)?;
+        let value = row_value(&target.table, row, env)?;
+        self.bytes += ENTRY_BYTES + key.len() + value.len();
+        self.new.push(match target.table.row_id() {
+            Some(_) => NewEntry::Numbered(key.clone(), value),
+            None => NewEntry::Insert(key.clone(), value),
+        });
+        each_entry(target, row, env, |entry| self.add_entry(entry))?;
+        Ok(key)
+    }
+
+    /// A row that goes.
+    pub(super) fn delete(
+        &mut self,
+        target: &WriteTarget,
+        key: Key,
+        row: &[Datum],
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        self.bytes += ENTRY_BYTES + key.len();
+        self.gone.push(RemovedEntry::Row(key));
+        each_entry(target, row, env, |entry| self.remove_entry(entry))
+    }
+
+    /// A row that changes.
+    pub(super) fn update(
+        &mut self,
+        target: &WriteTarget,
+        key: Key,
+        old: &[Datum],
+        new: &[Datum],
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        let new_key = match keeps_key(&target.table, old, new) {
+            true => key.clone(),
+            false => layout::row_key(&target.table, new)?,
+        };
+        let value = row_value(&target.table, new, env)?;
+        self.bytes += ENTRY_BYTES + new_key.len() + value.len();
+        if new_key == key {
+            self.new.push(NewEntry::Put(key, value));
+        // A row under a new key may meet another one there, which is an error.
+        } else {
+            self.gone.push(RemovedEntry::Row(key));
+            self.new.push(NewEntry::Insert(new_key, value));
+        }
+
+        for index in target.table.secondary_indexes() {
+            self.update_entries(target, index, old, new, env)?;
+        }
+        Ok(())
+    }
+
+    /// The entries of a changed row in one index.
+    fn update_entries(
+        &mut self,
+        target: &WriteTarget,
+        index: &Index,
+        old: &[Datum],
+        new: &[Datum],
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        // A change may bring the row into a partial index, or take it out.
+        let was_there = belongs(target, index, old, env)?;
+        let is_there = belongs(target, index, new, env)?;
+        if index.has_search_keys {
+            let (old, new) = (was_there.then_some(old), is_there.then_some(new));
+            return self.update_search_keys(target, index, old, new);
+        }
+
+        let entry = |row: &[Datum]| layout::index_entry(&target.table, index, row);
+        let before = was_there.then(|| entry(old)).transpose()?;
+        let after = is_there.then(|| entry(new)).transpose()?;
+        match (before, after) {
+            // The place of the entry stays, so it is only overwritten.
+            (Some(a), Some(b)) if a.key == b.key => {
+                if a.value != b.value {
+                    self.new.push(NewEntry::Entry(b.key, b.value));
+                }
+            }
+            (before, after) => {
+                before.into_iter().for_each(|entry| self.remove_entry(entry));
+                after.into_iter().for_each(|entry| self.add_entry(entry));
+            }
+        }
+        Ok(())
+    }
+
+    /// The entries of a changed row in a GIN index: only those that differ are written.
+    fn update_search_keys(
+        &mut self,
+        target: &WriteTarget,
+        index: &Index,
+        old: Option<&[Datum]>,
+        new: Option<&[Datum]>,
+    ) -> SqlResult<()> {
+        let table = &target.table;
+        // Search keys may be many and costly to find, and most updates leave the columns alone.
+        if let (Some(old), Some(new)) = (old, new)
+            && keeps_columns(table, &index.columns, old, new)
+            && keeps_key(table, old, new)
+        {
+            return Ok(());
+        }
+
+        let keys = |row: Option<&[Datum]>| -> SqlResult<BTreeSet<Key>> {
+            let mut out = BTreeSet::new();
+            if let Some(row) = row {
+                layout::index_entries(table, index, row, |entry| {
+                    out.insert(entry.key);
+                })?;
+            }
+            Ok(out)
+        };
+        let (before, after) = (keys(old)?, keys(new)?);
+        self.gone.extend(before.difference(&after).cloned().map(RemovedEntry::Entry));
+
+        // An entry of a GIN index has no value, as its key names the row.
+        let new = after.difference(&before).cloned();
+        self.new.extend(new.map(|key| NewEntry::Entry(key, Bytes::new())));
+        Ok(())
+    }
+
+    fn remove_entry(&mut self, entry: IndexEntry) {
+        self.freed.extend(entry.is_unique.then(|| entry.key.clone()));
+        self.gone.push(RemovedEntry::Entry(entry.key));
+    }
+
+    fn add_entry(&mut self, entry: IndexEntry) {
+        self.new.push(match entry.is_unique {
+            true => NewEntry::Insert(entry.key, entry.value),
+            false => NewEntry::Entry(entry.key, entry.value),
+        });
+    }
+
+    /// Fails if the transaction cannot take these changes.
+    pub(super) fn check_size(&self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        check_size(self.bytes, cx)
+    }
+
+    /// Locks the unique entries that go, once their rows are locked. Another transaction that wants to put a row
+    /// there waits until it is certain whether they are gone. Until then they are there, so none can have put one.
+    pub(super) async fn lock_freed(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let freed = std::mem::take(&mut self.freed);
+        if freed.len() <= FREED_MAX {
+            lock_all(&freed, LockStrength::Exclusive, cx).await?;
+        }
+        Ok(())
+    }
+
+    /// Hands over rows that keep their keys, so that triggers of the next row see them. Others wait
+    /// for the end: rows may swap their unique values.
+    pub(super) fn apply_kept(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let is_kept =
+            |new: &NewEntry| !matches!(new, NewEntry::Insert(..) | NewEntry::Numbered(..));
+        match self.new.iter().all(is_kept) {
+            true => std::mem::take(self).apply(cx),
+            false => Ok(()),
+        }
+    }
+
+    /// Hands everything to the transaction.
+    pub(super) fn apply(self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        // Old keys go first, so that rows can take the keys that others have left.
+        for (at, gone) in self.gone.into_iter().enumerate() {
+            cx.state.env().go_on(at)?;
+            match gone {
+                RemovedEntry::Row(key) => {
+                    check_untouched(&key, TriggerOp::DELETE, cx)?;
+                    cx.txn.delete(key);
+                }
+                RemovedEntry::Entry(key) => cx.txn.delete_unconditional(key),
+            }
+        }
+
+        for (at, new) in self.new.into_iter().enumerate() {
+            cx.state.env().go_on(at)?;
+            match new {
+                NewEntry::Put(key, value) => {
+                    check_untouched(&key, TriggerOp::UPDATE, cx)?;
+                    cx.txn.put(key, value);
+                }
+                NewEntry::Insert(key, value) => cx.txn.insert(key, value),
+                NewEntry::Numbered(key, value) => cx.txn.insert_numbered(key, value),
+                NewEntry::Entry(key, value) => cx.txn.put_unconditional(key, value),
+            }
+        }
+        check_size(0, cx)
+    }
+}
+
+/// A row as it is stored. Copying a large value takes long, so another thread does it.
+fn row_value(table: &Arc<Table>, row: &[Datum], env: &Env<'_>) -> SqlResult<Bytes> {
+    if !row.iter().any(is_large) {
+        return layout::row_value(table, row);
+    }
+    let (table, row) = (table.clone(), row.to_vec());
+    run_apart(env.functions, move || {
+        let _reserved = types::memory::reserve_output(&row)?;
+        layout::row_value(&table, &row)
+    })
+}
+
+/// True if the update has left the columns of the primary key alone, as far as that is seen at once.
+fn keeps_key(table: &Table, old: &[Datum], new: &[Datum]) -> bool {
+    keeps_columns(table, &table.key, old, new)
+}
+
+/// The same for the columns of any index.
+fn keeps_columns(table: &Table, columns: &[IndexColumn], old: &[Datum], new: &[Datum]) -> bool {
+    let mut places = columns.iter().map(|column| table.position(column.column));
+    places.all(|at| at.is_some_and(|at| is_untouched(&old[at], &new[at])))
+}
+
+/// Gives the entries of a row in all secondary indexes.
+fn each_entry(
+    target: &WriteTarget,
+    row: &[Datum],
+    env: &Env<'_>,
+    mut take: impl FnMut(IndexEntry),
+) -> SqlResult<()> {
+    for index in target.table.secondary_indexes() {
+        if belongs(target, index, row, env)? {
+            layout::index_entries(&target.table, index, row, &mut take)?;
+        }
+    }
+    Ok(())
+}
+
+/// True for a value that was not assigned to, as far as that is seen at once.
+fn is_untouched(old: &Datum, new: &Datum) -> bool {
+    match (old, new) {
+        (Datum::Null, Datum::Null) => true,
+        (Datum::Int4(a), Datum::Int4(b)) => a == b,
+        (Datum::Int8(a), Datum::Int8(b)) => a == b,
+        (Datum::Uuid(a), Datum::Uuid(b)) => a == b,
+        (Datum::Text(a), Datum::Text(b)) => a == b,
+        (Datum::Bytea(a), Datum::Bytea(b)) => a == b,
+        // Comparing contents takes long. A value without an assignment is still the same one in memory.
+        (Datum::Jsonb(a), Datum::Jsonb(b)) => Arc::ptr_eq(a, b),
+        (Datum::Array(a), Datum::Array(b)) => Arc::ptr_eq(a, b),
+        _ => false,
+    }
+}

@@ -1,0 +1,453 @@
+//! ON CONFLICT: the keys that decide are looked at first, and what they hold stays true.
+
+use super::changes::Changes;
+use super::foreign::{self, ExclusionCheck};
+use super::inserter::Inserter;
+use super::row::{belongs, check_policies, check_shown, complete, is_member, know_entries};
+use super::triggers::{self, TriggerOp, TriggerRow};
+use super::{second_time, written};
+use crate::errors::{ExecError, ExecResult};
+use crate::op::mismatch;
+use crate::state::Cx;
+use base::Key;
+use base::api::lock::LockStrength;
+use base::layout::PRIMARY_INDEX;
+use bytes::Bytes;
+use plan::batch::BATCH_ROWS;
+use plan::eval::{Env, eval_condition, eval_row};
+use plan::expr::Expr;
+use plan::lock_strength::update_strength;
+use plan::physical::ConflictNode;
+use schema::layout::{self, RowReader};
+use std::collections::{BTreeMap, BTreeSet};
+use txn::TxnLocked;
+use types::{Datum, SqlError, SqlResult};
+
+/// Decides for each row between insert, update and nothing.
+pub(super) struct Arbiter<'a> {
+    plan: &'a Inserter<'a>,
+    conflict: &'a ConflictNode,
+    reader: RowReader,
+    held: BTreeMap<Key, Held>,
+    /// Rows that were updated, before and after, if anything later asks for them.
+    changed: Vec<(Vec<Datum>, Vec<Datum>)>,
+    keeps_changed: bool,
+    /// Rows that were inserted, if triggers want to know.
+    inserted: Vec<TriggerRow>,
+}
+
+#[derive(Clone)]
+enum Held {
+    Free,
+    /// A row, or the index entry of a row.
+    Taken(Bytes),
+    /// Inserted or updated by this statement.
+    Own,
+}
+
+impl<'a> Arbiter<'a> {
+    pub(super) fn new(
+        plan: &'a Inserter<'a>,
+        conflict: &'a ConflictNode,
+    ) -> SqlResult<Arbiter<'a>> {
+        let reader = RowReader::new(&plan.target.table)?;
+        Ok(Arbiter {
+            plan,
+            conflict,
+            reader,
+            held: BTreeMap::new(),
+            changed: Vec::new(),
+            keeps_changed: plan.target.is_watched() || plan.target.compares_rows(),
+            inserted: Vec::new(),
+        })
+    }
+
+    /// Writes the rows; answers those that were inserted or updated, each with its place. A statement may write its
+    /// rows with several calls.
+    pub(super) async fn run(
+        &mut self,
+        rows: Vec<(usize, Vec<Datum>)>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
+        let mut keys = Vec::with_capacity(rows.len());
+        for (_, row) in &rows {
+            keys.push(self.keys(row, cx)?);
+        }
+
+        let apart = ExclusionCheck::all(&self.plan.target.table, &self.conflict.indexes, cx)?;
+
+        // All keys are looked at before the first row is written, in their own order: so two
+        // statements do not wait for each other.
+        self.look_at(keys.iter().flatten().cloned().collect(), cx).await?;
+
+        // `replaced` has for each written row the place of its change among `self.changed`.
+        let mut out = Vec::with_capacity(rows.len());
+        let mut replaced = Vec::with_capacity(rows.len());
+        let (mut changes, first_change) = (Changes::default(), self.changed.len());
+        for ((place, row), keys) in rows.into_iter().zip(keys) {
+            let decision = self.decide(&keys, cx).await?;
+            match decision {
+                Decision::Nothing => {}
+                Decision::Insert if self.is_refused(&apart, &row, cx).await? => {}
+                Decision::Insert => {
+                    check_shown(self.plan.target, &row, cx).await?;
+                    let written = self.insert(keys, row, &apart, &mut changes, cx)?;
+                    out.push((place, self.told(written, false)));
+                    replaced.push(None);
+                }
+                Decision::Update(key, old) => {
+                    let at = self.changed.len();
+                    let written = self.update((key, old), row, &mut changes, cx).await?;
+                    if let Some(written) = written {
+                        out.push((place, self.told(written, true)));
+                        replaced.push(Some(at));
+                    }
+                }
+            }
+        }
+
+        changes.lock_freed(cx).await?;
+        changes.apply(cx)?;
+        foreign::note_changed(self.plan.target, &self.changed[first_change..], cx);
+        self.note(&out, &replaced, cx)?;
+        Ok(out)
+    }
+
+    /// Notes what constraints between rows have to look at once all rows are written. `replaced`: the places of the
+    /// changes that the written rows come from.
+    fn note(
+        &self,
+        written: &[(usize, Vec<Datum>)],
+        replaced: &[Option<usize>],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        // What an updated row has kept is not checked again.
+        let old = |at: Option<usize>| Some(self.changed.get(at?)?.0.as_slice());
+        let rows = written.iter().zip(replaced).map(|((_, row), at)| (old(*at), row.as_slice()));
+        foreign::note_written(self.plan.target, rows, cx)
+    }
+
+    /// Inserts a row that no other one is in the way of.
+    fn insert(
+        &mut self,
+        keys: Vec<(u16, Key)>,
+        row: Vec<Datum>,
+        apart: &[ExclusionCheck],
+        changes: &mut Changes,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Vec<Datum>> {
+        changes.insert(self.plan.target, &row, &cx.state.env())?;
+
+        // EXCLUDE constraints look for rows that are written, also by this statement.
+        if !apart.is_empty() {
+            std::mem::take(changes).apply(cx)?;
+        }
+        // A later row with the same key conflicts with this one.
+        self.mark(keys, Held::Own);
+        if self.plan.target.is_watched() {
+            self.inserted.push((None, Some(row.clone())));
+        }
+        Ok(row)
+    }
+
+    /// Notes what these keys hold from now on.
+    fn mark(&mut self, keys: Vec<(u16, Key)>, held: Held) {
+        for (_, key) in keys {
+            self.held.insert(key, held.clone());
+        }
+    }
+
+    /// Whether a row would break one of these constraints. DO NOTHING then leaves it out.
+    async fn is_refused(
+        &self,
+        apart: &[ExclusionCheck],
+        row: &[Datum],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<bool> {
+        for constraint in apart {
+            if constraint.refuses(self.plan.target, row, cx).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// What was inserted, and what was updated.
+    pub(super) fn written(self) -> (Vec<TriggerRow>, Vec<TriggerRow>) {
+        (self.inserted, written(self.changed))
+    }
+
+    /// The row with its `xmax` behind it, if that is wanted: 0 unless the row was there before.
+    fn told(&self, mut row: Vec<Datum>, was_there: bool) -> Vec<Datum> {
+        if self.plan.tells_replaced {
+            row.push(Datum::Oid(u32::from(was_there)));
+        }
+        row
+    }
+}
+
+// The keys that decide about a row, and the row that is in its way.
+//
+// The entry of a row in an index is guarded by the lock on the row. The transaction that holds that lock may be
+// about to delete the entry, and it could not commit if the entry were locked by another one. So only free
+// entries stay locked here. Where one is taken, its row is locked, and has to have the key still.
+
+/// What becomes of a row.
+enum Decision {
+    Insert,
+    /// DO NOTHING: another row is in the way.
+    Nothing,
+    /// DO UPDATE of the row in the way, which has this key.
+    Update(Key, Vec<Datum>),
+}
+
+impl Arbiter<'_> {
+    /// Decides about a new row by its keys.
+    async fn decide(&mut self, keys: &[(u16, Key)], cx: &mut Cx<'_>) -> ExecResult<Decision> {
+        let mut seen = None;
+        while let Some((index, key, held)) = self.first_taken(keys) {
+            let Held::Taken(value) = held else { return self.met_own() };
+            if let Some(decision) = self.decided_by(index, &key, &value, cx).await? {
+                return Ok(decision);
+            }
+
+            // Another transaction has changed the row or deleted it, and the entry with it. So there is something
+            // else to be seen now, or the statement begins again.
+            let now = Some((key.clone(), value));
+            if seen == now {
+                return Err(ExecError::Restart);
+            }
+            seen = now;
+            self.look_at(vec![(index, key)], cx).await?;
+        }
+        Ok(Decision::Insert)
+    }
+
+    /// The first of a row's keys that is taken.
+    fn first_taken(&self, keys: &[(u16, Key)]) -> Option<(u16, Key, Held)> {
+        keys.iter().find_map(|(index, key)| match self.held.get(key) {
+            Some(Held::Free) | None => None,
+            Some(held) => Some((*index, key.clone(), held.clone())),
+        })
+    }
+
+    /// What a taken key decides, given what stands in its index; `None` if its row is not there any more, or has
+    /// another key by now.
+    async fn decided_by(
+        &self,
+        index: u16,
+        key: &Key,
+        value: &Bytes,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Decision>> {
+        let is_update = self.conflict.update.is_some();
+
+        // A row that stays as it is need not be known.
+        if index == PRIMARY_INDEX && !is_update {
+            return Ok(Some(Decision::Nothing));
+        }
+
+        let row_key = if index == PRIMARY_INDEX { key.clone() } else { self.row_of(value)? };
+        let old = match self.held.get(&row_key) {
+            // A trigger may have changed the row since it was looked at.
+            Some(Held::Taken(row)) if !cx.txn.is_hidden(&row_key) => self.reader.read(row)?,
+            Some(Held::Own) => return self.met_own().map(Some),
+            _ => return Ok(None),
+        };
+
+        if index != PRIMARY_INDEX {
+            know_entries(self.plan.target, &old, cx).await?;
+            if !self.keys(&old, cx)?.iter().any(|(_, own)| own == key) {
+                return Ok(None);
+            }
+        }
+        Ok(Some(if is_update { Decision::Update(row_key, old) } else { Decision::Nothing }))
+    }
+
+    /// The row in the way is one that this statement has written.
+    fn met_own(&self) -> ExecResult<Decision> {
+        match self.conflict.update {
+            None => Ok(Decision::Nothing),
+            Some(_) => Err(twice().into()),
+        }
+    }
+
+    /// The key of the row to which an index entry leads.
+    fn row_of(&self, entry: &Bytes) -> SqlResult<Key> {
+        layout::row_key(&self.plan.target.table, &self.reader.read(entry)?)
+    }
+
+    /// The keys that decide about a row, with the index of each.
+    fn keys(&self, row: &[Datum], cx: &Cx<'_>) -> SqlResult<Vec<(u16, Key)>> {
+        let table = &self.plan.target.table;
+        let mut out = Vec::with_capacity(self.conflict.indexes.len());
+        for &id in &self.conflict.indexes {
+            if id == PRIMARY_INDEX {
+                out.push((id, layout::row_key(table, row)?));
+                continue;
+            }
+            let Some(index) = table.index(id).filter(|index| !index.is_exclusion()) else {
+                continue;
+            };
+
+            // A partial index decides only about rows that belong to it.
+            if !belongs(self.plan.target, index, row, &cx.state.env())? {
+                continue;
+            }
+
+            let entry = layout::index_entry(table, index, row)?;
+            // An entry with a NULL in its key conflicts with no other one.
+            if entry.is_unique {
+                out.push((id, entry.key));
+            }
+        }
+        Ok(out)
+    }
+
+    /// Finds out what keys hold, and what the rows are to which entries lead.
+    async fn look_at(&mut self, keys: Vec<(u16, Key)>, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let (mut rows, mut entries) = (BTreeSet::new(), BTreeSet::new());
+        for (index, key) in keys {
+            let own = if index == PRIMARY_INDEX { &mut rows } else { &mut entries };
+            own.insert(key);
+        }
+
+        // DO NOTHING leaves the rows that it finds to others.
+        let table = &self.plan.target.table;
+        let strength = self.conflict.update.as_ref();
+        let strength = strength.map(|_| update_strength(table, &self.conflict.assigned()));
+        self.lock(rows.iter().cloned().collect(), strength, cx).await?;
+
+        let entries: Vec<Key> = entries.into_iter().collect();
+        self.lock(entries.clone(), None, cx).await?;
+
+        let mut behind = BTreeSet::new();
+        for entry in &entries {
+            if let Some(Held::Taken(value)) = self.held.get(entry) {
+                behind.insert(self.row_of(value)?);
+            }
+        }
+        self.lock(behind.difference(&rows).cloned().collect(), strength, cx).await
+    }
+
+    /// Locks sorted keys and reads what they hold. Free ones stay locked; `taken` says how strongly the others do.
+    async fn lock(
+        &mut self,
+        mut keys: Vec<Key>,
+        taken: Option<LockStrength>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        // The transaction does not have all rows yet that this statement has written.
+        keys.retain(|key| !matches!(self.held.get(key), Some(Held::Own)));
+        for chunk in keys.chunks(BATCH_ROWS) {
+            let locked = cx.txn.lock_free(chunk.to_vec(), taken).await?;
+            for (key, found) in chunk.iter().zip(locked) {
+                let held = match found {
+                    // A row that this statement has written must not be changed by it again.
+                    TxnLocked::Held { value: Some(_), .. } if cx.txn.is_hidden(key) => Held::Own,
+                    TxnLocked::Held { value: Some(value), .. } => Held::Taken(value),
+                    _ => Held::Free,
+                };
+                self.held.insert(key.clone(), held);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn twice() -> SqlError {
+    let hint = "Ensure that no rows proposed for insertion within the same command have duplicate \
+                constrained values.";
+    second_time("ON CONFLICT DO UPDATE", hint)
+}
+
+// DO UPDATE of the row that is in the way.
+
+impl Arbiter<'_> {
+    /// DO UPDATE of the row in the way, given by its key and its columns; `None` if it stays as it is.
+    async fn update(
+        &mut self,
+        (row_key, old): (Key, Vec<Datum>),
+        excluded: Vec<Datum>,
+        changes: &mut Changes,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Vec<Datum>>> {
+        let Some((assignments, filter)) = &self.conflict.update else { return mismatch() };
+
+        // SET and WHERE read the stored row, and the new one as `excluded`.
+        let mut both = old.clone();
+        both.extend(excluded);
+        if let Some(filter) = filter {
+            let passes = |env: &Env<'_>| eval_condition(filter, both.as_slice(), env);
+            if !cx.evaluate(passes).await? {
+                return Ok(None);
+            }
+        }
+
+        // A row that the UPDATE policies hide is an error, unlike in a plain UPDATE, which skips
+        // it.
+        check_policies(self.plan.target, &self.conflict.old_policies, &old, cx).await?;
+        let Some(mut new) = self.assigned(&old, &both, assignments, cx).await? else {
+            return Ok(None);
+        };
+
+        // Unlike UPDATE, DO UPDATE moves no row to another partition.
+        if !is_member(self.plan.target, &new, cx).await? {
+            return Err(leaves_partition().into());
+        }
+
+        check_policies(self.plan.target, &self.conflict.new_policies, &new, cx).await?;
+        complete(self.plan.target, &mut new, cx).await?;
+        know_entries(self.plan.target, &old, cx).await?;
+        let env = cx.state.env();
+        changes.update(self.plan.target, row_key.clone(), &old, &new, &env)?;
+        self.held.insert(row_key, Held::Own);
+
+        // The row leaves its old keys to later rows, and is found by its new ones.
+        self.change_keys(&old, &new, cx)?;
+        if self.keeps_changed {
+            self.changed.push((old, new.clone()));
+        }
+        Ok(Some(new))
+    }
+
+    fn change_keys(&mut self, old: &[Datum], new: &[Datum], cx: &Cx<'_>) -> SqlResult<()> {
+        self.mark(self.keys(old, cx)?, Held::Free);
+        self.mark(self.keys(new, cx)?, Held::Own);
+        Ok(())
+    }
+
+    /// The row as SET and the triggers make it; `None` if a trigger keeps the old one. `both`: the
+    /// stored row and the new one.
+    async fn assigned(
+        &self,
+        old: &[Datum],
+        both: &[Datum],
+        assignments: &[(usize, Expr)],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Vec<Datum>>> {
+        let assigned = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
+            let mut new = old.to_vec();
+            for (position, expr) in assignments {
+                new[*position] = eval_row(expr, both, env)?;
+            }
+            Ok(new)
+        };
+
+        let mut new = cx.evaluate(assigned).await?;
+        if self.plan.target.triggers.is_some() {
+            let assigned = self.conflict.assigned();
+            let trigger_op = TriggerOp::update(&assigned);
+            let (target, before) = (self.plan.target, Some(old));
+            let decided = triggers::before_row(target, trigger_op, before, Some(new), cx).await?;
+            let Some(decided) = decided else { return Ok(None) };
+            new = decided;
+        }
+        Ok(Some(new))
+    }
+}
+
+fn leaves_partition() -> SqlError {
+    let detail = "The result tuple would appear in a different partition than the original tuple.";
+    SqlError::not_supported("invalid ON UPDATE specification").with_detail(detail)
+}

@@ -1,0 +1,70 @@
+//! Actions of foreign keys: ON DELETE CASCADE and the like are statements of their own, planned as any
+//! other, so that they use indexes, checks and further foreign keys.
+
+use super::{QueueRun, References};
+use crate::errors::ExecResult;
+use crate::{Context, start};
+use plan::Plan;
+use schema::descriptor::{ColumnId, ForeignKey, Table};
+use std::sync::Arc;
+use types::Datum;
+
+/// What happens to the rows that reference a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Change {
+    /// They go, too.
+    Delete,
+    /// They reference the new key.
+    Follow,
+    /// They reference nothing.
+    SetNull,
+    /// They get the defaults of their columns.
+    SetDefault,
+}
+
+/// A statement that the session plans. Its parameters are the values of the old key, and behind them
+/// for [`Change::Follow`] those of the new one.
+#[derive(Debug)]
+pub struct Action<'a> {
+    pub key: &'a ForeignKey,
+    /// The table with the foreign key.
+    pub child: &'a Table,
+    /// The referenced table.
+    pub parent: &'a Table,
+    pub change: Change,
+    /// The columns that [`Change::SetNull`] and [`Change::SetDefault`] set.
+    pub set: &'a [ColumnId],
+}
+
+impl QueueRun<'_> {
+    /// Runs an action; what its writes mean for foreign keys is left to the caller.
+    pub(super) async fn run_action(
+        &mut self,
+        action: &Action<'_>,
+        params: Vec<Datum>,
+    ) -> ExecResult<References> {
+        let plan = self.plan_of(action)?;
+
+        // Triggers and defaults of the table run for its owner, as in PostgreSQL.
+        let acting = self.host.acting_for(action.child.owner);
+        let host = acting.as_ref().map_or(&self.host, |acting| &acting.host).clone();
+        let context = Context { host, settings: self.settings.clone() };
+
+        // A transaction with one snapshot does not change rows that it cannot see.
+        self.txn.lock_as_seen(true);
+        let done = start(&plan, params.into(), context).run_inside(self.txn).await;
+        self.txn.lock_as_seen(false);
+        done
+    }
+
+    /// The plan of an action, made once for all rows.
+    fn plan_of(&mut self, action: &Action<'_>) -> ExecResult<Arc<Plan>> {
+        let id = (action.key.oid, action.change, action.set.to_vec());
+        if let Some((_, plan)) = self.plans.iter().find(|(known, _)| *known == id) {
+            return Ok(plan.clone());
+        }
+        let plan = self.host.plan_action(action)?;
+        self.plans.push((id, plan.clone()));
+        Ok(plan)
+    }
+}

@@ -1,0 +1,196 @@
+//! EXCLUDE constraints: there are no two rows for which all operators of the constraint hold. Once
+//! everything is written, a query looks for the rows with which those that were written conflict.
+
+use super::keys::{has_values, key_columns, prefix, shown_values, values_of};
+use super::{Event, QueueRun};
+use crate::errors::ExecResult;
+use crate::state::Cx;
+use crate::write::row::belongs;
+use crate::write::table_error;
+use crate::{Context, start};
+use base::Key;
+use base::codec::put_null;
+use plan::Plan;
+use plan::eval::Env;
+use plan::eval::values::has_null;
+use plan::physical::WriteTarget;
+use schema::descriptor::{Index, Table};
+use schema::layout::{self, RowReader};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use types::{Datum, SqlResult, sqlstate};
+
+/// Notes rows that were written, unless they have the same key as the one that they replace.
+pub(super) fn note_rows<'r>(
+    target: &Arc<WriteTarget>,
+    written: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])> + Clone,
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    let table = &target.table;
+    for index in table.indexes.iter().filter(|index| index.is_exclusion()) {
+        let columns = key_columns(index);
+        let mut rows = Vec::new();
+        for (old, row) in written.clone() {
+            let values = values_of(table, &columns, row);
+            // Whether the row belongs to a partial index may have changed with other columns.
+            let old = old.filter(|_| index.predicate.is_none());
+            if !old.is_some_and(|old| has_values(table, &columns, old, &values)) {
+                rows.push(layout::row_key(table, row)?);
+            }
+        }
+
+        if rows.is_empty() {
+            continue;
+        }
+
+        let event = Event::Apart { target: target.clone(), index: index.id, rows };
+        let is_deferred = cx.state.host.is_deferred(index.timing());
+        cx.state.references.note(event, is_deferred);
+    }
+    Ok(())
+}
+
+/// An EXCLUDE constraint that ON CONFLICT DO NOTHING asks before each row is written.
+pub(in crate::write) struct ExclusionCheck {
+    index: Index,
+    /// The query for rows that conflict.
+    plan: Arc<Plan>,
+}
+
+impl ExclusionCheck {
+    /// Those among the indexes that arbitrate.
+    pub(in crate::write) fn all(
+        table: &Table,
+        indexes: &[u16],
+        cx: &Cx<'_>,
+    ) -> SqlResult<Vec<ExclusionCheck>> {
+        let found = indexes.iter().filter_map(|id| table.index(*id));
+        let apart = |index: &Index| {
+            let plan = cx.state.host.plan_exclusion(table, index)?;
+            Ok(ExclusionCheck { index: index.clone(), plan })
+        };
+        found.filter(|index| index.is_exclusion()).map(apart).collect()
+    }
+
+    /// Whether a row that is not there yet conflicts with another one.
+    pub(in crate::write) async fn refuses(
+        &self,
+        target: &WriteTarget,
+        row: &[Datum],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<bool> {
+        let values = values_of(&target.table, &key_columns(&self.index), row);
+
+        // NULL conflicts with nothing.
+        if has_null(&values) || !belongs(target, &self.index, row, &cx.state.env())? {
+            return Ok(false);
+        }
+
+        // Of two transactions that insert such rows the second one waits here, and then sees the
+        // row of the first one.
+        cx.txn.hold(vec![meeting_place(&target.table, &self.index, &values)?]).await?;
+        cx.txn.read_newest().await?;
+        let context = cx.state.context();
+        let found = start(&self.plan, values.into(), context).rows_beside(cx.txn).await?;
+        cx.txn.read_snapshot();
+        Ok(!found.is_empty())
+    }
+}
+
+impl QueueRun<'_> {
+    /// A transaction that writes rows that could conflict locks the same place first, and looks for the others in the
+    /// newest state. So of two transactions one sees the other's row.
+    pub(super) async fn check_apart(
+        &mut self,
+        target: &WriteTarget,
+        index: u16,
+        rows: Vec<Key>,
+    ) -> ExecResult<()> {
+        let Some(index) = target.table.index(index) else { return Ok(()) };
+        self.txn.read_newest().await?;
+        let rows = self.rows_that_count(target, index, rows).await?;
+        if !rows.is_empty() {
+            let place =
+                |(_, values): &(Key, Vec<Datum>)| meeting_place(&target.table, index, values);
+            let places = rows.iter().map(place).collect::<Result<BTreeSet<Key>, _>>()?;
+
+            // Another transaction may have committed while this one waited for the lock. Its rows
+            // are seen only from here on.
+            self.txn.hold(places.into_iter().collect()).await?;
+            self.txn.read_newest().await?;
+            let plan = self.host.plan_exclusion(&target.table, index)?;
+            for (key, values) in rows {
+                self.refuse_conflict(target, index, &plan, &key, values).await?;
+            }
+        }
+
+        self.txn.read_snapshot();
+        Ok(())
+    }
+
+    /// The keys of those rows that are still there and that the constraint is about.
+    async fn rows_that_count(
+        &mut self,
+        target: &WriteTarget,
+        index: &Index,
+        rows: Vec<Key>,
+    ) -> ExecResult<Vec<(Key, Vec<Datum>)>> {
+        let reader = RowReader::new(&target.table)?;
+        let columns = key_columns(index);
+        let found = self.txn.get(&rows).await?;
+        let env = Env { functions: self.host.functions(), ..Env::bare(&self.settings) };
+        let mut out = Vec::with_capacity(rows.len());
+
+        for (key, row) in rows.into_iter().zip(found) {
+            let Some(row) = row else { continue };
+            let row = reader.read(&row)?;
+            let values = values_of(&target.table, &columns, &row);
+
+            // NULL conflicts with nothing.
+            if !has_null(&values) && belongs(target, index, &row, &env)? {
+                out.push((key, values));
+            }
+        }
+        Ok(out)
+    }
+
+    async fn refuse_conflict(
+        &mut self,
+        target: &WriteTarget,
+        index: &Index,
+        plan: &Arc<Plan>,
+        key: &Key,
+        values: Vec<Datum>,
+    ) -> ExecResult<()> {
+        let context = Context { host: self.host.clone(), settings: self.settings.clone() };
+        let found = start(plan, values.clone().into(), context).rows_inside(self.txn).await?;
+
+        // The query also finds the row itself.
+        let is_other = |row: &&Vec<Datum>| match row.first() {
+            Some(Datum::Bytea(other)) => other[..] != key[..],
+            _ => true,
+        };
+        let Some(other) = found.iter().find(is_other) else { return Ok(()) };
+
+        let (table, columns) = (&target.table, key_columns(index));
+        let new = shown_values(table, &columns, &values, &self.settings);
+        let old = shown_values(table, &columns, &other[1..], &self.settings);
+        let message =
+            format!("conflicting key value violates exclusion constraint \"{}\"", index.name);
+        let error = table_error(target, sqlstate::EXCLUSION_VIOLATION, message)
+            .with_detail(format!("Key {new} conflicts with existing key {old}."))
+            .with_constraint(index.name.clone());
+        Err(error.into())
+    }
+}
+
+/// What all rows lock that could conflict with this one: they have the same values in the first columns that
+/// are compared by `=`. No entry lies there, as each has the key of its row at the end.
+fn meeting_place(table: &Table, index: &Index, values: &[Datum]) -> SqlResult<Key> {
+    let same = index.exclusion.iter().take_while(|operator| *operator == "=").count();
+    let mut out = prefix(table, index, &values[..same])?;
+    if let Some(next) = index.columns.get(same).or(index.columns.last()) {
+        put_null(&mut out, next.direction);
+    }
+    Ok(out.into())
+}

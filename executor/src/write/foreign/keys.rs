@@ -1,0 +1,152 @@
+//! Keys and values that foreign keys compare.
+
+use crate::errors::shown;
+use base::{Key, layout};
+use plan::references::ParentKey;
+use schema::descriptor::{ColumnId, Index, IndexColumn, Table};
+use std::sync::Arc;
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, base_type, cast, compare};
+
+/// `(a, b)=(1, 2)`, for details of errors.
+pub(super) fn shown_values(
+    table: &Table,
+    columns: &[u32],
+    values: &[Datum],
+    settings: &Settings,
+) -> String {
+    let mut names = Vec::with_capacity(columns.len());
+    let mut texts = Vec::with_capacity(columns.len());
+    for (id, value) in columns.iter().zip(values) {
+        if let Some(column) = table.column(*id) {
+            names.push(column.name.clone());
+            texts.push(shown(value, column.ty, settings));
+        }
+    }
+    format!("({})=({})", names.join(", "), texts.join(", "))
+}
+
+/// The values of some columns in a row by position.
+pub(super) fn values_of(table: &Table, columns: &[u32], row: &[Datum]) -> Vec<Datum> {
+    let value = |id: &u32| table.position(*id).map_or(Datum::Null, |p| row[p].clone());
+    columns.iter().map(value).collect()
+}
+
+/// Whether a row has these values in some columns.
+pub(super) fn has_values(table: &Table, columns: &[u32], row: &[Datum], values: &[Datum]) -> bool {
+    same(&values_of(table, columns, row), values)
+}
+
+/// The columns of an index.
+pub(super) fn key_columns(index: &Index) -> Vec<u32> {
+    index.columns.iter().map(|key| key.column).collect()
+}
+
+/// What the entries of a key begin with. There may be values for the first columns only.
+pub(super) fn prefix(table: &Table, index: &Index, values: &[Datum]) -> SqlResult<Vec<u8>> {
+    let mut out = layout::index_prefix(table.storage_id, index.id);
+    schema::layout::put_key_prefix(table, &index.columns, values, &mut out)?;
+    Ok(out)
+}
+
+/// The key of the row that values of a foreign key refer to. `own`: the table of the foreign key. `now` gives other
+/// tables as they are by now.
+pub(super) fn parent_row_key(
+    parent: &ParentKey,
+    own: &Table,
+    values: &[Datum],
+    settings: &Settings,
+    now: impl Fn(&Arc<Table>) -> Arc<Table>,
+) -> SqlResult<Key> {
+    let named = now(&parent.table);
+    let columns = parent.key.columns.iter().zip(&parent.key.referenced_columns);
+    let fit = |((from, to), value): ((&ColumnId, &ColumnId), &Datum)| {
+        let (from, to) = (type_of(own, *from), type_of(&named, *to));
+        // A value that is out of the other type's range refers to no row, and finds none.
+        cast::cast(value.clone(), from, to, true, settings).unwrap_or_else(|_| value.clone())
+    };
+    let values: Vec<Datum> = columns.zip(values).map(fit).collect();
+    let (table, referenced) = parent.holder(&values)?;
+    referenced_key(&now(table), referenced, &values)
+}
+
+/// The key of a row, or of its entry in a unique index, by the values of referenced columns.
+pub(super) fn referenced_key(
+    parent: &Table,
+    referenced: &[ColumnId],
+    values: &[Datum],
+) -> SqlResult<Key> {
+    // A foreign key may reference any unique index, not only the primary key.
+    for (index, columns) in unique_indexes(parent) {
+        // A foreign key may name the columns in another order than the index has them.
+        if are_same_columns(columns, referenced)
+            && let Some(ordered) = in_order(columns, referenced, values)
+        {
+            let mut out = layout::index_prefix(parent.storage_id, index);
+            schema::layout::put_key_prefix(parent, columns, &ordered, &mut out)?;
+            return Ok(out.into());
+        }
+    }
+    Err(SqlError::internal(format!("no unique index of \"{}\" is referenced", parent.name)))
+}
+
+/// The primary key and the other unique indexes, each with its columns.
+fn unique_indexes(table: &Table) -> impl Iterator<Item = (u16, &[IndexColumn])> {
+    let others = table.secondary_indexes().filter(|index| index.is_unique);
+    let others = others.map(|index| (index.id, index.columns.as_slice()));
+    std::iter::once((layout::PRIMARY_INDEX, table.key.as_slice())).chain(others)
+}
+
+/// Whether an index has just the named columns, in any order.
+fn are_same_columns(columns: &[IndexColumn], named: &[ColumnId]) -> bool {
+    let has = |id: &ColumnId| columns.iter().any(|key| key.column == *id);
+    columns.len() == named.len() && named.iter().all(has)
+}
+
+/// The values of the named columns in the order of an index.
+fn in_order(columns: &[IndexColumn], named: &[ColumnId], values: &[Datum]) -> Option<Vec<Datum>> {
+    let place = |key: &IndexColumn| named.iter().position(|id| *id == key.column);
+    columns.iter().map(|key| Some(values[place(key)?].clone())).collect()
+}
+
+/// Values of referenced columns as the columns that refer to them hold them; `None` if these cannot: no row
+/// refers to 2.5 with an integer.
+pub(super) fn referring_values(
+    (parent, referenced): (&Table, &[ColumnId]),
+    (child, columns): (&Table, &[ColumnId]),
+    values: &[Datum],
+    settings: &Settings,
+) -> Option<Vec<Datum>> {
+    let fit = |((from, to), value): ((&ColumnId, &ColumnId), &Datum)| {
+        let (from, to) = (type_of(parent, *from), type_of(child, *to));
+        if from == to {
+            return Some(value.clone());
+        }
+
+        // A value that changes on the way there and back has no equal in the other type.
+        let there = cast::cast(value.clone(), from, to, true, settings).ok()?;
+        let back = cast::cast(there.clone(), to, from, true, settings).ok()?;
+        compare::eq_as(from.oid, &back, value).then_some(there)
+    };
+    referenced.iter().zip(columns).zip(values).map(fit).collect()
+}
+
+/// The type of a column's values, whatever their length or their domain.
+pub(super) fn type_of(table: &Table, column: ColumnId) -> SqlType {
+    let ty = table.column(column).map_or(SqlType::UNKNOWN, |column| column.ty);
+    SqlType::new(base_type(ty).oid)
+}
+
+/// Whether two keys are the same to the rows that reference them.
+pub(super) fn same(a: &[Datum], b: &[Datum]) -> bool {
+    a.iter().zip(b).all(|(x, y)| match (x, y) {
+        (Datum::Null, Datum::Null) => true,
+        (Datum::Null, _) | (_, Datum::Null) => false,
+        _ => compare::eq(x, y),
+    })
+}
+
+/// The same, and there is no difference to see: rows follow a key that changes from 1.0 to 1.00.
+pub(super) fn looks_same(a: &[Datum], b: &[Datum]) -> bool {
+    let stored = |values: &[Datum]| types::tuple::encode((1..).zip(values));
+    same(a, b) && stored(a) == stored(b)
+}

@@ -1,0 +1,259 @@
+//! Constraints between rows: foreign keys, unique keys that may wait, EXCLUDE; and triggers that run after
+//! the writes.
+//!
+//! Writes note what they mean for such constraints; all of it is looked at when the writes of the
+//! statement are done, in the order in which it was noted. An action such as ON DELETE CASCADE is a
+//! statement whose own notes go to the end of the queue. What a deferred constraint has to say waits
+//! for the end of the transaction.
+//!
+//! ```text
+//! DELETE FROM parent ─► [left: 1, 2] ─► DELETE FROM child WHERE … ─► [left: 7] ─► … ─► []
+//! ```
+
+mod action;
+mod children;
+mod exclusion;
+mod keys;
+mod parents;
+mod statement_writes;
+mod unique;
+
+pub use action::{Action, Change};
+pub(super) use exclusion::ExclusionCheck;
+pub(super) use parents::{note_changed, note_deleted, note_moved};
+
+use super::triggers::TransitionTables;
+use crate::errors::ExecResult;
+use crate::host::{Firing, Surroundings, TriggerEvent};
+use crate::kv::Kv;
+use crate::state::Cx;
+use crate::{Context, ExecError};
+use base::Key;
+use parents::RemovedKey;
+use plan::Plan;
+use plan::physical::WriteTarget;
+use schema::descriptor::{ColumnId, Index, Timing, Trigger};
+use statement_writes::{StatementWrites, join};
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use types::{Datum, Oid, Record, Settings};
+
+/// What there is to look at.
+#[derive(Clone)]
+pub(super) enum Event {
+    /// Keys that must exist, and the values they stand for.
+    Wanted { target: Arc<WriteTarget>, number: usize, wanted: BTreeMap<Key, Vec<Datum>> },
+    /// Rows that reference others, to be looked at once more: deferred constraints.
+    Written { target: Arc<WriteTarget>, number: usize, written: Vec<(Key, Vec<Datum>)> },
+    /// Referenced keys that are no more.
+    Left { target: Arc<WriteTarget>, number: usize, left: Vec<RemovedKey> },
+    /// A trigger runs.
+    Fired {
+        target: Arc<WriteTarget>,
+        number: usize,
+        event: TriggerEvent,
+        old: Option<Arc<Record>>,
+        new: Option<Arc<Record>>,
+        tables: TransitionTables,
+    },
+    /// Keys of a unique index that one row may have, by what their entries begin with.
+    Single { target: Arc<WriteTarget>, index: u16, keys: BTreeMap<Vec<u8>, Vec<Datum>> },
+    /// Rows that were written, which an EXCLUDE constraint keeps apart from all others.
+    Apart { target: Arc<WriteTarget>, index: u16, rows: Vec<Key> },
+}
+
+impl Event {
+    /// When the constraint is checked that it is about. Triggers may be none: those never wait.
+    fn timing(&self) -> Timing {
+        let found = match self {
+            Event::Wanted { target, number, .. } | Event::Written { target, number, .. } => {
+                target.parents.get(*number).map(|parent| parent.key.timing())
+            }
+            Event::Left { target, number, .. } => {
+                target.children.get(*number).map(|child| child.key.timing())
+            }
+            Event::Single { target, index, .. } | Event::Apart { target, index, .. } => {
+                target.table.index(*index).map(Index::timing)
+            }
+            Event::Fired { target, number, .. } => {
+                trigger_at(target, *number).map(Trigger::constraint_timing)
+            }
+        };
+        found.unwrap_or_default()
+    }
+
+    fn target(&self) -> &WriteTarget {
+        match self {
+            Event::Wanted { target, .. }
+            | Event::Written { target, .. }
+            | Event::Left { target, .. }
+            | Event::Single { target, .. }
+            | Event::Apart { target, .. }
+            | Event::Fired { target, .. } => target,
+        }
+    }
+}
+
+/// The trigger that an event names by its number.
+fn trigger_at(target: &WriteTarget, number: usize) -> Option<&Trigger> {
+    let (trigger, _) = target.triggers.as_ref()?.list.get(number)?;
+    Some(trigger)
+}
+
+/// Notes rows that were written. Each comes with the one that it replaces, if there is one.
+pub(super) fn note_written<'r>(
+    target: &Arc<WriteTarget>,
+    rows: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])> + Clone,
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    unique::note_keys(target, rows.clone(), cx)?;
+    exclusion::note_rows(target, rows.clone(), cx)?;
+    children::note_parents(target, rows, cx)
+}
+
+/// What a statement's writes mean for foreign keys.
+#[derive(Default)]
+pub struct References {
+    now: VecDeque<Event>,
+    later: Deferred,
+    /// Writes of this statement whose triggers for the whole statement have been looked at.
+    writes: StatementWrites,
+}
+
+/// What waits for the end of the transaction.
+#[derive(Clone, Default)]
+pub struct Deferred(Vec<Arc<Event>>);
+
+impl References {
+    /// `is_deferred`: what the event asks for is done at the end of the transaction, not of the
+    /// statement.
+    pub(super) fn note(&mut self, event: Event, is_deferred: bool) {
+        if is_deferred { self.later(event) } else { self.now(event) }
+    }
+
+    pub(super) fn now(&mut self, event: Event) {
+        self.now.push_back(event);
+    }
+
+    pub(super) fn later(&mut self, event: Event) {
+        self.later.0.push(Arc::new(event));
+    }
+
+    fn extend(&mut self, more: References) {
+        join(&mut self.now, more.now);
+        self.later.0.extend(more.later.0);
+    }
+
+    /// What waits for the end of the transaction, taken out.
+    pub fn take_deferred(&mut self) -> Deferred {
+        std::mem::take(&mut self.later)
+    }
+}
+
+impl Deferred {
+    /// Whether nothing waits.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// How much waits: a mark for [`Deferred::truncate`].
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Forgets what came after a mark.
+    pub fn truncate(&mut self, mark: usize) {
+        self.0.truncate(mark);
+    }
+
+    /// Adds what another statement has left.
+    pub fn append(&mut self, mut more: Deferred) {
+        self.0.append(&mut more.0);
+    }
+
+    /// What some constraints have to say.
+    pub fn of(&self, is_meant: impl Fn(Timing) -> bool) -> Deferred {
+        Deferred(self.0.iter().filter(|event| is_meant(event.timing())).cloned().collect())
+    }
+
+    /// Whether something waits that concerns this table.
+    pub fn concerns(&self, table: Oid) -> bool {
+        self.0.iter().any(|event| event.target().table.oid == table)
+    }
+
+    /// Looks at all of it now.
+    pub async fn check(self, txn: &mut dyn Kv, context: Context) -> ExecResult<()> {
+        // Actions are never deferred, so nothing is left to wait for.
+        let events = self.0.into_iter().map(Arc::unwrap_or_clone).collect();
+        QueueRun::new(txn, context).run(events).await.map(|_| ())
+    }
+}
+
+/// Looks at what the statement's writes have noted.
+pub(crate) async fn check_references(cx: &mut Cx<'_>) -> ExecResult<()> {
+    cx.state.references.writes = StatementWrites::default();
+    let noted = std::mem::take(&mut cx.state.references.now);
+    if noted.is_empty() {
+        return Ok(());
+    }
+    let later = QueueRun::new(cx.txn, cx.state.context()).run(noted).await?;
+    cx.state.references.later.append(later);
+    Ok(())
+}
+
+/// The queue at work.
+struct QueueRun<'a> {
+    txn: &'a mut dyn Kv,
+    host: Arc<dyn Surroundings>,
+    settings: Settings,
+    /// Plans of actions.
+    plans: Vec<((Oid, Change, Vec<ColumnId>), Arc<Plan>)>,
+}
+
+impl<'a> QueueRun<'a> {
+    fn new(txn: &'a mut dyn Kv, context: Context) -> QueueRun<'a> {
+        QueueRun { txn, host: context.host, settings: context.settings, plans: Vec::new() }
+    }
+
+    /// Looks at everything, and at what comes of it; answers what waits for the end of the
+    /// transaction.
+    async fn run(&mut self, mut queue: VecDeque<Event>) -> ExecResult<Deferred> {
+        let mut later = Deferred::default();
+        while let Some(event) = queue.pop_front() {
+            // ON DELETE CASCADE may reach many tables, so it must be possible to cancel it.
+            if let Some(error) = self.host.interrupted() {
+                return Err(ExecError::Sql(error));
+            }
+            match event {
+                Event::Wanted { target, number, wanted } => {
+                    self.check_wanted(&target, number, wanted).await?;
+                }
+                Event::Written { target, number, written } => {
+                    self.check_written(&target, number, written).await?;
+                }
+                Event::Single { target, index, keys } => {
+                    self.check_single(&target, index, keys).await?;
+                }
+                Event::Apart { target, index, rows } => {
+                    self.check_apart(&target, index, rows).await?;
+                }
+                Event::Left { target, number, left } => {
+                    // What an action has changed is looked at after all that waits already.
+                    let more = self.settle_left(&target, number, left).await?;
+                    join(&mut queue, more.now);
+                    later.append(more.later);
+                }
+                Event::Fired { target, number, event, old, new, tables } => {
+                    let Some(trigger) = trigger_at(&target, number) else { continue };
+                    let firing =
+                        Firing { old, new, tables, ..Firing::new(&target, trigger, event) };
+
+                    let host = self.host.clone();
+                    host.fire(&firing, self.txn).await?;
+                }
+            }
+        }
+
+        Ok(later)
+    }
+}

@@ -1,0 +1,429 @@
+//! Rows that others reference: none may be left without the row it references, or the foreign key's
+//! action changes it.
+
+use super::action::{Action, Change};
+use super::keys::{looks_same, referenced_key, referring_values, shown_values, type_of, values_of};
+use super::{Event, QueueRun, References};
+use crate::errors::ExecResult;
+use crate::kv::Kv;
+use crate::rows::RowDecoder;
+use crate::state::Cx;
+use base::{Key, Span, layout};
+use plan::eval::hash_key;
+use plan::eval::values::has_null;
+use plan::physical::WriteTarget;
+use plan::references::ChildKey;
+use plan::routes::RoutesNode;
+use rustc_hash::FxHashMap;
+use schema::descriptor::{ColumnId, ForeignKeyAction, IndexColumn, Table};
+use std::sync::Arc;
+use txn::TxnScan;
+use types::{Datum, Oid, Settings, SqlError, SqlResult, sqlstate};
+
+/// A referenced key that is no more.
+#[derive(Clone)]
+pub(in crate::write) struct RemovedKey {
+    values: Vec<Datum>,
+    /// The key that the row has now; `None` if it is gone.
+    now: Option<Vec<Datum>>,
+    action: ForeignKeyAction,
+    /// The partitioned table in which the row has moved to another partition: errors speak of it.
+    moved_in: Option<Arc<Table>>,
+}
+
+impl RemovedKey {
+    /// The key of a row that was deleted.
+    fn gone(child: &ChildKey, values: Vec<Datum>) -> RemovedKey {
+        RemovedKey { values, now: None, action: child.key.on_delete, moved_in: None }
+    }
+
+    /// The key of a row that has another one now.
+    fn changed(child: &ChildKey, values: Vec<Datum>, now: Vec<Datum>) -> RemovedKey {
+        RemovedKey { values, now: Some(now), action: child.key.on_update, moved_in: None }
+    }
+}
+
+/// The values of a row that a foreign key refers to.
+fn referenced_values(target: &WriteTarget, child: &ChildKey, row: &[Datum]) -> Vec<Datum> {
+    values_of(&target.table, &child.key.referenced_columns, row)
+}
+
+/// Notes rows that are gone.
+pub(in crate::write) fn note_deleted(
+    target: &Arc<WriteTarget>,
+    gone: &[Vec<Datum>],
+    cx: &mut Cx<'_>,
+) {
+    // Where several keys change the rows of one table, all of them follow a row before the next one's turn.
+    let most = if acts_several_times(target) { 1 } else { gone.len().max(1) };
+    for gone in gone.chunks(most) {
+        for (number, child) in target.children.iter().enumerate() {
+            let left =
+                |row: &Vec<Datum>| RemovedKey::gone(child, referenced_values(target, child, row));
+            note_left(target, number, gone.iter().map(left).collect(), cx);
+        }
+    }
+}
+
+/// True when rows of one table may change by several foreign keys once a row is gone.
+fn acts_several_times(target: &WriteTarget) -> bool {
+    use ForeignKeyAction::{NoAction, Restrict};
+    let acts = |child: &&ChildKey| !matches!(child.key.on_delete, NoAction | Restrict);
+    let acting: Vec<Oid> =
+        target.children.iter().filter(acts).map(|child| child.table.oid).collect();
+    acting.iter().enumerate().any(|(at, table)| acting[..at].contains(table))
+}
+
+/// Notes keys that were changed away.
+pub(in crate::write) fn note_changed(
+    target: &Arc<WriteTarget>,
+    changed: &[(Vec<Datum>, Vec<Datum>)],
+    cx: &mut Cx<'_>,
+) {
+    for (number, child) in target.children.iter().enumerate() {
+        let mut left = Vec::new();
+        for (old, new) in changed {
+            let values = referenced_values(target, child, old);
+            let now = referenced_values(target, child, new);
+
+            // Rows follow a key that changes from 1.0 to 1.00, though both are equal.
+            if !looks_same(&values, &now) {
+                left.push(RemovedKey::changed(child, values, now));
+            }
+        }
+        note_left(target, number, left, cx);
+    }
+}
+
+/// Notes rows that an UPDATE of a partitioned table has moved to other partitions. For rows that
+/// refer to that table they have changed; for rows that refer to the partition they are gone.
+pub(in crate::write) fn note_moved(
+    target: &Arc<WriteTarget>,
+    routes: &RoutesNode,
+    moved: &[(Vec<Datum>, Vec<Datum>)],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    let Some(root) = routes.forks.first().map(|fork| &fork.table) else { return Ok(()) };
+    for (number, child) in target.children.iter().enumerate() {
+        let is_of_root = child.above(root).is_some();
+
+        // The foreign key refers to a table between the partition and the named one.
+        if !is_of_root && child.key.parent != 0 && !moved.is_empty() {
+            return Err(referenced_between(child, routes, root).into());
+        }
+
+        let mut left = Vec::new();
+        for (old, new) in moved {
+            let values = referenced_values(target, child, old);
+            let now = referenced_values(target, child, new);
+
+            // For a foreign key that refers to the partition alone, the row is gone.
+            if !is_of_root {
+                left.push(RemovedKey::gone(child, values));
+            } else if !looks_same(&values, &now) {
+                left.push(RemovedKey {
+                    moved_in: Some(root.clone()),
+                    ..RemovedKey::changed(child, values, now)
+                });
+            }
+        }
+        note_left(target, number, left, cx);
+    }
+    Ok(())
+}
+
+/// The error for rows that move although a table between them and the written one is referenced.
+fn referenced_between(child: &ChildKey, routes: &RoutesNode, root: &Table) -> SqlError {
+    let referenced = child.declared().references;
+    let found = routes.forks.iter().find(|fork| fork.table.oid == referenced);
+    let name = found.map_or("", |fork| &fork.table.name);
+    let root = &root.name;
+    SqlError::not_supported(
+        "cannot move tuple across partitions when a non-root ancestor of the source partition is \
+         directly referenced in a foreign key",
+    )
+    .with_detail(format!(
+        "A foreign key points to ancestor \"{name}\" but not the root ancestor \"{root}\"."
+    ))
+    .with_hint(format!("Consider defining the foreign key on table \"{root}\"."))
+}
+
+fn note_left(target: &Arc<WriteTarget>, number: usize, mut left: Vec<RemovedKey>, cx: &mut Cx<'_>) {
+    left.retain(|left| !has_null(&left.values));
+    let Some(first) = left.first().filter(|_| !cx.state.host.is_replica()) else { return };
+
+    // Only the check of NO ACTION can wait for the end of the transaction.
+    let key = &target.children[number].key;
+    let is_deferred =
+        first.action == ForeignKeyAction::NoAction && cx.state.host.is_deferred(key.timing());
+    let event = Event::Left { target: target.clone(), number, left };
+    cx.state.references.note(event, is_deferred);
+}
+
+impl QueueRun<'_> {
+    /// A transaction that adds a reference holds a lock on the key up to its commit, but leaves no
+    /// version there. So the references are looked for in the newest state, once no transaction can
+    /// add one any more; and the commit rests on that being so to the end.
+    pub(super) async fn settle_left(
+        &mut self,
+        target: &WriteTarget,
+        number: usize,
+        left: Vec<RemovedKey>,
+    ) -> ExecResult<References> {
+        let columns = &target.children[number].key.referenced_columns;
+        let referenced = |left: &RemovedKey| referenced_key(&target.table, columns, &left.values);
+        let keys = left.iter().map(referenced).collect::<Result<Vec<Key>, _>>()?;
+        self.txn.hold(keys.clone()).await?;
+        self.txn.read_newest().await?;
+
+        let rows = self.txn.get(&keys).await?;
+        let mut more = References::default();
+        let mut gone = Vec::new();
+        for (left, row) in left.into_iter().zip(rows) {
+            match left.action {
+                // Another row may have taken the key over: that is as good.
+                ForeignKeyAction::NoAction if row.is_some() => {}
+                ForeignKeyAction::NoAction | ForeignKeyAction::Restrict => gone.push(left),
+                ForeignKeyAction::Cascade if left.now.is_none() => {
+                    more.extend(self.act(target, number, Change::Delete, left).await?);
+                }
+                ForeignKeyAction::Cascade => {
+                    more.extend(self.act(target, number, Change::Follow, left).await?);
+                }
+                ForeignKeyAction::SetNull => {
+                    more.extend(self.act(target, number, Change::SetNull, left).await?);
+                }
+                ForeignKeyAction::SetDefault => {
+                    more.extend(self.act(target, number, Change::SetDefault, left.clone()).await?);
+                    // Rows that had their defaults before did not change: nothing else looks at them.
+                    if row.is_none() {
+                        self.refuse_references(target, number, &[left]).await?;
+                    }
+                }
+            }
+        }
+        self.refuse_references(target, number, &gone).await?;
+
+        // Only the search for references reads the newest state.
+        self.txn.read_snapshot();
+        Ok(more)
+    }
+
+    /// Changes the rows that reference a key.
+    async fn act(
+        &mut self,
+        target: &WriteTarget,
+        number: usize,
+        change: Change,
+        left: RemovedKey,
+    ) -> ExecResult<References> {
+        let ChildKey { key, table: child, .. } = &target.children[number];
+        let parent = &target.table;
+
+        // `ON DELETE SET NULL (a)` changes only the columns that it names.
+        let set = match left.now {
+            None if !key.on_delete_columns.is_empty() => &key.on_delete_columns,
+            _ => &key.columns,
+        };
+        let action = Action { key, child, parent, change, set };
+        let mut params = left.values;
+
+        // The referencing rows get the new key, so the action needs both.
+        if change == Change::Follow {
+            params.extend(left.now.into_iter().flatten());
+        }
+        self.run_action(&action, params).await
+    }
+
+    async fn refuse_references(
+        &mut self,
+        target: &WriteTarget,
+        number: usize,
+        gone: &[RemovedKey],
+    ) -> ExecResult<()> {
+        let child = &target.children[number];
+        let keys: Vec<&[Datum]> = gone.iter().map(|left| left.values.as_slice()).collect();
+
+        // Without a reference the rows may go.
+        let Some(at) = self.first_referenced(target, child, &keys).await? else { return Ok(()) };
+        let left = &gone[at];
+        let ChildKey { key, table, .. } = child;
+        let shown =
+            shown_values(&target.table, &key.referenced_columns, &left.values, &self.settings);
+        let detail = format!("Key {shown} is still referenced from table \"{}\".", table.name);
+
+        // Of a row that moves the table speaks in which it does.
+        let moved_in = left.moved_in.as_ref().and_then(|root| Some((root, child.above(root)?)));
+        let (parent, key) = moved_in.unwrap_or((&target.table, key));
+        let error = SqlError::new(
+            sqlstate::FOREIGN_KEY_VIOLATION,
+            format!(
+                "update or delete on table \"{}\" violates foreign key constraint \"{}\" on table \
+                 \"{}\"",
+                parent.name, key.name, table.name
+            ),
+        );
+        let error = error.with_detail(detail).with_constraint(key.name.clone());
+        Err(error.with_table(target.schema.clone(), table.name.clone()).into())
+    }
+}
+
+// Rows that refer to keys which are no more: looked for together, for all keys that a statement has taken away.
+
+/// Keys that are looked up in an index with one request.
+const KEYS_AT_ONCE: usize = 16;
+
+/// Bytes of index entries after which a request ends: a single one is enough to know.
+const ENTRY_BYTES: u64 = 4 << 10;
+
+/// A key as the columns that refer to it hold it, and its number.
+type WantedKey = (usize, Vec<Datum>);
+
+impl QueueRun<'_> {
+    /// The number of the first key that a row still refers to.
+    async fn first_referenced(
+        &mut self,
+        target: &WriteTarget,
+        child: &ChildKey,
+        keys: &[&[Datum]],
+    ) -> ExecResult<Option<usize>> {
+        let mut first = None;
+        // The rows of a partitioned table lie in several tables, and each has its own columns.
+        for (table, columns) in &child.holders {
+            // With a table its references are gone.
+            let Some(table) = self.host.table_now(table) else { continue };
+            let referenced = (&*target.table, child.key.referenced_columns.as_slice());
+            let own = (&*table, columns.as_slice());
+
+            // Keys behind one that is referenced no longer matter.
+            let keys = keys.iter().take(first.unwrap_or(keys.len())).enumerate();
+            let fitting = |(at, values): (usize, &&[Datum])| {
+                Some((at, referring_values(referenced, own, values, &self.settings)?))
+            };
+            let wanted: Vec<WantedKey> = keys.filter_map(fitting).collect();
+            if wanted.is_empty() {
+                continue;
+            }
+            let found = match index_prefixes(&table, columns, &wanted)? {
+                Some(spans) => first_in_index(&spans, self.txn).await?,
+                None => first_in_table(&table, columns, &wanted, self.txn).await?,
+            };
+            first = found.or(first);
+        }
+        Ok(first)
+    }
+}
+
+/// Where an index that begins with the columns has the entries of each key.
+fn index_prefixes(
+    table: &Table,
+    columns: &[ColumnId],
+    wanted: &[WantedKey],
+) -> SqlResult<Option<Vec<(usize, Span)>>> {
+    let index = table
+        .ordered_indexes()
+        // A partial index, or one that is still being built, does not have all rows.
+        .filter(|i| i.is_readable() && i.predicate.is_none())
+        .map(|i| (i.id, i.columns.as_slice()))
+        .chain(std::iter::once((layout::PRIMARY_INDEX, table.key.as_slice())))
+        .find(|(_, own)| begins_with(own, columns));
+
+    let Some((id, own)) = index else { return Ok(None) };
+    let prefix = |(at, values): &WantedKey| {
+        let mut prefix = layout::index_prefix(table.storage_id, id);
+        schema::layout::put_key_prefix(table, &own[..values.len()], values, &mut prefix)?;
+        Ok((*at, Span::prefix(prefix.into())))
+    };
+    wanted.iter().map(prefix).collect::<SqlResult<_>>().map(Some)
+}
+
+/// Whether these are the first columns of an index, in this order.
+fn begins_with(index: &[IndexColumn], columns: &[ColumnId]) -> bool {
+    index.len() >= columns.len() && index.iter().zip(columns).all(|(key, id)| key.column == *id)
+}
+
+async fn first_in_index(spans: &[(usize, Span)], txn: &mut dyn Kv) -> ExecResult<Option<usize>> {
+    for part in spans.chunks(KEYS_AT_ONCE) {
+        // Mostly there is no entry for any of them.
+        if part.len() > 1 && !has_row(part.iter().map(|(_, span)| span.clone()), txn).await? {
+            continue;
+        }
+        for (at, span) in part {
+            if has_row(std::iter::once(span.clone()), txn).await? {
+                return Ok(Some(*at));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Whether there is a row in any of some spans.
+async fn has_row(spans: impl Iterator<Item = Span>, txn: &mut dyn Kv) -> ExecResult<bool> {
+    let mut spans: Vec<Span> = spans.collect();
+    while let Some((span, also)) = spans.split_first() {
+        let page = txn
+            .scan(TxnScan {
+                scatter: !also.is_empty(),
+                also: also.to_vec(),
+                limit_bytes: ENTRY_BYTES,
+                ..TxnScan::forward(span.clone())
+            })
+            .await?;
+        if !page.rows.is_empty() {
+            return Ok(true);
+        }
+        spans = page.resume.into_iter().chain(page.more).collect();
+    }
+    Ok(false)
+}
+
+/// Reads the whole table once for all keys.
+async fn first_in_table(
+    table: &Table,
+    columns: &[ColumnId],
+    wanted: &[WantedKey],
+    txn: &mut dyn Kv,
+) -> ExecResult<Option<usize>> {
+    let types: Vec<_> = columns.iter().map(|column| type_of(table, *column)).collect();
+    let hashed = |values: &[Datum]| hash_key::of_values(values, types.iter().copied());
+    let mut numbers = FxHashMap::default();
+    for (at, values) in wanted {
+        numbers.insert(hashed(values)?, *at);
+    }
+
+    let mut decoder = RowDecoder::for_ids(missing_values(table, columns)?, false);
+    let mut first: Option<usize> = None;
+    let mut rest = Some(schema::layout::row_span(table));
+    while let Some(span) = rest.take() {
+        let page = txn.scan(TxnScan::forward(span)).await?;
+        for (_, row) in &page.rows {
+            let values = decoder.decode(&[], row)?;
+            // A key with a NULL refers to nothing.
+            if has_null(values) {
+                continue;
+            }
+            if let Some(at) = numbers.get(&hashed(values)?) {
+                first = Some(first.map_or(*at, |first| first.min(*at)));
+            }
+        }
+
+        // No key comes before the first one.
+        if first.is_some() && first == wanted.first().map(|(at, _)| *at) {
+            break;
+        }
+        rest = page.resume;
+    }
+    Ok(first)
+}
+
+/// Columns with what rows have that are older than the column.
+fn missing_values(table: &Table, columns: &[ColumnId]) -> SqlResult<Vec<(ColumnId, Datum)>> {
+    let settings = Settings::default();
+    columns.iter().map(|id| Ok((*id, missing_value(table, *id, &settings)?))).collect()
+}
+
+fn missing_value(table: &Table, id: ColumnId, settings: &Settings) -> SqlResult<Datum> {
+    let Some(column) = table.column(id) else { return Ok(Datum::Null) };
+    let Some(text) = column.missing.as_deref() else { return Ok(Datum::Null) };
+    types::text::parse(column.ty, text, settings)
+}

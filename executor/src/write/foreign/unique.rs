@@ -1,0 +1,94 @@
+//! UNIQUE … DEFERRABLE: two rows may have the same key for a while. So the index holds both, and once
+//! everything is written each key that was written has to be that of one row.
+
+use super::keys::{has_values, key_columns, prefix, shown_values, values_of};
+use super::{Event, QueueRun};
+use crate::errors::ExecResult;
+use crate::state::Cx;
+use crate::write::table_error;
+use base::codec::put_null;
+use base::{Key, Span};
+use plan::eval::values::has_null;
+use plan::physical::WriteTarget;
+use schema::descriptor::{Index, Table};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use txn::TxnScan;
+use types::{Datum, SqlError, sqlstate};
+
+/// Notes the keys of rows that were written. Each row comes with the one that it replaces, if there is one:
+/// a key that stays as it was has nothing to answer for.
+pub(super) fn note_keys<'r>(
+    target: &Arc<WriteTarget>,
+    rows: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])> + Clone,
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    let table = &target.table;
+
+    // The store checks all other unique indexes by their keys.
+    for index in table.indexes.iter().filter(|index| index.promises_unique() && !index.is_unique) {
+        let columns = key_columns(index);
+        let mut keys = BTreeMap::new();
+        for (old, row) in rows.clone() {
+            let values = values_of(table, &columns, row);
+            let is_old = old.is_some_and(|old| has_values(table, &columns, old, &values));
+
+            // NULLs differ from each other, unless the constraint says otherwise.
+            if !is_old && (index.nulls_not_distinct || !has_null(&values)) {
+                keys.insert(prefix(table, index, &values)?, values);
+            }
+        }
+
+        if keys.is_empty() {
+            continue;
+        }
+
+        let event = Event::Single { target: target.clone(), index: index.id, keys };
+        let is_deferred = cx.state.host.is_deferred(index.timing());
+        cx.state.references.note(event, is_deferred);
+    }
+
+    Ok(())
+}
+
+impl QueueRun<'_> {
+    /// A transaction that writes such a key locks a place behind it that no entry takes, and looks for other entries
+    /// in the newest state. So of two transactions one sees the other's row.
+    pub(super) async fn check_single(
+        &mut self,
+        target: &WriteTarget,
+        index: u16,
+        keys: BTreeMap<Vec<u8>, Vec<Datum>>,
+    ) -> ExecResult<()> {
+        let Some(index) = target.table.index(index) else { return Ok(()) };
+        let places = keys.keys().map(|prefix| place_behind(&target.table, prefix));
+        self.txn.hold(places.collect()).await?;
+        self.txn.read_newest().await?;
+
+        for (prefix, values) in keys {
+            let span = Span::prefix(prefix.into());
+            // Two entries are enough to know.
+            let request = TxnScan { limit_rows: 2, ..TxnScan::forward(span) };
+            if self.txn.scan(request).await?.rows.len() > 1 {
+                return Err(self.not_single(target, index, &values).into());
+            }
+        }
+        self.txn.read_snapshot();
+        Ok(())
+    }
+
+    fn not_single(&self, target: &WriteTarget, index: &Index, values: &[Datum]) -> SqlError {
+        let key = shown_values(&target.table, &key_columns(index), values, &self.settings);
+        let message = format!("duplicate key value violates unique constraint \"{}\"", index.name);
+        table_error(target, sqlstate::UNIQUE_VIOLATION, message)
+            .with_detail(format!("Key {key} already exists."))
+            .with_constraint(index.name.clone())
+    }
+}
+
+/// The place of an entry whose row has NULL for its key: there is none.
+fn place_behind(table: &Table, prefix: &[u8]) -> Key {
+    let mut out = prefix.to_vec();
+    table.key.iter().for_each(|key| put_null(&mut out, key.direction));
+    out.into()
+}

@@ -1,0 +1,135 @@
+//! Rows on their way to the partitions of the table that a statement names.
+
+use super::inserter::Inserter;
+use crate::errors::{ExecResult, shown};
+use crate::state::Cx;
+use plan::eval::{self, Env};
+use plan::physical::{UpdateNode, WriteTarget};
+use plan::routes::{Fork, LeafNode, Next, RoutesNode};
+use std::collections::BTreeMap;
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
+
+/// Inserts rows of the partitioned table; answers what was written, in the order of the given rows and with
+/// their places. Triggers may leave some out.
+pub(super) async fn insert(
+    routes: &RoutesNode,
+    rows: Vec<Vec<Datum>>,
+    (tells_replaced, tells_place): (bool, bool),
+    cx: &mut Cx<'_>,
+) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
+    // Each partition gets its rows at once. They keep their places: RETURNING gives them in this order.
+    let mut by_leaf: BTreeMap<usize, (Vec<usize>, Vec<Vec<Datum>>)> = BTreeMap::new();
+    for (place, row) in rows.into_iter().enumerate() {
+        cx.state.env().go_on(place)?;
+        let at = cx.evaluate(|env| leaf_of(routes, &row, env)).await?;
+        let (places, rows) = by_leaf.entry(at).or_default();
+        places.push(place);
+        rows.push(routes.leaves[at].from.own_row(&row));
+    }
+
+    let mut written = Vec::new();
+    for (at, (places, rows)) in by_leaf {
+        let leaf = &routes.leaves[at];
+        let way = Inserter::new(&leaf.target, leaf.conflict.as_ref(), tells_replaced);
+        for (place, row) in way.write(rows, cx).await? {
+            let mut row = leaf.root_row(row);
+            if tells_place {
+                row.push(Datum::Oid(leaf.target.table.oid));
+            }
+            written.push((places[place], row));
+        }
+    }
+
+    // The rows are returned in the order in which they were given.
+    written.sort_by_key(|(place, _)| *place);
+    Ok(written)
+}
+
+/// Rows that an UPDATE has taken out of their partition: the places of what the statement returns for them,
+/// and the rows as the named table has them, old and new.
+pub(super) type MovedRows = Vec<(usize, Vec<Datum>, Vec<Datum>)>;
+
+/// Puts such rows into other partitions. `out`: what the statement returns, where the new rows are still missing
+/// in front; what a trigger has left out becomes empty there.
+pub(super) async fn move_rows(
+    plan: &UpdateNode,
+    routes: &RoutesNode,
+    leaving: MovedRows,
+    out: &mut [Vec<Datum>],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    let mut rows = Vec::with_capacity(leaving.len());
+    let mut left = Vec::with_capacity(leaving.len());
+    for (place, old, new) in leaving {
+        rows.push(new);
+        left.push((place, old, std::mem::take(&mut out[place])));
+    }
+
+    // To the statement's triggers they are rows that were updated, not inserted.
+    let seen = std::mem::take(&mut cx.state.seen);
+    let moved = insert(routes, rows, (false, true), cx).await?;
+    cx.state.seen = seen;
+
+    let from = positions_in_root(&plan.target, routes);
+    for (at, mut row) in moved {
+        let (place, old, behind) = &mut left[at];
+
+        // `insert` has put the partition behind the row.
+        let partition = row.pop();
+        if plan.target.seen_by.is_some() {
+            cx.state.seen.updated.push((Some(std::mem::take(old)), Some(row.clone())));
+        }
+
+        // RETURNING expects the columns as the old partition has them.
+        let value = |position: &Option<usize>| position.map_or(Datum::Null, |at| row[at].clone());
+        let mut returned: Vec<Datum> = from.iter().map(value).collect();
+        returned.append(behind);
+        returned.extend(partition.filter(|_| plan.tells_place));
+        out[*place] = returned;
+    }
+    Ok(())
+}
+
+/// A row of a partition as the partitioned table has it.
+pub(super) fn to_root(target: &WriteTarget, routes: &RoutesNode, row: &[Datum]) -> Vec<Datum> {
+    own_leaf(target, routes).map_or_else(Vec::new, |leaf| leaf.from.row(row))
+}
+
+fn positions_in_root<'r>(target: &WriteTarget, routes: &'r RoutesNode) -> &'r [Option<usize>] {
+    own_leaf(target, routes).map_or(&[], |leaf| &leaf.from.positions)
+}
+
+/// The written partition among all that rows can go to.
+fn own_leaf<'r>(target: &WriteTarget, routes: &'r RoutesNode) -> Option<&'r LeafNode> {
+    routes.leaves.iter().find(|leaf| leaf.target.table.oid == target.table.oid)
+}
+
+/// The partition that holds a row, by its place among the leaves.
+fn leaf_of(routes: &RoutesNode, row: &[Datum], env: &Env<'_>) -> SqlResult<usize> {
+    let mut at = 0;
+    loop {
+        // A partition may be partitioned itself, by another key.
+        let fork = &routes.forks[at];
+        let key = eval::values(&fork.key, row, env)?;
+        match fork.partitions.find(&key)?.map(|place| fork.next[place]) {
+            Some(Next::Leaf(leaf)) => return Ok(leaf),
+            Some(Next::Fork(next)) => at = next,
+            None => return Err(no_partition(fork, &key, env.settings)),
+        }
+    }
+}
+
+fn no_partition(fork: &Fork, key: &[Datum], settings: &Settings) -> SqlError {
+    let table = &fork.table;
+    let (schema, names) = &*fork.names;
+    let parts = table.partition_key.iter().flat_map(|key| &key.parts);
+    let values = key.iter().zip(parts).map(|(value, part)| shown(value, part.ty, settings));
+    let message = format!("no partition of relation \"{}\" found for row", table.name);
+    let detail = format!(
+        "Partition key of the failing row contains ({}) = ({}).",
+        names.join(", "),
+        values.collect::<Vec<_>>().join(", ")
+    );
+    let error = SqlError::new(sqlstate::CHECK_VIOLATION, message).with_detail(detail);
+    error.with_table(schema.clone(), table.name.clone())
+}

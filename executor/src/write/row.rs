@@ -1,0 +1,265 @@
+//! One row on its way into a table: generated columns, constraints, key, index entries.
+
+use super::table_error;
+use crate::errors::{ExecResult, shown};
+use crate::state::Cx;
+use plan::eval::{self, Env, eval_condition, eval_row};
+use plan::logical::PolicyCheck;
+use plan::physical::WriteTarget;
+use schema::descriptor::Index;
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
+
+/// Computes generated columns and checks everything that depends on the row alone. Its expressions may call
+/// functions of users, which the session runs.
+pub(super) async fn complete(
+    target: &WriteTarget,
+    row: &mut [Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    complete_proposed(target, row, cx).await?;
+    check_shown(target, row, cx).await
+}
+
+/// The same for a row that another one may be in the way of. Views ask only about rows that are written.
+pub(super) async fn complete_proposed(
+    target: &WriteTarget,
+    row: &mut [Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    if cx.state.plan.awaited.is_empty() {
+        return Ok(completed(target, row, &cx.state.env())?);
+    }
+    cx.evaluate(|env| {
+        completed(target, row, env)?;
+        // What comes behind does not wait, so it finds these answers.
+        predicates(target, row, env)
+    })
+    .await
+}
+
+/// Conditions of partial indexes may call functions of users, too. What finds the entries of a row does not wait, so
+/// the answers are asked for before.
+pub(super) async fn know_entries(
+    target: &WriteTarget,
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    if target.predicates.is_empty() || cx.state.plan.awaited.is_empty() {
+        return Ok(());
+    }
+    cx.evaluate(|env| predicates(target, row, env)).await
+}
+
+fn predicates(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<()> {
+    target.predicates.iter().try_for_each(|(_, e)| eval_row(e, row, env).map(drop))
+}
+
+/// Computes the generated columns.
+fn generate(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> SqlResult<()> {
+    for (position, expr) in &target.generated {
+        row[*position] = eval_row(expr, &*row, env)?;
+    }
+    Ok(())
+}
+
+fn completed(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> SqlResult<()> {
+    // The checks below read generated columns too.
+    generate(target, row, env)?;
+
+    for (column, value) in target.table.columns.iter().zip(row.iter()) {
+        if column.is_not_null && !column.is_dropped && matches!(value, Datum::Null) {
+            return Err(not_null(target, &column.name, row, env.settings));
+        }
+    }
+
+    for (name, check) in &target.checks {
+        // A CHECK is violated only if it is false: NULL passes.
+        if matches!(eval_row(check, &*row, env)?, Datum::Bool(false)) {
+            return Err(check_violation(target, name, row, env.settings));
+        }
+    }
+
+    if !fits_partition(target, row, env)? {
+        return Err(outside(target, row, env.settings));
+    }
+    Ok(())
+}
+
+/// Fails if a view WITH CHECK OPTION would not show a complete row.
+pub(super) async fn check_shown(
+    target: &WriteTarget,
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    if target.view_checks.is_empty() {
+        return Ok(());
+    }
+    cx.evaluate(|env| check_views(target, row, env)).await
+}
+
+fn check_views(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<()> {
+    for (view, check) in &target.view_checks {
+        if !eval_condition(check, row, env)? {
+            return Err(outside_view(target, view, row, env.settings));
+        }
+    }
+    Ok(())
+}
+
+/// The same for a row of a partitioned table on its way to a partition.
+pub(super) async fn check_routed(
+    target: &WriteTarget,
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    if target.view_checks.is_empty() {
+        return Ok(());
+    }
+    let mut row = row.to_vec();
+    cx.evaluate(|env| {
+        // The condition of the view may read generated columns, which the row does not have yet.
+        generate(target, &mut row, env)?;
+        check_views(target, &row, env)
+    })
+    .await
+}
+
+fn outside_view(target: &WriteTarget, view: &str, row: &[Datum], settings: &Settings) -> SqlError {
+    let message = format!("new row violates check option for view \"{view}\"");
+    SqlError::new(sqlstate::WITH_CHECK_OPTION_VIOLATION, message)
+        .with_detail(failing_row(target, row, settings))
+}
+
+/// Fails if a policy, or the condition of a view with a subquery, does not let a row pass. New rows come before their generated columns are computed.
+pub(super) async fn check_policies(
+    target: &WriteTarget,
+    checks: &[PolicyCheck],
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    check_policies_of("new", target, checks, row, cx).await
+}
+
+/// The same for a row that messages call `new` or `target`.
+pub(super) async fn check_policies_of(
+    word: &str,
+    target: &WriteTarget,
+    checks: &[PolicyCheck],
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    if checks.is_empty() {
+        return Ok(());
+    }
+
+    // Policies may read generated columns, which are computed only later.
+    let mut row = row.to_vec();
+    cx.evaluate(|env| generate(target, &mut row, env)).await?;
+
+    for check in checks {
+        if !cx.evaluate(|env| eval_condition(&check.condition, row.as_slice(), env)).await? {
+            // A view whose condition has a subquery is checked here too.
+            if let Some(view) = &check.view {
+                return Err(outside_view(target, view, &row, cx.state.env().settings).into());
+            }
+            return Err(violation(word, target, check).into());
+        }
+    }
+    Ok(())
+}
+
+fn violation(word: &str, target: &WriteTarget, check: &PolicyCheck) -> SqlError {
+    let policy = check.policy.as_ref().map(|name| format!(" \"{name}\""));
+    let message = format!(
+        "{word} row violates row-level security policy{}{} for table \"{}\"",
+        policy.unwrap_or_default(),
+        if check.using { " (USING expression)" } else { "" },
+        target.table.name
+    );
+    SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message)
+}
+
+/// False when the bounds of a partition leave this row to another one.
+pub(super) async fn is_member(
+    target: &WriteTarget,
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<bool> {
+    if target.memberships.is_empty() {
+        return Ok(true);
+    }
+    cx.evaluate(|env| fits_partition(target, row, env)).await
+}
+
+fn fits_partition(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<bool> {
+    for membership in &target.memberships {
+        let key = eval::values(&membership.key, row, env)?;
+
+        // A partition may be divided itself, and then the row has to fit at each level.
+        if membership.partitions.find(&key)? != Some(membership.place) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+fn outside(target: &WriteTarget, row: &[Datum], settings: &Settings) -> SqlError {
+    let table = &target.table.name;
+    let message = format!("new row for relation \"{table}\" violates partition constraint");
+    table_error(target, sqlstate::CHECK_VIOLATION, message)
+        .with_detail(failing_row(target, row, settings))
+}
+
+fn not_null(target: &WriteTarget, column: &str, row: &[Datum], settings: &Settings) -> SqlError {
+    let table = &target.table.name;
+    let message = format!(
+        "null value in column \"{column}\" of relation \"{table}\" violates not-null constraint"
+    );
+    table_error(target, sqlstate::NOT_NULL_VIOLATION, message)
+        .with_detail(failing_row(target, row, settings))
+        .with_column(column)
+}
+
+fn check_violation(
+    target: &WriteTarget,
+    name: &str,
+    row: &[Datum],
+    settings: &Settings,
+) -> SqlError {
+    let table = &target.table.name;
+    let message = format!("new row for relation \"{table}\" violates check constraint \"{name}\"");
+    table_error(target, sqlstate::CHECK_VIOLATION, message)
+        .with_detail(failing_row(target, row, settings))
+        .with_constraint(name)
+}
+
+/// Longest value that details show.
+const SHOWN_BYTES: usize = 64;
+
+fn failing_row(target: &WriteTarget, row: &[Datum], settings: &Settings) -> String {
+    let columns = target.table.columns.iter().zip(row).filter(|(c, _)| c.is_visible());
+    let texts: Vec<String> =
+        columns.map(|(column, value)| shortened(shown(value, column.ty, settings))).collect();
+    format!("Failing row contains ({}).", texts.join(", "))
+}
+
+fn shortened(text: String) -> String {
+    // PostgreSQL shortens long values here too.
+    match text.len() > SHOWN_BYTES {
+        true => format!("{}...", &text[..text.floor_char_boundary(SHOWN_BYTES)]),
+        false => text,
+    }
+}
+
+/// Does a row belong to an index? Partial indexes hold only rows that satisfy their predicate.
+pub(super) fn belongs(
+    target: &WriteTarget,
+    index: &Index,
+    row: &[Datum],
+    env: &Env<'_>,
+) -> SqlResult<bool> {
+    match target.predicates.iter().find(|(id, _)| *id == index.id) {
+        None => Ok(true),
+        Some((_, predicate)) => eval_condition(predicate, row, env),
+    }
+}

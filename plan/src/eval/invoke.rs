@@ -1,0 +1,84 @@
+//! Calls of functions and operators, once their arguments are known.
+//!
+//! A call has no pauses. If it may take long, it runs on another thread, and the session hears a
+//! cancel request meanwhile.
+
+use super::Env;
+use crate::expr::Callee;
+use functions::{
+    Effort, EvalContext, Function, FunctionEnv, NoEnv, SetRows, Volatility, effort,
+    may_run_user_code, reserve_call, run_apart,
+};
+use std::sync::Arc;
+use types::{Datum, SqlResult, SqlType};
+
+/// Calls a function or operator with its arguments.
+pub(super) fn invoke(
+    callee: &Callee,
+    values: &[Datum],
+    types: &[SqlType],
+    ty: SqlType,
+    env: &Env<'_>,
+) -> SqlResult<Datum> {
+    let callee = *callee;
+    let code = move |values: &[Datum], context: &EvalContext<'_>| match callee {
+        Callee::Function(function) => function.eval(values, context),
+        Callee::Operator(operator) => operator.eval(values, context),
+    };
+    let result = call(code, callee, values, types, ty, env);
+
+    if let (Some(largest), Ok(value)) = (env.largest, &result) {
+        largest.note(value);
+    }
+    result
+}
+
+/// Starts a function that returns a set. Most of them make all their rows now.
+pub fn invoke_set(
+    function: &'static Function,
+    values: &[Datum],
+    types: &[SqlType],
+    ty: SqlType,
+    env: &Env<'_>,
+) -> SqlResult<SetRows> {
+    let code = |values: &[Datum], context: &EvalContext<'_>| function.eval_set(values, context);
+    call(code, Callee::Function(function), values, types, ty, env)
+}
+
+/// Runs the code of `callee` on this thread or on another one.
+#[inline]
+fn call<T: Send + 'static>(
+    code: impl FnOnce(&[Datum], &EvalContext<'_>) -> SqlResult<T> + Send + 'static,
+    callee: Callee,
+    values: &[Datum],
+    types: &[SqlType],
+    ty: SqlType,
+    env: &Env<'_>,
+) -> SqlResult<T> {
+    let effort = effort(callee.name(), values);
+    if effort == Effort::Small {
+        return code(values, &env.context().typed(types, ty));
+    }
+    env.check_interrupted()?;
+    let reserved = reserve_call(callee.name(), values)?;
+
+    let session = (effort == Effort::Large).then(|| session_apart(callee, ty, env)).flatten();
+    let Some(session) = session else { return code(values, &env.context().typed(types, ty)) };
+
+    let (values, types, settings) = (values.to_vec(), types.to_vec(), env.settings.clone());
+    run_apart(env.functions, move || {
+        // The call may outlast its statement.
+        let _reserved = reserved;
+        code(&values, &EvalContext::new(&settings, &*session).typed(&types, ty))
+    })
+}
+
+/// What a call sees of the session on another thread. `None` if it could change the session after
+/// its statement has ended.
+fn session_apart(callee: Callee, ty: SqlType, env: &Env<'_>) -> Option<Arc<dyn FunctionEnv>> {
+    match callee.volatility() {
+        Volatility::Immutable => Some(Arc::new(NoEnv)),
+        Volatility::Stable if !may_run_user_code(ty) => Some(env.functions.for_other_thread()),
+        _ => None,
+    }
+}

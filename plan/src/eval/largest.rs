@@ -1,0 +1,32 @@
+//! The size of the largest value that calls have returned. Operators choose their batches by it.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use types::Datum;
+
+/// A full batch of smaller values takes no more than some megabytes.
+const NOTED_BYTES_MIN: usize = 4 << 10;
+
+/// Bytes of the largest value so far; 0 if all were small.
+#[derive(Default)]
+pub struct Largest(AtomicUsize);
+
+impl Largest {
+    /// Takes note of the result of a call.
+    #[inline]
+    pub(super) fn note(&self, value: &Datum) {
+        let bytes = match value {
+            Datum::Text(text) => text.len(),
+            Datum::Bytea(bytes) => bytes.len(),
+            Datum::Array(array) => size_of_val(array.values.as_slice()),
+            _ => 0,
+        };
+        if bytes >= NOTED_BYTES_MIN {
+            self.0.fetch_max(bytes, Ordering::Relaxed);
+        }
+    }
+
+    /// The bytes since the last call.
+    pub fn take(&self) -> usize {
+        self.0.swap(0, Ordering::Relaxed)
+    }
+}

@@ -1,0 +1,30 @@
+//! Plans, and what binder, planner and executor share: expressions with their evaluation, logical and
+//! physical operators, batches, and the view of the catalog.
+//!
+//! ```text
+//! text ─grammar─► syntax tree ─binder─► LogicalPlan ─planner─► PhysicalPlan ─executor─► batches of rows
+//! ```
+
+pub mod batch;
+pub mod catalog_view;
+pub mod eval;
+pub mod expr;
+pub mod lock_strength;
+pub mod logical;
+pub mod partition;
+pub mod physical;
+pub mod pushable;
+pub mod references;
+pub mod routes;
+pub mod simplify;
+pub mod statement;
+pub mod volatility;
+pub mod walk;
+
+pub use batch::Batch;
+pub use catalog_view::{
+    CatalogView, Code, HostFunction, Relation, States, TypeOrder, UserCast, UserOperator,
+};
+pub use physical::Plan;
+pub use pushable::is_known_before;
+pub use statement::{Access, BoundStatement, ColumnMeta, Command, ExplainOptions, OutputColumn};

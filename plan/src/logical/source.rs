@@ -1,0 +1,137 @@
+//! Where rows come from: tables, rows of the session, functions.
+
+use crate::catalog_view::{HostFunction, Relation};
+use crate::expr::{ColId, Expr};
+use base::api::lock::{LockStrength, LockWait};
+use functions::Function;
+use schema::Statistics;
+use schema::descriptor::{Column, Table};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use types::RowType;
+
+/// Rows of a stored table.
+#[derive(Clone, Debug)]
+pub struct Get {
+    /// The table.
+    pub table: Arc<Table>,
+    /// Its name in the query.
+    pub alias: String,
+    /// Columns by position in the table's descriptor.
+    pub columns: Vec<(ColId, usize)>,
+    /// What is true of the rows in partial indexes, by the numbers of these.
+    pub predicates: Vec<(u16, Expr)>,
+    /// The row's full key as bytea, where something above wants to lock or change the row.
+    pub row_key: Option<ColId>,
+    /// Lock what is found.
+    pub lock: Option<RowLock>,
+    /// What ANALYZE has found out about the table.
+    pub statistics: Option<Arc<Statistics>>,
+    /// The expressions of the table's statistics objects, in their order; none where they are not looked at.
+    pub expressions: Vec<Expr>,
+}
+
+impl Get {
+    /// How many rows the table has, if ANALYZE has counted them.
+    pub fn rows(&self) -> Option<u64> {
+        self.statistics.as_ref().map(|statistics| statistics.rows)
+    }
+
+    /// Its columns, without the row's key.
+    pub fn own_columns(&self) -> BTreeSet<ColId> {
+        self.columns.iter().map(|(column, _)| *column).collect()
+    }
+
+    /// Whether a column is one of the table's; the row's key is not.
+    pub fn has_column(&self, column: ColId) -> bool {
+        self.position(column).is_some()
+    }
+
+    /// Where a column stands in the table's descriptor.
+    pub fn position(&self, column: ColId) -> Option<usize> {
+        self.columns.iter().find(|(own, _)| *own == column).map(|(_, position)| *position)
+    }
+
+    /// What the table's descriptor says of a column.
+    pub fn table_column(&self, column: ColId) -> Option<&Column> {
+        self.position(column).map(|position| &self.table.columns[position])
+    }
+
+    /// The numbers of the partial indexes that it has predicates for.
+    pub fn partial_indexes(&self) -> Vec<u16> {
+        self.predicates.iter().map(|(index, _)| *index).collect()
+    }
+
+    /// What is true of the rows in a partial index.
+    pub fn predicate(&self, index: u16) -> Option<&Expr> {
+        self.predicates.iter().find(|(id, _)| *id == index).map(|(_, predicate)| predicate)
+    }
+}
+
+/// How rows are locked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RowLock {
+    /// Shared or exclusive.
+    pub strength: LockStrength,
+    /// What to do about the lock of another transaction.
+    pub wait: LockWait,
+}
+
+/// Rows made up by the session.
+#[derive(Clone, Debug)]
+pub struct HostRows {
+    /// What they belong to.
+    pub relation: Relation,
+    /// Its name in the query.
+    pub alias: String,
+    /// Columns by position.
+    pub columns: Vec<(ColId, usize)>,
+    /// About how many rows there are.
+    pub rows: u64,
+}
+
+/// A function in FROM.
+#[derive(Clone, Debug)]
+pub struct FunctionScan {
+    /// What is called.
+    pub source: FunctionSource,
+    /// Arguments.
+    pub args: Vec<Expr>,
+    /// Its name in the query.
+    pub alias: String,
+    /// Result columns.
+    pub columns: Vec<ColId>,
+    /// WITH ORDINALITY.
+    pub ordinality: Option<ColId>,
+}
+
+/// What a function in FROM is, or one that returns a set in a select list.
+#[derive(Clone, Debug)]
+pub enum FunctionSource {
+    /// Returns one value: one row.
+    Scalar,
+    /// Returns a set of values.
+    Set(&'static Function),
+    /// Answered by the session.
+    Host(Arc<HostFunction>),
+}
+
+impl FunctionSource {
+    /// The function's name.
+    pub fn name(&self) -> &str {
+        match self {
+            FunctionSource::Scalar => "",
+            FunctionSource::Set(function) => function.name,
+            FunctionSource::Host(function) => &function.name,
+        }
+    }
+
+    /// The fields of its rows, when they are records.
+    pub fn row_type(&self) -> Option<RowType> {
+        match self {
+            FunctionSource::Scalar => None,
+            FunctionSource::Set(function) => function.row_type(),
+            FunctionSource::Host(function) => function.row_type(),
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! INSERT, UPDATE, DELETE and MERGE.
+
+use super::LogicalPlan;
+use crate::expr::{ColId, Expr};
+use crate::references::{ChildKey, ParentKey};
+use crate::routes::{Membership, PlaceInNamed, Routes};
+use schema::descriptor::Table;
+use std::sync::Arc;
+
+/// What every write to a table needs to know.
+#[derive(Clone, Debug)]
+pub struct Target {
+    /// The table.
+    pub table: Arc<Table>,
+    /// Name of its schema, for errors.
+    pub schema: String,
+    /// Columns of the new row, by position in the descriptor.
+    pub new: Vec<ColId>,
+    /// Stored generated columns: position and expression over `new`.
+    pub generated: Vec<(usize, Expr)>,
+    /// Check constraints over `new`.
+    pub checks: Vec<(String, Expr)>,
+    /// For a partition: the partitioned tables above it, which say what rows it may hold.
+    pub memberships: Vec<Membership>,
+    /// What views WITH CHECK OPTION ask of new rows, over `new`, by the view's name.
+    pub view_checks: Vec<(String, Expr)>,
+    /// What policies ask of new rows, over `new`.
+    pub policy_checks: Vec<PolicyCheck>,
+    /// Predicates of partial indexes over `new`, by index number.
+    pub predicates: Vec<(u16, Expr)>,
+    /// Its foreign keys.
+    pub parents: Vec<ParentKey>,
+    /// Foreign keys that point here.
+    pub children: Vec<ChildKey>,
+    /// Its triggers; `None` for most tables.
+    pub triggers: Option<Box<Triggers>>,
+    /// Set if triggers of the table that the statement names want to see the rows.
+    pub seen_by: Option<PlaceInNamed>,
+}
+
+/// The triggers of a table with their conditions.
+#[derive(Clone, Debug)]
+pub struct Triggers {
+    /// What conditions read: the old row by position, then the new one.
+    pub columns: Vec<ColId>,
+    pub list: Vec<(schema::descriptor::Trigger, Option<Expr>)>,
+}
+
+/// What a policy asks of a row, or a view WITH CHECK OPTION whose condition has subqueries.
+#[derive(Clone, Debug)]
+pub struct PolicyCheck {
+    /// The view.
+    pub view: Option<String>,
+    /// The restrictive policy; `None`: one of all others is enough.
+    pub policy: Option<String>,
+    /// Has to be true.
+    pub condition: Expr,
+    /// It is about a row that is there.
+    pub using: bool,
+}
+
+/// INSERT.
+#[derive(Clone, Debug)]
+pub struct Insert {
+    /// Where to.
+    pub target: Target,
+    /// The rows.
+    pub input: LogicalPlan,
+    /// The value of each column by position, over the input.
+    pub values: Vec<Expr>,
+    /// ON CONFLICT.
+    pub conflict: Option<Conflict>,
+    /// For a partitioned table: the partitions that the rows go to.
+    pub routes: Option<Arc<Routes>>,
+    /// One column more: `xmax`, which is 0 for rows that were inserted and not updated.
+    pub replaced: Option<ColId>,
+    /// One column more: OID of the partition that holds the row.
+    pub placed: Option<ColId>,
+}
+
+impl Insert {
+    pub(super) fn columns(&self) -> Vec<ColId> {
+        let new = self.target.new.iter().copied();
+        new.chain(self.replaced).chain(self.placed).collect()
+    }
+}
+
+/// ON CONFLICT.
+#[derive(Clone, Debug)]
+pub struct Conflict {
+    /// Numbers of the indexes that arbitrate: of unique ones, and with DO NOTHING of EXCLUDE constraints.
+    pub indexes: Vec<u16>,
+    /// DO UPDATE; else DO NOTHING.
+    pub update: Option<ConflictUpdate>,
+}
+
+/// ON CONFLICT DO UPDATE.
+#[derive(Clone, Debug)]
+pub struct ConflictUpdate {
+    /// Columns of the existing row, by position.
+    pub old: Vec<ColId>,
+    /// Columns of the row proposed for insertion, by position.
+    pub excluded: Vec<ColId>,
+    /// New values by position; the others stay.
+    pub assignments: Vec<(usize, Expr)>,
+    /// WHERE.
+    pub filter: Option<Expr>,
+    /// What policies ask of the existing row, over `old`.
+    pub old_policies: Vec<PolicyCheck>,
+    /// What they ask of the row that takes its place, over the new columns of the target.
+    pub new_policies: Vec<PolicyCheck>,
+}
+
+/// UPDATE.
+#[derive(Clone, Debug)]
+pub struct Update {
+    /// What is changed.
+    pub target: Target,
+    /// The rows: key, old columns and whatever the new values need.
+    pub input: LogicalPlan,
+    /// The row's full key.
+    pub row_key: ColId,
+    /// Columns of the old row, by position.
+    pub old: Vec<ColId>,
+    /// New values by position; the others stay.
+    pub assignments: Vec<(usize, Expr)>,
+    /// Where rows go that belong to another partition now.
+    pub moves: Option<Arc<Routes>>,
+    /// One column more: OID of the partition that holds the row.
+    pub placed: Option<ColId>,
+}
+
+impl Update {
+    /// RETURNING may read the new row and the tables of FROM.
+    pub(super) fn columns(&self) -> Vec<ColId> {
+        let mut out = self.target.new.clone();
+        out.extend(self.input.columns());
+        out.extend(self.placed);
+        out
+    }
+}
+
+/// DELETE.
+#[derive(Clone, Debug)]
+pub struct Delete {
+    /// What is deleted from.
+    pub target: Target,
+    /// The rows: key and old columns.
+    pub input: LogicalPlan,
+    /// The row's full key.
+    pub row_key: ColId,
+    /// Columns of the old row, by position.
+    pub old: Vec<ColId>,
+}
+
+// MERGE, and writes to several tables.
+
+/// UPDATE or DELETE of rows that several tables hold.
+#[derive(Clone, Debug)]
+pub struct InheritedWrite {
+    /// The named table, with its triggers for the whole statement. Nothing is written to it here.
+    pub target: Target,
+    /// The writes to all tables.
+    pub input: LogicalPlan,
+    /// Positions of the columns that UPDATE assigns to; `None` for DELETE.
+    pub assigned: Option<Vec<usize>>,
+}
+
+/// MERGE.
+#[derive(Clone, Debug)]
+pub struct Merge {
+    /// What is changed.
+    pub target: Target,
+    /// The source's rows, each beside the row that matches it.
+    pub input: LogicalPlan,
+    /// The matching row's full key; NULL without one.
+    pub row_key: ColId,
+    /// Columns of the matching row, by position.
+    pub old: Vec<ColId>,
+    /// The first one that fits a row is carried out.
+    pub clauses: Vec<MergeWhen>,
+    /// Set if several tables hold the rows.
+    pub holders: Option<MergeHolders>,
+    /// What policies ask of the rows, over the target's new row.
+    pub policies: MergePolicies,
+}
+
+/// Row-level security for each action of a MERGE.
+#[derive(Clone, Debug, Default)]
+pub struct MergePolicies {
+    /// Of a row that is to be updated.
+    pub updated: Vec<PolicyCheck>,
+    /// Of a row that is to be deleted.
+    pub deleted: Vec<PolicyCheck>,
+    /// Of the new row of an UPDATE.
+    pub changed: Vec<PolicyCheck>,
+    /// Of the row of an INSERT.
+    pub inserted: Vec<PolicyCheck>,
+}
+
+/// The tables that hold the rows of a MERGE's table.
+#[derive(Clone, Debug)]
+pub struct MergeHolders {
+    /// The table that a row lies in.
+    pub table_oid: ColId,
+    pub targets: Vec<Target>,
+    /// For a partitioned table: where new rows go, and rows that leave their partition.
+    pub routes: Option<Arc<Routes>>,
+}
+
+/// WHEN [NOT] MATCHED [AND condition] THEN action.
+#[derive(Clone, Debug)]
+pub struct MergeWhen {
+    pub matched: bool,
+    pub condition: Option<Expr>,
+    pub action: MergeAction,
+}
+
+/// What a clause of MERGE does.
+#[derive(Clone, Debug)]
+pub enum MergeAction {
+    Nothing,
+    Delete,
+    /// New values by position; the others stay.
+    Update(Vec<(usize, Expr)>),
+    /// The value of each column by position.
+    Insert(Vec<Expr>),
+}
+
+impl MergeAction {
+    /// Its expressions.
+    pub fn exprs(&self) -> Vec<&Expr> {
+        match self {
+            MergeAction::Nothing | MergeAction::Delete => Vec::new(),
+            MergeAction::Update(assignments) => assignments.iter().map(|(_, e)| e).collect(),
+            MergeAction::Insert(values) => values.iter().collect(),
+        }
+    }
+}

@@ -1,0 +1,418 @@
+//! Partitions of a table: which one holds a row, and which ones cannot hold what a query asks for.
+//!
+//! ```text
+//! PARTITION BY RANGE (a):   p1 [MINVALUE, 10)   p2 [10, 20)   p3 DEFAULT      a = 12 -> p2, a = 99 -> p3
+//! ```
+
+use functions::{KeyHash, partition_hash};
+use schema::{
+    BoundKind, BoundValue, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy, Table,
+};
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use types::{Datum, Oid, Settings, SqlResult, SqlType, compare};
+
+/// The bounds of all partitions of a table. Partitions are known by their places in `Table::children`.
+#[derive(Debug)]
+pub struct Partitions {
+    key: PartitionKey,
+    /// By their lower ends; they do not overlap.
+    ranges: Vec<(Vec<Edge>, Vec<Edge>, usize)>,
+    /// By value.
+    values: Vec<(Datum, usize)>,
+    of_null: Option<usize>,
+    hashed: Vec<(u32, u32, usize)>,
+    default: Option<usize>,
+}
+
+impl Partitions {
+    /// The partitions of a table; `None` when it is not partitioned.
+    pub fn of(table: &Table, children: &[Arc<Table>]) -> SqlResult<Option<Partitions>> {
+        let Some(key) = table.partition_key.clone() else { return Ok(None) };
+        let mut out = Partitions {
+            key,
+            ranges: Vec::new(),
+            values: Vec::new(),
+            of_null: None,
+            hashed: Vec::new(),
+            default: None,
+        };
+        for (place, child) in children.iter().enumerate() {
+            let Some(bound) = &child.bound else { continue };
+            match Bound::new(bound, &out.key)? {
+                Bound::Default => out.default = Some(place),
+                Bound::Range { from, to } => out.ranges.push((from, to, place)),
+                Bound::List { values, has_null } => {
+                    out.values.extend(values.into_iter().map(|value| (value, place)));
+                    out.of_null = out.of_null.or(has_null.then_some(place));
+                }
+                Bound::Hash { modulus, remainder } => out.hashed.push((modulus, remainder, place)),
+            }
+        }
+
+        // Both lists are searched by halves.
+        let key = &out.key;
+        out.ranges.sort_by(|(a, _, _), (b, _, _)| compare_edges(a, b, key));
+        let ty = first_type(key);
+        out.values.sort_by(|(a, _), (b, _)| compare::cmp_as(ty, a, b));
+        Ok(Some(out))
+    }
+
+    /// The places of all partitions in the order of what they hold, the default one last.
+    pub fn in_order(&self) -> Vec<usize> {
+        let mut hashed = self.hashed.clone();
+        hashed.sort_unstable();
+        let places = self.ranges.iter().map(|(_, _, place)| *place);
+        let places = places.chain(self.values.iter().map(|(_, place)| *place));
+        let places = places.chain(self.of_null).chain(hashed.iter().map(|(_, _, place)| *place));
+        let mut seen = BTreeSet::new();
+        places.chain(self.default).filter(|place| seen.insert(*place)).collect()
+    }
+
+    /// The partition that holds rows with this key, a value for each part of it.
+    pub fn find(&self, key: &[Datum]) -> SqlResult<Option<usize>> {
+        let found = match self.key.strategy {
+            PartitionStrategy::Range => self.find_range(key),
+            PartitionStrategy::List => self.find_value(key),
+            PartitionStrategy::Hash => return self.find_hash(key),
+        };
+        Ok(found.or(self.default))
+    }
+
+    fn find_range(&self, key: &[Datum]) -> Option<usize> {
+        if key.iter().any(|value| matches!(value, Datum::Null)) {
+            return None;
+        }
+        let key: Vec<Edge> = key.iter().cloned().map(Edge::Value).collect();
+        let begins_before = |(from, _, _): &(Vec<Edge>, Vec<Edge>, usize)| {
+            compare_edges(from, &key, &self.key) != Ordering::Greater
+        };
+        let behind = self.ranges.partition_point(begins_before);
+        let (_, to, place) = self.ranges.get(behind.checked_sub(1)?)?;
+        (compare_edges(&key, to, &self.key) == Ordering::Less).then_some(*place)
+    }
+
+    fn find_value(&self, key: &[Datum]) -> Option<usize> {
+        let wanted = key.first()?;
+        if matches!(wanted, Datum::Null) {
+            return self.of_null;
+        }
+        let ty = first_type(&self.key);
+        let found = self.values.binary_search_by(|(value, _)| compare::cmp_as(ty, value, wanted));
+        found.ok().map(|at| self.values[at].1)
+    }
+
+    fn find_hash(&self, key: &[Datum]) -> SqlResult<Option<usize>> {
+        let parts = key.iter().cloned().zip(&self.key.parts);
+        let hash = partition_hash(parts.map(|(value, part)| key_hash(value, part)))?;
+        let mut hashed = self.hashed.iter();
+        let found = hashed.find(|(modulus, remainder, _)| holds_hash(*modulus, *remainder, hash));
+        Ok(found.map(|(_, _, place)| *place))
+    }
+}
+
+/// What a value adds to the hash of its key.
+fn key_hash(value: Datum, part: &PartitionKeyPart) -> KeyHash {
+    match (part.hash, value) {
+        (0, value) => KeyHash::Of(value, part.ty),
+        // The function of a user has hashed it already.
+        (_, Datum::Int8(hash)) => KeyHash::Known(hash as u64),
+        _ => KeyHash::Of(Datum::Null, part.ty),
+    }
+}
+
+// What a partition holds, as the catalog says.
+
+/// What a partition holds, with values in place of their texts.
+#[derive(Clone, Debug)]
+pub enum Bound {
+    /// All that no other partition holds.
+    Default,
+    /// Rows whose key is one of these.
+    List { values: Vec<Datum>, has_null: bool },
+    /// Rows from one key on, up to another one, which is not included.
+    Range { from: Vec<Edge>, to: Vec<Edge> },
+    /// Rows by the hash of their key.
+    Hash { modulus: u32, remainder: u32 },
+}
+
+impl Bound {
+    /// Reads a bound of the catalog.
+    pub fn new(bound: &PartitionBound, key: &PartitionKey) -> SqlResult<Bound> {
+        if bound.is_default {
+            return Ok(Bound::Default);
+        }
+
+        // The catalog keeps values as texts that mean the same under any settings.
+        let value = |value: &BoundValue, ty: SqlType| {
+            types::text::parse(ty, &value.text, &Settings::default())
+        };
+        let edges = |values: &[BoundValue]| -> SqlResult<Vec<Edge>> {
+            let edge = |(edge, part): (&BoundValue, &schema::PartitionKeyPart)| match edge.kind {
+                BoundKind::MinValue => Ok(Edge::Min),
+                BoundKind::MaxValue => Ok(Edge::Max),
+                BoundKind::Value | BoundKind::Null => value(edge, part.ty).map(Edge::Value),
+            };
+            values.iter().zip(&key.parts).map(edge).collect()
+        };
+
+        Ok(match key.strategy {
+            PartitionStrategy::Range => {
+                Bound::Range { from: edges(&bound.from)?, to: edges(&bound.to)? }
+            }
+            PartitionStrategy::List => {
+                // PostgreSQL allows only one column in the key of LIST partitions.
+                let ty = key.parts.first().map_or(SqlType::TEXT, |part| part.ty);
+                let present = bound.values.iter().filter(|value| value.kind == BoundKind::Value);
+                Bound::List {
+                    values: present.map(|text| value(text, ty)).collect::<SqlResult<_>>()?,
+                    has_null: bound.values.iter().any(|value| value.kind == BoundKind::Null),
+                }
+            }
+            PartitionStrategy::Hash => {
+                Bound::Hash { modulus: bound.modulus, remainder: bound.remainder }
+            }
+        })
+    }
+
+    /// True when a row could belong to both.
+    pub fn overlaps(&self, other: &Bound, key: &PartitionKey) -> bool {
+        match (self, other) {
+            (Bound::Default, Bound::Default) => true,
+            (Bound::List { values, has_null }, Bound::List { values: others, has_null: other }) => {
+                let ty = first_type(key);
+                let is_there = |value: &Datum| others.iter().any(|o| compare::eq_as(ty, o, value));
+                (*has_null && *other) || values.iter().any(is_there)
+            }
+            // The upper bound is outside of its range: `FROM (1) TO (5)` and `FROM (5) TO (9)` do
+            // not overlap.
+            (Bound::Range { from, to }, Bound::Range { from: other_from, to: other_to }) => {
+                compare_edges(from, other_to, key) == Ordering::Less
+                    && compare_edges(other_from, to, key) == Ordering::Less
+            }
+            (
+                Bound::Hash { modulus, remainder },
+                Bound::Hash { modulus: other, remainder: other_remainder },
+            ) => {
+                // Of two moduli one is a multiple of the other.
+                let common = (*modulus).min(*other).max(1);
+                remainder % common == other_remainder % common
+            }
+            // The default partition takes only rows that belong to no other one.
+            _ => false,
+        }
+    }
+
+    /// True when the range holds nothing: it ends where it begins, or before.
+    pub fn is_empty(&self, key: &PartitionKey) -> bool {
+        match self {
+            Bound::Range { from, to } => compare_edges(from, to, key) != Ordering::Less,
+            _ => false,
+        }
+    }
+}
+
+/// One part of the end of a range.
+#[derive(Clone, Debug)]
+pub enum Edge {
+    /// MINVALUE: lower than any value.
+    Min,
+    Value(Datum),
+    /// MAXVALUE: higher than any value.
+    Max,
+}
+
+impl Edge {
+    /// The value, unless it is MINVALUE or MAXVALUE.
+    fn into_value(self) -> Option<Datum> {
+        match self {
+            Edge::Value(value) => Some(value),
+            Edge::Min | Edge::Max => None,
+        }
+    }
+}
+
+/// The type of the first part of a key: the values of LIST partitions have it.
+fn first_type(key: &PartitionKey) -> Oid {
+    key.parts.first().map_or(0, |part| part.ty.oid)
+}
+
+/// Whether a HASH partition holds rows with this hash.
+fn holds_hash(modulus: u32, remainder: u32, hash: u64) -> bool {
+    hash % u64::from(modulus).max(1) == u64::from(remainder)
+}
+
+fn compare_edges(a: &[Edge], b: &[Edge], key: &PartitionKey) -> Ordering {
+    for ((a, b), part) in a.iter().zip(b).zip(&key.parts) {
+        let order = match (a, b) {
+            // What follows MINVALUE or MAXVALUE does not matter.
+            (Edge::Min, Edge::Min) | (Edge::Max, Edge::Max) => return Ordering::Equal,
+            (Edge::Min, _) | (_, Edge::Max) => Ordering::Less,
+            (Edge::Max, _) | (_, Edge::Min) => Ordering::Greater,
+            (Edge::Value(a), Edge::Value(b)) => compare::cmp_as(part.ty.oid, a, b),
+        };
+        if order != Ordering::Equal {
+            return order;
+        }
+    }
+    Ordering::Equal
+}
+
+// Which conditions no row of a partition satisfies.
+
+/// What a column of a partition can hold at all. The planner leaves out partitions that a condition
+/// cannot meet.
+#[derive(Clone, Debug)]
+pub struct Limits {
+    ty: SqlType,
+    allowed: AllowedValues,
+}
+
+impl Limits {
+    /// What the first column of the key can hold in a partition; `None` when that says nothing.
+    pub fn new(bound: &PartitionBound, key: &PartitionKey) -> SqlResult<Option<Limits>> {
+        let Some(first) = key.parts.first().filter(|part| part.hash == 0) else { return Ok(None) };
+        let allowed = match Bound::new(bound, key)? {
+            // The default partition may hold any value that the others leave.
+            Bound::Default => return Ok(None),
+            Bound::List { has_null: true, .. } => return Ok(None),
+            Bound::List { values, has_null: false } => AllowedValues::Values(values),
+            Bound::Range { from, to } => {
+                let first_value = |edges: Vec<Edge>| edges.into_iter().next()?.into_value();
+                // (1, 5) to (3, 7) holds rows whose first column is 3.
+                let is_included = key.parts.len() > 1;
+                let high = first_value(to).map(|high| (high, is_included));
+                AllowedValues::Range(first_value(from), high)
+            }
+            Bound::Hash { modulus, remainder } if key.parts.len() == 1 => {
+                AllowedValues::Hash(modulus, remainder)
+            }
+            // The hash is that of all key columns, so the first one alone decides nothing.
+            Bound::Hash { .. } => return Ok(None),
+        };
+        Ok(Some(Limits { ty: first.ty, allowed }))
+    }
+
+    /// False when no value that the column can hold satisfies `column operator value`.
+    pub fn allows(&self, operator: &str, value: &Datum) -> bool {
+        let order = |a: &Datum| compare::cmp_as(self.ty.oid, a, value);
+        let satisfies = |order: Ordering| match operator {
+            "=" => order.is_eq(),
+            "<" => order.is_lt(),
+            "<=" => order.is_le(),
+            ">" => order.is_gt(),
+            ">=" => order.is_ge(),
+            _ => true,
+        };
+        match (&self.allowed, operator) {
+            // No comparison with NULL is true.
+            (_, "=" | "<" | "<=" | ">" | ">=") if matches!(value, Datum::Null) => false,
+            (AllowedValues::Values(values), _) => {
+                values.iter().any(|known| satisfies(order(known)))
+            }
+            (AllowedValues::Range(low, high), _) => {
+                let reaches_low = low.as_ref().is_none_or(|low| match operator {
+                    "=" | "<=" => order(low).is_le(),
+                    "<" => order(low).is_lt(),
+                    _ => true,
+                });
+                let reaches_high = high.as_ref().is_none_or(|(high, is_included)| match operator {
+                    "=" | ">=" if *is_included => order(high).is_ge(),
+                    "=" | ">=" | ">" => order(high).is_gt(),
+                    _ => true,
+                });
+                reaches_low && reaches_high
+            }
+            (AllowedValues::Hash(modulus, remainder), "=") => {
+                let hash = partition_hash([KeyHash::Of(value.clone(), self.ty)]);
+                hash.map_or(true, |hash| holds_hash(*modulus, *remainder, hash))
+            }
+            // Hashes do not follow the order of the values, so `<` excludes no partition.
+            (AllowedValues::Hash(..), _) => true,
+        }
+    }
+
+    /// The type of the values that it speaks of.
+    pub fn ty(&self) -> SqlType {
+        self.ty
+    }
+}
+
+#[derive(Clone, Debug)]
+enum AllowedValues {
+    Values(Vec<Datum>),
+    /// From a value on, up to another one; the second says whether the upper one is included.
+    Range(Option<Datum>, Option<(Datum, bool)>),
+    Hash(u32, u32),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use schema::{BoundKind, BoundValue, PartitionBound};
+    use types::SqlType;
+
+    fn key(strategy: PartitionStrategy, parts: usize) -> PartitionKey {
+        let part = PartitionKeyPart {
+            column: 1,
+            expression: None,
+            ty: SqlType::INT4,
+            hash: 0,
+            unknown: Default::default(),
+        };
+        PartitionKey { strategy, parts: vec![part; parts], ..PartitionKey::default() }
+    }
+
+    fn value(text: &str) -> BoundValue {
+        let kind = match text {
+            "min" => BoundKind::MinValue,
+            "max" => BoundKind::MaxValue,
+            "null" => BoundKind::Null,
+            _ => BoundKind::Value,
+        };
+        BoundValue { kind, text: text.to_owned() }
+    }
+
+    fn range(from: &[&str], to: &[&str]) -> PartitionBound {
+        let values = |texts: &[&str]| texts.iter().map(|text| value(text)).collect();
+        PartitionBound { from: values(from), to: values(to), ..PartitionBound::default() }
+    }
+
+    fn partitions(key: PartitionKey, bounds: Vec<PartitionBound>) -> Partitions {
+        let child = |bound| Arc::new(Table { bound: Some(bound), ..Table::default() });
+        let children: Vec<_> = bounds.into_iter().map(child).collect();
+        let table = Table { partition_key: Some(key), ..Table::default() };
+        Partitions::of(&table, &children).unwrap().unwrap()
+    }
+
+    #[test]
+    fn ranges_include_their_begin_and_not_their_end() {
+        let bounds = vec![range(&["10"], &["20"]), range(&["min"], &["10"])];
+        let partitions = partitions(key(PartitionStrategy::Range, 1), bounds);
+        let find = |n| partitions.find(&[Datum::Int4(n)]).unwrap();
+        assert_eq!([find(9), find(10), find(19), find(20)], [Some(1), Some(0), Some(0), None]);
+        assert_eq!(partitions.find(&[Datum::Null]).unwrap(), None);
+    }
+
+    #[test]
+    fn later_columns_decide_where_earlier_ones_are_equal() {
+        let bounds = vec![range(&["1", "5"], &["3", "7"]), range(&["3", "7"], &["max", "max"])];
+        let partitions = partitions(key(PartitionStrategy::Range, 2), bounds);
+        let find = |a, b| partitions.find(&[Datum::Int4(a), Datum::Int4(b)]).unwrap();
+        assert_eq!(
+            [find(1, 4), find(2, 0), find(3, 6), find(3, 7)],
+            [None, Some(0), Some(0), Some(1)]
+        );
+    }
+
+    #[test]
+    fn limits_tell_what_a_partition_cannot_hold() {
+        let key = key(PartitionStrategy::Range, 1);
+        let limits = Limits::new(&range(&["10"], &["20"]), &key).unwrap().unwrap();
+        let allows = |operator: &str, n| limits.allows(operator, &Datum::Int4(n));
+        assert!(allows("=", 10) && !allows("=", 20) && !allows("=", 9));
+        assert!(allows("<", 11) && !allows("<", 10) && allows("<=", 10));
+        assert!(allows(">", 19 - 1) && !allows(">=", 20) && allows("<>", 5));
+    }
+}

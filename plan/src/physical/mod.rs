@@ -1,0 +1,345 @@
+//! Physical plans: operators over slots, ready to run. Built once, shared by all executions.
+
+mod scan;
+mod write;
+
+pub use scan::{
+    IndexSearch, KeyColumn, KeyRange, KeySpec, PartialAggregate, Scan, ScanColumn, SearchFor,
+    SearchTest, TopRows,
+};
+pub use write::{
+    ConflictNode, DeleteNode, InheritedMerge, InheritedWriteNode, InsertNode, MergeHolder,
+    MergeNode, MergeStep, TargetTriggers, UpdateNode, WriteTarget,
+};
+
+use crate::catalog_view::{HostFunction, Relation};
+use crate::expr::{ColId, Expr};
+use crate::logical::{Frame, FunctionSource, JoinKind, RowLock, SetOpKind, WindowFunction};
+use crate::statement::{Command, ExplainOptions, OutputColumn};
+use functions::Aggregate;
+use std::sync::Arc;
+use types::{SqlError, SqlType};
+
+/// A plan with all that belongs to it.
+#[derive(Debug)]
+pub struct Plan {
+    /// Columns of the result; empty for a write without RETURNING.
+    pub output: Vec<OutputColumn>,
+    /// Types of the parameters.
+    pub params: Vec<SqlType>,
+    /// What its command tag is made of.
+    pub command: Command,
+    /// Its constants cannot be computed: each run ends with this error before it reads a row.
+    pub fails: Option<SqlError>,
+    /// It neither writes nor locks nor calls into the session.
+    pub is_read_only: bool,
+    /// The operators.
+    pub root: PhysicalPlan,
+    /// What expressions wait for: see [`ExprKind::Awaited`](super::expr::ExprKind::Awaited).
+    pub awaited: Vec<Awaited>,
+    /// It holds far more memory than its text suggests, as for `repeat('x', 30000000)`.
+    pub has_large_constant: bool,
+    /// Its reads must not see its own writes.
+    pub hides_writes: bool,
+    /// It writes, and calls functions of users that see for each row what was done to those before it.
+    pub row_by_row: bool,
+    /// Size of the table of values computed elsewhere.
+    pub outer_count: usize,
+    /// Number of operators, for counters.
+    pub node_count: usize,
+    /// Set for EXPLAIN.
+    pub explain: Option<ExplainOptions>,
+    /// Names of columns by [`ColId`]; kept for EXPLAIN only.
+    pub names: Vec<String>,
+}
+
+/// An operator.
+#[derive(Debug)]
+pub struct PhysicalPlan {
+    /// Its number in the plan.
+    pub id: usize,
+    /// What it does.
+    pub op: Op,
+    /// Types of its output columns.
+    pub types: Vec<SqlType>,
+    /// Its output columns, for names in EXPLAIN.
+    pub columns: Vec<ColId>,
+    /// How many rows it is expected to give.
+    pub rows: f64,
+}
+
+impl PhysicalPlan {
+    /// What stands in the place of a node that was taken out.
+    pub fn empty() -> PhysicalPlan {
+        PhysicalPlan { id: 0, op: Op::Empty, types: Vec::new(), columns: Vec::new(), rows: 0.0 }
+    }
+}
+
+/// Kinds of operators. Expressions are over the slots of the (first) input.
+#[derive(Debug)]
+pub enum Op {
+    /// One row without columns.
+    Unit,
+    /// Nothing.
+    Empty,
+    /// Rows of a table.
+    Scan(Box<Scan>),
+    /// Rows made up by the session. `equal`: the values that columns may have, by their positions. `all`:
+    /// about how many rows there are without any condition.
+    HostRows {
+        relation: Relation,
+        alias: String,
+        columns: Vec<usize>,
+        equal: Vec<(usize, KeyColumn)>,
+        all: u64,
+    },
+    /// VALUES.
+    Values { rows: Vec<Vec<Expr>> },
+    /// A function in FROM.
+    Function { source: FunctionSource, args: Vec<Expr>, alias: String, ordinality: bool },
+    /// Rows of a WITH query.
+    CteScan { cte: usize, name: String, columns: Vec<usize> },
+    /// Rows that are the same each time: the input runs once, and its rows are kept for all readers.
+    Materialize { input: Arc<PhysicalPlan> },
+    /// Rows that satisfy a condition.
+    Filter { input: Box<PhysicalPlan>, predicate: Expr },
+    /// Computed columns.
+    Project { input: Box<PhysicalPlan>, exprs: Vec<Expr> },
+    /// Groups and aggregates.
+    Aggregate(Box<AggregateNode>),
+    /// The input and window functions.
+    Window { input: Box<PhysicalPlan>, calls: Vec<WindowNode> },
+    /// The input and set-returning functions.
+    ProjectSet { input: Box<PhysicalPlan>, calls: Vec<(FunctionSource, Vec<Expr>)> },
+    /// Builds a table of the right side, probes it with the left.
+    HashJoin(Box<HashJoin>),
+    /// Finds the right side's rows by key, a batch of left rows at a time.
+    LookupJoin(Box<LookupJoin>),
+    /// Every left row with every right row.
+    NestedLoop(Box<NestedLoop>),
+    /// Sorts; with a limit keeps only the first.
+    Sort { input: Box<PhysicalPlan>, keys: Vec<SortSlot>, limit: Option<Box<LimitExprs>> },
+    /// LIMIT and OFFSET; `ties` are the sort keys for WITH TIES.
+    Limit { input: Box<PhysicalPlan>, bounds: LimitExprs, ties: Option<Vec<SortSlot>> },
+    /// First row of every combination of these columns. `is_grouped`: rows with the same combination stand
+    /// together.
+    Distinct { input: Box<PhysicalPlan>, on: Vec<usize>, is_grouped: bool },
+    /// One input after the other.
+    Append { inputs: Vec<PhysicalPlan> },
+    /// UNION, INTERSECT, EXCEPT.
+    SetOp { kind: SetOpKind, all: bool, left: Box<PhysicalPlan>, right: Box<PhysicalPlan> },
+    /// WITH RECURSIVE.
+    Recursive { cte: usize, base: Box<PhysicalPlan>, step: Box<PhysicalPlan>, distinct: bool },
+    /// Locks rows by the keys in a column, no more than `limit` asks for.
+    Lock { input: Box<PhysicalPlan>, key: usize, lock: RowLock, limit: Option<LimitExprs> },
+    /// WITH queries, then the query that uses them.
+    With { ctes: Vec<CteNode>, body: Box<PhysicalPlan> },
+    /// Statements that run one after the other; the one shown gives the rows and the count. `told`: places
+    /// of queries whose rows a client may see besides, with their columns.
+    Steps {
+        steps: Vec<PhysicalPlan>,
+        shown: Option<usize>,
+        rule_queries: Vec<(usize, Arc<[OutputColumn]>)>,
+    },
+    /// INSERT.
+    Insert(Box<InsertNode>),
+    /// UPDATE.
+    Update(Box<UpdateNode>),
+    /// DELETE.
+    Delete(Box<DeleteNode>),
+    /// MERGE.
+    Merge(Box<MergeNode>),
+    /// UPDATE or DELETE of rows that several tables hold.
+    InheritedWrite(Box<InheritedWriteNode>),
+}
+
+/// LIMIT and OFFSET. Who looks at rows for them looks at as many as both together.
+#[derive(Clone, Debug)]
+pub struct LimitExprs {
+    pub limit: Option<Expr>,
+    pub offset: Option<Expr>,
+}
+
+/// A sort key over an input column.
+#[derive(Clone, Copy, Debug)]
+pub struct SortSlot {
+    pub slot: usize,
+    pub desc: bool,
+    pub nulls_first: bool,
+    pub ty: SqlType,
+}
+
+/// A WITH query. It runs as far as it is read; one that writes always runs to its end.
+#[derive(Debug)]
+pub struct CteNode {
+    pub cte: usize,
+    pub name: String,
+    pub node: Arc<PhysicalPlan>,
+    pub writes: bool,
+}
+
+// Joins.
+
+/// A hash join.
+#[derive(Debug)]
+pub struct HashJoin {
+    pub kind: JoinKind,
+    pub left: PhysicalPlan,
+    pub right: PhysicalPlan,
+    /// Over the left side's slots.
+    pub left_keys: Vec<Expr>,
+    /// Over the right side's slots.
+    pub right_keys: Vec<Expr>,
+    /// Over left slots, then right slots.
+    pub residual: Option<Expr>,
+    /// What comes out: some of these slots.
+    pub emit: Vec<usize>,
+    /// The left side has few rows for certain, whatever the estimates say: conditions name the objects that
+    /// they are about.
+    pub is_left_named: bool,
+}
+
+/// A join by keys of the right side. Output: left columns, then right ones (not for semi and anti joins).
+#[derive(Debug)]
+pub struct LookupJoin {
+    pub kind: JoinKind,
+    pub left: PhysicalPlan,
+    /// The right side; its keys are over the left side's slots.
+    pub right: Scan,
+    /// Types and columns of the right side's output.
+    pub right_types: Vec<SqlType>,
+    /// Over left slots, then right slots.
+    pub residual: Option<Expr>,
+    /// Number of the right side, for EXPLAIN.
+    pub right_id: usize,
+}
+
+/// A nested loop. Output as for a hash join.
+#[derive(Debug)]
+pub struct NestedLoop {
+    pub kind: JoinKind,
+    pub left: PhysicalPlan,
+    pub right: PhysicalPlan,
+    /// Over left slots, then right slots.
+    pub on: Option<Expr>,
+    /// The right side runs anew for every left row, with these values: outer index, left slot.
+    pub params: Vec<(usize, usize)>,
+    /// True when it does.
+    pub lateral: bool,
+}
+
+// Aggregates and window functions.
+
+/// An aggregate over slots.
+#[derive(Clone, Debug)]
+pub struct AggregateSlot {
+    pub function: &'static Aggregate,
+    pub args: Vec<Expr>,
+    pub distinct: bool,
+    pub order: Vec<(Expr, bool, bool)>,
+    pub filter: Option<Expr>,
+    pub ty: SqlType,
+}
+
+/// Groups and aggregates.
+#[derive(Debug)]
+pub struct AggregateNode {
+    pub input: PhysicalPlan,
+    pub groups: Vec<Expr>,
+    pub calls: Vec<AggregateSlot>,
+    /// Grouping sets as indexes into `groups`.
+    pub sets: Option<Vec<Vec<usize>>>,
+    /// Further columns with a value for each grouping set.
+    pub marks: Vec<Vec<i32>>,
+    /// The input carries groups and encoded states from the shards.
+    pub merges: bool,
+}
+
+/// A window function over slots.
+#[derive(Debug)]
+pub struct WindowNode {
+    pub function: WindowFunction,
+    pub args: Vec<Expr>,
+    pub filter: Option<Expr>,
+    pub partition: Vec<Expr>,
+    pub order: Vec<(Expr, bool, bool)>,
+    pub frame: Frame,
+    pub ty: SqlType,
+}
+
+// What expressions wait for: subqueries, and functions of the session.
+
+/// What an expression waits for: nothing that the row alone can tell.
+#[derive(Debug)]
+pub enum Awaited {
+    /// A call into the session, for every row anew.
+    Call(Arc<HostFunction>),
+    /// A subquery. Its value is kept for each combination of arguments.
+    Query(Box<SubPlan>),
+}
+
+/// A subquery in an expression.
+#[derive(Debug)]
+pub struct SubPlan {
+    /// The subquery.
+    pub node: PhysicalPlan,
+    /// What is made of its rows.
+    pub kind: SubPlanKind,
+    /// Where it finds its arguments: places in the table of outer values. More arguments than these
+    /// are there for the test alone.
+    pub params: Vec<usize>,
+    /// It depends on the row and gives another value at every run.
+    pub is_volatile: bool,
+    /// WITH queries around it that it reads.
+    pub reads: Vec<usize>,
+}
+
+/// What a subquery in an expression makes of its rows. Tests are over the arguments, then the
+/// subquery's columns.
+#[derive(Debug)]
+pub enum SubPlanKind {
+    /// The one value of the one row.
+    Scalar,
+    /// Is there a row?
+    Exists,
+    /// An array of the values, with this element type.
+    Array(SqlType),
+    /// Is the test true for any row?
+    Any(Test),
+    /// Is it true for all?
+    All(Test),
+    /// The first column of the row for which it is true; without one the value of the expression.
+    Match(Test, Expr),
+}
+
+/// The test of a quantified subquery.
+#[derive(Debug)]
+pub struct Test {
+    pub test: Expr,
+    /// Pairs of an argument and a column: the test decides at once for rows in which they differ.
+    pub equal: Vec<(Expr, Expr)>,
+}
+
+// Which plans can also give their rows backward: PostgreSQL lets a cursor go back over those unless it
+// was declared with NO SCROLL.
+
+impl PhysicalPlan {
+    /// True if PostgreSQL's plan for it could run backward.
+    pub fn runs_backward(&self) -> bool {
+        match &self.op {
+            Op::Scan(_)
+            | Op::HostRows { .. }
+            | Op::Values { .. }
+            | Op::Function { .. }
+            | Op::CteScan { .. }
+            | Op::Sort { .. } => true,
+            Op::Filter { input, .. } | Op::Project { input, .. } | Op::Limit { input, .. } => {
+                input.runs_backward()
+            }
+            Op::Append { inputs } => inputs.iter().all(PhysicalPlan::runs_backward),
+            Op::With { body, .. } => body.runs_backward(),
+            // For example joins and aggregates.
+            _ => false,
+        }
+    }
+}

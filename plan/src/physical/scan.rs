@@ -1,0 +1,224 @@
+//! Scans: their keys, columns and conditions, and what shards compute for them.
+
+use super::{AggregateSlot, LimitExprs};
+use crate::expr::{ColId, Expr, ExprKind};
+use crate::logical::RowLock;
+use base::codec::Direction;
+use schema::descriptor::Table;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use types::{Datum, SqlType};
+
+/// Rows of a table, found through an index and reduced as near to the data as possible.
+#[derive(Clone, Debug)]
+pub struct Scan {
+    /// The table.
+    pub table: Arc<Table>,
+    /// Its name in the query.
+    pub alias: String,
+    /// The index in use: 1 is the primary.
+    pub index: u16,
+    /// The index holds all columns that are needed.
+    pub covering: bool,
+    /// Columns that are decoded: the slots that the scan's own expressions see. With `row_key` one
+    /// more slot follows: the row's key.
+    pub columns: Vec<ScanColumn>,
+    /// The row's key is wanted.
+    pub row_key: bool,
+    /// Which keys.
+    pub keys: KeySpec,
+    /// The conditions that `keys` was made of, for EXPLAIN and for rechecks.
+    pub condition: Vec<Expr>,
+    /// Further conditions that shards can evaluate.
+    pub filter: Option<Expr>,
+    /// Further conditions that they cannot.
+    pub local_filter: Option<Expr>,
+    /// Slots that make up the output (unless aggregated).
+    pub emit: Vec<usize>,
+    /// Aggregation on the shards.
+    pub partial: Option<PartialAggregate>,
+    /// From the end backward.
+    pub reverse: bool,
+    /// An operator above relies on the order of keys.
+    pub ordered: bool,
+    /// The rows go into a join, which has no use for their order.
+    pub joined: bool,
+    /// No more rows than this are needed.
+    pub limit: Option<LimitExprs>,
+    /// Of each stretch of rows only the first in an order are needed; an operator above sorts them.
+    pub top: Option<TopRows>,
+    /// Lock what is found.
+    pub lock: Option<RowLock>,
+    /// Partial indexes that have all rows for which the conditions hold.
+    pub partial_indexes: Vec<u16>,
+    /// For a scan of the whole table: a GIN index tells which rows are worth a look.
+    pub search: Option<Box<IndexSearch>>,
+}
+
+impl Scan {
+    /// Whether it looks up few rows by values of the rows around the plan that it belongs to. `rows`: how many
+    /// it is expected to find.
+    pub fn looks_up_few(&self, rows: f64) -> bool {
+        let is_few = match (self.keys.unique, &self.limit) {
+            (true, _) => true,
+            // Behind the first rows there may be very many.
+            (false, Some(_)) => false,
+            // Most of those that it looks at may not pass.
+            (false, None) => rows <= if self.filter.is_some() { 10.0 } else { 100.0 },
+        };
+        is_few && self.keys.reads_outer_row()
+    }
+}
+
+/// A column that a scan decodes.
+#[derive(Clone, Debug)]
+pub struct ScanColumn {
+    /// Position in the table.
+    pub position: usize,
+    /// Id in row values.
+    pub id: u32,
+    /// Its type.
+    pub ty: SqlType,
+    /// What rows without the column have.
+    pub missing: Datum,
+    /// Its name in the plan.
+    pub column: ColId,
+}
+
+/// Keys of an index by conditions on its columns.
+#[derive(Clone, Debug, Default)]
+pub struct KeySpec {
+    /// For leading columns, the values they may have (several for IN). Not over slots: constants,
+    /// parameters, outer values.
+    pub equal: Vec<KeyColumn>,
+    /// Bounds on the next column.
+    pub range: Option<KeyRange>,
+    /// `equal` covers all columns of a unique key: at most one row for each combination.
+    pub unique: bool,
+    /// Instead of all that: the row's whole key, as `ctid` shows it.
+    pub row: Option<Expr>,
+}
+
+impl KeySpec {
+    /// At most one key, known before anything is read.
+    pub fn is_point(&self) -> bool {
+        self.unique && self.equal.iter().all(KeyColumn::has_one_value)
+    }
+
+    /// Keys are listed one by one.
+    pub fn is_points(&self) -> bool {
+        self.unique
+    }
+
+    /// No restriction at all.
+    pub fn is_full(&self) -> bool {
+        self.equal.is_empty() && self.range.is_none() && self.row.is_none()
+    }
+
+    /// Whether a key column has to equal a value of the rows around the plan.
+    fn reads_outer_row(&self) -> bool {
+        let mut values = self.equal.iter().flat_map(|column| &column.values);
+        values.any(|value| value.any(&|e| matches!(e.kind, ExprKind::Outer(_))))
+    }
+}
+
+/// Values of one key column.
+#[derive(Clone, Debug)]
+pub struct KeyColumn {
+    /// The column's type and direction.
+    pub ty: SqlType,
+    pub direction: Direction,
+    /// What it may equal.
+    pub values: Vec<Expr>,
+    /// The only value is an array whose elements it may equal.
+    pub is_array: bool,
+}
+
+impl KeyColumn {
+    /// True when the column has to equal a single value.
+    pub fn has_one_value(&self) -> bool {
+        self.values.len() == 1 && !self.is_array
+    }
+}
+
+/// Bounds on a key column.
+#[derive(Clone, Debug)]
+pub struct KeyRange {
+    pub ty: SqlType,
+    pub direction: Direction,
+    /// Lower bounds and whether they are inclusive: the highest counts.
+    pub low: Vec<(Expr, bool)>,
+    /// Upper bounds.
+    pub high: Vec<(Expr, bool)>,
+}
+
+impl KeyRange {
+    /// How many of its two ends have a bound.
+    pub fn bounded_ends(&self) -> usize {
+        usize::from(!self.low.is_empty()) + usize::from(!self.high.is_empty())
+    }
+}
+
+/// The first rows in an order.
+#[derive(Clone, Debug)]
+pub struct TopRows {
+    /// Over the scan's slots: expression, descending, NULLs first.
+    pub keys: Vec<(Expr, bool, bool)>,
+    /// How many.
+    pub limit: LimitExprs,
+}
+
+/// Aggregation on the shards: groups and states are merged by the operator above.
+#[derive(Clone, Debug)]
+pub struct PartialAggregate {
+    /// Over the scan's slots.
+    pub groups: Vec<Expr>,
+    /// Over the scan's slots; without any the groups alone are wanted.
+    pub calls: Vec<AggregateSlot>,
+}
+
+// Searches in GIN indexes.
+
+/// A search in GIN indexes. It may find too many rows: the scan's filters have all conditions.
+#[derive(Clone, Debug)]
+pub struct IndexSearch {
+    /// One for each condition; all have to hold.
+    pub wanted: Vec<SearchFor>,
+    /// If it finds more rows than this, the whole table is read.
+    pub rows_max: Option<usize>,
+    /// The conditions that the search is made of, for EXPLAIN.
+    pub condition: Vec<Expr>,
+    /// The other conditions.
+    pub filter: Vec<Expr>,
+}
+
+/// What a search looks for.
+#[derive(Clone, Debug)]
+pub enum SearchFor {
+    Test(SearchTest),
+    All(Vec<SearchFor>),
+    Any(Vec<SearchFor>),
+}
+
+impl SearchFor {
+    /// The indexes that it reads, each once.
+    pub fn indexes(&self) -> BTreeSet<u16> {
+        match self {
+            SearchFor::Test(test) => BTreeSet::from([test.index]),
+            SearchFor::All(parts) | SearchFor::Any(parts) => {
+                parts.iter().flat_map(SearchFor::indexes).collect()
+            }
+        }
+    }
+}
+
+/// `column operator operand`.
+#[derive(Clone, Debug)]
+pub struct SearchTest {
+    pub index: u16,
+    /// The place of the column in the index.
+    pub place: usize,
+    pub operator: &'static str,
+    /// Not over slots. Most operators have one.
+    pub operands: Vec<Expr>,
+}

@@ -1,0 +1,88 @@
+//! Foreign keys as a write sees them: those of the written table, and those that refer to it.
+//!
+//! Either side may be partitioned. Then the rows lie in partitions, whose columns have numbers of their own.
+
+use crate::partition::Partitions;
+use schema::descriptor::{ColumnId, ForeignKey, Table};
+use std::sync::Arc;
+use types::{Datum, SqlResult};
+
+/// A foreign key of the written table.
+#[derive(Clone, Debug)]
+pub struct ParentKey {
+    pub key: ForeignKey,
+    /// The table that it refers to.
+    pub table: Arc<Table>,
+    /// Where the rows of that table lie, if it is partitioned.
+    pub partitions: Option<Arc<PartitionedParent>>,
+}
+
+/// A referenced table that is partitioned.
+#[derive(Debug)]
+pub struct PartitionedParent {
+    pub partitions: Arc<Partitions>,
+    /// For each part of the partition key its place among the referenced columns.
+    pub places: Vec<usize>,
+    pub children: Vec<ReferencedPartition>,
+}
+
+/// A partition of a referenced table.
+#[derive(Debug)]
+pub struct ReferencedPartition {
+    pub table: Arc<Table>,
+    /// The referenced columns here.
+    pub columns: Vec<ColumnId>,
+    /// Its own partitions.
+    pub below: Option<PartitionedParent>,
+}
+
+/// A foreign key that refers to the written table.
+#[derive(Clone, Debug)]
+pub struct ChildKey {
+    pub key: ForeignKey,
+    /// The table that it belongs to.
+    pub table: Arc<Table>,
+    /// The tables that hold the rows of that table, with the key's columns there.
+    pub holders: Vec<(Arc<Table>, Vec<ColumnId>)>,
+}
+
+impl ParentKey {
+    /// The table that holds the row with these values, and the referenced columns there. It is the
+    /// partitioned table itself, which holds nothing, if no partition takes such a row.
+    pub fn holder(&self, values: &[Datum]) -> SqlResult<(&Arc<Table>, &[ColumnId])> {
+        let nowhere = (&self.table, self.key.referenced_columns.as_slice());
+        let mut next = self.partitions.as_deref();
+        let mut found = nowhere;
+
+        // A partition may be partitioned itself.
+        while let Some(parent) = next {
+            let key: Vec<Datum> = parent.places.iter().map(|at| values[*at].clone()).collect();
+            let Some(place) = parent.partitions.find(&key)? else { return Ok(nowhere) };
+            let partition = &parent.children[place];
+            found = (&partition.table, partition.columns.as_slice());
+            next = partition.below.as_ref();
+        }
+        Ok(found)
+    }
+}
+
+impl ChildKey {
+    /// The key that this one stands for in another table above: a foreign key that refers to a partitioned
+    /// table has a copy for each partition.
+    pub fn above(&self, table: &Table) -> Option<&ForeignKey> {
+        let mut key = &self.key;
+        while key.references != table.oid {
+            key = self.table.foreign_keys.iter().find(|above| above.oid == key.parent)?;
+        }
+        Some(key)
+    }
+
+    /// The key that a user has declared.
+    pub fn declared(&self) -> &ForeignKey {
+        let mut key = &self.key;
+        while let Some(above) = self.table.foreign_keys.iter().find(|k| k.oid == key.parent) {
+            key = above;
+        }
+        key
+    }
+}

@@ -1,0 +1,132 @@
+//! Where the rows go that a statement writes to a partitioned table.
+//!
+//! ```text
+//! m  PARTITION BY RANGE (day)      forks[0]: day -> m_old | m_new
+//! ├─ m_old                         leaves[0]
+//! └─ m_new  PARTITION BY LIST (x)  forks[1]: x -> m_new_a
+//!    └─ m_new_a                    leaves[1]
+//! ```
+
+use crate::expr::{ColId, Expr};
+use crate::logical::{Conflict, Target};
+use crate::partition::Partitions;
+use crate::physical::{ConflictNode, WriteTarget};
+use schema::descriptor::{Column, Table};
+use std::sync::Arc;
+use types::Datum;
+
+/// The partitions of the table that a statement names.
+#[derive(Debug)]
+pub struct Routes {
+    /// Columns of a new row, by position in the named table.
+    pub new: Vec<ColId>,
+    /// The named table first, then partitions that are partitioned themselves.
+    pub forks: Vec<Fork>,
+    pub leaves: Vec<Leaf>,
+}
+
+/// A partitioned table.
+#[derive(Debug)]
+pub struct Fork {
+    pub table: Arc<Table>,
+    /// The schema of the table, and the parts of its partition key as errors show them.
+    pub names: Arc<(String, Vec<String>)>,
+    pub partitions: Arc<Partitions>,
+    /// The partition key over the named table's new row; over its slots once the plan is lowered.
+    pub key: Vec<Expr>,
+    /// What each partition is.
+    pub next: Vec<Next>,
+}
+
+/// A partition, by its place among the forks or leaves.
+#[derive(Clone, Copy, Debug)]
+pub enum Next {
+    Fork(usize),
+    Leaf(usize),
+}
+
+/// A partition that holds rows.
+#[derive(Debug)]
+pub struct Leaf {
+    pub target: Target,
+    /// ON CONFLICT with the partition's own indexes.
+    pub conflict: Option<Conflict>,
+    /// How its rows look there.
+    pub from: PlaceInNamed,
+}
+
+/// Where the columns of a table stand in the one that the statement names.
+#[derive(Clone, Debug)]
+pub struct PlaceInNamed {
+    /// For each column its position there; `None` for those of its own.
+    pub positions: Vec<Option<usize>>,
+    /// How many columns the named table has.
+    pub width: usize,
+}
+
+impl PlaceInNamed {
+    pub fn new(table: &Table, named: &Table) -> PlaceInNamed {
+        let positions = table.columns.iter().map(|column| position_in(named, column)).collect();
+        PlaceInNamed { positions, width: named.columns.len() }
+    }
+
+    /// A row of the table as the named one has it.
+    pub fn row(&self, row: &[Datum]) -> Vec<Datum> {
+        let mut out = vec![Datum::Null; self.width];
+        for (value, position) in row.iter().zip(&self.positions) {
+            if let Some(position) = position {
+                out[*position] = value.clone();
+            }
+        }
+        out
+    }
+
+    /// A row of the named table as this one has it, without the columns of its own.
+    pub fn own_row(&self, row: &[Datum]) -> Vec<Datum> {
+        let value = |position: &Option<usize>| position.map_or(Datum::Null, |at| row[at].clone());
+        self.positions.iter().map(value).collect()
+    }
+}
+
+/// Where the named table has a column of another table.
+fn position_in(named: &Table, column: &Column) -> Option<usize> {
+    // Columns belong together by their names, as a partition may have them in another order.
+    let is_same = |other: &Column| other.is_visible() && other.name == column.name;
+    named.columns.iter().position(is_same).filter(|_| column.is_visible())
+}
+
+/// [`Routes`] of a physical plan.
+#[derive(Debug)]
+pub struct RoutesNode {
+    pub forks: Vec<Fork>,
+    pub leaves: Vec<LeafNode>,
+}
+
+/// [`Leaf`] of a physical plan.
+#[derive(Debug)]
+pub struct LeafNode {
+    pub target: Arc<WriteTarget>,
+    pub conflict: Option<ConflictNode>,
+    pub from: PlaceInNamed,
+}
+
+/// A partitioned table above a partition: it says which rows the partition may hold.
+#[derive(Clone, Debug)]
+pub struct Membership {
+    pub partitions: Arc<Partitions>,
+    /// The partition key over the partition's new row.
+    pub key: Vec<Expr>,
+    /// The place of the partition, or of the one that it lies in.
+    pub place: usize,
+}
+
+impl LeafNode {
+    /// A row of this partition as the named table has it. What stands behind the row's columns stays behind
+    /// them.
+    pub fn root_row(&self, mut row: Vec<Datum>) -> Vec<Datum> {
+        let behind = row.split_off(self.from.positions.len());
+        let mut out = self.from.row(&row);
+        out.extend(behind);
+        out
+    }
+}

@@ -1,0 +1,207 @@
+//! Constant folding: what depends on no row is computed before any is read.
+//!
+//! ```text
+//! id = 2 + 3             id = 5
+//! a AND false            false
+//! x = 1 OR x = 2 …       x = ANY ('{1,2,…}')
+//! ```
+//!
+//! It does not hold for functions that are only stable or volatile. One that fails is left alone, so that
+//! its error comes when (and if) it is reached.
+
+use crate::eval::{Env, HASHED_MIN, eval_scalar};
+use crate::expr::equal::same_expr;
+use crate::expr::{Callee, Expr, ExprKind};
+use functions::{self, Operator, Volatility};
+use std::sync::Arc;
+use types::{Array, Datum, Settings, SqlType};
+
+/// Folds an expression, operands first.
+pub fn fold_expr(expr: &mut Expr, settings: &Settings) {
+    expr.rewrite(&mut |e| fold_node(e, settings));
+}
+
+/// Folds one node whose operands are folded.
+pub fn fold_node(expr: &mut Expr, settings: &Settings) {
+    match &mut expr.kind {
+        // `a AND true` is `a`, and `a AND false` is false.
+        ExprKind::And(parts) => {
+            let parts = std::mem::take(parts);
+            *expr = fold_and(parts);
+        }
+        ExprKind::Or(parts) => {
+            let parts = std::mem::take(parts);
+            *expr = fold_or(parts);
+        }
+        // `2 + 3`, but not `now()`.
+        ExprKind::Call(callee, args) if is_immutable(callee) && all_const(args) => {
+            compute(expr, settings);
+        }
+        // `5::text`, but not a cast to timestamptz, which depends on the time zone.
+        ExprKind::Cast { arg, .. } if is_const(arg) && is_stable_cast(arg.ty, expr.ty) => {
+            compute(expr, settings);
+        }
+        ExprKind::Array(args, _) | ExprKind::Coalesce(args) if all_const(args) => {
+            compute(expr, settings);
+        }
+
+        // A hash table of a long list is faster than one comparison after the other.
+        ExprKind::InList { eq, arg, list, negated }
+            if list.len() >= HASHED_MIN && all_const(list) =>
+        {
+            if let Some(kind) = as_array(eq, arg, list, *negated) {
+                expr.kind = kind;
+            }
+        }
+        ExprKind::Not(arg) | ExprKind::IsNull(arg, _) | ExprKind::IsBool { arg, .. }
+            if is_const(arg) =>
+        {
+            compute(expr, settings);
+        }
+        _ => {}
+    }
+}
+
+/// A long list of constants as `= ANY (array)`, or `<> ALL (array)`: such an array is hashed once.
+fn as_array(
+    eq: &'static Operator,
+    arg: &mut Expr,
+    list: &mut Vec<Expr>,
+    negated: bool,
+) -> Option<ExprKind> {
+    let element = list.first()?.ty.oid;
+    let array_type = types::array_of(element)?;
+
+    // `NOT IN` is `<> ALL`.
+    let op = if negated { functions::operator("<>", eq.left, eq.right)? } else { eq };
+    let values = std::mem::take(list).into_iter().filter_map(|item| match item.kind {
+        ExprKind::Const(value) => Some(value),
+        _ => None,
+    });
+    let array = Datum::Array(Arc::new(Array::one_dimensional(element, values.collect())));
+    let array = Box::new(Expr::constant(array, SqlType::new(array_type)));
+    let arg = Box::new(std::mem::replace(arg, Expr::bool(true)));
+    Some(ExprKind::AnyAll { op, arg, array, all: negated })
+}
+
+fn compute(expr: &mut Expr, settings: &Settings) {
+    if let Ok(value) = eval_scalar(expr, &Env::bare(settings)) {
+        *expr = Expr::constant(value, expr.ty);
+    }
+}
+
+pub fn is_const(expr: &Expr) -> bool {
+    matches!(expr.kind, ExprKind::Const(_))
+}
+
+pub fn all_const(args: &[Expr]) -> bool {
+    args.iter().all(is_const)
+}
+
+/// Calls whose result depends on their arguments alone.
+pub fn is_immutable(callee: &Callee) -> bool {
+    callee.volatility() == Volatility::Immutable
+}
+
+/// Casts whose result depends on no setting and no name. The digits of a float as text are a setting.
+pub fn is_stable_cast(from: SqlType, to: SqlType) -> bool {
+    use types::oid as o;
+
+    // An array is cast element by element.
+    if let (Some(from), Some(to)) = (types::element_of(from.oid), types::element_of(to.oid)) {
+        return is_stable_cast(SqlType::new(from), SqlType::new(to));
+    }
+    let plain = |t: SqlType| {
+        matches!(
+            t.oid,
+            o::BOOL
+                | o::INT2
+                | o::INT4
+                | o::INT8
+                | o::FLOAT4
+                | o::FLOAT8
+                | o::NUMERIC
+                | o::TEXT
+                | o::VARCHAR
+                | o::BPCHAR
+                | o::NAME
+                | o::CHAR
+                | o::UUID
+                | o::JSON
+                | o::JSONB
+                | o::OID
+        )
+    };
+
+    // `timestamptz` is left out: its casts depend on the time zone.
+    let dated = |t: SqlType| matches!(t.oid, o::DATE | o::TIMESTAMP | o::TIME | o::INTERVAL);
+    let digits = |t: SqlType| matches!(t.oid, o::FLOAT4 | o::FLOAT8);
+    let number = |t: SqlType| {
+        matches!(t.oid, o::INT2 | o::INT4 | o::INT8 | o::FLOAT4 | o::FLOAT8 | o::NUMERIC)
+    };
+    let is_plain = plain(from) && plain(to) && (!digits(from) || number(to));
+    is_plain || (dated(from) && dated(to))
+}
+
+/// `x = 1 OR x = 2 OR …` over one column, as if it had been written with IN.
+fn one_of(parts: &[Expr]) -> Option<Expr> {
+    let (mut arg, eq, _) = parts.first().and_then(equality)?;
+    if parts.len() < HASHED_MIN {
+        return None;
+    }
+
+    let mut values = Vec::with_capacity(parts.len());
+    for part in parts {
+        let (column, op, value) = equality(part)?;
+
+        // IN has one operand, so all arms must compare the same column.
+        if !std::ptr::eq(op, eq) || !same_expr(&column, &arg) {
+            return None;
+        }
+        values.push(value);
+    }
+
+    let kind = as_array(eq, &mut arg, &mut values, false)?;
+    Some(Expr::new(kind, SqlType::BOOL))
+}
+
+/// The parts of `column = constant`.
+fn equality(expr: &Expr) -> Option<(Expr, &'static Operator, Expr)> {
+    let (op, column, value) = expr.as_binary()?;
+    let is_one = op.symbol == "=" && matches!(column.kind, ExprKind::Column(..)) && is_const(value);
+    is_one.then(|| (column.clone(), op, value.clone()))
+}
+
+fn fold_and(parts: Vec<Expr>) -> Expr {
+    if parts.iter().any(|p| matches!(p.kind, ExprKind::Const(Datum::Bool(false)))) {
+        return Expr::bool(false);
+    }
+    Expr::and(parts)
+}
+
+fn fold_or(parts: Vec<Expr>) -> Expr {
+    if parts.iter().any(Expr::is_true_const) {
+        return Expr::bool(true);
+    }
+
+    // Operands that are ORs themselves are taken in, so that all equalities become one list.
+    let mut flat = Vec::with_capacity(parts.len());
+    for part in parts {
+        match part.kind {
+            ExprKind::Or(inner) => flat.extend(inner),
+            // `a OR false` is `a`.
+            ExprKind::Const(Datum::Bool(false)) => {}
+            _ => flat.push(part),
+        }
+    }
+
+    // `x = 1 OR x = 2` becomes a search in a list, which an index can serve.
+    if let Some(list) = one_of(&flat) {
+        return list;
+    }
+    match flat.len() {
+        0 => Expr::bool(false),
+        1 => flat.swap_remove(0),
+        _ => Expr::new(ExprKind::Or(flat), SqlType::BOOL),
+    }
+}

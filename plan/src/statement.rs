@@ -1,0 +1,131 @@
+//! What binding a statement gives.
+
+use crate::expr::ColId;
+use crate::logical::LogicalPlan;
+use crate::partition::Limits;
+use schema::acl::right;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use types::{Oid, SqlType};
+
+/// What a statement's command tag is made of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Command {
+    /// `SELECT n`.
+    Select,
+    /// `INSERT 0 n`.
+    Insert,
+    /// `UPDATE n`.
+    Update,
+    /// `DELETE n`.
+    Delete,
+    /// `MERGE n`.
+    Merge,
+    /// `CALL`.
+    Call,
+    /// `EXPLAIN`.
+    Explain,
+}
+
+/// An output column.
+#[derive(Clone, Debug, PartialEq)]
+pub struct OutputColumn {
+    /// Its name.
+    pub name: String,
+    /// Its type.
+    pub ty: SqlType,
+    /// The table it comes from, 0 for computed ones.
+    pub table_oid: Oid,
+    /// Its number there.
+    pub attnum: i16,
+}
+
+impl OutputColumn {
+    /// A column that comes from no table.
+    pub fn computed(name: String, ty: SqlType) -> OutputColumn {
+        OutputColumn { name, ty, table_oid: 0, attnum: 0 }
+    }
+}
+
+/// A bound statement.
+#[derive(Clone, Debug)]
+pub struct BoundStatement {
+    /// The plan; its result is `output`.
+    pub rel: LogicalPlan,
+    /// Columns of the result, in order. Empty for a write without RETURNING.
+    pub output: Vec<(ColId, OutputColumn)>,
+    /// Types of the parameters.
+    pub params: Vec<SqlType>,
+    /// What it is.
+    pub command: Command,
+    /// Facts about every column of the statement, by [`ColId`].
+    pub columns: Vec<ColumnMeta>,
+    /// Set for EXPLAIN: `rel` is the statement to explain.
+    pub explain: Option<ExplainOptions>,
+    /// What it needs privileges for.
+    pub accesses: Vec<Access>,
+    /// Functions of users that it calls.
+    pub functions: Vec<Oid>,
+}
+
+/// What is known about a column.
+#[derive(Clone, Debug)]
+pub struct ColumnMeta {
+    /// Name of the table reference it belongs to, empty for computed ones.
+    pub relation: String,
+    /// Its name.
+    pub name: String,
+    /// Its type.
+    pub ty: SqlType,
+    /// The table it comes from and its number there.
+    pub origin: Option<(Oid, i16)>,
+    /// For a column of a partition: what it can hold at all.
+    pub limits: Option<Arc<Limits>>,
+    /// The collation of a computed column, 0 if it has none. `None`: that of its origin or of its type.
+    pub collation: Option<Oid>,
+}
+
+/// Adds a computed column to those of a statement.
+pub fn add_column(columns: &mut Vec<ColumnMeta>, name: &str, ty: SqlType) -> ColId {
+    let (relation, name) = (String::new(), name.to_owned());
+    let (origin, limits, collation) = (None, None, None);
+    columns.push(ColumnMeta { relation, name, ty, origin, limits, collation });
+    ColId(columns.len() as u32 - 1)
+}
+
+/// A relation that a statement uses.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Access {
+    pub relation: Oid,
+    /// The role whose privileges count; `None`: the one that runs the statement.
+    pub acts_for: Option<Oid>,
+    /// What is done: bits of [`schema::acl::right`].
+    pub privileges: u32,
+    /// Columns that are read, by their places in the descriptor.
+    pub read: BTreeSet<usize>,
+    pub inserted: BTreeSet<usize>,
+    pub updated: BTreeSet<usize>,
+}
+
+impl Access {
+    /// The column at this place is read.
+    pub fn add_read(&mut self, place: usize) {
+        self.privileges |= right::SELECT;
+        self.read.insert(place);
+    }
+}
+
+/// Options of EXPLAIN.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ExplainOptions {
+    /// Run the statement and show what happened.
+    pub analyze: bool,
+    /// Show output columns.
+    pub verbose: bool,
+    /// Show estimates.
+    pub costs: bool,
+    /// Show times.
+    pub timing: bool,
+    /// FORMAT JSON.
+    pub json: bool,
+}

@@ -1,0 +1,10 @@
+//! The planner: from a bound statement to a plan that can be run any number of times.
+//!
+//! ```text
+//! LogicalPlan ─optimize─► LogicalPlan ─physical─► PhysicalPlan
+//! ```
+
+pub mod optimize;
+mod physical;
+
+pub use physical::{PlanContext, Restriction, Test, plan, restrictions};

@@ -1,0 +1,241 @@
+//! Subqueries that stay in their expression are decorrelated where many rows ask:
+//! instead of running for each row, they run once, and their rows are looked up by value.
+//!
+//! ```text
+//! (SELECT max(v) FROM x WHERE x.a = t.a)       runs for each row of t
+//! SELECT a, max(v) FROM x GROUP BY a           runs once; each row of t looks up its own a
+//! ```
+//!
+//! It does not hold for a subquery that depends on its surroundings in another way than by
+//! equality, nor for one whose expressions could fail for values that no row asks for. It does not
+//! pay for few rows.
+
+use super::estimate::{estimate, leads_index, table_rows};
+use super::leakproof::leaks;
+use super::unnest::{pull, without_output};
+use plan::expr::{Callee, ColId, Expr, ExprKind, Subquery, SubqueryKind};
+use plan::logical::{AggregateCall, Aggregation, LogicalPlan};
+use plan::volatility::is_pure;
+use plan::walk::deep;
+use std::collections::{BTreeMap, BTreeSet};
+use types::{Datum, SqlType, oid};
+
+/// Looking rows up one by one pays when the subquery's rows are this many times more.
+const LOOKUP_GAIN: f64 = 4.0;
+
+/// A subquery that finds its rows through an index takes about as long as reading so many rows in their
+/// order.
+const ROWS_PER_RUN: f64 = 100.0;
+
+/// Decorrelates the subqueries of an expression that is evaluated for so many rows.
+pub(super) fn decorrelate(expr: &mut Expr, rows: f64) {
+    deep(|| {
+        expr.children_mut(&mut |child| decorrelate(child, rows));
+        let ExprKind::Subquery(sub) = &expr.kind else { return };
+        let freed = match sub.kind {
+            SubqueryKind::Exists => decorrelate_exists(sub, rows),
+            SubqueryKind::Scalar => decorrelate_aggregate(sub, rows, expr.ty),
+            _ => None,
+        };
+        if let Some(freed) = freed {
+            *expr = freed;
+        }
+    });
+}
+
+/// `EXISTS (SELECT … FROM x WHERE x.a = t.a AND x.b > 0)` is `t.a IN (SELECT a FROM x WHERE b > 0)`,
+/// and false instead of NULL.
+fn decorrelate_exists(sub: &Subquery, rows: f64) -> Option<Expr> {
+    let (rel, ties) = uncorrelated(without_output(sub.rel.clone()), rows)?;
+    let (columns, test) = (rel.columns(), Box::new(Expr::and(ties)));
+    let any = Subquery { kind: SubqueryKind::Any(test), rel, columns, text: sub.text.clone() };
+    let any = Expr::new(ExprKind::Subquery(Box::new(any)), SqlType::BOOL);
+    let kind = ExprKind::IsBool { arg: Box::new(any), value: true, negated: false };
+    Some(Expr::new(kind, SqlType::BOOL))
+}
+
+/// `(SELECT avg(x.v) FROM x WHERE x.a = t.a)` looks `t.a` up in `SELECT a, avg(v) FROM x GROUP BY a`.
+fn decorrelate_aggregate(sub: &Subquery, rows: f64, ty: SqlType) -> Option<Expr> {
+    let LogicalPlan::Project { input, exprs } = &sub.rel else { return None };
+    let source = input;
+    let ([(output, value)], LogicalPlan::Aggregate(whole)) = (exprs.as_slice(), source.as_ref())
+    else {
+        return None;
+    };
+    let Aggregation { input, groups, calls, sets: None, .. } = whole else { return None };
+    let made: BTreeSet<ColId> = calls.iter().map(|(column, _)| *column).collect();
+
+    // Without GROUP BY there is one row for each outer value.
+    let is_simple = groups.is_empty()
+        && !value.waits()
+        && value.columns().is_subset(&made)
+        && calls.iter().all(|(_, call)| cannot_fail(call));
+    if !is_simple {
+        return None;
+    }
+
+    // `100 / max(v)` is computed above, for the maxima that are asked for.
+    if value.any(&may_fail) {
+        return decorrelate_value(sub, source, value, rows);
+    }
+
+    // The columns that have to equal an outer value become the groups.
+    let outer = sub.rel.free_columns();
+    let (rel, ties) = uncorrelated(input.as_ref().clone(), rows)?;
+
+    // It runs for values that no row asks for, too, and must not fail there.
+    let mut is_safe = true;
+    rel.visit_exprs(&mut |e| is_safe &= !may_fail(e));
+    if !is_safe {
+        return None;
+    }
+
+    let mut keys: BTreeMap<ColId, Expr> = BTreeMap::new();
+    for tie in &ties {
+        let column = tied_column(tie, &outer)?;
+        keys.insert(column.0, Expr::column(column.0, column.1));
+    }
+
+    let (calls, input) = (calls.clone(), Box::new(rel));
+    let groups = keys.clone().into_iter().collect();
+    let grouped = Aggregation { input, groups, calls, sets: None, marks: Vec::new() };
+    let exprs = std::iter::once((*output, value.clone())).chain(keys).collect();
+    let rel = LogicalPlan::Project { input: Box::new(LogicalPlan::Aggregate(grouped)), exprs };
+
+    let columns = rel.columns();
+
+    // An outer value may have no row in the groups. Then `count(*)` is 0, and other aggregates are
+    // NULL.
+    let (test, otherwise) = (Box::new(Expr::and(ties)), Box::new(over_no_rows(value, whole)));
+    let kind = SubqueryKind::Match { test, otherwise };
+    let sub = Subquery { kind, rel, columns, text: sub.text.clone() };
+    Some(Expr::new(ExprKind::Subquery(Box::new(sub)), ty))
+}
+
+/// An expression over a single aggregate, which alone is looked up.
+fn decorrelate_value(
+    sub: &Subquery,
+    source: &LogicalPlan,
+    value: &Expr,
+    rows: f64,
+) -> Option<Expr> {
+    let [(id, ty)] = value.typed_columns()[..] else { return None };
+
+    let mut plain = sub.clone();
+    let exprs = vec![(id, Expr::column(id, ty))];
+    plain.rel = LogicalPlan::Project { input: Box::new(source.clone()), exprs };
+    let found = decorrelate_aggregate(&plain, rows, ty)?;
+
+    let mut value = value.clone();
+    value.rewrite(&mut |e| {
+        if matches!(e.kind, ExprKind::Column(..)) {
+            *e = found.clone();
+        }
+    });
+    Some(value)
+}
+
+/// What could fail for a row that no outer row asks for.
+fn may_fail(e: &Expr) -> bool {
+    let ExprKind::Call(Callee::Operator(op), _) = &e.kind else { return leaks(e) };
+    match op.symbol {
+        "=" | "<>" | "<" | "<=" | ">" | ">=" | "~~" | "!~~" | "||" => false,
+        // Other numbers may overflow.
+        "+" | "-" | "*" => e.ty.oid != oid::NUMERIC,
+        _ => true,
+    }
+}
+
+/// Takes the conditions out of a subquery that tie it to its surroundings. `None` when some remain,
+/// when values cannot be looked up, or when so few rows ask that it does not pay.
+fn uncorrelated(rel: LogicalPlan, rows: f64) -> Option<(LogicalPlan, Vec<Expr>)> {
+    let outer = rel.free_columns();
+    // What is volatile runs only for the rows that belong to the outer one.
+    if outer.is_empty() || !is_pure(&rel) {
+        return None;
+    }
+
+    let mut ties = Vec::new();
+    let rel = pull(rel, &outer, &mut ties);
+
+    // The subquery must run without the outer row, and an equality must find the rows of each outer
+    // value.
+    let is_free = rel.free_columns().is_empty()
+        && ties.iter().any(|tie| is_equality(tie, &outer))
+        && !ties.iter().any(Expr::waits);
+
+    // With an index, each run of the subquery reads few rows, so a single run pays only for many of
+    // them.
+    let pays = match has_index(&rel, &ties) {
+        true => rows * ROWS_PER_RUN > read_rows(&rel),
+        false => rows * LOOKUP_GAIN > estimate(&rel),
+    };
+    (is_free && pays).then_some((rel, ties))
+}
+
+/// Whether an index leads to the rows of one outer value.
+fn has_index(rel: &LogicalPlan, ties: &[Expr]) -> bool {
+    if let LogicalPlan::Get(get) = rel {
+        let is_tied = |id: &ColId| ties.iter().any(|tie| tie.columns().contains(id));
+        return get.columns.iter().any(|(id, position)| {
+            is_tied(id) && leads_index(&get.table, get.table.columns[*position].id)
+        });
+    }
+    let mut found = false;
+    rel.inputs(&mut |input| found |= has_index(input, ties));
+    found
+}
+
+/// Rows of all tables that a plan reads.
+fn read_rows(rel: &LogicalPlan) -> f64 {
+    let mut rows = if let LogicalPlan::Get(get) = rel { table_rows(get.rows()) } else { 0.0 };
+    rel.inputs(&mut |input| rows += read_rows(input));
+    rows
+}
+
+/// `outer value = inner value`.
+fn is_equality(part: &Expr, outer: &BTreeSet<ColId>) -> bool {
+    let apart = |a: &Expr, b: &Expr| a.reads_only(outer) && reads_only_others(b, outer);
+    part.as_equality().is_some_and(|(a, b)| apart(a, b) || apart(b, a))
+}
+
+/// True when an expression reads some columns, but none of these.
+fn reads_only_others(expr: &Expr, columns: &BTreeSet<ColId>) -> bool {
+    let used = expr.columns();
+    !used.is_empty() && used.is_disjoint(columns)
+}
+
+/// The column in `column = outer value`.
+fn tied_column(tie: &Expr, outer: &BTreeSet<ColId>) -> Option<(ColId, SqlType)> {
+    let ExprKind::Call(_, args) = &tie.kind else { return None };
+    let mut inner = args.iter().filter(|arg| !arg.columns().is_subset(outer));
+    match (is_equality(tie, outer), inner.next()?) {
+        (true, Expr { kind: ExprKind::Column(id, _), ty }) => Some((*id, *ty)),
+        _ => None,
+    }
+}
+
+/// Aggregates of plain columns: computing them for groups that no row asks for raises no error.
+fn cannot_fail(call: &AggregateCall) -> bool {
+    let is_plain = |e: &Expr| matches!(e.kind, ExprKind::Column(..) | ExprKind::Const(_));
+    let name = call.function.name;
+    matches!(name, "count" | "min" | "max" | "sum" | "avg" | "bool_and" | "bool_or")
+        && call.args.iter().all(is_plain)
+        && call.filter.is_none()
+        && call.order.is_empty()
+}
+
+/// The value of an expression over aggregates of no rows.
+fn over_no_rows(value: &Expr, aggregation: &Aggregation) -> Expr {
+    let mut value = value.clone();
+    value.rewrite(&mut |e| {
+        let ExprKind::Column(id, _) = e.kind else { return };
+        let Some((_, call)) = aggregation.calls.iter().find(|(c, _)| *c == id) else { return };
+        e.kind = ExprKind::Const(match call.function.name {
+            // Of all aggregates that come here, only `count` has a value for no rows.
+            "count" => Datum::Int8(0),
+            _ => Datum::Null,
+        });
+    });
+    value
+}

@@ -1,0 +1,239 @@
+//! Guesses about sizes: table statistics where ANALYZE left some, fixed fractions elsewhere.
+
+use super::distinct::{self, distinct_values};
+use super::ors::restriction;
+use super::selectivity::selectivity;
+use plan::Relation;
+use plan::expr::{Callee, ColId, Expr, ExprKind};
+use plan::logical::{Aggregation, HostRows, JoinKind, LogicalPlan, SetOpKind};
+use schema::{ColumnId, IndexColumn, Table};
+use std::collections::BTreeSet;
+use types::{Datum, SqlType};
+
+/// Rows of a table that was never analysed.
+const UNKNOWN_ROWS: f64 = 1000.0;
+
+/// Expected number of rows.
+pub fn estimate(rel: &LogicalPlan) -> f64 {
+    plan::walk::deep(|| match rel {
+        LogicalPlan::Unit => 1.0,
+        LogicalPlan::Get(get) => table_rows(get.rows()),
+        LogicalPlan::Rows(host) => (host.rows as f64).max(1.0),
+        LogicalPlan::Values { rows, .. } => rows.len() as f64,
+        // These sizes are known only when the statement runs, so they are guessed.
+        LogicalPlan::Function(_) => 100.0,
+        LogicalPlan::CteRef { .. } => 100.0,
+        LogicalPlan::Filter { input, predicate } => filtered(input, predicate),
+        LogicalPlan::Project { input, .. }
+        | LogicalPlan::Extend { input, .. }
+        | LogicalPlan::Window { input, .. }
+        | LogicalPlan::Sort { input, .. }
+        | LogicalPlan::Barrier { input }
+        | LogicalPlan::Lock { input, .. } => estimate(input),
+        LogicalPlan::ProjectSet { input, .. } => estimate(input) * 10.0,
+        // Without GROUP BY there is always one row.
+        LogicalPlan::Aggregate(a) if a.groups.is_empty() => 1.0,
+        LogicalPlan::Aggregate(a) => aggregated(a),
+        LogicalPlan::Distinct { input, on } => {
+            let rows = estimate(input);
+            let columns = on.iter().map(|id| Expr::column(*id, SqlType::UNKNOWN));
+            let known = distinct::groups(input, rows, columns).filter(|_| !on.is_empty());
+            known.unwrap_or((rows / 5.0).max(1.0))
+        }
+        LogicalPlan::Limit { input, limit, .. } => limited(input, limit.as_ref()),
+        LogicalPlan::Join { kind, left, right, on, .. } => joined(*kind, left, right, on),
+        LogicalPlan::SetOp(op) => match op.kind {
+            SetOpKind::Union => estimate(&op.left) + estimate(&op.right),
+            // INTERSECT and EXCEPT return only rows of the left side.
+            _ => estimate(&op.left),
+        },
+        LogicalPlan::Recursive(r) => estimate(&r.base) * 10.0,
+        LogicalPlan::With { body, .. } => estimate(body),
+        LogicalPlan::Steps { steps, shown, .. } => {
+            shown.and_then(|at| steps.get(at)).map_or(0.0, estimate)
+        }
+        LogicalPlan::Insert(i) => estimate(&i.input),
+        LogicalPlan::Update(u) => estimate(&u.input),
+        LogicalPlan::Delete(d) => estimate(&d.input),
+        LogicalPlan::Merge(m) => estimate(&m.input),
+        LogicalPlan::InheritedWrite(s) => estimate(&s.input),
+    })
+}
+
+/// LIMIT.
+fn limited(input: &LogicalPlan, limit: Option<&Expr>) -> f64 {
+    let rows = estimate(input);
+    match limit.map(|l| &l.kind) {
+        Some(ExprKind::Const(Datum::Int8(n))) => rows.min(*n as f64),
+        // The value of a parameter is not known yet.
+        _ => rows,
+    }
+}
+
+/// The rows of all grouping sets.
+fn aggregated(aggregation: &Aggregation) -> f64 {
+    let input = &aggregation.input;
+    let rows = estimate(input);
+    let all: Vec<usize> = (0..aggregation.groups.len()).collect();
+    let sets = aggregation.sets.as_deref().unwrap_or(std::slice::from_ref(&all));
+    let of_set = |set: &Vec<usize>| {
+        let by = set.iter().map(|at| aggregation.groups[*at].1.clone());
+        distinct::groups(input, rows, by).unwrap_or((rows / 10.0).max(1.0))
+    };
+    sets.iter().map(of_set).sum()
+}
+
+/// Rows of a table by its statistics.
+pub fn table_rows(counted: Option<u64>) -> f64 {
+    counted.map_or(UNKNOWN_ROWS, |rows| (rows as f64).max(1.0))
+}
+
+fn filtered(input: &LogicalPlan, predicate: &Expr) -> f64 {
+    // Equalities on a whole unique key leave one row.
+    if let LogicalPlan::Get(get) = input
+        && pins_all(&get.table, &get.table.key, &get.columns, predicate)
+    {
+        return 1.0;
+    }
+    if let LogicalPlan::Rows(HostRows { relation: Relation::Table(table), columns, .. }) = input {
+        let mut unique = table.indexes.iter().filter(|index| index.is_unique);
+        if unique.any(|index| pins_all(table, &index.columns, columns, predicate)) {
+            return 1.0;
+        }
+    }
+
+    // Statistics tell how the values are spread. Without them, fixed shares have to do.
+    let fraction = match input {
+        LogicalPlan::Get(get) if get.rows().is_some() => selectivity(get, predicate.and_parts()),
+        _ => default_selectivity(predicate),
+    };
+    whole_rows(estimate(input) * fraction)
+}
+
+/// A number of rows is a whole one, and never 0.
+pub fn whole_rows(rows: f64) -> f64 {
+    rows.round_ties_even().max(1.0)
+}
+
+/// True for the first column of the row's key or of an index.
+pub(super) fn leads_index(table: &Table, column: ColumnId) -> bool {
+    let firsts = table.indexes.iter().filter_map(|index| index.columns.first());
+    firsts.chain(table.key.first()).any(|first| first.column == column)
+}
+
+/// Equalities on every column of a key.
+fn pins_all(
+    table: &Table,
+    key: &[IndexColumn],
+    columns: &[(ColId, usize)],
+    predicate: &Expr,
+) -> bool {
+    let parts = predicate.and_parts();
+
+    // A column of the key without an equality leaves several rows.
+    key.iter().all(|key| {
+        let column = columns.iter().find(|(_, p)| table.columns[*p].id == key.column);
+        column.is_some_and(|(id, _)| parts.iter().any(|part| equates(part, *id)))
+    })
+}
+
+/// True for `column = …` and `… = column`.
+fn equates(condition: &Expr, column: ColId) -> bool {
+    let is_column = |operand: &Expr| operand.as_column() == Some(column);
+    condition.as_equality().is_some_and(|(a, b)| is_column(a) || is_column(b))
+}
+
+/// The fraction of rows that a condition lets pass.
+pub fn default_selectivity(predicate: &Expr) -> f64 {
+    match &predicate.kind {
+        ExprKind::And(parts) => parts.iter().map(default_selectivity).product(),
+        ExprKind::Or(parts) => parts.iter().map(default_selectivity).sum::<f64>().min(1.0),
+        ExprKind::Not(arg) => 1.0 - default_selectivity(arg),
+        ExprKind::Const(Datum::Bool(true)) => 1.0,
+        ExprKind::Const(_) => 0.0,
+        // Most columns have few NULLs.
+        ExprKind::IsNull(_, false) => 0.01,
+        ExprKind::IsNull(_, true) => 0.99,
+        ExprKind::InList { list, .. } => in_list(list.len()),
+        ExprKind::AnyAll { array, .. } => match &array.kind {
+            ExprKind::Const(Datum::Array(array)) => in_list(array.values.len()),
+            _ => 0.33,
+        },
+        // These are PostgreSQL's defaults for columns without statistics.
+        ExprKind::Call(Callee::Operator(o), _) => match o.symbol {
+            "=" => 0.005,
+            "<>" => 0.995,
+            "<" | ">" | "<=" | ">=" => 0.33,
+            _ => 0.1,
+        },
+        _ => 0.33,
+    }
+}
+
+/// `x IN (…)` with so many elements.
+fn in_list(elements: usize) -> f64 {
+    (elements as f64 * 0.005).min(0.5)
+}
+
+fn joined(kind: JoinKind, left: &LogicalPlan, right: &LogicalPlan, on: &Expr) -> f64 {
+    let (l, r) = (estimate(left), estimate(right));
+    let inner = l * r * join_selectivity((left, l), (right, r), on);
+
+    // An outer join returns each row of the side that it preserves at least once.
+    match kind {
+        JoinKind::Inner => inner.max(1.0),
+        JoinKind::Left => inner.max(l),
+        JoinKind::Right => inner.max(r),
+        JoinKind::Full => inner.max(l + r),
+        // With LIMIT 0, there are less rows than one.
+        JoinKind::Semi => inner.min(l).max(1.0),
+        JoinKind::Anti => (l - inner).max(l * 0.1).max(1.0),
+    }
+}
+
+// How many rows joins have.
+
+/// An input of a join, and how many rows it has.
+pub(super) type Side<'a> = (&'a LogicalPlan, f64);
+
+/// The fraction of all pairs of rows that a join's condition lets pass.
+///
+/// Of several equalities only the most selective one counts: mostly they are the columns of one key.
+fn join_selectivity(left: Side<'_>, right: Side<'_>, on: &Expr) -> f64 {
+    let (mut equal, mut others) = (1.0f64, 1.0f64);
+    for part in on.and_parts() {
+        match equality_selectivity(left, right, part) {
+            Some(share) => equal = equal.min(share),
+            None => others *= other_selectivity(part, &[left.0.column_set(), right.0.column_set()]),
+        }
+    }
+    equal * others
+}
+
+/// The same for a condition that is no equality, over inputs with these columns. What it says of the rows of
+/// one input alone has become a condition on that input, so all pairs satisfy that much.
+///
+/// `(a.n = 'x' AND b.n = 'y') OR (a.n = 'y' AND b.n = 'x')`: half of the pairs whose `n` are x and y.
+pub(super) fn other_selectivity(part: &Expr, inputs: &[BTreeSet<ColId>]) -> f64 {
+    let known = inputs.iter().filter_map(|own| restriction(part, &|arm| arm.reads_only(own)));
+    let known: f64 = known.map(|restriction| default_selectivity(&restriction)).product();
+    (default_selectivity(part) / known.max(f64::MIN_POSITIVE)).min(1.0)
+}
+
+/// The same for `left value = right value`; `None` for other conditions. Each value of the side with
+/// fewer different ones is expected to be on the other side, too.
+pub(super) fn equality_selectivity(left: Side<'_>, right: Side<'_>, part: &Expr) -> Option<f64> {
+    let (a, b) = part.as_equality()?;
+    if a.columns().is_empty() || b.columns().is_empty() {
+        return None;
+    }
+
+    // Each operand may belong to either input.
+    let values = |e: &Expr| distinct_values(left.0, e).or_else(|| distinct_values(right.0, e));
+    let different = match (values(a), values(b)) {
+        (Some(a), Some(b)) => a.max(b),
+        (Some(known), None) | (None, Some(known)) => known,
+        (None, None) => left.1.min(right.1),
+    };
+    Some(1.0 / different.max(1.0))
+}

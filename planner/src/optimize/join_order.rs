@@ -1,0 +1,247 @@
+//! Inner joins that follow each other are made in a better order than they were written in, and outer
+//! joins that they do not need come after them.
+//!
+//! ```text
+//! (large JOIN larger ON p) JOIN small ON q      (small JOIN large ON q) JOIN larger ON p
+//! (a LEFT JOIN b ON p) JOIN c ON q              (a JOIN c ON q) LEFT JOIN b ON p
+//! ```
+//!
+//! The second holds only while `q` does not name a column of `b`. Joins whose right side depends on the
+//! row of the left one (LATERAL) stay as they are, and what other joins pad with NULL, and very many joins.
+
+use super::estimate::{equality_selectivity, estimate, other_selectivity};
+use plan::expr::{ColId, Expr};
+use plan::logical::{JoinKind, LogicalPlan};
+use plan::walk::deep;
+use std::collections::BTreeSet;
+
+/// More inputs than this keep their order, which would take long to find. PostgreSQL does so from nine on.
+const INPUTS_MAX: usize = 200;
+
+/// Reorders throughout a plan.
+pub(super) fn reorder(rel: LogicalPlan) -> LogicalPlan {
+    deep(|| match rel {
+        LogicalPlan::Join { kind: JoinKind::Inner, lateral: false, .. }
+            if count(&rel) <= INPUTS_MAX =>
+        {
+            let mut leaves = Vec::new();
+            let mut conditions = Vec::new();
+            flatten(rel, &mut leaves, &mut conditions);
+
+            // Left joins that the inner ones do not need come after them.
+            let outer = take_outer(&mut leaves, &mut conditions);
+            let leaves = leaves.into_iter().map(reorder).collect();
+            let inner = joined(leaves, conditions);
+
+            // The left joins follow in the order in which they were written.
+            outer.into_iter().rev().fold(inner, |left, (right, on)| {
+                LogicalPlan::plain_join(JoinKind::Left, left, reorder(right), on)
+            })
+        }
+        mut other => {
+            other.inputs_mut(&mut |input| *input = reorder(input.take()));
+            other
+        }
+    })
+}
+
+/// The inputs of inner joins that follow each other; too many are not counted to the end.
+fn count(rel: &LogicalPlan) -> usize {
+    match rel {
+        LogicalPlan::Join { kind: JoinKind::Inner, left, right, lateral: false, .. } => {
+            let inputs = count(left);
+            if inputs > INPUTS_MAX { inputs } else { inputs + count(right) }
+        }
+        _ => 1,
+    }
+}
+
+fn flatten(rel: LogicalPlan, leaves: &mut Vec<LogicalPlan>, conditions: &mut Vec<Expr>) {
+    match rel {
+        LogicalPlan::Join { kind: JoinKind::Inner, left, right, on, lateral: false } => {
+            flatten(*left, leaves, conditions);
+            flatten(*right, leaves, conditions);
+            conditions.extend(on.into_conjuncts());
+        }
+        // An outer join, for example, is ordered within itself.
+        other => leaves.push(other),
+    }
+}
+
+/// Takes left joins out of the inputs: their right sides with their conditions, the last one first. What
+/// the inner joins do not ask for comes after them, when fewer rows are left.
+fn take_outer(
+    leaves: &mut Vec<LogicalPlan>,
+    conditions: &mut Vec<Expr>,
+) -> Vec<(LogicalPlan, Expr)> {
+    let mut outer = Vec::new();
+    let mut at = 0;
+    while at < leaves.len() {
+        match leaves[at].take() {
+            LogicalPlan::Join { kind: JoinKind::Left, left, right, on, lateral: false }
+                if !is_asked_for(&right, conditions) && is_pure(&on) =>
+            {
+                outer.push((*right, on));
+                leaves.remove(at);
+
+                // The inputs on its left side are joined with all others.
+                flatten(*left, leaves, conditions);
+            }
+            other => {
+                leaves[at] = other;
+                at += 1;
+            }
+        }
+    }
+
+    outer
+}
+
+fn is_asked_for(rel: &LogicalPlan, conditions: &[Expr]) -> bool {
+    let own = rel.column_set();
+    conditions.iter().any(|condition| !condition.columns().is_disjoint(&own))
+}
+
+/// It neither waits for anything nor gives another value each time.
+fn is_pure(condition: &Expr) -> bool {
+    !condition.waits() && !condition.has_volatile()
+}
+
+/// Joins the inputs one after the other, with every condition as soon as it can be asked.
+fn joined(inputs: Vec<LogicalPlan>, conditions: Vec<Expr>) -> LogicalPlan {
+    let all: BTreeSet<ColId> = inputs.iter().flat_map(LogicalPlan::columns).collect();
+
+    // What asks for none of the inputs is checked once, before any of them is read.
+    let (mut conditions, constant): (Vec<_>, Vec<_>) =
+        conditions.into_iter().partition(|condition| !condition.columns().is_disjoint(&all));
+    let order = join_order(&inputs, &conditions);
+    let mut inputs: Vec<Option<LogicalPlan>> = inputs.into_iter().map(Some).collect();
+    let mut ordered = order.into_iter().filter_map(|at| inputs[at].take());
+    let Some(mut rel) = ordered.next() else { return LogicalPlan::Unit };
+
+    let mut columns = rel.column_set();
+    for right in ordered {
+        columns.extend(right.columns());
+        // Columns of the queries around this one are always known.
+        let can_be_asked =
+            |c: &Expr| c.columns().iter().all(|id| columns.contains(id) || !all.contains(id));
+        let (now, later): (Vec<_>, Vec<_>) = conditions.into_iter().partition(can_be_asked);
+        conditions = later;
+
+        rel = LogicalPlan::plain_join(JoinKind::Inner, rel, right, Expr::and(now));
+    }
+
+    // With a single input there is no join that could ask the first ones.
+    conditions.extend(constant);
+    rel.filter(Expr::and(conditions))
+}
+
+// In which order inner joins are made: the one with the smallest results in between.
+//
+// ```text
+// customer, nation (2 of 25 rows), supplier, lineitem joined by their keys:
+// nation, supplier, lineitem, customer        no result is larger than the last one
+// nation, supplier, customer, lineitem        many customers for each supplier of their nation
+// ```
+//
+// From each of the smallest inputs on, the input is joined next that leaves the fewest rows; the best
+// of these orders is taken. Inputs without a condition to those before them wait to the end.
+
+/// So many inputs are tried as the first one.
+const STARTS_MAX: usize = 12;
+
+/// Inputs by their numbers, and the conditions that connect them.
+struct Graph {
+    rows: Vec<f64>,
+    edges: Vec<Edge>,
+}
+
+/// A condition over several inputs.
+struct Edge {
+    ends: Vec<usize>,
+    /// The fraction of combined rows that it lets pass.
+    share: f64,
+    is_equality: bool,
+}
+
+/// The order in which inputs are joined under these conditions, by their numbers.
+fn join_order(inputs: &[LogicalPlan], conditions: &[Expr]) -> Vec<usize> {
+    let rows: Vec<f64> = inputs.iter().map(estimate).collect();
+    let columns: Vec<BTreeSet<ColId>> = inputs.iter().map(LogicalPlan::column_set).collect();
+
+    let edge = |condition: &Expr| {
+        let used = condition.columns();
+        let ends: Vec<usize> =
+            (0..inputs.len()).filter(|at| !columns[*at].is_disjoint(&used)).collect();
+
+        // Only between two inputs can a condition be the equality of a join.
+        let equal = match ends.as_slice() {
+            [a, b] => {
+                equality_selectivity((&inputs[*a], rows[*a]), (&inputs[*b], rows[*b]), condition)
+            }
+            _ => None,
+        };
+        let share = equal.unwrap_or_else(|| other_selectivity(condition, &columns));
+        Edge { ends, share, is_equality: equal.is_some() }
+    };
+
+    // A condition on one input connects nothing.
+    let edges = conditions.iter().map(edge).filter(|edge| edge.ends.len() > 1).collect();
+    Graph { rows, edges }.best_order()
+}
+
+impl Graph {
+    fn best_order(&self) -> Vec<usize> {
+        let mut starts: Vec<usize> = (0..self.rows.len()).collect();
+        starts.sort_by(|a, b| self.rows[*a].total_cmp(&self.rows[*b]));
+
+        // A good order mostly begins with a small input, so only the smallest ones are tried.
+        starts.truncate(STARTS_MAX);
+
+        let orders = starts.into_iter().map(|start| self.order_from(start));
+        let best = orders.min_by(|(a, _), (b, _)| a.total_cmp(b));
+        best.map(|(_, order)| order).unwrap_or_default()
+    }
+
+    /// The rows of all results in between, and the order.
+    fn order_from(&self, start: usize) -> (f64, Vec<usize>) {
+        let mut is_joined = vec![false; self.rows.len()];
+        is_joined[start] = true;
+        let (mut order, mut rows, mut cost) = (vec![start], self.rows[start], 0.0);
+        while order.len() < self.rows.len() {
+            let others = (0..self.rows.len()).filter(|input| !is_joined[*input]);
+            let results = others.map(|input| {
+                let (is_connected, share) = self.connection(&is_joined, input);
+
+                // `false` comes first in the order, so connected inputs are joined before the
+                // others.
+                (!is_connected, rows * self.rows[input] * share, input)
+            });
+            let next = results.min_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
+            let Some((_, size, input)) = next else { break };
+
+            is_joined[input] = true;
+            order.push(input);
+            rows = size.max(1.0);
+            cost += rows;
+        }
+        (cost, order)
+    }
+
+    /// Whether a condition connects an input with those that are joined, and which fraction of the pairs
+    /// passes all that can be asked then. Of several equalities the most selective one counts.
+    fn connection(&self, is_joined: &[bool], input: usize) -> (bool, f64) {
+        let can_be_asked = |edge: &&Edge| {
+            edge.ends.contains(&input) && edge.ends.iter().all(|e| *e == input || is_joined[*e])
+        };
+        let (mut is_connected, mut equal, mut others) = (false, 1.0f64, 1.0f64);
+        for edge in self.edges.iter().filter(can_be_asked) {
+            is_connected = true;
+            match edge.is_equality {
+                true => equal = equal.min(edge.share),
+                false => others *= edge.share,
+            }
+        }
+        (is_connected, equal * others)
+    }
+}

@@ -1,0 +1,63 @@
+//! Leakproof conditions: those that may see rows which the session must not know of.
+
+use functions::postgres;
+use plan::expr::{Callee, Expr, ExprKind};
+use types::{Oid, oid};
+
+/// True when evaluating a condition tells nothing but whether it holds: no error, no side effect.
+pub fn is_leakproof(condition: &Expr) -> bool {
+    // What reads no columns says nothing about rows.
+    condition.columns().is_empty() && !condition.has_subquery() || cannot_fail(condition)
+}
+
+/// True when no value makes an expression fail.
+pub fn cannot_fail(expr: &Expr) -> bool {
+    !expr.any(&leaks)
+}
+
+/// Whether this part of an expression may fail, or tell a value in another way.
+pub(super) fn leaks(expr: &Expr) -> bool {
+    match &expr.kind {
+        // These cannot fail, so no error shows a value.
+        ExprKind::Const(_)
+        | ExprKind::Param(_)
+        | ExprKind::Column(..)
+        | ExprKind::Slot(_)
+        | ExprKind::Outer(_)
+        | ExprKind::And(_)
+        | ExprKind::Or(_)
+        | ExprKind::Not(_)
+        | ExprKind::IsNull(..)
+        | ExprKind::IsBool { .. }
+        | ExprKind::Case { .. }
+        | ExprKind::Coalesce(_)
+        | ExprKind::Row(..) => false,
+        ExprKind::Call(Callee::Function(function), _) => !postgres::is_leakproof(function.oid()),
+        ExprKind::Call(Callee::Operator(operator), _) => {
+            !postgres::is_leakproof_operator(operator.oid)
+        }
+        ExprKind::Distinct { eq, .. }
+        | ExprKind::NullIf(eq, _)
+        | ExprKind::AnyAll { op: eq, .. }
+        | ExprKind::InList { eq, .. } => !postgres::is_leakproof_operator(eq.oid),
+        ExprKind::Cast { arg, .. } => {
+            // Values that only get another name cannot fail.
+            let (from, to) = (arg.ty.oid, expr.ty.oid);
+            from != to && !takes_all_values(from, to)
+        }
+        // The error of a cast, for example, may show the value.
+        _ => true,
+    }
+}
+
+/// True for casts that take every value: between texts, and to wider integers.
+fn takes_all_values(from: Oid, to: Oid) -> bool {
+    let is_text = |ty: Oid| matches!(ty, oid::TEXT | oid::VARCHAR | oid::NAME | oid::BPCHAR);
+    let width = |ty: Oid| match ty {
+        oid::INT2 => 1,
+        oid::INT4 => 2,
+        oid::INT8 => 3,
+        _ => 0,
+    };
+    (is_text(from) && is_text(to)) || (width(from) > 0 && width(from) < width(to))
+}

@@ -1,0 +1,186 @@
+//! Aggregation (on the shards where it can be) and window functions.
+
+use super::pushdown::push_aggregate;
+use super::{NeededColumns, PhysicalPlanner};
+use plan::expr::parts::read_by;
+use plan::expr::{ColId, Expr, ExprKind};
+use plan::logical::{
+    AggregateCall, Aggregation, Frame, FrameBound, LogicalPlan, SortKey, WindowCall,
+};
+use plan::physical::*;
+use types::SqlResult;
+
+impl PhysicalPlanner<'_> {
+    pub(super) fn aggregate(
+        &mut self,
+        aggregation: Aggregation,
+        needed: &NeededColumns,
+        rows: f64,
+    ) -> SqlResult<PhysicalPlan> {
+        let Aggregation { input, mut groups, mut calls, sets, marks } = aggregation;
+
+        // Results that nothing reads are not computed, and so cannot fail.
+        calls.retain(|(column, call)| {
+            needed.contains(column) || call.exprs().any(Expr::has_volatile)
+        });
+        calls.iter_mut().for_each(|(_, call)| guard_args(call));
+        let own = groups.iter_mut().map(|(_, e)| e);
+        let of_calls = calls.iter_mut().flat_map(|(_, call)| call.exprs_mut());
+
+        // Subqueries among the arguments run before the rows are grouped.
+        let input = self.wait_below(*input, own.chain(of_calls));
+
+        // The input gives only what the aggregates read.
+        let below = read_by_groups(&groups, &calls);
+        let input = self.rel(input, &below)?;
+
+        // The groups come first, then the aggregates, then `grouping(…)`.
+        let mut columns: Vec<ColId> =
+            groups.iter().map(|(c, _)| *c).chain(calls.iter().map(|(c, _)| *c)).collect();
+        columns.extend(marks.iter().map(|(c, _)| *c));
+
+        let groups = groups.into_iter().map(|(_, e)| e).collect();
+        let groups = self.exprs(groups, &input.columns)?;
+        let mut slots = Vec::with_capacity(calls.len());
+        for (_, call) in calls {
+            slots.push(self.aggregate_slot(call, &input.columns)?);
+        }
+
+        let marks = marks.into_iter().map(|(_, values)| values).collect();
+        let mut node = AggregateNode { input, groups, calls: slots, sets, marks, merges: false };
+        // What runs for each row looks up few rows, but those of many runs at once.
+        if self.runs.is_none() || !looks_up_few(&node.input) {
+            push_aggregate(&mut node);
+        }
+        Ok(self.node(Op::Aggregate(Box::new(node)), columns, rows))
+    }
+
+    fn aggregate_slot(
+        &mut self,
+        call: AggregateCall,
+        layout: &[ColId],
+    ) -> SqlResult<AggregateSlot> {
+        Ok(AggregateSlot {
+            function: call.function,
+            args: self.exprs(call.args, layout)?,
+            distinct: call.distinct,
+            order: self.order_exprs(call.order, layout)?,
+            filter: self.optional_expr(call.filter, layout)?,
+            ty: call.ty,
+        })
+    }
+
+    fn order_exprs(
+        &mut self,
+        keys: Vec<SortKey>,
+        layout: &[ColId],
+    ) -> SqlResult<Vec<(Expr, bool, bool)>> {
+        keys.into_iter().map(|k| Ok((self.expr(k.expr, layout)?, k.desc, k.nulls_first))).collect()
+    }
+
+    pub(super) fn window(
+        &mut self,
+        input: LogicalPlan,
+        mut calls: Vec<WindowCall>,
+        needed: &NeededColumns,
+        rows: f64,
+    ) -> SqlResult<PhysicalPlan> {
+        // As with aggregates, a result that nothing reads is not computed, unless its call is
+        // volatile.
+        calls.retain(|call| {
+            needed.contains(&call.column) || call.operands().any(Expr::has_volatile)
+        });
+        if calls.is_empty() {
+            return self.rel(input, needed);
+        }
+
+        let own = calls.iter_mut().flat_map(exprs_of);
+
+        // A window looks at rows several times, but a subquery runs once for each row.
+        let input = self.wait_below(input, own);
+
+        // The input's columns come out as well, if they are needed above.
+        let mut below = self.below(&input, needed);
+        calls.iter().for_each(|call| note_read(call, &mut below));
+
+        let input = self.rel(input, &below)?;
+
+        // Calls read the columns of the input, not the values of each other.
+        let layout = input.columns.clone();
+        let mut columns = layout.clone();
+        let mut lowered = Vec::with_capacity(calls.len());
+
+        for call in calls {
+            columns.push(call.column);
+            lowered.push(self.window_node(call, &layout)?);
+        }
+
+        let op = Op::Window { input: Box::new(input), calls: lowered };
+        Ok(self.node(op, columns, rows))
+    }
+
+    fn window_node(&mut self, call: WindowCall, layout: &[ColId]) -> SqlResult<WindowNode> {
+        Ok(WindowNode {
+            function: call.function,
+            args: self.exprs(call.args, layout)?,
+            filter: self.optional_expr(call.filter, layout)?,
+            partition: self.exprs(call.partition, layout)?,
+            order: self.order_exprs(call.order, layout)?,
+            frame: Frame {
+                exclude: call.frame.exclude,
+                unit: call.frame.unit,
+                start: self.bound(call.frame.start, layout)?,
+                end: self.bound(call.frame.end, layout)?,
+            },
+            ty: call.ty,
+        })
+    }
+
+    fn bound(&mut self, bound: FrameBound, layout: &[ColId]) -> SqlResult<FrameBound> {
+        Ok(match bound {
+            FrameBound::Preceding(e) => FrameBound::Preceding(self.expr(e, layout)?),
+            FrameBound::Following(e) => FrameBound::Following(self.expr(e, layout)?),
+            other => other,
+        })
+    }
+}
+
+/// The expressions of a call.
+fn exprs_of(call: &mut WindowCall) -> impl Iterator<Item = &mut Expr> {
+    let bounds = [&mut call.frame.start, &mut call.frame.end];
+    let offsets = bounds.into_iter().filter_map(FrameBound::offset_mut);
+    let keys = call.order.iter_mut().map(|k| &mut k.expr);
+    let exprs = call.args.iter_mut().chain(&mut call.partition).chain(&mut call.filter);
+    exprs.chain(keys).chain(offsets)
+}
+
+/// The columns that groups and aggregates read.
+fn read_by_groups(groups: &[(ColId, Expr)], calls: &[(ColId, AggregateCall)]) -> NeededColumns {
+    let of_calls = calls.iter().flat_map(|(_, call)| call.exprs());
+    read_by(groups.iter().map(|(_, group)| group).chain(of_calls))
+}
+
+/// Adds the columns that a call reads.
+fn note_read(call: &WindowCall, columns: &mut NeededColumns) {
+    let offsets = [&call.frame.start, &call.frame.end].into_iter().filter_map(FrameBound::offset);
+    call.operands().chain(offsets).for_each(|e| e.free_columns(columns));
+}
+
+/// Arguments are computed only for rows that pass the FILTER, also where they are computed ahead.
+fn guard_args(call: &mut AggregateCall) {
+    let Some(filter) = &call.filter else { return };
+    for arg in call.args.iter_mut().filter(|arg| arg.waits()) {
+        let value = std::mem::replace(arg, Expr::null(arg.ty));
+        let whens = vec![(filter.clone(), value)];
+        arg.kind = ExprKind::Case { whens, otherwise: None };
+    }
+}
+
+/// Whether a plan gives some of the few rows that belong to a row around it.
+fn looks_up_few(node: &PhysicalPlan) -> bool {
+    match &node.op {
+        Op::Project { input, .. } => looks_up_few(input),
+        Op::Scan(scan) => scan.looks_up_few(node.rows),
+        _ => false,
+    }
+}

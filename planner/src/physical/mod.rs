@@ -1,0 +1,322 @@
+//! From a logical to a physical plan: columns become slots, and every operator gets its algorithm.
+
+mod access_path;
+mod aggregate;
+mod expr;
+mod filter;
+mod function;
+mod host_rows;
+mod join;
+mod keys;
+mod materialize;
+mod order;
+mod project;
+mod prune_partitions;
+mod pushdown;
+mod restrictions;
+mod routes;
+mod row_lock;
+mod scan;
+mod search;
+mod set_op;
+mod subquery;
+mod with;
+mod write;
+
+pub use restrictions::{Restriction, Test, restrictions};
+pub(crate) use restrictions::{column_of, key_compatible};
+
+use crate::optimize::{Optimizer, estimate};
+use plan::expr::parts::read_by;
+use plan::expr::{ColId, Expr};
+use plan::logical::LogicalPlan;
+use plan::physical::*;
+use plan::routes::{Routes, RoutesNode};
+use plan::statement::add_column;
+use plan::{BoundStatement, CatalogView, ColumnMeta, Command};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use types::{Settings, SqlError, SqlResult, SqlType};
+
+/// Steps between two checks whether the statement should end.
+const LOOK_EVERY: usize = 64;
+
+/// What planning depends on.
+pub struct PlanContext<'a> {
+    /// Settings that constants are folded under.
+    pub settings: &'a Settings,
+    /// The catalog the statement was bound with.
+    pub catalog: &'a dyn CatalogView,
+}
+
+/// Makes a plan that can be run any number of times.
+pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan> {
+    let PlanContext { settings, catalog } = *planner;
+    let mut optimizer = Optimizer { columns: bound.columns, settings, catalog };
+    let rel = optimizer.optimize(bound.rel)?;
+
+    let mut lower = PhysicalPlanner::new(optimizer.columns, planner);
+
+    let wanted: Vec<ColId> = bound.output.iter().map(|(id, _)| *id).collect();
+    let root = lower.rel(rel, &wanted.iter().copied().collect())?;
+
+    // A write without RETURNING has no output to arrange.
+    let root = if wanted.is_empty() && bound.command != Command::Select {
+        root
+    } else {
+        lower.arrange(root, &wanted)
+    };
+
+    // The writes of the statement are known only now that all of it is lowered.
+    let row_by_row = lower.is_row_by_row();
+    let hides_writes = row_by_row || lower.reads_while_it_writes();
+    Ok(Plan {
+        output: bound.output.into_iter().map(|(_, column)| column).collect(),
+        params: bound.params,
+        command: bound.command,
+        fails: lower.fails,
+        is_read_only: lower.is_read_only,
+        root,
+        awaited: lower.awaited,
+        has_large_constant: lower.has_large_constant,
+        hides_writes,
+        row_by_row,
+        outer_count: lower.outer_count,
+        node_count: lower.node_count,
+        explain: bound.explain,
+        names: if bound.explain.is_some() { names(&lower.columns) } else { Vec::new() },
+    })
+}
+
+/// Names of columns, qualified where several tables may have one of the name.
+fn names(columns: &[ColumnMeta]) -> Vec<String> {
+    let relations = columns.iter().map(|column| column.relation.as_str());
+    let relations: BTreeSet<&str> = relations.filter(|name| !name.is_empty()).collect();
+    columns.iter().map(|column| shown_name(column, relations.len() > 1)).collect()
+}
+
+fn shown_name(column: &ColumnMeta, is_qualified: bool) -> String {
+    match is_qualified && !column.relation.is_empty() {
+        true => format!("{}.{}", column.relation, column.name),
+        false => column.name.clone(),
+    }
+}
+
+pub(crate) struct PhysicalPlanner<'a> {
+    columns: Vec<ColumnMeta>,
+    planner: &'a PlanContext<'a>,
+    /// Where values of outer columns are found at run time.
+    outer: BTreeMap<ColId, usize>,
+    outer_count: usize,
+    /// How often a part of the plan is expected to run that depends on rows around it; `None` for all
+    /// that runs once.
+    runs: Option<f64>,
+    /// Rows for which the expressions at hand are computed.
+    input_rows: f64,
+    /// WITH queries that begin once in a run of the plan.
+    steady_ctes: BTreeSet<usize>,
+    node_count: usize,
+    /// How many operators and rows of VALUES it has begun to lower.
+    steps: usize,
+    awaited: Vec<Awaited>,
+    /// Scalar subqueries by their output and the columns they depend on: an expression that was
+    /// copied keeps one plan.
+    shared: BTreeMap<(Vec<ColId>, BTreeSet<ColId>), usize>,
+    is_read_only: bool,
+    /// A WITH query writes.
+    writes_aside: bool,
+    /// How many operators write.
+    writes: usize,
+    /// The partitions that were lowered last.
+    known_routes: Option<(Arc<Routes>, Arc<RoutesNode>)>,
+    has_large_constant: bool,
+    /// The first error that constants make.
+    fails: Option<SqlError>,
+}
+
+type NeededColumns = BTreeSet<ColId>;
+
+impl<'a> PhysicalPlanner<'a> {
+    fn new(columns: Vec<ColumnMeta>, planner: &'a PlanContext<'a>) -> PhysicalPlanner<'a> {
+        PhysicalPlanner {
+            columns,
+            planner,
+            outer: BTreeMap::new(),
+            outer_count: 0,
+            runs: None,
+            input_rows: 1.0,
+            steady_ctes: BTreeSet::new(),
+            node_count: 0,
+            steps: 0,
+            awaited: Vec::new(),
+            shared: BTreeMap::new(),
+            is_read_only: true,
+            writes_aside: false,
+            writes: 0,
+            known_routes: None,
+            has_large_constant: false,
+            fails: None,
+        }
+    }
+}
+
+impl PhysicalPlanner<'_> {
+    /// Functions of users may look for what the statement has written so far.
+    fn is_row_by_row(&self) -> bool {
+        let calls = |awaited: &Awaited| match awaited {
+            Awaited::Call(call) => filter::may_see_writes(call),
+            Awaited::Query(_) => false,
+        };
+        self.writes > 0 && self.awaited.iter().any(calls)
+    }
+
+    /// A plain write has read all its rows before it writes. A subquery may run at any time, and a
+    /// WITH query that writes beside others that read. One that writes to several tables reads the
+    /// next one when it has written to the first.
+    fn reads_while_it_writes(&self) -> bool {
+        let has_query = self.awaited.iter().any(|a| matches!(a, Awaited::Query(_)));
+        self.writes_aside || self.writes > 1 || (!self.is_read_only && has_query)
+    }
+
+    fn node(&mut self, op: Op, columns: Vec<ColId>, rows: f64) -> PhysicalPlan {
+        let types = columns.iter().map(|c| self.ty(*c)).collect();
+        PhysicalPlan { id: self.new_node_id(), op, types, columns, rows }
+    }
+
+    fn new_node_id(&mut self) -> usize {
+        self.node_count += 1;
+        self.node_count - 1
+    }
+
+    fn ty(&self, column: ColId) -> SqlType {
+        self.columns[column.0 as usize].ty
+    }
+
+    /// A fresh column.
+    fn new_column(&mut self, name: &str, ty: SqlType) -> ColId {
+        add_column(&mut self.columns, name, ty)
+    }
+
+    fn new_outer(&mut self) -> usize {
+        self.outer_count += 1;
+        self.outer_count - 1
+    }
+
+    /// Counts an operator or a row of VALUES. Fails once the statement should end.
+    fn count_step(&mut self) -> SqlResult<()> {
+        self.steps += 1;
+        match self.steps.is_multiple_of(LOOK_EVERY) {
+            true => self.planner.catalog.interrupted().map_or(Ok(()), Err),
+            false => Ok(()),
+        }
+    }
+
+    /// Lowers a plan of which these columns are needed.
+    pub(crate) fn rel(
+        &mut self,
+        rel: LogicalPlan,
+        needed: &NeededColumns,
+    ) -> SqlResult<PhysicalPlan> {
+        self.count_step()?;
+
+        plan::walk::deep(|| match self.is_worth_keeping(&rel) {
+            true => self.materialize(rel, needed),
+            false => self.rel_inner(rel, needed),
+        })
+    }
+
+    fn rel_inner(&mut self, rel: LogicalPlan, needed: &NeededColumns) -> SqlResult<PhysicalPlan> {
+        let rows = estimate(&rel);
+
+        // One function an operator; `needed` are the columns that the operators above read.
+        match rel {
+            LogicalPlan::Unit => Ok(self.node(Op::Unit, Vec::new(), 1.0)),
+            LogicalPlan::Get(get) => self.scan(get, Vec::new(), needed),
+            LogicalPlan::Filter { input, predicate } => {
+                self.filter(*input, predicate, needed, rows)
+            }
+            LogicalPlan::Rows(host) => self.host_rows(host, &[], needed, rows),
+            LogicalPlan::Barrier { input } => self.rel(*input, needed),
+            LogicalPlan::Values { columns, rows: values } => self.values(columns, values, rows),
+            LogicalPlan::Function(scan) => self.function_scan(scan, rows),
+            LogicalPlan::CteRef { cte, name, columns } => {
+                Ok(self.cte_scan(cte, name, columns, needed, rows))
+            }
+            LogicalPlan::Project { input, exprs } => self.project(*input, exprs, needed, rows),
+            LogicalPlan::Extend { input, exprs } => self.extend(*input, exprs, needed, rows),
+            LogicalPlan::Aggregate(aggregation) => self.aggregate(aggregation, needed, rows),
+            LogicalPlan::Window { input, calls } => self.window(*input, calls, needed, rows),
+            LogicalPlan::ProjectSet { input, calls } => {
+                self.project_set(*input, calls, needed, rows)
+            }
+            LogicalPlan::Join { kind, left, right, on, lateral } => {
+                self.join(kind, *left, *right, on, lateral, needed, rows)
+            }
+            LogicalPlan::Sort { input, keys } => self.sort(*input, keys, None, needed, rows),
+            LogicalPlan::Limit { input, limit, offset, ties } => {
+                self.limit(*input, limit, offset, ties, needed, rows)
+            }
+            LogicalPlan::Distinct { input, on } => self.distinct(*input, on, needed, rows),
+            LogicalPlan::SetOp(op) => self.set_op(op, needed, rows),
+            LogicalPlan::Recursive(recursive) => self.recursive(*recursive, rows),
+            LogicalPlan::Lock { input, targets, lock } => {
+                self.lock(*input, targets, lock, needed, rows)
+            }
+            LogicalPlan::With { ctes, body } => self.with(ctes, *body, needed, rows),
+            LogicalPlan::Steps { steps, shown, rule_queries } => {
+                self.steps(steps, shown, rule_queries, needed, rows)
+            }
+            LogicalPlan::Insert(insert) => self.insert(*insert, needed, rows),
+            LogicalPlan::Update(update) => self.update(*update, needed, rows),
+            LogicalPlan::Delete(delete) => self.delete(*delete, needed, rows),
+            LogicalPlan::Merge(merge) => self.merge(*merge, rows),
+            LogicalPlan::InheritedWrite(spread) => self.inherited_write(*spread, needed, rows),
+        }
+    }
+
+    /// What is needed of an input: those of its columns that are needed above.
+    fn below(&self, input: &LogicalPlan, needed: &NeededColumns) -> NeededColumns {
+        input.columns().into_iter().filter(|c| needed.contains(c)).collect()
+    }
+
+    /// Makes columns of an input reachable from a plan that runs for every row of it. Returns which
+    /// values to hand in, and the former state.
+    fn hand_in(
+        &mut self,
+        free: &NeededColumns,
+        layout: &[ColId],
+    ) -> (Vec<(usize, usize)>, BTreeMap<ColId, usize>) {
+        let saved = self.outer.clone();
+        let mut params = Vec::new();
+        for (slot, column) in layout.iter().enumerate() {
+            if free.contains(column) {
+                let outer = self.new_outer();
+                self.outer.insert(*column, outer);
+                params.push((outer, slot));
+            }
+        }
+        (params, saved)
+    }
+}
+
+/// Where a column stands in a layout.
+fn place(layout: &[ColId], column: ColId) -> Option<usize> {
+    layout.iter().position(|c| *c == column)
+}
+
+// Which columns an operator asks of its input.
+
+/// The columns that are needed above an operator, and those that its own expressions read.
+fn with_read<'e>(
+    needed: &NeededColumns,
+    exprs: impl IntoIterator<Item = &'e Expr>,
+) -> NeededColumns {
+    let mut columns = read_by(exprs);
+    columns.extend(needed);
+    columns
+}
+
+/// Of columns with their places in a source, those that are needed: the columns, and the places.
+fn only_needed(columns: Vec<(ColId, usize)>, needed: &NeededColumns) -> (Vec<ColId>, Vec<usize>) {
+    columns.into_iter().filter(|(column, _)| needed.contains(column)).unzip()
+}

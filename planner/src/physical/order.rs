@@ -1,0 +1,170 @@
+//! ORDER BY, DISTINCT and LIMIT.
+
+use super::pushdown::{push_distinct, push_limit, push_top};
+use super::scan::use_order;
+use super::{NeededColumns, PhysicalPlanner, place, with_read};
+use plan::expr::{ColId, Expr, ExprKind};
+use plan::logical::{LogicalPlan, SortKey};
+use plan::physical::{LimitExprs, Op, PhysicalPlan, SortSlot};
+use types::{SqlError, SqlResult};
+
+impl PhysicalPlanner<'_> {
+    pub(super) fn sort(
+        &mut self,
+        input: LogicalPlan,
+        keys: Vec<SortKey>,
+        limit: Option<LimitExprs>,
+        needed: &NeededColumns,
+        rows: f64,
+    ) -> SqlResult<PhysicalPlan> {
+        let below = with_read(needed, keys.iter().map(|key| &key.expr));
+        let mut node = self.rel(input, &below)?;
+
+        // An index in this order saves the sort.
+        if use_order(&mut node, &keys, limit.is_some()) {
+            return Ok(match limit {
+                None => node,
+                Some(bounds) => self.limited(node, bounds, None, rows),
+            });
+        }
+
+        let keys = self.sort_slots(&keys, &node.columns)?;
+        // Shards need to send only the first rows of each stretch.
+        if let Some(limit) = &limit {
+            push_top(&mut node, &keys, limit);
+        }
+        let columns = node.columns.clone();
+        let limit = limit.map(Box::new);
+        Ok(self.node(Op::Sort { input: Box::new(node), keys, limit }, columns, rows))
+    }
+
+    fn sort_slots(&self, keys: &[SortKey], layout: &[ColId]) -> SqlResult<Vec<SortSlot>> {
+        keys.iter().map(|key| sort_slot(key, layout)).collect()
+    }
+
+    /// One row for each combination of these columns.
+    pub(super) fn distinct(
+        &mut self,
+        input: LogicalPlan,
+        on: Vec<ColId>,
+        needed: &NeededColumns,
+        rows: f64,
+    ) -> SqlResult<PhysicalPlan> {
+        // The compared columns are needed below, even if nothing above reads them.
+        let mut below = needed.clone();
+        below.extend(on.iter().copied());
+
+        let is_grouped = is_grouped(&input, &on);
+        let mut input = self.rel(input, &below)?;
+        let slots: Vec<usize> = on.iter().filter_map(|c| place(&input.columns, *c)).collect();
+
+        // Shards can leave out rows that they have seen before.
+        push_distinct(&mut input, &slots);
+        let columns = input.columns.clone();
+        let distinct = Op::Distinct { input: Box::new(input), on: slots, is_grouped };
+        Ok(self.node(distinct, columns, rows))
+    }
+
+    pub(super) fn limit(
+        &mut self,
+        input: LogicalPlan,
+        limit: Option<Expr>,
+        offset: Option<Expr>,
+        ties: usize,
+        needed: &NeededColumns,
+        rows: f64,
+    ) -> SqlResult<PhysicalPlan> {
+        let limit = self.optional_expr(limit, &[])?;
+        let offset = self.optional_expr(offset, &[])?;
+        let bounds = LimitExprs { limit, offset };
+
+        let mut input = input;
+        let compared = if ties > 0 { sorted_by(&mut input) } else { None };
+        match (input, compared) {
+            // With a limit, the sort keeps only the first rows.
+            (LogicalPlan::Sort { input, keys }, None) if ties == 0 && bounds.limit.is_some() => {
+                self.sort(*input, keys, Some(bounds), needed, rows)
+            }
+            // WITH TIES compares rows by the sort keys, so these columns have to reach the limit.
+            (input, Some(mut keys)) => {
+                // DISTINCT ON sorts by more than ORDER BY names.
+                keys.truncate(ties);
+                let below = with_read(needed, keys.iter().map(|key| &key.expr));
+                let node = self.rel(input, &below)?;
+                let slots = self.sort_slots(&keys, &node.columns)?;
+                Ok(self.limited(node, bounds, Some(slots), rows))
+            }
+            (input, None) => {
+                let node = self.rel(input, needed)?;
+                Ok(self.limited(node, bounds, None, rows))
+            }
+        }
+    }
+
+    fn limited(
+        &mut self,
+        mut node: PhysicalPlan,
+        bounds: LimitExprs,
+        ties: Option<Vec<SortSlot>>,
+        rows: f64,
+    ) -> PhysicalPlan {
+        // A projection computes only what is wanted.
+        if let (None, Op::Project { input, .. }) = (&ties, &mut node.op) {
+            let below = std::mem::replace(input.as_mut(), PhysicalPlan::empty());
+            **input = self.limited(below, bounds, None, rows);
+            node.rows = rows;
+            return node;
+        }
+
+        // With ties, rows behind the limit may belong to the result.
+        if ties.is_none() {
+            push_limit(&mut node, &bounds);
+        }
+        let columns = node.columns.clone();
+        self.node(Op::Limit { input: Box::new(node), bounds, ties }, columns, rows)
+    }
+}
+
+/// A sort key as a slot of the input.
+fn sort_slot(key: &SortKey, layout: &[ColId]) -> SqlResult<SortSlot> {
+    let id = key.expr.as_column().ok_or_else(|| SqlError::internal("sort key is not a column"))?;
+    let slot =
+        place(layout, id).ok_or_else(|| SqlError::internal("sort column is not in the input"))?;
+    Ok(SortSlot { slot, desc: key.desc, nulls_first: key.nulls_first, ty: key.expr.ty })
+}
+
+/// The keys of the sort below. Projections in between hand on the columns of these keys.
+fn sorted_by(rel: &mut LogicalPlan) -> Option<Vec<SortKey>> {
+    match rel {
+        LogicalPlan::Sort { keys, .. } => Some(keys.clone()),
+        LogicalPlan::Lock { input, .. }
+        | LogicalPlan::Distinct { input, .. }
+        | LogicalPlan::ProjectSet { input, .. }
+        | LogicalPlan::Extend { input, .. } => sorted_by(input),
+        LogicalPlan::Project { input, exprs } => {
+            let keys = sorted_by(input)?;
+
+            // The comparison above needs all of them.
+            for key in &keys {
+                if let ExprKind::Column(id, _) = key.expr.kind
+                    && !exprs.iter().any(|(column, _)| *column == id)
+                {
+                    exprs.push((id, key.expr.clone()));
+                }
+            }
+            Some(keys)
+        }
+        _ => None,
+    }
+}
+
+/// Whether rows with the same values in these columns stand together, because they are sorted by them
+/// before anything else.
+pub(super) fn is_grouped(input: &LogicalPlan, on: &[ColId]) -> bool {
+    // What is volatile is computed above the sort.
+    let input = if let LogicalPlan::Project { input, .. } = input { input } else { input };
+    let LogicalPlan::Sort { keys, .. } = input else { return false };
+    let sorted = keys.iter().map_while(|key| key.expr.as_column().filter(|id| on.contains(id)));
+    let sorted: Vec<ColId> = sorted.collect();
+    on.iter().all(|id| sorted.contains(id))
+}

@@ -1,0 +1,295 @@
+//! Conditions that GIN indexes find rows for: `tags @> '{a}'`, `doc ? 'k'`, `name LIKE '%x%'`.
+
+use super::PhysicalPlanner;
+use super::access_path::AccessPath;
+use super::keys::{IndexMatch, ROWS_PER_POINT};
+use super::restrictions::{column_of, is_known};
+use crate::optimize::{selectivity, table_rows};
+use plan::expr::parts::conjuncts_of;
+use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
+use plan::logical::{Get, LogicalPlan};
+use plan::physical::{IndexSearch, SearchFor, SearchTest};
+use schema::descriptor::Index;
+use schema::search_keys::class;
+use std::collections::BTreeSet;
+use types::gin::trigram::MEASURES;
+use types::gin::{self, Search};
+use types::{Datum, SqlResult, SqlType};
+
+/// Conditions that indexes find rows for.
+pub(super) struct SearchConditions {
+    tests: Vec<SearchFor>,
+    /// Which conjuncts they are.
+    used: Vec<usize>,
+}
+
+/// The share of rows that a condition of this kind is expected to find: as for a value of a column with an
+/// index.
+const SHARE: f64 = 0.005;
+
+/// Smallest number of rows up to which an index is read, whatever the table's size is.
+const READ_AT_LEAST: u64 = 1000;
+
+/// What GIN indexes are asked for; `None` where the other way to the rows is better.
+pub(super) fn find(
+    get: &Get,
+    parts: &[Expr],
+    own: &BTreeSet<ColId>,
+    other: &AccessPath,
+) -> Option<SearchConditions> {
+    let has_all = |index: &Index| index.predicate.is_none() || get.predicate(index.id).is_some();
+    let is_usable = |index: &&Index| index.has_search_keys && index.is_readable() && has_all(index);
+    let indexes: Vec<&Index> = get.table.indexes.iter().filter(is_usable).collect();
+
+    // A known key is faster than any search.
+    if indexes.is_empty() || other.found.spec.is_points() {
+        return None;
+    }
+
+    let finder = Finder { get, own, indexes };
+    let tests = parts.iter().enumerate();
+    let tests = tests.filter_map(|(at, part)| Some((at, finder.test(part)?)));
+    let (used, tests): (Vec<usize>, Vec<SearchFor>) = tests.unzip();
+
+    // A condition that both can use says nothing against either.
+    let others = other.found.used.iter().map(|at| parts[*at].clone());
+    let share = selectivity(get, &others.collect::<Vec<_>>());
+    let is_better =
+        !used.is_empty() && (other.found.used.is_empty() || SHARE.powi(used.len() as i32) < share);
+    is_better.then_some(SearchConditions { tests, used })
+}
+
+/// The way over the whole table, which a search makes shorter.
+pub(super) fn whole_table() -> AccessPath {
+    AccessPath::by_primary(IndexMatch::default())
+}
+
+/// A search takes as long as the comparison with so many rows.
+const ROWS_PER_SEARCH: f64 = 100.0;
+
+/// The right side of a join with the join's conditions on it, when an index finds its rows for each row
+/// of the left side. The alternative is to compare all pairs.
+pub(super) fn searched_for_each(
+    lower: &PhysicalPlanner<'_>,
+    right: &LogicalPlan,
+    on: &[Expr],
+) -> Option<LogicalPlan> {
+    let (LogicalPlan::Get(get), filter) = right.below_filter() else { return None };
+    let mut parts = conjuncts_of(filter);
+
+    // A small table is compared as fast.
+    if get.lock.is_some() || table_rows(get.rows()) < ROWS_PER_SEARCH {
+        return None;
+    }
+
+    let own = get.own_columns();
+    parts.extend(on.iter().cloned());
+    let mut get = get.clone();
+    lower.keep_usable(&mut get, &parts);
+
+    // Only the join's own conditions count: the others find the same rows for each left row.
+    find(&get, on, &own, &whole_table())?;
+    Some(LogicalPlan::Filter {
+        input: Box::new(LogicalPlan::Get(get)),
+        predicate: Expr::and(parts),
+    })
+}
+
+impl PhysicalPlanner<'_> {
+    /// The search that a scan of the whole table begins with.
+    pub(super) fn index_search(
+        &mut self,
+        get: &Get,
+        parts: &[Expr],
+        found: SearchConditions,
+    ) -> SqlResult<IndexSearch> {
+        // The scan itself checks all conditions. These lists are for EXPLAIN.
+        let (mut condition, mut filter) = (Vec::new(), Vec::new());
+        for (at, part) in parts.iter().enumerate() {
+            let shown = if found.used.contains(&at) { &mut condition } else { &mut filter };
+            shown.push(part.clone());
+        }
+
+        // If the search finds too many rows, it is faster to read the whole table.
+        let rows = get.rows().map(|_| table_rows(get.rows()) as u64);
+        Ok(IndexSearch {
+            wanted: self.search_tests(found.tests)?,
+            rows_max: rows.map(|rows| READ_AT_LEAST.max(rows / ROWS_PER_POINT) as usize),
+            condition,
+            filter,
+        })
+    }
+
+    fn search_tests(&mut self, tests: Vec<SearchFor>) -> SqlResult<Vec<SearchFor>> {
+        let lowered = tests.into_iter().map(|test| {
+            Ok(match test {
+                SearchFor::Test(test) => {
+                    let operands = self.exprs(test.operands, &[])?;
+                    SearchFor::Test(SearchTest { operands, ..test })
+                }
+                SearchFor::All(tests) => SearchFor::All(self.search_tests(tests)?),
+                SearchFor::Any(tests) => SearchFor::Any(self.search_tests(tests)?),
+            })
+        });
+        lowered.collect()
+    }
+}
+
+// Which tests of a condition an index can find rows for, and how many rows these are.
+
+pub(super) struct Finder<'a> {
+    pub(super) get: &'a Get,
+    pub(super) own: &'a BTreeSet<ColId>,
+    pub(super) indexes: Vec<&'a Index>,
+}
+
+impl Finder<'_> {
+    /// What indexes are asked for, if they help with a condition.
+    pub(super) fn test(&self, part: &Expr) -> Option<SearchFor> {
+        match &part.kind {
+            // Each side has to help: the rows of the others would be missing.
+            ExprKind::Or(arms) => {
+                arms.iter().map(|arm| self.test(arm)).collect::<Option<_>>().map(SearchFor::Any)
+            }
+            ExprKind::And(parts) => {
+                let tests: Vec<_> = parts.iter().filter_map(|part| self.test(part)).collect();
+                (!tests.is_empty()).then_some(SearchFor::All(tests))
+            }
+            // Functions of users that are strict become such an expression.
+            ExprKind::Case { whens, otherwise: Some(otherwise) } => {
+                let only_otherwise = whens.iter().all(|(_, value)| value.is_null_const());
+                if only_otherwise { self.test(otherwise) } else { None }
+            }
+            ExprKind::AnyAll { op, arg, array, all: false } => {
+                let in_column = match op.symbol {
+                    "=" => self.leaf(array, gin::ELEMENT, vec![(**arg).clone()]),
+                    _ => None,
+                };
+                in_column.or_else(|| self.any_of(arg, op.symbol, &listed(array)?))
+            }
+            ExprKind::InList { eq, arg, list, negated: false } => self.any_of(arg, eq.symbol, list),
+            ExprKind::Call(Callee::Operator(op), args) => {
+                let [left, right] = args.as_slice() else { return None };
+                if matches!(op.symbol, ">=" | ">")
+                    && let Some(test) = self.measure(left, right)
+                {
+                    return Some(test);
+                }
+                self.leaf(left, op.symbol, vec![right.clone()])
+                    .or_else(|| self.leaf(right, turned_search(op.symbol)?, vec![left.clone()]))
+            }
+            _ => None,
+        }
+    }
+
+    fn any_of(&self, column: &Expr, operator: &'static str, values: &[Expr]) -> Option<SearchFor> {
+        if values.len() > LISTED_MAX {
+            return None;
+        }
+        let tests = values.iter().map(|value| self.leaf(column, operator, vec![value.clone()]));
+        tests.collect::<Option<_>>().map(SearchFor::Any)
+    }
+
+    /// `similarity(column, 'text') >= share`, which the operators of `pg_trgm` stand for.
+    fn measure(&self, call: &Expr, share: &Expr) -> Option<SearchFor> {
+        let ExprKind::Call(Callee::Function(function), args) = &call.kind else { return None };
+        let name = MEASURES.iter().find(|name| **name == function.name)?;
+        let [first, second] = args.as_slice() else { return None };
+        // Only the first measure is the same from both sides; the others look for the first text in
+        // the second one.
+        let in_first = match *name == MEASURES[0] {
+            true => self.leaf(first, name, vec![second.clone(), share.clone()]),
+            false => None,
+        };
+        in_first.or_else(|| self.leaf(second, name, vec![first.clone(), share.clone()]))
+    }
+
+    fn leaf(
+        &self,
+        column: &Expr,
+        operator: &'static str,
+        operands: Vec<Expr>,
+    ) -> Option<SearchFor> {
+        let id = searched(column).filter(|id| self.own.contains(id))?;
+        let column = self.get.table_column(id)?.id;
+
+        // The search runs before the scan, so its operands must be known by then.
+        if !operands.iter().all(|operand| is_known(operand, self.own)) {
+            return None;
+        }
+
+        let table = &self.get.table;
+        let place = |index: &&Index| {
+            let places = index.columns.iter().enumerate().filter(|(_, own)| own.column == column);
+            let mut places = places.map(|(place, _)| (place, class(table, index, place)));
+            let (place, found) = places.find(|(_, found)| {
+                found
+                    .as_ref()
+                    .is_ok_and(|(class, ty)| class.finds(operator, ty.oid, operands[0].ty.oid))
+            })?;
+            let (class, ty) = found.ok()?;
+            // A search that finds everything is worse than none.
+            let helps = match constants(&operands) {
+                Some(values) => class.search(operator, &values, ty) != Search::Everything,
+                None => true,
+            };
+            helps.then_some((index.id, index.class(place), place))
+        };
+
+        // The keys of this class say where in a document a value stands, so they are the rarest.
+        let places = self.indexes.iter().filter_map(place);
+        let (index, _, place) = places.max_by_key(|(_, class, _)| *class == gin::JSONB_PATH_OPS)?;
+        Some(SearchFor::Test(SearchTest { index, place, operator, operands }))
+    }
+}
+
+/// Longer lists in conditions are not searched for one by one.
+const LISTED_MAX: usize = 100;
+
+/// The elements of an array that is written out.
+fn listed(array: &Expr) -> Option<Vec<Expr>> {
+    match &array.kind {
+        ExprKind::Const(Datum::Array(array)) => {
+            let ty = SqlType::new(array.element_oid);
+            let value = |value: &Datum| Expr::new(ExprKind::Const(value.clone()), ty);
+            Some(array.values.iter().map(value).collect())
+        }
+        ExprKind::Array(values, false) => Some(values.clone()),
+        _ => None,
+    }
+}
+
+/// The values of constants that are not NULL.
+fn constants(operands: &[Expr]) -> Option<Vec<Datum>> {
+    let value = |operand: &Expr| operand.as_const().filter(|_| !operand.is_null_const()).cloned();
+    operands.iter().map(value).collect()
+}
+
+/// A column, or one behind a cast that changes no value.
+fn searched(expr: &Expr) -> Option<ColId> {
+    let element = |ty: SqlType| types::element_of(types::base_oid(ty.oid)).map(types::base_oid);
+    match &expr.kind {
+        // `varchar[]` to `text[]`
+        ExprKind::Cast { arg, .. } if expr.ty.typmod < 0 && element(expr.ty).is_some() => {
+            let is_same = match (element(arg.ty), element(expr.ty)) {
+                (Some(from), Some(to)) => {
+                    super::restrictions::is_same_string(from, to) || from == to
+                }
+                _ => false,
+            };
+            if is_same { searched(arg) } else { None }
+        }
+        _ => column_of(expr),
+    }
+}
+
+/// The operator for operands that have changed places.
+fn turned_search(operator: &'static str) -> Option<&'static str> {
+    match operator {
+        "@>" => Some("<@"),
+        "<@" => Some("@>"),
+        // These mean the same with their operands in either order.
+        "&&" | "@@" | "@@@" => Some(operator),
+        _ => turned(operator),
+    }
+}

@@ -1,0 +1,221 @@
+//! Subqueries in expressions: a plan of their own, and what they need of the row around them.
+
+use super::join::is_hashable;
+use super::{NeededColumns, PhysicalPlanner};
+use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
+use plan::logical::LogicalPlan;
+use plan::physical::{Awaited, PhysicalPlan, SubPlan, SubPlanKind, Test};
+use plan::volatility::{is_pure, is_volatile};
+use std::collections::BTreeSet;
+use types::{SqlError, SqlResult, SqlType};
+
+/// An argument of a subquery: the column under which the subquery knows it, and its value.
+type Argument = (ColId, Expr);
+
+impl PhysicalPlanner<'_> {
+    /// Replaces a subquery by a reference to its plan.
+    pub(super) fn subquery(&mut self, expr: &mut Expr, layout: &[ColId]) -> SqlResult<()> {
+        let ty = expr.ty;
+        let old = std::mem::replace(&mut expr.kind, ExprKind::Param(0));
+        let ExprKind::Subquery(sub) = old else { return Err(SqlError::internal("no subquery")) };
+        let Subquery { mut kind, rel, columns, .. } = *sub;
+
+        // What it depends on: columns of the rows around it, then the operands of its test.
+        let free = rel.free_columns();
+        let mut args: Vec<Argument> =
+            free.iter().map(|c| (*c, Expr::column(*c, self.ty(*c)))).collect();
+
+        let shared = (columns.clone(), free.clone());
+        if let (SubqueryKind::Scalar, Some(at)) = (&kind, self.shared.get(&shared)) {
+            let at = *at;
+            return self.refer(expr, at, args, layout);
+        }
+
+        if let SubqueryKind::Any(test)
+        | SubqueryKind::All(test)
+        | SubqueryKind::Match { test, .. } = &mut kind
+        {
+            self.take_operands(test, &columns.iter().copied().collect(), &mut args);
+        }
+
+        // Without outer columns a subquery runs once, even if it is volatile.
+        let is_volatile =
+            !free.is_empty() && !is_pure(&rel) || args.iter().any(|(_, arg)| arg.has_volatile());
+
+        // Its own plan, in which those columns are values handed in.
+        let reads = read_ctes(&rel);
+        let wanted = wanted_columns(&kind, &columns);
+        let (node, params) = self.sub_node(rel, &free, &wanted)?;
+
+        // The test reads the arguments in front of the subquery's columns.
+        let mut both: Vec<ColId> = args.iter().map(|(column, _)| *column).collect();
+        both.extend(&wanted);
+        let is_scalar = matches!(kind, SubqueryKind::Scalar);
+        let kind = self.sub_plan_kind(kind, ty, args.len(), &both)?;
+        let plan = SubPlan { node, kind, params, is_volatile, reads };
+        let at = self.add_awaited(Awaited::Query(Box::new(plan)));
+
+        // Copies of the expression can use the same plan.
+        if is_scalar {
+            self.shared.insert(shared, at);
+        }
+        self.refer(expr, at, args, layout)
+    }
+
+    /// The plan of a subquery, and where it finds the values of the columns around it.
+    fn sub_node(
+        &mut self,
+        rel: LogicalPlan,
+        free: &NeededColumns,
+        wanted: &[ColId],
+    ) -> SqlResult<(PhysicalPlan, Vec<usize>)> {
+        let saved = self.outer.clone();
+        // Whether the subquery is reached at all depends on the expression around it.
+        let fails = self.fails.take();
+        let params: Vec<usize> = free.iter().map(|_| self.new_outer()).collect();
+        self.outer.extend(free.iter().copied().zip(params.iter().copied()));
+
+        // Without outer columns it runs once, unless it reads a WITH query that begins anew.
+        let input_rows = self.input_rows;
+        let is_once = free.is_empty() && self.reads_steady(&rel);
+        let needed = wanted.iter().copied().collect();
+        let node = match is_once {
+            true => self.for_all(|lower| lower.rel(rel, &needed)),
+            false => self.for_each(input_rows, |lower| lower.rel(rel, &needed)),
+        };
+        self.input_rows = input_rows;
+        self.outer = saved;
+        self.fails = fails;
+        Ok((self.arrange(node?, wanted), params))
+    }
+
+    /// What is made of the rows. `layout`: the arguments, of which there are `args`, then the columns
+    /// of the subquery.
+    fn sub_plan_kind(
+        &mut self,
+        kind: SubqueryKind,
+        ty: SqlType,
+        args: usize,
+        layout: &[ColId],
+    ) -> SqlResult<SubPlanKind> {
+        Ok(match kind {
+            SubqueryKind::Scalar => SubPlanKind::Scalar,
+            SubqueryKind::Exists => SubPlanKind::Exists,
+            SubqueryKind::Array => {
+                SubPlanKind::Array(SqlType::new(types::element_of(ty.oid).unwrap_or(ty.oid)))
+            }
+            SubqueryKind::Any(test) => SubPlanKind::Any(self.test(*test, "=", args, layout)?),
+            // Of `x <> ALL (…)` only rows that equal x can make anything but TRUE.
+            SubqueryKind::All(test) => SubPlanKind::All(self.test(*test, "<>", args, layout)?),
+            SubqueryKind::Match { test, otherwise } => {
+                let test = self.test(*test, "=", args, layout)?;
+                SubPlanKind::Match(test, self.expr(*otherwise, &[])?)
+            }
+        })
+    }
+
+    /// Makes an expression the value of a subquery.
+    fn refer(
+        &mut self,
+        expr: &mut Expr,
+        at: usize,
+        args: Vec<Argument>,
+        layout: &[ColId],
+    ) -> SqlResult<()> {
+        let args = self.exprs(args.into_iter().map(|(_, arg)| arg).collect(), layout)?;
+
+        // A subquery may depend on a query further out alone. All rows at hand have the same value then.
+        let changes = matches!(&self.awaited[at], Awaited::Query(sub) if sub.is_volatile);
+        let asks_row = |e: &Expr| matches!(e.kind, ExprKind::Slot(_)) || is_volatile(e);
+        let once = !changes && !args.iter().any(|arg| arg.any(&asks_row));
+        expr.kind = ExprKind::Awaited { at, args, once };
+        Ok(())
+    }
+
+    /// Takes what does not depend on the subquery's rows out of its test: it is computed once a row
+    /// of the outer query.
+    fn take_operands(&mut self, test: &mut Expr, own: &BTreeSet<ColId>, args: &mut Vec<Argument>) {
+        // A constant costs nothing, so it stays.
+        if matches!(test.kind, ExprKind::Const(_) | ExprKind::Param(_)) {
+            return;
+        }
+
+        // This part reads the subquery's rows, but its operands may not.
+        if !test.columns().is_disjoint(own) {
+            test.children_mut(&mut |child| self.take_operands(child, own, args));
+            return;
+        }
+
+        let column = match test.kind {
+            ExprKind::Column(id, _) if args.iter().any(|(column, _)| *column == id) => return,
+            ExprKind::Column(id, _) => id,
+            _ => self.new_column("?operand?", test.ty),
+        };
+
+        let operand = std::mem::replace(test, Expr::column(column, test.ty));
+        args.push((column, operand));
+    }
+
+    /// The test of a quantified subquery over its arguments and columns. Rows whose column differs
+    /// from the argument decide nothing: `symbol` is the operator of which that is true.
+    fn test(&mut self, test: Expr, symbol: &str, args: usize, both: &[ColId]) -> SqlResult<Test> {
+        let is_argument = |e: &Expr| e.columns().iter().all(|c| both[..args].contains(c));
+        let is_column = |e: &Expr| e.columns().iter().all(|c| both[args..].contains(c));
+        let pair = |part: &Expr| {
+            let (_, a, b) =
+                part.as_binary().filter(|(op, ..)| op.symbol == symbol && is_hashable(op))?;
+            match (is_argument(a) && is_column(b), is_argument(b) && is_column(a)) {
+                (true, _) => Some((a.clone(), b.clone())),
+                (_, true) => Some((b.clone(), a.clone())),
+                _ => None,
+            }
+        };
+
+        let pairs: Vec<(Expr, Expr)> = match &test.kind {
+            // Any one of several equalities leaves fewer rows to test.
+            ExprKind::And(parts) if symbol == "=" => parts.iter().filter_map(pair).collect(),
+            _ => pair(&test).into_iter().collect(),
+        };
+        let mut equal = Vec::with_capacity(pairs.len());
+        for (argument, column) in pairs {
+            equal.push((self.expr(argument, both)?, self.expr(column, both)?));
+        }
+        Ok(Test { test: self.expr(test, both)?, equal })
+    }
+}
+
+/// The columns of a subquery that matter.
+fn wanted_columns(kind: &SubqueryKind, columns: &[ColId]) -> Vec<ColId> {
+    match kind {
+        // EXISTS asks only whether there is a row.
+        SubqueryKind::Exists => Vec::new(),
+        SubqueryKind::Scalar | SubqueryKind::Array => columns.iter().copied().take(1).collect(),
+        SubqueryKind::Any(test) | SubqueryKind::All(test) => {
+            let used: NeededColumns = test.columns();
+            columns.iter().copied().filter(|c| used.contains(c)).collect()
+        }
+        SubqueryKind::Match { .. } => columns.to_vec(),
+    }
+}
+
+/// WITH queries around a query that it reads, also in subqueries of its expressions.
+pub(super) fn read_ctes(rel: &LogicalPlan) -> Vec<usize> {
+    let mut read = BTreeSet::new();
+    let mut own = BTreeSet::new();
+    let mut note = |rel: &LogicalPlan| match rel {
+        LogicalPlan::CteRef { cte, .. } => drop(read.insert(*cte)),
+        LogicalPlan::With { ctes, .. } => own.extend(ctes.iter().map(|cte| cte.cte)),
+        LogicalPlan::Recursive(recursive) => drop(own.insert(recursive.cte)),
+        _ => {}
+    };
+
+    rel.visit(&mut note);
+    rel.visit_exprs(&mut |e| {
+        if let ExprKind::Subquery(sub) = &e.kind {
+            sub.rel.visit(&mut note);
+        }
+    });
+
+    // WITH queries inside of the subquery run together with it.
+    read.difference(&own).copied().collect()
+}

@@ -1,0 +1,142 @@
+//! Descriptors: what the catalog knows about each object. A descriptor is the value of an ordinary
+//! MVCC row: its kind, the version of the layout, and a record of tagged fields.
+
+mod cast;
+mod column;
+mod constraint;
+mod data_type;
+mod database;
+mod db_role_setting;
+mod event_trigger;
+mod extension;
+mod function;
+mod header;
+mod index;
+mod materialized;
+mod object;
+mod operator;
+mod operator_class;
+mod partition;
+mod policy;
+mod role;
+mod rule;
+mod schema;
+mod sequence;
+mod statistics;
+mod table;
+mod trigger;
+mod unknown;
+mod view;
+
+pub use cast::{Cast, CastApplies};
+pub use column::{Column, ColumnId, Identity};
+pub use constraint::{Check, ForeignKey, ForeignKeyAction, Timing};
+pub use data_type::{
+    Attribute, BaseBody, CodedBody, CompositeBody, DomainBody, DomainCheck, EnumBody, Label,
+    MultirangeBody, RangeBody, Type, TypeBody,
+};
+pub use database::{BuiltInAcl, Database};
+pub use db_role_setting::{DbRoleSetting, SYSTEM};
+pub use event_trigger::{DdlEvent, EventTrigger};
+pub use extension::Extension;
+pub use function::{
+    Aggregate, Function, FunctionKind, FunctionVolatility, Parallel, Parameter, ParameterMode,
+    Setting,
+};
+pub use header::{AclItem, Dependency, DependencyKind, Header};
+pub use index::{Index, IndexColumn, IndexMethod, IndexState};
+pub use materialized::Materialized;
+pub use object::Object;
+pub use operator::Operator;
+pub use operator_class::OperatorClass;
+pub use partition::{
+    BoundKind, BoundValue, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy,
+};
+pub use policy::{Condition, Policy, PolicyCommand};
+pub use role::{DefaultAcl, Membership, Role, RoleSetting};
+pub use rule::{Rule, RuleEvent};
+pub use schema::Schema;
+pub use sequence::{OwnedBy, Sequence};
+pub use statistics::{StatisticsExpression, StatisticsObject};
+pub use table::{OnCommit, PartComment, Table, TableKind};
+pub use trigger::{Trigger, TriggerFiring, TriggerTiming};
+pub use unknown::Unknown;
+pub use view::{CheckOption, SourceColumn, View, ViewColumn, ViewSource};
+
+use crate::names::Name;
+use crate::wire::{Input, Malformed, Wire};
+use object::kinds;
+
+/// PostgreSQL's object id.
+pub type Oid = u32;
+
+/// The layout: tagged fields. Version 1 had fields by position.
+const VERSION: u8 = 2;
+
+impl Descriptor {
+    /// The object's id.
+    pub fn oid(&self) -> Oid {
+        self.header().oid
+    }
+
+    /// The object's name.
+    pub fn name(&self) -> &str {
+        &self.header().name
+    }
+
+    /// Objects that it refers to, each once: its schema, and what it or a part of it needs. A table
+    /// may refer to itself.
+    pub fn references(&self) -> Vec<Oid> {
+        let mut out = self.own_references();
+        out.push(self.header().schema);
+        out.extend(self.header().dependencies.iter().map(|needed| needed.object));
+        out.sort_unstable();
+        out.dedup();
+
+        // Databases and roles are in no schema, which is 0 for them.
+        out.retain(|oid| *oid != 0);
+        out
+    }
+
+    /// The byte form.
+    pub fn encode(&self) -> Vec<u8> {
+        let mut out = Vec::with_capacity(512);
+        out.extend_from_slice(&[self.tag(), VERSION]);
+        self.put_record(&mut out);
+        out
+    }
+
+    /// Reads what [`Descriptor::encode`] wrote.
+    pub fn decode(bytes: &[u8]) -> Result<Descriptor, Malformed> {
+        let [kind, version, rest @ ..] = bytes else {
+            return Err(Malformed("it ends early"));
+        };
+        if *version != VERSION {
+            return Err(Malformed("unknown version"));
+        }
+        let mut input = Input(rest);
+        let descriptor = Descriptor::get_record(*kind, &mut input)?;
+        if input.0.is_empty() { Ok(descriptor) } else { Err(Malformed("trailing bytes")) }
+    }
+}
+
+// The kinds with their numbers on disk.
+kinds! {
+    Database = 1,
+    Schema = 2,
+    Table = 3,
+    View = 4,
+    Sequence = 5,
+    Role = 6,
+    Type = 7,
+    Function = 8,
+    DbRoleSetting = 9,
+    Extension = 10,
+    Operator = 11,
+    Cast = 12,
+    OperatorClass = 13,
+    EventTrigger = 14,
+}
+
+#[cfg(test)]
+mod tests;

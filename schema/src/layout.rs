@@ -1,0 +1,311 @@
+//! How rows and index entries are laid out as keys and values.
+//!
+//! ```text
+//! row      key   prefix(storage id, 1)  | key columns
+//!          value tuple of all stored columns, key columns and hidden row id included
+//! entry    key   prefix(storage id, id) | index columns | key columns of the row (*)
+//!          value tuple of index columns, key columns of the row and INCLUDE columns
+//! (*) left out when the entry is unique: a unique index and no NULL among its columns
+//! ```
+//!
+//! GIN indexes have other entries, any number for a row: see [`search_keys`](crate::search_keys).
+//!
+//! Values repeat what keys hold because key encodings forget things (the scale of a numeric), and
+//! because a row or an entry can then be read from its value alone, by column id.
+
+use crate::descriptor::{ColumnId, Index, IndexColumn, Oid, Sequence, Table};
+use crate::search_keys;
+use base::codec::{Direction, KeyReader};
+use base::{Key, Span, layout};
+use bytes::Bytes;
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate, tuple};
+
+/// System table of descriptors, by OID.
+pub const DESCRIPTOR_TABLE: u32 = 1;
+/// System table of names: what makes them unique.
+pub const NAME_TABLE: u32 = 2;
+/// System table with one row, the state of the catalog as a whole.
+pub const STATE_TABLE: u32 = 3;
+/// System table of sequence counters, by storage id.
+pub const SEQUENCE_TABLE: u32 = 4;
+/// System table of row id counters, by storage id.
+pub const ROW_ID_TABLE: u32 = 5;
+/// System table of write fences, by table OID.
+pub const FENCE_TABLE: u32 = 6;
+/// System table of keys that are to be deleted, by storage id and index.
+pub const GARBAGE_TABLE: u32 = 7;
+/// System table of the counters that number the indexes of a table, by table OID.
+pub const INDEX_NUMBER_TABLE: u32 = 8;
+/// System table of catalog changes, by a timestamp drawn for each.
+pub const CHANGE_TABLE: u32 = 9;
+/// System table of statistics, by table OID.
+pub const STATISTICS_TABLE: u32 = 10;
+/// System table of notifications, by their numbers. Table 11 holds advisory locks.
+pub const NOTIFICATION_TABLE: u32 = 12;
+/// System table of large objects, by database and OID.
+pub const LARGE_OBJECT_TABLE: u32 = 13;
+
+/// An entry of a secondary index.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IndexEntry {
+    pub key: Key,
+    pub value: Bytes,
+    /// True when the key alone enforces uniqueness: write it with `Txn::insert`. Otherwise the
+    /// row's own key is part of it and nothing else can hold it: `Txn::put_unconditional`.
+    pub is_unique: bool,
+}
+
+/// The key of a row. `row` holds a datum for each of [`Table::columns`].
+pub fn row_key(table: &Table, row: &[Datum]) -> SqlResult<Key> {
+    let mut out = Vec::new();
+    set_row_key(table, row, &mut out)?;
+    Ok(out.into())
+}
+
+/// Writes the key of a row into a buffer, whose old contents are lost.
+pub(crate) fn set_row_key(table: &Table, row: &[Datum], out: &mut Vec<u8>) -> SqlResult<()> {
+    out.clear();
+    out.extend(layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX));
+    put_columns(table, &table.key, row, out)?;
+    check_key(out, table.primary_key().map_or(&table.name, |index| &index.name))
+}
+
+/// The value of a row. `row` holds a datum for each of [`Table::columns`]; those of dropped
+/// columns are not stored.
+pub fn row_value(table: &Table, row: &[Datum]) -> SqlResult<Bytes> {
+    let columns = table.columns.iter().zip(row).filter(|(column, _)| !column.is_dropped);
+    let mut value = tuple::encode(columns.map(|(column, datum)| (column.id, datum)));
+    check_value(&value)?;
+
+    // A transaction keeps it until COMMIT, and a long one may have as much room to spare as it has bytes.
+    if value.capacity() - value.len() > 256 {
+        value.shrink_to_fit();
+    }
+    Ok(value.into())
+}
+
+/// Gives the entries of a row in a secondary index: one, or any number if it is a GIN index. Partial
+/// indexes: ask only for rows that belong to it.
+pub fn index_entries(
+    table: &Table,
+    index: &Index,
+    row: &[Datum],
+    mut take: impl FnMut(IndexEntry),
+) -> SqlResult<()> {
+    // A GIN index on an array column has an entry for each different element.
+    if index.has_search_keys {
+        return search_keys::put(table, index, row, |key| {
+            take(search_keys::entry(Key::copy_from(key)));
+        });
+    }
+    take(index_entry(table, index, row)?);
+    Ok(())
+}
+
+/// The one entry of a row in an index that is no GIN index.
+pub fn index_entry(table: &Table, index: &Index, row: &[Datum]) -> SqlResult<IndexEntry> {
+    let mut out = Vec::new();
+    let is_unique = set_entry_key(table, index, row, &mut out)?;
+    Ok(IndexEntry { key: out.into(), value: entry_value(table, index, row)?, is_unique })
+}
+
+/// Writes the key of an entry into a buffer, whose old contents are lost. Answers
+/// [`IndexEntry::is_unique`].
+pub(crate) fn set_entry_key(
+    table: &Table,
+    index: &Index,
+    row: &[Datum],
+    out: &mut Vec<u8>,
+) -> SqlResult<bool> {
+    out.clear();
+    out.extend(layout::index_prefix(table.storage_id, index.id));
+    put_columns(table, &index.columns, row, out)?;
+
+    // A UNIQUE column may be NULL in many rows, unless NULLS NOT DISTINCT was given.
+    let is_unique = index.is_unique && (index.nulls_not_distinct || !has_null(table, index, row));
+    // Several rows may have the same columns here: the key of the row tells their entries apart.
+    if !is_unique {
+        put_columns(table, &table.key, row, out)?;
+    }
+    check_key(out, &index.name)?;
+    Ok(is_unique)
+}
+
+/// Ids of the columns whose values an entry of the index stores, ascending.
+pub fn entry_columns(table: &Table, index: &Index) -> Vec<ColumnId> {
+    let mut ids: Vec<ColumnId> = index
+        .columns
+        .iter()
+        // The key of a unique entry does not contain the row's key, so the value must have it.
+        .chain(&table.key)
+        .map(|c| c.column)
+        .chain(index.include.iter().copied())
+        .collect();
+    ids.sort_unstable();
+    ids.dedup();
+    ids
+}
+
+/// Every row of a table.
+pub fn row_span(table: &Table) -> Span {
+    layout::index_span(table.storage_id, layout::PRIMARY_INDEX)
+}
+
+/// Every entry of an index; of the primary key, every row.
+pub fn index_span(table: &Table, index: &Index) -> Span {
+    layout::index_span(table.storage_id, index.id)
+}
+
+/// Appends the key encoding of the first `values.len()` columns of a key or index: a full row key,
+/// or the prefix that a range of keys starts with.
+pub fn put_key_prefix(
+    table: &Table,
+    columns: &[IndexColumn],
+    values: &[Datum],
+    out: &mut Vec<u8>,
+) -> SqlResult<()> {
+    for (column, value) in columns.iter().zip(values) {
+        types::key::put(value, column_type(table, column.column)?, column.direction, out);
+    }
+    Ok(())
+}
+
+/// Reads key columns back, for error messages (`Key (a)=(1) already exists.`).
+pub fn read_key(table: &Table, columns: &[IndexColumn], encoded: &[u8]) -> SqlResult<Vec<Datum>> {
+    let mut reader = KeyReader::new(encoded);
+    columns
+        .iter()
+        .map(|c| Ok(types::key::read(column_type(table, c.column)?, c.direction, &mut reader)?))
+        .collect()
+}
+
+/// The key of a sequence's counter.
+pub fn sequence_key(sequence: &Sequence) -> Key {
+    counter_key(SEQUENCE_TABLE, sequence.storage_id)
+}
+
+/// The key of the counter that hands out row ids for a table's storage.
+pub fn row_id_key(storage_id: u32) -> Key {
+    counter_key(ROW_ID_TABLE, storage_id)
+}
+
+/// The key of the counter that numbers a table's indexes.
+pub fn index_number_key(table: Oid) -> Key {
+    counter_key(INDEX_NUMBER_TABLE, table)
+}
+
+pub fn counter_key(system_table: u32, id: u32) -> Key {
+    let mut out = layout::index_prefix(system_table, layout::PRIMARY_INDEX);
+    base::codec::put_present(&mut out, Direction::Asc, |out| {
+        base::codec::put_i64(out, i64::from(id));
+    });
+    out.into()
+}
+
+pub(crate) fn put_columns(
+    table: &Table,
+    columns: &[IndexColumn],
+    row: &[Datum],
+    out: &mut Vec<u8>,
+) -> SqlResult<()> {
+    for column in columns {
+        let position = position(table, column.column)?;
+        let ty = table.columns[position].ty;
+        types::key::put(&row[position], ty, column.direction, out);
+    }
+    Ok(())
+}
+
+fn entry_value(table: &Table, index: &Index, row: &[Datum]) -> SqlResult<Bytes> {
+    let stored = entry_columns(table, index);
+    let is_stored = |id: &ColumnId| stored.binary_search(id).is_ok();
+    let columns = table.columns.iter().zip(row).filter(|(column, _)| is_stored(&column.id));
+    let value = tuple::encode(columns.map(|(column, datum)| (column.id, datum)));
+    check_value(&value)?;
+    Ok(value.into())
+}
+
+pub(crate) fn check_key(key: &[u8], index: &str) -> SqlResult<()> {
+    let (size, most) = (key.len(), layout::KEY_BYTES_MAX);
+    if size <= most {
+        return Ok(());
+    }
+    let message = format!("index row size {size} exceeds maximum {most} for index \"{index}\"");
+
+    // PostgreSQL's hint, without its first sentence, which is about the size of buffer pages.
+    let hint = "Consider a function index of an MD5 hash of the value, or use full text indexing.";
+    Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message).with_hint(hint))
+}
+
+pub(crate) fn check_value(value: &[u8]) -> SqlResult<()> {
+    let (size, most) = (value.len(), layout::VALUE_BYTES_MAX);
+    if size <= most {
+        return Ok(());
+    }
+    let message = format!("row is too big: size {size}, maximum size {most}");
+    Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message))
+}
+
+fn has_null(table: &Table, index: &Index, row: &[Datum]) -> bool {
+    index.columns.iter().any(|c| {
+        table.position(c.column).and_then(|p| row.get(p)).is_none_or(|d| matches!(d, Datum::Null))
+    })
+}
+
+pub(crate) fn position(table: &Table, id: ColumnId) -> SqlResult<usize> {
+    table.position(id).ok_or_else(|| damaged(table, id))
+}
+
+fn column_type(table: &Table, id: ColumnId) -> SqlResult<SqlType> {
+    table.column(id).map(|c| c.ty).ok_or_else(|| damaged(table, id))
+}
+
+fn damaged(table: &Table, id: ColumnId) -> SqlError {
+    SqlError::internal(format!("table \"{}\" has no column with id {id}", table.name))
+}
+
+// Reads the values of rows.
+
+/// Reads the values of rows. A column that a value does not hold has what [`Column::missing`] says.
+///
+/// [`Column::missing`]: crate::descriptor::Column::missing
+pub struct RowReader {
+    /// Column ids, ascending, with their place in the row.
+    wanted: Vec<(ColumnId, usize)>,
+    missing: Vec<Datum>,
+}
+
+impl RowReader {
+    /// For the rows of a table.
+    pub fn new(table: &Table) -> SqlResult<RowReader> {
+        let mut wanted = Vec::with_capacity(table.columns.len());
+        let mut missing = Vec::with_capacity(table.columns.len());
+        let settings = Settings::default();
+        for (position, column) in table.columns.iter().enumerate() {
+            // A dropped column keeps its place in the row, but nothing is read into it.
+            if !column.is_dropped {
+                wanted.push((column.id, position));
+            }
+            missing.push(match &column.missing {
+                Some(text) => types::text::parse(column.ty, text, &settings)?,
+                None => Datum::Null,
+            });
+        }
+        Ok(RowReader { wanted, missing })
+    }
+
+    /// For the entries of an index alone: the other columns are not read.
+    pub fn for_entries(table: &Table, index: &Index) -> SqlResult<RowReader> {
+        let mut reader = RowReader::new(table)?;
+        let needed = entry_columns(table, index);
+        reader.wanted.retain(|(id, _)| needed.binary_search(id).is_ok());
+        Ok(reader)
+    }
+
+    /// A datum for each of [`Table::columns`].
+    pub fn read(&self, value: &[u8]) -> SqlResult<Vec<Datum>> {
+        let mut row = self.missing.clone();
+        tuple::read_into(value, &self.wanted, &mut row)?;
+        Ok(row)
+    }
+}

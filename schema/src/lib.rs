@@ -1,0 +1,52 @@
+//! What the catalog holds, as plain values: descriptors, privileges, statistics, the layout of rows, and
+//! the snapshot of all objects. Nothing here reads or writes the store; the crate `catalog` does.
+
+pub mod acl;
+pub mod builtin_roles;
+mod definitions;
+pub mod descriptor;
+pub mod fence;
+pub mod layout;
+pub mod map;
+mod membership;
+mod names;
+pub mod record;
+mod row_writer;
+pub mod search_keys;
+mod snapshot;
+pub mod statistics;
+mod table_lock;
+pub mod wire;
+
+pub use builtin_roles::{
+    PG_CHECKPOINT, PG_DATABASE_OWNER, PG_READ_ALL_DATA, PG_READ_ALL_STATS, PG_SIGNAL_BACKEND,
+    PG_WRITE_ALL_DATA,
+};
+pub use descriptor::{
+    AclItem, Aggregate, Attribute, BaseBody, BoundKind, BoundValue, BuiltInAcl, Cast, CastApplies,
+    Check, CheckOption, CodedBody, Column, ColumnId, CompositeBody, Condition, Database,
+    DbRoleSetting, DdlEvent, DefaultAcl, Dependency, DependencyKind, Descriptor, DomainBody,
+    DomainCheck, EnumBody, EventTrigger, Extension, ForeignKey, ForeignKeyAction, Function,
+    FunctionKind, FunctionVolatility, Header, Identity, Index, IndexColumn, IndexMethod,
+    IndexState, Label, Materialized, Membership, MultirangeBody, Object, Oid, OnCommit, Operator,
+    OperatorClass, OwnedBy, Parallel, Parameter, ParameterMode, PartComment, PartitionBound,
+    PartitionKey, PartitionKeyPart, PartitionStrategy, Policy, PolicyCommand, RangeBody, Role,
+    RoleSetting, Rule, RuleEvent, SYSTEM, Schema, Sequence, Setting, SourceColumn,
+    StatisticsExpression, StatisticsObject, Table, TableKind, Timing, Trigger, TriggerFiring,
+    TriggerTiming, Type, TypeBody, Unknown, View, ViewColumn, ViewSource,
+};
+pub use fence::{Fence, FenceOwner};
+pub use membership::Through;
+pub use names::{Name, NameKind};
+pub use record::UnknownFields;
+pub use row_writer::RowWriter;
+pub use snapshot::{
+    CatalogSnapshot, INFORMATION_SCHEMA, PG_CATALOG, PG_TOAST, POSTGRES_DATABASE, POSTGRES_ROLE,
+    PUBLIC, Relation, SHARDDB,
+};
+pub use statistics::{
+    ColumnStatistics, Combinations, CommonTuple, CommonValue, JointStatistics, Statistics,
+    ValueDependency,
+};
+pub use table_lock::TableLock;
+pub use wire::Malformed;

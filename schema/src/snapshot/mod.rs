@@ -1,0 +1,523 @@
+//! The catalog in memory: one immutable value, shared by all sessions of a process until a newer
+//! one takes its place. A transaction that has changed the catalog sees a private one. The next
+//! value is made from the last one by its changes, and shares the rest with it ([`Map`]).
+
+use crate::descriptor::{
+    Cast, Database, DbRoleSetting, Descriptor, EventTrigger, Extension, Function, Index, Object,
+    Oid, Operator, Role, SYSTEM, Schema, Sequence, Table, TableKind, View,
+};
+use crate::fence::{Fence, FenceOwner, is_in_the_way};
+use crate::map::Map;
+use crate::names::{Name, NameKind};
+use crate::table_lock::TableLock;
+use std::cmp::Ordering as Order;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// The schema of built-in types and functions, part of every search path.
+pub const PG_CATALOG: Oid = 11;
+/// The schema in which PostgreSQL keeps long values; here it is empty.
+pub const PG_TOAST: Oid = 99;
+/// `information_schema`.
+pub const INFORMATION_SCHEMA: Oid = 13_000;
+/// The schema of the cluster's own views.
+pub const SHARDDB: Oid = 13_001;
+/// Schema `public` of the database `postgres`.
+pub const PUBLIC: Oid = 2200;
+/// The database that exists from the start.
+pub const POSTGRES_DATABASE: Oid = 5;
+/// The superuser that exists from the start.
+pub const POSTGRES_ROLE: Oid = 10;
+
+/// The whole catalog as of one version.
+#[derive(Clone, Debug, Default)]
+pub struct CatalogSnapshot {
+    id: u64,
+    base_id: u64,
+    surroundings: u64,
+    objects: Map<Oid, Descriptor>,
+    fences: BTreeMap<Oid, Vec<Fence>>,
+    /// Tables, views, sequences and indexes by schema and name.
+    relations: Map<(Oid, Arc<str>), Relation>,
+    /// Every other name, with the object that has it.
+    names: Map<Name, Oid>,
+    /// `(part, the object that it is a part of)`: indexes, constraints, defaults, row types.
+    parts: Map<Oid, Oid>,
+    /// The tables of storage ids.
+    storage: Map<u32, Oid>,
+    /// `(object, another one that refers to it)`.
+    references: Map<(Oid, Oid), ()>,
+}
+
+static NEXT_ID: AtomicU64 = AtomicU64::new(1);
+
+impl CatalogSnapshot {
+    /// Indexes these objects.
+    pub fn new(objects: impl IntoIterator<Item = Descriptor>) -> CatalogSnapshot {
+        let mut snapshot = CatalogSnapshot::default();
+        objects.into_iter().for_each(|object| snapshot.add(object));
+        snapshot.renew();
+
+        // A committed catalog stands on itself, not on another one.
+        snapshot.base_id = snapshot.id;
+        snapshot.surroundings = snapshot.id;
+        snapshot
+    }
+
+    /// Unlike any other snapshot's of this process: plans made under one id are right as long as
+    /// a session's snapshot has the same.
+    pub fn id(&self) -> u64 {
+        self.id
+    }
+
+    /// The id of the committed snapshot that this one stands on: its own, or the one to which a
+    /// transaction's changes were added.
+    pub fn base_id(&self) -> u64 {
+        self.base_id
+    }
+
+    /// True for what a single transaction or session sees, and no other.
+    pub fn is_private(&self) -> bool {
+        self.id != self.base_id
+    }
+
+    /// Changes with everything that any statement may rest on without naming it as a relation:
+    /// types, functions, the names of schemas.
+    pub fn surroundings(&self) -> u64 {
+        self.surroundings
+    }
+
+    /// Another session that keeps this lock on the table out.
+    pub fn in_the_way(&self, table: Oid, wanted: Fence) -> Option<FenceOwner> {
+        self.in_the_way_of(table, wanted, &[])
+    }
+
+    /// The same for a transaction that uses the table already, under these locks. It goes before those
+    /// that wait for it.
+    pub fn in_the_way_of(
+        &self,
+        table: Oid,
+        wanted: Fence,
+        held: &[TableLock],
+    ) -> Option<FenceOwner> {
+        // The owners of such fences wait for this transaction. To wait for them too would be a deadlock.
+        let waits = |fence: &&Fence| held.iter().any(|held| held.conflicts(fence.lock));
+        let mut fences = self.fences.get(&table)?.iter().filter(|fence| !waits(fence));
+        fences.find(|fence| is_in_the_way(fence, wanted)).map(|fence| fence.owner)
+    }
+
+    /// All fences.
+    pub fn fences(&self) -> &BTreeMap<Oid, Vec<Fence>> {
+        &self.fences
+    }
+
+    /// Every object, by OID.
+    pub fn objects(&self) -> impl Iterator<Item = &Descriptor> {
+        self.objects.iter().map(|(_, object)| object)
+    }
+
+    /// Any object.
+    pub fn object(&self, oid: Oid) -> Option<&Descriptor> {
+        self.objects.get(&oid)
+    }
+
+    /// The object with this OID, or with a part that has it: an index, a constraint, a default.
+    pub fn object_with(&self, oid: Oid) -> Option<&Descriptor> {
+        self.object(oid).or_else(|| self.object(*self.parts.get(&oid)?))
+    }
+
+    /// An object of one kind.
+    pub fn get<T: Object>(&self, oid: Oid) -> Option<&Arc<T>> {
+        T::of(self.objects.get(&oid)?)
+    }
+
+    /// All objects of one kind, by OID.
+    pub fn all<T: Object + 'static>(&self) -> impl Iterator<Item = &Arc<T>> {
+        self.objects().filter_map(T::of)
+    }
+
+    /// Objects that refer to an object, by OID: views over a table, tables with a foreign key to
+    /// it, the sequences of its columns.
+    pub fn referencing(&self, oid: Oid) -> impl Iterator<Item = &Descriptor> {
+        let entries = self.references.from(move |(to, _)| to.cmp(&oid));
+        let entries = entries.take_while(move |((to, _), ())| *to == oid);
+        entries.filter_map(|((_, from), ())| self.object(*from))
+    }
+
+    /// A table (virtual ones included).
+    pub fn table(&self, oid: Oid) -> Option<&Arc<Table>> {
+        self.get(oid)
+    }
+
+    /// The table whose data lies under this storage id: whose is a key?
+    pub fn table_by_storage(&self, storage_id: u32) -> Option<&Arc<Table>> {
+        self.table(*self.storage.get(&storage_id)?)
+    }
+
+    /// All tables, virtual ones included.
+    pub fn tables(&self) -> impl Iterator<Item = &Arc<Table>> {
+        self.all()
+    }
+
+    /// An index and its table.
+    pub fn index(&self, oid: Oid) -> Option<(&Arc<Table>, &Index)> {
+        // Constraints and defaults are parts too. The next step finds no index for them.
+        let table = self.table(*self.parts.get(&oid)?)?;
+        table.index_by_oid(oid).map(|index| (table, index))
+    }
+
+    /// A view.
+    pub fn view(&self, oid: Oid) -> Option<&Arc<View>> {
+        self.get(oid)
+    }
+
+    /// A sequence.
+    pub fn sequence(&self, oid: Oid) -> Option<&Arc<Sequence>> {
+        self.get(oid)
+    }
+
+    /// A schema.
+    pub fn schema(&self, oid: Oid) -> Option<&Arc<Schema>> {
+        self.get(oid)
+    }
+
+    /// A database.
+    pub fn database(&self, oid: Oid) -> Option<&Arc<Database>> {
+        self.get(oid)
+    }
+
+    /// All databases.
+    pub fn databases(&self) -> impl Iterator<Item = &Arc<Database>> {
+        self.names_of(NameKind::Database).filter_map(|(_, oid)| self.database(*oid))
+    }
+
+    /// A role.
+    pub fn role(&self, oid: Oid) -> Option<&Arc<Role>> {
+        self.get(oid)
+    }
+
+    /// All roles.
+    pub fn roles(&self) -> impl Iterator<Item = &Arc<Role>> {
+        self.names_of(NameKind::Role).filter_map(|(_, oid)| self.role(*oid))
+    }
+}
+
+// Tables, views, sequences and indexes share their names.
+
+/// A name of the namespace that tables, views, sequences and indexes share.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Relation {
+    Table(Arc<Table>),
+    View(Arc<View>),
+    Sequence(Arc<Sequence>),
+    /// An index, with its table.
+    Index(Arc<Table>, Oid),
+}
+
+impl Relation {
+    /// A table, view or sequence as a relation.
+    pub fn of(object: &Descriptor) -> Option<Relation> {
+        match object {
+            Descriptor::Table(table) => Some(Relation::Table(table.clone())),
+            Descriptor::View(view) => Some(Relation::View(view.clone())),
+            Descriptor::Sequence(sequence) => Some(Relation::Sequence(sequence.clone())),
+            _ => None,
+        }
+    }
+
+    /// Its OID.
+    pub fn oid(&self) -> Oid {
+        match self {
+            Relation::Table(t) => t.oid,
+            Relation::View(v) => v.oid,
+            Relation::Sequence(s) => s.oid,
+            Relation::Index(_, oid) => *oid,
+        }
+    }
+
+    /// The schema it is in.
+    pub fn schema(&self) -> Oid {
+        match self {
+            Relation::Table(t) | Relation::Index(t, _) => t.schema,
+            Relation::View(v) => v.schema,
+            Relation::Sequence(s) => s.schema,
+        }
+    }
+
+    /// Its name.
+    pub fn name(&self) -> &str {
+        match self {
+            Relation::Table(t) => &t.name,
+            Relation::View(v) => &v.name,
+            Relation::Sequence(s) => &s.name,
+            Relation::Index(t, oid) => t.index_by_oid(*oid).map_or("", |i| &i.name),
+        }
+    }
+}
+
+// Finds objects by their names.
+
+impl CatalogSnapshot {
+    /// The object that has a name: of a database, schema, role or type. A table or view has the
+    /// name of its row type.
+    pub fn named(&self, kind: NameKind, parent: Oid, name: &str) -> Option<Oid> {
+        let wanted = (kind, parent, name);
+        self.names.find(|other| (other.kind, other.parent, &*other.name).cmp(&wanted)).copied()
+    }
+
+    /// A function or procedure.
+    pub fn function(&self, oid: Oid) -> Option<&Arc<Function>> {
+        self.get(oid)
+    }
+
+    /// Functions and procedures of one name.
+    pub fn functions_named(&self, schema: Oid, name: &str) -> impl Iterator<Item = &Arc<Function>> {
+        // Functions of one name differ in the types of their arguments, and lie side by side.
+        let order = move |other: &Name| -> Order {
+            (other.kind, other.parent, &*other.name).cmp(&(NameKind::Function, schema, name))
+        };
+        let entries = self.names.from(order).take_while(move |(other, _)| order(other).is_eq());
+        entries.filter_map(|(_, oid)| self.function(*oid))
+    }
+
+    /// Operators of users with this symbol.
+    pub fn operators_named(
+        &self,
+        schema: Oid,
+        symbol: &str,
+    ) -> impl Iterator<Item = &Arc<Operator>> {
+        let order = move |other: &Name| -> Order {
+            (other.kind, other.parent, &*other.name).cmp(&(NameKind::Operator, schema, symbol))
+        };
+        let entries = self.names.from(order).take_while(move |(other, _)| order(other).is_eq());
+        entries.filter_map(|(_, oid)| self.get(*oid))
+    }
+
+    /// A cast that a user has made.
+    pub fn cast(&self, database: Oid, source: Oid, target: Oid) -> Option<&Arc<Cast>> {
+        let wanted = (NameKind::Cast, database, [source, target]);
+        let order = |other: &Name| {
+            (other.kind, other.parent, &*other.arguments).cmp(&(wanted.0, wanted.1, &wanted.2))
+        };
+        self.get(*self.names.find(order)?)
+    }
+
+    /// An extension of a database.
+    pub fn extension(&self, database: Oid, name: &str) -> Option<&Arc<Extension>> {
+        self.get(self.named(NameKind::Extension, database, name)?)
+    }
+
+    /// The event triggers of a database, by name.
+    pub fn event_triggers(&self, database: Oid) -> impl Iterator<Item = &Arc<EventTrigger>> {
+        // The names are sorted, and PostgreSQL runs event triggers in that order.
+        let order = move |other: &Name| -> Order {
+            (other.kind, other.parent).cmp(&(NameKind::EventTrigger, database))
+        };
+        let entries = self.names.from(order).take_while(move |(other, _)| order(other).is_eq());
+        entries.filter_map(|(_, oid)| self.get(*oid))
+    }
+
+    /// A schema of a database by name; the built-in ones are found in every database.
+    pub fn schema_named(&self, database: Oid, name: &str) -> Option<&Arc<Schema>> {
+        // `pg_catalog` and the other built-in schemas belong to database 0.
+        let own = self.named(NameKind::Schema, database, name);
+        self.schema(own.or_else(|| self.named(NameKind::Schema, 0, name))?)
+    }
+
+    /// The schemas of a database, the built-in ones included.
+    pub fn schemas(&self, database: Oid) -> impl Iterator<Item = &Arc<Schema>> {
+        self.names_of(NameKind::Schema)
+            .filter(move |(name, _)| name.parent == database || name.parent == 0)
+            .filter_map(|(_, oid)| self.schema(*oid))
+    }
+
+    /// A database by name.
+    pub fn database_named(&self, name: &str) -> Option<&Arc<Database>> {
+        self.database(self.named(NameKind::Database, 0, name)?)
+    }
+
+    /// A role by name.
+    pub fn role_named(&self, name: &str) -> Option<&Arc<Role>> {
+        self.role(self.named(NameKind::Role, 0, name)?)
+    }
+
+    /// A relation of one schema by name.
+    pub fn relation(&self, schema: Oid, name: &str) -> Option<&Relation> {
+        self.relations.find(|(other, known)| (*other, &**known).cmp(&(schema, name)))
+    }
+
+    /// The first relation with this name on a search path.
+    pub fn find_relation(&self, search_path: &[Oid], name: &str) -> Option<&Relation> {
+        search_path.iter().find_map(|schema| self.relation(*schema, name))
+    }
+
+    /// All relations of a schema, by name.
+    pub fn relations(&self, schema: Oid) -> impl Iterator<Item = &Relation> {
+        let entries = self.relations.from(move |(other, _)| other.cmp(&schema));
+        let entries = entries.take_while(move |((other, _), _)| *other == schema);
+        entries.map(|(_, relation)| relation)
+    }
+
+    /// How many relations there are, indexes included.
+    pub fn relation_count(&self) -> usize {
+        self.relations.len()
+    }
+
+    /// Any relation by OID.
+    pub fn relation_by_oid(&self, oid: Oid) -> Option<Relation> {
+        match self.objects.get(&oid) {
+            Some(object) => Relation::of(object),
+            None => self.index(oid).map(|(table, _)| Relation::Index(table.clone(), oid)),
+        }
+    }
+
+    /// The settings with which sessions of all roles begin in a database, those that count most
+    /// last. What is said of a role is in its descriptor.
+    pub fn db_role_settings(&self, database: Oid) -> impl Iterator<Item = &Arc<DbRoleSetting>> {
+        // ALTER SYSTEM, then ALTER ROLE ALL, then ALTER DATABASE.
+        let places = [(0, SYSTEM), (0, 0), (database, 0)];
+        places.into_iter().filter_map(|(database, role)| self.db_role_setting(database, role))
+    }
+
+    /// Settings for sessions of one database and one role; 0 stands for all.
+    pub fn db_role_setting(&self, database: Oid, role: Oid) -> Option<&Arc<DbRoleSetting>> {
+        self.get(self.named(NameKind::DbRoleSetting, database, &role.to_string())?)
+    }
+
+    fn names_of(&self, kind: NameKind) -> impl Iterator<Item = &(Name, Oid)> {
+        let entries = self.names.from(move |name| name.kind.cmp(&kind));
+        entries.take_while(move |(name, _)| name.kind == kind)
+    }
+}
+
+// The next snapshot, made out of the last one and the objects that have changed.
+
+impl CatalogSnapshot {
+    /// The committed snapshot that follows this one: some objects replaced (`Some`) or gone
+    /// (`None`).
+    pub fn next<'a>(
+        &self,
+        changes: impl IntoIterator<Item = (&'a Oid, &'a Option<Descriptor>)>,
+    ) -> CatalogSnapshot {
+        let mut next = self.with_changes(changes);
+        next.base_id = next.id;
+        next
+    }
+
+    /// What a transaction sees that has changed some objects (`Some`) and dropped others (`None`).
+    pub fn with_changes<'a>(
+        &self,
+        changes: impl IntoIterator<Item = (&'a Oid, &'a Option<Descriptor>)>,
+    ) -> CatalogSnapshot {
+        let mut next = self.clone();
+
+        let changes: Vec<_> = changes.into_iter().collect();
+        let is_around = |(oid, new): &(&Oid, &Option<Descriptor>)| {
+            concerns_all(self.object(**oid), Option::as_ref(new))
+        };
+
+        // Plans that use none of the changed relations stay valid otherwise.
+        if changes.iter().any(is_around) {
+            next.surroundings = NEXT_ID.fetch_add(1, Ordering::Relaxed);
+        }
+
+        // Two passes: a name may move from one object to another.
+        changes.iter().for_each(|(oid, _)| next.remove(**oid));
+        changes.iter().filter_map(|(_, object)| (*object).clone()).for_each(|o| next.add(o));
+        next.renew();
+        next
+    }
+
+    /// With the fences that stand.
+    pub fn with_fences(mut self, fences: BTreeMap<Oid, Vec<Fence>>) -> CatalogSnapshot {
+        self.fences = fences;
+        self
+    }
+
+    fn renew(&mut self) {
+        self.id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
+    }
+
+    fn add(&mut self, object: Descriptor) {
+        let oid = object.oid();
+        for name in object.names() {
+            // Relations are kept by name, with the relation itself.
+            if name.kind != NameKind::Relation {
+                self.names.insert(name, oid);
+            }
+        }
+
+        // DROP asks for the objects that need this one, and must not read the whole catalog for it.
+        for other in object.references() {
+            self.references.insert((other, oid), ());
+        }
+        for part in object.parts() {
+            self.parts.insert(part, oid);
+        }
+
+        if let Some(relation) = Relation::of(&object) {
+            self.name(relation);
+        }
+        if let Descriptor::Table(table) = &object {
+            // No keys belong to a virtual table.
+            if table.kind != TableKind::Virtual {
+                self.storage.insert(table.storage_id, oid);
+            }
+            for index in table.all_indexes() {
+                self.name(Relation::Index(table.clone(), index.oid));
+            }
+        }
+        self.objects.insert(oid, object);
+    }
+
+    fn remove(&mut self, oid: Oid) {
+        let Some(object) = self.objects.remove(&oid) else { return };
+
+        // All that `add` has entered must go, or the names would stay taken.
+        for name in object.names() {
+            match name.kind {
+                NameKind::Relation => drop(self.relations.remove(&(name.parent, name.name))),
+                _ => drop(self.names.remove(&name)),
+            }
+        }
+        for other in object.references() {
+            self.references.remove(&(other, oid));
+        }
+        for part in object.parts() {
+            self.parts.remove(&part);
+        }
+
+        if let Descriptor::Table(table) = &object {
+            self.storage.remove(&table.storage_id);
+        }
+    }
+
+    fn name(&mut self, relation: Relation) {
+        self.relations.insert((relation.schema(), relation.name().into()), relation);
+    }
+}
+
+/// True for a change that may matter to any statement. A new schema, role or database does not: no
+/// statement has used it yet. What is in a dropped one is dropped itself.
+fn concerns_all(old: Option<&Descriptor>, new: Option<&Descriptor>) -> bool {
+    // Plans note the relations that they use. Settings and extensions matter to no plan.
+    match old.or(new) {
+        Some(
+            Descriptor::Table(_)
+            | Descriptor::View(_)
+            | Descriptor::Sequence(_)
+            | Descriptor::DbRoleSetting(_)
+            | Descriptor::EventTrigger(_)
+            | Descriptor::Extension(_),
+        )
+        | None => false,
+        Some(Descriptor::Schema(_) | Descriptor::Role(_) | Descriptor::Database(_)) => {
+            old.is_some() && new.is_some()
+        }
+        Some(_) => true,
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,234 @@
+//! The byte form of the values in descriptors: integers as varints, strings and lists with their
+//! length in front, structs as records of tagged fields ([`crate::record`]).
+
+use types::SqlType;
+
+/// Bytes that do not form a descriptor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("malformed descriptor: {0}")]
+pub struct Malformed(pub &'static str);
+
+/// Most elements that a decoded list may claim: a damaged length never allocates more.
+const LIST_LEN_MAX: u64 = 1 << 20;
+
+/// What is left to decode.
+pub struct Input<'a>(pub &'a [u8]);
+
+impl<'a> Input<'a> {
+    fn byte(&mut self) -> Result<u8, Malformed> {
+        let (first, rest) = self.0.split_first().ok_or(Malformed("it ends early"))?;
+        self.0 = rest;
+        Ok(*first)
+    }
+
+    pub fn take(&mut self, len: usize) -> Result<&'a [u8], Malformed> {
+        let (head, tail) = self.0.split_at_checked(len).ok_or(Malformed("it ends early"))?;
+        self.0 = tail;
+        Ok(head)
+    }
+
+    pub(crate) fn varint(&mut self) -> Result<u64, Malformed> {
+        let mut value = 0u64;
+        for shift in (0..64).step_by(7) {
+            let byte = self.byte()?;
+            value |= u64::from(byte & 0x7f) << shift;
+            if byte < 0x80 {
+                return Ok(value);
+            }
+        }
+
+        // Ten bytes hold any number of 64 bits.
+        Err(Malformed("varint"))
+    }
+}
+
+pub(crate) fn put_varint(mut value: u64, out: &mut Vec<u8>) {
+    // Seven bits a byte, the lowest first. The top bit says that another byte follows.
+    while value >= 0x80 {
+        out.push(value as u8 | 0x80);
+        value >>= 7;
+    }
+    out.push(value as u8);
+}
+
+/// A value with a byte form.
+pub trait Wire: Sized {
+    /// Appends the value.
+    fn put(&self, out: &mut Vec<u8>);
+    /// Reads it back.
+    fn get(input: &mut Input<'_>) -> Result<Self, Malformed>;
+    /// What a record without the field means: 0, false, nothing. `None` when the field must be
+    /// there.
+    fn absent() -> Option<Self>;
+    /// True for the value that [`Wire::absent`] gives: its field is left out.
+    fn is_absent(&self) -> bool;
+}
+
+/// The value of a missing field is the type's default.
+macro_rules! absent_is_default {
+    () => {
+        fn absent() -> Option<Self> {
+            Some(Self::default())
+        }
+        fn is_absent(&self) -> bool {
+            *self == Self::default()
+        }
+    };
+}
+
+macro_rules! unsigned {
+    ($($ty:ty),*) => {$(
+        impl Wire for $ty {
+            fn put(&self, out: &mut Vec<u8>) {
+                put_varint(u64::from(*self), out);
+            }
+            fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+                <$ty>::try_from(input.varint()?).map_err(|_| Malformed("integer range"))
+            }
+            absent_is_default!();
+        }
+    )*};
+}
+unsigned!(u8, u16, u32, u64);
+
+impl Wire for i64 {
+    fn put(&self, out: &mut Vec<u8>) {
+        // Zigzag encoding: numbers near 0 are short, whatever their sign.
+        put_varint(((self << 1) ^ (self >> 63)) as u64, out);
+    }
+    fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+        let raw = input.varint()?;
+        Ok((raw >> 1) as i64 ^ -((raw & 1) as i64))
+    }
+    absent_is_default!();
+}
+
+macro_rules! signed {
+    ($($ty:ty),*) => {$(
+        impl Wire for $ty {
+            fn put(&self, out: &mut Vec<u8>) {
+                i64::from(*self).put(out);
+            }
+            fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+                <$ty>::try_from(i64::get(input)?).map_err(|_| Malformed("integer range"))
+            }
+            absent_is_default!();
+        }
+    )*};
+}
+signed!(i16, i32);
+
+impl Wire for bool {
+    fn put(&self, out: &mut Vec<u8>) {
+        out.push(u8::from(*self));
+    }
+    fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+        match input.byte()? {
+            0 => Ok(false),
+            1 => Ok(true),
+            _ => Err(Malformed("boolean")),
+        }
+    }
+    absent_is_default!();
+}
+
+impl Wire for String {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_varint(self.len() as u64, out);
+        out.extend_from_slice(self.as_bytes());
+    }
+    fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+        let len = usize::try_from(input.varint()?).map_err(|_| Malformed("length"))?;
+        let bytes = input.take(len)?;
+        std::str::from_utf8(bytes).map(str::to_owned).map_err(|_| Malformed("text"))
+    }
+    absent_is_default!();
+}
+
+impl<T: Wire> Wire for Option<T> {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.is_some().put(out);
+        if let Some(value) = self {
+            value.put(out);
+        }
+    }
+    fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+        if bool::get(input)? { T::get(input).map(Some) } else { Ok(None) }
+    }
+    fn absent() -> Option<Self> {
+        Some(None)
+    }
+    fn is_absent(&self) -> bool {
+        self.is_none()
+    }
+}
+
+impl<T: Wire> Wire for Vec<T> {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_varint(self.len() as u64, out);
+        self.iter().for_each(|item| item.put(out));
+    }
+    fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+        let len = input.varint()?;
+        if len > LIST_LEN_MAX {
+            return Err(Malformed("list length"));
+        }
+        (0..len).map(|_| T::get(input)).collect()
+    }
+    fn absent() -> Option<Self> {
+        Some(Vec::new())
+    }
+    fn is_absent(&self) -> bool {
+        self.is_empty()
+    }
+}
+
+impl Wire for base::codec::Direction {
+    fn put(&self, out: &mut Vec<u8>) {
+        (*self == base::codec::Direction::Desc).put(out);
+    }
+    fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+        Ok(match bool::get(input)? {
+            true => base::codec::Direction::Desc,
+            false => base::codec::Direction::Asc,
+        })
+    }
+    fn absent() -> Option<Self> {
+        Some(base::codec::Direction::Asc)
+    }
+    fn is_absent(&self) -> bool {
+        *self == base::codec::Direction::Asc
+    }
+}
+
+crate::record::plain_record!(SqlType { 1: oid, 2: typmod });
+
+/// One tag byte is the byte form of an enum without fields. **The first variant is what a record
+/// without the field means.**
+macro_rules! wire_enum {
+    ($name:ident { $first:ident = $one:literal $(, $variant:ident = $tag:literal)* $(,)? }) => {
+        impl $crate::wire::Wire for $name {
+            fn put(&self, out: &mut Vec<u8>) {
+                out.push(match self {
+                    $name::$first => $one,
+                    $( $name::$variant => $tag, )*
+                });
+            }
+            fn get(input: &mut $crate::wire::Input<'_>) -> Result<Self, $crate::wire::Malformed> {
+                match <u8 as $crate::wire::Wire>::get(input)? {
+                    $one => Ok($name::$first),
+                    $( $tag => Ok($name::$variant), )*
+                    _ => Err($crate::wire::Malformed(stringify!($name))),
+                }
+            }
+            fn absent() -> Option<Self> {
+                Some($name::$first)
+            }
+            fn is_absent(&self) -> bool {
+                *self == $name::$first
+            }
+        }
+    };
+}
+
+pub(crate) use wire_enum;
