@@ -1,6 +1,6 @@
 # make run       installs what is missing (Debian), builds, starts one node in ./sharddb-data
 # make test      format, lints, import edges, all tests
-# make check     the quick loop: format, and tests of the crates that need no RocksDB
+# make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make simulate  the simulator's long run (docs/reliability.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
 
@@ -30,8 +30,8 @@ test: deps rocksdb fmt clippy edges deny tests
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml
 
-# Crates below which no RocksDB lies. All of their tests are compiled before the first one runs.
-LIGHT := base types wire rpc consensus meta txn schema catalog grammar functions plan binder planner executor sql testkit
+# All crates but `server`, which alone turns RocksDB on. All of their tests are compiled before the first one runs.
+LIGHT := base types wire rpc consensus meta txn schema catalog grammar functions plan binder planner executor sql storage shard sim testkit
 
 # `base` first: cargo runs no test before it has compiled all of them, and these are there within a minute.
 check: deps fmt

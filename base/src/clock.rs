@@ -49,8 +49,8 @@ pub trait Clock: Send + Sync {
         self.spawn(future);
     }
     /// True when the calling task has computed for so long that other tasks should run first. It
-    /// then awaits [`give_way`]. Always false where tasks do not share threads.
-    fn is_turn_over(&self) -> bool {
+    /// then awaits [`yield_if_due`]. Always false where tasks do not share threads.
+    fn is_time_slice_over(&self) -> bool {
         false
     }
     /// Runs a long computation without pauses on a thread where it delays no other task. It may
@@ -64,19 +64,19 @@ pub trait Clock: Send + Sync {
 /// every few milliseconds:
 ///
 /// ```
-/// # use base::{Clock, give_way};
+/// # use base::{Clock, yield_if_due};
 /// async fn sum(numbers: &[u64], clock: &dyn Clock) -> u64 {
 ///     let mut sum = 0;
 ///     for some in numbers.chunks(100_000) {
 ///         sum += some.iter().sum::<u64>();
-///         give_way(|| clock.is_turn_over()).await;
+///         yield_if_due(|| clock.is_time_slice_over()).await;
 ///     }
 ///     sum
 /// }
 /// ```
-pub async fn give_way(is_turn_over: impl Fn() -> bool) {
+pub async fn yield_if_due(is_time_slice_over: impl Fn() -> bool) {
     poll_fn(|cx| {
-        if !is_turn_over() {
+        if !is_time_slice_over() {
             return Poll::Ready(());
         }
 

@@ -24,7 +24,7 @@ mod timestamp;
 mod transport;
 pub mod zoo;
 
-pub use clock::{Clock, MonoTime, give_way};
+pub use clock::{Clock, MonoTime, yield_if_due};
 pub use descriptor::{NodeDescriptor, RangeDescriptor, ReplicaDescriptor, ReplicaKind};
 pub use error::{KvError, KvResult};
 pub use ids::{ClusterId, NodeId, RangeId, ReplicaId, TxnId};

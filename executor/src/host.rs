@@ -106,12 +106,12 @@ pub trait Host: Send + Sync {
     fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
     /// The ranges that overlap a span with their leaders, as far as the router knows: EXPLAIN.
     fn ranges<'a>(&'a self, span: &'a Span) -> BoxFuture<'a, Vec<(RangeId, NodeId)>>;
-    /// True when the statement should let others run first: `base::Clock::is_turn_over`.
-    fn is_turn_over(&self) -> bool {
+    /// True when the statement should let others run first: `base::Clock::is_time_slice_over`.
+    fn is_time_slice_over(&self) -> bool {
         false
     }
     /// Frees something large where the client does not wait for it.
-    fn free_apart(&self, _remains: Box<dyn Send>) {}
+    fn offload_drop(&self, _remains: Box<dyn Send>) {}
     /// How much memory and disk the operators of a statement may use.
     fn limits(&self) -> ResourceLimits {
         ResourceLimits::default()

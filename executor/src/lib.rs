@@ -200,7 +200,7 @@ impl Drop for Execution {
         // The operators of a cancelled statement may hold millions of values.
         if self.state.holds_much() {
             let operators = std::mem::replace(&mut self.root, op::ended());
-            self.state.host.free_apart(Box::new(operators));
+            self.state.host.offload_drop(Box::new(operators));
         }
     }
 }

@@ -154,13 +154,13 @@ impl State {
     }
 
     /// Lets others run first when the statement has computed for long.
-    pub async fn give_way(&mut self) {
-        base::give_way(|| self.host.is_turn_over()).await;
+    pub async fn yield_if_due(&mut self) {
+        base::yield_if_due(|| self.host.is_time_slice_over()).await;
     }
 
     /// Lets others run first, and fails once the statement should end. For loops that are long.
     pub async fn pause(&mut self) -> ExecResult<()> {
-        self.give_way().await;
+        self.yield_if_due().await;
         self.host.interrupted().map_or(Ok(()), |error| Err(error.into()))
     }
 

@@ -87,8 +87,8 @@ pub trait FunctionEnv: Send + Sync {
         None
     }
     /// Runs a call that may take long and has no pauses. A session that is interrupted leaves it behind.
-    fn run_apart(&self, call: BoxedCall) -> SqlResult<()> {
-        NoEnv.run_apart(call)
+    fn offload(&self, call: BoxedCall) -> SqlResult<()> {
+        NoEnv.offload(call)
     }
     /// The same session for such a call.
     fn for_other_thread(&self) -> Arc<dyn FunctionEnv> {
@@ -144,11 +144,11 @@ impl FunctionEnv for NoEnv {
         waiter::waiter_interrupted()
     }
 
-    fn run_apart(&self, call: BoxedCall) -> SqlResult<()> {
+    fn offload(&self, call: BoxedCall) -> SqlResult<()> {
         let Some(waiter) = waiter::current() else {
             call();
             return Ok(());
         };
-        waiter.run_apart(call)
+        waiter.offload(call)
     }
 }

@@ -69,8 +69,8 @@ pub use declare::{
 pub use hash::hash_value;
 pub use json::JSONB_ASSIGN;
 pub use long_work::{
-    Effort, cast_value, change_apart, copy_in_parts, effort, is_huge, is_large, may_run_user_code,
-    reserve_call, run_apart,
+    Effort, cast_value, copy_in_parts, effort, is_huge, is_large, may_run_user_code, offload,
+    offload_change, reserve_call,
 };
 pub use partition_hash::{KeyHash, SEED as PARTITION_SEED, has_partition_hash, partition_hash};
 pub use range::{MULTIRANGE, RANGE};

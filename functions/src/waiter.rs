@@ -12,7 +12,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
 
-/// Work for another thread, with all that it needs. [`run_apart`](crate::run_apart) makes one.
+/// Work for another thread, with all that it needs. [`offload`](crate::offload) makes one.
 pub type BoxedCall = Box<dyn FnOnce() + Send>;
 
 /// A session whose statement may be interrupted.
@@ -20,7 +20,7 @@ pub trait Waiter: Send + Sync {
     /// The error to end with once the statement should end.
     fn interrupted(&self) -> Option<SqlError>;
     /// Runs a call that has no pauses, and stops waiting for it once the statement should end.
-    fn run_apart(&self, call: BoxedCall) -> SqlResult<()>;
+    fn offload(&self, call: BoxedCall) -> SqlResult<()>;
 }
 
 thread_local! {
@@ -73,14 +73,14 @@ mod tests {
             Some(SqlError::internal("cancelled"))
         }
 
-        fn run_apart(&self, _: BoxedCall) -> SqlResult<()> {
+        fn offload(&self, _: BoxedCall) -> SqlResult<()> {
             Err(SqlError::internal("cancelled"))
         }
     }
 
     #[test]
     fn work_without_a_session_ends_with_its_waiter_and_with_no_other() {
-        let call = || NoEnv.run_apart(Box::new(|| ()));
+        let call = || NoEnv.offload(Box::new(|| ()));
 
         with_waiter(Arc::new(Cancelled), || {
             assert!(NoEnv.interrupted().is_some());

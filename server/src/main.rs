@@ -21,8 +21,8 @@ mod pg;
 mod settings;
 mod signals;
 mod start;
+mod time_slices;
 mod timers;
-mod turns;
 
 use clap::Parser;
 use clap::error::ErrorKind;
@@ -72,10 +72,10 @@ fn run(command: &Command) -> Result<(), Failure> {
             });
 
             let watched = vec![runtime.handle().clone(), sessions.handle().clone()];
-            turns::keep_watch(watched)
+            time_slices::keep_watch(watched)
                 .map_err(|error| Failure::new(format!("cannot start threads: {error}")))?;
             let outcome = runtime.block_on(start::run(args, sessions.handle()));
-            turns::end(SHUTDOWN);
+            time_slices::end(SHUTDOWN);
             sessions.shutdown_timeout(SHUTDOWN);
             outcome
         }

@@ -1,7 +1,7 @@
 //! Measures the cost of evaluation without replication: point reads, locks and one-range commits
 //! against RocksDB, with a stand-in that applies at once. Prints microseconds an operation.
 //!
-//! `cargo run --release -p sharddb-shard --example point_ops`
+//! `cargo run --release -p sharddb-shard --features sharddb-storage/rocksdb --example point_ops`
 
 #![expect(clippy::disallowed_methods, reason = "it measures real time")]
 

@@ -1,4 +1,5 @@
-//! Measures point reads and scans: `cargo run --release -p sharddb-storage --example point_reads`.
+//! Measures point reads and scans:
+//! `cargo run --release -p sharddb-storage --features rocksdb --example point_reads`.
 //! Arguments: number of keys (1000000), number of reads (200000), MiB of block cache (256).
 
 #![expect(clippy::disallowed_methods, reason = "it measures real time")]

@@ -85,6 +85,7 @@ impl WriteBatch {
     }
 
     /// True if it writes in this keyspace.
+    #[cfg(feature = "rocksdb")]
     pub(crate) fn has(&self, keyspace: Keyspace) -> bool {
         self.keyspaces & (1 << keyspace as u8) != 0
     }

@@ -8,6 +8,8 @@
 //!   RocksDB                       memory        two engines, one contract
 //! ```
 //!
+//! RocksDB needs the feature `rocksdb`, which `server` turns on. Without it [`Engine::open`] fails.
+//!
 //! * **A batch is atomic over all keyspaces.** Batches become durable in the order in which they
 //!   were written: a crash may lose the last ones, but never one from the middle.
 //! * **An error of an iterator is never taken for the end of the data**: every step returns a
@@ -22,6 +24,7 @@
 mod batch;
 pub mod chunks;
 mod damage;
+#[cfg(feature = "rocksdb")]
 mod directory;
 mod engine;
 mod error;
@@ -32,11 +35,13 @@ mod memory;
 pub mod mvcc;
 mod options;
 pub mod raft_log;
+#[cfg_attr(not(feature = "rocksdb"), path = "no_rocks.rs")]
 mod rocks;
 mod snapshot;
 
 pub use batch::{BatchOp, WriteBatch};
 pub use damage::Damage;
+#[cfg(feature = "rocksdb")]
 pub use directory::FORMAT_VERSION;
 pub use engine::Engine;
 pub use error::{StorageError, StorageResult};

@@ -35,6 +35,7 @@ fn scripts_in_memory() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "rocksdb"), ignore = "needs RocksDB")]
 fn scripts_on_rocks() {
     run("../testdata/storage", on_rocks);
 }

@@ -235,6 +235,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 30, ..ProptestConfig::default() })]
 
     #[test]
+    #[cfg_attr(not(feature = "rocksdb"), ignore = "needs RocksDB")]
     fn rocks_follows_the_model(ops in prop::collection::vec(op(), 1..250)) {
         let directory = tempfile::tempdir().expect("temporary directory");
         // Small pages, so that scans leave some and reads of single keys meet them.

@@ -3,7 +3,7 @@
 //! all transactions that have held locks for some time. Short transactions never need it.
 
 use crate::client::Core;
-use crate::sender::{Attempt, Sending};
+use crate::sender::{Attempt, SendOptions};
 use base::api::RangeOp;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
 use base::{Key, MonoTime, RangeId, TxnId};
@@ -112,7 +112,7 @@ async fn run(core: Weak<Core>) {
 
         for (txn, mut keys) in due {
             keys.sort();
-            let sending = Sending::to_each_range(txn, core.env.config.meta_attempt);
+            let sending = SendOptions::to_each_range(txn, core.env.config.meta_attempt);
             let make = |_: &[Key], _: Attempt| {
                 RangeOp::Lock(LockRequest {
                     keys: Vec::new(),

@@ -15,7 +15,7 @@
 //! **No wait in here is without a deadline, and no correctness rests on a cache**: the RangeMap is
 //! a hint, locks are a courtesy, every condition travels with the write it guards.
 
-mod apart;
+mod backoff;
 mod buffer;
 mod client;
 mod commit;
@@ -33,7 +33,6 @@ mod meta_client;
 mod moves;
 mod nested;
 mod oracle;
-mod patience;
 mod probe;
 mod range_map;
 mod read;
@@ -47,19 +46,20 @@ mod scan_types;
 mod scatter;
 mod sender;
 mod snapshots;
+mod spawned;
 mod stretches;
 mod txn;
 mod view;
 mod watch;
 
-pub use apart::Apart;
 pub use client::{TxnClient, TxnEnv};
 pub use config::TxnConfig;
-pub use look_back::Present;
+pub use look_back::SavedView;
 pub use moves::MoveError;
 pub use nested::Caller;
 pub use router::{Route, Router};
 pub use scan_types::{TxnScan, TxnScanPage};
 pub use snapshots::PinnedSnapshot;
+pub use spawned::Spawned;
 pub use txn::{Isolation, SavepointId, TouchLog, Txn, TxnLocked};
 pub use watch::TxnWatch;

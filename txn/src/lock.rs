@@ -4,7 +4,7 @@ use crate::keeper::KeptLocks;
 use crate::locks::HeldLock;
 use crate::meta_client::mismatch;
 use crate::refresh;
-use crate::sender::{Attempt, Sending, Sent};
+use crate::sender::{Attempt, SendOptions, Sent};
 use crate::txn::{Isolation, Txn, TxnLocked};
 use crate::view::View;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
@@ -221,7 +221,7 @@ impl Txn {
     pub(crate) async fn pause_after(&mut self, done: usize) {
         if done > 0 && done.is_multiple_of(PORTION_KEYS) {
             let clock = &self.core.env.clock;
-            base::give_way(|| clock.is_turn_over()).await;
+            base::yield_if_due(|| clock.is_time_slice_over()).await;
         }
     }
 
@@ -240,7 +240,7 @@ impl Txn {
 
         let now = self.core.env.clock.now();
         let _wanting = self.watch.as_ref().map(|watch| watch.want(&keys, now));
-        let sending = Sending::new(Some(id), self.lock_wait());
+        let sending = SendOptions::new(Some(id), self.lock_wait());
         let make = |keys: &[Key], _: Attempt| {
             RangeOp::Lock(LockRequest { keys: keys.to_vec(), strength, wait, rows_only })
         };

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 
 /// A row whose newest version is younger than the snapshot.
-struct Younger {
+struct NewerRow {
     /// Its place among the answers.
     place: usize,
     key: Key,
@@ -57,7 +57,7 @@ impl Txn {
             let is_younger = self.view.ts().is_some_and(|ts| observed > ts);
             let changed = !is_younger && !keeps_key && self.has_changed(&key, observed)?;
             if is_younger {
-                younger.push(Younger { place: answers.len(), key, observed });
+                younger.push(NewerRow { place: answers.len(), key, observed });
             }
             answers.push(TxnLocked::Held { value, changed });
         }
@@ -100,7 +100,7 @@ impl Txn {
     /// Rows that have a newer version than the snapshot shows: others have changed or inserted them.
     async fn compare_with_snapshot(
         &mut self,
-        younger: Vec<Younger>,
+        younger: Vec<NewerRow>,
         strength: LockStrength,
         answers: &mut [TxnLocked],
     ) -> KvResult<()> {
@@ -110,7 +110,7 @@ impl Txn {
         let keys: Vec<Key> = younger.iter().map(|row| row.key.clone()).collect();
         let seen = self.get(&keys).await?;
 
-        for (Younger { place, key, observed }, seen) in younger.into_iter().zip(seen) {
+        for (NewerRow { place, key, observed }, seen) in younger.into_iter().zip(seen) {
             let TxnLocked::Held { value, changed } = &mut answers[place] else { continue };
             let is_key_shared = strength == LockStrength::KeyShared;
             match (seen, value.is_some()) {

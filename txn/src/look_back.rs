@@ -6,7 +6,7 @@ use crate::txn::{Isolation, Txn};
 use crate::view::View;
 
 /// What a statement saw before it looked back.
-pub struct Present {
+pub struct SavedView {
     view: Option<View>,
     hidden: Option<Hidden>,
 }
@@ -14,7 +14,7 @@ pub struct Present {
 impl Txn {
     /// The next query sees what a reader of this transaction sees ([`Txn::reader`]): nothing that was committed or
     /// written since. Its locks tell which of the rows have changed. The answer leads back.
-    pub fn look_back(&mut self, reader: &Txn) -> Present {
+    pub fn look_back(&mut self, reader: &Txn) -> SavedView {
         let since = self.buffer.changed_since(&reader.buffer);
         let hidden = self.buffer.replace_hidden(Some(since));
         self.keeps_hidden = true;
@@ -25,11 +25,11 @@ impl Txn {
             let earlier = View::Drawn(self.core.snapshots.pin(ts));
             std::mem::replace(&mut self.view, earlier)
         });
-        Present { view, hidden }
+        SavedView { view, hidden }
     }
 
     /// Statements see again what they saw before.
-    pub fn look_ahead(&mut self, present: Present) {
+    pub fn look_ahead(&mut self, present: SavedView) {
         self.keeps_hidden = false;
         self.buffer.replace_hidden(present.hidden);
         if let Some(view) = present.view {

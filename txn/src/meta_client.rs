@@ -1,7 +1,7 @@
 //! Finds the leader of the meta group and sends requests to it.
 
+use crate::backoff::{Backoff, within};
 use crate::client::TxnEnv;
-use crate::patience::{Patience, within};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{KvError, KvResult, NodeId};
 use std::sync::Arc;
@@ -22,13 +22,13 @@ impl MetaClient {
 
     /// Sends a request to the leader. Searches for it if necessary.
     pub(crate) async fn call(&self, request: MetaRequest) -> KvResult<MetaResponse> {
-        self.call_with(Patience::default(), request).await
+        self.call_with(Backoff::default(), request).await
     }
 
     /// The same for a caller that may have waited for some time already.
     pub(crate) async fn call_with(
         &self,
-        mut patience: Patience,
+        mut backoff: Backoff,
         request: MetaRequest,
     ) -> KvResult<MetaResponse> {
         let mut turn = 0;
@@ -36,7 +36,7 @@ impl MetaClient {
             // A process that has just started may not know the meta nodes yet.
             let Some(node) = self.target(&mut turn) else {
                 let why = KvError::Unavailable("no meta node is known".into());
-                patience.wait(&self.env, false, &why).await?;
+                backoff.wait(&self.env, false, &why).await?;
                 continue;
             };
 
@@ -54,7 +54,7 @@ impl MetaClient {
             };
 
             let quick = self.learn(node, &error)?;
-            patience.wait(&self.env, quick, &error).await?;
+            backoff.wait(&self.env, quick, &error).await?;
         }
     }
 

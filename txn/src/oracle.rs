@@ -14,9 +14,9 @@
 //! While meta does not answer, every caller waits as long as it would alone: its time limit counts
 //! from its own call.
 
+use crate::backoff::Backoff;
 use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
-use crate::patience::Patience;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{KvError, KvResult, MonoTime, Timestamp};
 use futures::channel::oneshot;
@@ -38,17 +38,17 @@ struct Shared {
 #[derive(Default)]
 struct Queue {
     is_driven: bool,
-    waiting: VecDeque<Waiting>,
+    waiting: VecDeque<Waiter>,
 }
 
 /// A caller that waits for a timestamp.
-struct Waiting {
+struct Waiter {
     since: MonoTime,
-    turn: oneshot::Sender<Turn>,
+    wakeup: oneshot::Sender<Wakeup>,
 }
 
 /// The message to a waiting caller.
-enum Turn {
+enum Wakeup {
     /// The timestamp that was drawn for the caller.
     Drawn(KvResult<Timestamp>),
     /// The caller must send the next request, for itself and all others that wait.
@@ -63,25 +63,25 @@ impl Oracle {
     /// Draws a timestamp greater than all that were used before the call.
     pub(crate) async fn now(&self) -> KvResult<Timestamp> {
         let since = self.shared.env.clock.now();
-        let Some(turn) = self.enqueue(since) else {
+        let Some(wakeup) = self.enqueue(since) else {
             return Driver::new(&self.shared).draw(since).await;
         };
-        match turn.await {
-            Ok(Turn::Drawn(result)) => result,
-            Ok(Turn::Drive(driver)) => driver.draw(since).await,
+        match wakeup.await {
+            Ok(Wakeup::Drawn(result)) => result,
+            Ok(Wakeup::Drive(driver)) => driver.draw(since).await,
             Err(_) => Err(KvError::Shutdown),
         }
     }
 
     /// Joins the queue. `None` if no request is on its way: then the caller must send one.
-    fn enqueue(&self, since: MonoTime) -> Option<oneshot::Receiver<Turn>> {
+    fn enqueue(&self, since: MonoTime) -> Option<oneshot::Receiver<Wakeup>> {
         let mut queue = self.shared.queue.lock();
         if !queue.is_driven {
             queue.is_driven = true;
             return None;
         }
-        let (turn, receiver) = oneshot::channel();
-        queue.waiting.push_back(Waiting { since, turn });
+        let (wakeup, receiver) = oneshot::channel();
+        queue.waiting.push_back(Waiter { since, wakeup });
         Some(receiver)
     }
 }
@@ -90,7 +90,7 @@ impl Oracle {
 /// the middle of a request.
 struct Driver {
     shared: Arc<Shared>,
-    batch: VecDeque<Waiting>,
+    batch: VecDeque<Waiter>,
 }
 
 impl Driver {
@@ -106,7 +106,7 @@ impl Driver {
         // One timestamp for each waiting caller, and one for this one.
         let count = self.batch.len() as u32 + 1;
         let request = MetaRequest::Timestamps { count };
-        let first = match self.shared.meta.call_with(Patience::since(since), request).await {
+        let first = match self.shared.meta.call_with(Backoff::since(since), request).await {
             Ok(MetaResponse::Timestamps { first, count: drawn }) if drawn >= count => first,
             Ok(_) => return Err(self.fail(mismatch("a draw of timestamps"))),
             Err(error) => return Err(self.fail(error)),
@@ -115,7 +115,7 @@ impl Driver {
         for (i, waiting) in self.batch.drain(..).enumerate() {
             // Sending fails if the caller has stopped waiting. Its timestamp is lost, which does no
             // harm.
-            let _ = waiting.turn.send(Turn::Drawn(Ok(Timestamp(first.0 + i as u64 + 1))));
+            let _ = waiting.wakeup.send(Wakeup::Drawn(Ok(Timestamp(first.0 + i as u64 + 1))));
         }
         Ok(first)
     }
@@ -129,7 +129,7 @@ impl Driver {
             if is_outage && now.since(waiting.since) < outage {
                 self.batch.push_back(waiting);
             } else {
-                let _ = waiting.turn.send(Turn::Drawn(Err(error.clone())));
+                let _ = waiting.wakeup.send(Wakeup::Drawn(Err(error.clone())));
             }
         }
         error
@@ -145,7 +145,7 @@ impl Drop for Driver {
             while let Some(unanswered) = self.batch.pop_back() {
                 queue.waiting.push_front(unanswered);
             }
-            queue.waiting.retain(|waiting| !waiting.turn.is_canceled());
+            queue.waiting.retain(|waiting| !waiting.wakeup.is_canceled());
             let next = queue.waiting.pop_front();
             queue.is_driven = next.is_some();
             next
@@ -154,7 +154,7 @@ impl Drop for Driver {
         if let Some(next) = next {
             // If the chosen caller has stopped waiting, the message is dropped with the driver in
             // it, which passes the duty on again.
-            let _ = next.turn.send(Turn::Drive(Driver::new(&self.shared)));
+            let _ = next.wakeup.send(Wakeup::Drive(Driver::new(&self.shared)));
         }
     }
 }

@@ -66,8 +66,8 @@ impl Txn {
         if !rows.is_sorted_by(|(a, _), (b, _)| a < b) {
             rows.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
         }
-        let sight = self.sight();
-        let mut own = spans.iter().flat_map(|span| self.buffer.range(span, sight)).peekable();
+        let visibility = self.visibility();
+        let mut own = spans.iter().flat_map(|span| self.buffer.range(span, visibility)).peekable();
         Ok(if own.peek().is_some() { merge(rows, own, false) } else { rows })
     }
 

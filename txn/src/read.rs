@@ -58,7 +58,7 @@ impl Txn {
 
         // The ranges do not know the transaction's own writes yet.
         for (i, key) in keys.iter().enumerate() {
-            match self.buffer.seen(key, self.sight()) {
+            match self.buffer.seen(key, self.visibility()) {
                 Some(change) => values[i] = change.value().cloned(),
                 None => missing.push((key.clone(), i)),
             }

@@ -1,11 +1,11 @@
 //! Moves a snapshot forward: checks that everything that was read would be the same at a later
 //! timestamp.
 
+use crate::backoff::Backoff;
 use crate::client::Core;
-use crate::patience::Patience;
 use crate::read_set::ReadSet;
 use crate::router::Route;
-use crate::sender::{Failed, Sending};
+use crate::sender::{Failed, SendOptions};
 use base::api::RangeOp;
 use base::api::refresh::RefreshRequest;
 use base::{KvError, KvResult, Span, Timestamp};
@@ -15,7 +15,7 @@ use std::sync::Arc;
 /// Like [`run`], for all that a SERIALIZABLE transaction has read. Fails with `ReadConflict`.
 pub(crate) async fn check(
     core: &Core,
-    sending: Sending,
+    sending: SendOptions,
     reads: &ReadSet,
     from: Timestamp,
     to: Timestamp,
@@ -31,14 +31,14 @@ pub(crate) async fn check(
 /// Fails with `WriteConflict` if they have changed.
 pub(crate) async fn run(
     core: &Core,
-    sending: Sending,
+    sending: SendOptions,
     mut spans: Vec<Span>,
     from: Timestamp,
     to: Timestamp,
 ) -> KvResult<()> {
     // Only the leader can prevent later writes.
-    let sending = Sending { any_replica: false, ..sending };
-    let mut patience = Patience::default();
+    let sending = SendOptions { any_replica: false, ..sending };
+    let mut backoff = Backoff::default();
     while !spans.is_empty() {
         let groups = cut_spans(core, std::mem::take(&mut spans)).await?;
 
@@ -60,7 +60,7 @@ pub(crate) async fn run(
         }
 
         if !spans.is_empty() {
-            patience.recut(&core.env).await?;
+            backoff.recut(&core.env).await?;
         }
     }
     Ok(())

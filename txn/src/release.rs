@@ -3,7 +3,7 @@
 
 use crate::client::Core;
 use crate::run_to_end::RunToEnd;
-use crate::sender::Sending;
+use crate::sender::SendOptions;
 use base::api::RangeOp;
 use base::api::lock::{LockStrength, UnlockRequest};
 use base::{Key, KvError, TxnId};
@@ -30,7 +30,7 @@ pub(crate) struct Release {
 
 /// Releases the locks of a transaction that ends.
 pub(crate) async fn run(core: &Arc<Core>, release: Release) {
-    unlock(core, release.txn, release.keys, How::Last).await;
+    unlock(core, release.txn, release.keys, ReleaseKind::Last).await;
 }
 
 /// The same without waiting.
@@ -47,17 +47,17 @@ pub(crate) fn in_background(core: &Arc<Core>, release: Release) {
 
 /// Releases some locks of a transaction that continues. Returns false if it may still hold them.
 pub(crate) async fn unlock_keys(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>) -> bool {
-    unlock(core, txn, keys, How::Some).await
+    unlock(core, txn, keys, ReleaseKind::Some).await
 }
 
 /// Makes some locks of a transaction that continues as weak as this.
 pub(crate) async fn weaken(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, strength: LockStrength) {
-    unlock(core, txn, keys, How::Keep(strength)).await;
+    unlock(core, txn, keys, ReleaseKind::Keep(strength)).await;
 }
 
 /// What a release is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum How {
+enum ReleaseKind {
     /// The transaction ends.
     Last,
     /// It continues without these locks.
@@ -68,17 +68,17 @@ enum How {
 
 /// Releases locks. The caller waits for a limited time, and then the release goes on in the
 /// background. Returns true if all locks are released.
-async fn unlock(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, how: How) -> bool {
-    let is_last = how == How::Last;
+async fn unlock(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, how: ReleaseKind) -> bool {
+    let is_last = how == ReleaseKind::Last;
     let keep = match how {
-        How::Keep(strength) => Some(strength),
-        How::Last | How::Some => None,
+        ReleaseKind::Keep(strength) => Some(strength),
+        ReleaseKind::Last | ReleaseKind::Some => None,
     };
     let clock = core.env.clock.clone();
     let task = {
         let core = core.clone();
         async move {
-            let sending = Sending::to_each_range(txn, core.env.config.outage);
+            let sending = SendOptions::to_each_range(txn, core.env.config.outage);
             let make = |keys: &[Key], _| {
                 RangeOp::Unlock(UnlockRequest { keys: keys.to_vec(), is_last, keep })
             };
@@ -100,5 +100,5 @@ async fn unlock(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, how: How) -> bool 
 
     let task = RunToEnd::new(clock.clone(), Box::pin(task));
     let wait = if is_last { LAST_RELEASE_WAIT } else { RELEASE_WAIT };
-    crate::patience::within(&*clock, wait, Box::pin(task)).await.unwrap_or(false)
+    crate::backoff::within(&*clock, wait, Box::pin(task)).await.unwrap_or(false)
 }

@@ -1,9 +1,9 @@
 //! Finds the range that holds a key, and the node that leads it. The answers come from a cache,
 //! which meta and the ranges themselves correct.
 
+use crate::backoff::Backoff;
 use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
-use crate::patience::Patience;
 use crate::range_map::RangeMap;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind, Span};
@@ -59,7 +59,7 @@ impl Router {
 
     /// The range that holds a key, from the cache or from meta.
     pub async fn lookup(&self, key: &Key) -> KvResult<Arc<Route>> {
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
         loop {
             if let Some(route) = self.cached(key) {
                 return Ok(route);
@@ -72,7 +72,7 @@ impl Router {
             // The cache knows of a split that meta has not heard of yet, so meta's answer was not
             // accepted.
             let why = KvError::Unavailable(format!("no range is known to hold {key}"));
-            patience.wait(&self.env, false, &why).await?;
+            backoff.wait(&self.env, false, &why).await?;
         }
     }
 

@@ -1,10 +1,10 @@
 //! Sends many keys to many ranges: groups them by range, sends the groups in parallel, and groups
 //! them again where ranges have changed.
 
+use crate::backoff::Backoff;
 use crate::client::Core;
-use crate::patience::Patience;
 use crate::router::Route;
-use crate::sender::{Attempt, Failed, Sending, Sent};
+use crate::sender::{Attempt, Failed, SendOptions, Sent};
 use base::api::RangeOp;
 use base::{Key, KvError, KvResult, RangeId};
 use futures::future::{join, ready};
@@ -69,7 +69,7 @@ impl<T> Scattered<T> {
 }
 
 /// A part, and what its range has answered.
-type Answered<T> = (Vec<T>, Result<Sent, Failed>);
+type PartResult<T> = (Vec<T>, Result<Sent, Failed>);
 
 impl Core {
     /// Groups sorted items by range.
@@ -98,12 +98,12 @@ impl Core {
     pub(crate) async fn scatter<T: Routed>(
         &self,
         items: Vec<T>,
-        sending: Sending,
+        sending: SendOptions,
         make: impl Fn(&[T], Attempt) -> RangeOp + Sync,
     ) -> Scattered<T> {
         let mut all = Scattered { parts: Vec::new(), error: None, maybe_done: false };
         let mut pending = items;
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
         loop {
             let groups = match self.cut(std::mem::take(&mut pending)).await {
                 Ok(groups) => self.chunk(groups),
@@ -135,7 +135,7 @@ impl Core {
                 return all;
             }
 
-            if let Err(error) = patience.recut(&self.env).await {
+            if let Err(error) = backoff.recut(&self.env).await {
                 all.error = Some(error);
                 return all;
             }
@@ -146,9 +146,9 @@ impl Core {
     async fn send_groups<T: Routed>(
         &self,
         mut groups: Vec<(Arc<Route>, Vec<T>)>,
-        sending: Sending,
+        sending: SendOptions,
         make: &(impl Fn(&[T], Attempt) -> RangeOp + Sync),
-    ) -> Vec<Answered<T>> {
+    ) -> Vec<PartResult<T>> {
         if groups.len() == 1
             && let Some((route, part)) = groups.pop()
         {
@@ -215,10 +215,10 @@ impl Core {
 ///
 /// A deadlock ends the other sends. They may wait for locks for any time, and until the statement has
 /// failed, the transaction keeps the locks that the rest of the cycle waits for.
-async fn gather<T, F: Future<Output = Answered<T>>>(
+async fn gather<T, F: Future<Output = PartResult<T>>>(
     sends: Vec<F>,
     at_once: usize,
-) -> Vec<Answered<T>> {
+) -> Vec<PartResult<T>> {
     let mut unsent = sends.into_iter().enumerate();
     let mut running = FuturesUnordered::new();
     let mut answers = BTreeMap::new();

@@ -2,7 +2,7 @@
 //! `pg_blocking_pids`, `pg_locks` and `pg_stat_activity`.
 
 use crate::client::TxnClient;
-use crate::sender::{Attempt, Sending};
+use crate::sender::{Attempt, SendOptions};
 use base::api::lock::BlockersRequest;
 use base::api::{RangeOp, RangeResponse};
 use base::{Key, KvResult, MonoTime, TxnId};
@@ -12,11 +12,11 @@ use std::sync::Arc;
 /// The watch of one session, which it gives to each of its transactions.
 #[derive(Debug, Default)]
 pub struct TxnWatch {
-    state: Mutex<Watched>,
+    state: Mutex<WatchState>,
 }
 
 #[derive(Debug, Default)]
-struct Watched {
+struct WatchState {
     txn: Option<TxnId>,
     /// The keys of the lock request that is under way, and when it began.
     wanted: Option<(MonoTime, Vec<Key>)>,
@@ -49,16 +49,16 @@ impl TxnWatch {
     }
 
     /// A request for locks begins. It ends when the answer is dropped.
-    pub(crate) fn want(self: &Arc<Self>, keys: &[Key], now: MonoTime) -> Wanting {
+    pub(crate) fn want(self: &Arc<Self>, keys: &[Key], now: MonoTime) -> LockWaitGuard {
         self.state.lock().wanted = Some((now, keys.to_vec()));
-        Wanting(self.clone())
+        LockWaitGuard(self.clone())
     }
 }
 
 /// A request for locks that is under way.
-pub(crate) struct Wanting(Arc<TxnWatch>);
+pub(crate) struct LockWaitGuard(Arc<TxnWatch>);
 
-impl Drop for Wanting {
+impl Drop for LockWaitGuard {
     fn drop(&mut self) {
         self.0.state.lock().wanted = None;
     }
@@ -76,7 +76,7 @@ impl TxnClient {
         };
 
         // Each range knows only its own locks, and the wanted keys may lie in several.
-        let sending = Sending::new(None, self.core.env.config.meta_attempt);
+        let sending = SendOptions::new(None, self.core.env.config.meta_attempt);
         let make = |_: &[Key], _: Attempt| RangeOp::Blockers(BlockersRequest { txn });
         let mut found = Vec::new();
         for (_, sent) in self.core.scatter(keys, sending, make).await.complete()? {

@@ -159,13 +159,13 @@ impl Operator for CountingOp {
         }
 
         // Most calls need neither a pause nor statistics, and should not cost a further allocation.
-        let is_turn_over = cx.state.host.is_turn_over();
-        if cx.state.stats.is_none() && !is_turn_over {
+        let is_time_slice_over = cx.state.host.is_time_slice_over();
+        if cx.state.stats.is_none() && !is_time_slice_over {
             return self.pull(node, cx);
         }
 
         Box::pin(async move {
-            cx.state.give_way().await;
+            cx.state.yield_if_due().await;
             if cx.state.stats.is_none() {
                 return self.pull(node, cx).await;
             }

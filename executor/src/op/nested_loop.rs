@@ -62,7 +62,7 @@ impl Step for NestedOp {
 
             let (mut out, mut rows) = (Vec::new(), 0);
             while row < batch.rows && rows < BATCH_ROWS {
-                cx.state.give_way().await;
+                cx.state.yield_if_due().await;
                 let to = batch.rows.min(row + self.rows_at_once(plan));
                 let joined = self.join(&pairing, &batch, row as u32..to as u32, cx).await?;
                 rows += row_count(&joined);

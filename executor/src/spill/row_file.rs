@@ -2,7 +2,7 @@
 
 use super::{ResourceLimits, TempFile};
 use crate::pushdown::{decode_batch, encode_batch};
-use functions::{NoEnv, run_apart};
+use functions::{NoEnv, offload};
 use plan::batch::{BATCH_ROWS, Batch};
 use std::sync::Arc;
 use types::SqlResult;
@@ -105,7 +105,7 @@ impl RowFile {
         if bytes.len() < HUGE_BYTES {
             return Ok(decode_batch(&bytes)?);
         }
-        run_apart(&NoEnv, move || Ok(decode_batch(&bytes)?))
+        offload(&NoEnv, move || Ok(decode_batch(&bytes)?))
     }
 }
 
@@ -115,7 +115,7 @@ fn encode(batch: &Batch) -> SqlResult<Vec<u8>> {
         return Ok(encode_batch(&batch.columns, batch.rows));
     }
     let batch = batch.clone();
-    run_apart(&NoEnv, move || {
+    offload(&NoEnv, move || {
         let _reserved = types::memory::reserve(2 * batch.memory())?;
         Ok(encode_batch(&batch.columns, batch.rows))
     })

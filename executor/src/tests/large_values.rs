@@ -14,7 +14,7 @@ impl Waiter for CancelledWhileWaiting {
         None
     }
 
-    fn run_apart(&self, _: BoxedCall) -> SqlResult<()> {
+    fn offload(&self, _: BoxedCall) -> SqlResult<()> {
         Err(SqlError::internal("cancelled"))
     }
 }

@@ -8,7 +8,7 @@ use crate::state::Cx;
 use base::Key;
 use base::api::lock::LockStrength;
 use bytes::Bytes;
-use functions::{is_large, run_apart};
+use functions::{is_large, offload};
 use plan::batch::BATCH_ROWS;
 use plan::eval::Env;
 use plan::physical::WriteTarget;
@@ -252,7 +252,7 @@ fn row_value(table: &Arc<Table>, row: &[Datum], env: &Env<'_>) -> SqlResult<Byte
         return layout::row_value(table, row);
     }
     let (table, row) = (table.clone(), row.to_vec());
-    run_apart(env.functions, move || {
+    offload(env.functions, move || {
         let _reserved = types::memory::reserve_output(&row)?;
         layout::row_value(&table, &row)
     })

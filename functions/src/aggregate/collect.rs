@@ -1,6 +1,6 @@
 //! `string_agg` and `array_agg`.
 
-use super::apart::Apart;
+use super::offload::Offloaded;
 use super::room::Buffer;
 use super::{gathering, start};
 use crate::errors::{null_not_allowed, subscript_problem};
@@ -180,8 +180,8 @@ impl AggState for SubArrays {
 }
 
 pub(super) const AGGREGATES: &[Aggregate] = &[
-    gathering("string_agg", &[TEXT, TEXT], TEXT, start::<Apart<Joined<String>>>),
-    gathering("string_agg", &[BYTEA, BYTEA], BYTEA, start::<Apart<Joined<Vec<u8>>>>),
-    gathering("array_agg", &[ANYNONARRAY], ANYARRAY, start::<Apart<Elements>>),
-    gathering("array_agg", &[ANYARRAY], ANYARRAY, start::<Apart<SubArrays>>),
+    gathering("string_agg", &[TEXT, TEXT], TEXT, start::<Offloaded<Joined<String>>>),
+    gathering("string_agg", &[BYTEA, BYTEA], BYTEA, start::<Offloaded<Joined<Vec<u8>>>>),
+    gathering("array_agg", &[ANYNONARRAY], ANYARRAY, start::<Offloaded<Elements>>),
+    gathering("array_agg", &[ANYARRAY], ANYARRAY, start::<Offloaded<SubArrays>>),
 ];

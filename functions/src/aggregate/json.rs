@@ -1,6 +1,6 @@
 //! `json_agg`, `json_object_agg` and their jsonb siblings.
 
-use super::apart::Apart;
+use super::offload::Offloaded;
 use super::room::Buffer;
 use super::{gathering, start};
 use crate::errors::invalid_parameter;
@@ -145,8 +145,8 @@ impl AggState for JsonbObject {
 }
 
 pub(super) const AGGREGATES: &[Aggregate] = &[
-    gathering("json_agg", &[ANYELEMENT], JSON, start::<Apart<JsonArray>>),
-    gathering("jsonb_agg", &[ANYELEMENT], JSONB, start::<Apart<JsonbArray>>),
-    gathering("json_object_agg", &[ANY, ANY], JSON, start::<Apart<JsonObject>>),
-    gathering("jsonb_object_agg", &[ANY, ANY], JSONB, start::<Apart<JsonbObject>>),
+    gathering("json_agg", &[ANYELEMENT], JSON, start::<Offloaded<JsonArray>>),
+    gathering("jsonb_agg", &[ANYELEMENT], JSONB, start::<Offloaded<JsonbArray>>),
+    gathering("json_object_agg", &[ANY, ANY], JSON, start::<Offloaded<JsonObject>>),
+    gathering("jsonb_object_agg", &[ANY, ANY], JSONB, start::<Offloaded<JsonbObject>>),
 ];

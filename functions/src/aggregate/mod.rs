@@ -2,7 +2,6 @@
 //!
 //! States that are small can be computed in parts next to the data: encoded there, merged here.
 
-mod apart;
 mod bits;
 pub(crate) mod collect;
 mod count;
@@ -10,6 +9,7 @@ mod extreme;
 mod float_sum;
 pub(crate) mod hypothetical;
 mod json;
+mod offload;
 mod ordered;
 mod ranges;
 mod regression;

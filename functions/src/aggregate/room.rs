@@ -1,7 +1,7 @@
 //! Room for the next value in a large list or text. Growing copies all of it, which takes long.
 
 use crate::NoEnv;
-use crate::long_work::change_apart;
+use crate::long_work::offload_change;
 use types::SqlResult;
 use types::size_limits::{HUGE_BYTES, LARGE_BYTES};
 
@@ -19,7 +19,7 @@ pub(super) trait Buffer: Default + Send + 'static {
         if used < HUGE_BYTES || allocated - used >= 2 * LARGE_BYTES {
             return Ok(());
         }
-        change_apart(&NoEnv, self, |buffer| {
+        offload_change(&NoEnv, self, |buffer| {
             types::memory::need(2 * buffer.sizes().0)?;
             buffer.double();
             Ok(())

@@ -1,6 +1,6 @@
 //! `circle`.
 
-use super::{Answer, one, shape, turned, two};
+use super::{IntoDatum, one, shape, turned, two};
 use crate::native::int4_of;
 use crate::{Function, Operator};
 use types::geometry::Circle;

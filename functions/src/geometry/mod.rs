@@ -44,12 +44,12 @@ fn shape<S: Shape>(datum: &Datum) -> SqlResult<S> {
 }
 
 /// What a function of one shape answers.
-fn one<A: Shape, R: Answer>(args: Args<'_>, answer: impl Fn(&A) -> R) -> SqlResult<Datum> {
+fn one<A: Shape, R: IntoDatum>(args: Args<'_>, answer: impl Fn(&A) -> R) -> SqlResult<Datum> {
     answer(&shape(&args[0])?).into_datum()
 }
 
 /// What a function of two shapes answers.
-fn two<A: Shape, B: Shape, R: Answer>(
+fn two<A: Shape, B: Shape, R: IntoDatum>(
     args: Args<'_>,
     answer: impl Fn(&A, &B) -> R,
 ) -> SqlResult<Datum> {
@@ -57,7 +57,7 @@ fn two<A: Shape, B: Shape, R: Answer>(
 }
 
 /// The same with the arguments in the other order.
-fn turned<A: Shape, B: Shape, R: Answer>(
+fn turned<A: Shape, B: Shape, R: IntoDatum>(
     args: Args<'_>,
     answer: impl Fn(&B, &A) -> R,
 ) -> SqlResult<Datum> {
@@ -65,42 +65,42 @@ fn turned<A: Shape, B: Shape, R: Answer>(
 }
 
 /// A result that SQL knows.
-trait Answer {
+trait IntoDatum {
     fn into_datum(self) -> SqlResult<Datum>;
 }
 
-impl Answer for bool {
+impl IntoDatum for bool {
     fn into_datum(self) -> SqlResult<Datum> {
         Ok(Datum::Bool(self))
     }
 }
 
-impl Answer for f64 {
+impl IntoDatum for f64 {
     fn into_datum(self) -> SqlResult<Datum> {
         Ok(Datum::Float8(self))
     }
 }
 
-impl Answer for usize {
+impl IntoDatum for usize {
     fn into_datum(self) -> SqlResult<Datum> {
         Ok(Datum::Int4(self as i32))
     }
 }
 
-impl<A: Answer> Answer for Option<A> {
+impl<A: IntoDatum> IntoDatum for Option<A> {
     fn into_datum(self) -> SqlResult<Datum> {
-        self.map_or(Ok(Datum::Null), Answer::into_datum)
+        self.map_or(Ok(Datum::Null), IntoDatum::into_datum)
     }
 }
 
-impl<A: Answer> Answer for SqlResult<A> {
+impl<A: IntoDatum> IntoDatum for SqlResult<A> {
     fn into_datum(self) -> SqlResult<Datum> {
         self?.into_datum()
     }
 }
 
 /// The nearest point to another shape; its distance is NaN where there is none.
-impl Answer for (Point, f64) {
+impl IntoDatum for (Point, f64) {
     fn into_datum(self) -> SqlResult<Datum> {
         if self.1.is_nan() { Ok(Datum::Null) } else { self.0.into_datum() }
     }
@@ -108,7 +108,7 @@ impl Answer for (Point, f64) {
 
 macro_rules! shapes {
     ($($type:ty),*) => {
-        $(impl Answer for $type {
+        $(impl IntoDatum for $type {
             fn into_datum(self) -> SqlResult<Datum> {
                 Ok(Datum::Bytea(self.to_bytes().into()))
             }

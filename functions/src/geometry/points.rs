@@ -1,6 +1,6 @@
 //! `point`, and distances from points.
 
-use super::{Answer, one, shape, turned, two};
+use super::{IntoDatum, one, shape, turned, two};
 use crate::native::Native;
 use crate::{Function, Operator};
 use types::geometry::{Circle, Line, Path, Point, Polygon, Rectangle, Segment};

@@ -13,14 +13,14 @@ type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
 /// What was found, and the error that ended the search if the caller wants to be spared it.
-struct Found {
+struct PathResult {
     items: Vec<Jsonb>,
     is_strict: bool,
     error: Option<SqlError>,
 }
 
 /// Arguments: document, path, variables, silent. `session` lets the path use the session's zone.
-fn search(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlResult<Found> {
+fn search(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlResult<PathResult> {
     let path = jsonpath::parse(text_of(&args[1])?)?;
     // An operator has no place for variables.
     let is_operator = is_silent && args.len() == 2;
@@ -39,7 +39,7 @@ fn search(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlRes
         Err(error) if can_be_silent(&error) && is_silent => Some(error),
         Err(error) => return Err(error),
     };
-    Ok(Found { items, is_strict: path.is_strict, error })
+    Ok(PathResult { items, is_strict: path.is_strict, error })
 }
 
 fn variables_not_an_object() -> SqlError {
@@ -52,7 +52,7 @@ fn asks_for_silence(args: Args<'_>) -> SqlResult<bool> {
     args.get(3).map_or(Ok(false), bool::get)
 }
 
-fn exists_in(found: &Found) -> Datum {
+fn exists_in(found: &PathResult) -> Datum {
     match &found.error {
         Some(_) if found.is_strict || found.items.is_empty() => Datum::Null,
         _ => Datum::Bool(!found.items.is_empty()),

@@ -2,7 +2,7 @@
 //!
 //! There are two ways. A loop of our own counts its [`Steps`] and asks now and then whether it
 //! should end. Other work has no such place: if its [`effort`] is large, it runs on another thread,
-//! which the session can leave behind ([`run_apart`]).
+//! which the session can leave behind ([`offload`]).
 
 mod demand;
 mod effort;
@@ -41,12 +41,12 @@ impl Steps {
 
 /// Runs `work` on another thread. Fails at once when the statement should end; the other thread
 /// then frees the result.
-pub fn run_apart<T: Send + 'static>(
+pub fn offload<T: Send + 'static>(
     env: &dyn FunctionEnv,
     work: impl FnOnce() -> SqlResult<T> + Send + 'static,
 ) -> SqlResult<T> {
     let (sender, receiver) = mpsc::channel();
-    env.run_apart(Box::new(move || {
+    env.offload(Box::new(move || {
         // A session that was interrupted does not wait.
         let _ = sender.send(work());
     }))?;
@@ -54,13 +54,13 @@ pub fn run_apart<T: Send + 'static>(
 }
 
 /// Moves `target` to another thread for a long change, and back. After an error it is empty.
-pub fn change_apart<T: Default + Send + 'static, R: Send + 'static>(
+pub fn offload_change<T: Default + Send + 'static, R: Send + 'static>(
     env: &dyn FunctionEnv,
     target: &mut T,
     change: impl FnOnce(&mut T) -> SqlResult<R> + Send + 'static,
 ) -> SqlResult<R> {
     let mut moved = std::mem::take(target);
-    let (result, changed) = run_apart(env, move || Ok((change(&mut moved)?, moved)))?;
+    let (result, changed) = offload(env, move || Ok((change(&mut moved)?, moved)))?;
     *target = changed;
     Ok(result)
 }
@@ -88,7 +88,7 @@ pub(crate) fn make_result(
 
     // The result is copied into a value, and most uses copy it again.
     let reserved = reserve(bytes.saturating_mul(3))?;
-    run_apart(env, move || {
+    offload(env, move || {
         let _reserved = reserved;
         make()
     })
@@ -107,7 +107,7 @@ pub fn cast_value(
         return types::cast::cast(value, from, to, explicit, settings);
     }
     let settings = settings.clone();
-    run_apart(env, move || {
+    offload(env, move || {
         let _reserved = reserve(estimated_size(&value))?;
         types::cast::cast(value, from, to, explicit, &settings)
     })

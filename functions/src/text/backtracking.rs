@@ -4,7 +4,7 @@
 //! start after the other: the limit then holds for each of them, and the statement can end between two.
 
 use super::longest::Places;
-use crate::{NoEnv, run_apart, waiter_interrupted};
+use crate::{NoEnv, offload, waiter_interrupted};
 use fancy_regex::{Captures, Expr, Regex, RegexInput};
 use std::sync::{Arc, OnceLock};
 use types::{SqlError, SqlResult, sqlstate};
@@ -35,7 +35,7 @@ impl Backtracking {
 
         // The caller has taken the search for a quick one, and may hold a thread that others need.
         let (pattern, text) = (self.clone(), text.to_owned());
-        run_apart(&NoEnv, move || pattern.find_by_starts(&text, from))
+        offload(&NoEnv, move || pattern.find_by_starts(&text, from))
     }
 
     fn find_by_starts(&self, text: &str, from: usize) -> SqlResult<Option<Places>> {
@@ -121,7 +121,7 @@ mod tests {
             is_late.then(|| SqlError::new(sqlstate::QUERY_CANCELED, "cancelled"))
         }
 
-        fn run_apart(&self, call: BoxedCall) -> SqlResult<()> {
+        fn offload(&self, call: BoxedCall) -> SqlResult<()> {
             call();
             Ok(())
         }

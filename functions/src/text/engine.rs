@@ -42,12 +42,12 @@ impl Linear {
 }
 
 /// A match: the places of the whole and of each group.
-pub(super) struct Found<'t> {
+pub(super) struct RegexMatch<'t> {
     text: &'t str,
     places: Vec<Option<(usize, usize)>>,
 }
 
-impl<'t> Found<'t> {
+impl<'t> RegexMatch<'t> {
     /// Where a group is; 0 is the whole match.
     pub(super) fn place(&self, group: usize) -> Option<(usize, usize)> {
         self.places.get(group).copied().flatten()
@@ -72,12 +72,12 @@ impl Engine {
     }
 
     /// The first match from a byte position on, with what stands before it still visible to anchors.
-    pub(super) fn find<'t>(&self, text: &'t str, from: usize) -> SqlResult<Option<Found<'t>>> {
+    pub(super) fn find<'t>(&self, text: &'t str, from: usize) -> SqlResult<Option<RegexMatch<'t>>> {
         let places: Option<Vec<_>> = match self {
             Engine::Linear(linear) => linear.find(text, from),
             Engine::Backtracking(regex) => regex.find(text, from)?,
         };
-        Ok(places.map(|places| Found { text, places }))
+        Ok(places.map(|places| RegexMatch { text, places }))
     }
 
     /// The matches from a byte position on. A large text may have millions, so they come one by one.
@@ -85,7 +85,7 @@ impl Engine {
         &self,
         text: &'t str,
         mut at: Option<usize>,
-    ) -> impl Iterator<Item = SqlResult<Found<'t>>> {
+    ) -> impl Iterator<Item = SqlResult<RegexMatch<'t>>> {
         std::iter::from_fn(move || {
             let from = at.take()?;
 
@@ -112,7 +112,7 @@ impl Engine {
         text: &'t str,
         at: Option<usize>,
         limit: usize,
-    ) -> SqlResult<Vec<Found<'t>>> {
+    ) -> SqlResult<Vec<RegexMatch<'t>>> {
         self.matches(text, at).take(limit).collect()
     }
 }

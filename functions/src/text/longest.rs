@@ -4,7 +4,7 @@
 //! left. The `regex` crate takes the match that comes first in the order of the pattern instead.
 
 use super::regex_flags::Flags;
-use super::regex_part::{Kind, Part, Wish};
+use super::regex_part::{Greediness, Kind, Part};
 use super::regex_tree::{class_length, read};
 use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::util::syntax;
@@ -27,9 +27,9 @@ pub(super) struct Longest {
 }
 
 /// The search gave up: nothing is known.
-struct GaveUp;
+struct SearchLimit;
 
-type Result<T> = std::result::Result<T, GaveUp>;
+type Result<T> = std::result::Result<T, SearchLimit>;
 
 impl Longest {
     /// `None` for a pattern whose first match is the one that PostgreSQL takes.
@@ -54,7 +54,7 @@ impl Longest {
         // Where the match ends is known without the groups. They are placed afterwards.
         let ends = search.ends(&self.whole, start, text.len()).ok()?;
         let end = match self.whole.wish {
-            Wish::Shortest => *ends.first()?,
+            Greediness::Shortest => *ends.first()?,
             _ => *ends.last()?,
         };
 
@@ -94,29 +94,29 @@ impl Search<'_> {
             self.machines.insert(part.pattern.clone(), machine(&part.pattern, self.flags));
         }
         let Some(Some((dfa, cache))) = self.machines.get_mut(&part.pattern) else {
-            return Err(GaveUp);
+            return Err(SearchLimit);
         };
 
         let input = Input::new(self.text).range(start..).anchored(Anchored::Yes);
-        let mut state = dfa.start_state_forward(cache, &input).map_err(|_| GaveUp)?;
+        let mut state = dfa.start_state_forward(cache, &input).map_err(|_| SearchLimit)?;
         let bytes = self.text.as_bytes();
 
         // A match shows one character behind its end.
         for (at, byte) in (start..=limit).map(|at| (at, bytes.get(at))) {
             self.steps += 1;
             if self.steps > STEPS_MAX {
-                return Err(GaveUp);
+                return Err(SearchLimit);
             }
             state = match byte {
                 Some(byte) => dfa.next_state(cache, state, *byte),
                 None => dfa.next_eoi_state(cache, state),
             }
-            .map_err(|_| GaveUp)?;
+            .map_err(|_| SearchLimit)?;
             if state.is_match() {
                 out.push(at);
             } else if state.is_quit() {
                 // For example at a boundary of words beside a letter beyond ASCII.
-                return Err(GaveUp);
+                return Err(SearchLimit);
             } else if state.is_dead() {
                 break;
             }
@@ -174,7 +174,7 @@ impl Search<'_> {
     /// The ends of a part's matches, those first that it likes best.
     fn ends_in_order(&mut self, part: &Part, start: usize, end: usize) -> Result<Vec<usize>> {
         let mut ends = self.ends(part, start, end)?;
-        if part.wish != Wish::Shortest {
+        if part.wish != Greediness::Shortest {
             ends.reverse();
         }
         Ok(ends)

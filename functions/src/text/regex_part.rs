@@ -2,21 +2,21 @@
 
 /// What a part would like its match to be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Wish {
+pub(super) enum Greediness {
     #[default]
     None,
     Longest,
     Shortest,
 }
 
-impl Wish {
+impl Greediness {
     /// The wish of the first part that has one.
-    pub(super) fn or(self, other: Wish) -> Wish {
-        if self == Wish::None { other } else { self }
+    pub(super) fn or(self, other: Greediness) -> Greediness {
+        if self == Greediness::None { other } else { self }
     }
 
-    pub(super) fn contradicts(self, other: Wish) -> bool {
-        self != Wish::None && other != Wish::None && self != other
+    pub(super) fn contradicts(self, other: Greediness) -> bool {
+        self != Greediness::None && other != Greediness::None && self != other
     }
 }
 
@@ -24,7 +24,7 @@ impl Wish {
 #[derive(Debug, Default)]
 pub(super) struct Part {
     pub(super) pattern: String,
-    pub(super) wish: Wish,
+    pub(super) wish: Greediness,
     pub(super) kind: Kind,
     /// It holds groups, or parts with different wishes.
     pub(super) is_mixed: bool,
@@ -33,7 +33,7 @@ pub(super) struct Part {
 
 impl Part {
     /// A part in which nothing counts but where it ends.
-    pub(super) fn plain(pattern: String, wish: Wish) -> Part {
+    pub(super) fn plain(pattern: String, wish: Greediness) -> Part {
         Part { pattern, wish, ..Part::default() }
     }
 }

@@ -4,7 +4,7 @@
 //! Each part wants to be as long or as short as possible, or does not care. Neighbours that want the same and hold
 //! no groups are one part: `a*b+` of `a*b+(c*?)`.
 
-use super::regex_part::{Kind, Part, Wish};
+use super::regex_part::{Greediness, Kind, Part};
 
 /// Reads a translated pattern; `None` for one with a construct that is not known here.
 pub(super) fn read(pattern: &str) -> Option<Part> {
@@ -30,7 +30,7 @@ struct Reader<'p> {
 struct Quantifier {
     min: u32,
     max: Option<u32>,
-    wish: Wish,
+    wish: Greediness,
 }
 
 /// What stands next in a branch.
@@ -62,7 +62,7 @@ impl<'p> Reader<'p> {
         Some(Part {
             pattern: format!("(?:{})", patterns.join("|")),
             // Several branches together have no wish, whatever each of them wants.
-            wish: Wish::None,
+            wish: Greediness::None,
             is_mixed,
             has_groups: branches.iter().any(|branch| branch.has_groups),
             kind: if is_mixed { Kind::OneOf(branches) } else { Kind::Plain },
@@ -151,7 +151,7 @@ impl<'p> Reader<'p> {
             _ => self.rest = chars.as_str(),
         }
         let pattern = text[..text.len() - self.rest.len()].to_owned();
-        Some(Atom::Part(Part::plain(pattern, Wish::None)))
+        Some(Atom::Part(Part::plain(pattern, Greediness::None)))
     }
 
     fn group(&mut self) -> Option<Part> {
@@ -193,19 +193,23 @@ impl<'p> Reader<'p> {
                     // `{3}` leaves the wish to what is repeated.
                     let count = bounds.parse().ok()?;
                     self.rest = rest.strip_prefix('?').unwrap_or(rest);
-                    return Some(Quantifier { min: count, max: Some(count), wish: Wish::None });
+                    return Some(Quantifier {
+                        min: count,
+                        max: Some(count),
+                        wish: Greediness::None,
+                    });
                 };
                 let max = if max.is_empty() { None } else { Some(max.parse().ok()?) };
                 (min.parse().ok()?, max, rest)
             }
             // Exactly once, and without a wish.
-            _ => return Some(Quantifier { min: 1, max: Some(1), wish: Wish::None }),
+            _ => return Some(Quantifier { min: 1, max: Some(1), wish: Greediness::None }),
         };
 
         // `a*?` wants the shortest match, `a*` the longest one.
         let (wish, rest) = match rest.strip_prefix('?') {
-            Some(rest) => (Wish::Shortest, rest),
-            None => (Wish::Longest, rest),
+            Some(rest) => (Greediness::Shortest, rest),
+            None => (Greediness::Longest, rest),
         };
         self.rest = rest;
         Some(Quantifier { min, max, wish })

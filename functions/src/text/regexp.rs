@@ -1,6 +1,6 @@
 //! `~` and the `regexp_*` functions.
 
-use super::engine::Found;
+use super::engine::RegexMatch;
 use super::regex_cache::compile;
 use super::regex_flags::Flags;
 use super::{Args, Context};
@@ -61,12 +61,12 @@ fn substring(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(group(&found, usize::from(found.len() > 1)))
 }
 
-pub(super) fn group(found: &Found<'_>, at: usize) -> Datum {
+pub(super) fn group(found: &RegexMatch<'_>, at: usize) -> Datum {
     found.text(at).map_or(Datum::Null, |part| Datum::Text(part.into()))
 }
 
 /// The groups of a match as an array; the whole match when there are no groups.
-fn groups(found: &Found<'_>) -> Datum {
+fn groups(found: &RegexMatch<'_>) -> Datum {
     let from = usize::from(found.len() > 1);
     let values = (from..found.len()).map(|at| group(found, at)).collect();
     plain_array(TEXT, values)

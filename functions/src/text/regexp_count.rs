@@ -1,6 +1,6 @@
 //! `regexp_count`, `regexp_like`, `regexp_substr` and `regexp_instr`.
 
-use super::engine::Found;
+use super::engine::RegexMatch;
 use super::regex_cache::compile;
 use super::regex_flags::Flags;
 use super::regexp::{flags_without_global, group, parameter_problem, positive};
@@ -72,7 +72,12 @@ fn group_number(argument: Option<&Datum>) -> SqlResult<usize> {
 }
 
 /// The matches of the pattern in the text from a character on, so many at most.
-fn find_from(args: Args<'_>, flags: Flags, start: i32, limit: usize) -> SqlResult<Vec<Found<'_>>> {
+fn find_from(
+    args: Args<'_>,
+    flags: Flags,
+    start: i32,
+    limit: usize,
+) -> SqlResult<Vec<RegexMatch<'_>>> {
     let regex = compile(text_of(&args[1])?, flags)?;
     let text = text_of(&args[0])?;
     regex.find_all(text, byte_at(text, start), limit)

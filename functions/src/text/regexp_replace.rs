@@ -1,7 +1,7 @@
 //! `regexp_replace`.
 
 use super::check_room;
-use super::engine::Found;
+use super::engine::RegexMatch;
 use super::regex_cache::compile;
 use super::regex_flags::Flags;
 use super::regexp::{flags_at, parameter_problem, positive};
@@ -81,7 +81,7 @@ pub(super) fn byte_at(text: &str, start: i32) -> Option<usize> {
 }
 
 /// `\1` to `\9`, `\&` and `\\` of a replacement.
-fn expand(replacement: &str, found: &Found<'_>, out: &mut String) -> SqlResult<()> {
+fn expand(replacement: &str, found: &RegexMatch<'_>, out: &mut String) -> SqlResult<()> {
     check_room(out, replacement.len())?;
     let mut chars = replacement.chars();
     while let Some(c) = chars.next() {

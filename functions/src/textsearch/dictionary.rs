@@ -92,7 +92,7 @@ pub(super) fn unknown(kind: &str, oid: Oid) -> SqlError {
 }
 
 /// A token, and what the configuration makes of it.
-pub(super) struct Found<'a> {
+pub(super) struct ParsedWord<'a> {
     pub(super) token: Token<'a>,
     /// The number of the word among those that have a dictionary, stop words included.
     pub(super) position: u16,
@@ -104,7 +104,7 @@ pub(super) fn lexemes(
     configuration: Configuration,
     text: &str,
     start: u16,
-) -> impl Iterator<Item = Found<'_>> {
+) -> impl Iterator<Item = ParsedWord<'_>> {
     let mut position = start;
     // PostgreSQL leaves out what is too long for a lexeme.
     let tokens = Tokens::new(text).filter(|token| token.text.len() < WORD_MAX);
@@ -115,6 +115,6 @@ pub(super) fn lexemes(
             position = position.saturating_add(1).min(POSITION_MAX);
         }
         let lexeme = dictionary.and_then(|dictionary| dictionary.lexeme(token.text));
-        Found { token, position, lexeme }
+        ParsedWord { token, position, lexeme }
     })
 }

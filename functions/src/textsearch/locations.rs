@@ -1,6 +1,6 @@
 //! Where in a text the parts of a query are found, all of which are needed.
 
-use super::matching::{ANY, Answer, Find, Places, merge, places};
+use super::matching::{ANY, Find, Places, Ternary, merge, places};
 use types::textsearch::Node;
 
 /// For each part of the query that must be there the places that it has. `None` if the query does not
@@ -10,7 +10,7 @@ pub(super) fn locations(node: &Node, find: &Find<'_>) -> Option<Vec<Places>> {
     match node {
         Node::Word { .. } => {
             let (answer, ends) = find(node, true);
-            (answer == Answer::Yes).then(|| vec![Places { ends, ..Places::default() }])
+            (answer == Ternary::Yes).then(|| vec![Places { ends, ..Places::default() }])
         }
         // What must not be there has no place.
         Node::Not(inner) => locations(inner, find).is_none().then(Vec::new),
@@ -23,8 +23,8 @@ pub(super) fn locations(node: &Node, find: &Find<'_>) -> Option<Vec<Places>> {
         Node::Or(left, right) => either(locations(left, find), locations(right, find)),
         Node::Phrase(..) => match places(node, find) {
             // The phrase holds because something is missing, which has no place.
-            (Answer::Yes, found) if found.is_negated => Some(Vec::new()),
-            (Answer::Yes, found) => Some(vec![found]),
+            (Ternary::Yes, found) if found.is_negated => Some(Vec::new()),
+            (Ternary::Yes, found) => Some(vec![found]),
             _ => None,
         },
     }

@@ -12,7 +12,7 @@ use types::textsearch::{Lexeme, Node, TsVector, Weight};
 use types::{Datum, SqlResult};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Answer {
+pub(super) enum Ternary {
     No,
     /// A position or a weight is asked for that the document does not have.
     Maybe,
@@ -20,7 +20,7 @@ pub(super) enum Answer {
 }
 
 /// Looks for a word of the query. The second argument says whether its positions are wanted, too.
-pub(super) type Find<'a> = dyn Fn(&Node, bool) -> (Answer, Vec<u32>) + 'a;
+pub(super) type Find<'a> = dyn Fn(&Node, bool) -> (Ternary, Vec<u32>) + 'a;
 
 /// Where a condition holds.
 #[derive(Clone, Debug, Default)]
@@ -48,36 +48,36 @@ pub(super) const ANY: Keep = Keep { both: true, left: true, right: true };
 
 /// Whether a condition holds; "maybe" counts as yes.
 pub(super) fn holds(node: &Node, find: &Find<'_>) -> bool {
-    answer(node, find) != Answer::No
+    answer(node, find) != Ternary::No
 }
 
-fn answer(node: &Node, find: &Find<'_>) -> Answer {
+fn answer(node: &Node, find: &Find<'_>) -> Ternary {
     match node {
         Node::Word { .. } => find(node, false).0,
         Node::Not(inner) => match answer(inner, find) {
-            Answer::No => Answer::Yes,
-            Answer::Maybe => Answer::Maybe,
-            Answer::Yes => Answer::No,
+            Ternary::No => Ternary::Yes,
+            Ternary::Maybe => Ternary::Maybe,
+            Ternary::Yes => Ternary::No,
         },
         Node::And(left, right) => match answer(left, find) {
             // The right side cannot change this answer.
-            Answer::No => Answer::No,
+            Ternary::No => Ternary::No,
             left => left.min(answer(right, find)),
         },
         Node::Or(left, right) => match answer(left, find) {
-            Answer::Yes => Answer::Yes,
+            Ternary::Yes => Ternary::Yes,
             left => left.max(answer(right, find)),
         },
         // Without positions a phrase is not found.
         Node::Phrase(..) => match places(node, find).0 {
-            Answer::Yes => Answer::Yes,
-            _ => Answer::No,
+            Ternary::Yes => Ternary::Yes,
+            _ => Ternary::No,
         },
     }
 }
 
 /// Whether a condition holds within a phrase, and where.
-pub(super) fn places(node: &Node, find: &Find<'_>) -> (Answer, Places) {
+pub(super) fn places(node: &Node, find: &Find<'_>) -> (Ternary, Places) {
     let (left, right) = match node {
         Node::Word { .. } => {
             let (answer, ends) = find(node, true);
@@ -91,25 +91,25 @@ pub(super) fn places(node: &Node, find: &Find<'_>) -> (Answer, Places) {
 
     let (left_answer, mut left) = places(left, find);
     let is_or = matches!(node, Node::Or(..));
-    if left_answer == Answer::No && !is_or {
-        return (Answer::No, Places::default());
+    if left_answer == Ternary::No && !is_or {
+        return (Ternary::No, Places::default());
     }
 
     let (right_answer, mut right) = places(right, find);
-    if right_answer == Answer::No && (!is_or || left_answer == Answer::No) {
-        return (Answer::No, Places::default());
+    if right_answer == Ternary::No && (!is_or || left_answer == Ternary::No) {
+        return (Ternary::No, Places::default());
     }
 
     // Words without positions do not tell where the condition holds.
-    if left_answer == Answer::Maybe || right_answer == Answer::Maybe {
-        return (Answer::Maybe, Places::default());
+    if left_answer == Ternary::Maybe || right_answer == Ternary::Maybe {
+        return (Ternary::Maybe, Places::default());
     }
 
     // A side that does not hold has no places.
-    if left_answer == Answer::No {
+    if left_answer == Ternary::No {
         left = Places::default();
     }
-    if right_answer == Answer::No {
+    if right_answer == Ternary::No {
         right = Places::default();
     }
 
@@ -121,7 +121,7 @@ pub(super) fn places(node: &Node, find: &Find<'_>) -> (Answer, Places) {
     let (keep, is_negated) = kept(is_or, left.is_negated, right.is_negated);
     let ends = merge((&left.ends, left_shift), (&right.ends, right_shift), keep);
     let is_found = is_negated || !ends.is_empty();
-    (if is_found { Answer::Yes } else { Answer::No }, Places { ends, is_negated, width })
+    (if is_found { Ternary::Yes } else { Ternary::No }, Places { ends, is_negated, width })
 }
 
 /// How far the places of the left and of the right side are moved, and the width of the whole.
@@ -151,13 +151,13 @@ fn kept(is_or: bool, is_left_negated: bool, is_right_negated: bool) -> (Keep, bo
     }
 }
 
-fn negated((answer, places): (Answer, Places)) -> (Answer, Places) {
+fn negated((answer, places): (Ternary, Places)) -> (Ternary, Places) {
     match answer {
         // Nowhere becomes everywhere, and the other way round.
-        Answer::No => (Answer::Yes, Places { is_negated: true, ..Places::default() }),
-        Answer::Yes if places.ends.is_empty() => (Answer::No, Places::default()),
-        Answer::Yes => (Answer::Yes, Places { is_negated: !places.is_negated, ..places }),
-        Answer::Maybe => (Answer::Maybe, places),
+        Ternary::No => (Ternary::Yes, Places { is_negated: true, ..Places::default() }),
+        Ternary::Yes if places.ends.is_empty() => (Ternary::No, Places::default()),
+        Ternary::Yes => (Ternary::Yes, Places { is_negated: !places.is_negated, ..places }),
+        Ternary::Maybe => (Ternary::Maybe, places),
     }
 }
 
@@ -196,19 +196,19 @@ pub(super) fn merge(left: (&[u32], u32), right: (&[u32], u32), keep: Keep) -> Ve
 }
 
 /// Looks for a word in a document.
-pub(super) fn find_word(document: &TsVector, node: &Node, is_placed: bool) -> (Answer, Vec<u32>) {
-    let Node::Word { word, weights, is_prefix } = node else { return (Answer::No, Vec::new()) };
+pub(super) fn find_word(document: &TsVector, node: &Node, is_placed: bool) -> (Ternary, Vec<u32>) {
+    let Node::Word { word, weights, is_prefix } = node else { return (Ternary::No, Vec::new()) };
     let check = |lexeme: &Lexeme| check_lexeme(lexeme, *weights, is_placed);
     if !is_prefix {
-        return document.find(word).map_or((Answer::No, Vec::new()), check);
+        return document.find(word).map_or((Ternary::No, Vec::new()), check);
     }
 
     // All lexemes with this beginning together are the word.
-    let mut whole = (Answer::No, Vec::new());
+    let mut whole = (Ternary::No, Vec::new());
     for (answer, ends) in document.with_prefix(word).map(check) {
         // One lexeme without positions makes those of the others useless.
-        if is_placed && answer == Answer::Maybe {
-            return (Answer::Maybe, Vec::new());
+        if is_placed && answer == Ternary::Maybe {
+            return (Ternary::Maybe, Vec::new());
         }
         whole.0 = whole.0.max(answer);
         whole.1.extend(ends);
@@ -218,20 +218,20 @@ pub(super) fn find_word(document: &TsVector, node: &Node, is_placed: bool) -> (A
     whole
 }
 
-fn check_lexeme(lexeme: &Lexeme, weights: u8, is_placed: bool) -> (Answer, Vec<u32>) {
+fn check_lexeme(lexeme: &Lexeme, weights: u8, is_placed: bool) -> (Ternary, Vec<u32>) {
     if weights == 0 && !is_placed {
         // Any place will do, so the word alone is enough.
-        return (Answer::Yes, Vec::new());
+        return (Ternary::Yes, Vec::new());
     }
     // Weights are kept with positions. Where there are none, only the word counts.
     if lexeme.positions.is_empty() {
-        return (if is_placed { Answer::Maybe } else { Answer::Yes }, Vec::new());
+        return (if is_placed { Ternary::Maybe } else { Ternary::Yes }, Vec::new());
     }
 
     let counts = |weight: Weight| weights == 0 || weights & weight.bit() != 0;
     let found = lexeme.positions.iter().filter(|position| counts(position.weight));
     let ends: Vec<u32> = found.map(|position| u32::from(position.at)).collect();
-    (if ends.is_empty() { Answer::No } else { Answer::Yes }, ends)
+    (if ends.is_empty() { Ternary::No } else { Ternary::Yes }, ends)
 }
 
 fn is_match(document: &TsVector, query: &Datum) -> SqlResult<Datum> {

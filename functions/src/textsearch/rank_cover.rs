@@ -1,6 +1,6 @@
 //! `ts_rank_cd`: ranks by covers, the shortest pieces of a document that fit the query.
 
-use super::matching::{Answer, holds};
+use super::matching::{Ternary, holds};
 use super::rank::{Weights, found, length, normalization};
 use std::collections::HashMap;
 use types::textsearch::{Lexeme, Node, Position, TsVector};
@@ -94,7 +94,7 @@ impl<'a> Words<'a> {
             let from = places.partition_point(|at| *at < first);
             let to = places.partition_point(|at| *at <= last);
             if from == to {
-                return (Answer::No, Vec::new());
+                return (Ternary::No, Vec::new());
             }
 
             let mut ends = Vec::new();
@@ -105,7 +105,7 @@ impl<'a> Words<'a> {
                 // Several lexemes may stand at one position.
                 ends.dedup();
             }
-            (Answer::Yes, ends)
+            (Ternary::Yes, ends)
         })
     }
 

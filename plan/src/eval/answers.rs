@@ -5,7 +5,7 @@
 use super::hash_key;
 use super::subquery_rows::SubqueryRows;
 use crate::physical::Awaited;
-use functions::{NoEnv, is_huge, run_apart};
+use functions::{NoEnv, is_huge, offload};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
@@ -161,5 +161,5 @@ fn encoded(args: &[Datum]) -> SqlResult<Vec<u8>> {
 
     // A digest stands for huge values, as in the keys of hash tables.
     let args = args.to_vec();
-    run_apart(&NoEnv, move || Ok(hash_key::digest(&encode(&args)).to_vec()))
+    offload(&NoEnv, move || Ok(hash_key::digest(&encode(&args)).to_vec()))
 }

@@ -7,7 +7,7 @@ use super::Env;
 use crate::expr::Callee;
 use functions::{
     Effort, EvalContext, Function, FunctionEnv, NoEnv, SetRows, Volatility, effort,
-    may_run_user_code, reserve_call, run_apart,
+    may_run_user_code, offload, reserve_call,
 };
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType};
@@ -62,11 +62,11 @@ fn call<T: Send + 'static>(
     env.check_interrupted()?;
     let reserved = reserve_call(callee.name(), values)?;
 
-    let session = (effort == Effort::Large).then(|| session_apart(callee, ty, env)).flatten();
+    let session = (effort == Effort::Large).then(|| offloaded_session(callee, ty, env)).flatten();
     let Some(session) = session else { return code(values, &env.context().typed(types, ty)) };
 
     let (values, types, settings) = (values.to_vec(), types.to_vec(), env.settings.clone());
-    run_apart(env.functions, move || {
+    offload(env.functions, move || {
         // The call may outlast its statement.
         let _reserved = reserved;
         code(&values, &EvalContext::new(&settings, &*session).typed(&types, ty))
@@ -75,7 +75,7 @@ fn call<T: Send + 'static>(
 
 /// What a call sees of the session on another thread. `None` if it could change the session after
 /// its statement has ended.
-fn session_apart(callee: Callee, ty: SqlType, env: &Env<'_>) -> Option<Arc<dyn FunctionEnv>> {
+fn offloaded_session(callee: Callee, ty: SqlType, env: &Env<'_>) -> Option<Arc<dyn FunctionEnv>> {
     match callee.volatility() {
         Volatility::Immutable => Some(Arc::new(NoEnv)),
         Volatility::Stable if !may_run_user_code(ty) => Some(env.functions.for_other_thread()),

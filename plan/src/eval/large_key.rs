@@ -1,6 +1,6 @@
 //! Keys of large values. Encoding one takes long, and a cancelled statement must not wait for it.
 
-use functions::{NoEnv, change_apart, is_large, waiter_interrupted};
+use functions::{NoEnv, is_large, offload_change, waiter_interrupted};
 use types::{Datum, SqlResult};
 
 /// A whole batch of shorter keys is encoded within some milliseconds.
@@ -15,7 +15,7 @@ pub fn put(
 ) -> SqlResult<()> {
     if is_large(value) {
         let value = value.clone();
-        return change_apart(&NoEnv, out, move |out| {
+        return offload_change(&NoEnv, out, move |out| {
             let _reserved = types::memory::reserve_output([&value])?;
             encode(&value, out);
             Ok(())

@@ -6,7 +6,7 @@ use super::values::{integer, is_integer};
 use super::{Env, batch, hash_key, kernel};
 use crate::expr::{Expr, ExprKind};
 use functions::vector::{Typed, Vector};
-use functions::{NoEnv, Operator, run_apart};
+use functions::{NoEnv, Operator, offload};
 use parking_lot::Mutex;
 use rustc_hash::FxHashSet;
 use std::collections::VecDeque;
@@ -57,7 +57,7 @@ impl SearchedArrays {
         let (ty, array) = (op.right, array.clone());
         let members = Arc::new(match array.values.len() < HUGE_ELEMENTS {
             true => Members::new(ty, &array)?,
-            false => run_apart(&NoEnv, move || Members::new(ty, &array))?,
+            false => offload(&NoEnv, move || Members::new(ty, &array))?,
         });
 
         // The array that was added first makes room.

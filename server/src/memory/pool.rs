@@ -6,7 +6,7 @@
 use super::Work;
 use super::account::{Account, Reserved};
 use super::system::{Purge, Usage};
-use crate::turns::beside_tasks;
+use crate::time_slices::beside_tasks;
 use base::memory::{OutOfMemory, SMALL_BYTES};
 use parking_lot::Mutex;
 use std::cmp::Reverse;

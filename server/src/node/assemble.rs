@@ -13,7 +13,7 @@ use super::transport::NodeTransport;
 use super::{Foundation, Node, RETRY, plugs};
 use crate::cli::Role;
 use crate::exit::Failure;
-use crate::turns::in_turns;
+use crate::time_slices::in_time_slices;
 use base::{NodeId, Transport};
 use executor::pushdown::FragmentHost;
 use rpc::{Pool, RpcConfig};
@@ -158,7 +158,7 @@ impl Foundation {
         }
 
         let broadcast = Arc::new(Broadcast::new(peers.clone(), client.clone()));
-        let engine = SqlEngine::new(sql::session::EngineEnv {
+        let engine = SqlEngine::new(sql::EngineEnv {
             client: client.clone(),
             clock: self.clock.clone(),
             node,
@@ -189,8 +189,8 @@ impl Foundation {
             tokio::spawn(engine.clone().keep_lease());
         }
 
-        // Garbage collection and statistics may compute for long, so they run in turns.
-        tokio::spawn(in_turns(gc::collect(
+        // Garbage collection and statistics may compute for long, so they run in time slices.
+        tokio::spawn(in_time_slices(gc::collect(
             node.id,
             node.store.clone(),
             node.client.clone(),
@@ -202,7 +202,7 @@ impl Foundation {
 
         // With `analyze_every_s = 0`, ANALYZE runs only when a client asks for it.
         if let Some(engine) = node.engine.clone().filter(|_| !pause.is_zero()) {
-            tokio::spawn(in_turns(statistics::keep(engine, self.clock.clone(), pause)));
+            tokio::spawn(in_time_slices(statistics::keep(engine, self.clock.clone(), pause)));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The real clock, behind [`base::Clock`].
 
 use crate::memory::Job;
-use crate::turns::{self, in_long_turns, in_turns};
+use crate::time_slices::{self, in_long_time_slices, in_time_slices};
 use base::{BoxFuture, Clock, MonoTime};
 use rustix::time::{ClockId, clock_gettime};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -47,15 +47,15 @@ impl Clock for RealClock {
     }
 
     fn spawn(&self, future: BoxFuture<'static, ()>) {
-        self.runtime.spawn(in_turns(future));
+        self.runtime.spawn(in_time_slices(future));
     }
 
     fn spawn_long(&self, future: BoxFuture<'static, ()>) {
-        self.runtime.spawn(in_long_turns(Job::new().run(future)));
+        self.runtime.spawn(in_long_time_slices(Job::new().run(future)));
     }
 
-    fn is_turn_over(&self) -> bool {
-        turns::is_over()
+    fn is_time_slice_over(&self) -> bool {
+        time_slices::is_over()
     }
 
     fn compute(&self, work: Box<dyn FnOnce() + Send>) {

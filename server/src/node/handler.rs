@@ -4,7 +4,7 @@ use super::admit::Admission;
 use super::control::{ControlRequest, ControlResponse};
 use super::peers::Peers;
 use super::transport::NodeTransport;
-use crate::turns::{PageCost, in_turns};
+use crate::time_slices::{PageCost, in_time_slices};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
@@ -62,7 +62,7 @@ impl Handler for NodeHandler {
         let is_scan = matches!(request.body, RangeOp::Scan(_));
         let work = services.transport.local_range(request);
         if !is_scan {
-            return Box::pin(in_turns(work));
+            return Box::pin(in_time_slices(work));
         }
         let pages = self.pages.clone();
         Box::pin(async move { pages.run(work).await })

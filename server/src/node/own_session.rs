@@ -1,8 +1,7 @@
 //! An SQL session of the process itself, for what is easiest to carry out in SQL: some requests of the
 //! command line, and ANALYZE.
 
-use sql::Engine;
-use sql::session::{ConnectParams, CopyFormat, CopyInput, Field, Format, RowSink};
+use sql::{ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, RowSink};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 

@@ -1,6 +1,6 @@
 //! Temporary files of statements, in the folder `temp` of the data directory.
 
-use crate::turns;
+use crate::time_slices;
 use base::BoxFuture;
 use executor::spill::{TempFile, TempSpace};
 use rustix::io::Errno;
@@ -105,7 +105,7 @@ impl TempFile for OpenFile {
 
         // Mostly the bytes are in memory still, and a change of threads would cost more than they do. A write
         // may have to wait for the disk longer than a cancelled statement should.
-        match turns::is_own_thread() {
+        match time_slices::is_own_thread() {
             true => Box::pin(ready(read())),
             false => apart(&self.runtime, read),
         }

@@ -13,8 +13,8 @@
 
 use super::client::Client;
 use super::listener::PgServer;
-use sql::session::md5;
-use sql::session::scram::{Exchange, Failure, MECHANISM};
+use sql::auth::md5;
+use sql::auth::scram::{Exchange, Failure, MECHANISM};
 use wire::{ErrorFields, FrontendEvent, SaslInitial, Severity, Startup};
 
 /// SQLSTATE of a wrong password.

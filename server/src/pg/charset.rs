@@ -1,7 +1,7 @@
 //! The character set of a client, as `client_encoding` names it.
 
 use super::client::Client;
-use sql::session::Charset;
+use sql::Charset;
 use std::sync::Arc;
 
 /// What the protocol needs of a character set.

@@ -2,11 +2,11 @@
 
 use super::keepalive::Keepalive;
 use super::presence::Presence;
-use crate::turns::beside_tasks;
+use crate::time_slices::beside_tasks;
 use base::memory::OutOfMemory;
 use bytes::BufMut;
 use socket2::SockRef;
-use sql::session::{Charset, Field, Format, TcpSettings};
+use sql::{Charset, Field, Format, TcpSettings};
 use std::io;
 use std::net::{Shutdown, SocketAddr};
 use std::sync::Arc;

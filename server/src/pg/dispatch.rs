@@ -2,7 +2,7 @@
 
 use super::client::Client;
 use super::errors;
-use sql::session::{BindParams, Format, Session, TxnStatus};
+use sql::{BindParams, Format, Session, TxnStatus};
 use types::{SqlError, SqlResult};
 use wire::frontend::{Bind, Params};
 use wire::{FrontendEvent, Target, TransactionStatus};

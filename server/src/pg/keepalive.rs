@@ -2,7 +2,7 @@
 //! locks and its slot for ever.
 
 use socket2::{SockRef, TcpKeepalive};
-use sql::session::TcpSettings;
+use sql::TcpSettings;
 use std::io;
 use std::time::Duration;
 use tokio::net::TcpStream;

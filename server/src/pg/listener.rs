@@ -24,7 +24,7 @@ pub(crate) struct PgServer {
     pub(super) metrics: Arc<Metrics>,
     pub(super) trust: Trust,
     pub(super) auth: Auth,
-    /// A secret of the process: see [`sql::session::scram::Exchange::begin`].
+    /// A secret of the process: see [`sql::auth::scram::Exchange::begin`].
     pub(super) seed: [u8; 32],
     /// The setting, or less if the process may not open as many files.
     pub(super) max_connections: u32,

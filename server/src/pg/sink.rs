@@ -4,7 +4,7 @@ use super::client::{Client, Shape};
 use super::errors;
 use super::value::{self, Form};
 use plan::Batch;
-use sql::session::{Charset, CopyFormat, CopyInput, Field, Format, Returned, RowSink};
+use sql::{Charset, CopyFormat, CopyInput, Field, Format, Returned, RowSink};
 use std::borrow::Cow;
 use std::sync::Arc;
 use types::memory::OutOfMemory;

@@ -1,8 +1,8 @@
 //! The bytes of a value as a client reads them.
 
 use bytes::BytesMut;
-use functions::{NoEnv, copy_in_parts, run_apart};
-use sql::session::{Charset, Format};
+use functions::{NoEnv, copy_in_parts, offload};
+use sql::{Charset, Format};
 use std::borrow::Cow;
 use types::{Datum, Settings, SqlResult, SqlType};
 use wire::RowWriter;
@@ -59,7 +59,7 @@ pub(super) fn put_large(
     writer: &mut RowWriter<'_>,
 ) -> SqlResult<()> {
     let settings = settings.clone();
-    let bytes = run_apart(&NoEnv, move || {
+    let bytes = offload(&NoEnv, move || {
         let _reserved = types::memory::reserve_output([&value])?;
         let (mut text, mut binary) = (String::new(), Vec::new());
         Ok(match encode(&value, form, &settings, (&mut text, &mut binary))? {

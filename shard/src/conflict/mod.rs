@@ -51,7 +51,7 @@ pub(crate) enum Purpose {
 
 /// The meaning of an intent for a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Meaning {
+pub(crate) enum IntentVisibility {
     /// The read does not see it.
     Ignore,
     /// The read sees it like a version.

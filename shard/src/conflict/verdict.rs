@@ -1,6 +1,6 @@
 //! What a request has learned of other transactions, and what their intents mean to it.
 
-use crate::conflict::{Conflicts, Meaning};
+use crate::conflict::{Conflicts, IntentVisibility};
 use base::{Timestamp, TxnId};
 
 /// The known state of a transaction.
@@ -22,21 +22,23 @@ impl Conflicts {
         intent_ts: Timestamp,
         at: Timestamp,
         own: Option<TxnId>,
-    ) -> Meaning {
+    ) -> IntentVisibility {
         if own == Some(txn) {
-            return Meaning::Visible;
+            return IntentVisibility::Visible;
         }
 
         // The transaction commits at or above its intent, so a read below it sees nothing of it.
         if intent_ts > at {
-            return Meaning::Ignore;
+            return IntentVisibility::Ignore;
         }
         match self.verdict(txn) {
-            Some(Verdict::Committed(ts)) if intent_ts <= ts && ts <= at => Meaning::Visible,
-            Some(Verdict::Committed(_) | Verdict::Aborted) => Meaning::Ignore,
+            Some(Verdict::Committed(ts)) if intent_ts <= ts && ts <= at => {
+                IntentVisibility::Visible
+            }
+            Some(Verdict::Committed(_) | Verdict::Aborted) => IntentVisibility::Ignore,
             // The transaction may only commit above `ts`, so this read need not wait for it.
-            Some(Verdict::Above(ts)) if at <= ts => Meaning::Ignore,
-            Some(Verdict::Above(_)) | None => Meaning::Unknown,
+            Some(Verdict::Above(ts)) if at <= ts => IntentVisibility::Ignore,
+            Some(Verdict::Above(_)) | None => IntentVisibility::Unknown,
         }
     }
 

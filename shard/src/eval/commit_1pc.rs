@@ -8,7 +8,7 @@
 //! is marked as finished.
 
 use super::latched::Latched;
-use super::write::{self, Chosen, Newest};
+use super::write::{self, Newest, TimestampChoice};
 use super::{foreign_locks, lock_marks};
 use crate::call::{Call, View};
 use crate::command::effects::Effects;
@@ -61,7 +61,7 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
     loop {
         let term = call.leading().await?;
 
-        let latch = call.replica.sequencer.write(latched.touch(), request.commit_ts).await;
+        let latch = call.replica.sequencer.write(latched.latch_spans(), request.commit_ts).await;
         let view = call.pin(term).await?;
 
         match evaluate(call, &view, request)? {
@@ -82,8 +82,8 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
 
                 let Commit1PcRequest { commit_ts, exact, deadline, .. } = *request;
                 let ts = match write::choose(call, commit_ts, floor, exact, deadline).await? {
-                    Chosen::Take(ts) => ts,
-                    Chosen::TooLate(ts) => return Ok(Commit1PcResponse::TooLate(ts)),
+                    TimestampChoice::Take(ts) => ts,
+                    TimestampChoice::TooLate(ts) => return Ok(Commit1PcResponse::TooLate(ts)),
                 };
                 assert!(ts > floor, "a commit at {ts} would change what was read at {floor}");
 
@@ -111,7 +111,7 @@ async fn done_before(
     let term = call.leading().await?;
 
     // The first attempt may still be running.
-    call.replica.sequencer.settle(latched.touch(), Timestamp::MAX).await;
+    call.replica.sequencer.settle(latched.latch_spans(), Timestamp::MAX).await;
 
     let view = call.pin(term).await?;
     view.check_keys(request.writes.iter().map(|write| &write.key))?;

@@ -11,7 +11,7 @@ use super::resolve;
 use crate::call::{Call, View};
 use crate::command::proposal::{Plan, Unlock, replicate};
 use crate::replica::record_slot;
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::TxnStatus;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest, EndTxnResponse};
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
@@ -32,7 +32,7 @@ pub(super) async fn run(call: &Call, request: EndTxnRequest) -> KvResult<EndTxnR
     touched.push(slot.clone());
 
     let term = call.leading().await?;
-    let latch = call.replica.sequencer.write(Touch::keys(&touched), Timestamp::MAX).await;
+    let latch = call.replica.sequencer.write(LatchSpans::keys(&touched), Timestamp::MAX).await;
     let view = call.pin(term).await?;
     view.check_keys([&request.anchor.anchor])?;
 

@@ -10,10 +10,10 @@
 //!
 //! So the rows come from this node, and the leader handles only two short messages.
 
-use super::read::{Sight, check_safe_point};
+use super::read::{ReadView, check_safe_point};
 use crate::call::{Call, cut};
 use crate::conflict::{Conflicts, Outcome, Purpose};
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::refresh::RefreshRequest;
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
@@ -28,10 +28,10 @@ const PROGRESS_PAUSE: Duration = Duration::from_millis(50);
 pub(super) async fn read<T>(
     call: &Call,
     at: Timestamp,
-    touch: Touch<'_>,
-    evaluate: impl Fn(&Sight<'_>) -> KvResult<Outcome<T>>,
+    latch_spans: LatchSpans<'_>,
+    evaluate: impl Fn(&ReadView<'_>) -> KvResult<Outcome<T>>,
 ) -> KvResult<(T, Timestamp)> {
-    let spans = spans(call, touch)?;
+    let spans = spans(call, latch_spans)?;
     let mut conflicts = Conflicts::of_read(call);
     loop {
         let leader = match call.replica.replication.leader() {
@@ -44,9 +44,9 @@ pub(super) async fn read<T>(
 
         let view = call.pin_applied()?;
         check_safe_point(call, at)?;
-        let sight = Sight { view: &view, at, own: call.txn, conflicts: &conflicts };
+        let read_view = ReadView { view: &view, at, own: call.txn, conflicts: &conflicts };
 
-        match evaluate(&sight)? {
+        match evaluate(&read_view)? {
             Outcome::Done(value) => return Ok((value, at)),
             Outcome::Blocked(intents) => {
                 drop(view);
@@ -71,10 +71,10 @@ async fn announce(call: &Call, leader: NodeId, spans: Vec<Span>, at: Timestamp) 
 }
 
 /// The touched keys as spans within the range.
-fn spans(call: &Call, touch: Touch<'_>) -> KvResult<Vec<Span>> {
+fn spans(call: &Call, latch_spans: LatchSpans<'_>) -> KvResult<Vec<Span>> {
     let descriptor = call.descriptor()?;
-    let keys = touch.keys.iter().map(|key| Span::point(key.clone()));
-    keys.chain(touch.spans.iter().cloned()).map(|span| cut(&descriptor, &span)).collect()
+    let keys = latch_spans.keys.iter().map(|key| Span::point(key.clone()));
+    keys.chain(latch_spans.spans.iter().cloned()).map(|span| cut(&descriptor, &span)).collect()
 }
 
 /// Sends a request to the leader's replica of this range.

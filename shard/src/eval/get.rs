@@ -1,10 +1,10 @@
 //! Reads the values under some keys. Touches the keys, as a read.
 
 use super::overlay::Overlay;
-use super::read::{self, Sight, check_safe_point, timestamp};
+use super::read::{self, ReadView, check_safe_point, timestamp};
 use crate::call::Call;
 use crate::conflict::{Conflicts, Outcome};
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::KvResult;
 use base::api::ReadAt;
 use base::api::get::{GetRequest, GetResponse};
@@ -16,8 +16,8 @@ type Values = Vec<Option<Blob>>;
 
 pub(super) async fn run(call: &Call, request: GetRequest) -> KvResult<GetResponse> {
     let GetRequest { keys, at } = request;
-    let look = |sight: &Sight<'_>| evaluate(sight, &keys);
-    let (values, read_ts) = read::read(call, at, Touch::keys(&keys), look).await?;
+    let look = |read_view: &ReadView<'_>| evaluate(read_view, &keys);
+    let (values, read_ts) = read::read(call, at, LatchSpans::keys(&keys), look).await?;
     Ok(GetResponse { values, read_ts })
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn try_now(call: &Call, request: &GetRequest) -> Option<KvResult<GetR
     let at = timestamp(call, request.at, term)?;
 
     // Record the read before the state is pinned. Then no write can go below it unseen.
-    if !call.replica.sequencer.try_read(Touch::keys(&request.keys), at, None) {
+    if !call.replica.sequencer.try_read(LatchSpans::keys(&request.keys), at, None) {
         return None;
     }
 
@@ -48,8 +48,8 @@ pub(crate) fn try_now(call: &Call, request: &GetRequest) -> Option<KvResult<GetR
     }
 
     let conflicts = Conflicts::default();
-    let sight = Sight { view: &view, at, own: call.txn, conflicts: &conflicts };
-    match evaluate(&sight, &request.keys) {
+    let read_view = ReadView { view: &view, at, own: call.txn, conflicts: &conflicts };
+    match evaluate(&read_view, &request.keys) {
         Ok(Outcome::Done(values)) => {
             call.replica.reads.fetch_add(1, Ordering::Relaxed);
             Some(Ok(GetResponse { values, read_ts: at }))
@@ -60,14 +60,14 @@ pub(crate) fn try_now(call: &Call, request: &GetRequest) -> Option<KvResult<GetR
 }
 
 /// Reads the keys on one state of the data. Own intents and committed ones count like versions.
-fn evaluate(sight: &Sight<'_>, keys: &[base::Key]) -> KvResult<Outcome<Values>> {
-    sight.view.check_keys(keys)?;
-    let mut reader = mvcc::Reader::new(&sight.view.snapshot);
+fn evaluate(read_view: &ReadView<'_>, keys: &[base::Key]) -> KvResult<Outcome<Values>> {
+    read_view.view.check_keys(keys)?;
+    let mut reader = mvcc::Reader::new(&read_view.view.snapshot);
     let mut values = Vec::with_capacity(keys.len());
     let mut blocked = Vec::new();
 
     for key in keys {
-        let mut overlay = Overlay::of_key(sight, key)?;
+        let mut overlay = Overlay::of_key(read_view, key)?;
 
         // The search goes on, so that all blocking intents are settled together.
         blocked.append(&mut overlay.blocked);
@@ -75,7 +75,7 @@ fn evaluate(sight: &Sight<'_>, keys: &[base::Key]) -> KvResult<Outcome<Values>> 
         // What a visible intent writes replaces the stored version.
         let value = match overlay.written.is_empty() {
             false => overlay.written.value(0).map(|value| value.to_vec().into()),
-            true => reader.get(key, sight.at)?.and_then(|v| v.value).map(Blob),
+            true => reader.get(key, read_view.at)?.and_then(|v| v.value).map(Blob),
         };
         values.push(value);
     }

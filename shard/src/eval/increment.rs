@@ -4,12 +4,12 @@
 //! advances, and values would be handed out again. An advance may be repeated: it only leaves a
 //! gap.
 
-use super::write::{self, Chosen};
+use super::write::{self, TimestampChoice};
 use crate::call::{Call, View};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
 use crate::conflict::{Conflicts, Purpose};
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::increment::{Counter, IncrementOp, IncrementRequest, IncrementResponse};
 use base::{Key, KvError, KvResult, Timestamp};
 use storage::mvcc::{self, Intent, Version};
@@ -21,7 +21,7 @@ pub(super) async fn run(call: &Call, request: IncrementRequest) -> KvResult<Incr
     loop {
         let term = call.leading().await?;
 
-        let latch = call.replica.sequencer.write(Touch::keys(&keys), ts).await;
+        let latch = call.replica.sequencer.write(LatchSpans::keys(&keys), ts).await;
         let view = call.pin(term).await?;
         let key = &keys[0];
         view.check_keys([key])?;
@@ -50,7 +50,9 @@ pub(super) async fn run(call: &Call, request: IncrementRequest) -> KvResult<Incr
         // Like every write, the new version must lie above all reads and versions of its key.
         let newest_ts = newest.map(|version| version.ts).unwrap_or_default();
         let floor = newest_ts.max(call.replica.sequencer.floor([key], call.txn));
-        let Chosen::Take(at) = write::choose(call, ts, floor, false, Timestamp::MAX).await? else {
+        let TimestampChoice::Take(at) =
+            write::choose(call, ts, floor, false, Timestamp::MAX).await?
+        else {
             return Err(KvError::Fatal("an increment takes any timestamp".into()));
         };
 

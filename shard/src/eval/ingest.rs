@@ -1,12 +1,12 @@
 //! Writes rows without conditions, for bulk loads. Touches their keys.
 
-use super::write::{self, Chosen};
+use super::write::{self, TimestampChoice};
 use crate::admission::{admit, bytes_of};
 use crate::call::Call;
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
 use crate::conflict::{Conflicts, Purpose};
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::snapshot::IngestRequest;
 use base::api::{Write, WriteCondition, WriteOp};
 use base::{Key, KvError, KvResult, Timestamp};
@@ -27,7 +27,7 @@ pub(super) async fn run(call: &Call, request: IngestRequest) -> KvResult<()> {
     loop {
         let term = call.leading().await?;
 
-        let latch = call.replica.sequencer.write(Touch::keys(&keys), ts).await;
+        let latch = call.replica.sequencer.write(LatchSpans::keys(&keys), ts).await;
         let view = call.pin(term).await?;
         view.check_keys(&keys)?;
 
@@ -44,7 +44,9 @@ pub(super) async fn run(call: &Call, request: IngestRequest) -> KvResult<()> {
         let newest = newest.into_iter().flatten().map(|version| version.ts).max();
         let floor = call.replica.sequencer.floor(&keys, call.txn).max(newest.unwrap_or_default());
 
-        let Chosen::Take(at) = write::choose(call, ts, floor, false, Timestamp::MAX).await? else {
+        let TimestampChoice::Take(at) =
+            write::choose(call, ts, floor, false, Timestamp::MAX).await?
+        else {
             return Err(KvError::Fatal("an ingest takes any timestamp".into()));
         };
 

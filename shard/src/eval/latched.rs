@@ -1,6 +1,6 @@
 //! The keys that a write latches.
 
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::Write;
 use base::{Key, Span};
 
@@ -40,7 +40,7 @@ impl Latched {
         }
     }
 
-    pub(super) fn touch(&self) -> Touch<'_> {
-        Touch { keys: &self.keys, spans: &self.spans }
+    pub(super) fn latch_spans(&self) -> LatchSpans<'_> {
+        LatchSpans { keys: &self.keys, spans: &self.spans }
     }
 }

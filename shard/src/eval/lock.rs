@@ -14,7 +14,7 @@ use crate::call::{Call, View};
 use crate::conflict::{Conflicts, Purpose};
 use crate::locks::probe::{has_ended, release_ended};
 use crate::locks::wait::Taken;
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::lock::{LockRequest, LockResponse, LockWait, LockedValue};
 use base::{Key, KvError, KvResult, Timestamp, TxnId};
 use futures::future::{Either, select};
@@ -50,7 +50,7 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
     loop {
         let wanted = wanted(keys, &claims);
         let since = call.replica.locks().moment();
-        call.replica.sequencer.settle(Touch::keys(&wanted), Timestamp::MAX).await;
+        call.replica.sequencer.settle(LatchSpans::keys(&wanted), Timestamp::MAX).await;
         let view = call.pin(term).await?;
 
         let blocked = foreign_intents(&view, &wanted, txn)?;
@@ -159,7 +159,7 @@ async fn is_empty(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
         return Ok(false);
     }
 
-    let touch = Touch::keys(std::slice::from_ref(key));
+    let touch = LatchSpans::keys(std::slice::from_ref(key));
     call.replica.sequencer.settle(touch, Timestamp::MAX).await;
 
     let view = call.pin(term).await?;

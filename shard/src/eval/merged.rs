@@ -1,6 +1,6 @@
 //! Rows as a read sees them where there are intents: stored versions, and what visible intents write.
 
-use super::written::Written;
+use super::intent_rows::IntentRows;
 use base::{KvResult, StoredRows};
 use std::cmp::Ordering;
 use std::ops::{ControlFlow, Range};
@@ -13,7 +13,7 @@ const AT_ONCE_MIN: usize = 16;
 /// replaces the stored rows.
 pub(super) fn feed(
     mut scan: Scan,
-    written: &Written,
+    written: &IntentRows,
     reverse: bool,
     sink: &mut impl RowSink,
 ) -> KvResult<()> {
@@ -32,7 +32,7 @@ pub(super) fn feed(
 
 /// Takes the stored rows and hands on all of them.
 struct Merge<'a, S> {
-    written: &'a Written,
+    written: &'a IntentRows,
     /// The first written row that was not handed on.
     next: usize,
     reverse: bool,
@@ -141,7 +141,7 @@ mod tests {
     }
 
     /// Gives stored rows to a merge as a scan does, many at once or one by one.
-    fn scan(stored: &Written, at_once: usize, merge: &mut Merge<'_, Taken>) -> ControlFlow<()> {
+    fn scan(stored: &IntentRows, at_once: usize, merge: &mut Merge<'_, Taken>) -> ControlFlow<()> {
         let mut next = 0;
         while next < stored.len() {
             let rows = stored.live(next, stored.len().min(next + at_once));
@@ -155,8 +155,8 @@ mod tests {
         merge.write_up_to(merge.written.len())
     }
 
-    fn written(rows: &[(Vec<u8>, Option<Vec<u8>>)]) -> Written {
-        let mut written = Written::default();
+    fn written(rows: &[(Vec<u8>, Option<Vec<u8>>)]) -> IntentRows {
+        let mut written = IntentRows::default();
         rows.iter().for_each(|(key, value)| written.push(key, value.as_deref()));
         written
     }

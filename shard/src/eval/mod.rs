@@ -23,6 +23,7 @@ mod gc;
 pub(crate) mod get;
 mod increment;
 mod ingest;
+mod intent_rows;
 mod latched;
 mod lock;
 mod lock_marks;
@@ -45,7 +46,6 @@ pub(crate) mod stats;
 mod transfer_leader;
 mod unlock;
 mod write;
-mod written;
 
 use crate::call::Call;
 use base::api::{RangeOp, RangeResponse as Answer};

@@ -1,12 +1,12 @@
 //! The intents that a read must take into account: those of its own transaction, and those of other
 //! transactions that are committed but not resolved yet.
 
-use super::read::Sight;
-use super::written::Written;
-use crate::conflict::Meaning;
+use super::intent_rows::IntentRows;
+use super::read::ReadView;
+use crate::conflict::IntentVisibility;
 use base::{Key, KvResult, Span};
 use std::ops::ControlFlow;
-use storage::mvcc::{self, Intent, IntentRun, IntentSink, RawIntent, RawOp, Way};
+use storage::mvcc::{self, Intent, IntentRun, IntentSink, RawIntent, RawOp, ScanMode};
 
 /// Most intents that one page of a scan reads.
 const INTENTS_MAX: usize = 16_384;
@@ -19,7 +19,7 @@ const BLOCKED_MAX: usize = 256;
 #[derive(Default)]
 pub(super) struct Overlay {
     /// The rows that visible intents write, in the order of the scan.
-    pub(super) written: Written,
+    pub(super) written: IntentRows,
     /// Intents of transactions whose state is not known, without their values.
     pub(super) blocked: Vec<(Key, Intent)>,
     /// Set if there were too many intents: the first one that was not read, in the order of the scan.
@@ -29,39 +29,39 @@ pub(super) struct Overlay {
 impl Overlay {
     /// Reads the intents in a span, until they have about `bytes_max` bytes or `rows_max` are visible.
     pub(super) fn of_span(
-        sight: &Sight<'_>,
+        read_view: &ReadView<'_>,
         span: &Span,
-        way: Way,
+        mode: ScanMode,
         (rows_max, bytes_max): (u64, usize),
     ) -> KvResult<Overlay> {
         let mut overlay = Overlay::default();
-        if sight.view.is_free_of_intents {
+        if read_view.view.is_free_of_intents {
             return Ok(overlay);
         }
 
         let mut gather =
-            Gather { sight, overlay: &mut overlay, count: 0, bytes: 0, rows_max, bytes_max };
-        let rest = mvcc::feed_intents(&sight.view.snapshot, span, way, &mut gather)?;
+            Gather { read_view, overlay: &mut overlay, count: 0, bytes: 0, rows_max, bytes_max };
+        let rest = mvcc::feed_intents(&read_view.view.snapshot, span, mode, &mut gather)?;
         Ok(Overlay { rest, ..overlay })
     }
 
     /// Reads the intent under one key.
-    pub(super) fn of_key(sight: &Sight<'_>, key: &Key) -> KvResult<Overlay> {
+    pub(super) fn of_key(read_view: &ReadView<'_>, key: &Key) -> KvResult<Overlay> {
         let mut overlay = Overlay::default();
-        if !sight.view.is_free_of_intents
-            && let Some(intent) = mvcc::intent(&sight.view.snapshot, key)?
+        if !read_view.view.is_free_of_intents
+            && let Some(intent) = mvcc::intent(&read_view.view.snapshot, key)?
         {
-            overlay.add(sight, key, RawIntent::of(&intent));
+            overlay.add(read_view, key, RawIntent::of(&intent));
         }
         Ok(overlay)
     }
 
     /// Adds the effect of one intent.
-    fn add(&mut self, sight: &Sight<'_>, key: &[u8], intent: RawIntent<'_>) {
-        match sight.meaning(intent) {
-            Meaning::Ignore => {}
-            Meaning::Unknown => self.blocked.push((Key::copy_from(key), intent.to_bare())),
-            Meaning::Visible => match intent.op {
+    fn add(&mut self, read_view: &ReadView<'_>, key: &[u8], intent: RawIntent<'_>) {
+        match read_view.meaning(intent) {
+            IntentVisibility::Ignore => {}
+            IntentVisibility::Unknown => self.blocked.push((Key::copy_from(key), intent.to_bare())),
+            IntentVisibility::Visible => match intent.op {
                 RawOp::Put(value) => self.written.push(key, Some(value)),
                 RawOp::Delete => self.written.push(key, None),
                 // The transaction has only locked the row, so its stored version stays visible.
@@ -73,7 +73,7 @@ impl Overlay {
 
 /// Gathers the intents of a span.
 struct Gather<'a> {
-    sight: &'a Sight<'a>,
+    read_view: &'a ReadView<'a>,
     overlay: &'a mut Overlay,
     /// Intents so far, and the bytes that were copied from them.
     count: usize,
@@ -101,24 +101,24 @@ impl IntentSink for Gather<'_> {
         }
         self.count += 1;
         self.bytes += key.len() + intent.value_len();
-        self.overlay.add(self.sight, key, intent);
+        self.overlay.add(self.read_view, key, intent);
         ControlFlow::Continue(())
     }
 
     fn run(&mut self, mut run: IntentRun) -> usize {
         // What is unreadable is reported when its turn comes.
         let Ok(first) = run.first() else { return 0 };
-        let meaning = self.sight.meaning(first);
+        let meaning = self.read_view.meaning(first);
 
         // The keys are needed to ask about an unknown transaction.
         run.truncate(self.room());
-        if run.is_empty() || meaning == Meaning::Unknown {
+        if run.is_empty() || meaning == IntentVisibility::Unknown {
             return 0;
         }
 
         let taken = run.len();
         self.count += taken;
-        if meaning == Meaning::Visible {
+        if meaning == IntentVisibility::Visible {
             self.overlay.written.push_run(run);
         }
         taken

@@ -3,15 +3,15 @@
 
 use super::merged;
 use super::overlay::Overlay;
-use super::read::{self, Sight};
+use super::read::{self, ReadView};
 use crate::call::{Call, cut};
 use crate::conflict::Outcome;
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::probe::{ProbeRequest, ProbeResponse};
 use base::codec::Blob;
 use base::{Key, KvResult, RangeDescriptor, Span};
 use std::ops::ControlFlow;
-use storage::mvcc::{self, RowSink, Way};
+use storage::mvcc::{self, RowSink, ScanMode};
 
 /// What a row takes in an answer besides its bytes.
 const ROW_OVERHEAD: usize = 16;
@@ -22,8 +22,8 @@ pub(super) async fn run(call: &Call, request: ProbeRequest) -> KvResult<ProbeRes
 
     let limit = usize::try_from(limit_bytes).unwrap_or(usize::MAX);
     let bytes_max = limit.min(call.config().page_bytes_max);
-    let look = |sight: &Sight<'_>| evaluate(sight, &spans, bytes_max);
-    let (rows, read_ts) = read::read(call, at, Touch::spans(&spans), look).await?;
+    let look = |read_view: &ReadView<'_>| evaluate(read_view, &spans, bytes_max);
+    let (rows, read_ts) = read::read(call, at, LatchSpans::spans(&spans), look).await?;
 
     Ok(ProbeResponse { resume: rows.resume.or(beyond), rows: rows.found, read_ts })
 }
@@ -73,22 +73,23 @@ impl RowSink for Rows {
     }
 }
 
-fn evaluate(sight: &Sight<'_>, spans: &[Span], bytes_max: usize) -> KvResult<Outcome<Rows>> {
+fn evaluate(read_view: &ReadView<'_>, spans: &[Span], bytes_max: usize) -> KvResult<Outcome<Rows>> {
     let mut rows = Rows { found: Vec::new(), bytes: 0, bytes_max, resume: None };
-    if sight.view.is_free_of_intents {
-        read_stored(sight, spans, &mut rows)?;
+    if read_view.view.is_free_of_intents {
+        read_stored(read_view, spans, &mut rows)?;
         return Ok(Outcome::Done(rows));
     }
 
     let mut blocked = Vec::new();
     for span in spans {
-        let mut overlay = Overlay::of_span(sight, span, Way::Forward, (u64::MAX, bytes_max))?;
+        let mut overlay =
+            Overlay::of_span(read_view, span, ScanMode::Forward, (u64::MAX, bytes_max))?;
         blocked.append(&mut overlay.blocked);
 
         // If an intent blocks the read, all spans are read again later. So only further intents
         // are collected, to settle them together.
         if blocked.is_empty() {
-            read_merged(sight, span, overlay, &mut rows)?;
+            read_merged(read_view, span, overlay, &mut rows)?;
         }
         if rows.resume.is_some() {
             break;
@@ -98,10 +99,10 @@ fn evaluate(sight: &Sight<'_>, spans: &[Span], bytes_max: usize) -> KvResult<Out
 }
 
 /// Reads spans without intents: from one to the next the iterator only moves forward.
-fn read_stored(sight: &Sight<'_>, spans: &[Span], rows: &mut Rows) -> KvResult<()> {
+fn read_stored(read_view: &ReadView<'_>, spans: &[Span], rows: &mut Rows) -> KvResult<()> {
     let (Some(first), Some(last)) = (spans.first(), spans.last()) else { return Ok(()) };
     let all = Span::new(first.start.clone(), last.end.clone());
-    let mut scan = mvcc::Scan::new(&sight.view.snapshot, &all, sight.at, false);
+    let mut scan = mvcc::Scan::new(&read_view.view.snapshot, &all, read_view.at, false);
 
     for span in spans {
         scan.skip_to(&span.start)?;
@@ -118,10 +119,15 @@ fn read_stored(sight: &Sight<'_>, spans: &[Span], rows: &mut Rows) -> KvResult<(
 }
 
 /// Reads a span together with what visible intents write there.
-fn read_merged(sight: &Sight<'_>, span: &Span, overlay: Overlay, rows: &mut Rows) -> KvResult<()> {
+fn read_merged(
+    read_view: &ReadView<'_>,
+    span: &Span,
+    overlay: Overlay,
+    rows: &mut Rows,
+) -> KvResult<()> {
     let end = overlay.rest.clone().unwrap_or_else(|| span.end.clone());
     let span = Span::new(span.start.clone(), end);
-    let scan = mvcc::Scan::new(&sight.view.snapshot, &span, sight.at, false);
+    let scan = mvcc::Scan::new(&read_view.view.snapshot, &span, read_view.at, false);
     merged::feed(scan, &overlay.written, false, rows)?;
 
     // Further intents are read with the next request.

@@ -13,7 +13,7 @@ use crate::call::Call;
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
 use crate::replica::record_slot;
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::TxnStatus;
 use base::api::prewrite::Staging;
 use base::api::push::{PushRequest, PushResponse, TXN_EXPIRY_MS};
@@ -24,7 +24,7 @@ use storage::mvcc::{self, TxnRecord};
 pub(super) async fn run(call: &Call, request: PushRequest) -> KvResult<PushResponse> {
     let slot = [record_slot(&request.anchor)];
     let term = call.leading().await?;
-    let latch = call.replica.sequencer.write(Touch::keys(&slot), Timestamp::MAX).await;
+    let latch = call.replica.sequencer.write(LatchSpans::keys(&slot), Timestamp::MAX).await;
     let view = call.pin(term).await?;
     view.check_keys([&request.anchor.anchor])?;
 

@@ -4,7 +4,7 @@
 
 use crate::call::Call;
 use crate::replica::intent_slot;
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::query_intent::{QueryIntentRequest, QueryIntentResponse};
 use base::{Key, KvResult};
 use storage::{Snapshot, mvcc};
@@ -15,7 +15,7 @@ pub(super) async fn run(call: &Call, request: QueryIntentRequest) -> KvResult<Qu
     // From now on, a missing intent cannot be written at or below this timestamp. A prewrite that has
     // not seen the slot holds its latches already, and the read waits for it.
     call.replica.sequencer.record([&intent_slot(request.txn)], request.ts);
-    call.replica.sequencer.read(Touch::keys(&request.keys), request.ts, None).await;
+    call.replica.sequencer.read(LatchSpans::keys(&request.keys), request.ts, None).await;
     let view = call.pin(term).await?;
     view.check_keys(&request.keys)?;
 

@@ -3,8 +3,8 @@
 
 use super::follower;
 use crate::call::{Call, View};
-use crate::conflict::{Conflicts, Meaning, Outcome, Purpose};
-use crate::sequencer::latches::Touch;
+use crate::conflict::{Conflicts, IntentVisibility, Outcome, Purpose};
+use crate::sequencer::latches::LatchSpans;
 use base::api::ReadAt;
 use base::zoo::Bug;
 use base::{KvError, KvResult, Timestamp, TxnId};
@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use storage::mvcc::RawIntent;
 
 /// The data and the point in time that a read sees.
-pub(super) struct Sight<'a> {
+pub(super) struct ReadView<'a> {
     pub(super) view: &'a View,
     /// The timestamp of the read.
     pub(super) at: Timestamp,
@@ -22,9 +22,9 @@ pub(super) struct Sight<'a> {
     pub(super) conflicts: &'a Conflicts,
 }
 
-impl Sight<'_> {
+impl ReadView<'_> {
     /// What an intent means for the read.
-    pub(super) fn meaning(&self, intent: RawIntent<'_>) -> Meaning {
+    pub(super) fn meaning(&self, intent: RawIntent<'_>) -> IntentVisibility {
         self.conflicts.meaning(intent.txn, intent.ts, self.at, self.own)
     }
 }
@@ -35,14 +35,14 @@ impl Sight<'_> {
 pub(super) async fn read<T>(
     call: &Call,
     at: ReadAt,
-    touch: Touch<'_>,
-    evaluate: impl Fn(&Sight<'_>) -> KvResult<Outcome<T>>,
+    latch_spans: LatchSpans<'_>,
+    evaluate: impl Fn(&ReadView<'_>) -> KvResult<Outcome<T>>,
 ) -> KvResult<(T, Timestamp)> {
     call.replica.reads.fetch_add(1, Ordering::Relaxed);
     if let ReadAt::Follower(at) = at
         && call.replica.leadership.serving().is_none()
     {
-        return follower::read(call, at, touch, evaluate).await;
+        return follower::read(call, at, latch_spans, evaluate).await;
     }
 
     let mut conflicts = Conflicts::of_read(call);
@@ -60,7 +60,7 @@ pub(super) async fn read<T>(
 
         // A snapshot that the leader picks must not lie below the safe point.
         let ts = if at == ReadAt::Leader { begun.max(call.replica.safe_point()) } else { begun };
-        call.replica.sequencer.read(touch, ts, None).await;
+        call.replica.sequencer.read(latch_spans, ts, None).await;
 
         let view = call.pin(term).await?;
         match check_safe_point(call, ts) {
@@ -69,8 +69,8 @@ pub(super) async fn read<T>(
             checked => checked?,
         }
 
-        let sight = Sight { view: &view, at: ts, own: call.txn, conflicts: &conflicts };
-        match evaluate(&sight)? {
+        let read_view = ReadView { view: &view, at: ts, own: call.txn, conflicts: &conflicts };
+        match evaluate(&read_view)? {
             Outcome::Done(value) => return Ok((value, ts)),
             Outcome::Blocked(intents) => {
                 drop(view);

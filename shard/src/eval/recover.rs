@@ -5,7 +5,7 @@ use crate::call::Call;
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
 use crate::replica::record_slot;
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::TxnStatus;
 use base::api::recover::{RecoverRequest, RecoverResponse};
 use base::zoo::Bug;
@@ -15,7 +15,7 @@ use storage::mvcc::{self, TxnRecord};
 pub(super) async fn run(call: &Call, request: RecoverRequest) -> KvResult<RecoverResponse> {
     let slot = [record_slot(&request.anchor)];
     let term = call.leading().await?;
-    let latch = call.replica.sequencer.write(Touch::keys(&slot), Timestamp::MAX).await;
+    let latch = call.replica.sequencer.write(LatchSpans::keys(&slot), Timestamp::MAX).await;
     let view = call.pin(term).await?;
     view.check_keys([&request.anchor.anchor])?;
 

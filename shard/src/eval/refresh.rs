@@ -3,8 +3,8 @@
 
 use super::read::check_safe_point;
 use crate::call::{Call, View, cut};
-use crate::conflict::{Conflicts, Meaning, Purpose};
-use crate::sequencer::latches::Touch;
+use crate::conflict::{Conflicts, IntentVisibility, Purpose};
+use crate::sequencer::latches::LatchSpans;
 use base::api::refresh::RefreshRequest;
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
@@ -25,7 +25,7 @@ pub(super) async fn run(call: &Call, request: RefreshRequest) -> KvResult<()> {
         let term = call.leading().await?;
 
         // From now on no other transaction writes at or below `to` in these spans.
-        call.replica.sequencer.read(Touch::spans(&spans), to, call.txn).await;
+        call.replica.sequencer.read(LatchSpans::spans(&spans), to, call.txn).await;
         let view = call.pin(term).await?;
         check_versions(call, &view, &spans, from, to)?;
 
@@ -89,9 +89,9 @@ fn undecided(
     let mut unknown = Vec::new();
     for (key, intent) in intents {
         match conflicts.meaning(intent.anchor.txn, intent.ts, to, None) {
-            Meaning::Ignore => {}
-            Meaning::Unknown => unknown.push((key, intent)),
-            Meaning::Visible => check_commit(conflicts, key, &intent, from)?,
+            IntentVisibility::Ignore => {}
+            IntentVisibility::Unknown => unknown.push((key, intent)),
+            IntentVisibility::Visible => check_commit(conflicts, key, &intent, from)?,
         }
     }
     Ok(unknown)

@@ -10,7 +10,7 @@ use base::api::TxnStatus;
 use base::api::resolve::ResolveRequest;
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use std::ops::ControlFlow;
-use storage::mvcc::{self, RawOp, Way};
+use storage::mvcc::{self, RawOp, ScanMode};
 
 /// Most intents of a span that are read at once.
 const SPAN_BATCH: usize = 1_024;
@@ -40,14 +40,15 @@ async fn inside(call: &Call, txn: TxnId, status: TxnStatus, span: Span) -> KvRes
         }
 
         let (mut seen, mut keys) = (0, Vec::new());
-        let next = mvcc::visit_intents(&view.snapshot, &rest, Way::Forward, &mut |key, intent| {
-            if seen == SPAN_BATCH {
-                return ControlFlow::Break(());
-            }
-            seen += 1;
-            keys.extend((intent.txn == txn).then(|| Key::copy_from(key)));
-            ControlFlow::Continue(())
-        })?;
+        let next =
+            mvcc::visit_intents(&view.snapshot, &rest, ScanMode::Forward, &mut |key, intent| {
+                if seen == SPAN_BATCH {
+                    return ControlFlow::Break(());
+                }
+                seen += 1;
+                keys.extend((intent.txn == txn).then(|| Key::copy_from(key)));
+                ControlFlow::Continue(())
+            })?;
 
         // This only tells where to look. `under` takes latches and reads the intents again.
         drop(view);
@@ -77,7 +78,7 @@ async fn under(call: &Call, txn: TxnId, status: TxnStatus, mut keys: Vec<Key>) -
         if done < batch.len() {
             admit(call, call.config().command_bytes_max).await;
         }
-        base::give_way(|| call.replica.env.clock.is_turn_over()).await;
+        base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     }
     Ok(())
 }
@@ -86,7 +87,7 @@ async fn under(call: &Call, txn: TxnId, status: TxnStatus, mut keys: Vec<Key>) -
 async fn first_of(call: &Call, txn: TxnId, status: TxnStatus, keys: &[Key]) -> KvResult<usize> {
     let term = call.leading().await?;
     let latched = Latched::of_keys(keys);
-    let latch = call.replica.sequencer.write(latched.touch(), Timestamp::MAX).await;
+    let latch = call.replica.sequencer.write(latched.latch_spans(), Timestamp::MAX).await;
     let view = call.pin(term).await?;
     view.check_keys(keys)?;
 

@@ -3,14 +3,14 @@
 
 use super::merged;
 use super::overlay::Overlay;
-use super::read::{self, Sight};
+use super::read::{self, ReadView};
 use super::scan_page::{Feed, Page};
 use crate::call::{Call, cut};
 use crate::conflict::Outcome;
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::scan::{ScanRequest, ScanResponse};
 use base::{Key, KvResult, RangeDescriptor, Span};
-use storage::mvcc::{self, Way};
+use storage::mvcc::{self, ScanMode};
 
 /// About how many versions a page of a forward scan covers while there are many intents.
 const FORWARD_VERSIONS_MAX: usize = 32_768;
@@ -21,31 +21,32 @@ const BACKWARD_VERSIONS_MAX: usize = 1_024;
 pub(super) async fn run(call: &Call, request: ScanRequest) -> KvResult<ScanResponse> {
     tracing::trace!(target: "statement", "scan::run");
     // Several pages may be wanted of one task at once.
-    base::give_way(|| call.replica.env.clock.is_turn_over()).await;
+    base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     let descriptor = call.descriptor()?;
     let part = cut(&descriptor, &request.span)?;
     let spans = [part];
-    let look = |sight: &Sight<'_>| evaluate(call, sight, &request, &spans[0]);
-    let (mut page, read_ts) = read::read(call, request.at, Touch::spans(&spans), look).await?;
+    let look = |read_view: &ReadView<'_>| evaluate(call, read_view, &request, &spans[0]);
+    let (mut page, read_ts) = read::read(call, request.at, LatchSpans::spans(&spans), look).await?;
     page.read_ts = read_ts;
     Ok(page)
 }
 
 fn evaluate(
     call: &Call,
-    sight: &Sight<'_>,
+    read_view: &ReadView<'_>,
     request: &ScanRequest,
     part: &Span,
 ) -> KvResult<Outcome<ScanResponse>> {
-    let has_many = !sight.view.is_free_of_intents && call.replica.intents.is_large(sight.view.term);
-    let mut span = if has_many { near(sight, part, request.reverse)? } else { part.clone() };
+    let has_many =
+        !read_view.view.is_free_of_intents && call.replica.intents.is_large(read_view.view.term);
+    let mut span = if has_many { near(read_view, part, request.reverse)? } else { part.clone() };
     let mut page = Page::start(call, request)?;
     let way = match request.reverse {
-        true => Way::Backward,
-        false if has_many => Way::ThroughMany,
-        false => Way::Forward,
+        true => ScanMode::Backward,
+        false if has_many => ScanMode::ThroughMany,
+        false => ScanMode::Forward,
     };
-    let overlay = Overlay::of_span(sight, &span, way, page.limits())?;
+    let overlay = Overlay::of_span(read_view, &span, way, page.limits())?;
     if !overlay.blocked.is_empty() {
         return Ok(Outcome::Blocked(overlay.blocked));
     }
@@ -57,7 +58,7 @@ fn evaluate(
         (Some(rest), true) => span.start = rest.after(),
     }
 
-    let scan = mvcc::Scan::new(&sight.view.snapshot, &span, sight.at, request.reverse);
+    let scan = mvcc::Scan::new(&read_view.view.snapshot, &span, read_view.at, request.reverse);
     let mut feed = Feed { page: &mut page, last: Ok(None) };
     merged::feed(scan, &overlay.written, request.reverse, &mut feed)?;
 
@@ -68,14 +69,14 @@ fn evaluate(
         (None, true) if part.start < span.start => {
             Some(Span::new(wanted.start.clone(), span.start))
         }
-        (None, reverse) => beyond(wanted, reverse, &sight.view.descriptor),
+        (None, reverse) => beyond(wanted, reverse, &read_view.view.descriptor),
     };
 
     // The caller may want to read the rest at several places at once.
     let cuts = match &resume {
         Some(rest) if request.parts > 1 && !request.reverse => {
-            let here = rest.intersect(&sight.view.descriptor.span);
-            mvcc::cuts(&sight.view.snapshot, &here, request.parts as usize, has_many)?
+            let here = rest.intersect(&read_view.view.descriptor.span);
+            mvcc::cuts(&read_view.view.snapshot, &here, request.parts as usize, has_many)?
         }
         _ => Vec::new(),
     };
@@ -85,9 +86,9 @@ fn evaluate(
 
 /// The part of a span in which one page looks for intents. While those of a large transaction are being resolved,
 /// the search passes all that are gone, and there are about as many of them as versions.
-fn near(sight: &Sight<'_>, part: &Span, reverse: bool) -> KvResult<Span> {
+fn near(read_view: &ReadView<'_>, part: &Span, reverse: bool) -> KvResult<Span> {
     let versions = if reverse { BACKWARD_VERSIONS_MAX } else { FORWARD_VERSIONS_MAX };
-    Ok(mvcc::near(&sight.view.snapshot, part, reverse, versions)?)
+    Ok(mvcc::near(&read_view.view.snapshot, part, reverse, versions)?)
 }
 
 /// What is unread behind the last row.

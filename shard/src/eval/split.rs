@@ -11,7 +11,7 @@
 use crate::call::Call;
 use crate::command::Trigger;
 use crate::command::proposal::{Plan, replicate};
-use crate::sequencer::latches::Touch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::admin::{SplitRequest, SplitResponse};
 use base::{KvError, KvResult, RangeDescriptor, RangeId, Span, Timestamp};
 
@@ -21,8 +21,8 @@ pub(super) async fn run(call: &Call, request: SplitRequest) -> KvResult<SplitRes
 
     let left = [Span::new(before.span.start.clone(), request.key.clone())];
     let right = [Span::new(request.key.clone(), before.span.end.clone())];
-    let writes = (Touch::spans(&left), Timestamp::MAX);
-    let all = (Touch::spans(&right), Timestamp::ZERO);
+    let writes = (LatchSpans::spans(&left), Timestamp::MAX);
+    let all = (LatchSpans::spans(&right), Timestamp::ZERO);
     let latches = call.replica.sequencer.write_both(writes, all).await;
 
     let term = call.leading().await?;

@@ -159,7 +159,7 @@ pub(super) fn value(op: &WriteOp) -> Option<&[u8]> {
 }
 
 /// The choice of a timestamp.
-pub(super) enum Chosen {
+pub(super) enum TimestampChoice {
     /// Write at this timestamp.
     Take(Timestamp),
     /// Something at this timestamp forbids the requested one, and the write may not take another.
@@ -175,17 +175,21 @@ pub(super) async fn choose(
     floor: Timestamp,
     exact: bool,
     deadline: Timestamp,
-) -> KvResult<Chosen> {
+) -> KvResult<TimestampChoice> {
     if requested > floor {
-        return Ok(Chosen::Take(requested));
+        return Ok(TimestampChoice::Take(requested));
     }
     if exact {
-        return Ok(Chosen::TooLate(floor));
+        return Ok(TimestampChoice::TooLate(floor));
     }
 
     // Other copies of the request would draw even higher, so this refusal is final.
     let drawn = call.draw_above(floor).await?;
-    Ok(if drawn <= deadline { Chosen::Take(drawn) } else { Chosen::TooLate(floor) })
+    Ok(if drawn <= deadline {
+        TimestampChoice::Take(drawn)
+    } else {
+        TimestampChoice::TooLate(floor)
+    })
 }
 
 /// Refuses writes that need space when the disk is nearly full. Deletes are still allowed. So are

@@ -2,7 +2,7 @@
 
 use crate::call::Call;
 use crate::locks::probe;
-use crate::locks::table::{Asker, Requested};
+use crate::locks::table::{Requested, Requester};
 use crate::locks::watch::WaitWatch;
 use crate::replica::Replica;
 use base::api::lock::{LockStrength, LockWait};
@@ -19,7 +19,7 @@ const TURN: Duration = Duration::from_millis(1);
 /// and releases them.
 pub(crate) struct Taken {
     replica: Arc<Replica>,
-    asker: Asker,
+    asker: Requester,
     keys: Vec<Key>,
 }
 
@@ -105,7 +105,7 @@ impl Drop for Taken {
 /// The place of a request in a key's queue. Dropping it ends the wait.
 struct Place<'a> {
     replica: Arc<Replica>,
-    asker: Asker,
+    asker: Requester,
     key: &'a Key,
     since: MonoTime,
     /// The queue's progress at the last look.

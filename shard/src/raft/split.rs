@@ -9,7 +9,7 @@
 //!    in it.
 
 use crate::raft::apply::Applier;
-use crate::raft::apply::written::AfterWrite;
+use crate::raft::apply::flush::AfterWrite;
 use crate::raft::bootstrap::{members_of, put_initial};
 use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, OpenReplica};

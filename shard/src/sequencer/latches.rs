@@ -50,22 +50,22 @@ impl Access {
 
 /// The keys and spans that a request touches.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Touch<'a> {
+pub struct LatchSpans<'a> {
     /// Single keys, without repetition.
     pub keys: &'a [Key],
     /// Spans of keys. They may overlap.
     pub spans: &'a [Span],
 }
 
-impl<'a> Touch<'a> {
+impl<'a> LatchSpans<'a> {
     /// Keys only.
-    pub fn keys(keys: &'a [Key]) -> Touch<'a> {
-        Touch { keys, spans: &[] }
+    pub fn keys(keys: &'a [Key]) -> LatchSpans<'a> {
+        LatchSpans { keys, spans: &[] }
     }
 
     /// Spans only.
-    pub fn spans(spans: &'a [Span]) -> Touch<'a> {
-        Touch { keys: &[], spans }
+    pub fn spans(spans: &'a [Span]) -> LatchSpans<'a> {
+        LatchSpans { keys: &[], spans }
     }
 }
 
@@ -106,10 +106,10 @@ struct Latch {
 
 impl Latches {
     /// Requests a latch. It waits for all earlier requests that it conflicts with.
-    pub fn acquire(&mut self, touch: Touch<'_>, access: Access) -> Latched {
+    pub fn acquire(&mut self, latch_spans: LatchSpans<'_>, access: Access) -> Latched {
         let id = self.next;
         self.next += 1;
-        let blockers = self.conflicting(touch, access);
+        let blockers = self.conflicting(latch_spans, access);
 
         // The last of them to end wakes this request.
         for blocker in &blockers {
@@ -127,7 +127,7 @@ impl Latches {
             }
         };
 
-        self.enter(id, touch, access, blockers.len(), wake);
+        self.enter(id, latch_spans, access, blockers.len(), wake);
         match receiver {
             None => Latched::Held(id),
             Some(receiver) => Latched::Waiting(id, receiver),
@@ -172,7 +172,7 @@ impl Latches {
 
     /// True if a read at the timestamp `at` conflicts with a running write. Writes that wait
     /// themselves do not count: they will find the read in the timestamp cache.
-    pub fn blocks_read(&self, touch: Touch<'_>, at: Timestamp) -> bool {
+    pub fn blocks_read(&self, latch_spans: LatchSpans<'_>, at: Timestamp) -> bool {
         if self.writes == 0 {
             return false;
         }
@@ -183,7 +183,7 @@ impl Latches {
         };
 
         let mut is_blocked = false;
-        self.visit(touch, &mut |id| is_blocked |= blocks(&id));
+        self.visit(latch_spans, &mut |id| is_blocked |= blocks(&id));
         is_blocked
     }
 
@@ -201,7 +201,7 @@ impl Latches {
     fn enter(
         &mut self,
         id: LatchId,
-        touch: Touch<'_>,
+        latch_spans: LatchSpans<'_>,
         access: Access,
         blockers: usize,
         wake: Option<oneshot::Sender<()>>,
@@ -210,16 +210,16 @@ impl Latches {
         if matches!(access, Access::Write(_)) {
             self.writes += 1;
         }
-        for key in touch.keys {
+        for key in latch_spans.keys {
             self.by_key.entry(key.clone()).or_default().push(id);
         }
-        let spans = touch.spans.iter().filter(|span| !span.is_empty());
+        let spans = latch_spans.spans.iter().filter(|span| !span.is_empty());
         self.by_span.extend(spans.map(|span| (span.clone(), id)));
 
         let latch = Latch {
             access,
-            keys: touch.keys.to_vec(),
-            is_spanning: !touch.spans.is_empty(),
+            keys: latch_spans.keys.to_vec(),
+            is_spanning: !latch_spans.spans.is_empty(),
             blockers,
             waiters: Vec::new(),
             wake,
@@ -228,12 +228,12 @@ impl Latches {
     }
 
     /// The latches that conflict with an access, each once.
-    fn conflicting(&self, touch: Touch<'_>, access: Access) -> SmallVec<[LatchId; 4]> {
+    fn conflicting(&self, latch_spans: LatchSpans<'_>, access: Access) -> SmallVec<[LatchId; 4]> {
         let mut found = SmallVec::new();
         if self.latches.is_empty() {
             return found;
         }
-        self.visit(touch, &mut |id| {
+        self.visit(latch_spans, &mut |id| {
             if self.latches.get(&id).is_some_and(|latch| latch.access.conflicts(access)) {
                 found.push(id);
             }
@@ -246,12 +246,12 @@ impl Latches {
     }
 
     /// Calls `f` for all latches on overlapping keys. It may call it several times for one latch.
-    fn visit(&self, touch: Touch<'_>, f: &mut dyn FnMut(LatchId)) {
-        for key in touch.keys {
+    fn visit(&self, latch_spans: LatchSpans<'_>, f: &mut dyn FnMut(LatchId)) {
+        for key in latch_spans.keys {
             self.by_key.get(key).into_iter().flatten().for_each(|id| f(*id));
             self.by_span.iter().filter(|(s, _)| s.contains(key)).for_each(|(_, id)| f(*id));
         }
-        for span in touch.spans.iter().filter(|span| !span.is_empty()) {
+        for span in latch_spans.spans.iter().filter(|span| !span.is_empty()) {
             let bounds = (Bound::Included(&span.start), Bound::Excluded(&span.end));
             self.by_key.range(bounds).flat_map(|(_, ids)| ids).for_each(|id| f(*id));
             self.by_span.iter().filter(|(s, _)| s.overlaps(span)).for_each(|(_, id)| f(*id));

@@ -15,7 +15,7 @@
 pub mod latches;
 pub mod ts_cache;
 
-use crate::sequencer::latches::{Access, LatchId, Latched, Latches, Touch};
+use crate::sequencer::latches::{Access, LatchId, LatchSpans, Latched, Latches};
 use crate::sequencer::ts_cache::TsCache;
 use base::zoo::Bug;
 use base::{Key, Timestamp, TxnId};
@@ -47,53 +47,63 @@ impl Sequencer {
     }
 
     /// Admits and records a read if it need not wait. Returns false otherwise.
-    pub(crate) fn try_read(&self, touch: Touch<'_>, at: Timestamp, owner: Option<TxnId>) -> bool {
+    pub(crate) fn try_read(
+        &self,
+        latch_spans: LatchSpans<'_>,
+        at: Timestamp,
+        owner: Option<TxnId>,
+    ) -> bool {
         let mut state = self.state.lock();
-        if state.latches.blocks_read(touch, at) {
+        if state.latches.blocks_read(latch_spans, at) {
             return false;
         }
-        state.record(touch, at, owner);
+        state.record(latch_spans, at, owner);
         true
     }
 
     /// Waits until the earlier writes are done, and then admits and records a read.
     pub(crate) async fn read(
         self: &Arc<Self>,
-        touch: Touch<'_>,
+        latch_spans: LatchSpans<'_>,
         at: Timestamp,
         owner: Option<TxnId>,
     ) {
-        if self.try_read(touch, at, owner) {
+        if self.try_read(latch_spans, at, owner) {
             return;
         }
-        let latch = self.latch(touch, Access::Read(at)).await;
-        self.state.lock().record(touch, at, owner);
+        let latch = self.latch(latch_spans, Access::Read(at)).await;
+        self.state.lock().record(latch_spans, at, owner);
         drop(latch);
     }
 
     /// Waits until the running writes at or below `at` are done, but records nothing. For reads
     /// whose result COMMIT checks again, so that later writes need not take a higher timestamp.
-    pub(crate) async fn settle(self: &Arc<Self>, touch: Touch<'_>, at: Timestamp) {
-        if self.state.lock().latches.blocks_read(touch, at) {
-            drop(self.latch(touch, Access::Read(at)).await);
+    pub(crate) async fn settle(self: &Arc<Self>, latch_spans: LatchSpans<'_>, at: Timestamp) {
+        if self.state.lock().latches.blocks_read(latch_spans, at) {
+            drop(self.latch(latch_spans, Access::Read(at)).await);
         }
     }
 
     /// Takes a write latch. Waits for all earlier requests that it conflicts with.
-    pub(crate) async fn write(self: &Arc<Self>, touch: Touch<'_>, min_ts: Timestamp) -> LatchGuard {
-        self.latch(touch, Access::Write(min_ts)).await
+    pub(crate) async fn write(
+        self: &Arc<Self>,
+        latch_spans: LatchSpans<'_>,
+        min_ts: Timestamp,
+    ) -> LatchGuard {
+        self.latch(latch_spans, Access::Write(min_ts)).await
     }
 
     /// Takes two write latches in one step. If another request could come in between, it might wait
     /// for the first while the second waits for it.
     pub(crate) async fn write_both(
         self: &Arc<Self>,
-        first: (Touch<'_>, Timestamp),
-        second: (Touch<'_>, Timestamp),
+        first: (LatchSpans<'_>, Timestamp),
+        second: (LatchSpans<'_>, Timestamp),
     ) -> (LatchGuard, LatchGuard) {
         let (a, b) = {
             let mut state = self.state.lock();
-            let mut ask = |(touch, min_ts)| state.latches.acquire(touch, Access::Write(min_ts));
+            let mut ask =
+                |(latch_spans, min_ts)| state.latches.acquire(latch_spans, Access::Write(min_ts));
             (ask(first), ask(second))
         };
 
@@ -132,8 +142,8 @@ impl Sequencer {
     }
 
     /// Takes a latch, and waits until all earlier conflicting requests have released theirs.
-    async fn latch(self: &Arc<Self>, touch: Touch<'_>, access: Access) -> LatchGuard {
-        let latched = self.state.lock().latches.acquire(touch, access);
+    async fn latch(self: &Arc<Self>, latch_spans: LatchSpans<'_>, access: Access) -> LatchGuard {
+        let latched = self.state.lock().latches.acquire(latch_spans, access);
         self.guard(latched).held().await
     }
 
@@ -154,12 +164,12 @@ impl Sequencer {
 }
 
 impl State {
-    fn record(&mut self, touch: Touch<'_>, at: Timestamp, owner: Option<TxnId>) {
+    fn record(&mut self, latch_spans: LatchSpans<'_>, at: Timestamp, owner: Option<TxnId>) {
         if Bug::ReadsNotRecorded.is_planted() {
             return;
         }
-        touch.keys.iter().for_each(|key| self.ts_cache.read_key(key, at, owner));
-        touch.spans.iter().for_each(|span| self.ts_cache.read_span(span, at, owner));
+        latch_spans.keys.iter().for_each(|key| self.ts_cache.read_key(key, at, owner));
+        latch_spans.spans.iter().for_each(|span| self.ts_cache.read_span(span, at, owner));
     }
 }
 

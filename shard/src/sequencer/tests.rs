@@ -36,24 +36,24 @@ fn compete(sequencer: &Arc<Sequencer>, inside: &Inside, thread: u64) {
         let (a, b) = (mix as usize % KEYS, (mix >> 4) as usize % KEYS);
         let at = Timestamp(round + 1);
         match mix >> 8 & 3 {
-            0 => block_on(sequencer.read(Touch::keys(&[key(a)]), at, None)),
+            0 => block_on(sequencer.read(LatchSpans::keys(&[key(a)]), at, None)),
             1 => {
                 let span = Span::new(key(a.min(b)), key(a.max(b)).after());
                 let places: Vec<usize> = (a.min(b)..=a.max(b)).collect();
-                let latch = block_on(sequencer.write(Touch::spans(&[span]), at));
+                let latch = block_on(sequencer.write(LatchSpans::spans(&[span]), at));
                 inside.visit(&places);
                 drop(latch);
             }
             2 => {
                 // Gives up waiting, if it has to wait at all.
                 let span = [Span::new(key(0), Key::max())];
-                let waiting = sequencer.write(Touch::spans(&span), at);
+                let waiting = sequencer.write(LatchSpans::spans(&span), at);
                 let mut waiting = Box::pin(waiting);
                 let mut context = std::task::Context::from_waker(std::task::Waker::noop());
                 drop(waiting.as_mut().poll(&mut context));
             }
             _ => {
-                let latch = block_on(sequencer.write(Touch::keys(&[key(a)]), at));
+                let latch = block_on(sequencer.write(LatchSpans::keys(&[key(a)]), at));
                 inside.visit(&[a]);
                 drop(latch);
             }

@@ -4,7 +4,7 @@
 use base::{Key, Span, Timestamp};
 use futures::channel::oneshot;
 use proptest::prelude::*;
-use shard::sequencer::latches::{Access, LatchId, Latched, Latches, Touch};
+use shard::sequencer::latches::{Access, LatchId, LatchSpans, Latched, Latches};
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -107,7 +107,7 @@ proptest! {
         for step in steps {
             match step {
                 Step::Acquire { keys, spans, access } => {
-                    let latched = latches.acquire(Touch { keys: &keys, spans: &spans }, access);
+                    let latched = latches.acquire(LatchSpans { keys: &keys, spans: &spans }, access);
                     let (id, receiver) = match latched {
                         Latched::Held(id) => (id, None),
                         Latched::Waiting(id, receiver) => (id, Some(receiver)),
@@ -124,7 +124,7 @@ proptest! {
                 }
                 Step::Release(_) => {}
                 Step::Read { keys, spans, at } => {
-                    let blocks = latches.blocks_read(Touch { keys: &keys, spans: &spans }, at);
+                    let blocks = latches.blocks_read(LatchSpans { keys: &keys, spans: &spans }, at);
                     let expected = requests.iter().any(|request| {
                         request.is_held
                             && conflict(request.access, Access::Read(at))

@@ -1,16 +1,15 @@
 //! The object that a question about privileges is about.
 
 use super::built_in;
-use crate::ddl::missing_relation;
-use crate::session::quote;
-use crate::session::view::SessionView;
-use crate::views::missing::missing_object;
+use crate::common::missing::{missing_object, missing_relation};
+use crate::common::quote;
+use crate::resolve::statement_context::StatementContext;
 use catalog::{Descriptor, Oid};
 use plan::CatalogView;
 use types::{Datum, SqlError, SqlResult, oid, sqlstate};
 
 /// What a question is about.
-pub(super) enum Found<'v> {
+pub(super) enum AskedObject<'v> {
     Object(&'v Descriptor),
     /// One without a descriptor, with its OID if that is known.
     BuiltIn(Oid),
@@ -18,15 +17,15 @@ pub(super) enum Found<'v> {
 
 /// The object of a name or an OID; `None` for an OID of nothing.
 pub(super) fn find<'v>(
-    view: &'v SessionView,
+    view: &'v StatementContext,
     kind: &str,
     object: &Datum,
-) -> SqlResult<Option<Found<'v>>> {
+) -> SqlResult<Option<AskedObject<'v>>> {
     let oid = match object {
         Datum::Oid(oid) => *oid,
         Datum::Text(name) => match named(view, kind, name)? {
             Some(oid) => oid,
-            None => return Ok(Some(Found::BuiltIn(0))),
+            None => return Ok(Some(AskedObject::BuiltIn(0))),
         },
         _ => return Ok(None),
     };
@@ -38,7 +37,7 @@ pub(super) fn find<'v>(
             let message = format!("\"{}\" is not a sequence", found.name());
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
         }
-        return Ok(Some(Found::Object(found)));
+        return Ok(Some(AskedObject::Object(found)));
     }
 
     // Built-in objects have no descriptors.
@@ -49,11 +48,11 @@ pub(super) fn find<'v>(
         "tablespace" => matches!(oid, 1663 | 1664),
         _ => false,
     };
-    Ok(is_built_in.then_some(Found::BuiltIn(oid)))
+    Ok(is_built_in.then_some(AskedObject::BuiltIn(oid)))
 }
 
 /// The OID of an object by its name; `None` for one that is built in and has no descriptor.
-fn named(view: &SessionView, kind: &str, name: &str) -> SqlResult<Option<Oid>> {
+fn named(view: &StatementContext, kind: &str, name: &str) -> SqlResult<Option<Oid>> {
     let found = match kind {
         "schema" => view.schema_named(name).map(|schema| schema.oid),
         "database" => view.catalog.database_named(name).map(|database| database.oid),
@@ -72,7 +71,7 @@ fn named(view: &SessionView, kind: &str, name: &str) -> SqlResult<Option<Oid>> {
     found.map(Some).ok_or_else(|| missing_object(kind, name))
 }
 
-fn relation_named(view: &SessionView, name: &str) -> SqlResult<Oid> {
+fn relation_named(view: &StatementContext, name: &str) -> SqlResult<Oid> {
     view.reg_oid(oid::REGCLASS, name).ok_or_else(|| {
         let parts = quote::split_qualified(name).unwrap_or_default();
         missing_relation(None, &parts.join("."))

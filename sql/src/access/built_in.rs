@@ -2,8 +2,8 @@
 //! functions that read files of the server, show its state, or change it. GRANT and REVOKE change that for a
 //! database.
 
-use super::{Acting, denied};
-use crate::session::view::SessionView;
+use super::{EffectiveRole, denied};
+use crate::resolve::statement_context::StatementContext;
 use catalog::acl::{AclKind, EVERYBODY, right};
 use catalog::{AclItem, Oid, POSTGRES_ROLE};
 use functions::postgres::proc_by_oid;
@@ -142,7 +142,7 @@ fn is_restricted(function: Oid) -> bool {
     RESTRICTED.binary_search_by_key(&function, |(oid, _)| *oid).is_ok()
 }
 
-impl SessionView {
+impl StatementContext {
     /// Who may do what with an object of the system.
     pub(crate) fn built_in_acl(&self, class: Oid, oid: Oid) -> Vec<AclItem> {
         let database = self.catalog.database(self.shared.database);
@@ -152,7 +152,7 @@ impl SessionView {
     }
 
     /// May a role use an object of the system?
-    pub(crate) fn may_use_built_in(&self, acting: &Acting, class: Oid, oid: Oid) -> bool {
+    pub(crate) fn may_use_built_in(&self, acting: &EffectiveRole, class: Oid, oid: Oid) -> bool {
         // Each call of a function asks this, and mostly nothing was said about any.
         let database = self.catalog.database(self.shared.database);
         let is_usual = database.is_none_or(|database| database.built_in.is_empty());

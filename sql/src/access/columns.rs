@@ -1,13 +1,13 @@
 //! Privileges for single columns.
 
-use super::Acting;
-use crate::session::view::SessionView;
-use crate::views::missing::missing_column;
+use super::EffectiveRole;
+use crate::common::missing::missing_column;
+use crate::resolve::statement_context::StatementContext;
 use catalog::acl::right;
 use catalog::{AclItem, Descriptor};
 use types::{Datum, SqlResult};
 
-impl SessionView {
+impl StatementContext {
     /// Has the session's role some privilege for a column? It is given by its place in the descriptor.
     pub(crate) fn may_use_column(&self, object: &Descriptor, at: usize) -> bool {
         const ANY: u32 = right::SELECT | right::INSERT | right::UPDATE | right::REFERENCES;
@@ -18,7 +18,7 @@ impl SessionView {
     }
 }
 
-impl Acting {
+impl EffectiveRole {
     /// True when the list of a column itself gives it one of these privileges.
     pub(crate) fn has_for_column(&self, object: &Descriptor, at: usize, any_of: u32) -> bool {
         column_acl(object, at).is_some_and(|acl| self.held_in(acl, any_of) != 0)
@@ -45,7 +45,7 @@ pub(crate) fn column_acl(object: &Descriptor, at: usize) -> Option<&Vec<AclItem>
 
 /// Has a role a privilege for the column alone, or the right to grant it?
 pub(super) fn has(
-    acting: &Acting,
+    acting: &EffectiveRole,
     object: &Descriptor,
     at: usize,
     right: u32,

@@ -3,16 +3,20 @@
 //! Their arguments are a role, which may be missing, an object and privileges. Roles and objects are given
 //! by name or by OID.
 
-use super::asked_object::{Found, find};
-use super::{Acting, acl_of, built_in, columns};
-use crate::session::view::SessionView;
-use crate::views::missing::missing_object;
+use super::asked_object::{AskedObject, find};
+use super::{EffectiveRole, acl_of, built_in, columns};
+use crate::common::missing::missing_object;
+use crate::resolve::statement_context::StatementContext;
 use catalog::acl::{AclKind, EVERYBODY, right, right_named};
 use catalog::{Descriptor, Oid};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Answers a question about privileges; `None` when the function is none of these.
-pub(crate) fn inquire(view: &SessionView, name: &str, args: &[Datum]) -> Option<SqlResult<Datum>> {
+pub(crate) fn inquire(
+    view: &StatementContext,
+    name: &str,
+    args: &[Datum],
+) -> Option<SqlResult<Datum>> {
     let kind = match name {
         "pg_has_role" => return Some(has_role(view, args)),
         "row_security_active" => return Some(is_filtered(view, args)),
@@ -21,7 +25,7 @@ pub(crate) fn inquire(view: &SessionView, name: &str, args: &[Datum]) -> Option<
     Some(has_privilege(view, kind, args))
 }
 
-fn has_privilege(view: &SessionView, kind: &str, args: &[Datum]) -> SqlResult<Datum> {
+fn has_privilege(view: &StatementContext, kind: &str, args: &[Datum]) -> SqlResult<Datum> {
     // `has_column_privilege` has a column between the table and the privilege.
     let least = if kind == "column" { 3 } else { 2 };
 
@@ -37,15 +41,15 @@ fn has_privilege(view: &SessionView, kind: &str, args: &[Datum]) -> SqlResult<Da
 
     let wanted = wanted(kind, privileges)?;
     let acting = match role {
-        EVERYBODY => Acting::everybody(),
+        EVERYBODY => EffectiveRole::everybody(),
         role => view.acting(role),
     };
 
     // An OID that belongs to nothing gives NULL.
     let Some(found) = find(view, kind, object)? else { return Ok(Datum::Null) };
     let object = match found {
-        Found::Object(object) => object,
-        Found::BuiltIn(oid) => {
+        AskedObject::Object(object) => object,
+        AskedObject::BuiltIn(oid) => {
             return Ok(Datum::Bool(holds_built_in(view, &acting, kind, oid, &wanted)));
         }
     };
@@ -74,8 +78,8 @@ fn has_privilege(view: &SessionView, kind: &str, args: &[Datum]) -> SqlResult<Da
 
 /// Most of what is built in may be used by all roles; superusers alone may grant it.
 fn holds_built_in(
-    view: &SessionView,
-    acting: &Acting,
+    view: &StatementContext,
+    acting: &EffectiveRole,
     kind: &str,
     oid: Oid,
     wanted: &[(u32, bool)],
@@ -96,8 +100,8 @@ fn holds_built_in(
 
 /// Has the role a privilege for an object as a whole, or the right to grant it?
 fn has(
-    view: &SessionView,
-    acting: &Acting,
+    view: &StatementContext,
+    acting: &EffectiveRole,
     object: &Descriptor,
     right: u32,
     is_option: bool,
@@ -142,7 +146,7 @@ fn unrecognized(privilege: &str) -> SqlError {
 }
 
 /// A role by name or OID; `public` stands for all roles where that is allowed.
-fn role_of(view: &SessionView, role: &Datum, may_be_public: bool) -> SqlResult<Oid> {
+fn role_of(view: &StatementContext, role: &Datum, may_be_public: bool) -> SqlResult<Oid> {
     let name = match role {
         Datum::Oid(oid) => return Ok(*oid),
         Datum::Text(name) => name,
@@ -156,7 +160,7 @@ fn role_of(view: &SessionView, role: &Datum, may_be_public: bool) -> SqlResult<O
 }
 
 /// `pg_has_role([user,] role, 'USAGE' | 'MEMBER' [WITH ADMIN OPTION])`.
-fn has_role(view: &SessionView, args: &[Datum]) -> SqlResult<Datum> {
+fn has_role(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
     // Without a user, the question is about the role of the session.
     let (user, args) = match args {
         [user, rest @ ..] if rest.len() == 2 => (role_of(view, user, false)?, rest),
@@ -188,10 +192,12 @@ fn has_role(view: &SessionView, args: &[Datum]) -> SqlResult<Datum> {
 }
 
 /// `row_security_active(table)`: do policies filter its rows for the session's role?
-fn is_filtered(view: &SessionView, args: &[Datum]) -> SqlResult<Datum> {
+fn is_filtered(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
     let Some(table) = args.first() else { return Ok(Datum::Null) };
     let active = match find(view, "table", table)? {
-        Some(Found::Object(Descriptor::Table(table))) => view.is_filtered(table, view.current()),
+        Some(AskedObject::Object(Descriptor::Table(table))) => {
+            view.is_filtered(table, view.current())
+        }
         _ => false,
     };
     Ok(Datum::Bool(active))

@@ -1,6 +1,6 @@
 //! What roles may do: owners, privileges, and PostgreSQL's errors for what is refused.
 //!
-//! A session acts as one role at a time ([`SessionView::role`]), which has the privileges of the roles that
+//! A session acts as one role at a time ([`StatementContext::role`]), which has the privileges of the roles that
 //! it is a member of. Superusers may do everything: they are recognised first, so that nothing here costs
 //! them more than one look.
 
@@ -16,10 +16,10 @@ mod text;
 pub(crate) use columns::column_acl;
 pub(crate) use inquire::inquire;
 pub(crate) use object::{acl_kind, acl_of, word};
-pub(crate) use statement::Needs;
+pub(crate) use statement::RequiredPrivileges;
 pub(crate) use text::{Granted, acl_value, default_value, exploded};
 
-use crate::session::view::SessionView;
+use crate::resolve::statement_context::StatementContext;
 use catalog::acl::{self, right};
 use catalog::{
     AclItem, Descriptor, Oid, PG_READ_ALL_DATA, PG_WRITE_ALL_DATA, Relation, Schema, TableKind,
@@ -29,16 +29,16 @@ use types::{SqlError, SqlResult, sqlstate};
 
 /// A role with all that counts for it in a database.
 #[derive(Clone, Debug)]
-pub(crate) struct Acting {
+pub(crate) struct EffectiveRole {
     pub(crate) role: Oid,
     pub(crate) is_superuser: bool,
     roles: Vec<Oid>,
 }
 
-impl Acting {
+impl EffectiveRole {
     /// A role without any membership: what PUBLIC has.
-    pub(crate) fn everybody() -> Acting {
-        Acting { role: acl::EVERYBODY, is_superuser: false, roles: Vec::new() }
+    pub(crate) fn everybody() -> EffectiveRole {
+        EffectiveRole { role: acl::EVERYBODY, is_superuser: false, roles: Vec::new() }
     }
 
     /// Itself and the roles whose privileges it has.
@@ -62,10 +62,10 @@ impl Acting {
     }
 }
 
-impl SessionView {
+impl StatementContext {
     /// Any role, as it may act in the session's database.
-    pub(crate) fn acting(&self, role: Oid) -> Acting {
-        Acting {
+    pub(crate) fn acting(&self, role: Oid) -> EffectiveRole {
+        EffectiveRole {
             role,
             is_superuser: self.catalog.role(role).is_some_and(|role| role.is_superuser),
             roles: self.catalog.roles_of(role, self.shared.database, Through::Inheritance),
@@ -73,7 +73,7 @@ impl SessionView {
     }
 
     /// The role that the session acts as.
-    pub(crate) fn current(&self) -> &Acting {
+    pub(crate) fn current(&self) -> &EffectiveRole {
         self.acting.get_or_init(|| self.acting(self.role))
     }
 
@@ -83,7 +83,7 @@ impl SessionView {
     }
 
     /// Those of the `wanted` privileges that a role has for an object.
-    pub(crate) fn held(&self, acting: &Acting, object: &Descriptor, wanted: u32) -> u32 {
+    pub(crate) fn held(&self, acting: &EffectiveRole, object: &Descriptor, wanted: u32) -> u32 {
         if acting.is_superuser {
             return wanted;
         }

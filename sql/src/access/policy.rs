@@ -1,13 +1,13 @@
 //! Which policies count for a role.
 
-use super::Acting;
+use super::EffectiveRole;
 use super::refused;
-use crate::session::view::SessionView;
+use crate::resolve::statement_context::StatementContext;
 use catalog::acl::EVERYBODY;
 use catalog::{Oid, Policy, Table};
 use types::SqlResult;
 
-impl SessionView {
+impl StatementContext {
     /// The policies of a table that count for a role; `None`: it may see and write all rows.
     pub(crate) fn policies_for(&self, table: &Table, role: Oid) -> SqlResult<Option<Vec<Policy>>> {
         let acting = self.acting(role);
@@ -39,7 +39,7 @@ impl SessionView {
     }
 
     /// True when policies decide which rows of a table a role sees and writes.
-    pub(crate) fn is_filtered(&self, table: &Table, acting: &Acting) -> bool {
+    pub(crate) fn is_filtered(&self, table: &Table, acting: &EffectiveRole) -> bool {
         if !table.row_security || acting.is_superuser {
             return false;
         }

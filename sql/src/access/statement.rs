@@ -3,8 +3,8 @@
 //! A plan belongs to no role. So it says what it needs ([`Access`]), and a session looks that up in the
 //! catalog of the moment: a REVOKE counts for every run that begins after it.
 
-use super::{Acting, denied, word};
-use crate::session::view::SessionView;
+use super::{EffectiveRole, denied, word};
+use crate::resolve::statement_context::StatementContext;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, TableKind};
 use plan::Access;
@@ -13,40 +13,40 @@ use types::SqlResult;
 
 /// What a plan needs privileges for.
 #[derive(Debug, Default)]
-pub(crate) struct Needs {
+pub(crate) struct RequiredPrivileges {
     accesses: Vec<Access>,
     functions: Vec<Oid>,
     /// Some of it is looked at as the owner of a view: superusers are checked, too.
     has_views: bool,
 }
 
-impl Needs {
-    pub(crate) fn new(mut accesses: Vec<Access>, functions: Vec<Oid>) -> Needs {
+impl RequiredPrivileges {
+    pub(crate) fn new(mut accesses: Vec<Access>, functions: Vec<Oid>) -> RequiredPrivileges {
         accesses.dedup();
         let has_views = accesses.iter().any(|access| access.acts_for.is_some());
-        Needs { accesses, functions, has_views }
+        RequiredPrivileges { accesses, functions, has_views }
     }
 
     /// COPY FROM, which has no plan.
-    pub(crate) fn inserting(table: Oid, columns: &[usize]) -> Needs {
+    pub(crate) fn inserting(table: Oid, columns: &[usize]) -> RequiredPrivileges {
         let access = Access {
             relation: table,
             privileges: right::INSERT,
             inserted: columns.iter().copied().collect(),
             ..Access::default()
         };
-        Needs::new(vec![access], Vec::new())
+        RequiredPrivileges::new(vec![access], Vec::new())
     }
 
     /// True for roles whose runs need no look.
-    pub(crate) fn is_free_for(&self, view: &SessionView) -> bool {
+    pub(crate) fn is_free_for(&self, view: &StatementContext) -> bool {
         view.is_superuser && !self.has_views
     }
 }
 
-impl SessionView {
+impl StatementContext {
     /// Fails if the session's role may not do what a plan does.
-    pub(crate) fn check_needs(&self, needs: &Needs) -> SqlResult<()> {
+    pub(crate) fn check_needs(&self, needs: &RequiredPrivileges) -> SqlResult<()> {
         if needs.is_free_for(self) {
             return Ok(());
         }
@@ -57,7 +57,7 @@ impl SessionView {
         needs.functions.iter().try_for_each(|function| self.need_of(*function, right::EXECUTE))
     }
 
-    fn check_access(&self, access: &Access, acting: &Acting) -> SqlResult<()> {
+    fn check_access(&self, access: &Access, acting: &EffectiveRole) -> SqlResult<()> {
         let Some(object) = self.catalog.object(access.relation).filter(|_| !acting.is_superuser)
         else {
             return Ok(());
@@ -85,7 +85,7 @@ impl SessionView {
 
 /// Has a role the privilege for each of these columns? Without any: for some column at all.
 fn has_columns(
-    acting: &Acting,
+    acting: &EffectiveRole,
     object: &Descriptor,
     privilege: u32,
     columns: &BTreeSet<usize>,

@@ -1,13 +1,13 @@
 //! Lists as `relacl` and its kin show them.
 
-use crate::session::view::SessionView;
+use crate::resolve::statement_context::StatementContext;
 use catalog::AclItem;
 use catalog::acl::{AclKind, EVERYBODY, RIGHTS};
 use std::sync::Arc;
 use types::{Array, Datum, Oid, aclitem, oid};
 
 /// A list as a value; NULL for one that was never changed.
-pub(crate) fn acl_value(view: &SessionView, acl: Option<&Vec<AclItem>>) -> Datum {
+pub(crate) fn acl_value(view: &StatementContext, acl: Option<&Vec<AclItem>>) -> Datum {
     let Some(acl) = acl else { return Datum::Null };
 
     // The privileges of all roles have no name in front: `=r/postgres`.
@@ -28,7 +28,7 @@ pub(crate) fn acl_value(view: &SessionView, acl: Option<&Vec<AclItem>>) -> Datum
 }
 
 /// `acldefault`: the list of an object of a kind whose privileges were never changed.
-pub(crate) fn default_value(view: &SessionView, kind: u8, owner: Oid) -> Option<Datum> {
+pub(crate) fn default_value(view: &StatementContext, kind: u8, owner: Oid) -> Option<Datum> {
     let kind = match kind {
         b'c' => AclKind::Column,
         b'r' => AclKind::Table,

@@ -3,12 +3,14 @@
 //! ([`crate::ddl::load`]).
 
 use super::place::write_error;
-use crate::ddl::load::{self, Load, Way};
+use crate::ddl::load::{self, Load, LoadMode};
 use crate::ddl::write_entry;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
-use crate::session::view::SessionView;
-use crate::session::{errors, functions, pins};
+use crate::execute::pins;
+use crate::resolve::statement_context::StatementContext;
+use crate::routine::functions;
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use base::layout::PRIMARY_INDEX;
 use catalog::layout::IndexEntry;
 use catalog::{Oid, RowWriter, Table};
@@ -23,7 +25,7 @@ const IDS_MAX: u64 = 100_000;
 const LOOK_BYTES: usize = 1 << 20;
 
 /// A load under way.
-pub(super) struct Direct {
+pub(super) struct DirectLoad {
     table: Arc<Table>,
     /// The row at hand: a datum for each of [`Table::columns`]. Defaults stand there from the beginning,
     /// and everything else is overwritten.
@@ -43,17 +45,17 @@ pub(super) struct Direct {
     load: Option<Load>,
 }
 
-impl Direct {
+impl DirectLoad {
     pub(super) fn new(
-        shared: &Shared,
+        shared: &SessionState,
         tx: &Transaction,
         table: &Arc<Table>,
         template: Vec<Datum>,
         sequences: Vec<(usize, Oid)>,
-    ) -> Direct {
-        let way = load::way_to_copy(tx, table);
+    ) -> DirectLoad {
+        let mode = load::copy_mode(tx, table);
 
-        Direct {
+        DirectLoad {
             row: template,
             sequences,
             hidden: table.row_id().and_then(|column| table.position(column.id)),
@@ -61,7 +63,7 @@ impl Direct {
             drawn: 0,
             writer: RowWriter::new(table),
             bytes: 0,
-            load: (way != Way::Inside).then(|| Load::new(shared, way)),
+            load: (mode != LoadMode::Inside).then(|| Load::new(shared, mode)),
             table: table.clone(),
         }
     }
@@ -69,9 +71,9 @@ impl Direct {
     /// Writes a row, given the values of the columns at these positions.
     pub(super) async fn put(
         &mut self,
-        shared: &Arc<Shared>,
+        shared: &Arc<SessionState>,
         tx: &mut Transaction,
-        view: &Arc<SessionView>,
+        view: &Arc<StatementContext>,
         positions: &[usize],
         values: Vec<Datum>,
     ) -> SqlResult<()> {
@@ -111,7 +113,11 @@ impl Direct {
     }
 
     /// Draws ids for many rows; the first one of them.
-    async fn draw_ids(&mut self, shared: &Arc<Shared>, view: &SessionView) -> SqlResult<i64> {
+    async fn draw_ids(
+        &mut self,
+        shared: &Arc<SessionState>,
+        view: &StatementContext,
+    ) -> SqlResult<i64> {
         let engine = &shared.engine;
         let count = self.drawn.clamp(IDS, IDS_MAX);
         self.drawn += count;
@@ -157,9 +163,9 @@ impl Direct {
     /// Sends rows on their way.
     pub(super) async fn send(
         &mut self,
-        shared: &Arc<Shared>,
+        shared: &Arc<SessionState>,
         tx: &mut Transaction,
-        view: &SessionView,
+        view: &StatementContext,
     ) -> SqlResult<()> {
         let Some(load) = &mut self.load else { return Ok(()) };
         load::announce(shared, tx, &self.table, load).await?;
@@ -170,9 +176,9 @@ impl Direct {
     /// Writes what was kept until now.
     pub(super) async fn finish(
         &mut self,
-        shared: &Arc<Shared>,
+        shared: &Arc<SessionState>,
         tx: &mut Transaction,
-        view: &SessionView,
+        view: &StatementContext,
     ) -> SqlResult<()> {
         let Some(mut load) = self.load.take() else { return Ok(()) };
         load::announce(shared, tx, &self.table, &mut load).await?;
@@ -180,7 +186,7 @@ impl Direct {
         finished.map_err(|error| write_error(error, tx, view))
     }
 
-    fn check_not_null(&self, view: &SessionView) -> SqlResult<()> {
+    fn check_not_null(&self, view: &StatementContext) -> SqlResult<()> {
         let mut columns = self.table.columns.iter().zip(&self.row);
         let missing = columns.find(|(column, value)| {
             matches!(value, Datum::Null) && column.is_not_null && !column.is_dropped

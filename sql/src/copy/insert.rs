@@ -2,12 +2,13 @@
 
 use super::named_columns::{loadable, name_list};
 use super::target_table::{ROWS, Target};
-use crate::session::language::Transition;
-use crate::session::planning::{Planned, plan_single};
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
-use crate::session::view::SessionView;
-use crate::session::{internal, quote};
+use crate::common::quote;
+use crate::execute::internal;
+use crate::prepare::planning::{CachedPlan, plan_single};
+use crate::resolve::statement_context::StatementContext;
+use crate::routine::language::Transition;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use catalog::{Column, Table};
 use std::sync::Arc;
 use types::{Datum, SqlResult};
@@ -17,7 +18,7 @@ impl Target {
     /// written.
     pub(super) async fn insert_gathered(
         &self,
-        shared: &Arc<Shared>,
+        shared: &Arc<SessionState>,
         tx: &mut Transaction,
         rows: Vec<Vec<Datum>>,
     ) -> SqlResult<u64> {
@@ -27,7 +28,7 @@ impl Target {
     }
 
     /// The statement, and where it finds the rows.
-    pub(super) fn gathered_insert(&self, rows: Vec<Vec<Datum>>) -> (Arc<SessionView>, String) {
+    pub(super) fn gathered_insert(&self, rows: Vec<Vec<Datum>>) -> (Arc<StatementContext>, String) {
         let columns = self.positions.iter().map(|at| &self.table.columns[*at]);
 
         // The query reads the rows as a table in memory.
@@ -70,11 +71,11 @@ fn default_output(column: &Column) -> String {
 }
 
 pub(super) fn insert_plan(
-    shared: &Arc<Shared>,
-    view: &Arc<SessionView>,
+    shared: &Arc<SessionState>,
+    view: &Arc<StatementContext>,
     table: &Table,
     positions: &[usize],
-) -> SqlResult<Arc<Planned>> {
+) -> SqlResult<Arc<CachedPlan>> {
     let columns: Vec<_> = positions.iter().map(|position| &table.columns[*position]).collect();
     let params: Vec<String> = (1..=columns.len()).map(|n| format!("${n}")).collect();
     let types: Vec<_> = columns.iter().map(|c| c.ty.oid).collect();

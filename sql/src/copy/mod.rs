@@ -5,7 +5,6 @@ mod direct;
 mod fields;
 mod from;
 mod insert;
-mod key_lines;
 mod lines;
 mod named_columns;
 mod options;
@@ -13,12 +12,10 @@ mod out;
 mod place;
 mod target_table;
 
-pub(crate) use key_lines::KeyLines;
-
-use crate::session::RowSink;
-use crate::session::session::statement_view;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
+use crate::common::sink::RowSink;
+use crate::resolve::statement_context::statement_view;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use ::functions::Charset;
 use options::CopyOptions;
 use sqlparser::ast::{CopyOption, CopySource, CopyTarget, SetExpr, Statement};
@@ -27,7 +24,7 @@ use types::{SqlError, SqlResult, sqlstate};
 
 /// Runs COPY; the command tag.
 pub(crate) async fn run<S: RowSink>(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
     statement: &Statement,
     sql: &str,

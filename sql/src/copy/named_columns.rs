@@ -1,18 +1,18 @@
 //! The table that COPY names, and its columns.
 
-use crate::session::names::{fold, qualified};
-use crate::session::quote;
-use crate::session::shared::Shared;
-use crate::session::view::SessionView;
-use crate::views::missing::missing_column;
+use crate::common::missing::missing_column;
+use crate::common::names::{fold, qualified};
+use crate::common::quote;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::session_state::SessionState;
 use catalog::{Column, Relation, Table, TableKind};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 pub(super) fn find_table(
-    shared: &Shared,
-    view: &SessionView,
+    shared: &SessionState,
+    view: &StatementContext,
     name: &ObjectName,
 ) -> SqlResult<Arc<Table>> {
     let (schema, relation) = qualified(name, &shared.database_name)?;
@@ -31,7 +31,7 @@ pub(super) fn find_table(
         Some(Relation::Sequence(_)) => wrong(format!("cannot copy to sequence \"{relation}\"")),
         Some(Relation::Index(..)) => wrong(format!("\"{relation}\" is an index")),
         Some(_) => wrong(format!("cannot copy to \"{relation}\"")),
-        None => Err(crate::ddl::missing_relation(schema.as_deref(), &relation)),
+        None => Err(crate::common::missing::missing_relation(schema.as_deref(), &relation)),
     }
 }
 

@@ -1,9 +1,10 @@
 //! Where in the data an error of COPY FROM is.
 
 use super::from::Load;
-use crate::session::errors;
-use crate::session::transaction::Transaction;
-use crate::session::view::SessionView;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use crate::transaction::Transaction;
+use crate::transaction::key_lines::place;
 use base::KvError;
 use types::{SqlError, sqlstate};
 
@@ -15,13 +16,8 @@ pub(super) fn bad_format(message: impl Into<String>) -> SqlError {
     SqlError::new(sqlstate::BAD_COPY_FILE_FORMAT, message)
 }
 
-/// `COPY t, line 7`: how the context of an error begins.
-pub(super) fn place(table: &str, line: u64) -> String {
-    format!("COPY {table}, line {line}")
-}
-
 /// An error of the store about rows that were read earlier.
-pub(super) fn write_error(error: KvError, tx: &Transaction, view: &SessionView) -> SqlError {
+pub(super) fn write_error(error: KvError, tx: &Transaction, view: &StatementContext) -> SqlError {
     let context = tx.copied_keys.as_ref().and_then(|keys| keys.context(&error));
     let mut error = errors::without_values(errors::from_write(error, view), view);
     error.context = context;

@@ -1,8 +1,8 @@
 //! What tables and views have with a name of its own: triggers and rules. Both act in the order of their names.
 
 use super::Ddl;
+use crate::common::names::{fold, parts};
 use crate::depend::Address;
-use crate::session::names::{fold, parts};
 use catalog::{Descriptor, Oid, Relation, Rule, Trigger};
 use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;

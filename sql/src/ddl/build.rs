@@ -4,10 +4,9 @@ use super::Ddl;
 use super::load::Load;
 use super::messages::{duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
-use crate::session::errors;
-use crate::session::internal;
-use crate::session::planning::plan_single;
-use crate::session::query::catalog_changed;
+use crate::execute::internal;
+use crate::prepare::planning::plan_single;
+use crate::state::errors::{self, catalog_changed};
 use base::{Key, KvError, layout as keys};
 use catalog::layout::{IndexEntry, RowReader, read_key, row_span};
 use catalog::{CatalogError, Index, RowWriter, Table};
@@ -31,7 +30,7 @@ impl Ddl<'_> {
 
         let mut partial = self.partial_indexes(table)?;
         let mut writer = RowWriter::new(table);
-        let mut load = Load::sorting(self.shared, self.way_to_fill());
+        let mut load = Load::sorting(self.shared, self.fill_mode());
 
         // The transaction's snapshot may be older than the fence, and rows committed in between
         // need entries too.

@@ -9,7 +9,7 @@ const DEFAULT: Oid = 100;
 
 /// The OID of a collation for values of a type; 0 for the type's own.
 pub(super) fn collation_of(name: &ObjectName, ty: SqlType) -> SqlResult<Oid> {
-    let parts = crate::session::names::parts(name);
+    let parts = crate::common::names::parts(name);
 
     // The built-in collations are in `pg_catalog`, which is always a part of the search path.
     let is_visible = parts.len() == 1 || parts.first().is_some_and(|schema| schema == "pg_catalog");

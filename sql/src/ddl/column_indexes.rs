@@ -4,8 +4,8 @@
 use super::Ddl;
 use super::place::unplaced;
 use super::table_facts::is_computed_from;
-use crate::session::quote;
-use crate::views::index_text::index_definition;
+use crate::common::quote;
+use crate::system_views::index_text::index_definition;
 use catalog::{ColumnId, Index, Oid, Table};
 use sqlparser::ast::Statement;
 use types::{SqlError, SqlResult};

@@ -4,12 +4,12 @@ use super::Ddl;
 use super::load::Load;
 use super::table::table_options;
 use super::type_kinds::column_type_for;
-use crate::session::executed::executed;
-use crate::session::names::fold;
-use crate::session::planning::{Planned, plan_single};
-use crate::session::query;
-use crate::session::session::statement_view;
-use crate::session::stored::expression_text;
+use crate::common::names::fold;
+use crate::execute::query;
+use crate::prepare::executed::executed;
+use crate::prepare::planning::{CachedPlan, plan_single};
+use crate::resolve::statement_context::statement_view;
+use crate::resolve::stored::expression_text;
 use base::layout::PRIMARY_INDEX;
 use catalog::layout::IndexEntry;
 use catalog::{Column, Descriptor, Index, RowWriter, Table};
@@ -115,14 +115,14 @@ impl Ddl<'_> {
     pub(super) async fn copy_rows(
         &mut self,
         table: &Arc<Table>,
-        planned: Arc<Planned>,
+        planned: Arc<CachedPlan>,
     ) -> SqlResult<u64> {
         // REFRESH fills the indexes of a materialized view together with its rows.
         let indexes: Vec<Index> = table.secondary_indexes().cloned().collect();
         let mut partial = self.partial_indexes(table)?;
         let mut computed = self.computed_values(table)?;
         let mut writer = RowWriter::new(table);
-        let mut load = Load::new(self.shared, self.way_to_fill());
+        let mut load = Load::new(self.shared, self.fill_mode());
         let mut run = planned.start(Arc::new([]), self.shared.settings())?;
         let mut count = 0;
         let mut ids = 0..0;

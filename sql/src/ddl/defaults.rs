@@ -3,9 +3,9 @@
 
 use super::Ddl;
 use super::schema::split_schema;
-use crate::session::names::parts;
-use crate::session::stored::columns_in;
-use crate::session::view::SessionView;
+use crate::common::names::parts;
+use crate::resolve::statement_context::StatementContext;
+use crate::resolve::stored::columns_in;
 use catalog::{Oid, Table};
 use grammar::type_reference;
 use plan::CatalogView;
@@ -73,7 +73,11 @@ enum Constant {
 
 /// The value of a default that is a literal, the cast of one, or a call without arguments. `column`: the type that a literal of
 /// undecided type takes.
-fn constant(expr: &Expr, column: SqlType, view: &Arc<SessionView>) -> SqlResult<Option<Constant>> {
+fn constant(
+    expr: &Expr,
+    column: SqlType,
+    view: &Arc<StatementContext>,
+) -> SqlResult<Option<Constant>> {
     match expr {
         Expr::Nested(inner) => constant(inner, column, view),
         Expr::Function(call) => constant_call(call, view),
@@ -113,7 +117,7 @@ fn number(text: &str) -> Constant {
 }
 
 /// A literal of a type.
-fn literal(text: &str, ty: SqlType, view: &Arc<SessionView>) -> SqlResult<Option<Constant>> {
+fn literal(text: &str, ty: SqlType, view: &Arc<StatementContext>) -> SqlResult<Option<Constant>> {
     // The names of objects are not kept as text.
     if types::is_reg(ty.oid) {
         return Ok(None);
@@ -126,7 +130,7 @@ fn literal(text: &str, ty: SqlType, view: &Arc<SessionView>) -> SqlResult<Option
 }
 
 /// A call without arguments.
-fn constant_call(call: &Function, view: &Arc<SessionView>) -> SqlResult<Option<Constant>> {
+fn constant_call(call: &Function, view: &Arc<StatementContext>) -> SqlResult<Option<Constant>> {
     match &call.args {
         // For example `now()`, which is computed for each new row.
         FunctionArguments::List(list) if list.args.is_empty() => {
@@ -189,7 +193,7 @@ fn type_name(ty: Oid) -> String {
 }
 
 /// True when users have written functions of this name.
-fn is_written(name: &ObjectName, view: &SessionView) -> bool {
+fn is_written(name: &ObjectName, view: &StatementContext) -> bool {
     let names = parts(name);
     let Ok((schema, name)) = split_schema(&names) else { return false };
     view.host_functions(schema, name).iter().any(|function| function.code.is_some())

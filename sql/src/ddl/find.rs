@@ -3,7 +3,8 @@
 use super::Ddl;
 use super::messages::{not_of_kind, system_catalog};
 use super::schema::check_schema_exists;
-use crate::session::names::simple;
+use crate::common::missing::missing_relation;
+use crate::common::names::simple;
 use catalog::{Table, TableKind};
 use plan::CatalogView;
 use sqlparser::ast::{ObjectName, ObjectType};
@@ -93,15 +94,6 @@ pub(crate) fn is_missing(error: &SqlError) -> bool {
         sqlstate::UNDEFINED_FUNCTION,
     ];
     codes.contains(&error.code)
-}
-
-/// `relation "x" does not exist`.
-pub(crate) fn missing_relation(schema: Option<&str>, name: &str) -> SqlError {
-    let shown = match schema {
-        Some(schema) => format!("{schema}.{name}"),
-        None => name.to_owned(),
-    };
-    SqlError::new(sqlstate::UNDEFINED_TABLE, format!("relation \"{shown}\" does not exist"))
 }
 
 /// The word for a kind of object in messages.

@@ -9,16 +9,16 @@
 //! COPY into other tables writes intents.
 
 use super::Ddl;
-use crate::session::pins::check_size;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
+use crate::execute::pins::check_size;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use base::api::{Write, WriteCondition, WriteOp};
 use base::{KvResult, Timestamp, layout};
 use catalog::Table;
 use catalog::layout::IndexEntry;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use txn::{Apart, Isolation, Txn, TxnClient};
+use txn::{Isolation, Spawned, Txn, TxnClient};
 use types::SqlResult;
 
 /// Bytes of rows that are gathered before they are sent.
@@ -39,7 +39,7 @@ const UNDER_WAY_BYTES: usize = 8 << 20;
 
 /// How many keys get into the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Way {
+pub(crate) enum LoadMode {
     /// With the commit of the transaction, as everything else that it writes.
     Inside,
     /// In transactions of their own. Only for storage that others cannot reach before this transaction is
@@ -56,10 +56,10 @@ pub(crate) struct Load {
     batch_bytes: usize,
     /// What was gathered, by index: the keys of a chunk should lie side by side.
     parts: Vec<Part>,
-    way: Way,
+    mode: LoadMode,
     /// True once the first keys have gone this way. Few go with the commit.
     has_begun: bool,
-    under_way: VecDeque<Apart<()>>,
+    under_way: VecDeque<Spawned<()>>,
 }
 
 struct Part {
@@ -70,20 +70,20 @@ struct Part {
 
 impl Load {
     /// For rows that come in the order of their keys, or nearly so.
-    pub(crate) fn new(shared: &Shared, way: Way) -> Load {
+    pub(crate) fn new(shared: &SessionState, mode: LoadMode) -> Load {
         Load {
             client: shared.engine.client().clone(),
             batch_bytes: ROW_BYTES,
             parts: Vec::new(),
-            way,
+            mode,
             has_begun: false,
             under_way: VecDeque::new(),
         }
     }
 
     /// For keys in any order.
-    pub(super) fn sorting(shared: &Shared, way: Way) -> Load {
-        Load { batch_bytes: SORTED_BYTES, ..Load::new(shared, way) }
+    pub(super) fn sorting(shared: &SessionState, mode: LoadMode) -> Load {
+        Load { batch_bytes: SORTED_BYTES, ..Load::new(shared, mode) }
     }
 
     /// Takes a row, as an entry of the primary index, or an entry of another one.
@@ -111,30 +111,30 @@ impl Load {
 
     /// True if the caller has to note, before it goes on, that the keys may become garbage.
     pub(crate) fn must_announce(&self) -> bool {
-        self.way == Way::Apart && !self.has_begun && self.bytes() > FEW_BYTES
+        self.mode == LoadMode::Apart && !self.has_begun && self.bytes() > FEW_BYTES
     }
 
     /// Begins to write what is enough. An error may come from earlier keys.
     pub(crate) async fn send(&mut self, txn: &mut Txn) -> KvResult<()> {
         self.send_from(self.batch_bytes, txn).await?;
-        match self.way {
-            Way::Inside => txn.check_inserts().await,
-            Way::Apart | Way::Spilled => Ok(()),
+        match self.mode {
+            LoadMode::Inside => txn.check_inserts().await,
+            LoadMode::Apart | LoadMode::Spilled => Ok(()),
         }
     }
 
     /// Writes the rest and waits for the end.
     pub(crate) async fn finish(mut self, txn: &mut Txn) -> KvResult<()> {
         // Commits of their own would cost more than they save.
-        let is_worth_it = match self.way {
-            Way::Inside => false,
-            Way::Apart => self.has_begun || self.bytes() > FEW_BYTES,
-            Way::Spilled => self.has_begun,
+        let is_worth_it = match self.mode {
+            LoadMode::Inside => false,
+            LoadMode::Apart => self.has_begun || self.bytes() > FEW_BYTES,
+            LoadMode::Spilled => self.has_begun,
         };
         if !is_worth_it {
             // Nothing reads the rows of a COPY before the commit, which asks for the keys by itself.
-            let is_last = self.way == Way::Spilled;
-            self.way = Way::Inside;
+            let is_last = self.mode == LoadMode::Spilled;
+            self.mode = LoadMode::Inside;
             self.send_from(1, txn).await?;
             return if is_last { Ok(()) } else { txn.check_inserts().await };
         }
@@ -154,10 +154,10 @@ impl Load {
         for part in self.parts.iter_mut().filter(|part| part.bytes >= least) {
             part.bytes = 0;
             let writes = std::mem::take(&mut part.writes);
-            match self.way {
-                Way::Inside => pour(writes, txn),
-                Way::Spilled => txn.spill(writes).await?,
-                Way::Apart => {
+            match self.mode {
+                LoadMode::Inside => pour(writes, txn),
+                LoadMode::Spilled => txn.spill(writes).await?,
+                LoadMode::Apart => {
                     // The caller must not get far ahead of the commits.
                     if self.under_way.len() >= UNDER_WAY_BYTES.div_ceil(self.batch_bytes)
                         && let Some(oldest) = self.under_way.pop_front()
@@ -186,18 +186,18 @@ fn pour(writes: Vec<Write>, txn: &mut Txn) {
 }
 
 /// How COPY writes its rows.
-pub(crate) fn way_to_copy(tx: &Transaction, table: &Table) -> Way {
+pub(crate) fn copy_mode(tx: &Transaction, table: &Table) -> LoadMode {
     // The condition of a domain may read the table, where it must not find the rows yet.
     let has_domain = table.columns.iter().any(|c| types::domain_of(c.ty.oid).is_some());
 
     // Serializable transactions commit at the timestamp for which they have checked what they have read.
     if has_domain || tx.isolation == Isolation::Serializable || tx.txn.has_writes() && !tx.has_run {
-        return Way::Inside;
+        return LoadMode::Inside;
     }
 
     // The only statement of its transaction: nothing reads or changes the rows before the commit.
     if !tx.has_run {
-        return Way::Spilled;
+        return LoadMode::Spilled;
     }
 
     // The transaction has made the storage since its last savepoint, so whatever undoes the rows abandons
@@ -206,14 +206,14 @@ pub(crate) fn way_to_copy(tx: &Transaction, table: &Table) -> Way {
     let is_new = tx.new_storages[marked..].contains(&table.storage_id);
     let span = layout::table_span(table.storage_id);
     match tx.isolation {
-        Isolation::ReadCommitted if is_new && !tx.txn.has_touched(&span) => Way::Apart,
-        _ => Way::Inside,
+        Isolation::ReadCommitted if is_new && !tx.txn.has_touched(&span) => LoadMode::Apart,
+        _ => LoadMode::Inside,
     }
 }
 
 /// Notes that the rows of a table are about to be written apart from the transaction.
 pub(crate) async fn announce(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
     table: &Table,
     load: &mut Load,
@@ -224,13 +224,13 @@ pub(crate) async fn announce(
 impl Ddl<'_> {
     /// How a table or an index is filled that the statement has made. Later statements of the transaction
     /// see what was written apart only if their snapshots are newer.
-    pub(super) fn way_to_fill(&self) -> Way {
+    pub(super) fn fill_mode(&self) -> LoadMode {
         // A statement outside of a block is the last one, unless code runs it.
         let runs_code = !self.tx.calls.is_empty() || self.tx.txn.running_functions() > 0;
         match self.tx.isolation {
-            Isolation::ReadCommitted => Way::Apart,
-            _ if !self.tx.has_run && !runs_code => Way::Apart,
-            _ => Way::Inside,
+            Isolation::ReadCommitted => LoadMode::Apart,
+            _ if !self.tx.has_run && !runs_code => LoadMode::Apart,
+            _ => LoadMode::Inside,
         }
     }
 

@@ -5,10 +5,10 @@
 
 use super::Ddl;
 use super::messages::unsupported_for;
-use crate::session::pins;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
-use crate::session::view::SessionView;
+use crate::execute::pins;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use catalog::acl::right;
 use catalog::{Fence, Relation, Table, TableKind, TableLock};
 use futures::future::{Either, select};
@@ -24,7 +24,7 @@ const NOWAIT_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Runs LOCK TABLE.
 pub(crate) async fn lock_tables(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
     lock: &Lock,
 ) -> SqlResult<()> {
@@ -71,7 +71,7 @@ fn mode_of(mode: Option<&LockTableMode>) -> TableLock {
 }
 
 /// A table, or those that a view reads.
-fn tables_of(view: &SessionView, found: Relation) -> SqlResult<Vec<Arc<Table>>> {
+fn tables_of(view: &StatementContext, found: Relation) -> SqlResult<Vec<Arc<Table>>> {
     let (name, kind) = match &found {
         Relation::Table(table) => return Ok(vec![table.clone()]),
         Relation::View(of) => {

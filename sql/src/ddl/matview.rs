@@ -2,10 +2,10 @@
 
 use super::Ddl;
 use super::view::columns_of;
-use crate::session::guc::GucMark;
-use crate::session::internal;
-use crate::session::names::{fold, simple};
-use crate::session::planning::plan_view;
+use crate::common::names::{fold, simple};
+use crate::execute::internal;
+use crate::prepare::planning::plan_view;
+use crate::state::guc::GucMark;
 use catalog::{Column, Index, IndexColumn, Materialized, Oid, Relation, Table, View, ViewColumn};
 use sqlparser::ast::{AlterViewOperation, CreateTableOptions, CreateView, ObjectName, SqlOption};
 use std::sync::Arc;

@@ -71,20 +71,20 @@ mod trigger;
 mod truncate;
 mod type_kinds;
 mod typed;
+mod user_opclass;
 mod using_index;
 mod utility;
 mod view;
 mod view_options;
 mod write;
 mod writers;
-mod written_class;
 
 pub(crate) use alter_column::is_volatile;
 pub(crate) use build::write as write_entry;
 pub(crate) use columns::next_value_of;
 pub(crate) use constraints::index_column_names;
 pub(crate) use extension::{AVAILABLE, PLPGSQL, PLPGSQL_OID};
-pub(crate) use find::{is_missing, missing_relation, object_word};
+pub(crate) use find::{is_missing, object_word};
 pub(crate) use index::check_method;
 pub(crate) use lock_table::lock_tables;
 pub(crate) use matview::defining_view;
@@ -92,12 +92,10 @@ pub(crate) use operator_class::{default_class, operator_class_name};
 pub(crate) use place::placed;
 pub(crate) use publish::publish;
 pub(crate) use temporary::end_temporary;
-pub(crate) use trigger::names_column;
 
-use crate::session::session::make_view;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
-use crate::session::view::SessionView;
+use crate::resolve::statement_context::{StatementContext, make_view};
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use binder::{BindContext, Stored};
 use catalog::{Oid, Table};
 use grammar::Utility;
@@ -107,11 +105,11 @@ use types::{SqlResult, SqlType};
 
 /// One DDL statement at work.
 pub(crate) struct Ddl<'a> {
-    pub(crate) shared: &'a Arc<Shared>,
+    pub(crate) shared: &'a Arc<SessionState>,
     pub(crate) tx: &'a mut Transaction,
     /// The query string, for positions in errors.
     pub(crate) sql: &'a str,
-    view: Arc<SessionView>,
+    pub(crate) view: Arc<StatementContext>,
     view_version: u64,
     /// A schema that names are looked up in first: the one that CREATE SCHEMA fills.
     first_schema: Option<String>,
@@ -123,7 +121,7 @@ pub(crate) struct Ddl<'a> {
 
 /// Runs a DDL statement; the command tag.
 pub(crate) async fn run(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
     statement: &Statement,
     sql: &str,
@@ -133,7 +131,7 @@ pub(crate) async fn run(
 
 /// Runs a DDL statement without a node in `sqlparser`'s tree.
 pub(crate) async fn run_utility(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
     utility: &Utility,
     sql: &str,
@@ -142,7 +140,11 @@ pub(crate) async fn run_utility(
 }
 
 impl<'a> Ddl<'a> {
-    fn new(shared: &'a Arc<Shared>, tx: &'a mut Transaction, sql: &'a str) -> Ddl<'a> {
+    pub(crate) fn new(
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        sql: &'a str,
+    ) -> Ddl<'a> {
         let view = Arc::new(make_view(shared, Some(tx)));
         let view_version = tx.changes_version;
         Ddl {
@@ -160,7 +162,7 @@ impl<'a> Ddl<'a> {
 
 impl Ddl<'_> {
     /// The catalog as the statement sees it now.
-    pub(crate) fn view(&mut self) -> Arc<SessionView> {
+    pub(crate) fn view(&mut self) -> Arc<StatementContext> {
         // The view is made anew only after a change by this transaction.
         if self.view_version != self.tx.changes_version {
             let mut view = make_view(self.shared, Some(self.tx));
@@ -168,7 +170,7 @@ impl Ddl<'_> {
             // Names in the elements of CREATE SCHEMA are looked up in the new schema first.
             if let Some(first) = &self.first_schema {
                 let path = std::iter::once(first.clone()).chain(view.path_names).collect();
-                view = SessionView::new(view.shared, view.catalog, path);
+                view = StatementContext::new(view.shared, view.catalog, path);
             }
             self.view = Arc::new(view);
             self.view_version = self.tx.changes_version;

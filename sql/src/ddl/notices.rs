@@ -10,7 +10,7 @@ impl Ddl<'_> {
     }
 
     /// WARNING.
-    pub(super) fn warn(&self, code: SqlState, message: String) {
+    pub(crate) fn warn(&self, code: SqlState, message: String) {
         self.tell(Severity::Warning, SqlError::new(code, message));
     }
 

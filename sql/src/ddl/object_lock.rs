@@ -3,7 +3,7 @@
 use super::Ddl;
 use super::messages::system_catalog;
 use crate::access::refused;
-use crate::session::query::catalog_changed;
+use crate::state::errors::catalog_changed;
 use catalog::{Descriptor, Oid, Table, TableKind, store};
 use std::sync::Arc;
 use types::{BUILT_IN_MAX, SqlError, SqlResult, sqlstate};

@@ -6,7 +6,7 @@ use super::data_type::storage_letter;
 use super::messages::{no_part_of_table, not_of_kind};
 use super::storage_options;
 use super::{Ddl, fence};
-use crate::session::names::fold;
+use crate::common::names::fold;
 use catalog::{Column, Oid, Relation, Table, TableLock};
 use grammar::StorageChange;
 use sqlparser::ast::{Ident, ObjectName, ReplicaIdentity};

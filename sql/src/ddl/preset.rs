@@ -2,9 +2,9 @@
 
 use super::Ddl;
 use crate::access::refused;
-use crate::session::guc;
-use crate::session::identity::check_may_set;
-use crate::session::names::{fold, parts};
+use crate::common::names::{fold, parts};
+use crate::state::guc;
+use crate::state::identity::check_may_set;
 use catalog::{DbRoleSetting, Descriptor, Header, Oid, SYSTEM, Setting};
 use grammar::utility::PresetOf;
 use grammar::utility::function::FunctionOption;

@@ -1,7 +1,7 @@
 //! After the commit of DDL: telling every process.
 
-use crate::session::errors;
-use crate::session::shared::Shared;
+use crate::state::errors;
+use crate::state::session_state::SessionState;
 use base::Timestamp;
 use std::sync::Arc;
 use types::SqlResult;
@@ -9,7 +9,7 @@ use types::SqlResult;
 /// Announces a change that was committed at this time. `draw`: under which the log of changes has it. Locks that
 /// go after the commit are noted then.
 pub(crate) async fn publish(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     draw: Option<Timestamp>,
     at: Timestamp,
 ) -> SqlResult<()> {

@@ -4,7 +4,7 @@
 use super::messages::not_of_kind;
 use super::schema::existing_schema;
 use super::{Ddl, fence};
-use crate::session::names::simple;
+use crate::common::names::simple;
 use catalog::{Oid, Relation, Table, TableKind, TableLock};
 use grammar::utility::{Reindex, ReindexOf};
 use types::{SqlError, SqlResult, sqlstate};

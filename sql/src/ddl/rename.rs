@@ -3,8 +3,8 @@
 use super::Ddl;
 use super::columns::{check_column_name, constraint_exists, has_constraint};
 use super::messages::no_part_of_table;
-use crate::session::errors::name_taken;
-use crate::session::quote;
+use crate::common::quote;
+use crate::state::errors::name_taken;
 use catalog::{ColumnId, NameKind, Oid, Table};
 use types::{SqlError, SqlResult, sqlstate};
 

@@ -29,9 +29,9 @@ pub(super) fn changed<'a>(row: SqlResult<Vec<Datum>>) -> Changed<'a> {
 }
 
 /// Rows stay as they are.
-pub(super) struct Same;
+pub(super) struct NoChange;
 
-impl RowChange for Same {
+impl RowChange for NoChange {
     fn change<'a>(&'a mut self, row: Vec<Datum>, _: &'a mut dyn Kv) -> Changed<'a> {
         changed(Ok(row))
     }
@@ -57,7 +57,7 @@ impl Ddl<'_> {
         let mut last_row_id = i64::MIN;
 
         let mut writer = RowWriter::new(&Arc::new(new.clone()));
-        let mut load = Load::new(self.shared, self.way_to_fill());
+        let mut load = Load::new(self.shared, self.fill_mode());
         let mut next = Some(row_span(old));
 
         while let Some(span) = next {

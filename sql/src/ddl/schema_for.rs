@@ -3,8 +3,8 @@
 use super::Ddl;
 use super::schema::{default_schema, existing_schema};
 use crate::access::refused;
-use crate::session::names::qualified;
-use crate::session::quote;
+use crate::common::names::qualified;
+use crate::common::quote;
 use catalog::acl::right;
 use catalog::{Schema, Table};
 use sqlparser::ast::ObjectName;

@@ -2,9 +2,9 @@
 
 use super::Ddl;
 use super::rule::{OF_VIEW, check_list, columns_of};
+use crate::common::names::fold;
 use crate::depend::{Address, RELATION};
-use crate::session::internal;
-use crate::session::names::fold;
+use crate::execute::internal;
 use catalog::{Relation, Table};
 use grammar::utility::rule::CreateRule;
 use sqlparser::ast::{CreateView, Ident, Query, Statement, ViewColumnDef};

@@ -1,7 +1,7 @@
 //! Which statement is carried out where.
 
 use super::Ddl;
-use crate::session::classify::command_name;
+use crate::prepare::classify::command_name;
 use sqlparser::ast::Statement;
 use types::{SqlError, SqlResult};
 

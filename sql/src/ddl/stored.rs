@@ -3,8 +3,8 @@
 //! dates and times read the same under any settings.
 
 use super::Ddl;
-use crate::session::quote::literal;
-use crate::session::stored::expression_text;
+use crate::common::quote::literal;
+use crate::resolve::stored::expression_text;
 use binder::notes::spliced;
 use binder::{BindContext, StoredPart};
 use catalog::{Oid, Table};

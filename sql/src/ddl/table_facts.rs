@@ -1,6 +1,6 @@
 //! Questions about the descriptor of one table that statements of several kinds ask.
 
-use crate::session::stored::columns_in;
+use crate::resolve::stored::columns_in;
 use catalog::{Check, ColumnId, Oid, Relation, Table};
 
 /// True for any primary key, also for a deferrable one, by which rows are not stored.

@@ -4,10 +4,9 @@ use super::Ddl;
 use super::related::{parents_of, tables_needing};
 use super::table_facts::refers_to;
 use crate::access::refused;
-use crate::depend::{Address, RELATION, SCHEMA};
-use crate::session::Session;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
+use crate::depend::{Address, RELATION};
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use catalog::acl::right;
 use catalog::{CatalogSnapshot, OnCommit, Schema, Table};
 use std::sync::Arc;
@@ -32,7 +31,10 @@ fn no_temporary_tables(database: &str) -> SqlError {
 }
 
 /// Does what ON COMMIT says of temporary tables, as the last part of a transaction.
-pub(crate) async fn end_temporary(shared: &Arc<Shared>, tx: &mut Transaction) -> SqlResult<()> {
+pub(crate) async fn end_temporary(
+    shared: &Arc<SessionState>,
+    tx: &mut Transaction,
+) -> SqlResult<()> {
     // Few sessions have such tables.
     if !shared.has_commit_actions.load(Ordering::Relaxed) {
         return Ok(());
@@ -86,26 +88,4 @@ fn check_emptied_together(catalog: &CatalogSnapshot, table: &Table) -> SqlResult
         }
     }
     Ok(())
-}
-
-impl Session {
-    /// Drops the session's temporary tables.
-    pub(crate) async fn drop_temporary_schema(&mut self) -> SqlResult<()> {
-        let name = self.shared().temp_schema_name();
-        let Some(schema) = self.view().schema_named(&name).cloned() else { return Ok(()) };
-        let shared = self.shared().clone();
-        let mut transaction = Box::new(self.new_transaction());
-        let mut ddl = Ddl::new(&shared, &mut transaction, "");
-        let dropped = ddl.drop_with_dependents(&[Address::new(SCHEMA, schema.oid)], true).await;
-
-        // The client has not asked for this DROP.
-        shared.notices.lock().clear();
-        match dropped {
-            Ok(()) => self.commit_transaction(transaction).await,
-            Err(error) => {
-                self.roll_back(transaction).await;
-                Err(error)
-            }
-        }
-    }
 }

@@ -1,7 +1,7 @@
 //! Typed tables: `CREATE TABLE t OF type`. Their columns are the fields of a composite type.
 
 use super::Ddl;
-use super::data_type::Found;
+use super::data_type::TypeLookup;
 use super::messages::not_of_kind;
 use catalog::{Attribute, Column, Oid, Table, Type, TypeBody};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ObjectName};
@@ -22,7 +22,7 @@ impl Ddl<'_> {
     }
 
     fn row_type_named(&mut self, name: &ObjectName) -> SqlResult<(Arc<Type>, Vec<Attribute>)> {
-        if let Found::Type(ty) = self.find_type(name)?
+        if let TypeLookup::Type(ty) = self.find_type(name)?
             && let TypeBody::Composite(body) = &ty.body
         {
             self.view().need_type(ty.oid)?;

@@ -3,9 +3,9 @@
 use super::Ddl;
 use super::constraints::second_key;
 use super::messages::no_object;
-use super::rewrite::Same;
+use super::rewrite::NoChange;
 use super::table_facts::has_primary_key;
-use crate::session::names::fold;
+use crate::common::names::fold;
 use base::codec::Direction;
 use catalog::{Index, IndexColumn, Oid, Relation, Table};
 use sqlparser::ast::ConstraintUsingIndex;
@@ -69,7 +69,7 @@ impl Ddl<'_> {
         }
         self.move_storage(&mut table).await?;
         let new = self.replace_table(old, table).await?;
-        self.rewrite(old, &new, &mut Same).await
+        self.rewrite(old, &new, &mut NoChange).await
     }
 
     /// An index that can be a constraint of the table.

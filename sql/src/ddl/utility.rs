@@ -1,7 +1,7 @@
 //! DDL without a node in `sqlparser`'s tree: which statement is carried out where.
 
 use super::Ddl;
-use crate::session::names::fold;
+use crate::common::names::fold;
 use grammar::Utility;
 use sqlparser::ast::{Ident, ObjectName};
 use types::{SqlError, SqlResult};

@@ -1,7 +1,7 @@
 //! What WITH (…) says about a view.
 
 use super::messages::{invalid_option_value, unknown_parameter};
-use crate::session::names::{fold, simple};
+use crate::common::names::{fold, simple};
 use catalog::{CheckOption, View};
 use sqlparser::ast::{Ident, SqlOption};
 use types::{Settings, SqlError, SqlResult, SqlType};

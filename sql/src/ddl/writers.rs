@@ -4,7 +4,7 @@
 //! about to be replaced.
 
 use super::Ddl;
-use crate::session::query::catalog_changed;
+use crate::state::errors::catalog_changed;
 use catalog::{Table, TableKind};
 use sqlparser::ast::AlterTableOperation;
 use types::SqlResult;

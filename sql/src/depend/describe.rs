@@ -5,14 +5,16 @@ use super::{
     Address, CAST, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, FUNCTION, Graph, OPERATOR,
     OPERATOR_CLASS, POLICY, RELATION, RULE, SCHEMA, STATISTICS, TRIGGER, TYPE, UNKNOWN,
 };
-use crate::session::quote;
-use crate::session::view::SessionView;
-use crate::views::routine;
-use crate::views::statistics_text::statistics_object;
-use catalog::{Cast, Oid, Operator, OperatorClass, Relation, Table, Type, TypeBody};
+use crate::common::quote;
+use crate::resolve::statement_context::StatementContext;
+use crate::system_views::routine;
+use catalog::{
+    Cast, Descriptor, Oid, Operator, OperatorClass, Relation, StatisticsObject, Table, Type,
+    TypeBody,
+};
 
 /// `column a of table t`, `constraint c on table t`, `view v`.
-pub(crate) fn describe(view: &SessionView, graph: &Graph, address: Address) -> Option<String> {
+pub(crate) fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Option<String> {
     match address.class {
         RELATION => relation(view, address),
         TYPE if address.part > 0 => field(view, address),
@@ -55,7 +57,7 @@ fn cast(cast: &Cast) -> String {
 }
 
 /// A part of a table or view, such as a trigger.
-fn part(view: &SessionView, owner: Address, address: Address) -> Option<String> {
+fn part(view: &StatementContext, owner: Address, address: Address) -> Option<String> {
     let shown = || relation(view, owner);
     let object = || view.catalog.object(owner.oid);
     let (word, name) = match address.class {
@@ -68,7 +70,7 @@ fn part(view: &SessionView, owner: Address, address: Address) -> Option<String> 
     Some(format!("{word} {name} on {}", shown()?))
 }
 
-fn constraint(view: &SessionView, owner: Address, oid: Oid) -> Option<String> {
+fn constraint(view: &StatementContext, owner: Address, oid: Oid) -> Option<String> {
     // Domains have constraints, too.
     if let Some(ty) = view.catalog.get::<Type>(owner.oid) {
         let TypeBody::Domain(body) = &ty.body else { return None };
@@ -82,7 +84,7 @@ fn constraint(view: &SessionView, owner: Address, oid: Oid) -> Option<String> {
 }
 
 /// A statistics object, with its schema when the name alone does not find it.
-fn statistics(view: &SessionView, oid: Oid) -> Option<String> {
+fn statistics(view: &StatementContext, oid: Oid) -> Option<String> {
     let (_, object) = statistics_object(view, oid)?;
     let name = quote::identifier(&object.name);
     if is_visible_statistics(view, oid)? {
@@ -93,13 +95,13 @@ fn statistics(view: &SessionView, oid: Oid) -> Option<String> {
 }
 
 /// `None` when there is no such statistics object. Names without a schema never find temporary ones.
-pub(crate) fn is_visible_statistics(view: &SessionView, oid: Oid) -> Option<bool> {
+pub(crate) fn is_visible_statistics(view: &StatementContext, oid: Oid) -> Option<bool> {
     let (_, object) = statistics_object(view, oid)?;
     let is_temporary = view.catalog.schema(object.schema)?.name.starts_with("pg_temp");
     Some(!is_temporary && view.path.contains(&object.schema))
 }
 
-fn relation(view: &SessionView, address: Address) -> Option<String> {
+fn relation(view: &StatementContext, address: Address) -> Option<String> {
     let found = view.catalog.relation_by_oid(address.oid)?;
     let name = format!("{} {}", relation_word(&found), view.display_name(address.oid));
 
@@ -121,7 +123,7 @@ fn relation(view: &SessionView, address: Address) -> Option<String> {
 }
 
 /// `column f of composite type t`.
-fn field(view: &SessionView, address: Address) -> Option<String> {
+fn field(view: &StatementContext, address: Address) -> Option<String> {
     let TypeBody::Composite(body) = &view.catalog.get::<Type>(address.oid)?.body else {
         return None;
     };
@@ -136,4 +138,13 @@ pub(crate) fn constraint_name(table: &Table, constraint: Oid) -> Option<&str> {
     let indexes = table.indexes.iter().map(|index| (index.constraint_oid, &index.name));
     let mut all = checks.chain(keys).chain(indexes);
     all.find(|(oid, _)| *oid == constraint).map(|(_, name)| name.as_str())
+}
+
+/// A statistics object with its table.
+pub(crate) fn statistics_object(
+    view: &StatementContext,
+    oid: Oid,
+) -> Option<(&Table, &StatisticsObject)> {
+    let Descriptor::Table(table) = view.catalog.object_with(oid)? else { return None };
+    Some((table, table.statistics.iter().find(|object| object.oid == oid)?))
 }

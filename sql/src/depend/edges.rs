@@ -1,12 +1,14 @@
 //! The dependencies of one object and of its parts.
 
-use super::Kind::{Auto, Internal, Normal};
+use super::Kind::{self, Auto, Internal, Normal};
 use super::{
-    Address, CONSTRAINT, EXTENSION, Edge, FUNCTION, Kind, OPERATOR, RELATION, SCHEMA, TYPE, UNKNOWN,
+    Address, CONSTRAINT, DEFAULT, EXTENSION, Edge, FUNCTION, OPERATOR, POLICY, RELATION, RULE,
+    SCHEMA, STATISTICS, TRIGGER, TYPE, UNKNOWN,
 };
 use catalog::{
-    CatalogSnapshot, ColumnId, Dependency, DependencyKind, Descriptor, Function, Oid, Operator,
-    Sequence, Type, TypeBody, Unknown,
+    CatalogSnapshot, Check, Column, ColumnId, Dependency, DependencyKind, Descriptor, ForeignKey,
+    Function, Index, Oid, Operator, PartitionKeyPart, Policy, Rule, Sequence, Table, Trigger, Type,
+    TypeBody, Unknown, View, ViewSource,
 };
 use grammar::References;
 use types::{BUILT_IN_MAX, SqlType};
@@ -67,12 +69,12 @@ impl Edges<'_> {
     }
 
     /// An object needs the schema that it is in.
-    pub(super) fn in_schema(&mut self, dependent: Address, schema: Oid) {
+    fn in_schema(&mut self, dependent: Address, schema: Oid) {
         self.add(dependent, Normal, Address::new(SCHEMA, schema));
     }
 
     /// An object needs a function that it calls.
-    pub(super) fn calls(&mut self, dependent: Address, function: Oid) {
+    fn calls(&mut self, dependent: Address, function: Oid) {
         // Functions of PostgreSQL itself cannot be dropped, so they need no edge.
         if function > BUILT_IN_MAX {
             self.add(dependent, Normal, Address::new(FUNCTION, function));
@@ -80,7 +82,7 @@ impl Edges<'_> {
     }
 
     /// A column needs its type, unless that is built in.
-    pub(super) fn column_type(&mut self, column: Address, ty: SqlType) {
+    fn column_type(&mut self, column: Address, ty: SqlType) {
         if ty.oid > BUILT_IN_MAX {
             self.add(column, Normal, Address::new(TYPE, ty.oid));
         }
@@ -101,7 +103,7 @@ impl Edges<'_> {
 
     /// A function needs the types of its parameters and of its result. What its body names is noted when
     /// it is made.
-    pub(super) fn function(&mut self, function: &Function) {
+    fn function(&mut self, function: &Function) {
         let own = Address::new(FUNCTION, function.oid);
         self.in_schema(own, function.schema);
 
@@ -164,7 +166,7 @@ impl Edges<'_> {
     }
 
     /// The type of a relation's rows is a part of the relation.
-    pub(super) fn rows(&mut self, relation: Oid, row_type: Oid, array_type: Oid) {
+    fn rows(&mut self, relation: Oid, row_type: Oid, array_type: Oid) {
         if row_type != 0 {
             self.add(Address::new(TYPE, row_type), Internal, Address::relation(relation));
             self.arrays(row_type, array_type);
@@ -179,7 +181,7 @@ impl Edges<'_> {
     }
 
     /// The number of a column; those of views are known by it.
-    pub(super) fn number_of(&self, relation: Oid, column: ColumnId) -> i16 {
+    fn number_of(&self, relation: Oid, column: ColumnId) -> i16 {
         match self.catalog.table(relation) {
             Some(table) => table.column(column).map_or(0, |column| column.attnum),
             None => i16::try_from(column).unwrap_or(0),
@@ -198,7 +200,7 @@ impl Edges<'_> {
 
     /// What an expression names besides columns: relations as values (the sequence of `nextval`), functions,
     /// types and operators of users.
-    pub(super) fn named_in(&mut self, dependent: Address, found: &References) {
+    fn named_in(&mut self, dependent: Address, found: &References) {
         let relations = found.relations.iter().map(|oid| Address::relation(*oid));
         let functions = found.functions.iter().map(|oid| Address::new(FUNCTION, *oid));
         let types = found.types.iter().map(|oid| Address::new(TYPE, *oid));
@@ -212,4 +214,353 @@ impl Edges<'_> {
 /// The needs that keep the other object from being dropped without CASCADE.
 fn normal(needs: &[Dependency]) -> impl Iterator<Item = &Dependency> {
     needs.iter().filter(|needed| needed.kind == DependencyKind::Normal)
+}
+
+// What a table needs, with its columns and conditions.
+
+impl Edges<'_> {
+    pub(super) fn table(&mut self, table: &Table) {
+        self.in_schema(Address::relation(table.oid), table.schema);
+        self.rows(table.oid, table.row_type, table.array_type);
+
+        // This is a table that was made with CREATE TABLE … OF.
+        if table.of_type != 0 {
+            self.add(Address::relation(table.oid), Normal, Address::new(TYPE, table.of_type));
+        }
+        for parent in &table.parents {
+            // A partition goes with its table. A table that inherits from another one needs
+            // CASCADE.
+            let kind = if table.is_partition() { Auto } else { Normal };
+            self.add(Address::relation(table.oid), kind, Address::relation(*parent));
+        }
+
+        // Hidden columns hold the values of indexes, which have edges of their own.
+        for column in table.columns.iter().filter(|column| column.is_visible()) {
+            self.column_type(Address::column(table.oid, column.attnum), column.ty);
+            self.default(table, column);
+        }
+        for index in table.all_indexes() {
+            self.index(table, index);
+        }
+
+        for check in &table.checks {
+            self.check(table, check);
+        }
+
+        for part in table.partition_key.iter().flat_map(|key| &key.parts) {
+            self.key_part(table, part);
+        }
+
+        for key in &table.foreign_keys {
+            self.foreign_key(table, key);
+        }
+        self.triggers(table.oid, &table.triggers, Some(table));
+        self.rules(table.oid, &table.rules);
+
+        for policy in &table.policies {
+            self.policy(table.oid, policy);
+        }
+
+        // All other statistics objects go with the table or its schema.
+        for object in table.statistics.iter().filter(|object| object.schema != table.schema) {
+            let own = Address::new(STATISTICS, object.oid);
+            self.add(own, Auto, Address::relation(table.oid));
+            self.in_schema(own, object.schema);
+        }
+
+        // REFRESH runs the query again, so it needs its tables for good.
+        if let Some(materialized) = &table.materialized {
+            let relation = Address::relation(table.oid);
+            let own = match materialized.rule_oid {
+                // Earlier programs kept the query without a rule.
+                0 => relation,
+                rule => Address::new(RULE, rule),
+            };
+            if own != relation {
+                self.add(own, Internal, relation);
+            }
+            self.query(own, &materialized.sources, &materialized.query);
+        }
+    }
+
+    fn check(&mut self, table: &Table, check: &Check) {
+        let dependent = Address::new(CONSTRAINT, check.oid);
+        let found = References::of(&check.expr);
+        // It goes with its columns, and its expression needs them.
+        for attnum in &found.columns {
+            self.add(dependent, Auto, Address::column(table.oid, *attnum));
+            self.add(dependent, Normal, Address::column(table.oid, *attnum));
+        }
+        if found.columns.is_empty() {
+            self.add(dependent, Auto, Address::relation(table.oid));
+        }
+        self.named_in(dependent, &found);
+    }
+
+    fn key_part(&mut self, table: &Table, part: &PartitionKeyPart) {
+        if part.hash != 0 {
+            let own = Address::relation(table.oid);
+            self.add(own, Normal, Address::new(FUNCTION, part.hash));
+        }
+        if let Some(expression) = &part.expression {
+            self.named_in(Address::relation(table.oid), &References::of(expression));
+        }
+
+        // The columns of a partition key cannot go without the table.
+        let numbers = match &part.expression {
+            Some(expression) => References::of(expression).columns,
+            None => table.column(part.column).map(|column| column.attnum).into_iter().collect(),
+        };
+        for attnum in numbers {
+            let own = Address::column(table.oid, attnum);
+            self.add(own, Internal, Address::relation(table.oid));
+        }
+    }
+
+    fn policy(&mut self, table: Oid, policy: &Policy) {
+        let own = Address::new(POLICY, policy.oid);
+        self.add(own, Auto, Address::relation(table));
+        for condition in policy.using.iter().chain(&policy.check) {
+            self.query(own, &condition.sources, &condition.query);
+        }
+    }
+
+    /// A default is a part of its column. What a generated column is computed from keeps it.
+    pub(super) fn default(&mut self, table: &Table, column: &Column) {
+        let dependent = Address::new(DEFAULT, column.default_oid);
+        let own = Address::column(table.oid, column.attnum);
+        if let Some(default) = &column.default {
+            self.add(dependent, Auto, own);
+
+            // `nextval('s')` needs the sequence.
+            self.named_in(dependent, &References::of(default));
+        }
+        if let Some(generated) = &column.generated {
+            self.add(dependent, Internal, own);
+            self.expression(dependent, Normal, table, generated);
+        }
+    }
+
+    /// What a stored expression over the columns of a table needs. `kind` is for these columns.
+    fn expression(&mut self, dependent: Address, kind: Kind, table: &Table, text: &str) {
+        let found = References::of(text);
+        for attnum in &found.columns {
+            self.add(dependent, kind, Address::column(table.oid, *attnum));
+        }
+        self.named_in(dependent, &found);
+    }
+}
+
+// What indexes and foreign keys need.
+
+impl Edges<'_> {
+    fn index(&mut self, table: &Table, index: &Index) {
+        let own = Address::relation(index.oid);
+
+        // The index of a constraint is a part of it: the constraint is what goes with the columns.
+        let dependent = match index.is_constraint {
+            true => {
+                let constraint = Address::new(CONSTRAINT, index.constraint_oid);
+                self.add(own, Internal, constraint);
+                constraint
+            }
+            false => own,
+        };
+
+        // That of a partition goes with that of the table above.
+        if let Some((_, above)) = self.catalog.index(index.parent) {
+            self.of_partition(own, Address::relation(above.oid), table.oid);
+            if index.is_constraint && above.is_constraint {
+                let above = Address::new(CONSTRAINT, above.constraint_oid);
+                self.of_partition(dependent, above, table.oid);
+            }
+        }
+
+        let key = index.columns.iter().map(|column| column.column);
+        let columns: Vec<ColumnId> = key.chain(index.include.iter().copied()).collect();
+        self.own_columns(dependent, table, &columns);
+
+        // One that holds expressions alone goes with the table, as in PostgreSQL.
+        let is_plain = |id: &ColumnId| table.column(*id).is_some_and(|column| !column.is_hidden);
+        if !columns.iter().any(is_plain) {
+            self.add(own, Auto, Address::relation(table.oid));
+        }
+
+        if let Some(predicate) = &index.predicate {
+            self.expression(own, Auto, table, predicate);
+        }
+    }
+
+    fn of_partition(&mut self, dependent: Address, above: Address, partition: Oid) {
+        self.add(dependent, Kind::Partition, above);
+        self.add(dependent, Kind::OfPartition, Address::relation(partition));
+    }
+
+    /// A foreign key needs the columns that it points to, and the index that makes them unique.
+    fn foreign_key(&mut self, table: &Table, key: &ForeignKey) {
+        let dependent = Address::new(CONSTRAINT, key.oid);
+        self.own_columns(dependent, table, &key.columns);
+
+        // The copy for a partition goes with the key that it was made from.
+        let above = Address::new(CONSTRAINT, key.parent);
+        if table.is_copy_for_partition(key) {
+            self.add(dependent, Internal, above);
+        } else if key.parent != 0 {
+            self.of_partition(dependent, above, table.oid);
+        }
+
+        // The catalog may not have the table itself yet.
+        let parent = match key.references == table.oid {
+            true => Some(table),
+            false => self.catalog.table(key.references).map(|parent| &**parent),
+        };
+        let Some(parent) = parent else { return };
+
+        // Without CASCADE, the columns that a key points to cannot be dropped.
+        for id in &key.referenced_columns {
+            if let Some(column) = parent.column(*id) {
+                self.add(dependent, Normal, Address::column(parent.oid, column.attnum));
+            }
+        }
+
+        // The key points to rows by this index, which cannot be dropped without it.
+        if let Some(index) = parent.indexes.iter().find(|index| serves(index, key)) {
+            self.add(dependent, Normal, Address::relation(index.oid));
+        }
+    }
+
+    /// A part of a table goes with the columns that it is about.
+    fn own_columns(&mut self, dependent: Address, table: &Table, columns: &[ColumnId]) {
+        for column in columns.iter().filter_map(|id| table.column(*id)) {
+            // An index on an expression is about the columns in it.
+            match column.generated.as_ref().filter(|_| column.is_hidden) {
+                Some(expression) => self.expression(dependent, Auto, table, expression),
+                None => self.add(dependent, Auto, Address::column(table.oid, column.attnum)),
+            }
+        }
+    }
+}
+
+/// True when an index makes exactly the columns unique that a foreign key points to, in all rows.
+fn serves(index: &Index, key: &ForeignKey) -> bool {
+    index.is_unique
+        && index.predicate.is_none()
+        && index.columns.len() == key.referenced_columns.len()
+        && key.referenced_columns.iter().all(|column| index.has_column(*column))
+}
+
+// What triggers, rules and views need: above all the relations that their queries name.
+
+impl Edges<'_> {
+    /// A trigger goes with its table, and needs its function and the columns that it names.
+    pub(super) fn triggers(&mut self, relation: Oid, triggers: &[Trigger], table: Option<&Table>) {
+        for trigger in triggers {
+            let own = Address::new(TRIGGER, trigger.oid);
+            self.add(own, Auto, Address::relation(relation));
+            self.calls(own, trigger.function);
+            let columns = table.into_iter().flat_map(|table| table.visible_columns());
+            for column in columns.filter(|column| names_column(trigger, column)) {
+                self.add(own, Normal, Address::column(relation, column.attnum));
+            }
+            let condition = trigger.condition.as_deref().unwrap_or_default();
+            self.named_in(own, &References::of(condition));
+        }
+    }
+
+    /// A rule goes with its relation, and needs all that its texts name.
+    pub(super) fn rules(&mut self, relation: Oid, rules: &[Rule]) {
+        for rule in rules {
+            let own = Address::new(RULE, rule.oid);
+            self.add(own, Auto, Address::relation(relation));
+            for text in rule.condition.iter().chain(&rule.actions) {
+                // The rule goes with its own relation anyway, and needs only single columns of it.
+                let is_needed = |source: &&ViewSource| {
+                    source.oid != relation || source.columns.iter().any(|column| column.is_used)
+                };
+                let sources: Vec<_> = text.sources.iter().filter(is_needed).cloned().collect();
+                self.query(own, &sources, &text.query);
+            }
+        }
+    }
+
+    fn view(&mut self, view: &View) {
+        let (own, rule) = (Address::relation(view.oid), Address::new(RULE, view.rule_oid));
+        self.in_schema(own, view.schema);
+        self.triggers(view.oid, &view.triggers, None);
+        self.rules(view.oid, &view.rules);
+
+        // ALTER VIEW … SET DEFAULT. Earlier programs gave these defaults no OID.
+        for (number, column) in (1i16..).zip(&view.columns).filter(|(_, c)| c.default_oid != 0) {
+            let Some(default) = &column.default else { continue };
+            let own = Address::new(DEFAULT, column.default_oid);
+            self.add(own, Auto, Address::column(view.oid, number));
+            self.named_in(own, &References::of(default));
+        }
+
+        // All that the query names is needed by its rule, as in PostgreSQL.
+        self.add(rule, Internal, own);
+        self.rows(view.oid, view.row_type, view.array_type);
+
+        // A type that comes from a column is needed by way of that.
+        for column in &view.columns {
+            if !view.sources.iter().any(|source| self.brings(source, column.ty)) {
+                self.column_type(rule, column.ty);
+            }
+        }
+        self.sources(rule, &view.sources);
+
+        // Earlier programs listed the operators beside the query alone.
+        let operators = view.operators.clone();
+        self.named_in(rule, &References { operators, ..References::of(&view.query) });
+        for key in &view.keys {
+            self.add(rule, Normal, Address::new(CONSTRAINT, *key));
+        }
+    }
+
+    /// What a stored query needs: the relations that it reads, and all else that its text names.
+    fn query(&mut self, dependent: Address, sources: &[ViewSource], text: &str) {
+        self.sources(dependent, sources);
+        self.named_in(dependent, &References::of(text));
+    }
+
+    /// The relations that a query reads, with those of their columns that it uses.
+    fn sources(&mut self, dependent: Address, sources: &[ViewSource]) {
+        for source in sources {
+            let used: Vec<_> = source.columns.iter().filter(|column| column.is_used).collect();
+            for column in &used {
+                let attnum = self.number_of(source.oid, column.id);
+                self.add(dependent, Normal, Address::column(source.oid, attnum));
+            }
+
+            // `SELECT count(*) FROM t` uses no column, but it needs the table.
+            if used.is_empty() {
+                self.add(dependent, Normal, Address::relation(source.oid));
+            }
+        }
+    }
+
+    /// True when a view uses a column of this type.
+    fn brings(&self, source: &ViewSource, ty: SqlType) -> bool {
+        let used = source.columns.iter().filter(|column| column.is_used);
+        let mut types = used.filter_map(|column| self.type_of(source.oid, column.id));
+        types.any(|used| used.oid == ty.oid)
+    }
+
+    /// The type of a column of a table or view.
+    fn type_of(&self, relation: Oid, column: ColumnId) -> Option<SqlType> {
+        if let Some(table) = self.catalog.table(relation) {
+            return Some(table.column(column)?.ty);
+        }
+
+        // The columns of a view are numbered by their places, from 1.
+        let at = usize::try_from(column).ok()?.checked_sub(1)?;
+        Some(self.catalog.view(relation)?.columns.get(at)?.ty)
+    }
+}
+
+/// Whether UPDATE OF or WHEN of a trigger names a column of its table.
+pub(crate) fn names_column(trigger: &Trigger, column: &Column) -> bool {
+    let condition = trigger.condition.as_deref().unwrap_or_default();
+    trigger.columns.contains(&column.id)
+        || grammar::referenced_columns(condition).contains(&column.attnum)
 }

@@ -7,16 +7,13 @@
 //!
 //! An object and a part of one have an address as in PostgreSQL: the catalog that lists it, its OID there,
 //! and the number of a column. A new kind of object adds its edges in [`edges`] and its name in
-//! [`describe`].
+//! [`describe::describe`].
 
-mod describe;
+pub(crate) mod describe;
 mod edges;
 mod graph;
-mod index_edges;
 mod names;
-mod query_edges;
 mod search;
-mod table_edges;
 
 pub(crate) use describe::{constraint_name, describe, is_visible_statistics};
 pub(crate) use graph::{Graph, PartOf, Target, column_with, needs};

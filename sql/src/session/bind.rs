@@ -1,12 +1,13 @@
 //! Bind: makes a portal of a statement and its parameters.
 
-use super::api::BindParams;
-use super::classify::Class;
-use super::paused::Progress;
-use super::portal::{Portal, invalid_utf8};
-use super::prepared::Statement;
-use super::session::Session;
-use super::{Field, Format, apart, errors};
+use super::Session;
+use crate::common::api::BindParams;
+use crate::common::sink::{Field, Format};
+use crate::portal::suspended::Progress;
+use crate::portal::{Portal, invalid_utf8};
+use crate::prepare::classify::Class;
+use crate::prepare::prepared::Statement;
+use crate::state::{errors, offload};
 use bytes::Bytes;
 use std::sync::Arc;
 use types::size_limits::LARGE_BYTES;
@@ -140,7 +141,7 @@ impl Session {
             return decode(ty, format, bytes, settings);
         }
         let (bytes, settings) = (bytes.clone(), settings.clone());
-        apart::run(&self.shared, move || decode(ty, format, &bytes, &settings))
+        offload::run(&self.shared, move || decode(ty, format, &bytes, &settings))
     }
 
     /// A text of the binary format in UTF-8, if it came in another character set. The protocol has converted those of

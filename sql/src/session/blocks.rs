@@ -1,27 +1,35 @@
 //! Transaction blocks: BEGIN, and the commands that end a block or work with its savepoints.
 
-use super::guc::Guc;
-use super::misplaced::failed_block;
-use super::prepared::Statement;
-use super::session::Session;
-use super::shared::Shared;
-use super::transaction::{State, Transaction};
-use super::{RowSink, classify::Class, ending, names};
+use super::Session;
+use crate::common::names;
+use crate::common::sink::RowSink;
+use crate::execute::ending::{self, commit_within_budget};
+use crate::prepare::classify::Class;
+use crate::prepare::prepared::Statement;
+use crate::state::guc::isolation;
+use crate::state::session_state::Modes;
+use crate::transaction::failed::Failed;
+use crate::transaction::misplaced::{NO_TRANSACTION, failed_block, outside_block, warning};
+use crate::transaction::{Savepoint, State, Transaction, begin};
+use crate::utility::Command;
+use futures::channel::oneshot;
+use futures::future::{Either, select};
+use grammar::Utility;
 use sqlparser::ast::{self, TransactionMode, TransactionModifier};
-use std::sync::Arc;
-use txn::{Isolation, Txn};
+use std::time::Duration;
+use txn::Isolation;
 use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// A transaction under the session's defaults.
-    pub(crate) fn new_transaction(&self) -> Transaction {
+    pub(super) fn new_transaction(&self) -> Transaction {
         // It begins with its first statement, whose constants, such as `'now'::timestamp`, are known by now.
         let started = self.shared.guc.lock().derived().types.statement_timestamp;
         ending::begin_transaction(&self.shared, started)
     }
 
     /// Commits, then does what DDL has left to be done.
-    pub(crate) async fn commit_transaction(
+    pub(super) async fn commit_transaction(
         &mut self,
         transaction: Box<Transaction>,
     ) -> SqlResult<()> {
@@ -30,7 +38,7 @@ impl Session {
     }
 
     /// Rolls a transaction back and gives up what it holds.
-    pub(crate) async fn roll_back(&mut self, transaction: Box<Transaction>) {
+    pub(super) async fn roll_back(&mut self, transaction: Box<Transaction>) {
         ending::roll_back(&self.shared, transaction).await;
     }
 
@@ -158,17 +166,6 @@ impl Session {
     }
 }
 
-/// Begins a transaction of the store under the session's settings.
-pub(super) fn begin(shared: &Shared, guc: &Guc, isolation: Isolation) -> Txn {
-    // A read-only transaction may write to temporary tables and large objects. So its statements are
-    // checked, and not what the store is told.
-    let mut txn = shared.engine.client().begin(isolation, false);
-    txn.set_watch(shared.transaction.rows.clone());
-    txn.set_lock_timeout(guc.derived().lock_timeout);
-    txn.set_follower_reads(guc.derived().follower_reads);
-    txn
-}
-
 fn refuse_modifier(modifier: Option<&TransactionModifier>) -> SqlResult<()> {
     match modifier {
         None => Ok(()),
@@ -176,28 +173,319 @@ fn refuse_modifier(modifier: Option<&TransactionModifier>) -> SqlResult<()> {
     }
 }
 
-pub(super) fn warning(code: types::SqlState, message: &str) -> SqlError {
-    SqlError::new(code, message).with_severity(Severity::Warning)
-}
+// COMMIT, ROLLBACK and PREPARE TRANSACTION of a block.
 
-pub(super) fn outside_block(command: &str) -> SqlError {
-    SqlError::new(
-        sqlstate::NO_ACTIVE_SQL_TRANSACTION,
-        format!("{command} can only be used in transaction blocks"),
-    )
-}
+impl Session {
+    async fn commit_block(&mut self, chain: bool) -> SqlResult<&'static str> {
+        // AND CHAIN gives the next transaction the modes of this one.
+        let modes = self.chained_modes();
 
-/// Commits if there is memory for it. A commit that has begun cannot be told to stop.
-pub(super) async fn commit_within_budget(
-    shared: &Arc<Shared>,
-    transaction: Box<Transaction>,
-) -> SqlResult<()> {
-    let _reserved = match types::memory::reserve(transaction.txn.commit_bytes()) {
-        Ok(reserved) => reserved,
-        Err(refusal) => {
-            Box::pin(ending::roll_back(shared, transaction)).await;
-            return Err(refusal.into());
+        // Cursors WITH HOLD read their remaining rows while the transaction is open.
+        if matches!(self.state, State::Block(_)) {
+            self.finish_held_cursors().await?;
         }
-    };
-    ending::commit(shared, transaction).await
+
+        let outcome = match std::mem::take(&mut self.state) {
+            State::Idle => {
+                self.no_transaction(chain, "COMMIT AND CHAIN")?;
+                return Ok("COMMIT");
+            }
+            // Several statements in one message are a transaction without BEGIN.
+            State::Implicit(transaction) => {
+                if chain {
+                    self.state = State::Implicit(transaction);
+                    return Err(chain_without_block("COMMIT AND CHAIN"));
+                }
+                self.notice(warning(sqlstate::NO_ACTIVE_SQL_TRANSACTION, NO_TRANSACTION));
+                self.end_portals();
+                self.commit_transaction(transaction).await.map(|()| "COMMIT")
+            }
+            State::Block(transaction) => {
+                self.end_portals();
+                self.commit_transaction(transaction).await.map(|()| "COMMIT")
+            }
+            // COMMIT of a failed block rolls it back, and its tag says so.
+            State::Failed(failed) => {
+                self.end_portals();
+                self.shared.guc.lock().rollback();
+                if let Some(transaction) = failed.into_transaction().await {
+                    Box::pin(self.roll_back(transaction)).await;
+                }
+                Ok("ROLLBACK")
+            }
+        }?;
+
+        self.chain(chain, modes)?;
+        Ok(outcome)
+    }
+
+    /// PREPARE TRANSACTION: there is no room for any, as in PostgreSQL with its own settings. The block
+    /// ends with the error.
+    async fn prepare_block(&mut self) -> SqlResult<&'static str> {
+        // Without a block, PREPARE TRANSACTION warns and answers ROLLBACK, as in PostgreSQL.
+        if !matches!(self.state, State::Block(_)) {
+            return self.roll_back_block(false).await;
+        }
+        // PostgreSQL looks at temporary objects first. Which ones a transaction has read is not known here.
+        let has_temporary = self.view().schema_named(&self.shared.temp_schema_name()).is_some();
+        self.roll_back_open().await;
+        if has_temporary {
+            let message = "cannot PREPARE a transaction that has operated on temporary objects";
+            return Err(SqlError::not_supported(message));
+        }
+        let message = "prepared transactions are disabled";
+        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+            .with_hint("Set max_prepared_transactions to a nonzero value."))
+    }
+
+    async fn roll_back_block(&mut self, chain: bool) -> SqlResult<&'static str> {
+        // AND CHAIN gives the next transaction the modes of this one.
+        let modes = self.chained_modes();
+        match &self.state {
+            State::Idle => {
+                self.no_transaction(chain, "ROLLBACK AND CHAIN")?;
+                return Ok("ROLLBACK");
+            }
+            State::Implicit(_) => {
+                // ROLLBACK undoes what the query string has done so far.
+                if chain {
+                    return Err(chain_without_block("ROLLBACK AND CHAIN"));
+                }
+                self.notice(warning(sqlstate::NO_ACTIVE_SQL_TRANSACTION, NO_TRANSACTION));
+            }
+            State::Block(_) | State::Failed(_) => {}
+        }
+
+        self.roll_back_open().await;
+        self.chain(chain, modes)?;
+        Ok("ROLLBACK")
+    }
+
+    fn no_transaction(&self, chain: bool, command: &str) -> SqlResult<()> {
+        if chain {
+            return Err(chain_without_block(command));
+        }
+        self.notice(warning(sqlstate::NO_ACTIVE_SQL_TRANSACTION, NO_TRANSACTION));
+        Ok(())
+    }
+
+    fn chained_modes(&self) -> Option<(Isolation, Modes)> {
+        let modes = *self.shared.modes.lock();
+        match &self.state {
+            State::Block(_) | State::Failed(_) => Some((isolation(modes.isolation), modes)),
+            _ => None,
+        }
+    }
+
+    fn chain(&mut self, chain: bool, modes: Option<(Isolation, Modes)>) -> SqlResult<()> {
+        if !chain {
+            return Ok(());
+        }
+        let mut next = self.new_transaction();
+
+        // The new transaction has the defaults of the session, unless the old one was a block with
+        // modes of its own.
+        if let Some((isolation, modes)) = modes {
+            next.isolation = isolation;
+            next.is_read_only = modes.is_read_only;
+            let guc = self.shared.guc.lock();
+            next.txn = begin(&self.shared, &guc, isolation);
+            *self.shared.modes.lock() = modes;
+        }
+        self.state = State::Block(Box::new(next));
+        Ok(())
+    }
+}
+
+fn chain_without_block(command: &str) -> SqlError {
+    outside_block(command)
+}
+
+/// How long the answer to a cancelled statement waits for the return to the last savepoint. Nearly
+/// all returns are done by then.
+const UNDO_WAIT: Duration = Duration::from_millis(30);
+
+impl Session {
+    /// A statement has failed: its transaction fails with it.
+    pub(super) async fn statement_failed(&mut self) {
+        match std::mem::take(&mut self.state) {
+            State::Idle => self.shared.guc.lock().rollback(),
+            State::Implicit(open) => {
+                self.end_portals();
+                Box::pin(self.roll_back(open)).await;
+            }
+            // Without savepoints the block cannot go on, so all of it is undone now.
+            State::Block(open) if open.savepoints.is_empty() => {
+                self.end_portals();
+                Box::pin(self.roll_back(open)).await;
+                self.state = State::Failed(Failed::RolledBack);
+            }
+            State::Block(open) => {
+                let failed = match self.shared.interrupted() {
+                    Some(_) => self.undo_spawned(open).await,
+                    None => Failed::AtSavepoint(Box::pin(undo(open)).await),
+                };
+                self.state = State::Failed(failed);
+            }
+            failed => self.state = failed,
+        }
+    }
+
+    /// Returns to the last savepoint in another task. The client has cancelled the statement, and
+    /// should not wait while a million writes are undone or a range is silent.
+    async fn undo_spawned(&mut self, open: Box<Transaction>) -> Failed {
+        let (sender, undone) = oneshot::channel();
+        self.clock().spawn_long(Box::pin(async move {
+            // If the session is gone, the drop of the transaction releases its locks.
+            let _ = sender.send(undo(open).await);
+        }));
+
+        match select(undone, self.clock().sleep(UNDO_WAIT)).await {
+            Either::Left((open, _)) => open.map_or(Failed::RolledBack, Failed::AtSavepoint),
+            Either::Right(((), undone)) => Failed::Undoing(undone),
+        }
+    }
+}
+
+/// Undoes the writes and releases the locks since the last savepoint. The block cannot keep them,
+/// so no other transaction should wait for them.
+async fn undo(mut open: Box<Transaction>) -> Box<Transaction> {
+    let Some(last) = open.savepoints.pop() else { return open };
+
+    if let Err(error) = open.txn.rollback_to(last.id).await {
+        tracing::debug!(%error, "locks of a failed block stay until its end");
+    }
+    if let Err(error) = last.unlock_tables(&mut open).await {
+        tracing::debug!(%error, "table locks of a failed block stay until its end");
+    }
+
+    open.savepoints.push(last);
+    open
+}
+
+impl Session {
+    /// Whether the statement may run where it stands. `announce`: as in [`Output`].
+    pub(super) fn check_place(
+        &self,
+        statement: &Statement,
+        announce: bool,
+        alone: bool,
+    ) -> SqlResult<()> {
+        // Commands such as VACUUM commit what they do, and ROLLBACK could not take it back.
+        if let Some(command) = statement.command().and_then(Command::needs_no_block)
+            && !alone
+        {
+            // Without BEGIN, earlier messages up to the last Sync are the reason.
+            let is_pipeline = !announce && !matches!(self.state, State::Block(_));
+            let place = match is_pipeline {
+                true => "be executed within a pipeline",
+                false => "run inside a transaction block",
+            };
+            return Err(SqlError::new(
+                sqlstate::ACTIVE_SQL_TRANSACTION,
+                format!("{command} cannot {place}"),
+            ));
+        }
+
+        // The lock would end together with the statement.
+        if alone && matches!(statement.ast, Some(ast::Statement::Lock(_))) {
+            return Err(outside_block("LOCK TABLE"));
+        }
+
+        // So would the modes of constraints. PostgreSQL only warns of that.
+        if alone && matches!(statement.utility, Some(Utility::SetConstraints { .. })) {
+            self.warn_outside_block("SET CONSTRAINTS");
+        }
+        Ok(())
+    }
+
+    /// Warns of a command that has no effect without a transaction block.
+    pub(super) fn warn_outside_block(&self, command: &str) {
+        self.notice(outside_block(command).with_severity(Severity::Warning));
+    }
+}
+
+impl Session {
+    fn set_savepoint(&mut self, name: String) -> SqlResult<()> {
+        let portal = self.shared.portals.last();
+        match &mut self.state {
+            State::Block(open) => {
+                let savepoint = Savepoint::set(&self.shared, open, name, portal);
+                open.savepoints.push(savepoint);
+                Ok(())
+            }
+            State::Failed(_) => Err(failed_block()),
+            _ => Err(outside_block("SAVEPOINT")),
+        }
+    }
+
+    fn release_savepoint(&mut self, name: &str) -> SqlResult<()> {
+        match &mut self.state {
+            State::Block(open) => {
+                let at = open.find_savepoint(name).ok_or_else(|| no_savepoint(name))?;
+
+                // RELEASE also ends the savepoints that were set after this one.
+                let savepoint = open.savepoints.swap_remove(at);
+                open.savepoints.truncate(at);
+                savepoint.restore_modes(&self.shared, open);
+                open.txn.release(savepoint.id);
+                Ok(())
+            }
+            // After an error one can only return to a savepoint.
+            State::Failed(_) => Err(failed_block()),
+            _ => Err(outside_block("RELEASE SAVEPOINT")),
+        }
+    }
+
+    async fn roll_back_to(&mut self, name: &str) -> SqlResult<()> {
+        let was_failed = self.is_failed();
+        let mut open = match std::mem::take(&mut self.state) {
+            State::Block(open) => open,
+            State::Failed(failed) => match failed.into_transaction().await {
+                Some(open) => open,
+                None => {
+                    self.state = State::Failed(Failed::RolledBack);
+                    return Err(no_savepoint(name));
+                }
+            },
+            other => {
+                self.state = other;
+                return Err(outside_block("ROLLBACK TO SAVEPOINT"));
+            }
+        };
+
+        // The caller makes a block fail, which gives its locks back.
+        let Some(at) = open.find_savepoint(name) else {
+            self.state = if was_failed {
+                State::Failed(Failed::AtSavepoint(open))
+            } else {
+                State::Block(open)
+            };
+            return Err(no_savepoint(name));
+        };
+
+        // Later savepoints are gone, but this one stays: the block can return to it again.
+        open.savepoints.truncate(at + 1);
+        let Some(savepoint) = open.savepoints.pop() else { return Err(no_savepoint(name)) };
+        let newest = savepoint.portal;
+
+        let restored = savepoint.restore(&self.shared, &mut open).await;
+        open.savepoints.push(savepoint);
+        if let Err(error) = restored {
+            self.state = State::Failed(Failed::AtSavepoint(open));
+            return Err(error);
+        }
+
+        // Cursors that were opened after the savepoint are gone.
+        self.shared.portals.retain(|portal| portal.is_held || portal.number <= newest);
+        self.state = State::Block(open);
+        Ok(())
+    }
+}
+
+fn no_savepoint(name: &str) -> SqlError {
+    SqlError::new(
+        sqlstate::S_E_INVALID_SPECIFICATION,
+        format!("savepoint \"{name}\" does not exist"),
+    )
 }

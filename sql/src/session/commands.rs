@@ -1,9 +1,13 @@
-//! Statements about the session itself: see `set`, `show` and `prepare`; DISCARD is here.
+//! Statements about the session itself: see `parameters` and `prepare`; DISCARD is here.
 
-use super::job::Output;
-use super::prepared::Statement;
-use super::session::Session;
-use super::{RowSink, advisory, cursors, names, notify};
+use super::Session;
+use crate::common::names;
+use crate::common::sink::{RowKeeper, RowSink};
+use crate::execute::job::Output;
+use crate::locks::advisory;
+use crate::portal::cursors;
+use crate::prepare::prepared::Statement;
+use crate::state::notify;
 use bytestring::ByteString;
 use grammar::{ParsedStatement, is_move};
 use sqlparser::ast::{self, DiscardObject, Set};
@@ -11,7 +15,7 @@ use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Session {
-    /// Carries out a statement of the class [`super::classify::Class::Session`].
+    /// Carries out a statement of the class [`crate::prepare::classify::Class::Session`].
     pub(super) async fn run_session_command<S: RowSink>(
         &mut self,
         statement: &Statement,
@@ -95,7 +99,7 @@ impl Session {
     }
 
     /// Runs a query and keeps its rows.
-    pub(crate) async fn query_rows(&mut self, sql: &str) -> SqlResult<Vec<Vec<Datum>>> {
+    pub(super) async fn query_rows(&mut self, sql: &str) -> SqlResult<Vec<Vec<Datum>>> {
         let sql: ByteString = sql.into();
         let parsed = ParsedStatement { ast: grammar::parse_statement(&sql)?, text: 0..sql.len() };
         let statement = Statement::new(sql, parsed, Vec::new());
@@ -108,27 +112,3 @@ impl Session {
         Ok(keeper.rows)
     }
 }
-
-/// Keeps rows instead of sending them.
-#[derive(Default)]
-pub(crate) struct RowKeeper {
-    pub(crate) rows: Vec<Vec<Datum>>,
-    pub(crate) tag: String,
-}
-
-super::sink::forward_sink!(RowKeeper {
-    fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
-        self.rows.push(row.to_vec());
-        Ok(())
-    }
-    fn complete(&mut self, tag: &str) {
-        tag.clone_into(&mut self.tag);
-    }
-    fn mark(&self) -> usize {
-        self.rows.len()
-    }
-    fn rewind(&mut self, mark: usize) -> bool {
-        self.rows.truncate(mark);
-        true
-    }
-});

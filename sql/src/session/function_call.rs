@@ -1,10 +1,11 @@
 //! Calls of functions by the protocol's own message, as drivers for large objects use it. Each is a query
 //! that consists of the call.
 
-use super::api::BindParams;
-use super::misplaced::failed_block;
-use super::session::Session;
-use super::{CopyFormat, CopyInput, Field, Format, RowSink, quote};
+use super::Session;
+use crate::common::api::BindParams;
+use crate::common::quote;
+use crate::common::sink::{CopyFormat, CopyInput, Field, Format, RowSink};
+use crate::transaction::misplaced::failed_block;
 use catalog::{FunctionKind, ParameterMode};
 use functions::postgres::{ProcKind, proc_by_oid};
 use std::sync::Arc;
@@ -94,7 +95,7 @@ impl Session {
 
         let returned = self.describe_portal(NAME)?.fields;
         let ty = returned.and_then(|fields| Some(fields.first()?.ty)).unwrap_or(SqlType::TEXT);
-        let mut answer = Answer { sink, value: Datum::Null };
+        let mut answer = ValueSink { sink, value: Datum::Null };
         self.execute(NAME, 0, false, &mut answer).await?;
         Ok(Returned { value: answer.value, ty, settings: self.settings() })
     }
@@ -141,12 +142,12 @@ impl Session {
 }
 
 /// Keeps the value of the only row, and lets the client have what else there is to say.
-struct Answer<'s, S> {
+struct ValueSink<'s, S> {
     sink: &'s mut S,
     value: Datum,
 }
 
-impl<S: RowSink> RowSink for Answer<'_, S> {
+impl<S: RowSink> RowSink for ValueSink<'_, S> {
     fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.value = row.first().cloned().unwrap_or(Datum::Null);
         Ok(())

@@ -1,10 +1,10 @@
 //! Who may begin a session, and the parameters that it begins with.
 
-use super::api::ConnectParams;
-use super::engine::Engine;
-use super::guc::{Guc, Parameter, parameter, role_value};
-use super::identity::{self, check_may_set};
-use super::listed_session::SessionInfo;
+use crate::common::api::ConnectParams;
+use crate::state::engine::Engine;
+use crate::state::guc::{Guc, Parameter, parameter, role_value};
+use crate::state::identity::{self, check_may_set};
+use crate::state::listed_session::SessionInfo;
 use catalog::acl::{AclKind, held_by_any, right};
 use catalog::{CatalogSnapshot, Database, Oid, Role, Through};
 use std::sync::Arc;

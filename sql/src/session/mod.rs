@@ -63,118 +63,292 @@
 //!
 //! # Inside
 //!
-//! `job` executes one statement with retries; `transaction` is the state machine of transaction
-//! blocks; `prepared` and `portal` hold the extended protocol's names; `guc` has the configuration
-//! parameters; `errors` turns errors of the store into SQLSTATEs, once.
+//! This is the top tier: all methods of [`Session`] are here, and no other folder names it. `run`
+//! executes one statement with retries, and `blocks` is the state machine of transaction blocks.
 
-mod acting;
-pub(crate) mod advisory;
-mod apart;
-mod api;
-mod attempts;
 mod bind;
-mod block_end;
-pub(crate) mod blocking;
 mod blocks;
-mod cancel;
-mod catalog_view;
-mod changed_rows;
-pub(crate) mod circle;
-pub(crate) mod classify;
-pub(crate) mod commands;
-mod current_row;
-mod cursors;
-mod declare;
-mod domain_condition;
-pub(crate) mod ending;
-mod engine;
-pub(crate) mod errors;
-pub(crate) mod events;
-pub(crate) mod exclusion;
-pub(crate) mod executed;
-mod failed;
-mod firing;
-mod freed;
-mod function_call;
-mod function_env;
-pub(crate) mod functions;
-pub(crate) mod guc;
-mod host;
-pub(crate) mod identity;
-pub(crate) mod internal;
-pub(crate) mod job;
-mod kv;
-pub(crate) mod language;
-pub(crate) mod large_objects;
-pub(crate) mod listed;
-mod listed_session;
-mod literal_reader;
-mod literals;
+mod commands;
+pub(crate) mod function_call;
 mod login;
-mod make_view;
-pub mod md5;
-pub(crate) mod misplaced;
-pub(crate) mod modes;
-mod movement;
 mod named_statements;
-pub(crate) mod names;
-pub(crate) mod notify;
-mod object_names;
 mod open;
-mod own_order;
-mod own_types;
-mod paused;
-pub(crate) mod pins;
-mod planned;
-mod planned_tables;
-pub(crate) mod planning;
+mod parameters;
+mod parse;
 mod point;
-pub(crate) mod portal;
 mod portals;
 mod prepare;
-pub(crate) mod prepared;
-pub(crate) mod query;
-pub(crate) mod quote;
-pub(crate) mod referential;
-mod reg;
-mod reg_operator;
-mod reg_routine;
-pub(crate) mod reg_text;
-mod savepoints;
-pub mod scram;
-pub(crate) mod scram_verifier;
-mod search_path;
-#[expect(clippy::module_inception, reason = "the session itself")]
-pub(crate) mod session;
-pub(crate) mod set;
-pub(crate) mod shared;
-mod shared_snapshot;
-pub(crate) mod show;
+mod run;
 mod simple;
-mod sink;
-mod statements;
-pub(crate) mod stored;
-mod text;
-mod tokens;
-pub(crate) mod transaction;
-pub(crate) mod transaction_functions;
-pub(crate) mod transaction_id;
-pub(crate) mod transaction_info;
-pub(crate) mod type_names;
-mod type_order;
-mod uses;
-mod values;
-pub(crate) mod view;
-pub(crate) mod work;
 
-pub use ::functions::Charset;
-pub use api::{BindParams, ConnectParams, PortalDescription, StatementDescription, TxnStatus};
-pub use cancel::{CLIENT_CHECK_INTERVAL, CancelToken};
-pub use changed_rows::StaleTable;
-pub use engine::{Engine, EngineEnv};
-pub use function_call::Returned;
-pub use guc::TcpSettings;
-pub use listed_session::{Activity, SessionInfo};
-pub use notify::Arrived;
-pub use session::Session;
-pub use sink::{CopyFormat, CopyInput, Field, Format, RowSink};
+use crate::common::api::TxnStatus;
+use crate::common::sink::RowSink;
+use crate::ddl::Ddl;
+use crate::depend::{Address, SCHEMA};
+use crate::locks::advisory;
+use crate::resolve::statement_context::{StatementContext, statement_view};
+use crate::state::cancel::CancelToken;
+use crate::state::engine::Engine;
+use crate::state::listed_session::SessionInfo;
+use crate::state::notify::Arrived;
+use crate::state::session_state::SessionState;
+use crate::transaction::State;
+use base::Clock;
+use catalog::notifications::Notification;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+use types::{Drafts, Settings, SqlError, SqlResult};
+
+/// One client's session.
+pub struct Session {
+    shared: Arc<SessionState>,
+    info: Arc<SessionInfo>,
+    state: State,
+    view: Arc<StatementContext>,
+    view_key: ViewKey,
+}
+
+/// What a view was made from: a new one is needed when it differs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct ViewKey {
+    catalog: u64,
+    changes: u64,
+    first: u64,
+    path: u64,
+}
+
+impl Session {
+    /// The status byte of ReadyForQuery.
+    pub fn status(&self) -> TxnStatus {
+        match self.state {
+            State::Idle | State::Implicit(_) => TxnStatus::Idle,
+            State::Block(_) => TxnStatus::InTransaction,
+            State::Failed(_) => TxnStatus::Failed,
+        }
+    }
+
+    /// All reported parameters, for the start of the session.
+    pub fn parameters(&self) -> Vec<(String, String)> {
+        self.shared.guc.lock().reports()
+    }
+
+    /// What a cancel request interrupts this session with.
+    pub fn cancel_token(&self) -> Arc<CancelToken> {
+        self.shared.cancel.clone()
+    }
+
+    /// Types as the session's transaction has changed them. The caller applies them to all work of the session.
+    pub fn drafts(&self) -> Drafts {
+        self.shared.drafts.clone()
+    }
+
+    /// What tells the connection that [`Session::take_notifications`] has something.
+    pub fn arrived(&self) -> Arrived {
+        Arrived(self.shared.inbox.clone())
+    }
+
+    /// Notifications for the client. Inside of a transaction they wait for its end.
+    pub fn take_notifications(&self) -> VecDeque<Notification> {
+        match self.state {
+            State::Idle => self.shared.inbox.take(),
+            _ => VecDeque::new(),
+        }
+    }
+
+    /// `idle_in_transaction_session_timeout`, or outside of a transaction `idle_session_timeout`: the
+    /// connection ends the session when the client stays silent for longer.
+    pub fn idle_timeout(&self) -> Option<Duration> {
+        let guc = self.shared.guc.lock();
+        match self.state {
+            State::Block(_) | State::Failed(_) => guc.derived().idle_in_transaction_timeout,
+            State::Idle => guc.derived().idle_session_timeout,
+            // The statements of a pipeline may still follow one another.
+            State::Implicit(_) => None,
+        }
+    }
+
+    /// The protocol failed between statements: an open block fails with it; outside of one, the
+    /// portals go.
+    pub async fn fail(&mut self) {
+        if self.is_idle() {
+            self.end_portals();
+        }
+        self.statement_failed().await;
+    }
+
+    /// The client is gone: rolls back and drops temporary tables.
+    pub async fn close(mut self) {
+        self.shared.cancel.begin_close();
+        self.shared.portals.retain(|_| false);
+        self.roll_back_open().await;
+        if let Err(error) = advisory::unlock_all(&self.shared).await {
+            // A session that wants them finds them abandoned once this one is gone.
+            tracing::warn!(%error, "advisory locks could not be given back");
+        }
+        if let Err(error) = self.drop_temporary_schema().await {
+            tracing::warn!(%error, "temporary tables could not be dropped");
+        }
+    }
+
+    fn engine(&self) -> &Arc<Engine> {
+        &self.shared.engine
+    }
+
+    fn clock(&self) -> &Arc<dyn Clock> {
+        self.shared.engine.clock()
+    }
+
+    /// The session as functions and views see it.
+    fn shared(&self) -> &Arc<SessionState> {
+        &self.shared
+    }
+
+    /// True when no transaction is open, not even a failed one.
+    fn is_idle(&self) -> bool {
+        matches!(self.state, State::Idle)
+    }
+
+    /// The catalog as the next statement sees it: the newest committed one and, inside a
+    /// transaction that has changed it, those changes.
+    fn view(&mut self) -> Arc<StatementContext> {
+        let transaction = match &self.state {
+            State::Implicit(t) | State::Block(t) => Some(&**t),
+            _ => None,
+        };
+        let key = ViewKey {
+            catalog: self.shared.engine.catalog().current_id(),
+            changes: transaction.map_or(0, |t| t.changes_version),
+            first: transaction.and_then(|t| t.first_catalog.as_ref()).map_or(0, |c| c.id()),
+            path: self.shared.guc.lock().path_version(),
+        };
+
+        // Most statements see the same catalog as the one before.
+        if key != self.view_key {
+            self.view = Arc::new(statement_view(&self.shared, transaction));
+            self.view_key = key;
+        }
+        self.view.clone()
+    }
+
+    /// False when this node may not know the newest catalog.
+    fn has_lease(&self) -> bool {
+        self.shared.engine.catalog().has_lease()
+    }
+
+    fn settings(&self) -> Settings {
+        self.shared.settings()
+    }
+
+    /// The settings for rows that go to the client.
+    fn output_settings(&mut self) -> Settings {
+        let settings = self.settings();
+
+        // Names of objects are shown as the search path finds them.
+        Settings { names: Some(types::Names(self.view())), ..settings }
+    }
+
+    /// Microseconds since 2000.
+    fn now_micros(&self) -> i64 {
+        self.shared.now_micros()
+    }
+
+    /// Sends notices that have gathered, in the character set that the client may have asked for.
+    fn send_reports<S: RowSink>(&mut self, sink: &mut S) {
+        let mut notices = std::mem::take(&mut *self.shared.notices.lock());
+
+        // The output takes a copy of them all. A statement that is refused for them loses the later ones.
+        if types::memory::need(2 * notices.iter().map(notice_bytes).sum::<usize>()).is_err() {
+            let mut bytes = 0;
+            notices.retain(|notice| {
+                bytes += notice_bytes(notice);
+                bytes < types::memory::SMALL_BYTES
+            });
+            let message = "further notices were dropped for lack of memory";
+            notices.push(crate::transaction::misplaced::warning(
+                types::sqlstate::OUT_OF_MEMORY,
+                message,
+            ));
+        }
+
+        let guc = self.shared.guc.lock();
+        sink.set_charset(guc.derived().charset);
+        for notice in notices.iter().filter(|n| guc.derived().wants(n.severity)) {
+            sink.notice(notice);
+        }
+    }
+
+    /// The same, and parameters that have changed: ReadyForQuery follows.
+    fn send_last_reports<S: RowSink>(&mut self, sink: &mut S) {
+        self.send_reports(sink);
+        for (name, value) in self.shared.guc.lock().take_reports() {
+            // `pg_stat_activity` shows this name to other sessions.
+            if name == "application_name" {
+                self.info.activity.lock().application_name.clone_from(&value);
+            }
+            sink.parameter_status(name, &value);
+        }
+    }
+
+    fn notice(&self, notice: SqlError) {
+        self.shared.notice(notice);
+    }
+}
+
+/// About the length of a notice as a message.
+fn notice_bytes(notice: &SqlError) -> usize {
+    let further = [&notice.detail, &notice.hint, &notice.context].into_iter().flatten();
+    100 + notice.message.len() + further.map(String::len).sum::<usize>()
+}
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        self.shared.engine.unregister(self.info.id);
+    }
+}
+
+impl Session {
+    /// Drops the session's temporary tables.
+    async fn drop_temporary_schema(&mut self) -> SqlResult<()> {
+        let name = self.shared().temp_schema_name();
+        let Some(schema) = self.view().schema_named(&name).cloned() else { return Ok(()) };
+        let shared = self.shared().clone();
+        let mut transaction = Box::new(self.new_transaction());
+        let mut ddl = Ddl::new(&shared, &mut transaction, "");
+        let dropped = ddl.drop_with_dependents(&[Address::new(SCHEMA, schema.oid)], true).await;
+
+        // The client has not asked for this DROP.
+        shared.notices.lock().clear();
+        match dropped {
+            Ok(()) => self.commit_transaction(transaction).await,
+            Err(error) => {
+                self.roll_back(transaction).await;
+                Err(error)
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Connections move between threads while a statement runs.
+    #[expect(dead_code, reason = "it has only to compile")]
+    fn futures_can_move(
+        session: &'static mut Session,
+        sink: &'static mut crate::common::sink::NoSink,
+    ) {
+        fn check(_: impl Send) {}
+        check(session.simple_query(&Default::default(), sink));
+    }
+
+    #[expect(dead_code, reason = "it has only to compile")]
+    fn executes_can_move(
+        session: &'static mut Session,
+        sink: &'static mut crate::common::sink::NoSink,
+    ) {
+        fn check(_: impl Send) {}
+        check(session.execute("", 0, true, sink));
+    }
+}

@@ -1,12 +1,14 @@
 //! Parse, Describe and Close: the prepared statements that a client gives names.
 
-use super::apart::Trees;
-use super::classify::Class;
-use super::planning::{Planned, plan_single};
-use super::prepared::{Statement, declared_query};
-use super::session::Session;
-use super::show::utility_fields;
-use super::{Field, StatementDescription, errors};
+use super::Session;
+use crate::common::api::StatementDescription;
+use crate::common::sink::Field;
+use crate::prepare::classify::Class;
+use crate::prepare::planning::{CachedPlan, plan_single};
+use crate::prepare::prepared::{Statement, declared_query};
+use crate::state::errors;
+use crate::state::offload::Trees;
+use crate::utility::show::utility_fields;
 use bytestring::ByteString;
 use grammar::is_move;
 use sqlparser::ast;
@@ -135,7 +137,7 @@ impl Session {
     }
 
     /// The plan of a statement for the catalog as the session sees it now.
-    pub(super) fn current_plan(&mut self, statement: &Statement) -> SqlResult<Arc<Planned>> {
+    pub(super) fn current_plan(&mut self, statement: &Statement) -> SqlResult<Arc<CachedPlan>> {
         statement.plan(&self.view(), &self.settings())
     }
 
@@ -154,7 +156,7 @@ impl Session {
         match ast {
             // EXECUTE has the columns of the statement that it runs.
             ast::Statement::Execute { name: Some(name), .. } => {
-                let name = super::names::simple(name);
+                let name = crate::common::names::simple(name);
                 let prepared = self.statement(&name)?;
                 match prepared.class {
                     Class::Plan => Ok(self.current_plan(&prepared)?.fields.clone()),
@@ -165,7 +167,7 @@ impl Session {
             ast::Statement::Fetch { position, .. } if is_move(position) => Ok(None),
             // FETCH has the columns of the cursor's query.
             ast::Statement::Fetch { name, .. } => {
-                let name = super::names::fold(name);
+                let name = crate::common::names::fold(name);
                 Ok(self.shared.portals.fields(&name))
             }
             other => Ok(utility_fields(Some(other))),

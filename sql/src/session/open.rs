@@ -1,20 +1,21 @@
 //! The begin of a session.
 
-use super::api::ConnectParams;
-use super::cancel::CancelToken;
-use super::engine::Engine;
-use super::guc::Guc;
-use super::listed_session::SessionInfo;
 use super::login;
-use super::portals::Portals;
-use super::session::{Session, ViewKey};
-use super::shared::{Random, SessionSequences, Shared};
-use super::transaction::State;
-use super::view::SessionView;
+use super::{Session, ViewKey};
+use crate::common::api::ConnectParams;
+use crate::portal::Portals;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::cancel::CancelToken;
+use crate::state::engine::Engine;
+use crate::state::guc::Guc;
+use crate::state::listed_session::SessionInfo;
+use crate::state::session_state::{Random, SessionSequences, SessionState};
+use crate::transaction::State;
 use catalog::{CatalogSnapshot, Database, Oid};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32};
+use types::Severity;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// The state of a session that begins.
@@ -24,13 +25,13 @@ fn shared_of(
     login: Oid,
     info: &SessionInfo,
     guc: Guc,
-) -> Shared {
+) -> SessionState {
     // Sessions that begin at the same time differ in their ids, and those of other nodes in the
     // node.
     let seed = engine.clock().now().0 ^ (info.id << 32);
     let sequence = engine.clock().wall_millis() ^ (engine.node().0 << 48);
 
-    Shared {
+    SessionState {
         engine,
         database: database.oid,
         database_name: database.name.clone(),
@@ -62,6 +63,15 @@ fn shared_of(
     }
 }
 
+impl Engine {
+    /// Starts a session. Errors are FATAL: the connection ends with them.
+    pub async fn connect(self: &Arc<Engine>, params: ConnectParams) -> SqlResult<Session> {
+        let catalog = self.catalog().current();
+        let opened = Session::open(self.clone(), &catalog, params);
+        opened.map_err(|error| error.with_severity(Severity::Fatal))
+    }
+}
+
 impl Session {
     pub(super) fn open(
         engine: Arc<Engine>,
@@ -87,7 +97,7 @@ impl Session {
         let path_version = guc.path_version();
         let shared = Arc::new(shared_of(engine, database, role.oid, &info, guc));
 
-        let view = Arc::new(SessionView::new(shared.clone(), catalog.clone(), path));
+        let view = Arc::new(StatementContext::new(shared.clone(), catalog.clone(), path));
         Ok(Session {
             shared,
             info,

@@ -1,12 +1,12 @@
 //! A SELECT of one row by its primary key, on the node that leads the row's range: answered where it
 //! stands, without waiting. Outside of a block it needs no transaction either.
 
-use super::RowSink;
-use super::job::Output;
-use super::planning::Planned;
-use super::query::exec_error;
-use super::session::Session;
-use super::transaction::{State, Transaction};
+use super::Session;
+use crate::common::sink::RowSink;
+use crate::execute::job::Output;
+use crate::execute::query::exec_error;
+use crate::prepare::planning::CachedPlan;
+use crate::transaction::{State, Transaction};
 use executor::PointRead;
 use plan::eval::Env;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ impl Session {
     /// True when the statement has been answered; false: it has to go the long way.
     pub(super) fn read_point<S: RowSink>(
         &mut self,
-        planned: &Arc<Planned>,
+        planned: &Arc<CachedPlan>,
         params: &Arc<[Datum]>,
         output: Output<'_>,
         alone: bool,
@@ -61,7 +61,7 @@ impl Session {
     }
 
     /// False when the statement may have to wait, or is to read from a follower.
-    fn may_read_point(&self, planned: &Planned) -> bool {
+    fn may_read_point(&self, planned: &CachedPlan) -> bool {
         // Another session may have locked the table.
         let has_fences = !planned.view.catalog.fences().is_empty();
         !has_fences && !self.shared.guc.lock().derived().follower_reads
@@ -71,7 +71,7 @@ impl Session {
     fn row_now(
         &self,
         point: &PointRead<'_>,
-        planned: &Arc<Planned>,
+        planned: &Arc<CachedPlan>,
         open: Option<&Transaction>,
         env: &Env<'_>,
     ) -> SqlResult<Option<Option<Vec<Datum>>>> {
@@ -95,7 +95,7 @@ impl Session {
 
 /// True when the transaction has used the table before. The first statement goes the long way, which
 /// keeps other sessions from changing the table until the transaction ends.
-fn has_locked(open: &Transaction, planned: &Planned) -> bool {
+fn has_locked(open: &Transaction, planned: &CachedPlan) -> bool {
     // A table that the transaction has changed may have rows that only its own snapshot shows.
     let is_unchanged = open.changes.is_empty() && open.new_storages.is_empty();
     is_unchanged && planned.read.iter().all(|(table, lock)| open.has_pinned(*table, *lock))

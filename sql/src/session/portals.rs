@@ -1,87 +1,275 @@
-//! The portals and cursors of a session by their names. Code that runs inside a statement opens and reads
-//! them too, so they are where both get at them.
+//! Describe, Execute and Close of portals, and DECLARE and FETCH as statements of a client.
 
-use super::Field;
-use super::portal::Portal;
-use parking_lot::Mutex;
-use rustc_hash::FxHashMap;
+use super::Session;
+use crate::common::api::PortalDescription;
+use crate::common::sink::{NoSink, RowKeeper, RowSink};
+use crate::execute::job::{Job, JobResult, Output, Reading};
+use crate::portal::Portal;
+use crate::portal::cursors::{Fetched, fetched, finish_held};
+use crate::portal::declare::{DeclareContext, Declared};
+use crate::portal::suspended::{Advances, Batch, Progress, Sender, Suspended, advance};
+use crate::prepare::classify::Class;
+use crate::prepare::prepared::Statement;
+use crate::state::errors;
+use crate::transaction::State;
+use base::BoxFuture;
+use sqlparser::ast::{self, FetchDirection, Statement as Ast};
+use std::collections::VecDeque;
 use std::sync::Arc;
+use txn::Txn;
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
-/// All portals of a session. One that is read is taken out meanwhile.
-#[derive(Default)]
-pub(crate) struct Portals(Mutex<Named>);
+impl Session {
+    /// Describe of a portal.
+    pub fn describe_portal(&mut self, name: &str) -> SqlResult<PortalDescription> {
+        let describe = |portal: &Portal| PortalDescription {
+            fields: portal.fields.clone(),
+            formats: portal.formats.clone(),
+        };
+        self.shared.portals.of(name, describe).ok_or_else(|| no_portal(name))
+    }
 
-#[derive(Default)]
-struct Named {
-    by_name: FxHashMap<String, Portal>,
-    /// Number of the newest portal.
-    last: u64,
-    /// Names that were made up for cursors.
-    unnamed: u64,
+    /// Close of a portal; a name that is not there is no error.
+    pub fn close_portal(&mut self, name: &str) {
+        self.shared.portals.take(name);
+    }
+
+    /// Execute: runs a portal to its end or for `max_rows` rows (0: no limit).
+    pub async fn execute<S: RowSink>(
+        &mut self,
+        portal: &str,
+        max_rows: u64,
+        sync_follows: bool,
+        sink: &mut S,
+    ) -> SqlResult<()> {
+        self.shared.cancel.begin_message();
+        let result = self.execute_portal(portal, max_rows, sync_follows, sink).await;
+        if result.is_err() {
+            self.statement_failed().await;
+        }
+        self.send_reports(sink);
+        result
+    }
+
+    async fn execute_portal<S: RowSink>(
+        &mut self,
+        name: &str,
+        max_rows: u64,
+        sync_follows: bool,
+        sink: &mut S,
+    ) -> SqlResult<()> {
+        // The portal is taken out while it runs, because its statement uses the session.
+        let Some(mut portal) = self.shared.portals.take(name) else { return Err(no_portal(name)) };
+
+        let statement = portal.statement.clone();
+        if statement.is_empty() {
+            self.shared.portals.put(name, portal);
+            sink.empty_query();
+            return Ok(());
+        }
+
+        self.check_not_failed(&statement)?;
+        self.begin_activity(&statement.text);
+
+        let has_rows = portal.fields.is_some();
+        let result = match portal.progress {
+            // A command without rows runs once.
+            Progress::Done if !has_rows => Err(errors::portal_cannot_run(name)),
+            Progress::Fresh if max_rows == 0 || !has_rows => {
+                let output = Output { announce: false, formats: &portal.formats };
+
+                // With Sync as the next message the statement is a transaction by itself.
+                let is_idle = self.is_idle();
+                let alone = sync_follows && is_idle;
+
+                // SET LOCAL counts up to Sync.
+                if is_idle && !sync_follows && matches!(statement.ast, Some(Ast::Set(_))) {
+                    self.state = State::Implicit(Box::new(self.new_transaction()));
+                }
+                portal.progress = Progress::Done;
+                self.run(&statement, &portal.params, output, alone, sink).await
+            }
+            _ => Box::pin(self.execute_part(&mut portal, max_rows, sink)).await,
+        };
+
+        self.end_activity();
+        // COMMIT and ROLLBACK have closed all portals; this one included.
+        if result.is_ok() && !self.is_idle() {
+            self.shared.portals.put(name, portal);
+        }
+        result
+    }
+
+    /// Runs a query for some rows and keeps the rest for later.
+    async fn execute_part<S: RowSink>(
+        &mut self,
+        portal: &mut Portal,
+        max_rows: u64,
+        sink: &mut S,
+    ) -> SqlResult<()> {
+        self.start_statement();
+        if let Some(fields) = &portal.fields {
+            let settings = self.output_settings();
+            sink.begin_rows(fields, &portal.formats, &settings, false);
+        }
+
+        // 0 means all rows.
+        let limit = if max_rows == 0 { u64::MAX } else { max_rows };
+        let mut sent = 0;
+
+        let mut sender = Sender { sink, columns: portal.columns() };
+        let (tag, is_done) = advance(self, portal, limit, &mut sent, &mut sender).await?;
+        if is_done {
+            self.send_reports(sink);
+            sink.complete(&tag);
+        } else {
+            sink.suspended();
+        }
+        Ok(())
+    }
 }
 
-impl Portals {
-    pub(crate) fn contains(&self, name: &str) -> bool {
-        self.0.lock().by_name.contains_key(name)
+/// `portal "x" does not exist`.
+fn no_portal(name: &str) -> SqlError {
+    SqlError::new(sqlstate::UNDEFINED_CURSOR, format!("portal \"{name}\" does not exist"))
+}
+
+impl Advances for Session {
+    fn begin<'a>(
+        &'a mut self,
+        portal: &'a Portal,
+        snapshot: Option<Box<Txn>>,
+    ) -> BoxFuture<'a, SqlResult<Box<Suspended>>> {
+        match snapshot {
+            Some(snapshot) => {
+                Box::pin(self.run_declared(&portal.statement, &portal.params, snapshot))
+            }
+            None => Box::pin(self.begin_portal(&portal.statement, &portal.params)),
+        }
     }
 
-    pub(crate) fn take(&self, name: &str) -> Option<Portal> {
-        self.0.lock().by_name.remove(name)
+    fn read(&mut self, reading: Box<Reading>) -> BoxFuture<'_, SqlResult<Option<Batch>>> {
+        Box::pin(async move {
+            let part = Job::Part { reading: Some(reading) };
+            Ok(match self.run_job(part, false, &mut NoSink).await? {
+                JobResult::Batch { reading, rows } => Some((reading, rows)),
+                _ => None,
+            })
+        })
     }
+}
 
-    pub(crate) fn put(&self, name: &str, portal: Portal) {
-        self.0.lock().by_name.insert(name.to_owned(), portal);
-    }
+impl Session {
+    /// Begins to run a portal: what only reads is read piece by piece, everything else is run to
+    /// its end at once, and its rows wait.
+    async fn begin_portal(
+        &mut self,
+        statement: &Arc<Statement>,
+        params: &Arc<[Datum]>,
+    ) -> SqlResult<Box<Suspended>> {
+        let mut suspended =
+            Suspended { reading: None, waiting: VecDeque::new(), tag: String::new() };
+        if statement.class == Class::Plan {
+            let planned = statement.plan(&self.view(), &self.settings())?;
+            if planned.only_reads() {
+                let open = Job::Open { planned: &planned, params };
+                if let JobResult::Open(reading) = self.run_job(open, false, &mut NoSink).await? {
+                    suspended.reading = Some(reading);
+                }
 
-    /// Keeps those that pass, and closes the others.
-    pub(crate) fn retain(&self, stays: impl Fn(&Portal) -> bool) {
-        // What they hold on to is given up without the lock.
-        let gone: Vec<Portal> = {
-            let named = &mut self.0.lock().by_name;
-            let names: Vec<String> =
-                named.iter().filter(|(_, p)| !stays(p)).map(|(name, _)| name.clone()).collect();
-            names.iter().filter_map(|name| named.remove(name)).collect()
-        };
-        drop(gone);
-    }
-
-    /// The names of some of them.
-    pub(crate) fn names(&self, is_meant: impl Fn(&Portal) -> bool) -> Vec<String> {
-        let named = self.0.lock();
-        named.by_name.iter().filter(|(_, p)| is_meant(p)).map(|(name, _)| name.clone()).collect()
-    }
-
-    /// What is asked of a portal; `None` if there is none of that name.
-    pub(crate) fn of<T>(&self, name: &str, ask: impl FnOnce(&Portal) -> T) -> Option<T> {
-        self.0.lock().by_name.get(name).map(ask)
-    }
-
-    /// The columns of a portal.
-    pub(crate) fn fields(&self, name: &str) -> Option<Arc<[Field]>> {
-        self.of(name, |portal| portal.fields.clone())?
-    }
-
-    /// Number of the newest portal.
-    pub(crate) fn last(&self) -> u64 {
-        self.0.lock().last
-    }
-
-    /// A number for a new portal.
-    pub(crate) fn next(&self) -> u64 {
-        let mut named = self.0.lock();
-        named.last += 1;
-        named.last
-    }
-
-    /// A name for a cursor that has none.
-    pub(crate) fn new_name(&self) -> String {
-        let mut named = self.0.lock();
-        loop {
-            named.unnamed += 1;
-            let name = format!("<unnamed portal {}>", named.unnamed);
-            if !named.by_name.contains_key(&name) {
-                return name;
+                // The number of rows takes the place of the 0 when they are sent.
+                suspended.tag = "SELECT 0".to_owned();
+                return Ok(Box::new(suspended));
             }
         }
+
+        // What may write is run to its end at once, whatever number of rows the client wants.
+        let mut keeper = RowKeeper::default();
+        let run = self.run(statement, params, Output::SIMPLE, false, &mut keeper);
+        Box::pin(run).await?;
+        Ok(Box::new(Suspended::at_end(keeper)))
+    }
+
+    /// Runs a cursor's query to its end at the snapshot that it has.
+    async fn run_declared(
+        &mut self,
+        statement: &Statement,
+        params: &Arc<[Datum]>,
+        snapshot: Box<Txn>,
+    ) -> SqlResult<Box<Suspended>> {
+        let planned = Some(statement.plan(&self.view(), &self.settings())?);
+        let (output, snapshot) = (Output::SIMPLE, Some(snapshot));
+        let job = Job::Plan { statement, planned, params, output, snapshot };
+        let mut keeper = RowKeeper::default();
+        if let JobResult::Tag(tag) = self.run_job(job, false, &mut keeper).await? {
+            keeper.tag = tag;
+        }
+        Ok(Box::new(Suspended::at_end(keeper)))
+    }
+}
+
+impl Session {
+    /// DECLARE: the cursor sees what its transaction sees now, whenever it is read.
+    pub(super) async fn declare(
+        &mut self,
+        outer: &Statement,
+        declarations: &[ast::Declare],
+        params: &Arc<[Datum]>,
+    ) -> SqlResult<String> {
+        let (shared, view, settings) = (self.shared.clone(), self.view(), self.settings());
+        let has_block = !self.is_idle();
+        let declaring =
+            DeclareContext { shared: &shared, view: &view, settings: &settings, has_block };
+        let Declared { name, mut portal, planned } =
+            declaring.declared(outer, declarations, params)?;
+
+        // The snapshot is taken now, whenever the rows are read.
+        if planned.opens_at_declare() {
+            let open = Job::Open { planned: &planned, params };
+            if let JobResult::Open(reading) = self.run_job(open, false, &mut NoSink).await? {
+                portal.progress = Progress::of_cursor(reading);
+            }
+        }
+        self.shared.portals.put(&name, portal);
+        Ok("DECLARE CURSOR".to_owned())
+    }
+
+    /// FETCH; MOVE when the rows are not wanted.
+    pub(super) async fn fetch<S: RowSink>(
+        &mut self,
+        name: &str,
+        direction: &FetchDirection,
+        is_move: bool,
+        output: Output<'_>,
+        sink: &mut S,
+    ) -> SqlResult<()> {
+        let shared = self.shared.clone();
+        let Fetched { moved, fields, formats, columns } =
+            fetched(self, &shared, name, direction, is_move).await?;
+        if is_move {
+            sink.complete(&format!("MOVE {}", moved.count));
+            return Ok(());
+        }
+
+        if let Some(fields) = &fields {
+            let settings = self.output_settings();
+
+            // BINARY counts in the simple protocol; the other one says what it wants.
+            let formats = if output.announce { &*formats } else { output.formats };
+            sink.begin_rows(fields, formats, &settings, output.announce);
+        }
+        for row in &moved.rows {
+            // The keys behind the columns are not for the client.
+            sink.row(&row[..columns.min(row.len())])?;
+            sink.ready().await?;
+        }
+        self.send_reports(sink);
+        sink.complete(&format!("FETCH {}", moved.count));
+        Ok(())
+    }
+
+    pub(super) async fn finish_held_cursors(&mut self) -> SqlResult<()> {
+        let shared = self.shared.clone();
+        finish_held(self, &shared).await
     }
 }

@@ -1,11 +1,13 @@
 //! PREPARE, EXECUTE and DEALLOCATE.
 
-use super::classify::Class;
-use super::job::Output;
-use super::prepared::Statement;
-use super::session::Session;
-use super::{RowSink, errors, names};
+use super::Session;
+use crate::common::names;
+use crate::common::sink::RowSink;
 use crate::ddl::placed;
+use crate::execute::job::Output;
+use crate::prepare::classify::Class;
+use crate::prepare::prepared::Statement;
+use crate::state::errors;
 use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};

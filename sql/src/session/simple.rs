@@ -1,22 +1,21 @@
 //! The simple protocol: a query string of any number of statements; and the running of any one
 //! statement.
 
-use super::RowSink;
-use super::apart::Trees;
-use super::classify::Class;
-use super::errors::cancelled_by_user;
-use super::job::Output;
-use super::prepared::Statement;
-use super::session::Session;
-use super::transaction::State;
+use super::Session;
+use crate::common::sink::RowSink;
+use crate::execute::job::Output;
+use crate::prepare::classify::Class;
+use crate::prepare::prepared::Statement;
+use crate::prepare::text::missing_parameter;
+use crate::state::errors::cancelled_by_user;
+use crate::state::offload::Trees;
+use crate::transaction::State;
 use binder::TextIndex;
 use bytestring::ByteString;
 use grammar::Parsed;
-use sqlparser::ast;
-use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlResult};
 
 impl Session {
     /// Query: runs all statements of a query string. Without BEGIN they are one transaction.
@@ -231,34 +230,4 @@ impl Session {
 /// A statement that comes as text alone has no parameters.
 fn refuse_parameters(statement: &Statement, sql: &str) -> SqlResult<()> {
     missing_parameter(statement.ast.as_ref(), sql, 0).map_or(Ok(()), Err)
-}
-
-/// The error for the first parameter beyond the `count` that there are.
-pub(super) fn missing_parameter(
-    statement: Option<&ast::Statement>,
-    sql: &str,
-    count: usize,
-) -> Option<SqlError> {
-    // The statement in PREPARE has parameters of its own.
-    let has_own = |statement: &&ast::Statement| matches!(statement, ast::Statement::Prepare { .. });
-    let statement = statement.filter(|statement| sql.contains('$') && !has_own(statement))?;
-
-    let is_missing = |value: &ast::Value| match value {
-        ast::Value::Placeholder(name) => {
-            !name.trim_start_matches('$').parse::<usize>().is_ok_and(|number| number <= count)
-        }
-        _ => false,
-    };
-    let found = ast::visit_expressions(statement, |expr| match expr {
-        ast::Expr::Value(value) if is_missing(&value.value) => ControlFlow::Break(value.clone()),
-        _ => ControlFlow::Continue(()),
-    });
-    let parameter = found.break_value()?;
-
-    let message = format!("there is no parameter {}", parameter.value);
-    let error = SqlError::new(sqlstate::UNDEFINED_PARAMETER, message);
-    Some(match grammar::Locator::new(sql).position(parameter.span.start) {
-        Some(position) => error.with_position(position),
-        None => error,
-    })
 }

@@ -1,8 +1,8 @@
 //! VACUUM and ANALYZE of tables that other sessions have locked: the tables are waited for, or left out.
 
 use crate::ddl::fence;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use catalog::{Fence, Oid, Table, TableLock};
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, SqlState, sqlstate};
@@ -21,7 +21,7 @@ impl Busy<'_> {
     /// The tables that the statement can work on.
     pub(super) async fn free(
         &self,
-        shared: &Arc<Shared>,
+        shared: &Arc<SessionState>,
         tx: &mut Transaction,
         tables: Vec<Arc<Table>>,
     ) -> SqlResult<Vec<Arc<Table>>> {
@@ -53,7 +53,7 @@ impl Busy<'_> {
         Ok(free)
     }
 
-    fn warn(&self, shared: &Shared, table: &Table, code: SqlState, reason: &str) {
+    fn warn(&self, shared: &SessionState, table: &Table, code: SqlState, reason: &str) {
         if self.named.contains(&table.oid) {
             let message = format!("skipping {} of \"{}\" --- {reason}", self.done, table.name);
             warn(shared, code, message);
@@ -62,11 +62,11 @@ impl Busy<'_> {
 }
 
 /// True when neither the newest catalog nor the transaction itself has a table.
-fn is_gone(shared: &Shared, tx: &Transaction, table: Oid) -> bool {
+fn is_gone(shared: &SessionState, tx: &Transaction, table: Oid) -> bool {
     shared.engine.catalog().current().table(table).is_none() && !tx.changes.has_created(table)
 }
 
 /// Sends a warning to the client.
-pub(super) fn warn(shared: &Shared, code: SqlState, message: String) {
+pub(super) fn warn(shared: &SessionState, code: SqlState, message: String) {
     shared.notices.lock().push(SqlError::new(code, message).with_severity(Severity::Warning));
 }

@@ -2,16 +2,16 @@
 //! PL/pgSQL. COPY alone stands beside it, because it needs the client.
 
 use super::maintain;
+use super::set::{characteristic, setting_of};
 use crate::ddl;
-use crate::session::classify::{self, Class, classify, command_name};
-use crate::session::events;
-use crate::session::identity::set_parameter;
-use crate::session::misplaced::read_only;
-use crate::session::modes::set_modes;
-use crate::session::session::make_view;
-use crate::session::set::{characteristic, setting_of};
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
+use crate::prepare::classify::{self, Class, classify, command_name};
+use crate::resolve::statement_context::make_view;
+use crate::routine::events;
+use crate::state::identity::set_parameter;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use crate::transaction::misplaced::read_only;
+use crate::transaction::modes::set_modes;
 use base::BoxFuture;
 use grammar::{Parsed, Utility};
 use sqlparser::ast::{DiscardObject, Reset, ResetStatement, Set, Statement};
@@ -87,7 +87,7 @@ impl Command<'_> {
     /// Runs it; the command tag. The future is boxed here, because callers would need much stack for it.
     pub(crate) fn run<'f>(
         self,
-        shared: &'f Arc<Shared>,
+        shared: &'f Arc<SessionState>,
         tx: &'f mut Transaction,
         sql: &'f str,
     ) -> BoxFuture<'f, SqlResult<String>>
@@ -113,7 +113,7 @@ impl Command<'_> {
                 _ => name,
             };
             let watch = events::begin(shared, tx, &tag).await?;
-            let done = self.run_alone(shared, tx, sql).await?;
+            let done = self.run_autocommit(shared, tx, sql).await?;
 
             // Event triggers for the end of a command run only after its success.
             if let Some(watch) = watch {
@@ -123,9 +123,9 @@ impl Command<'_> {
         })
     }
 
-    async fn run_alone(
+    async fn run_autocommit(
         self,
-        shared: &Arc<Shared>,
+        shared: &Arc<SessionState>,
         tx: &mut Transaction,
         sql: &str,
     ) -> SqlResult<String> {
@@ -144,7 +144,7 @@ impl Command<'_> {
     /// Runs it inside of the statement that calls a function; the command tag.
     pub(crate) async fn run_in_function(
         self,
-        shared: &Arc<Shared>,
+        shared: &Arc<SessionState>,
         tx: &mut Transaction,
         sql: &str,
         code: Code,
@@ -188,7 +188,7 @@ impl Command<'_> {
 
 /// SET and RESET. Other commands about the session need it whole, and a function has its transaction only.
 fn set_in_function(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
     statement: &Statement,
 ) -> SqlResult<String> {

@@ -4,11 +4,11 @@
 use super::vacuum::run_vacuum;
 use crate::access::refused;
 use crate::ddl;
-use crate::session::session::make_view;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
-use crate::session::view::SessionView;
-use crate::session::{language, notify, referential};
+use crate::resolve::statement_context::{StatementContext, make_view};
+use crate::routine::language;
+use crate::state::notify;
+use crate::state::session_state::SessionState;
+use crate::transaction::{Transaction, referential};
 use catalog::PG_CHECKPOINT;
 use grammar::Utility;
 use sqlparser::ast::Statement;
@@ -17,7 +17,7 @@ use types::{Severity, SqlError, SqlResult, sqlstate};
 
 /// Runs a maintenance statement; the command tag.
 pub(crate) async fn maintain(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
     statement: &Statement,
 ) -> SqlResult<String> {
@@ -33,7 +33,7 @@ pub(crate) async fn maintain(
 
 /// Runs a statement without a node in `sqlparser`'s tree.
 pub(crate) async fn run(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
     utility: &Utility,
     sql: &str,
@@ -69,7 +69,7 @@ pub(crate) async fn run(
     }
 }
 
-fn check_checkpoint(view: &SessionView) -> SqlResult<()> {
+fn check_checkpoint(view: &StatementContext) -> SqlResult<()> {
     if view.current().has(PG_CHECKPOINT) {
         return Ok(());
     }
@@ -77,7 +77,7 @@ fn check_checkpoint(view: &SessionView) -> SqlResult<()> {
 }
 
 /// DROP of a kind that there are no objects of, other than PostgreSQL's own languages.
-fn drop_absent(shared: &Shared, kind: &str, name: &str, if_exists: bool) -> SqlResult<()> {
+fn drop_absent(shared: &SessionState, kind: &str, name: &str, if_exists: bool) -> SqlResult<()> {
     let plain = name.trim_matches('"');
     if kind == "LANGUAGE" && ["sql", "plpgsql", "c", "internal"].contains(&plain) {
         let reason = match plain {

@@ -5,6 +5,8 @@ mod analyze;
 mod busy;
 mod command;
 mod maintain;
+pub(crate) mod set;
+pub(crate) mod show;
 mod vacuum;
 
 pub(crate) use command::{Code, Command, Language};

@@ -2,12 +2,11 @@
 
 use super::analyze;
 use super::busy::{Busy, warn};
-use crate::ddl;
-use crate::session::names::{fold, qualified};
-use crate::session::session::make_view;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
-use crate::session::view::SessionView;
+use crate::common::missing;
+use crate::common::names::{fold, qualified};
+use crate::resolve::statement_context::{StatementContext, make_view};
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use base::layout;
 use base::meta_api::{MetaRequest, MetaResponse};
 use catalog::{Relation, Table, TableKind};
@@ -18,7 +17,7 @@ use txn::TxnClient;
 use types::{SqlError, SqlResult, sqlstate};
 
 pub(super) async fn run_vacuum(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
     (vacuum, analyze, skips_locked): (bool, bool, bool),
     named: &[(ObjectName, Vec<Ident>)],
@@ -54,7 +53,7 @@ pub(super) async fn run_vacuum(
 }
 
 /// This may take long, so the client does not wait for it.
-fn collect_later(shared: &Shared, tables: &[Arc<Table>]) {
+fn collect_later(shared: &SessionState, tables: &[Arc<Table>]) {
     let client = shared.engine.client().clone();
     let storages: Vec<u32> = tables.iter().map(|table| table.storage_id).collect();
     shared.engine.clock().spawn(Box::pin(async move {
@@ -66,8 +65,8 @@ fn collect_later(shared: &Shared, tables: &[Arc<Table>]) {
 
 /// The tables that the statement names, or all of the database.
 fn tables_meant(
-    shared: &Arc<Shared>,
-    view: &SessionView,
+    shared: &Arc<SessionState>,
+    view: &StatementContext,
     named: &[(ObjectName, Vec<Ident>)],
     analyze: bool,
 ) -> SqlResult<Vec<Arc<Table>>> {
@@ -89,9 +88,9 @@ fn tables_meant(
 }
 
 async fn analyze_table(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
-    view: &Arc<SessionView>,
+    view: &Arc<StatementContext>,
     table: &Arc<Table>,
 ) -> SqlResult<()> {
     // The owner has chosen the functions in expressions of the table: they run for him.
@@ -131,7 +130,7 @@ fn check_columns(table: &Table, columns: &[Ident], analyze: bool) -> SqlResult<(
 }
 
 /// These tables, each once, and the partitions of those that have some.
-fn with_partitions(view: &SessionView, tables: Vec<Arc<Table>>) -> Vec<Arc<Table>> {
+fn with_partitions(view: &StatementContext, tables: Vec<Arc<Table>>) -> Vec<Arc<Table>> {
     let mut all: Vec<Arc<Table>> = Vec::with_capacity(tables.len());
     let mut left: VecDeque<Arc<Table>> = tables.into();
     while let Some(table) = left.pop_front() {
@@ -150,7 +149,7 @@ fn with_partitions(view: &SessionView, tables: Vec<Arc<Table>>) -> Vec<Arc<Table
 }
 
 /// Owners maintain their tables, and the owner of the database all of them.
-fn may_maintain(view: &SessionView, table: &Table, done: &str) -> bool {
+fn may_maintain(view: &StatementContext, table: &Table, done: &str) -> bool {
     if owns_database(view) || view.need_owner(table.oid).is_ok() {
         return true;
     }
@@ -160,7 +159,7 @@ fn may_maintain(view: &SessionView, table: &Table, done: &str) -> bool {
     false
 }
 
-fn owns_database(view: &SessionView) -> bool {
+fn owns_database(view: &StatementContext) -> bool {
     let database = view.catalog.database(view.shared.database);
     database.is_some_and(|database| view.current().has(database.owner))
 }
@@ -177,7 +176,11 @@ async fn collect_garbage(client: &TxnClient, storages: &[u32]) -> base::KvResult
     Ok(())
 }
 
-fn find_table(shared: &Shared, view: &SessionView, name: &ObjectName) -> SqlResult<Arc<Table>> {
+fn find_table(
+    shared: &SessionState,
+    view: &StatementContext,
+    name: &ObjectName,
+) -> SqlResult<Arc<Table>> {
     let (schema, relation) = qualified(name, &shared.database_name)?;
     match view.find(schema.as_deref(), &relation) {
         Some(Relation::Table(table)) => Ok(table.clone()),
@@ -185,6 +188,6 @@ fn find_table(shared: &Shared, view: &SessionView, name: &ObjectName) -> SqlResu
             sqlstate::WRONG_OBJECT_TYPE,
             format!("\"{relation}\" is not a table"),
         )),
-        None => Err(ddl::missing_relation(schema.as_deref(), &relation)),
+        None => Err(missing::missing_relation(schema.as_deref(), &relation)),
     }
 }

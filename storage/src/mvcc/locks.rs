@@ -3,7 +3,7 @@
 use super::layout::{INTENT, RECORD, TXN_LEN, intent_key, lock_bounds, record_key};
 use super::raw_intent::RawIntent;
 use super::version::Entry;
-use super::visit::{Way, visit_intents};
+use super::visit::{ScanMode, visit_intents};
 use crate::{Keyspace, Snapshot, StorageError, StorageResult, WriteBatch};
 use base::api::{TxnAnchor, TxnStatus, WriteOp};
 use base::codec::{from_message, put_message};
@@ -93,7 +93,7 @@ fn first_intents(
     copy: impl Fn(RawIntent<'_>) -> Intent,
 ) -> StorageResult<Vec<(Key, Intent)>> {
     let mut found = Vec::new();
-    visit_intents(snapshot, span, Way::Forward, &mut |key, intent| {
+    visit_intents(snapshot, span, ScanMode::Forward, &mut |key, intent| {
         if found.len() == limit {
             return ControlFlow::Break(());
         }

@@ -22,6 +22,7 @@ mod layout;
 mod locks;
 mod many;
 mod near;
+#[cfg(feature = "rocksdb")]
 mod plain;
 mod point;
 mod raw_intent;
@@ -30,6 +31,7 @@ mod sink;
 mod version;
 mod visit;
 
+#[cfg(feature = "rocksdb")]
 pub(crate) use alike::Alike;
 pub use alike::IntentRun;
 pub use count::count;
@@ -41,13 +43,14 @@ pub use locks::{
 };
 pub use many::{intents_of, newest_of, visit_intents_of};
 pub use near::near;
+#[cfg(feature = "rocksdb")]
 pub(crate) use plain::Newest;
 pub use point::{Reader, any_newer, get, newest, versions};
 pub use raw_intent::{RawIntent, RawOp};
 pub use scan::Scan;
 pub use sink::{RowSink, Visitor};
 pub use version::{Entry, Version, put_version, remove_version, version_in};
-pub use visit::{IntentSink, Way, feed_intents, visit_intents};
+pub use visit::{IntentSink, ScanMode, feed_intents, visit_intents};
 
 use crate::WriteBatch;
 use base::Span;

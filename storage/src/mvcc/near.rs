@@ -52,6 +52,7 @@ mod tests {
     use crate::{Durability, Engine, EngineOptions, MemDisk, WriteBatch};
 
     #[test]
+    #[cfg_attr(not(feature = "rocksdb"), ignore = "needs RocksDB")]
     fn the_near_part_ends_between_two_keys() {
         let key = |id: u32| Key::from([b"table".as_slice(), &id.to_be_bytes()].concat());
         let directory = tempfile::tempdir().expect("a directory");

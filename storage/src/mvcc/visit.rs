@@ -30,7 +30,7 @@ impl<F: FnMut(&[u8], RawIntent<'_>) -> ControlFlow<()>> IntentSink for Each<'_, 
 
 /// The way through the intents of a span.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum ScanMode {
     /// In the order of their keys.
     Forward,
     /// The same where a load has left many, of which some may be resolved by now: the next one passes them faster.
@@ -43,27 +43,27 @@ pub enum Way {
 pub fn visit_intents(
     snapshot: &Snapshot,
     span: &Span,
-    way: Way,
+    mode: ScanMode,
     take: &mut impl FnMut(&[u8], RawIntent<'_>) -> ControlFlow<()>,
 ) -> StorageResult<Option<Key>> {
-    feed_intents(snapshot, span, way, &mut Each(take))
+    feed_intents(snapshot, span, mode, &mut Each(take))
 }
 
 /// Gives the intents in a span to a sink. Answers the key of the one that was refused.
 pub fn feed_intents(
     snapshot: &Snapshot,
     span: &Span,
-    way: Way,
+    mode: ScanMode,
     sink: &mut impl IntentSink,
 ) -> StorageResult<Option<Key>> {
     if span.is_empty() {
         return Ok(None);
     }
     let (lower, upper) = lock_bounds(INTENT, span);
-    let reverse = way == Way::Backward;
-    let mut iter = match way {
-        Way::Backward => snapshot.iter(Keyspace::Locks, &lower, &upper),
-        _ => snapshot.scan_locks(&lower, &upper, way == Way::ThroughMany),
+    let reverse = mode == ScanMode::Backward;
+    let mut iter = match mode {
+        ScanMode::Backward => snapshot.iter(Keyspace::Locks, &lower, &upper),
+        _ => snapshot.scan_locks(&lower, &upper, mode == ScanMode::ThroughMany),
     };
 
     let mut is_valid = if reverse { iter.seek_to_last()? } else { iter.seek_to_first()? };
@@ -116,13 +116,13 @@ mod tests {
         engine.write(batch, Durability::Buffered).expect("writes");
 
         let snapshot = engine.snapshot();
-        for way in [Way::Forward, Way::ThroughMany, Way::Backward] {
+        for mode in [ScanMode::Forward, ScanMode::ThroughMany, ScanMode::Backward] {
             let mut expected: Vec<&(Key, Intent)> = intents.iter().collect();
-            if way == Way::Backward {
+            if mode == ScanMode::Backward {
                 expected.reverse();
             }
             let mut seen = 0;
-            let refused = visit_intents(&snapshot, &Span::all(), way, &mut |key, intent| {
+            let refused = visit_intents(&snapshot, &Span::all(), mode, &mut |key, intent| {
                 if seen == 2 {
                     return ControlFlow::Break(());
                 }
@@ -161,6 +161,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(feature = "rocksdb"), ignore = "needs RocksDB")]
     fn intents_of_a_load_are_taken_at_once() {
         let directory = tempfile::tempdir().expect("a directory");
         let engine = Engine::open(directory.path(), &EngineOptions::default()).expect("opens");
@@ -183,7 +184,7 @@ mod tests {
         }
 
         let mut found = Rows::default();
-        let refused = feed_intents(&engine.snapshot(), &Span::all(), Way::Forward, &mut found);
+        let refused = feed_intents(&engine.snapshot(), &Span::all(), ScanMode::Forward, &mut found);
         assert_eq!(refused.expect("reads"), None);
         assert_eq!(found.rows, (0..1_200).map(row).collect::<Vec<_>>());
         assert!(found.runs > 0);
@@ -192,7 +193,7 @@ mod tests {
         let (start, end) = (row(100).0, row(300).0);
         let span = Span::new(Key::copy_from(&start), Key::copy_from(&end));
         let mut found = Rows::default();
-        feed_intents(&engine.snapshot(), &span, Way::Forward, &mut found).expect("reads");
+        feed_intents(&engine.snapshot(), &span, ScanMode::Forward, &mut found).expect("reads");
         assert_eq!(found.rows, (100..300).map(row).collect::<Vec<_>>());
     }
 }

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 /// What the buffer held under the keys that have changed since a statement began.
-pub(crate) type Hidden = BTreeMap<Key, Before>;
+pub(crate) type Hidden = BTreeMap<Key, PriorChange>;
 
 /// What the buffer held under a key.
 #[derive(Clone, Debug)]
-pub(crate) struct Before {
+pub(crate) struct PriorChange {
     change: Option<Change>,
     /// A function that the statement called has changed it, too.
     by_function: bool,
@@ -19,7 +19,7 @@ pub(crate) struct Before {
 
 /// Which of the buffered changes a reader sees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Sight {
+pub(crate) enum Visibility {
     /// All of them.
     Newest,
     /// All but those that [`WriteBuffer::hide`] hides.
@@ -40,12 +40,12 @@ pub(super) fn remember(
             before.by_function |= by_function;
             continue;
         }
-        hidden.insert(key.clone(), Before { change: before.cloned(), by_function });
+        hidden.insert(key.clone(), PriorChange { change: before.cloned(), by_function });
     }
 }
 
 impl WriteBuffer {
-    /// Hides changes made from now on from readers with [`Sight::Statement`], or shows all again.
+    /// Hides changes made from now on from readers with [`Visibility::Statement`], or shows all again.
     pub(crate) fn hide(&mut self, on: bool) {
         self.hidden = on.then(BTreeMap::new);
     }
@@ -56,7 +56,7 @@ impl WriteBuffer {
         for (key, slot) in &self.slots {
             let before = copy.slots.get(key).map(|slot| &slot.change);
             if !before.is_some_and(|before| before.is_same(&slot.change)) {
-                let before = Before { change: before.cloned(), by_function: false };
+                let before = PriorChange { change: before.cloned(), by_function: false };
                 out.insert(key.clone(), before);
             }
         }
@@ -116,7 +116,7 @@ impl WriteBuffer {
         }
     }
 
-    /// True when readers with [`Sight::Statement`] do not see all changes.
+    /// True when readers with [`Visibility::Statement`] do not see all changes.
     pub(crate) fn hides_some(&self) -> bool {
         self.hidden.as_ref().is_some_and(|hidden| !hidden.is_empty())
     }
@@ -133,9 +133,9 @@ impl WriteBuffer {
     }
 
     /// The change under a key that a reader sees; `None` when the store has to be asked.
-    pub(crate) fn seen(&self, key: &Key, sight: Sight) -> Option<&Change> {
+    pub(crate) fn seen(&self, key: &Key, visibility: Visibility) -> Option<&Change> {
         match self.hidden.as_ref().and_then(|hidden| hidden.get(key)) {
-            Some(before) if sight == Sight::Statement => before.change.as_ref(),
+            Some(before) if visibility == Visibility::Statement => before.change.as_ref(),
             _ => self.slots.get(key).map(|slot| &slot.change),
         }
     }
@@ -144,13 +144,13 @@ impl WriteBuffer {
     pub(crate) fn range<'a>(
         &'a self,
         span: &Span,
-        sight: Sight,
+        visibility: Visibility,
     ) -> impl DoubleEndedIterator<Item = (&'a Key, &'a Change)> {
         let bounds = (Bound::Included(&span.start), Bound::Excluded(&span.end));
         let range = (!span.is_empty()).then(|| self.slots.range::<Key, _>(bounds));
         let seen = move |(key, slot): (&'a Key, &'a Slot)| match &self.hidden {
             None => Some((key, &slot.change)),
-            Some(_) => self.seen(key, sight).map(|change| (key, change)),
+            Some(_) => self.seen(key, visibility).map(|change| (key, change)),
         };
         range.into_iter().flatten().filter_map(seen)
     }

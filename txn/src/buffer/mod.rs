@@ -7,7 +7,7 @@ mod commit_size;
 mod hidden;
 mod slot;
 
-pub(crate) use hidden::{Hidden, Sight};
+pub(crate) use hidden::{Hidden, Visibility};
 pub(crate) use slot::{Change, Guard};
 
 use base::api::Write;

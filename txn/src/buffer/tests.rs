@@ -50,13 +50,13 @@ fn what_a_function_writes_is_hidden_from_its_caller() {
     let before = buffer.enter();
     put(&mut buffer, "a", "2");
     put(&mut buffer, "b", "3");
-    assert!(buffer.seen(&key("b"), Sight::Statement).is_some());
+    assert!(buffer.seen(&key("b"), Visibility::Statement).is_some());
 
     buffer.leave(before);
-    let seen = buffer.seen(&key("a"), Sight::Statement).and_then(|change| change.value());
+    let seen = buffer.seen(&key("a"), Visibility::Statement).and_then(|change| change.value());
     assert_eq!(seen.map(|value| &value[..]), Some(&b"1"[..]));
-    assert!(buffer.seen(&key("b"), Sight::Statement).is_none());
-    assert!(buffer.seen(&key("b"), Sight::Newest).is_some());
+    assert!(buffer.seen(&key("b"), Visibility::Statement).is_none());
+    assert!(buffer.seen(&key("b"), Visibility::Newest).is_some());
 
     put(&mut buffer, "c", "4");
     assert!(buffer.is_changed_by_function(&key("b")));
@@ -71,7 +71,7 @@ fn a_function_may_see_what_its_caller_sees() {
     put(&mut buffer, "a", "2");
     let before = buffer.enter();
     buffer.see_as_caller();
-    let seen = buffer.seen(&key("a"), Sight::Statement).and_then(|change| change.value());
+    let seen = buffer.seen(&key("a"), Visibility::Statement).and_then(|change| change.value());
     assert_eq!(seen.map(|value| &value[..]), Some(&b"1"[..]));
     assert!(buffer.hides_some());
 
@@ -107,17 +107,17 @@ fn hidden_changes_are_seen_by_readers_of_the_newest_alone() {
     put(&mut buffer, "a", "3");
     buffer.change(key("b"), Change::Delete, Guard::Free);
     put(&mut buffer, "c", "1");
-    let shown = |buffer: &WriteBuffer, sight| -> String {
+    let shown = |buffer: &WriteBuffer, visibility| -> String {
         let value = |change: &Change| change.value().map_or("-".into(), text);
         let all = Span::new(key("a"), key("z"));
-        let changes = buffer.range(&all, sight).map(|(k, change)| text(&k.0) + &value(change));
+        let changes = buffer.range(&all, visibility).map(|(k, change)| text(&k.0) + &value(change));
         changes.collect::<Vec<_>>().join(" ")
     };
-    assert_eq!(shown(&buffer, Sight::Statement), "a1 b1");
-    assert_eq!(shown(&buffer, Sight::Newest), "a3 b- c1");
+    assert_eq!(shown(&buffer, Visibility::Statement), "a1 b1");
+    assert_eq!(shown(&buffer, Visibility::Newest), "a3 b- c1");
     assert!(buffer.is_hidden(&key("c")) && !buffer.is_hidden(&key("d")));
     buffer.hide(false);
-    assert_eq!(shown(&buffer, Sight::Statement), "a3 b- c1");
+    assert_eq!(shown(&buffer, Visibility::Statement), "a3 b- c1");
 }
 
 #[test]

@@ -1,9 +1,9 @@
 //! Operations of the cluster: splits, garbage collection, the state of ranges.
 
 use super::{TxnClient, fate};
+use crate::backoff::Backoff;
 use crate::meta_client::mismatch;
-use crate::patience::Patience;
-use crate::sender::{Failed, Sending};
+use crate::sender::{Failed, SendOptions};
 use base::api::admin::{SplitRequest, SplitResponse};
 use base::api::gc::{GcRequest, GcResponse};
 use base::api::stats::{StatsRequest, StatsResponse};
@@ -28,17 +28,17 @@ impl TxnClient {
         wait: Duration,
         op: RangeOp,
     ) -> KvResult<RangeResponse> {
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
         loop {
             let route = self.core.router.find(range).await?;
-            match self.core.send(route, Sending::new(None, wait), |_| op.clone()).await {
+            match self.core.send(route, SendOptions::new(None, wait), |_| op.clone()).await {
                 Ok(sent) => {
                     // Other nodes should learn of a split or a move at once.
                     self.note_change(&sent.response, sent.node).await;
                     return Ok(sent.response);
                 }
                 // The range was split or has moved meanwhile: look for it again.
-                Err(Failed::Recut { .. }) => patience.recut(&self.core.env).await?,
+                Err(Failed::Recut { .. }) => backoff.recut(&self.core.env).await?,
                 Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),
             }
         }
@@ -103,7 +103,7 @@ impl TxnClient {
     /// already.
     pub async fn split(&self, key: &Key) -> KvResult<Option<SplitResponse>> {
         let new_range = RangeId(self.next_ids(IdKind::Range, 1).await?);
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
         loop {
             let route = self.core.router.lookup(key).await?;
 
@@ -121,7 +121,7 @@ impl TxnClient {
                         _ => Err(mismatch("a split")),
                     };
                 }
-                Err(Failed::Recut { .. }) => patience.recut(&self.core.env).await?,
+                Err(Failed::Recut { .. }) => backoff.recut(&self.core.env).await?,
                 Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),
             }
         }

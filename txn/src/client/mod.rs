@@ -3,15 +3,15 @@
 
 mod admin;
 
+use crate::backoff::Backoff;
 use crate::config::TxnConfig;
 use crate::ids::{TxnIds, allocate};
 use crate::keeper::Keeper;
 use crate::lease::Lease;
 use crate::meta_client::{MetaClient, mismatch};
 use crate::oracle::Oracle;
-use crate::patience::Patience;
 use crate::router::Router;
-use crate::sender::{Failed, Sending};
+use crate::sender::{Failed, SendOptions};
 use crate::snapshots::{ActiveSnapshots, PinnedSnapshot};
 use crate::txn::{Isolation, Txn};
 use base::api::get::GetRequest;
@@ -174,19 +174,19 @@ impl TxnClient {
     /// Sends an operation to the range that holds a key, and repeats it if the range is split or
     /// moved meanwhile.
     async fn at_key(&self, key: &Key, make: impl Fn() -> RangeOp) -> KvResult<RangeResponse> {
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
         loop {
             let route = self.core.router.lookup(key).await?;
             match self.core.send(route, self.patient(), |_| make()).await {
                 Ok(sent) => return Ok(sent.response),
-                Err(Failed::Recut { .. }) => patience.recut(&self.core.env).await?,
+                Err(Failed::Recut { .. }) => backoff.recut(&self.core.env).await?,
                 Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),
             }
         }
     }
 
-    fn patient(&self) -> Sending {
-        Sending::new(None, self.core.env.config.outage)
+    fn patient(&self) -> SendOptions {
+        SendOptions::new(None, self.core.env.config.outage)
     }
 }
 

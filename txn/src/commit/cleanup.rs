@@ -11,11 +11,11 @@
 //! Cleanup may fail at any point. Transactions that find the remaining intents do the rest.
 
 use super::job::CommitJob;
+use crate::backoff::Backoff;
 use crate::client::{Core, fate};
 use crate::meta_client::mismatch;
-use crate::patience::Patience;
 use crate::release::{self, Release};
-use crate::sender::{Attempt, Failed, Sending};
+use crate::sender::{Attempt, Failed, SendOptions};
 use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::resolve::ResolveRequest;
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
@@ -132,7 +132,7 @@ async fn finish(
 
 /// Resolves the intents under all keys.
 async fn resolve(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, status: TxnStatus) -> KvResult<()> {
-    let sending = Sending::to_each_range(txn, core.env.config.outage);
+    let sending = SendOptions::to_each_range(txn, core.env.config.outage);
     let make = |keys: &[Key], _: Attempt| {
         let (keys, spans) = (keys.to_vec(), Vec::new());
         RangeOp::Resolve(ResolveRequest { txn, status, keys, spans })
@@ -179,8 +179,8 @@ pub(super) async fn end_txn(
     action: EndTxnAction,
 ) -> KvResult<TxnStatus> {
     let Record { anchor, begun } = record;
-    let sending = Sending::new(Some(anchor.txn), core.env.config.outage);
-    let (mut patience, mut was_sent) = (Patience::default(), false);
+    let sending = SendOptions::new(Some(anchor.txn), core.env.config.outage);
+    let (mut backoff, mut was_sent) = (Backoff::default(), false);
     loop {
         let route = core.router.lookup(&anchor.anchor).await?;
         let make = |_: Attempt| {
@@ -194,7 +194,7 @@ pub(super) async fn end_txn(
             },
             Err(Failed::Recut { maybe_done }) => {
                 was_sent |= maybe_done;
-                patience.recut(&core.env).await?;
+                backoff.recut(&core.env).await?;
             }
             // The record may be missing because an earlier attempt has decided and other
             // transactions have cleaned up.

@@ -1,8 +1,8 @@
 //! Heartbeats of a transaction while it commits.
 
 use super::cleanup::{Record, end_txn};
+use crate::backoff::within;
 use crate::client::Core;
-use crate::patience::within;
 use base::KvError;
 use base::api::TxnStatus;
 use base::api::end_txn::EndTxnAction;
@@ -36,10 +36,10 @@ pub(super) async fn heartbeats(core: &Arc<Core>, record: &Record) -> (KvError, b
 }
 
 /// What the heartbeats of a task have found out. The task ends when this is dropped.
-pub(super) type Heard = oneshot::Receiver<(KvError, bool)>;
+pub(super) type HeartbeatFailure = oneshot::Receiver<(KvError, bool)>;
 
 /// Sends heartbeats in a task of its own.
-pub(super) fn beat_apart(core: &Arc<Core>, record: &Record) -> Heard {
+pub(super) fn spawn_heartbeats(core: &Arc<Core>, record: &Record) -> HeartbeatFailure {
     let (mut ended, end) = oneshot::channel();
     let (own_core, record) = (core.clone(), record.clone());
     core.env.clock.spawn(Box::pin(async move {
@@ -60,11 +60,11 @@ pub(super) fn beat_apart(core: &Arc<Core>, record: &Record) -> Heard {
 }
 
 /// [`heartbeats`] from a task of its own, which ends when the future is dropped.
-pub(super) fn heartbeats_apart(
+pub(super) fn spawned_heartbeats(
     core: &Arc<Core>,
     record: &Record,
 ) -> BoxFuture<'static, (KvError, bool)> {
-    let end = beat_apart(core, record);
+    let end = spawn_heartbeats(core, record);
     Box::pin(async move {
         match end.await {
             Ok(found) => found,

@@ -3,14 +3,14 @@
 
 use super::spill::Spilled;
 use super::stage::Stage;
+use crate::backoff::Backoff;
 use crate::client::Core;
 use crate::locks::LockSet;
-use crate::patience::Patience;
 use crate::read_set::ReadSet;
 use crate::refresh;
 use crate::release::{self, Release};
 use crate::scatter::Routed;
-use crate::sender::Sending;
+use crate::sender::SendOptions;
 use crate::snapshots::PinnedSnapshot;
 use base::api::{Write, WriteOp};
 use base::meta_api::LeaseEpoch;
@@ -146,7 +146,7 @@ impl CommitJob {
     async fn draw_and_refresh(&mut self) -> KvResult<Timestamp> {
         let ts = self.core.oracle.now().await?;
         if !self.reads.is_empty() && !Bug::NoRefresh.is_planted() {
-            let sending = Sending::new(Some(self.txn), self.core.env.config.outage);
+            let sending = SendOptions::new(Some(self.txn), self.core.env.config.outage);
             refresh::check(&self.core, sending, &self.reads, self.read_ts, ts).await?;
             self.read_ts = ts;
         }
@@ -174,7 +174,7 @@ impl CommitJob {
 
     /// Tries to commit at one timestamp. After an error the transaction is abandoned.
     async fn attempt(&mut self, ts: Timestamp) -> KvResult<Step> {
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
 
         // If one range holds all keys, one command commits them. The range may be split before the
         // command arrives: then look again.
@@ -187,7 +187,7 @@ impl CommitJob {
             if let Some(step) = self.one_phase(route, ts).await? {
                 return Ok(step);
             }
-            patience.recut(&self.core.env).await?;
+            backoff.recut(&self.core.env).await?;
         }
         self.two_phase(ts).await
     }

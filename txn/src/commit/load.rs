@@ -5,12 +5,12 @@
 
 use super::job::CommitJob;
 use super::stage::Stage;
-use crate::apart::Apart;
 use crate::client::TxnClient;
 use crate::locks::LockSet;
 use crate::read_set::ReadSet;
 use crate::run_to_end::RunToEnd;
 use crate::scatter::Routed;
+use crate::spawned::Spawned;
 use base::api::{Write, WriteCondition};
 use base::{Key, KvError, KvResult, Timestamp};
 use futures::stream::{StreamExt, TryStreamExt, iter};
@@ -28,13 +28,13 @@ impl TxnClient {
     /// its key taken, by another one of them too.
     ///
     /// It works beside the caller, who may wait for the answer later.
-    pub fn load(&self, writes: Vec<Write>) -> Apart<()> {
+    pub fn load(&self, writes: Vec<Write>) -> Spawned<()> {
         let client = self.clone();
         let work = async move {
             let commits = chunks(in_order(writes)?).into_iter().map(|chunk| client.commit(chunk));
             iter(commits).buffered(COMMITS_AT_ONCE).try_collect::<()>().await
         };
-        Apart::begin(&*self.core.env.clock, Box::pin(work))
+        Spawned::begin(&*self.core.env.clock, Box::pin(work))
     }
 
     /// Commits sorted writes. Once polled, the commit runs to its end even if the future is dropped.

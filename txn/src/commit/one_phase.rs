@@ -5,7 +5,7 @@ use super::job::{CommitJob, Step};
 use crate::client::fate;
 use crate::meta_client::mismatch;
 use crate::router::Route;
-use crate::sender::{Attempt, Failed, Sending, Sent};
+use crate::sender::{Attempt, Failed, SendOptions, Sent};
 use base::api::commit_1pc::{Commit1PcRequest, Commit1PcResponse};
 use base::api::{RangeOp, RangeResponse};
 use base::{KvError, KvResult, Timestamp};
@@ -27,7 +27,7 @@ impl CommitJob {
         let begun = self.core.env.clock.now();
         let mut is_retry = false;
         loop {
-            let sending = Sending::new(Some(self.txn), self.wait.min(COMMIT_LOCK_WAIT));
+            let sending = SendOptions::new(Some(self.txn), self.wait.min(COMMIT_LOCK_WAIT));
             let make = |attempt| {
                 RangeOp::Commit1Pc(Commit1PcRequest {
                     writes: self.writes.clone(),

@@ -5,13 +5,13 @@
 //! find them when it reads, but not when it locks or writes their keys again: it must do neither.
 
 use super::cleanup::{Record, Verdict, finish_later};
-use super::heartbeats::{Heard, beat_apart};
+use super::heartbeats::{HeartbeatFailure, spawn_heartbeats};
 use super::load::in_order;
-use crate::apart::Apart;
 use crate::client::Core;
 use crate::meta_client::mismatch;
-use crate::sender::{Attempt, Sending, Sent};
+use crate::sender::{Attempt, SendOptions, Sent};
 use crate::snapshots::PinnedSnapshot;
+use crate::spawned::Spawned;
 use crate::txn::Txn;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, Write};
@@ -42,11 +42,11 @@ pub(crate) struct Spilled {
     /// Every key that has an intent, or may have one.
     pub(super) keys: Vec<Key>,
     block: BytesMut,
-    under_way: VecDeque<Apart<()>>,
+    under_way: VecDeque<Spawned<()>>,
     /// How many calls may be under way.
     at_once: Arc<AtomicUsize>,
     /// The heartbeats end when this is dropped.
-    _heartbeats: Heard,
+    _heartbeats: HeartbeatFailure,
 }
 
 impl Txn {
@@ -78,7 +78,7 @@ impl Txn {
         spilled.note(&writes);
         let written = prewrite(core.clone(), spilled.record.clone(), writes, limit);
         let timed = timed(core.env.clock.clone(), spilled.at_once.clone(), written);
-        spilled.under_way.push_back(Apart::begin(&*core.env.clock, Box::pin(timed)));
+        spilled.under_way.push_back(Spawned::begin(&*core.env.clock, Box::pin(timed)));
         Ok(())
     }
 
@@ -114,7 +114,7 @@ impl Txn {
 impl Spilled {
     fn new(core: &Arc<Core>, record: Record, begun: PinnedSnapshot) -> Spilled {
         Spilled {
-            _heartbeats: beat_apart(core, &record),
+            _heartbeats: spawn_heartbeats(core, &record),
             record,
             begun: Some(begun),
             keys: Vec::new(),
@@ -165,7 +165,7 @@ async fn prewrite(
     let begun = core.env.clock.now();
     loop {
         let ts = core.oracle.now().await?;
-        let sending = Sending::new(Some(record.anchor.txn), limit.min(LOCK_WAIT));
+        let sending = SendOptions::new(Some(record.anchor.txn), limit.min(LOCK_WAIT));
         let make = |writes: &[&Write], _: Attempt| {
             RangeOp::Prewrite(PrewriteRequest {
                 anchor: record.anchor.clone(),

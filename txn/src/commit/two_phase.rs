@@ -18,12 +18,12 @@
 
 use super::COMMIT_LOCK_WAIT;
 use super::cleanup::{Record, Verdict, commit, end_txn, record_bytes};
-use super::heartbeats::{heartbeats, heartbeats_apart};
+use super::heartbeats::{heartbeats, spawned_heartbeats};
 use super::job::{CommitJob, Step};
+use crate::backoff::within;
 use crate::meta_client::mismatch;
-use crate::patience::within;
 use crate::scatter::Scattered;
-use crate::sender::{Attempt, Sending};
+use crate::sender::{Attempt, SendOptions};
 use crate::snapshots::PinnedSnapshot;
 use base::api::end_txn::EndTxnAction;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse, Staging};
@@ -125,7 +125,7 @@ impl CommitJob {
         // What was spilled is lost if the commit returns to its caller to wait there.
         let outage = self.core.env.config.outage;
         let wait = if self.spilled.is_some() { outage } else { COMMIT_LOCK_WAIT };
-        let sending = Sending::new(Some(self.txn), self.wait.min(wait));
+        let sending = SendOptions::new(Some(self.txn), self.wait.min(wait));
 
         // Without a STAGING record, the intents decide nothing, and may take as long as they need.
         let deadline = if staging.is_some() { self.deadline } else { Timestamp::MAX };
@@ -150,7 +150,7 @@ impl CommitJob {
 
         // Many prewrites keep this task busy for so long that others could take the transaction for dead.
         let heartbeats: BoxFuture<'_, _> = match self.writes.len() > WRITES_BESIDE_HEARTBEATS {
-            true => heartbeats_apart(&self.core, record),
+            true => spawned_heartbeats(&self.core, record),
             false => Box::pin(heartbeats(&self.core, record)),
         };
 

@@ -2,7 +2,7 @@
 
 mod scanner;
 
-use crate::patience::Patience;
+use crate::backoff::Backoff;
 use crate::read::ReadPlan;
 use crate::scan_types::{TxnScan, TxnScanPage};
 use crate::sender::Failed;
@@ -37,7 +37,7 @@ impl Txn {
     async fn scan_page(&mut self, mut request: TxnScan) -> KvResult<(TxnScanPage, Vec<Key>)> {
         tracing::trace!(target: "statement", "Txn::scan_page");
         let mut page = TxnScanPage::default();
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
         loop {
             let plan = self.plan_read(&request.span).await?;
             let mut scanner = self.scanner(plan);
@@ -45,7 +45,7 @@ impl Txn {
             let mut part = match scanner.one_range(&request).await {
                 Ok(part) => part,
                 Err(Failed::Recut { .. }) => {
-                    patience.recut(&self.core.env).await?;
+                    backoff.recut(&self.core.env).await?;
                     continue;
                 }
                 Err(Failed::Error { error, .. }) => return Err(error),
@@ -110,7 +110,7 @@ impl Txn {
 
         // Ranges of this node would be read one after the other in this task.
         let mut scanner = self.scanner(plan);
-        scanner.sending.apart = request.share && requests.len() > 1;
+        scanner.sending.is_spawned = request.share && requests.len() > 1;
         scanner.parts = self.parts_wanted(&request, requests.len() + left.len());
         let parallelism = self.core.env.config.parallelism;
         let reads = requests.into_iter().map(|request| scanner.one_page(request));
@@ -130,8 +130,8 @@ impl Txn {
     }
 
     fn scanner(&self, plan: ReadPlan) -> Scanner<'_> {
-        let (buffer, sight) = (&self.buffer, self.sight());
-        Scanner { core: &self.core, buffer, sight, sending: self.reading(), plan, parts: 0 }
+        let (buffer, visibility) = (&self.buffer, self.visibility());
+        Scanner { core: &self.core, buffer, visibility, sending: self.reading(), plan, parts: 0 }
     }
 }
 

@@ -1,14 +1,14 @@
 //! Reads the part of a scan that lies in one range.
 
 use super::{PAGE_BYTES, touch};
-use crate::buffer::{Sight, WriteBuffer};
+use crate::backoff::Backoff;
+use crate::buffer::{Visibility, WriteBuffer};
 use crate::client::Core;
 use crate::merge::{merge, run_fragment};
 use crate::meta_client::mismatch;
-use crate::patience::Patience;
 use crate::read::ReadPlan;
 use crate::scan_types::{TxnScan, TxnScanPage};
-use crate::sender::{Failed, Sending, Sent};
+use crate::sender::{Failed, SendOptions, Sent};
 use base::api::scan::{ScanRequest, ScanResponse};
 use base::api::{RangeOp, RangeResponse};
 use base::{Key, KvResult, Span};
@@ -17,8 +17,8 @@ use base::{Key, KvResult, Span};
 pub(super) struct Scanner<'a> {
     pub(super) core: &'a Core,
     pub(super) buffer: &'a WriteBuffer,
-    pub(super) sight: Sight,
-    pub(super) sending: Sending,
+    pub(super) visibility: Visibility,
+    pub(super) sending: SendOptions,
     pub(super) plan: ReadPlan,
     /// Parts into which ranges are asked to cut what they leave unread.
     pub(super) parts: u32,
@@ -27,11 +27,11 @@ pub(super) struct Scanner<'a> {
 impl Scanner<'_> {
     /// [`Scanner::one_range`], again when ranges have been cut.
     pub(super) async fn one_page(&self, request: TxnScan) -> KvResult<(TxnScan, Part)> {
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
         loop {
             match self.one_range(&request).await {
                 Ok(part) => return Ok((request, part)),
-                Err(Failed::Recut { .. }) => patience.recut(&self.core.env).await?,
+                Err(Failed::Recut { .. }) => backoff.recut(&self.core.env).await?,
                 Err(Failed::Error { error, .. }) => return Err(error),
             }
         }
@@ -50,7 +50,7 @@ impl Scanner<'_> {
         let local = request.span.intersect(&route.descriptor.span);
 
         // The range does not know this transaction's own changes, so it cannot run the fragment on them.
-        let is_merged = self.buffer.range(&local, self.sight).next().is_some();
+        let is_merged = self.buffer.range(&local, self.visibility).next().is_some();
         let limit_bytes = if request.limit_bytes == 0 { PAGE_BYTES } else { request.limit_bytes };
         let fragment = request.fragment.clone().filter(|_| !is_merged);
 
@@ -91,7 +91,7 @@ impl Scanner<'_> {
         // Own changes behind the last row belong to a later page.
         let covered = request_part(request, part.resume.as_ref());
         let rows = std::mem::take(&mut part.rows);
-        let own = self.buffer.range(&covered, self.sight);
+        let own = self.buffer.range(&covered, self.visibility);
         part.rows =
             if request.reverse { merge(rows, own.rev(), true) } else { merge(rows, own, false) };
         self.cut_to_limit(request, &mut part);

@@ -1,7 +1,7 @@
 //! What to do after a failed attempt.
 
+use crate::backoff::within;
 use crate::client::Core;
-use crate::patience::within;
 use crate::router::Route;
 use base::{KvError, NodeId, RangeDescriptor};
 use std::sync::Arc;

@@ -3,10 +3,10 @@
 
 mod failure;
 
-use crate::apart::apart;
+use crate::backoff::{Backoff, within};
 use crate::client::Core;
-use crate::patience::{Patience, within};
 use crate::router::Route;
+use crate::spawned::spawn;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::{KvError, NodeId, RangeId, Span, TxnId};
 use failure::Next;
@@ -24,27 +24,27 @@ const FOLLOWER_WAIT: Duration = Duration::from_secs(2);
 
 /// On whose behalf, and how.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Sending {
+pub(crate) struct SendOptions {
     pub(crate) txn: Option<TxnId>,
     /// How long it may wait for locks.
     pub(crate) wait: Duration,
     /// A read that a replica on this node may answer.
     pub(crate) any_replica: bool,
     /// Long work of this node: not in the caller's task, so that several such requests run at once.
-    pub(crate) apart: bool,
+    pub(crate) is_spawned: bool,
     /// What is done in one range has a use even if another one fails.
     pub(crate) in_each_range: bool,
 }
 
-impl Sending {
+impl SendOptions {
     /// To leaders only.
-    pub(crate) fn new(txn: Option<TxnId>, wait: Duration) -> Sending {
-        Sending { txn, wait, any_replica: false, apart: false, in_each_range: false }
+    pub(crate) fn new(txn: Option<TxnId>, wait: Duration) -> SendOptions {
+        SendOptions { txn, wait, any_replica: false, is_spawned: false, in_each_range: false }
     }
 
     /// The same, for releases and cleanup: a range that fails does not stop the work in the others.
-    pub(crate) fn to_each_range(txn: TxnId, wait: Duration) -> Sending {
-        Sending { in_each_range: true, ..Sending::new(Some(txn), wait) }
+    pub(crate) fn to_each_range(txn: TxnId, wait: Duration) -> SendOptions {
+        SendOptions { in_each_range: true, ..SendOptions::new(Some(txn), wait) }
     }
 }
 
@@ -81,21 +81,21 @@ pub(crate) enum Failed {
 
 /// The attempts of one request.
 #[derive(Default)]
-struct Tries {
-    patience: Patience,
+struct RetryState {
+    backoff: Backoff,
     /// An attempt without an answer may have taken effect.
     maybe_done: bool,
     misses: usize,
 }
 
-impl Tries {
+impl RetryState {
     /// Notes an attempt that has failed after this long.
     fn note(&mut self, error: &KvError, lasted: Duration) {
         self.maybe_done |= error.is_ambiguous();
 
         // The request was waiting for a lock, so there was no outage.
         if lasted > LONG_ATTEMPT && is_word_of_change(error) {
-            self.patience.restart();
+            self.backoff.restart();
         }
 
         self.misses += 1;
@@ -103,17 +103,17 @@ impl Tries {
 }
 
 impl Core {
-    /// Sends until there is an answer, the bounds have changed, or patience ends. `make` builds
+    /// Sends until there is an answer, the bounds have changed, or the backoff gives up. `make` builds
     /// the operation of an attempt.
     pub(crate) async fn send(
         &self,
         mut route: Arc<Route>,
-        sending: Sending,
+        sending: SendOptions,
         mut make: impl FnMut(Attempt) -> RangeOp,
     ) -> Result<Sent, Failed> {
         let own = self.env.transport.local_node();
         if sending.any_replica && route.descriptor.replica_on(own).is_some() {
-            let sending = Sending { wait: FOLLOWER_WAIT, ..sending };
+            let sending = SendOptions { wait: FOLLOWER_WAIT, ..sending };
             let body = make(Attempt::Follower);
 
             // If the replica on this node cannot answer, the leader can.
@@ -124,7 +124,7 @@ impl Core {
 
         // Everything else goes to the leader, wherever it moves.
         let mut target = route.first_target(own);
-        let mut tries = Tries::default();
+        let mut tries = RetryState::default();
         loop {
             let started = self.env.clock.now();
             let body = make(if tries.maybe_done { Attempt::Retry } else { Attempt::Leader });
@@ -141,7 +141,7 @@ impl Core {
                 Next::Again { target: next, at_once } => {
                     target = next.or_else(|| route.first_target(own));
                     self.router.set_leader(&route, target);
-                    if let Err(error) = tries.patience.wait(&self.env, at_once, &error).await {
+                    if let Err(error) = tries.backoff.wait(&self.env, at_once, &error).await {
                         return Err(Failed::Error { error, maybe_done: tries.maybe_done });
                     }
                 }
@@ -162,7 +162,7 @@ impl Core {
         &self,
         route: &Route,
         target: Option<NodeId>,
-        sending: Sending,
+        sending: SendOptions,
         body: RangeOp,
     ) -> Result<Sent, KvError> {
         let range = route.descriptor.range;
@@ -181,8 +181,8 @@ impl Core {
             Some(answer) => answer?,
             None => {
                 let mut answer = self.env.transport.send_range(node, request);
-                if sending.apart && node == self.env.transport.local_node() {
-                    answer = apart(&*self.env.clock, answer);
+                if sending.is_spawned && node == self.env.transport.local_node() {
+                    answer = spawn(&*self.env.clock, answer);
                 }
 
                 // The range ends the request in time by itself. The grace is for its answer.

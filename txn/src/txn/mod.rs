@@ -7,7 +7,7 @@ mod write;
 
 pub use savepoint::SavepointId;
 
-use crate::buffer::{Sight, WriteBuffer};
+use crate::buffer::{Visibility, WriteBuffer};
 use crate::client::Core;
 use crate::commit::Spilled;
 use crate::keeper::KeptLocks;
@@ -190,7 +190,7 @@ impl Txn {
 
     /// True when the transaction has changed or locked something in a span.
     pub fn has_touched(&self, span: &Span) -> bool {
-        self.buffer.range(span, Sight::Newest).next().is_some() || self.locks.is_any_in(span)
+        self.buffer.range(span, Visibility::Newest).next().is_some() || self.locks.is_any_in(span)
     }
 
     /// Rough size of the write buffer in memory.

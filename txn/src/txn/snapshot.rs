@@ -1,8 +1,8 @@
 //! What the reads of a transaction see.
 
 use super::{Isolation, TouchLog, Txn};
-use crate::buffer::Sight;
-use crate::sender::Sending;
+use crate::buffer::Visibility;
+use crate::sender::SendOptions;
 use crate::view::View;
 use base::{Key, KvResult, Timestamp};
 
@@ -89,17 +89,17 @@ impl Txn {
     }
 
     /// Which of its own changes a read sees.
-    pub(crate) fn sight(&self) -> Sight {
-        if self.reads_newest() { Sight::Newest } else { Sight::Statement }
+    pub(crate) fn visibility(&self) -> Visibility {
+        if self.reads_newest() { Visibility::Newest } else { Visibility::Statement }
     }
 
     /// Requests that read: they wait for no locks, only for commits under way.
-    pub(crate) fn reading(&self) -> Sending {
-        Sending {
+    pub(crate) fn reading(&self) -> SendOptions {
+        SendOptions {
             txn: self.id,
             wait: self.core.env.config.outage,
             any_replica: self.follower_reads,
-            apart: false,
+            is_spawned: false,
             in_each_range: false,
         }
     }

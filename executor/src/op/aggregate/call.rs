@@ -6,7 +6,7 @@ use crate::sort::{self, key};
 use crate::spill::Sorter;
 use crate::state::State;
 use functions::vector::Vector;
-use functions::{AggState, AggStates, FunctionEnv, NoEnv, change_apart};
+use functions::{AggState, AggStates, FunctionEnv, NoEnv, offload_change};
 use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use plan::eval::blocks::{BLOCK_ITEMS, KeyList};
 use plan::eval::chains::Chains;
@@ -254,7 +254,7 @@ impl GroupRows {
             self.keys.push(&key);
             return Ok(());
         }
-        change_apart(&NoEnv, &mut self.keys, move |keys| {
+        offload_change(&NoEnv, &mut self.keys, move |keys| {
             keys.push(&key);
             Ok(())
         })

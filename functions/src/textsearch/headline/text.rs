@@ -2,7 +2,7 @@
 
 use super::super::dictionary::{Configuration, lexemes};
 use super::super::locations::locations;
-use super::super::matching::{Answer, Places};
+use super::super::matching::{Places, Ternary};
 use super::super::parser::Kind;
 use super::options::Options;
 use types::textsearch::Node;
@@ -80,12 +80,12 @@ impl<'a> Text<'a> {
     }
 
     /// Looks for a word of the query in a part of the document.
-    pub(super) fn find(&self, node: &Node, part: std::ops::Range<usize>) -> (Answer, Vec<u32>) {
+    pub(super) fn find(&self, node: &Node, part: std::ops::Range<usize>) -> (Ternary, Vec<u32>) {
         let is_found = |word: &&Word<'_>| word.node.is_some_and(|found| std::ptr::eq(found, node));
         let found = self.words[part].iter().filter(is_found);
         let mut ends: Vec<u32> = found.map(|word| u32::from(word.position)).collect();
         ends.dedup();
-        (if ends.is_empty() { Answer::No } else { Answer::Yes }, ends)
+        (if ends.is_empty() { Ternary::No } else { Ternary::Yes }, ends)
     }
 
     /// Whether a word is one of the query, counted once.

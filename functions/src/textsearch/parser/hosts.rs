@@ -1,6 +1,6 @@
 //! Hosts, and what has one: email addresses and URLs.
 
-use super::{Found, Kind, Next, Tokens, paths};
+use super::{Kind, Next, TokenMatch, Tokens, paths};
 
 /// What a host has had so far, as far as it decides what may come.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -19,21 +19,21 @@ enum Step {
 
 impl Tokens<'_> {
     /// A host, or an email address, whose first label ended with a dot.
-    pub(super) fn domain(&self, at: usize) -> Option<Found> {
+    pub(super) fn domain(&self, at: usize) -> Option<TokenMatch> {
         self.address(at, Step::Dot)
     }
 
     /// The same in the middle of a label.
-    pub(super) fn host(&self, at: usize) -> Option<Found> {
+    pub(super) fn host(&self, at: usize) -> Option<TokenMatch> {
         self.address(at, Step::Label)
     }
 
     /// The same behind a hyphen.
-    pub(super) fn host_part(&self, at: usize) -> Option<Found> {
+    pub(super) fn host_part(&self, at: usize) -> Option<TokenMatch> {
         self.address(at, Step::Hyphen)
     }
 
-    fn address(&self, mut at: usize, mut step: Step) -> Option<Found> {
+    fn address(&self, mut at: usize, mut step: Step) -> Option<TokenMatch> {
         // The end of the longest host so far.
         let mut end = None;
         loop {
@@ -66,19 +66,19 @@ impl Tokens<'_> {
     }
 
     /// A host that ends here, or the URL that it begins.
-    fn host_until(&self, end: usize) -> Found {
+    fn host_until(&self, end: usize) -> TokenMatch {
         if end < self.text.len() && self.wants_host.take() {
-            return Found { kind: Kind::Host, end, next: Next::UrlPath };
+            return TokenMatch { kind: Kind::Host, end, next: Next::UrlPath };
         }
         if self.byte(end) == Some(b'/') && self.is_at(end + 1, paths::is_in_url) {
             let end = self.skip(end + 1, paths::is_in_url);
-            return Found { kind: Kind::Url, end, next: Next::UrlParts };
+            return TokenMatch { kind: Kind::Url, end, next: Next::UrlParts };
         }
-        Found::new(Kind::Host, end)
+        TokenMatch::new(Kind::Host, end)
     }
 
     /// An email address, of which the host follows.
-    pub(super) fn email(&self, at: usize) -> Option<Found> {
+    pub(super) fn email(&self, at: usize) -> Option<TokenMatch> {
         // The host behind an `@` cannot begin another address.
         if self.wants_host.take() {
             return None;
@@ -86,12 +86,12 @@ impl Tokens<'_> {
         let mut rest = Tokens::new(self.text.get(at..)?);
         rest.wants_host.set(true);
         let host = rest.next().filter(|token| token.kind == Kind::Host)?;
-        Some(Found::new(Kind::Email, at + host.text.len()))
+        Some(TokenMatch::new(Kind::Email, at + host.text.len()))
     }
 
     /// `://` behind a word.
-    pub(super) fn protocol(&self, at: usize) -> Option<Found> {
+    pub(super) fn protocol(&self, at: usize) -> Option<TokenMatch> {
         let has_slashes = self.text.as_bytes()[at..].starts_with(b"//");
-        has_slashes.then(|| Found::new(Kind::Protocol, at + 2))
+        has_slashes.then(|| TokenMatch::new(Kind::Protocol, at + 2))
     }
 }

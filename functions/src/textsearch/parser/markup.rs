@@ -1,6 +1,6 @@
 //! Tags, comments and entities of XML and HTML.
 
-use super::{Found, Kind, Tokens, is_letter_or_digit};
+use super::{Kind, TokenMatch, Tokens, is_letter_or_digit};
 
 /// Elements whose text is no text.
 const SCRIPTS: [&str; 2] = ["script", "style"];
@@ -21,7 +21,7 @@ fn is_in_tag(byte: u8) -> bool {
 
 impl Tokens<'_> {
     /// A tag, a comment or a declaration.
-    pub(super) fn tag(&self, start: usize) -> Option<Found> {
+    pub(super) fn tag(&self, start: usize) -> Option<TokenMatch> {
         let at = start + 1;
         let end = match self.byte(at)? {
             // `</b>`
@@ -39,7 +39,7 @@ impl Tokens<'_> {
             b':' | b'_' | b'a'..=b'z' | b'A'..=b'Z' => self.named_tag(start, at + 1),
             _ => None,
         };
-        end.map(|end| Found::new(Kind::Tag, end))
+        end.map(|end| TokenMatch::new(Kind::Tag, end))
     }
 
     fn named_tag(&self, start: usize, at: usize) -> Option<usize> {
@@ -94,7 +94,7 @@ impl Tokens<'_> {
     }
 
     /// `&amp;`, `&#38;`, `&#x26;`.
-    pub(super) fn entity(&self, at: usize) -> Option<Found> {
+    pub(super) fn entity(&self, at: usize) -> Option<TokenMatch> {
         let (from, end) = match (self.byte(at)?, self.byte(at + 1)) {
             (b'#', Some(b'x' | b'X')) => {
                 (at + 2, self.skip(at + 2, |byte| byte.is_ascii_hexdigit()))
@@ -109,6 +109,6 @@ impl Tokens<'_> {
         };
 
         // Without its semicolon it is plain text.
-        (end > from && self.byte(end) == Some(b';')).then(|| Found::new(Kind::Entity, end + 1))
+        (end > from && self.byte(end) == Some(b';')).then(|| TokenMatch::new(Kind::Entity, end + 1))
     }
 }

@@ -94,15 +94,15 @@ enum Next {
 
 /// A token that begins at a known place.
 #[derive(Clone, Copy, Debug)]
-struct Found {
+struct TokenMatch {
     kind: Kind,
     end: usize,
     next: Next,
 }
 
-impl Found {
-    fn new(kind: Kind, end: usize) -> Found {
-        Found { kind, end, next: Next::Any }
+impl TokenMatch {
+    fn new(kind: Kind, end: usize) -> TokenMatch {
+        TokenMatch { kind, end, next: Next::Any }
     }
 }
 
@@ -168,11 +168,11 @@ impl<'a> Tokens<'a> {
     }
 
     /// What begins here.
-    fn recognize(&self, start: usize, first: u8) -> Found {
+    fn recognize(&self, start: usize, first: u8) -> TokenMatch {
         match self.next {
             Next::UrlPath => {
                 let slash = self.text[start..].chars().next().map_or(0, char::len_utf8);
-                return Found::new(Kind::UrlPath, self.skip(start + slash, paths::is_in_url));
+                return TokenMatch::new(Kind::UrlPath, self.skip(start + slash, paths::is_in_url));
             }
             // Behind a whole token its parts follow: `up-to-date`, then `up`.
             Next::Parts | Next::MaybePart => {
@@ -203,7 +203,7 @@ impl<'a> Tokens<'a> {
         special.unwrap_or_else(|| self.space(behind))
     }
 
-    fn space(&self, at: usize) -> Found {
+    fn space(&self, at: usize) -> TokenMatch {
         let is_in_script = self.is_in_script.get();
         let end = self.skip(at, |byte| match byte {
             b'<' => false,
@@ -212,7 +212,7 @@ impl<'a> Tokens<'a> {
             b'-' | b'+' | b'&' | b'/' => false,
             byte => byte == MARK || !is_letter_or_digit(byte),
         });
-        Found::new(Kind::Space, end)
+        TokenMatch::new(Kind::Space, end)
     }
 }
 

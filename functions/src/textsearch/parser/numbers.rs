@@ -1,6 +1,6 @@
 //! Numbers: integers, decimals, versions.
 
-use super::{Found, Kind, Tokens};
+use super::{Kind, TokenMatch, Tokens};
 
 fn is_digit(byte: u8) -> bool {
     byte.is_ascii_digit()
@@ -8,10 +8,10 @@ fn is_digit(byte: u8) -> bool {
 
 impl Tokens<'_> {
     /// Something that begins with digits.
-    pub(super) fn unsigned(&self, at: usize) -> Found {
+    pub(super) fn unsigned(&self, at: usize) -> TokenMatch {
         let end = self.skip(at, is_digit);
         let behind = end + 1;
-        let Some(next) = self.byte(end) else { return Found::new(Kind::UnsignedInteger, end) };
+        let Some(next) = self.byte(end) else { return TokenMatch::new(Kind::UnsignedInteger, end) };
 
         // Some other kind of token counts before a plain number, because it is longer.
         let other = match next {
@@ -28,11 +28,11 @@ impl Tokens<'_> {
             0x80.. => Some(self.number_word(behind)),
             _ => None,
         };
-        other.unwrap_or(Found::new(Kind::UnsignedInteger, end))
+        other.unwrap_or(TokenMatch::new(Kind::UnsignedInteger, end))
     }
 
     /// The digits behind the point, and more points: `1.5`, `15.2.1`.
-    fn decimal(&self, at: usize) -> Option<Found> {
+    fn decimal(&self, at: usize) -> Option<TokenMatch> {
         let mut end = self.skip(at, is_digit);
         if end == at {
             return None;
@@ -48,11 +48,11 @@ impl Tokens<'_> {
             kind = Kind::Version;
             end = self.skip(end + 1, is_digit);
         }
-        Some(Found::new(kind, end))
+        Some(TokenMatch::new(kind, end))
     }
 
     /// `e10` behind a number.
-    fn exponent(&self, at: usize) -> Option<Found> {
+    fn exponent(&self, at: usize) -> Option<TokenMatch> {
         if !self.is_at(at, |byte| matches!(byte, b'e' | b'E')) {
             return None;
         }
@@ -61,26 +61,26 @@ impl Tokens<'_> {
 
         // Without digits behind it the letter begins a word.
         self.is_at(digits, is_digit)
-            .then(|| Found::new(Kind::Scientific, self.skip(digits, is_digit)))
+            .then(|| TokenMatch::new(Kind::Scientific, self.skip(digits, is_digit)))
     }
 
     /// A number behind a sign.
-    pub(super) fn signed(&self, at: usize) -> Option<Found> {
+    pub(super) fn signed(&self, at: usize) -> Option<TokenMatch> {
         let whole = self.skip(at, is_digit);
         if whole == at {
             return None;
         }
         if !self.is_point_before_digit(whole) {
-            let integer = Found::new(Kind::SignedInteger, whole);
+            let integer = TokenMatch::new(Kind::SignedInteger, whole);
             return Some(self.exponent(whole).unwrap_or(integer));
         }
         let end = self.skip(whole + 1, is_digit);
 
         // The sign does not belong to a version: `-1.2.3`.
         if self.is_point_before_digit(end) {
-            return Some(Found::new(Kind::Space, at));
+            return Some(TokenMatch::new(Kind::Space, at));
         }
-        Some(self.exponent(end).unwrap_or(Found::new(Kind::Decimal, end)))
+        Some(self.exponent(end).unwrap_or(TokenMatch::new(Kind::Decimal, end)))
     }
 
     fn is_point_before_digit(&self, at: usize) -> bool {

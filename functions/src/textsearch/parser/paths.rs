@@ -1,6 +1,6 @@
 //! Files and paths.
 
-use super::{Found, Kind, Tokens};
+use super::{Kind, TokenMatch, Tokens};
 
 /// What a path has had so far, as far as it decides what may come.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -33,7 +33,7 @@ fn is_in_name(byte: u8) -> bool {
 
 impl Tokens<'_> {
     /// The rest of a path.
-    pub(super) fn path(&self, mut at: usize, mut step: Step) -> Option<Found> {
+    pub(super) fn path(&self, mut at: usize, mut step: Step) -> Option<TokenMatch> {
         // A path that ends with dots, if what follows them is none.
         let mut found = None;
         loop {
@@ -46,12 +46,12 @@ impl Tokens<'_> {
                 (Step::Dot | Step::FirstDot, Some(b'.')) => Step::Dots,
                 (Step::Home | Step::Dot | Step::FirstDot, Some(b'/')) => Step::Slash,
                 (Step::Dots, Some(b'/')) => {
-                    found = Some(Found::new(Kind::File, at));
+                    found = Some(TokenMatch::new(Kind::File, at));
                     Step::Slash
                 }
                 // `..` is a path if nothing or a space follows.
                 (Step::Dots, None | Some(b' ' | b'\t'..=b'\r')) => {
-                    return Some(Found::new(Kind::File, at));
+                    return Some(TokenMatch::new(Kind::File, at));
                 }
                 _ => return found,
             };
@@ -60,20 +60,22 @@ impl Tokens<'_> {
     }
 
     /// A file whose name goes on behind a dot.
-    pub(super) fn file_behind_dot(&self, at: usize) -> Option<Found> {
+    pub(super) fn file_behind_dot(&self, at: usize) -> Option<TokenMatch> {
         self.is_at(at, starts_name).then(|| self.file(at))
     }
 
     /// The names of a path from here on.
-    fn file(&self, mut at: usize) -> Found {
+    fn file(&self, mut at: usize) -> TokenMatch {
         loop {
             at = self.skip(at, is_in_name);
             match self.byte(at) {
                 Some(b'.') if self.is_at(at + 1, starts_name) => at += 1,
                 Some(b'/') => {
-                    return self.path(at + 1, Step::Slash).unwrap_or(Found::new(Kind::File, at));
+                    return self
+                        .path(at + 1, Step::Slash)
+                        .unwrap_or(TokenMatch::new(Kind::File, at));
                 }
-                _ => return Found::new(Kind::File, at),
+                _ => return TokenMatch::new(Kind::File, at),
             }
         }
     }

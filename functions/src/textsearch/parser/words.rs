@@ -1,6 +1,6 @@
 //! Words: plain, with digits, with hyphens.
 
-use super::{Found, Kind, Next, Tokens, is_letter, is_letter_or_digit};
+use super::{Kind, Next, TokenMatch, Tokens, is_letter, is_letter_or_digit};
 
 /// What a hyphenated word consists of.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,7 +30,7 @@ impl Letters {
 
 impl Tokens<'_> {
     /// A word that begins with ASCII letters. Much else does, too.
-    pub(super) fn ascii_word(&self, at: usize) -> Found {
+    pub(super) fn ascii_word(&self, at: usize) -> TokenMatch {
         let end = self.skip(at, |byte| byte.is_ascii_alphabetic());
         let behind = end + 1;
         // Some other kind of token counts before a plain word, because it is longer.
@@ -51,22 +51,22 @@ impl Tokens<'_> {
             _ => None,
         };
 
-        other.unwrap_or(Found::new(Kind::AsciiWord, end))
+        other.unwrap_or(TokenMatch::new(Kind::AsciiWord, end))
     }
 
     /// A word with letters outside of ASCII.
-    pub(super) fn word(&self, at: usize) -> Found {
+    pub(super) fn word(&self, at: usize) -> TokenMatch {
         let end = self.skip(at, is_letter);
         let other = match self.byte(end) {
             Some(b'0'..=b'9') => Some(self.number_word(end + 1)),
             Some(b'-') => self.hyphenated(end + 1, Letters::All),
             _ => None,
         };
-        other.unwrap_or(Found::new(Kind::Word, end))
+        other.unwrap_or(TokenMatch::new(Kind::Word, end))
     }
 
     /// A word with digits.
-    pub(super) fn number_word(&self, at: usize) -> Found {
+    pub(super) fn number_word(&self, at: usize) -> TokenMatch {
         let end = self.skip(at, is_letter_or_digit);
         let other = match self.byte(end) {
             Some(b'@') => self.email(end + 1),
@@ -75,17 +75,17 @@ impl Tokens<'_> {
             Some(b'-') => self.hyphenated(end + 1, Letters::WithDigits),
             _ => None,
         };
-        other.unwrap_or(Found::new(Kind::NumberWord, end))
+        other.unwrap_or(TokenMatch::new(Kind::NumberWord, end))
     }
 
     /// A word whose first part ended with a hyphen. Each part has a letter; digits may be before it.
-    fn hyphenated(&self, mut at: usize, mut letters: Letters) -> Option<Found> {
+    fn hyphenated(&self, mut at: usize, mut letters: Letters) -> Option<TokenMatch> {
         let mut found = None;
         loop {
             // A part needs a letter. Without one the word ends in front of this hyphen.
             let Some(end) = self.end_of_part(at) else { return found };
             letters = letters.max(self.letters(at, end));
-            found = Some(Found { kind: letters.whole(), end, next: Next::Parts });
+            found = Some(TokenMatch { kind: letters.whole(), end, next: Next::Parts });
             if self.byte(end) != Some(b'-') {
                 return found;
             }
@@ -108,15 +108,15 @@ impl Tokens<'_> {
     }
 
     /// A part of a hyphenated word, or a hyphen in front of one.
-    pub(super) fn part(&self, start: usize, first: u8) -> Option<Found> {
+    pub(super) fn part(&self, start: usize, first: u8) -> Option<TokenMatch> {
         if first == b'-' {
             let is_hyphen = self.is_at(start + 1, is_letter_or_digit);
-            let hyphen = Found { kind: Kind::Space, end: start + 1, next: Next::MaybePart };
+            let hyphen = TokenMatch { kind: Kind::Space, end: start + 1, next: Next::MaybePart };
             return is_hyphen.then_some(hyphen);
         }
 
         // A part without a letter is a number, which is read as any other.
         let end = self.end_of_part(start)?;
-        Some(Found { kind: self.letters(start, end).part(), end, next: Next::MaybePart })
+        Some(TokenMatch { kind: self.letters(start, end).part(), end, next: Next::MaybePart })
     }
 }

@@ -3,8 +3,8 @@
 use crate::memory::Busy;
 use crate::pg::client::{Client, LONG_MESSAGE_BYTES};
 use crate::pg::presence::Presence;
-use crate::turns::Turns;
-use sql::session::{Arrived, CLIENT_CHECK_INTERVAL, CancelToken, Session};
+use crate::time_slices::TimeSlices;
+use sql::{Arrived, CLIENT_CHECK_INTERVAL, CancelToken, Session};
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -33,22 +33,22 @@ impl Watch {
         Watch { presence, token, arrived: session.arrived(), drafts: session.drafts() }
     }
 
-    /// Runs the work for one message, in turns with other tasks. If the client disconnects, the
+    /// Runs the work for one message, in time slices with other tasks. If the client disconnects, the
     /// work is cancelled: its result is not needed, but other transactions may wait for its locks.
     pub(super) async fn over<T>(
         &self,
         mut work: Pin<&mut impl Future<Output = T>>,
-        mut turns: Turns,
+        mut slices: TimeSlices,
         now: Instant,
     ) -> T {
         let _busy = Busy::begin();
 
-        // Each turn may run on another thread, which has to know the session's types.
-        let mut turn =
-            |cx: &mut Context<'_>, now| self.drafts.apply(|| turns.poll(work.as_mut(), cx, now));
+        // Each time slice may run on another thread, which has to know the session's types.
+        let mut slice =
+            |cx: &mut Context<'_>, now| self.drafts.apply(|| slices.poll(work.as_mut(), cx, now));
 
-        // Most messages are done after the first turn. They need no look at the socket.
-        let first = poll_fn(|cx| Poll::Ready(turn(cx, now))).await;
+        // Most messages are done after the first time slice. They need no look at the socket.
+        let first = poll_fn(|cx| Poll::Ready(slice(cx, now))).await;
         if let Poll::Ready(done) = first {
             return done;
         }
@@ -56,7 +56,7 @@ impl Watch {
         // A statement that waits does not ask the token, so this task checks for it.
         tokio::select! {
             biased;
-            done = poll_fn(|cx| turn(cx, Instant::now())) => done,
+            done = poll_fn(|cx| slice(cx, Instant::now())) => done,
             never = self.cancel_if_gone(now) => match never {},
         }
     }
@@ -80,13 +80,13 @@ impl Watch {
     }
 }
 
-/// The turns for a message. One with a long text counts as long work from the start.
-pub(super) fn turns_of(event: &FrontendEvent) -> Turns {
+/// The time slices for a message. One with a long text counts as long work from the start.
+pub(super) fn time_slices_of(event: &FrontendEvent) -> TimeSlices {
     let bytes = match event {
         FrontendEvent::Query(sql) => sql.len(),
         FrontendEvent::Parse(parse) => parse.sql.len(),
         FrontendEvent::Bind(bind) => bind.params.size(),
         _ => 0,
     };
-    if bytes < LONG_MESSAGE_BYTES { Turns::new() } else { Turns::long() }
+    if bytes < LONG_MESSAGE_BYTES { TimeSlices::new() } else { TimeSlices::long() }
 }

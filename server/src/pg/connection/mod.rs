@@ -14,8 +14,8 @@ use super::dispatch::{Next, dispatch, status};
 use super::listener::PgServer;
 use crate::metrics::{Metrics, Protocol};
 use crate::open_files::Place;
-use client_watch::{Watch, turns_of};
-use sql::session::{Session, TxnStatus};
+use client_watch::{Watch, time_slices_of};
+use sql::{Session, TxnStatus};
 use startup::{STARTUP_TIMEOUT, converse, log_in, too_many_clients};
 use std::io;
 use std::net::IpAddr;
@@ -176,10 +176,10 @@ async fn measured(
         _ => (Protocol::Extended, false),
     };
 
-    let (start, turns) = (Instant::now(), turns_of(&event));
+    let (start, slices) = (Instant::now(), time_slices_of(&event));
     let next = {
         let work = pin!(dispatch(event, session, client));
-        watch.over(work, turns, start).await
+        watch.over(work, slices, start).await
     };
 
     let failure = client.failure.take();

@@ -8,7 +8,7 @@ use crate::pg::dispatch::status;
 use crate::pg::errors;
 use crate::pg::listener::PgServer;
 use crate::pg::trust::Auth;
-use sql::session::{Charset, ConnectParams, Session};
+use sql::{Charset, ConnectParams, Session};
 use std::io;
 use std::net::IpAddr;
 use std::time::Duration;

@@ -20,7 +20,7 @@ use crate::eval::foreign_locks;
 use crate::eval::latched::Latched;
 use crate::eval::prewrite::evaluate::{Evaluated, evaluate};
 use crate::eval::prewrite::plan::plan;
-use crate::eval::write::{self, Chosen};
+use crate::eval::write::{self, TimestampChoice};
 use crate::locks::wait::Taken;
 use crate::replica::record_slot;
 use base::api::TxnStatus;
@@ -44,7 +44,7 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
     loop {
         let term = call.leading().await?;
 
-        let latch = call.replica.sequencer.write(latched.touch(), request.ts).await;
+        let latch = call.replica.sequencer.write(latched.latch_spans(), request.ts).await;
         let view = call.pin(term).await?;
 
         match evaluate(call, &view, &request)? {
@@ -65,8 +65,8 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
                 let floor = allowed.floor;
                 let PrewriteRequest { ts, exact, deadline, .. } = request;
                 let ts = match write::choose(call, ts, floor, exact, deadline).await? {
-                    Chosen::Take(ts) => ts,
-                    Chosen::TooLate(ts) => return Ok(PrewriteResponse::TooLate(ts)),
+                    TimestampChoice::Take(ts) => ts,
+                    TimestampChoice::TooLate(ts) => return Ok(PrewriteResponse::TooLate(ts)),
                 };
                 assert!(ts > floor, "an intent at {ts} would change what was read at {floor}");
 

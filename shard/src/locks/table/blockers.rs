@@ -1,7 +1,7 @@
 //! Tells which transactions stand in the way of others.
 
 use super::lock::Lock;
-use super::{Asker, LockTable};
+use super::{LockTable, Requester};
 use base::api::lock::LockStrength;
 use base::{Key, TxnId};
 use smallvec::SmallVec;
@@ -38,7 +38,7 @@ impl LockTable {
     /// The transactions for which a request waits: the one before it in the queue, or the holders
     /// if it is the first. The others before it follow from those, so the deadlock detector needs
     /// only one edge for each request. Empty if the request no longer waits.
-    pub(crate) fn blockers(&self, key: &Key, asker: Asker) -> SmallVec<[TxnId; 1]> {
+    pub(crate) fn blockers(&self, key: &Key, asker: Requester) -> SmallVec<[TxnId; 1]> {
         self.locks.get(key).and_then(|lock| lock.blockers(asker)).unwrap_or_default()
     }
 

@@ -1,7 +1,7 @@
 //! The lock on one key: its holders and its queue.
 
 use super::rows::Row;
-use super::{Asker, Waker};
+use super::{Requester, Waker};
 use base::TxnId;
 use base::api::lock::LockStrength;
 use smallvec::SmallVec;
@@ -18,7 +18,7 @@ pub(super) struct Lock {
 
 /// One request in the queue.
 pub(super) struct Waiter {
-    pub(super) asker: Asker,
+    pub(super) asker: Requester,
     pub(super) strength: LockStrength,
     pub(super) waker: Waker,
 }
@@ -86,7 +86,7 @@ impl Lock {
 
     /// The transactions for which a request waits: the one before it in the queue, or the holders
     /// if it is the first.
-    pub(super) fn blockers(&self, asker: Asker) -> Option<SmallVec<[TxnId; 1]>> {
+    pub(super) fn blockers(&self, asker: Requester) -> Option<SmallVec<[TxnId; 1]>> {
         let place = self.queue.iter().position(|waiter| waiter.asker == asker)?;
         let is_other = |txn: &TxnId| *txn != asker.txn;
         let mut before = self.queue.range(..place).rev().map(|waiter| waiter.asker.txn);

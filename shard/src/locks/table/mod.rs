@@ -55,7 +55,7 @@ type Ticket = u64;
 /// they are given back. But the sender may have lost the connection and repeated the request: a
 /// lock that the repeated request has also found held stays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Asker {
+pub(crate) struct Requester {
     pub(crate) txn: TxnId,
     ticket: Ticket,
 }
@@ -94,17 +94,17 @@ impl LockTable {
     }
 
     /// Registers a new request of a transaction. This also shows that the transaction is alive.
-    pub(crate) fn asker(&mut self, txn: TxnId, now: MonoTime) -> Asker {
+    pub(crate) fn asker(&mut self, txn: TxnId, now: MonoTime) -> Requester {
         self.touch(txn, now);
         self.next += 1;
-        Asker { txn, ticket: self.next }
+        Requester { txn, ticket: self.next }
     }
 
     /// Requests a lock. Joins the queue if it is not free.
     pub(crate) fn request(
         &mut self,
         key: &Key,
-        asker: Asker,
+        asker: Requester,
         strength: LockStrength,
         now: MonoTime,
     ) -> Requested {
@@ -124,7 +124,7 @@ impl LockTable {
     pub(crate) fn try_request(
         &mut self,
         key: &Key,
-        asker: Asker,
+        asker: Requester,
         strength: LockStrength,
         now: MonoTime,
     ) -> bool {
@@ -148,7 +148,7 @@ impl LockTable {
     /// Stops waiting. Returns false if the request does not wait any more: it holds the lock, or
     /// was removed from the queue.
     #[must_use]
-    pub(crate) fn cancel(&mut self, key: &Key, asker: Asker) -> (bool, Vec<Waker>) {
+    pub(crate) fn cancel(&mut self, key: &Key, asker: Requester) -> (bool, Vec<Waker>) {
         let Some(lock) = self.locks.get_mut(key) else { return (false, Vec::new()) };
         let Some(place) = lock.queue.iter().position(|waiter| waiter.asker == asker) else {
             return (false, Vec::new());

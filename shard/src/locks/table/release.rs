@@ -1,7 +1,7 @@
 //! Releases locks, and grants them to the requests that wait.
 
 use super::lock::Waiter;
-use super::{Asker, LockTable, Waker};
+use super::{LockTable, Requester, Waker};
 use base::api::lock::LockStrength;
 use base::{Key, KvError, TxnId};
 use std::collections::VecDeque;
@@ -9,14 +9,14 @@ use std::collections::VecDeque;
 impl LockTable {
     /// Called when a request has succeeded: its transaction keeps these locks, even if another
     /// request that has also found them held fails.
-    pub(crate) fn keep(&mut self, asker: Asker, keys: &[Key]) {
+    pub(crate) fn keep(&mut self, asker: Requester, keys: &[Key]) {
         self.txns.change(asker.txn, |txn| keys.iter().for_each(|key| txn.keep(key)));
     }
 
     /// Called when a request has failed: releases one of its locks, unless another request of the
     /// transaction needs it. Requests of the transaction that wait for the key continue to wait.
     #[must_use]
-    pub(crate) fn give_back(&mut self, asker: Asker, key: &Key) -> Vec<Waker> {
+    pub(crate) fn give_back(&mut self, asker: Requester, key: &Key) -> Vec<Waker> {
         let mut is_free = false;
         self.txns.change(asker.txn, |txn| is_free = txn.give_back(key, asker.ticket));
         if is_free { self.let_go(asker.txn, key) } else { Vec::new() }
@@ -96,7 +96,7 @@ impl LockTable {
 
         // Several shared locks may be granted at once.
         while let Some(waiter) = lock.next() {
-            let Asker { txn, ticket } = waiter.asker;
+            let Requester { txn, ticket } = waiter.asker;
             lock.hold(txn, waiter.strength);
             self.txns.change(txn, |txn| {
                 txn.claim(key, ticket);

@@ -50,8 +50,8 @@ fn txn(unique: u64) -> TxnId {
 }
 
 /// A transaction that sends one request at a time needs one name for them.
-fn asker(unique: u64) -> Asker {
-    Asker { txn: txn(unique), ticket: unique }
+fn asker(unique: u64) -> Requester {
+    Requester { txn: txn(unique), ticket: unique }
 }
 
 fn fire(wakers: Vec<Waker>) {

@@ -2,7 +2,7 @@
 //! log entry.
 
 use crate::raft::apply::Applier;
-use crate::raft::apply::written::AfterWrite;
+use crate::raft::apply::flush::AfterWrite;
 use crate::raft::error::RaftError;
 use crate::raft::events::ApplyEvent;
 use crate::raft::group::committed::MembershipCommand;

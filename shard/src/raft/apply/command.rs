@@ -3,8 +3,8 @@
 
 use crate::command::{Command, Effect, Trigger};
 use crate::raft::apply::Applier;
+use crate::raft::apply::flush::{AfterWrite, Notification};
 use crate::raft::apply::state::{ApplyState, Service};
-use crate::raft::apply::written::{AfterWrite, Notification};
 use crate::raft::error::RaftError;
 use crate::raft::events::ApplyEvent;
 use crate::raft::group::committed::Committed;

@@ -6,14 +6,14 @@
 
 pub(crate) mod change;
 pub(crate) mod command;
+pub(crate) mod flush;
 pub(crate) mod machine;
 mod short;
 pub(crate) mod state;
-pub(crate) mod written;
 
+use crate::raft::apply::flush::{AfterWrite, Notification};
 use crate::raft::apply::machine::Machine;
 use crate::raft::apply::state::{ApplyState, Service};
-use crate::raft::apply::written::{AfterWrite, Notification};
 use crate::raft::config::RaftStoreConfig;
 use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyTask, LoopInput, OpenReplica};

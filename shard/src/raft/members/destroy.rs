@@ -6,7 +6,7 @@
 //! 3. The Raft loop accepts messages for the range again.
 
 use crate::raft::apply::Applier;
-use crate::raft::apply::written::AfterWrite;
+use crate::raft::apply::flush::AfterWrite;
 use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, ApplyTask};
 use crate::raft::local::{self, Tombstone};

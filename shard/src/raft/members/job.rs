@@ -12,14 +12,14 @@ pub(crate) struct ChangeJob {
     /// The waiting request. `None` for the cleanup after a change that was given up.
     pub(super) reply: Option<Reply<RangeDescriptor>>,
     /// The last progress, and its tick.
-    pub(super) headway: (Headway, u64),
+    pub(super) headway: (ChangeProgress, u64),
     /// The tick of its first step.
     pub(super) begins: u64,
 }
 
 /// The progress of a change: the epoch of the descriptor, the received parts of snapshots, and the
 /// entries that the new replicas hold.
-pub(super) type Headway = (u64, u64, u64);
+pub(super) type ChangeProgress = (u64, u64, u64);
 
 impl ChangeJob {
     /// True while a request waits for the change.
@@ -58,7 +58,7 @@ pub(super) fn finish_job(slot: &mut Slot, ticks: u64, patience: u64) -> bool {
 }
 
 /// The present progress of a change.
-fn headway(slot: &Slot) -> Headway {
+fn headway(slot: &Slot) -> ChangeProgress {
     let learners = &slot.group.membership().learners;
     let progress = slot.group.progress();
     let held = progress.iter().filter(|p| learners.contains(&p.replica)).map(|p| p.matched).sum();
@@ -81,7 +81,7 @@ fn give_up(slot: &mut Slot, ticks: u64) {
     end_job(slot, Err(KvError::Ambiguous(why)));
 
     if !remove.is_empty() {
-        let headway = (Headway::default(), ticks);
+        let headway = (ChangeProgress::default(), ticks);
 
         // The removal is a change of its own, for which no request waits.
         slot.change =
@@ -101,7 +101,7 @@ pub(super) fn remove_leftovers(slot: &mut Slot, ticks: u64, grace: u64) {
     let descriptor = slot.shared.descriptor();
     let learners = descriptor.replicas.iter().filter(|r| r.kind == ReplicaKind::Learner);
     let remove = learners.map(|replica| replica.node).collect();
-    let (headway, begins) = ((Headway::default(), ticks), ticks + grace);
+    let (headway, begins) = ((ChangeProgress::default(), ticks), ticks + grace);
     slot.change = Some(ChangeJob { add: Vec::new(), remove, reply: None, headway, begins });
 }
 

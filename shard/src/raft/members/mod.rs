@@ -26,7 +26,7 @@ use crate::raft::error::RaftError;
 use crate::raft::group::Slot;
 use crate::raft::group::committed::MembershipCommand;
 use crate::raft::group::waiter::Reply;
-use crate::raft::members::job::{ChangeJob, Headway, end_job, finish_job, remove_leftovers};
+use crate::raft::members::job::{ChangeJob, ChangeProgress, end_job, finish_job, remove_leftovers};
 use crate::raft::members::step::{Step, next_step};
 use crate::raft::raft_loop::RaftLoop;
 use base::codec::to_message;
@@ -58,7 +58,7 @@ impl RaftLoop {
             return;
         }
 
-        let (headway, begins) = ((Headway::default(), self.ticks), self.ticks);
+        let (headway, begins) = ((ChangeProgress::default(), self.ticks), self.ticks);
         slot.change = Some(ChangeJob { add, remove, reply: Some(reply), headway, begins });
 
         // A hibernating group does not replicate.

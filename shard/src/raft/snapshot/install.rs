@@ -2,8 +2,8 @@
 //! incoming one may replace the state ([`crate::raft::snapshot::exchange`]).
 
 use crate::raft::apply::Applier;
+use crate::raft::apply::flush::AfterWrite;
 use crate::raft::apply::state::Service;
-use crate::raft::apply::written::AfterWrite;
 use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, InstallSnapshot, OpenReplica};
 use crate::raft::group::shared::ReplicaShared;

@@ -4,8 +4,9 @@ use crate::clients::Clients;
 use crate::executor::Executor;
 use crate::model::{Fate, Model};
 use base::{KvError, KvResult};
-use sql::session::{ConnectParams, CopyFormat, CopyInput, Field, Format, RowSink, TxnStatus};
-use sql::{Engine, Session};
+use sql::{
+    ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, RowSink, Session, TxnStatus,
+};
 use std::sync::Arc;
 use std::time::Duration;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};

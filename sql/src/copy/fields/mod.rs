@@ -1,12 +1,8 @@
 //! Cutting a row of COPY data into its fields: text and csv.
 
-mod csv;
-#[cfg(test)]
-mod tests;
-mod text;
-mod unescape;
-
-use crate::session::portal::invalid_utf8;
+use super::options::CopyOptions;
+use super::place::bad_format;
+use crate::portal::invalid_utf8;
 use std::ops::Range;
 use types::SqlResult;
 
@@ -76,3 +72,164 @@ pub(super) fn utf8(bytes: &[u8]) -> SqlResult<&str> {
         _ => Err(invalid_utf8(bytes)),
     }
 }
+
+// Cutting a row of csv form, where fields may stand in quotes.
+
+impl Fields {
+    /// Cuts a row of csv form. No field is NULL yet.
+    pub(super) fn split_csv(&mut self, row: &[u8], options: &CopyOptions) -> SqlResult<()> {
+        need_memory(row, options.delimiter)?;
+        self.fields.clear();
+
+        let mut text = self.take_buffer();
+        let (mut is_quoted, mut in_quotes) = (false, false);
+        let (mut start, mut at) = (0, 0);
+
+        loop {
+            let byte = row.get(at).copied();
+            match byte {
+                None if in_quotes => return Err(bad_format("unterminated CSV quoted field")),
+                Some(b) if in_quotes && b == options.escape => match row.get(at + 1) {
+                    // A quote behind the escape character belongs to the text.
+                    Some(next) if *next == options.quote || *next == options.escape => {
+                        text.push(*next);
+                        at += 1;
+                    }
+                    // With one character for both, a single one ends the quotes.
+                    _ if b == options.quote => in_quotes = false,
+                    _ => text.push(b),
+                },
+                Some(b) if in_quotes && b == options.quote => in_quotes = false,
+                Some(b) if !in_quotes && b == options.quote => {
+                    in_quotes = true;
+                    is_quoted = true;
+                }
+                Some(b) if in_quotes || b != options.delimiter => text.push(b),
+                // A delimiter or the end of the row ends the field.
+                _ => {
+                    self.fields.push(Field { place: Some(start..text.len()), is_quoted });
+                    start = text.len();
+                    is_quoted = false;
+                    if byte.is_none() {
+                        return self.set_text(text);
+                    }
+                }
+            }
+            at += 1;
+        }
+    }
+}
+
+// Cutting a row of text form, where a backslash stands before characters with a meaning.
+
+/// Makes room for the fields of a long row. It is copied into them, into their values, and into the stored row.
+fn need_memory(row: &[u8], delimiter: u8) -> SqlResult<()> {
+    if row.len() < types::size_limits::LARGE_BYTES {
+        return Ok(());
+    }
+    let fields = row.iter().filter(|byte| **byte == delimiter).count();
+    Ok(types::memory::need(3 * row.len() + fields * size_of::<Field>())?)
+}
+
+impl Fields {
+    /// Cuts a row of text form.
+    pub(super) fn split_text(&mut self, row: &[u8], options: &CopyOptions) -> SqlResult<()> {
+        need_memory(row, options.delimiter)?;
+        self.fields.clear();
+        let (delimiter, null) = (options.delimiter, options.null.as_bytes());
+        if row.contains(&b'\\') {
+            return self.split_escaped(row, delimiter, null);
+        }
+
+        // Without escapes the text is the row as it came.
+        self.text.clear();
+        self.text.push_str(utf8(row)?);
+        let mut start = 0;
+        for raw in row.split(|byte| *byte == delimiter) {
+            let place = start..start + raw.len();
+            start = place.end + 1;
+            self.fields.push(Field::unquoted(place, raw == null));
+        }
+        Ok(())
+    }
+
+    fn split_escaped(&mut self, row: &[u8], delimiter: u8, null: &[u8]) -> SqlResult<()> {
+        let mut text = self.take_buffer();
+        let (mut start, mut at) = (0, 0);
+
+        loop {
+            let byte = row.get(at).copied();
+
+            // A delimiter behind a backslash belongs to the field.
+            if byte == Some(b'\\') {
+                at += 2;
+                continue;
+            }
+            if byte.is_none() || byte == Some(delimiter) {
+                // A backslash at the end of the row has moved `at` beyond the end.
+                let raw = &row[start..at.min(row.len())];
+
+                let before = text.len();
+
+                // NULL is told by the text before its backslashes are removed: `\N`.
+                if raw != null {
+                    unescape(raw, &mut text);
+                }
+                let place = before..text.len();
+                self.fields.push(Field::unquoted(place, raw == null));
+                if byte.is_none() {
+                    return self.set_text(text);
+                }
+                start = at + 1;
+            }
+            at += 1;
+        }
+    }
+}
+
+// What a backslash and the characters behind it stand for in text form.
+
+/// Appends a field of text form without its backslashes.
+fn unescape(raw: &[u8], out: &mut Vec<u8>) {
+    let mut bytes = raw.iter().copied().peekable();
+
+    while let Some(byte) = bytes.next() {
+        if byte != b'\\' {
+            out.push(byte);
+            continue;
+        }
+        match bytes.next() {
+            Some(b'b') => out.push(8),
+            Some(b'f') => out.push(12),
+            Some(b'n') => out.push(b'\n'),
+            Some(b'r') => out.push(b'\r'),
+            Some(b't') => out.push(b'\t'),
+            Some(b'v') => out.push(11),
+            // Up to three octal digits are a byte.
+            Some(digit @ b'0'..=b'7') => {
+                let mut value = u32::from(digit - b'0');
+                for _ in 0..2 {
+                    let Some(next) = bytes.next_if(|b| (b'0'..=b'7').contains(b)) else { break };
+                    value = value * 8 + u32::from(next - b'0');
+                }
+                out.push(value as u8);
+            }
+            // Up to two hexadecimal digits are a byte. Without any this is the letter.
+            Some(b'x') => {
+                let mut value = None;
+                for _ in 0..2 {
+                    let Some(next) = bytes.next_if(u8::is_ascii_hexdigit) else { break };
+                    let digit = (next as char).to_digit(16).unwrap_or(0);
+                    value = Some(value.unwrap_or(0) * 16 + digit);
+                }
+                out.push(value.map_or(b'x', |value: u32| value as u8));
+            }
+            Some(other) => out.push(other),
+            // PostgreSQL drops a backslash at the very end of the data.
+            None => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -2,7 +2,7 @@
 
 use crate::ddl::Ddl;
 use crate::ddl::place::unplaced;
-use crate::ddl::rewrite::Same;
+use crate::ddl::rewrite::NoChange;
 use catalog::acl::right;
 use catalog::{Index, Table};
 use sqlparser::ast::TableConstraint;
@@ -76,7 +76,7 @@ impl Ddl<'_> {
                 // Rows are stored by their primary key, so they move.
                 self.move_storage(&mut table).await?;
                 let new = self.replace_table(old, table).await?;
-                self.rewrite(old, &new, &mut Same).await
+                self.rewrite(old, &new, &mut NoChange).await
             }
             TableConstraint::Unique(_) => {
                 // `add_constraint` has put the new index at the end of the list.

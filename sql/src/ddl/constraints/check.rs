@@ -1,10 +1,10 @@
 //! CHECK.
 
+use crate::common::names::fold;
 use crate::ddl::Ddl;
 use crate::ddl::columns::constraint_name;
 use crate::ddl::passes::reads_column;
-use crate::session::names::fold;
-use crate::session::stored;
+use crate::resolve::stored;
 use binder::Stored;
 use catalog::{Check, Table};
 use sqlparser::ast::CheckConstraint;

@@ -1,19 +1,23 @@
 //! FOREIGN KEY.
 
 use super::modes;
-use super::referenced::{check_key_types, referenced_columns};
+use crate::common::names::{fold, simple};
 use crate::ddl::Ddl;
+use crate::ddl::alter::shown_values;
 use crate::ddl::columns::{constraint_name, is_system_column};
+use crate::ddl::rename::quoted_names;
 use crate::ddl::table::fold_all;
-use crate::session::names::simple;
+use crate::ddl::table_facts::{joined_names, only_keyword};
+use crate::resolve::statement_context::StatementContext;
 use catalog::acl::right;
-use catalog::{Column, ForeignKey, ForeignKeyAction, Table, TableKind};
+use catalog::{Column, ForeignKey, ForeignKeyAction, Index, Table, TableKind};
 use grammar::node::{columns_set_on_delete, sets_on_update};
 use sqlparser::ast::{
-    ConstraintReferenceMatchKind, ForeignKeyConstraint, ObjectName, ReferentialAction,
+    ConstraintReferenceMatchKind, ForeignKeyConstraint, Ident, ObjectName, ReferentialAction,
 };
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::cast::CastContext;
+use types::{Datum, Oid, SqlError, SqlResult, SqlState, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn add_foreign_key(
@@ -101,7 +105,7 @@ fn referring_columns(table: &Table, names: &[String]) -> SqlResult<Vec<Column>> 
 }
 
 /// A column that a foreign key names, at either of its ends.
-pub(super) fn foreign_key_column<'t>(table: &'t Table, name: &str) -> SqlResult<&'t Column> {
+fn foreign_key_column<'t>(table: &'t Table, name: &str) -> SqlResult<&'t Column> {
     table.column_named(name).ok_or_else(|| missing_key_column_fk(name))
 }
 
@@ -196,4 +200,216 @@ fn transience(table: &Table) -> u8 {
         (_, true) => 1,
         _ => 0,
     }
+}
+
+// The columns that a foreign key refers to.
+
+fn referenced_columns(parent: &Table, named: &[Ident]) -> SqlResult<Vec<catalog::ColumnId>> {
+    if named.is_empty() {
+        return primary_key_of(parent);
+    }
+
+    let id_of = |ident| foreign_key_column(parent, &fold(ident)).map(|column| column.id);
+    let ids = named.iter().map(id_of).collect::<SqlResult<Vec<_>>>()?;
+
+    check_has_key(parent, &ids)?;
+    Ok(ids)
+}
+
+/// A foreign key needs a key that keeps the referenced columns unique.
+fn check_has_key(parent: &Table, ids: &[catalog::ColumnId]) -> SqlResult<()> {
+    let covers = |index: &&Index| keeps_unique(index, ids);
+
+    // One key that is not deferrable is enough: the foreign key refers to that one.
+    let mut covering = parent.indexes.iter().filter(covers).peekable();
+    if covering.peek().is_some() && covering.all(|index| index.is_deferrable) {
+        return Err(deferrable_key(parent, "unique constraint"));
+    }
+
+    if parent.indexes.iter().find(covers).is_none() {
+        let what = "unique constraint matching given keys";
+        return Err(no_key(parent, sqlstate::INVALID_FOREIGN_KEY, what));
+    }
+    Ok(())
+}
+
+/// What a foreign key without a list of columns refers to.
+fn primary_key_of(parent: &Table) -> SqlResult<Vec<catalog::ColumnId>> {
+    let key = parent.indexes.iter().find(|index| index.is_primary);
+    let key = key.ok_or_else(|| no_key(parent, sqlstate::UNDEFINED_OBJECT, "primary key"))?;
+
+    // Rows may share a deferrable key until the end of a transaction, so no key can refer to
+    // it.
+    if key.is_deferrable {
+        return Err(deferrable_key(parent, "primary key"));
+    }
+    Ok(key.columns.iter().map(|c| c.column).collect())
+}
+
+fn no_key(parent: &Table, code: SqlState, what: &str) -> SqlError {
+    SqlError::new(code, format!("there is no {what} for referenced table \"{}\"", parent.name))
+}
+
+fn deferrable_key(parent: &Table, what: &str) -> SqlError {
+    let name = &parent.name;
+    let message = format!("cannot use a deferrable {what} for referenced table \"{name}\"");
+    SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+}
+
+/// Columns of a foreign key can be compared with those that they refer to.
+pub(in crate::ddl) fn check_key_types(
+    name: &str,
+    own: &[Column],
+    parent: &Table,
+    referenced: &[catalog::ColumnId],
+) -> SqlResult<()> {
+    if own.len() != referenced.len() {
+        return Err(SqlError::new(
+            sqlstate::INVALID_FOREIGN_KEY,
+            "number of referencing and referenced columns for foreign key disagree",
+        ));
+    }
+
+    for (column, id) in own.iter().zip(referenced) {
+        let Some(other) = parent.column(*id) else { continue };
+        if !is_comparable(column.ty, other.ty) {
+            return Err(incompatible(name, column, other));
+        }
+    }
+    Ok(())
+}
+
+fn incompatible(name: &str, column: &Column, other: &Column) -> SqlError {
+    SqlError::new(
+        sqlstate::DATATYPE_MISMATCH,
+        format!("foreign key constraint \"{name}\" cannot be implemented"),
+    )
+    .with_detail(format!(
+        "Key columns \"{}\" and \"{}\" are of incompatible types: {} and {}.",
+        column.name,
+        other.name,
+        types::format_type(column.ty.oid, -1),
+        types::format_type(other.ty.oid, -1)
+    ))
+}
+
+/// Whether a column may refer to another one: equality compares the two types, or the referring type becomes
+/// the other by itself.
+fn is_comparable(own: SqlType, other: SqlType) -> bool {
+    use types::oid::{CIDR, DATE, FLOAT4, FLOAT8, INET, INT2, INT4, INT8};
+    use types::oid::{NAME, TEXT, TIMESTAMP, TIMESTAMPTZ, VARCHAR};
+
+    // Values of a domain are compared as those of its base type.
+    let (own, other) = (types::plain_type(own).oid, types::plain_type(other).oid);
+    let are_both = |family: &[Oid]| family.contains(&own) && family.contains(&other);
+    own == other
+        || are_both(&[INT2, INT4, INT8])
+        || are_both(&[FLOAT4, FLOAT8])
+        || are_both(&[DATE, TIMESTAMP, TIMESTAMPTZ])
+        || are_both(&[TEXT, VARCHAR, NAME])
+        || are_both(&[CIDR, INET])
+        // Arrays are compared with arrays of the same type alone.
+        || types::element_of(own).is_none()
+            && types::cast::context(own, other) == Some(CastContext::Implicit)
+}
+
+/// True for an index that keeps exactly these columns unique in all rows.
+fn keeps_unique(index: &Index, ids: &[catalog::ColumnId]) -> bool {
+    // The order of the columns does not matter.
+    index.promises_unique()
+        && index.predicate.is_none()
+        && index.columns.len() == ids.len()
+        && ids.iter().all(|id| index.has_column(*id))
+}
+
+// Foreign keys of a table with rows: each row needs its parent row.
+
+impl Ddl<'_> {
+    /// Every row that is there has its parent row.
+    pub(in crate::ddl) async fn validate_foreign_key(
+        &mut self,
+        table: &Arc<Table>,
+        key: &catalog::ForeignKey,
+    ) -> SqlResult<()> {
+        let view = self.view();
+        let Some(parent) = view.catalog.table(key.references).cloned() else { return Ok(()) };
+        let own = quoted_names(table, &key.columns);
+        let other = quoted_names(&parent, &key.referenced_columns);
+        let sql = lonely_rows(&view, (table, &own), (&parent, &other));
+
+        // The query skips each row with a NULL, but MATCH FULL allows NULL in all columns or in none.
+        if key.match_full && own.len() > 1 {
+            self.forbid_mixed_nulls(table, key, &own).await?;
+        }
+
+        let schema = self.schema_name(table);
+        self.expect_no_rows(&sql, |row| no_parent_row((table, schema), key, &parent, row)).await
+    }
+
+    /// With MATCH FULL a row refers to another one with all columns, or with none.
+    async fn forbid_mixed_nulls(
+        &mut self,
+        table: &Arc<Table>,
+        key: &catalog::ForeignKey,
+        columns: &[String],
+    ) -> SqlResult<()> {
+        // With `MATCH FULL (a, b)` the key (1, NULL) is an error; (NULL, NULL) refers to nothing.
+        let is_null: Vec<String> = columns.iter().map(|name| format!("{name} IS NULL")).collect();
+        let sql = format!(
+            "SELECT 1 FROM {} WHERE ({}) AND NOT ({}) LIMIT 1",
+            self.view().display_name(table.oid),
+            is_null.join(" OR "),
+            is_null.join(" AND ")
+        );
+
+        let detail = "MATCH FULL does not allow mixing of null and nonnull key values.";
+        self.expect_no_rows(&sql, |_| violation(table, key).with_detail(detail)).await
+    }
+}
+
+/// The error for a row without its parent row. `row`: its key.
+fn no_parent_row(
+    (table, schema): (&Table, String),
+    key: &ForeignKey,
+    parent: &Table,
+    row: &[Datum],
+) -> SqlError {
+    // The detail of the error has the names without quotes.
+    let (columns, values) = (joined_names(table, &key.columns, ", "), shown_values(row));
+    let detail = format!("Key ({columns})=({values}) is not present in table \"{}\".", parent.name);
+    violation(table, key).with_detail(detail).with_table(schema, &table.name)
+}
+
+/// The error for a row that breaks a foreign key, without its detail.
+fn violation(table: &Table, key: &ForeignKey) -> SqlError {
+    let (table, key) = (&table.name, &key.name);
+    let message =
+        format!("insert or update on table \"{table}\" violates foreign key constraint \"{key}\"");
+    SqlError::new(sqlstate::FOREIGN_KEY_VIOLATION, message).with_constraint(key)
+}
+
+/// A query for the key of a row without its parent row. Both tables come with the columns of their
+/// keys.
+fn lonely_rows(
+    view: &StatementContext,
+    (table, own): (&Table, &[String]),
+    (parent, other): (&Table, &[String]),
+) -> String {
+    let pairs: Vec<String> = own.iter().zip(other).map(|(a, b)| format!("p.{b} = c.{a}")).collect();
+
+    // A row with NULL in its key refers to nothing.
+    let present: Vec<String> = own.iter().map(|a| format!("c.{a} IS NOT NULL")).collect();
+    let shown: Vec<String> = own.iter().map(|a| format!("c.{a}::text")).collect();
+
+    // The referenced rows are those of the table itself, but a partitioned table has them in
+    // its partitions.
+    let only = only_keyword(parent);
+    format!(
+        "SELECT {} FROM ONLY {} c WHERE {} AND NOT EXISTS (SELECT 1 FROM {only}{} p WHERE {}) LIMIT 1",
+        shown.join(", "),
+        view.display_name(table.oid),
+        present.join(" AND "),
+        view.display_name(parent.oid),
+        pairs.join(" AND ")
+    )
 }

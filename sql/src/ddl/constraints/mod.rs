@@ -1,33 +1,29 @@
 //! Constraints of a table: PRIMARY KEY, UNIQUE, CHECK, FOREIGN KEY, as parts of its descriptor.
 //!
-//! * `key`: PRIMARY KEY and UNIQUE, `key_columns`: their columns.
-//! * `index_plan`: the index that stands for a constraint, `index_name`: its name.
+//! * `key`: PRIMARY KEY and UNIQUE.
+//! * `index_plan`: the index that stands for a constraint.
 //! * `check`: CHECK.
-//! * `foreign_key`: FOREIGN KEY, `referenced`: the columns that it refers to.
+//! * `foreign_key`: FOREIGN KEY.
 //! * `add`: ALTER TABLE … ADD CONSTRAINT, `change`: ALTER, VALIDATE and DROP CONSTRAINT.
-//! * `deferrable`, `validate_key`: what the rows that are there have to satisfy.
+//! * `deferrable`: what the rows that are there have to satisfy.
 
 mod add;
 mod change;
 mod check;
 mod deferrable;
 mod foreign_key;
-mod index_name;
 mod index_plan;
 mod key;
-mod key_columns;
-mod referenced;
-mod validate_key;
 
 pub(super) use check::{never_inherited, sort_checks};
-pub(super) use index_name::column_names;
-pub(crate) use index_name::index_column_names;
+pub(super) use foreign_key::check_key_types;
 pub(super) use index_plan::IndexPlan;
+pub(super) use index_plan::column_names;
+pub(crate) use index_plan::index_column_names;
 pub(super) use key::second_key;
-pub(super) use key_columns::{
+pub(super) use key::{
     KEY_COLUMNS_MAX, include_columns, missing_key_column, named_in_key, too_many_columns,
 };
-pub(super) use referenced::check_key_types;
 
 use super::Ddl;
 use catalog::Table;

@@ -1,10 +1,10 @@
 //! ALTER TYPE.
 
 use super::super::Ddl;
-use super::find::Found;
+use super::find::TypeLookup;
 use super::labels;
 use crate::access::refused;
-use crate::session::names::fold;
+use crate::common::names::fold;
 use catalog::{Descriptor, Type, TypeBody};
 use sqlparser::ast::{AlterType, AlterTypeAddValue, AlterTypeOperation, ObjectName};
 use std::sync::Arc;
@@ -64,16 +64,16 @@ impl Ddl<'_> {
     pub(in crate::ddl) fn own_type(&mut self, name: &ObjectName) -> SqlResult<Arc<Type>> {
         let wrong = |message| SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
         match self.find_type(name)? {
-            Found::Type(ty) => {
+            TypeLookup::Type(ty) => {
                 self.view().need_owner(ty.oid)?;
                 Ok(ty)
             }
             // CREATE TABLE also makes a type, for the rows of the table.
-            Found::Other(oid) if self.view().catalog.object_with(oid).is_some() => {
+            TypeLookup::Other(oid) if self.view().catalog.object_with(oid).is_some() => {
                 Err(wrong(format!("{name} is a table's row type"))
                     .with_hint("Use ALTER TABLE instead."))
             }
-            Found::Other(oid) => {
+            TypeLookup::Other(oid) => {
                 Err(refused(format!("must be owner of type {}", types::format_type(oid, -1))))
             }
         }
@@ -81,12 +81,12 @@ impl Ddl<'_> {
 
     fn enum_type(&mut self, name: &ObjectName) -> SqlResult<Arc<Type>> {
         let shown = match self.find_type(name)? {
-            Found::Type(ty) if matches!(ty.body, TypeBody::Enum(_)) => {
+            TypeLookup::Type(ty) if matches!(ty.body, TypeBody::Enum(_)) => {
                 self.view().need_owner(ty.oid)?;
                 return Ok(ty);
             }
-            Found::Type(ty) => types::format_type(ty.oid, -1),
-            Found::Other(oid) => types::format_type(oid, -1),
+            TypeLookup::Type(ty) => types::format_type(ty.oid, -1),
+            TypeLookup::Other(oid) => types::format_type(oid, -1),
         };
         Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, format!("{shown} is not an enum")))
     }

@@ -8,7 +8,7 @@
 
 use super::super::Ddl;
 use super::labels;
-use crate::session::errors;
+use crate::state::errors;
 use catalog::{CatalogChanges, Descriptor, Type, TypeBody, changes, store};
 use sqlparser::ast::AlterTypeAddValue;
 use txn::Isolation;

@@ -1,12 +1,13 @@
 //! ALTER TYPE of composite types: their fields.
 
 use super::super::columns::{check_not_inside, is_made_of};
-use super::super::{Ddl, missing_relation};
-use super::Found;
+use super::TypeLookup;
+use crate::common::missing::missing_relation;
+use crate::common::names::fold;
+use crate::ddl::Ddl;
 use crate::ddl::messages::{not_of_kind, type_in_use};
 use crate::ddl::rename::column_exists;
 use crate::depend::{Address, TYPE};
-use crate::session::names::fold;
 use catalog::{CompositeBody, Descriptor, Type, TypeBody};
 use grammar::utility::TypeChange;
 use sqlparser::ast::{DataType, Ident, ObjectName};
@@ -28,7 +29,7 @@ impl Ddl<'_> {
             let (schema, name) = self.qualified(name)?;
             return Err(missing_relation(schema.as_deref(), &name));
         }
-        if let Found::Type(ty) = self.find_type(name)?
+        if let TypeLookup::Type(ty) = self.find_type(name)?
             && !is_move
         {
             self.view().need_owner_as("table", ty.oid)?;

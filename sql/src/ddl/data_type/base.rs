@@ -2,13 +2,13 @@
 //! ones under other names and types, so the new type shares the code of the type that they are made for.
 
 use super::super::Ddl;
-use super::Found;
+use super::TypeLookup;
 use super::layout::set_layout;
 use crate::access::refused;
+use crate::common::names::fold;
 use crate::ddl::function::is_switched_on;
 use crate::ddl::messages::conflicting_options;
-use crate::session::language::internal_function;
-use crate::session::names::fold;
+use crate::routine::language::internal_function;
 use catalog::{BaseBody, Descriptor, Oid, Type, TypeBody};
 use grammar::utility::aggregate::AggregateValue;
 use sqlparser::ast::{Ident, ObjectName};
@@ -17,7 +17,7 @@ use types::{SqlError, SqlResult, TypeInfo, oid, sqlstate};
 
 /// What the statement says.
 #[derive(Default)]
-pub(super) struct Said<'a> {
+pub(super) struct RawOptions<'a> {
     /// For text in, text out, binary in, binary out.
     functions: [Option<&'a ObjectName>; 4],
     has_modifier_input: bool,
@@ -46,8 +46,8 @@ impl Ddl<'_> {
 
         // The functions name the type, so it is there before them.
         let known = match self.find_type(name) {
-            Ok(Found::Type(known)) => known,
-            Ok(Found::Other(_)) => return Err(duplicate(name, "already exists")),
+            Ok(TypeLookup::Type(known)) => known,
+            Ok(TypeLookup::Other(_)) => return Err(duplicate(name, "already exists")),
             Err(_) => return Err(no_shell(name)),
         };
 
@@ -63,8 +63,11 @@ impl Ddl<'_> {
         self.replace(&old, Descriptor::Type(Arc::new(new))).await
     }
 
-    fn said_of_type<'a>(&self, options: &'a [(Ident, AggregateValue)]) -> SqlResult<Said<'a>> {
-        let mut out = Said::default();
+    fn said_of_type<'a>(
+        &self,
+        options: &'a [(Ident, AggregateValue)],
+    ) -> SqlResult<RawOptions<'a>> {
+        let mut out = RawOptions::default();
         let mut seen: Vec<String> = Vec::new();
         for (option, value) in options {
             let option = fold(option);
@@ -103,7 +106,7 @@ impl Ddl<'_> {
         Ok(out)
     }
 
-    fn base_body(&mut self, ty: Oid, said: &Said<'_>) -> SqlResult<BaseBody> {
+    fn base_body(&mut self, ty: Oid, said: &RawOptions<'_>) -> SqlResult<BaseBody> {
         // PostgreSQL's values for what the statement leaves out.
         let mut body = BaseBody {
             len: -1,
@@ -132,7 +135,7 @@ impl Ddl<'_> {
     }
 
     /// The functions that read and write the values: as texts, then as bytes.
-    fn io_functions(&mut self, ty: Oid, said: &Said<'_>) -> SqlResult<[Oid; 4]> {
+    fn io_functions(&mut self, ty: Oid, said: &RawOptions<'_>) -> SqlResult<[Oid; 4]> {
         let [input, output, receive, send] = said.functions;
         let input = input.ok_or_else(|| invalid("type input function must be specified"))?;
         let output = output.ok_or_else(|| invalid("type output function must be specified"))?;
@@ -158,7 +161,7 @@ impl Ddl<'_> {
     }
 
     /// The type that LIKE names.
-    fn like_of(&mut self, said: &Said<'_>) -> SqlResult<Option<&'static TypeInfo>> {
+    fn like_of(&mut self, said: &RawOptions<'_>) -> SqlResult<Option<&'static TypeInfo>> {
         let Some(ty) = said.like.and_then(|like| like.ty.as_ref()) else { return Ok(None) };
         let like = binder::data_type(ty, &*self.view())?;
         Ok(types::type_by_oid(like.oid))

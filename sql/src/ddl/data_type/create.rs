@@ -2,9 +2,9 @@
 
 use super::super::Ddl;
 use super::labels;
+use crate::common::names::{NAME_BYTES_MAX, fold};
 use crate::ddl::messages::column_named_twice;
-use crate::session::errors::name_taken;
-use crate::session::names::{NAME_BYTES_MAX, fold};
+use crate::state::errors::name_taken;
 use catalog::{Attribute, BaseBody, CompositeBody, Header, NameKind, Oid, Type, TypeBody};
 use sqlparser::ast::{
     Ident, ObjectName, UserDefinedTypeCompositeAttributeDef, UserDefinedTypeRepresentation,

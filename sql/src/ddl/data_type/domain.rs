@@ -1,15 +1,17 @@
 //! CREATE, ALTER and DROP DOMAIN.
 
-use super::super::Ddl;
-use super::super::columns::is_made_of;
-use super::find::Found;
+use super::find::TypeLookup;
+use crate::common::names::fold;
+use crate::common::quote;
+use crate::ddl::Ddl;
+use crate::ddl::columns::is_made_of;
 use crate::ddl::messages::type_in_use;
+use crate::ddl::names::free_name;
 use crate::ddl::type_kinds::default_of_domain;
-use crate::session::names::fold;
-use crate::session::query::catalog_changed;
-use binder::Stored;
-use catalog::{DomainBody, Oid, Table, Type, TypeBody};
-use grammar::utility::{DomainChange, DomainCommand, DomainPart};
+use crate::state::errors::catalog_changed;
+use binder::{BindContext, Stored, bind_domain_condition};
+use catalog::{DomainBody, DomainCheck, Oid, Table, Type, TypeBody};
+use grammar::utility::{DomainChange, DomainCommand, DomainCondition, DomainPart};
 use sqlparser::ast::{DataType, Expr, ObjectName};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -139,7 +141,7 @@ impl Ddl<'_> {
     }
 
     fn find_domain(&mut self, name: &ObjectName) -> SqlResult<(Arc<Type>, DomainBody)> {
-        if let Found::Type(ty) = self.find_type(name)?
+        if let TypeLookup::Type(ty) = self.find_type(name)?
             && let TypeBody::Domain(body) = &ty.body
         {
             self.view().need_owner(ty.oid)?;
@@ -149,7 +151,7 @@ impl Ddl<'_> {
         Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, format!("{name} is not a domain")))
     }
 
-    pub(super) async fn change_domain(
+    async fn change_domain(
         &mut self,
         ty: &Type,
         change: impl FnOnce(&mut DomainBody),
@@ -170,7 +172,7 @@ impl Ddl<'_> {
     }
 
     /// Values inside of others are not looked at: arrays, rows and ranges with such values are refused.
-    pub(super) fn check_not_nested(&mut self, ty: &Type) -> SqlResult<()> {
+    fn check_not_nested(&mut self, ty: &Type) -> SqlResult<()> {
         let is_nested = |column: SqlType| is_made_of(column.oid, ty.oid) && !is_of(column, ty.oid);
         let view = self.view();
         for table in view.catalog.tables() {
@@ -182,7 +184,7 @@ impl Ddl<'_> {
     }
 
     /// Columns of stored tables whose values are of a domain, or of one over it.
-    pub(super) fn columns_of(&mut self, domain: Oid) -> Vec<(Arc<Table>, String)> {
+    fn columns_of(&mut self, domain: Oid) -> Vec<(Arc<Table>, String)> {
         let view = self.view();
         let tables =
             view.catalog.tables().filter(|table| table.kind != catalog::TableKind::Virtual);
@@ -214,4 +216,158 @@ fn of_tables(what: &str) -> SqlError {
 fn null_found(table: &str, column: &str) -> SqlError {
     let message = format!("column \"{column}\" of table \"{table}\" contains null values");
     SqlError::new(sqlstate::NOT_NULL_VIOLATION, message)
+}
+
+// The constraints of domains.
+
+impl Ddl<'_> {
+    async fn add_domain_check(
+        &mut self,
+        ty: &Type,
+        body: &DomainBody,
+        check: &DomainCondition,
+    ) -> SqlResult<()> {
+        // The type itself changes only after the stored values have been checked.
+        let mut with_check = body.clone();
+        self.add_domain_condition(&mut with_check, &ty.name, check)?;
+
+        // NOT VALID leaves out the values that are there.
+        if !check.is_not_valid {
+            self.check_condition(ty, &check.condition.to_string()).await?;
+        }
+        let added = with_check.checks.pop();
+        self.change_domain(ty, |body| body.checks.extend(added)).await
+    }
+
+    async fn drop_domain_check(
+        &mut self,
+        ty: &Type,
+        body: &DomainBody,
+        name: &str,
+        if_exists: bool,
+    ) -> SqlResult<()> {
+        if !has_check(body, name) {
+            return self.skip_if_exists(no_constraint(ty, name), if_exists);
+        }
+        self.change_domain(ty, |body| body.checks.retain(|c| c.name != name)).await
+    }
+
+    async fn rename_domain_check(
+        &mut self,
+        ty: &Type,
+        body: &DomainBody,
+        from: &str,
+        to: &str,
+    ) -> SqlResult<()> {
+        if !has_check(body, from) {
+            return Err(no_constraint(ty, from));
+        }
+        if has_check(body, to) {
+            let message = format!("constraint \"{to}\" for domain {} already exists", ty.name);
+            return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
+        }
+
+        self.change_domain(ty, |body| {
+            for check in body.checks.iter_mut().filter(|check| check.name == from) {
+                to.clone_into(&mut check.name);
+            }
+        })
+        .await
+    }
+
+    async fn validate_domain_check(
+        &mut self,
+        ty: &Type,
+        body: &DomainBody,
+        name: &str,
+    ) -> SqlResult<()> {
+        let check = body.checks.iter().find(|check| check.name == name);
+        let check = check.ok_or_else(|| no_constraint(ty, name))?;
+
+        // NOT VALID has left out the values from before the constraint, so they are read
+        // now.
+        self.check_condition(ty, &check.condition).await?;
+        self.change_domain(ty, |body| {
+            for check in body.checks.iter_mut().filter(|check| check.name == name) {
+                check.is_not_valid = false;
+            }
+        })
+        .await
+    }
+
+    async fn check_condition(&mut self, ty: &Type, condition: &str) -> SqlResult<()> {
+        self.check_columns(ty, &format!("NOT ({condition})"), violated).await
+    }
+
+    /// Fails if a column of the domain has a value of which the condition is true.
+    async fn check_columns(
+        &mut self,
+        ty: &Type,
+        condition: &str,
+        violation: impl Fn(&str, &str) -> SqlError,
+    ) -> SqlResult<()> {
+        self.check_not_nested(ty)?;
+        for (table, column) in self.columns_of(ty.oid) {
+            // No other session may write a value under the old conditions while the rows are read,
+            // nor later.
+            self.fence(table.oid).await?;
+            let sql = format!(
+                "SELECT 1 FROM (SELECT {} AS value FROM {}) rows WHERE {condition} LIMIT 1",
+                quote::identifier(&column),
+                self.quoted_in_schema(&table, &table.name),
+            );
+            self.expect_no_rows(&sql, |_| violation(&table.name, &column)).await?;
+        }
+        Ok(())
+    }
+
+    fn add_domain_condition(
+        &mut self,
+        body: &mut DomainBody,
+        domain: &str,
+        check: &DomainCondition,
+    ) -> SqlResult<()> {
+        let is_taken = |name: &str| has_check(body, name);
+        let name = match &check.name {
+            Some(name) => fold(name),
+            None => free_name((domain, "", "check"), is_taken),
+        };
+
+        if is_taken(&name) {
+            let message = format!("constraint \"{name}\" for domain \"{domain}\" already exists");
+            return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
+        }
+
+        // Only the text is kept. It is bound here to find its errors, and names what is not built in.
+        let (base, view, settings) = (body.base, self.view(), self.shared.settings());
+        let context = BindContext::new(self.sql, &*view, &settings);
+        bind_domain_condition(&check.condition, base, &context)?;
+        let parts = |context: &BindContext<'_>| binder::parts_of_domain_condition(base, context);
+        let condition = self.kept_text(&check.condition, parts)?;
+
+        body.checks.push(DomainCheck {
+            name,
+            condition,
+            is_not_valid: check.is_not_valid,
+            ..DomainCheck::default()
+        });
+        Ok(())
+    }
+}
+
+fn no_constraint(ty: &Type, name: &str) -> SqlError {
+    let message = format!("constraint \"{name}\" of domain \"{}\" does not exist", ty.name);
+    SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+}
+
+fn has_check(body: &DomainBody, name: &str) -> bool {
+    body.checks.iter().any(|check| check.name == name)
+}
+
+/// The error for a column of the domain with a value that a new condition does not allow.
+fn violated(table: &str, column: &str) -> SqlError {
+    let message = format!(
+        "column \"{column}\" of table \"{table}\" contains values that violate the new constraint"
+    );
+    SqlError::new(sqlstate::CHECK_VIOLATION, message)
 }

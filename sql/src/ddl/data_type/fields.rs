@@ -3,8 +3,8 @@
 
 use super::super::Ddl;
 use super::texts::{texts_of, users_of};
+use crate::common::quote;
 use crate::depend::{Address, Graph, Kind, RELATION, TYPE};
-use crate::session::quote;
 use binder::FieldOf;
 use binder::notes::spliced;
 use catalog::{Descriptor, Oid, Table, Type};

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType};
 
 /// What a name of a type stands for.
-pub(in crate::ddl) enum Found {
+pub(in crate::ddl) enum TypeLookup {
     /// A type made by CREATE TYPE or CREATE DOMAIN.
     Type(Arc<Type>),
     /// Any other: a built-in type, the type of a table's rows, a type of arrays.
@@ -20,7 +20,7 @@ pub(in crate::ddl) enum Found {
 
 impl Ddl<'_> {
     /// An existing type.
-    pub(in crate::ddl) fn find_type(&mut self, name: &ObjectName) -> SqlResult<Found> {
+    pub(in crate::ddl) fn find_type(&mut self, name: &ObjectName) -> SqlResult<TypeLookup> {
         let (schema, simple) = self.qualified(name)?;
         let view = self.view();
         check_schema_exists(&view, schema.as_deref())?;
@@ -37,8 +37,8 @@ impl Ddl<'_> {
         let found = built_in.or_else(|| view.find_type(schema.as_deref(), &simple));
         let found = found.ok_or_else(|| no_object("type", &name.to_string()))?;
         Ok(match view.catalog.get::<Type>(found) {
-            Some(found) => Found::Type(found.clone()),
-            None => Found::Other(found),
+            Some(found) => TypeLookup::Type(found.clone()),
+            None => TypeLookup::Other(found),
         })
     }
 
@@ -50,19 +50,24 @@ impl Ddl<'_> {
         Ok(ty)
     }
 
-    fn type_to_drop(&mut self, name: &ObjectName, found: Found, domains: bool) -> SqlResult<Oid> {
+    fn type_to_drop(
+        &mut self,
+        name: &ObjectName,
+        found: TypeLookup,
+        domains: bool,
+    ) -> SqlResult<Oid> {
         match found {
-            Found::Type(ty) if domains && !matches!(ty.body, TypeBody::Domain(_)) => {
+            TypeLookup::Type(ty) if domains && !matches!(ty.body, TypeBody::Domain(_)) => {
                 Err(not_of_kind(&name.to_string(), "a domain"))
             }
-            Found::Type(ty) => {
+            TypeLookup::Type(ty) => {
                 self.view().need_owner_to_drop(ty.oid)?;
                 Ok(ty.oid)
             }
             // The type of a table's rows or of arrays goes with something else; the drop below
             // tells with what.
-            Found::Other(oid) if oid > types::BUILT_IN_MAX => Ok(oid),
-            Found::Other(oid) => Err(needed_by_all(oid)),
+            TypeLookup::Other(oid) if oid > types::BUILT_IN_MAX => Ok(oid),
+            TypeLookup::Other(oid) => Err(needed_by_all(oid)),
         }
     }
 

@@ -1,11 +1,11 @@
 //! How values of a base type lie in memory. Nothing depends on it but what `pg_type` shows.
 
-use super::base::{Said, invalid};
+use super::base::{RawOptions, invalid};
 use catalog::BaseBody;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// How values lie in memory; nothing here depends on it but what `pg_type` shows.
-pub(super) fn set_layout(body: &mut BaseBody, said: &Said<'_>) -> SqlResult<()> {
+pub(super) fn set_layout(body: &mut BaseBody, said: &RawOptions<'_>) -> SqlResult<()> {
     if let Some(length) = said.length {
         body.len = match length.to_ascii_lowercase().as_str() {
             // -1 means that each value has a length of its own.

@@ -6,15 +6,13 @@ mod attributes;
 mod base;
 mod create;
 mod domain;
-mod domain_check;
 mod fields;
 mod find;
-mod former_labels;
 mod labels;
 mod layout;
 mod range;
 mod texts;
 mod users;
 
-pub(super) use find::Found;
+pub(super) use find::TypeLookup;
 pub(super) use layout::storage_letter;

@@ -1,27 +1,24 @@
 //! CREATE, ALTER and DROP EXTENSION. What an extension makes is a script in SQL; its functions call code of the crate
 //! `functions`.
 
-mod alter;
-mod available;
-mod classes;
-
-pub(crate) use available::{AVAILABLE, PLPGSQL, PLPGSQL_OID};
-pub(super) use classes::{CLASSES, FIRST};
-
 use super::Ddl;
 use super::messages::no_object;
 use crate::access::refused;
+use crate::common::names::fold;
 use crate::depend::{Address, EXTENSION};
-use crate::session::errors::name_taken;
-use crate::session::names::fold;
-use available::{Available, available_named};
+use crate::state::errors::name_taken;
+use catalog::IndexMethod::{self, Btree, Gin, Gist, Hash};
 use catalog::acl::right;
 use catalog::{
     CodedBody, Dependency, DependencyKind, Descriptor, Extension, Header, NameKind, Oid, TypeBody,
 };
+use grammar::utility::ExtensionChange;
 use grammar::{Parsed, ParsedStatement, Utility};
-use sqlparser::ast::{CreateExtension, DropExtension, ObjectName, ReferentialAction, Statement};
+use sqlparser::ast::{
+    CreateExtension, DropExtension, Ident, ObjectName, ReferentialAction, Statement,
+};
 use std::sync::Arc;
+use types::oid::*;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// There is one release of each extension, so no other version can be had.
@@ -166,3 +163,251 @@ fn not_available(name: &str) -> SqlError {
     SqlError::not_supported(format!("extension \"{name}\" is not available"))
         .with_hint(format!("These extensions are there: {}.", names.join(", ")))
 }
+
+// ALTER EXTENSION.
+
+impl Ddl<'_> {
+    pub(super) async fn alter_extension(
+        &mut self,
+        name: &Ident,
+        change: &ExtensionChange,
+    ) -> SqlResult<()> {
+        let name = fold(name);
+        let found = self.installed_extension(&name);
+        if let Some(found) = &found {
+            self.view().need_owner(found.oid)?;
+        }
+
+        match (change, &found) {
+            (ExtensionChange::Update(release), Some(found)) => {
+                self.update_extension(&name, &found.release, release.as_deref())
+            }
+            (ExtensionChange::SetSchema(schema), Some(found)) => {
+                self.move_extension(found, &fold(schema)).await
+            }
+            // This one is a part of the server.
+            (ExtensionChange::Update(release), None) if name == PLPGSQL.name => {
+                self.update_extension(&name, PLPGSQL.release, release.as_deref())
+            }
+            (ExtensionChange::SetSchema(_), None) if name == PLPGSQL.name => {
+                let message = format!("extension \"{name}\" does not support SET SCHEMA");
+                Err(SqlError::not_supported(message))
+            }
+            (_, None) => Err(no_object("extension", &name)),
+        }
+    }
+
+    /// There is one release of each extension, so UPDATE finds it installed.
+    fn update_extension(&self, name: &str, installed: &str, wanted: Option<&str>) -> SqlResult<()> {
+        let newest = available_named(name).map_or(installed, |available| available.release);
+        let wanted = wanted.unwrap_or(newest);
+        if wanted == installed {
+            let message =
+                format!("version \"{installed}\" of extension \"{name}\" is already installed");
+            self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
+            return Ok(());
+        }
+
+        let message = format!(
+            "extension \"{name}\" has no update path from version \"{installed}\" to version \
+             \"{wanted}\""
+        );
+        Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message))
+    }
+
+    /// SET SCHEMA: the objects of the extension move along.
+    async fn move_extension(&mut self, extension: &Extension, schema: &str) -> SqlResult<()> {
+        let target = self.new_schema_of(extension.schema, schema)?;
+        if target == extension.schema {
+            return Ok(());
+        }
+
+        let is_member = |object: &&Descriptor| is_part_of(object, extension.oid);
+        let view = self.view();
+        let members = view.catalog.referencing(extension.oid).filter(is_member);
+
+        // Casts are in no schema.
+        let members = members.filter(|object| object.header().schema == extension.schema);
+        let moved: Vec<Oid> = members.map(Descriptor::oid).chain([extension.oid]).collect();
+        for oid in moved {
+            let old = self.lock(oid).await?;
+            let mut new = old.clone();
+            new.header_mut().schema = target;
+            self.replace(&old, new).await?;
+        }
+        Ok(())
+    }
+}
+
+/// True for an object that the extension has made.
+fn is_part_of(object: &Descriptor, extension: Oid) -> bool {
+    let mut needs = object.header().dependencies.iter();
+    needs.any(|needed| needed.kind == DependencyKind::Extension && needed.object == extension)
+}
+
+// The extensions that there are scripts for.
+
+/// An extension that there is a script for.
+pub(crate) struct Available {
+    pub(crate) name: &'static str,
+    pub(crate) release: &'static str,
+    pub(crate) comment: &'static str,
+    script: &'static str,
+}
+
+/// All of them.
+pub(crate) const AVAILABLE: &[Available] = &[
+    Available {
+        name: "btree_gin",
+        release: "1.3",
+        comment: "support for indexing common datatypes in GIN",
+        script: "",
+    },
+    Available {
+        name: "btree_gist",
+        release: "1.7",
+        comment: "support for indexing common datatypes in GiST",
+        script: "",
+    },
+    Available {
+        name: "citext",
+        release: "1.6",
+        comment: "data type for case-insensitive character strings",
+        script: include_str!("citext.sql"),
+    },
+    Available {
+        name: "fuzzystrmatch",
+        release: "1.1",
+        comment: "determine similarities and distance between strings",
+        script: include_str!("fuzzystrmatch.sql"),
+    },
+    Available {
+        name: "hstore",
+        release: "1.8",
+        comment: "data type for storing sets of (key, value) pairs",
+        script: include_str!("hstore.sql"),
+    },
+    Available {
+        name: "intarray",
+        release: "1.5",
+        comment: "functions, operators, and index support for 1-D arrays of integers",
+        script: include_str!("intarray.sql"),
+    },
+    Available {
+        name: "ltree",
+        release: "1.2",
+        comment: "data type for hierarchical tree-like structures",
+        script: include_str!("ltree.sql"),
+    },
+    Available {
+        name: "pg_trgm",
+        release: "1.6",
+        comment: "text similarity measurement and index searching based on trigrams",
+        script: include_str!("pg_trgm.sql"),
+    },
+    Available {
+        name: "pgcrypto",
+        release: "1.3",
+        comment: "cryptographic functions",
+        script: include_str!("pgcrypto.sql"),
+    },
+    Available {
+        name: "tablefunc",
+        release: "1.0",
+        comment: "functions that manipulate whole tables, including crosstab",
+        script: include_str!("tablefunc.sql"),
+    },
+    Available {
+        name: "unaccent",
+        release: "1.1",
+        comment: "text search dictionary that removes accents",
+        script: include_str!("unaccent.sql"),
+    },
+    Available {
+        name: "uuid-ossp",
+        release: "1.1",
+        comment: "generate universally unique identifiers (UUIDs)",
+        script: include_str!("uuid-ossp.sql"),
+    },
+];
+
+/// The extension that every database has.
+pub(crate) const PLPGSQL: Available = Available {
+    name: "plpgsql",
+    release: "1.0",
+    comment: "PL/pgSQL procedural language",
+    script: "",
+};
+
+/// OID of `plpgsql` in `pg_extension`.
+pub(crate) const PLPGSQL_OID: Oid = 13_559;
+
+fn available_named(name: &str) -> Option<&'static Available> {
+    AVAILABLE.iter().find(|available| available.name == name)
+}
+
+// Operator classes that extensions bring.
+
+/// An operator class: its method, name, type of values, and whether it is the type's default.
+type Class = (IndexMethod, &'static str, Oid, bool);
+
+/// The first class has this OID and the others follow, so new ones go to the end.
+pub(super) const FIRST: Oid = 13_601;
+
+/// By extension.
+#[rustfmt::skip]
+pub(super) const CLASSES: &[(&str, &[Class])] = &[
+    // The code of indexes knows the first one by its OID.
+    ("pg_trgm", &[(Gin, "gin_trgm_ops", TEXT, false), (Gist, "gist_trgm_ops", TEXT, false)]),
+    ("citext", &[
+        (Btree, "citext_ops", CITEXT, true),
+        (Hash, "citext_ops", CITEXT, true),
+        (Btree, "citext_pattern_ops", CITEXT, false),
+    ]),
+    ("hstore", &[
+        (Btree, "btree_hstore_ops", HSTORE, true),
+        (Hash, "hash_hstore_ops", HSTORE, true),
+        (Gist, "gist_hstore_ops", HSTORE, true),
+        (Gin, "gin_hstore_ops", HSTORE, true),
+    ]),
+    ("btree_gin", &[
+        (Gin, "int2_ops", INT2, true), (Gin, "int4_ops", INT4, true), (Gin, "int8_ops", INT8, true),
+        (Gin, "float4_ops", FLOAT4, true), (Gin, "float8_ops", FLOAT8, true),
+        (Gin, "money_ops", MONEY, true), (Gin, "oid_ops", OID, true),
+        (Gin, "timestamp_ops", TIMESTAMP, true), (Gin, "timestamptz_ops", TIMESTAMPTZ, true),
+        (Gin, "time_ops", TIME, true), (Gin, "timetz_ops", TIMETZ, true),
+        (Gin, "date_ops", DATE, true), (Gin, "interval_ops", INTERVAL, true),
+        (Gin, "macaddr_ops", MACADDR, true), (Gin, "macaddr8_ops", MACADDR8, true),
+        (Gin, "inet_ops", INET, true), (Gin, "cidr_ops", CIDR, true), (Gin, "text_ops", TEXT, true),
+        (Gin, "varchar_ops", VARCHAR, true), (Gin, "char_ops", CHAR, true),
+        (Gin, "bytea_ops", BYTEA, true), (Gin, "bit_ops", BIT, true),
+        (Gin, "varbit_ops", VARBIT, true), (Gin, "numeric_ops", NUMERIC, true),
+        (Gin, "enum_ops", ANYENUM, true), (Gin, "uuid_ops", UUID, true),
+        (Gin, "name_ops", NAME, true), (Gin, "bool_ops", BOOL, true),
+        (Gin, "bpchar_ops", BPCHAR, true),
+    ]),
+    ("btree_gist", &[
+        (Gist, "gist_oid_ops", OID, true), (Gist, "gist_int2_ops", INT2, true),
+        (Gist, "gist_int4_ops", INT4, true), (Gist, "gist_int8_ops", INT8, true),
+        (Gist, "gist_float4_ops", FLOAT4, true), (Gist, "gist_float8_ops", FLOAT8, true),
+        (Gist, "gist_timestamp_ops", TIMESTAMP, true),
+        (Gist, "gist_timestamptz_ops", TIMESTAMPTZ, true), (Gist, "gist_time_ops", TIME, true),
+        (Gist, "gist_timetz_ops", TIMETZ, true), (Gist, "gist_date_ops", DATE, true),
+        (Gist, "gist_interval_ops", INTERVAL, true), (Gist, "gist_cash_ops", MONEY, true),
+        (Gist, "gist_macaddr_ops", MACADDR, true), (Gist, "gist_macaddr8_ops", MACADDR8, true),
+        (Gist, "gist_text_ops", TEXT, true), (Gist, "gist_bpchar_ops", BPCHAR, true),
+        (Gist, "gist_bytea_ops", BYTEA, true), (Gist, "gist_numeric_ops", NUMERIC, true),
+        (Gist, "gist_bit_ops", BIT, true), (Gist, "gist_vbit_ops", VARBIT, true),
+        (Gist, "gist_inet_ops", INET, true), (Gist, "gist_cidr_ops", CIDR, true),
+        (Gist, "gist_uuid_ops", UUID, true), (Gist, "gist_enum_ops", ANYENUM, true),
+        (Gist, "gist_bool_ops", BOOL, true),
+    ]),
+    ("ltree", &[
+        (Btree, "ltree_ops", LTREE, true), (Gist, "gist_ltree_ops", LTREE, true),
+        (Gist, "gist__ltree_ops", ANYARRAY, false),
+    ]),
+    ("intarray", &[
+        (Gist, "gist__int_ops", INT4_ARRAY, true), (Gist, "gist__intbig_ops", INT4_ARRAY, false),
+        (Gin, "gin__int_ops", INT4_ARRAY, false),
+    ]),
+];

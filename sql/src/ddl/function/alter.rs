@@ -1,10 +1,10 @@
 //! ALTER and DROP.
 
 use super::{Ddl, with_same_signature};
+use crate::common::names::fold;
 use crate::ddl::type_kinds::type_list;
 use crate::depend::{Address, FUNCTION};
-use crate::session::names::fold;
-use crate::session::view::SessionView;
+use crate::resolve::statement_context::StatementContext;
 use catalog::acl::right;
 use catalog::{Descriptor, Function, Oid};
 use grammar::utility::function::{FunctionChange, FunctionName, RoutineKind};
@@ -86,7 +86,7 @@ impl Ddl<'_> {
 }
 
 /// Functions with other arguments may have the same name.
-fn check_free(view: &SessionView, new: &Function) -> SqlResult<()> {
+fn check_free(view: &StatementContext, new: &Function) -> SqlResult<()> {
     if with_same_signature(view, new).is_none() {
         return Ok(());
     }

@@ -6,7 +6,7 @@ use crate::ddl::Ddl;
 use crate::ddl::messages::no_object;
 use crate::ddl::type_kinds::is_pseudo_type;
 use crate::ddl::view::kept_as;
-use crate::session::language::{EXTENSION, INTERNAL, internal_function, is_language};
+use crate::routine::language::{EXTENSION, INTERNAL, internal_function, is_language};
 use binder::Uses;
 use binder::notes::spliced;
 use catalog::{Function, Oid, ViewSource};

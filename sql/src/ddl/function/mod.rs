@@ -1,9 +1,6 @@
 //! CREATE, ALTER and DROP of functions and procedures.
 
 mod aggregate;
-mod aggregate_options;
-mod aggregate_part;
-mod aggregate_state;
 mod alter;
 mod body;
 mod find;
@@ -13,16 +10,16 @@ mod polymorphic;
 mod replace;
 mod shell;
 
-pub(super) use aggregate_options::is_switched_on;
+pub(super) use aggregate::is_switched_on;
 
-use super::{Ddl, missing_relation};
-use crate::session::identity::set_parameter;
-use crate::session::language::{
+use super::Ddl;
+use crate::common::missing::missing_relation;
+use crate::common::names::parts;
+use crate::resolve::statement_context::{StatementContext, make_view};
+use crate::routine::language::{
     check_body, needs_of_body, read_body, type_of_column, uses_of_body,
 };
-use crate::session::names::parts;
-use crate::session::session::make_view;
-use crate::session::view::SessionView;
+use crate::state::identity::set_parameter;
 use body::{check_not_polymorphic, keep_names};
 use catalog::{Descriptor, Function, FunctionKind, Header, Oid, Parameter, ParameterMode};
 use grammar::utility::function::{CreateFunction, column_of};
@@ -202,7 +199,7 @@ fn check_order(parameters: &[Parameter]) -> SqlResult<()> {
 }
 
 /// The OID of the function that has the schema, the name and the arguments of this one.
-fn with_same_signature(view: &SessionView, function: &Function) -> Option<Oid> {
+fn with_same_signature(view: &StatementContext, function: &Function) -> Option<Oid> {
     let arguments = function.argument_types();
     let mut named = view.catalog.functions_named(function.schema, &function.name);
     named.find(|known| known.argument_types() == arguments).map(|known| known.oid)

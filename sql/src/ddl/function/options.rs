@@ -2,7 +2,7 @@
 
 use super::{Ddl, invalid};
 use crate::access::refused;
-use crate::session::names::fold;
+use crate::common::names::fold;
 use catalog::{Function, FunctionKind, FunctionVolatility, Parallel};
 use grammar::utility::function::FunctionOption;
 use types::{SqlError, SqlResult, oid, sqlstate};

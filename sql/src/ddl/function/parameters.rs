@@ -2,8 +2,8 @@
 
 use super::super::alter_column::type_text;
 use super::{Ddl, invalid};
+use crate::common::names::fold;
 use crate::ddl::type_kinds::is_pseudo_type;
-use crate::session::names::fold;
 use catalog::{Parameter, ParameterMode, UnknownFields};
 use grammar::utility::function;
 use grammar::utility::function::Mode;

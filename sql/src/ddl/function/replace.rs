@@ -2,8 +2,8 @@
 
 use super::invalid;
 use crate::ddl::Ddl;
-use crate::session::view::SessionView;
-use crate::views::routine::Routine;
+use crate::resolve::statement_context::StatementContext;
+use crate::system_views::routine::Routine;
 use catalog::{DependencyKind, Descriptor, Function, FunctionKind, Oid};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, oid, sqlstate};
@@ -31,7 +31,11 @@ impl Ddl<'_> {
 }
 
 /// CREATE OR REPLACE keeps what others rely on.
-fn check_replacement(view: &SessionView, old: &Arc<Function>, new: &Function) -> SqlResult<()> {
+fn check_replacement(
+    view: &StatementContext,
+    old: &Arc<Function>,
+    new: &Function,
+) -> SqlResult<()> {
     if old.kind != new.kind {
         let word = match old.kind {
             FunctionKind::Function => "function",

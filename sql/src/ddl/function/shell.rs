@@ -2,9 +2,9 @@
 //! come first.
 
 use super::{Ddl, invalid};
-use crate::ddl::data_type::Found;
-use crate::session::language::INTERNAL;
-use crate::session::names::fold;
+use crate::common::names::fold;
+use crate::ddl::data_type::TypeLookup;
+use crate::routine::language::INTERNAL;
 use binder::data_type;
 use catalog::Function;
 use grammar::utility::function::{CreateFunction, FunctionOption};
@@ -16,7 +16,7 @@ impl Ddl<'_> {
     pub(super) fn type_or_shell(&mut self, ty: &DataType) -> SqlResult<SqlType> {
         if let DataType::Custom(name, modifiers) = ty
             && modifiers.is_empty()
-            && let Ok(Found::Type(found)) = self.find_type(name)
+            && let Ok(TypeLookup::Type(found)) = self.find_type(name)
             && is_shell(SqlType::new(found.oid))
         {
             return Ok(SqlType::new(found.oid));

@@ -2,7 +2,7 @@
 
 use super::super::Ddl;
 use super::change::Change;
-use super::wanted::Wanted;
+use super::wanted::PrivilegeSet;
 use crate::access::{acl_of, column_acl, refused};
 use crate::ddl::alter::missing_column;
 use crate::ddl::columns::SYSTEM_COLUMNS;
@@ -15,7 +15,7 @@ use types::SqlResult;
 /// a table takes the same from each column that has a list.
 pub(super) fn concerned(
     object: &Descriptor,
-    wanted: &Wanted,
+    wanted: &PrivilegeSet,
     whole: u32,
     is_grant: bool,
 ) -> SqlResult<Vec<(usize, u32, bool)>> {

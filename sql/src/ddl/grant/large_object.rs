@@ -3,10 +3,10 @@
 
 use super::super::Ddl;
 use super::change::Change;
-use super::wanted::Wanted;
+use super::wanted::PrivilegeSet;
 use crate::access::refused;
-use crate::session::errors;
-use crate::session::large_objects::missing;
+use crate::routine::large_objects::missing;
+use crate::state::errors;
 use catalog::acl::{self, AclKind};
 use catalog::large_objects::{self as store, Address, LargeObject};
 use catalog::{CatalogError, Oid};
@@ -33,7 +33,7 @@ impl Ddl<'_> {
     pub(super) async fn grant_on_large_object(
         &mut self,
         oid: Oid,
-        wanted: &Wanted,
+        wanted: &PrivilegeSet,
         change: &Change,
     ) -> SqlResult<()> {
         let mut object = self.lock_large_object(oid).await?;

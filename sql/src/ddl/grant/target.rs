@@ -2,11 +2,11 @@
 
 use super::super::Ddl;
 use crate::access::built_in::{FUNCTIONS, LANGUAGES, TYPES, language};
-use crate::ddl::data_type::Found;
+use crate::common::names::fold;
+use crate::ddl::data_type::TypeLookup;
 use crate::ddl::drop::plain_name;
 use crate::ddl::messages::{no_object, not_of_kind};
 use crate::ddl::schema::existing_schema;
-use crate::session::names::fold;
 use catalog::{Descriptor, Function, FunctionKind, Oid, Relation, TypeBody};
 use functions::postgres::{Proc, procs};
 use grammar::utility::function::{FunctionName, RoutineKind};
@@ -118,18 +118,18 @@ impl Ddl<'_> {
     fn type_target(&mut self, kind: GrantKind, name: &ObjectName) -> SqlResult<Target> {
         match self.find_type(name)? {
             // Every domain is a type, but not every type is a domain.
-            Found::Type(ty)
+            TypeLookup::Type(ty)
                 if kind == GrantKind::Domain && !matches!(ty.body, TypeBody::Domain(_)) =>
             {
                 Err(not_of_kind(&ty.name, "a domain"))
             }
-            Found::Type(ty) => Ok(Target::Object(ty.oid)),
+            TypeLookup::Type(ty) => Ok(Target::Object(ty.oid)),
             // An array type has the privileges of the type of its elements.
-            Found::Other(oid) if oid > types::BUILT_IN_MAX => {
+            TypeLookup::Other(oid) if oid > types::BUILT_IN_MAX => {
                 Err(super::invalid("cannot set privileges of array types")
                     .with_hint("Set the privileges of the element type instead."))
             }
-            Found::Other(oid) => Ok(Target::BuiltIn(TYPES, oid)),
+            TypeLookup::Other(oid) => Ok(Target::BuiltIn(TYPES, oid)),
         }
     }
 
@@ -167,7 +167,7 @@ fn not_trusted(language: &str) -> SqlError {
 }
 
 fn fold_last(name: &ObjectName) -> String {
-    crate::session::names::simple(name)
+    crate::common::names::simple(name)
 }
 
 /// Is the object one of those that ALL … IN SCHEMA means?

@@ -1,21 +1,21 @@
 //! The privileges that a statement names.
 
 use super::invalid;
-use crate::session::names::fold;
+use crate::common::names::fold;
 use catalog::acl::{AclKind, right_named};
 use grammar::utility::grant::{GrantKind, GrantTarget, Privileges};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Privileges for an object as a whole, and for some of its columns.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Wanted {
+pub(super) struct PrivilegeSet {
     /// ALL: as many as there are for the object.
     pub(super) is_all: bool,
     pub(super) whole: u32,
     pub(super) columns: Vec<(String, u32)>,
 }
 
-impl Wanted {
+impl PrivilegeSet {
     /// The privileges for an object of this kind as a whole.
     pub(super) fn for_whole(&self, kind: AclKind) -> u32 {
         if self.is_all { kind.all() } else { self.whole }
@@ -23,9 +23,9 @@ impl Wanted {
 }
 
 /// What a statement asks for, if objects of the kind have it.
-pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> SqlResult<Wanted> {
+pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> SqlResult<PrivilegeSet> {
     let kind = kind_of(on);
-    let mut wanted = Wanted::default();
+    let mut wanted = PrivilegeSet::default();
     let named = match privileges {
         Privileges::All(columns) => {
             // `ALL (a, b)` means all privileges for these columns, and none for the whole table.

@@ -1,12 +1,12 @@
 //! What CREATE TABLE takes over from the tables that it inherits from.
 
 use super::errors::conflicting_check;
+use crate::common::names::fold;
 use crate::ddl::Ddl;
 use crate::ddl::alter_column::type_text;
 use crate::ddl::constraints::sort_checks;
 use crate::ddl::rename::missing_column;
 use crate::ddl::table_facts::inheritable_checks;
-use crate::session::names::fold;
 use catalog::{Check, Descriptor, Oid, Table};
 use grammar::renumbered;
 use sqlparser::ast::{ColumnDef, DataType, Expr};

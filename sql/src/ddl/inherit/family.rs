@@ -8,7 +8,7 @@ use super::only::check_only;
 use crate::ddl::Ddl;
 use crate::ddl::related::{children_of, has_children, parents_of};
 use crate::ddl::table_facts::find_check_by_oid;
-use crate::session::view::SessionView;
+use crate::resolve::statement_context::StatementContext;
 use base::BoxFuture;
 use catalog::{Check, Column, Oid, Table};
 use sqlparser::ast::{AlterTableOperation, Expr};
@@ -175,7 +175,7 @@ impl Ddl<'_> {
 }
 
 /// A table and all that it inherits from.
-fn line_of(view: &SessionView, table: &Table) -> BTreeSet<Oid> {
+fn line_of(view: &StatementContext, table: &Table) -> BTreeSet<Oid> {
     let mut above = vec![table.oid];
     let mut at = 0;
     while let Some(oid) = above.get(at).copied() {

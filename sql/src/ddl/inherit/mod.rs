@@ -2,7 +2,6 @@
 //!
 //! * `create`: what CREATE TABLE takes over from the parents.
 //! * `bound`: FOR VALUES.
-//! * `bound_place`: where an error in it is.
 //! * `attach`: tables that become or cease to be partitions.
 //! * `attach_index`: indexes that a partitioned table has before its partitions do.
 //! * `column`: a column that the tables below lose with their parent.
@@ -18,7 +17,6 @@ mod ancestry;
 mod attach;
 mod attach_index;
 mod bound;
-mod bound_place;
 mod column;
 mod create;
 mod errors;
@@ -31,7 +29,6 @@ mod only;
 mod parent;
 mod partition_key;
 mod partition_reference;
-mod read_bound;
 mod reference;
 mod refusals;
 mod unreferenced;

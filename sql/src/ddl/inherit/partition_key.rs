@@ -1,9 +1,9 @@
 //! PARTITION BY.
 
+use crate::common::names::fold;
 use crate::ddl::alter_column::type_text;
 use crate::ddl::columns::is_system_column;
 use crate::ddl::{Ddl, default_class};
-use crate::session::names::fold;
 use binder::Stored;
 use catalog::{
     IndexMethod, PartitionKey, PartitionKeyPart, PartitionStrategy, Table, UnknownFields,

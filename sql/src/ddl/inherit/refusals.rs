@@ -1,11 +1,11 @@
 //! What ALTER TABLE refuses on tables that are part of a family.
 
 use super::errors::{conflicting_check, weakness};
+use crate::common::names::fold;
 use crate::ddl::Ddl;
 use crate::ddl::columns::is_system_column;
 use crate::ddl::related::{children_of, has_children, parents_of};
 use crate::ddl::table_facts::inheritable_checks;
-use crate::session::names::fold;
 use catalog::{Check, Column, Table};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ColumnOption, ColumnOptionDef};
 use types::{SqlError, SqlResult, sqlstate};

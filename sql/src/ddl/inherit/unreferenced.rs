@@ -5,7 +5,7 @@ use crate::ddl::Ddl;
 use crate::ddl::alter::shown_values;
 use crate::ddl::rename::quoted_names;
 use crate::ddl::table_facts::{joined_names, only_keyword};
-use crate::session::view::SessionView;
+use crate::resolve::statement_context::StatementContext;
 use catalog::{ForeignKey, Table};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -64,7 +64,12 @@ impl Ddl<'_> {
 }
 
 /// A query for a row that refers to one of the partition.
-fn references(view: &SessionView, table: &Table, key: &ForeignKey, partition: &Table) -> String {
+fn references(
+    view: &StatementContext,
+    table: &Table,
+    key: &ForeignKey,
+    partition: &Table,
+) -> String {
     let own = quoted_names(table, &key.columns);
     let other = quoted_names(partition, &key.referenced_columns);
     let pairs: Vec<String> =

@@ -4,7 +4,7 @@ use super::super::Ddl;
 use super::create::check_once;
 use super::for_superusers;
 use crate::access::refused;
-use crate::session::md5;
+use crate::auth::md5;
 use catalog::Role;
 use grammar::utility::role::{RoleName, RoleOption};
 use types::{SqlError, SqlResult, sqlstate};

@@ -3,9 +3,9 @@
 use super::super::Ddl;
 use super::for_superusers;
 use crate::access::refused;
+use crate::auth::{md5, scram};
 use crate::ddl::messages::{conflicting_options, invalid_connection_limit};
-use crate::session::errors::name_taken;
-use crate::session::{md5, scram_verifier};
+use crate::state::errors::name_taken;
 use catalog::{Descriptor, Header, NameKind, Role};
 use functions::FunctionEnv;
 use grammar::utility::role::{RoleName, RoleOption};
@@ -141,7 +141,7 @@ impl Ddl<'_> {
         }
 
         // A dump has what is kept in place of the password.
-        if scram_verifier::is_verifier(password) || md5::is_stored(password) {
+        if scram::is_verifier(password) || md5::is_stored(password) {
             return Some(password.clone());
         }
         if self.shared.guc.lock().get("password_encryption") == Some("md5") {
@@ -151,7 +151,7 @@ impl Ddl<'_> {
         // 16 bytes, as in PostgreSQL. They must not follow from `setseed`.
         let view = self.view();
         let salt: Vec<u8> = (0..2).flat_map(|_| view.secret_u64().to_le_bytes()).collect();
-        Some(scram_verifier::verifier(password, &salt))
+        Some(scram::verifier(password, &salt))
     }
 }
 
@@ -176,7 +176,5 @@ pub(super) fn check_once(options: &[RoleOption]) -> SqlResult<()> {
 
 fn is_empty_password(password: &str, role: &str) -> bool {
     // The hash of an empty password stands for an empty password, too.
-    password.is_empty()
-        || password == md5::stored("", role)
-        || scram_verifier::is_verifier_of(password, "")
+    password.is_empty() || password == md5::stored("", role) || scram::is_verifier_of(password, "")
 }

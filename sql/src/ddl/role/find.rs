@@ -2,7 +2,7 @@
 
 use super::super::{Ddl, place::placed};
 use super::reserved;
-use crate::session::names::fold;
+use crate::common::names::fold;
 use catalog::Role;
 use grammar::utility::role::RoleName;
 use sqlparser::ast::Ident;

@@ -1,7 +1,7 @@
 //! Why a role cannot be dropped: what it owns and what it may use.
 
 use crate::depend::{Address, Graph, POLICY, describe};
-use crate::session::view::SessionView;
+use crate::resolve::statement_context::StatementContext;
 use catalog::{AclItem, DefaultAcl, Descriptor, Oid, Role};
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 type Line = ((Oid, i16), String);
 
 /// `owner of table t`, `privileges for schema s`: what rests on a role.
-pub(super) fn needs_of(view: &SessionView, role: Oid) -> Vec<String> {
+pub(super) fn needs_of(view: &StatementContext, role: Oid) -> Vec<String> {
     let graph = Graph::new(&view.catalog);
     let mut elsewhere: BTreeMap<Oid, usize> = BTreeMap::new();
     let mut lines: Vec<Line> = Vec::new();
@@ -85,7 +85,7 @@ fn column_acls(object: &Descriptor) -> Vec<(i16, &Vec<AclItem>)> {
 }
 
 /// The database that an object is in; `None` for databases and roles.
-pub(super) fn database_of(view: &SessionView, object: &Descriptor) -> Option<Oid> {
+pub(super) fn database_of(view: &StatementContext, object: &Descriptor) -> Option<Oid> {
     match object {
         Descriptor::Database(_) | Descriptor::Role(_) => None,
         Descriptor::Schema(schema) => Some(schema.database),
@@ -94,7 +94,7 @@ pub(super) fn database_of(view: &SessionView, object: &Descriptor) -> Option<Oid
 }
 
 /// What a role has to do with the default privileges of another one.
-fn of_defaults(view: &SessionView, other: &Role, role: Oid) -> Vec<Line> {
+fn of_defaults(view: &StatementContext, other: &Role, role: Oid) -> Vec<Line> {
     let line = |default: &DefaultAcl| {
         let reason = if other.oid == role {
             "owner of"
@@ -109,7 +109,7 @@ fn of_defaults(view: &SessionView, other: &Role, role: Oid) -> Vec<Line> {
 }
 
 /// `default privileges on new relations belonging to role r in schema s`.
-fn described(view: &SessionView, role: &Role, default: &DefaultAcl) -> String {
+fn described(view: &StatementContext, role: &Role, default: &DefaultAcl) -> String {
     let kind = match default.kind {
         b'r' => "relations",
         b'S' => "sequences",

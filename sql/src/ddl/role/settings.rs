@@ -3,10 +3,10 @@
 use super::super::Ddl;
 use super::for_superusers;
 use crate::access::refused;
+use crate::common::names::{fold, parts};
 use crate::ddl::preset::kept_name;
-use crate::session::guc;
-use crate::session::identity::check_may_set;
-use crate::session::names::{fold, parts};
+use crate::state::guc;
+use crate::state::identity::check_may_set;
 use catalog::{Oid, Role, RoleSetting};
 use grammar::utility::PresetOf;
 use grammar::utility::function::FunctionOption;

@@ -6,11 +6,11 @@ mod column;
 mod joint;
 mod sample;
 
-use crate::session::quote::identifier;
-use crate::session::shared::Shared;
-use crate::session::stored::expression_text;
-use crate::session::transaction::Transaction;
-use crate::session::view::SessionView;
+use crate::common::quote::identifier;
+use crate::resolve::statement_context::StatementContext;
+use crate::resolve::stored::expression_text;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use catalog::{Statistics, StatisticsObject, Table, statistics};
 use column::Values;
 use std::sync::Arc;
@@ -22,9 +22,9 @@ const TARGET: usize = 100;
 
 /// Looks at a table.
 pub(super) async fn analyze(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
-    view: &Arc<SessionView>,
+    view: &Arc<StatementContext>,
     table: &Arc<Table>,
 ) -> SqlResult<()> {
     // A materialised view has no rows before its first REFRESH.
@@ -65,7 +65,7 @@ struct Part {
 
 /// The columns of a table, those behind indexes on expressions, and the expressions of its statistics
 /// objects.
-fn parts(view: &SessionView, table: &Table) -> SqlResult<Vec<Part>> {
+fn parts(view: &StatementContext, table: &Table) -> SqlResult<Vec<Part>> {
     let mut parts = Vec::new();
     for column in table.columns.iter().filter(|column| !column.is_dropped) {
         // A hidden column holds the values of an index on an expression.

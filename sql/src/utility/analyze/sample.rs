@@ -2,10 +2,11 @@
 
 use super::Part;
 use super::column::Values;
-use crate::session::shared::Shared;
-use crate::session::transaction::Transaction;
-use crate::session::view::SessionView;
-use crate::session::{errors, internal, pins};
+use crate::execute::{internal, pins};
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
 use base::KvResult;
 use catalog::layout::{RowReader, row_span};
 use catalog::{Table, TableLock};
@@ -19,9 +20,9 @@ const SAMPLE_ROWS: u64 = 10_000;
 
 /// Answers the number of rows and adds the values of a sample of them, a list for each part.
 pub(super) async fn look(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
-    view: &Arc<SessionView>,
+    view: &Arc<StatementContext>,
     table: &Arc<Table>,
     parts: &[Part],
     seen: &mut [Values],
@@ -70,9 +71,9 @@ async fn sample(txn: &mut Txn, table: &Table) -> KvResult<Sample> {
 
 /// The same by queries, which know partitions and expressions.
 async fn query_rows(
-    shared: &Arc<Shared>,
+    shared: &Arc<SessionState>,
     tx: &mut Transaction,
-    view: &Arc<SessionView>,
+    view: &Arc<StatementContext>,
     table: &Table,
     parts: &[Part],
     seen: &mut [Values],

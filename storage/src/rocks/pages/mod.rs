@@ -35,7 +35,7 @@ pub(crate) use page::Page;
 use parking_lot::Mutex;
 pub(crate) use reader::PageReader;
 pub(super) use reader::Purpose;
-use state::{Kept, Room, State};
+use state::{CachedPage, PageBudget, State};
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
@@ -52,7 +52,7 @@ pub(super) struct AllPages {
 impl AllPages {
     /// They take up to `bytes_max` bytes together.
     pub(super) fn new(bytes_max: usize, page_bytes: usize) -> AllPages {
-        let room = Arc::new(Room { bytes_max, taken: AtomicUsize::new(0) });
+        let room = Arc::new(PageBudget { bytes_max, taken: AtomicUsize::new(0) });
         let of = |keyspace| Pages::new(keyspace, room.clone(), page_bytes);
         AllPages { data: of(Keyspace::Data), locks: of(Keyspace::Locks) }
     }
@@ -76,7 +76,7 @@ pub(crate) struct Pages {
 }
 
 impl Pages {
-    fn new(keyspace: Keyspace, room: Arc<Room>, page_bytes: usize) -> Arc<Pages> {
+    fn new(keyspace: Keyspace, room: Arc<PageBudget>, page_bytes: usize) -> Arc<Pages> {
         let (ended, is_empty) = (AtomicU64::new(0), AtomicBool::new(true));
         let (changes, pages) = (Changes::default(), BTreeMap::new());
         let state = Mutex::new(State { changes, pages, room, clock: 0 });
@@ -155,7 +155,7 @@ impl Pages {
         }
         state.room.taken.fetch_add(bytes, Ordering::Relaxed);
         let used = state.clock;
-        state.pages.insert(start.into(), Kept { page: Arc::new(page), seen, used });
+        state.pages.insert(start.into(), CachedPage { page: Arc::new(page), seen, used });
         self.is_empty.store(false, Ordering::Relaxed);
         true
     }

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 const UNUSED_ROUNDS: u64 = 4;
 
 /// The memory that all pages share.
-pub(super) struct Room {
+pub(super) struct PageBudget {
     pub(super) bytes_max: usize,
     pub(super) taken: AtomicUsize,
 }
@@ -21,14 +21,14 @@ pub(super) struct Room {
 pub(super) struct State {
     pub(super) changes: Changes,
     /// By their first key. They do not overlap.
-    pub(super) pages: BTreeMap<Box<[u8]>, Kept>,
-    pub(super) room: Arc<Room>,
+    pub(super) pages: BTreeMap<Box<[u8]>, CachedPage>,
+    pub(super) room: Arc<PageBudget>,
     /// Counts the questions for pages.
     pub(super) clock: u64,
 }
 
 /// A page that readers find.
-pub(super) struct Kept {
+pub(super) struct CachedPage {
     pub(super) page: Arc<Page>,
     /// All writes up to this number are in it.
     pub(super) seen: u64,

@@ -1,0 +1,276 @@
+//! Time slices: limits how long one task may compute while others wait.
+//!
+//! Tasks share a few threads. A task that computes for long delays all others, and the handling of
+//! sockets. So work of unknown length runs in time slices:
+//!
+//! 1. Its first time slices are short. Long loops ask `Clock::is_time_slice_over` and let the other tasks run
+//!    first.
+//! 2. After computing for [`SHORT_WORK_MAX`] in total it counts as long work. Then it runs on
+//!    threads of its own (`block_in_place`), and the operating system shares the processors fairly.
+//! 3. If it only waits from then on, it counts as short work again. On a busy machine any work may seem
+//!    to compute for long, because its thread got no processor for a while.
+//!
+//! Most statements are done in their first time slice, which costs nothing but writing a number.
+//!
+//! A single call that computes for long, like one that builds a huge value, may still block one of the
+//! shared threads. The other threads do the rest of the work, as long as one of them polls the sockets;
+//! [`keep_watch`] makes sure of that.
+
+use std::cell::Cell;
+use std::pin::Pin;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
+
+/// Work that has computed for longer than this moves to a thread of its own.
+const SHORT_WORK_MAX: Duration = Duration::from_millis(1);
+
+/// Most time slices on threads of their own at the same time. Further long work uses the shared threads, in
+/// short time slices: with more threads each of them would only get less of the processors, and threads need
+/// memory.
+const OWN_THREADS_MAX: usize = 64;
+
+/// Length of a time slice on a thread that other tasks share.
+const SHORT_SLICE: Duration = Duration::from_millis(1);
+
+/// Length of a time slice on a thread of its own. It has an end so that the task can check timers and the
+/// client.
+const LONG_SLICE: Duration = Duration::from_millis(20);
+
+thread_local! {
+    /// The end of the present time slice of the task on this thread.
+    static END: Cell<Option<Instant>> = const { Cell::new(None) };
+
+    /// True while that task has the thread for itself.
+    static IS_OWN_THREAD: Cell<bool> = const { Cell::new(false) };
+}
+
+/// True when the running task should let the others run first.
+pub(crate) fn is_over() -> bool {
+    END.get().is_some_and(|end| Instant::now() >= end)
+}
+
+/// True when the running task may wait for a disk: no other task needs its thread.
+pub(crate) fn is_own_thread() -> bool {
+    IS_OWN_THREAD.get()
+}
+
+/// The time slices of some work.
+pub(crate) struct TimeSlices {
+    /// The time that the work has computed, since it last did nothing but wait.
+    computed: Duration,
+    /// The work is long, whatever its time slices look like.
+    is_known_long: bool,
+}
+
+impl TimeSlices {
+    /// The time slices of work that is probably short.
+    pub(crate) fn new() -> TimeSlices {
+        TimeSlices { computed: Duration::ZERO, is_known_long: false }
+    }
+
+    /// The time slices of work that is known to be long.
+    pub(crate) fn long() -> TimeSlices {
+        TimeSlices { computed: Duration::ZERO, is_known_long: true }
+    }
+
+    fn is_long(&self) -> bool {
+        self.is_known_long || self.computed >= SHORT_WORK_MAX
+    }
+
+    /// Polls the work for one time slice, which begins at `now`.
+    pub(crate) fn poll<F: Future + ?Sized>(
+        &mut self,
+        work: Pin<&mut F>,
+        cx: &mut Context<'_>,
+        now: Instant,
+    ) -> Poll<F::Output> {
+        let own_thread = if self.is_long() { OwnThread::take() } else { None };
+        let end = now + if own_thread.is_some() { LONG_SLICE } else { SHORT_SLICE };
+
+        let is_own = IS_OWN_THREAD.replace(own_thread.is_some());
+        let _outer = Outer(END.replace(Some(end)), is_own);
+
+        // Count this time slice before the check below: `end` waits for all time slices that were counted.
+        let _counted = Counted::new();
+        if ENDED.load(Ordering::SeqCst) {
+            return Poll::Pending;
+        }
+        let polled = match own_thread {
+            Some(_) => tokio::task::block_in_place(|| work.poll(cx)),
+            None => work.poll(cx),
+        };
+
+        // Completed work needs no further time slice, so the time need not be read.
+        if polled.is_pending() {
+            self.note(now.elapsed());
+        }
+        polled
+    }
+
+    /// Takes the length of a time slice into account, after which the work waits.
+    fn note(&mut self, slice: Duration) {
+        if self.is_long() && slice < SHORT_SLICE {
+            self.computed = Duration::ZERO;
+        } else {
+            self.computed += slice;
+        }
+    }
+}
+
+/// Number of time slices on threads of their own.
+static OWN_THREADS: AtomicUsize = AtomicUsize::new(0);
+
+/// The right to a thread of its own for one time slice.
+struct OwnThread;
+
+impl OwnThread {
+    /// `None` if there are too many.
+    fn take() -> Option<OwnThread> {
+        let more = |count| (count < OWN_THREADS_MAX).then_some(count + 1);
+        let taken = OWN_THREADS.fetch_update(Ordering::Relaxed, Ordering::Relaxed, more);
+
+        // `then_some` would make the value in both cases, and dropping it gives back a thread.
+        taken.is_ok().then(|| OwnThread)
+    }
+}
+
+impl Drop for OwnThread {
+    fn drop(&mut self) {
+        OWN_THREADS.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// Restores what holds for the surrounding time slice when it is dropped, even after a panic.
+struct Outer(Option<Instant>, bool);
+
+impl Drop for Outer {
+    fn drop(&mut self) {
+        END.set(self.0);
+        IS_OWN_THREAD.set(self.1);
+    }
+}
+
+/// Number of time slices that are running now.
+static RUNNING: AtomicU64 = AtomicU64::new(0);
+
+/// True when the process ends: then no time slice begins any more.
+static ENDED: AtomicBool = AtomicBool::new(false);
+
+/// Lets no more time slices begin, and waits for the running ones, at most for this time. The threads must
+/// not be stopped earlier: work in a time slice would find their timers gone, and panic.
+pub(crate) fn end(limit: Duration) {
+    ENDED.store(true, Ordering::SeqCst);
+    let begun = Instant::now();
+    while RUNNING.load(Ordering::SeqCst) > 0 && begun.elapsed() < limit {
+        std::thread::sleep(SHORT_SLICE);
+    }
+}
+
+/// Counts a time slice in [`RUNNING`] until it is dropped.
+struct Counted;
+
+impl Counted {
+    fn new() -> Counted {
+        RUNNING.fetch_add(1, Ordering::SeqCst);
+        Counted
+    }
+}
+
+impl Drop for Counted {
+    fn drop(&mut self) {
+        RUNNING.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// Pause between two checks whether a time slice is running.
+const LOOK_EVERY: Duration = Duration::from_millis(10);
+
+/// Makes sure that the sockets of these runtimes are polled, until the process ends.
+///
+/// A thread that polls the sockets and gets a single event runs the task of that event without waking
+/// another thread. While that task computes, no thread polls, and new messages and timers wait.
+pub(crate) fn keep_watch(runtimes: Vec<Handle>) -> std::io::Result<()> {
+    let watch = move || {
+        loop {
+            std::thread::sleep(LOOK_EVERY);
+            if RUNNING.load(Ordering::Relaxed) > 0 {
+                runtimes.iter().for_each(wake_one);
+            }
+        }
+    };
+    std::thread::Builder::new().name("watch".into()).spawn(watch).map(drop)
+}
+
+/// Wakes a sleeping thread of the runtime. It finds no work and polls the sockets instead.
+fn wake_one(runtime: &Handle) {
+    drop(runtime.spawn(async {}));
+}
+
+/// Runs work of unknown length in time slices.
+pub(crate) async fn in_time_slices<F: Future>(work: F) -> F::Output {
+    run(work, TimeSlices::new()).await
+}
+
+/// The same for work that is known to be long.
+pub(crate) async fn in_long_time_slices<F: Future>(work: F) -> F::Output {
+    run(work, TimeSlices::long()).await
+}
+
+/// Makes a call that may compute for long without a pause, beside the threads of the tasks.
+pub(crate) fn beside_tasks<T>(call: impl FnOnce() -> T) -> T {
+    let _counted = Counted::new();
+    tokio::task::block_in_place(call)
+}
+
+async fn run<F: Future>(work: F, mut slices: TimeSlices) -> F::Output {
+    let mut work = std::pin::pin!(work);
+    std::future::poll_fn(|cx| slices.poll(work.as_mut(), cx, Instant::now())).await
+}
+
+/// Decides whether the next page of a scan is long work.
+///
+/// Each page is a request of its own and ends in its first time slice, so [`TimeSlices`] alone would never move it
+/// from the shared threads. But a page costs about as much as the page before it.
+#[derive(Default)]
+pub(crate) struct PageCost {
+    /// Pages count as long work until so many milliseconds after `since`.
+    high_until: AtomicU64,
+    since: OnceLock<Instant>,
+}
+
+/// After a long page, the next pages count as long work for this time.
+const PAGES_MEMORY: Duration = Duration::from_millis(200);
+
+impl PageCost {
+    /// Runs the work for one page.
+    pub(crate) async fn run<F: Future>(&self, page: F) -> F::Output {
+        let mut page = std::pin::pin!(page);
+        let mut slices =
+            if self.is_high(Instant::now()) { TimeSlices::long() } else { TimeSlices::new() };
+        std::future::poll_fn(|cx| {
+            let begun = Instant::now();
+            let polled = slices.poll(page.as_mut(), cx, begun);
+
+            let now = Instant::now();
+            if now.duration_since(begun) >= SHORT_WORK_MAX {
+                self.high_until.store(self.millis(now + PAGES_MEMORY), Ordering::Relaxed);
+            }
+            polled
+        })
+        .await
+    }
+
+    fn is_high(&self, now: Instant) -> bool {
+        self.millis(now) < self.high_until.load(Ordering::Relaxed)
+    }
+
+    fn millis(&self, at: Instant) -> u64 {
+        at.duration_since(*self.since.get_or_init(Instant::now)).as_millis() as u64
+    }
+}
+
+#[cfg(test)]
+mod tests;

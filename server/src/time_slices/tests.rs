@@ -1,0 +1,69 @@
+use super::*;
+use std::sync::atomic::AtomicBool;
+
+/// Computes until told to stop; never pauses longer than the time slices demand.
+async fn compute(stop: &'static AtomicBool) {
+    while !stop.load(Ordering::Relaxed) {
+        base::yield_if_due(is_over).await;
+    }
+}
+
+#[test]
+fn long_work_leaves_the_only_thread_to_others() {
+    static STOP: AtomicBool = AtomicBool::new(false);
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(1)
+        .enable_all()
+        .build()
+        .expect("threads");
+    runtime.block_on(async {
+        let busy: Vec<_> = (0..3).map(|_| tokio::spawn(in_time_slices(compute(&STOP)))).collect();
+        // Each needs the only thread for a moment, and a timer that is looked at.
+        for _ in 0..20 {
+            let pause = tokio::spawn(tokio::time::sleep(Duration::from_millis(1)));
+            pause.await.expect("a pause");
+        }
+        STOP.store(true, Ordering::Relaxed);
+        for task in busy {
+            task.await.expect("the end of the work");
+        }
+    });
+    assert!(!is_over(), "outside of turns there is no end");
+}
+
+#[test]
+fn long_work_that_waits_is_short_again() {
+    let mut slices = TimeSlices::new();
+    slices.note(SHORT_WORK_MAX);
+    assert!(slices.is_long());
+    slices.note(LONG_SLICE);
+    assert!(slices.is_long(), "it goes on");
+    slices.note(SHORT_SLICE / 10);
+    assert!(!slices.is_long());
+
+    let mut slices = TimeSlices::long();
+    slices.note(SHORT_SLICE / 10);
+    assert!(slices.is_long(), "whatever its turns look like");
+}
+
+#[test]
+fn threads_of_their_own_are_limited() {
+    // Other tests may hold some at the same time, so the number is not exact.
+    let taken: Vec<OwnThread> = std::iter::from_fn(OwnThread::take).collect();
+    assert!(taken.len() <= OWN_THREADS_MAX, "{}", taken.len());
+
+    let refused = (0..OWN_THREADS_MAX).filter(|_| OwnThread::take().is_none()).count();
+    assert!(refused > 0, "a refusal gives nothing back");
+    drop(taken);
+    assert!(OWN_THREADS.load(Ordering::Relaxed) <= OWN_THREADS_MAX);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn pages_after_a_long_one_count_as_long() {
+    let cost = PageCost::default();
+    cost.run(async {}).await;
+    assert!(!cost.is_high(Instant::now()));
+    cost.run(async { std::thread::sleep(SHORT_WORK_MAX) }).await;
+    let now = Instant::now();
+    assert!(cost.is_high(now) && !cost.is_high(now + 2 * PAGES_MEMORY));
+}

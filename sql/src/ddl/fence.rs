@@ -1,0 +1,353 @@
+//! Locks on tables that all nodes know ([`catalog::fence`]): they are taken, then transactions are waited
+//! for that have used the table in a way that the lock does not allow. [`crate::locks::fence`] keeps
+//! those that a transaction holds.
+
+use super::Ddl;
+use crate::locks::deadlock::{LOOK_AFTER, check_deadlock_again};
+use crate::locks::fence::release;
+use crate::state::errors::{self, catalog_changed};
+use crate::state::session_state::SessionState;
+use crate::system_views::partition_text::ancestors;
+use crate::transaction::Transaction;
+use crate::transaction::info::{AwaitedLock, Wait};
+use base::MonoTime;
+use catalog::{CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, TableLock, changes, fence};
+use futures::future::{Either, select};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+use txn::Isolation;
+use types::{SqlError, SqlResult, sqlstate};
+
+// How a DDL statement gets a fence: it is taken, then other transactions are waited for.
+
+impl Ddl<'_> {
+    /// From now on to the end of the transaction no other session writes to the table.
+    pub(super) async fn fence(&mut self, table: Oid) -> SqlResult<()> {
+        self.fence_as(table, TableLock::Definition).await
+    }
+
+    /// Locks a table unless the transaction has made it or has locked it already, and waits for
+    /// transactions that have used it in another way. Rows reach a partition by way of the tables above
+    /// it too: those are fenced with it.
+    pub(super) async fn fence_as(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
+        let view = self.view();
+        let Some(found) = view.catalog.table(table) else {
+            return self.fence_one(table, lock).await;
+        };
+
+        // Other partitions may be read.
+        let above = if lock.is_alone() { TableLock::Definition } else { lock };
+        for table in ancestors(&view.catalog, found).iter().rev() {
+            let lock = if table.oid == found.oid { lock } else { above };
+            self.fence_one(table.oid, lock).await?;
+        }
+        Ok(())
+    }
+
+    /// The same for all tables that hold the table's rows.
+    pub(super) async fn fence_all_below(&mut self, table: Oid) -> SqlResult<()> {
+        let mut tables = vec![table];
+        let mut at = 0;
+        while let Some(table) = tables.get(at).copied() {
+            at += 1;
+            self.fence(table).await?;
+            let view = self.view();
+            tables.extend(view.catalog.table(table).iter().flat_map(|found| &found.children));
+        }
+        Ok(())
+    }
+
+    async fn fence_one(&mut self, table: Oid, mut lock: TableLock) -> SqlResult<()> {
+        // The two strongest modes keep out more than writers, so another fence does not replace them.
+        let has_enough = match lock {
+            TableLock::Exclusive | TableLock::AccessExclusive => false,
+            _ => self.tx.fences.has(table),
+        };
+        if self.is_own(table) || has_enough || self.tx.fences.has_taken(table, lock) {
+            return Ok(());
+        }
+
+        // Who has written to the table keeps out others that want it to stay as it is.
+        if lock == TableLock::Share && self.tx.has_pinned(table, TableLock::RowExclusive) {
+            lock = TableLock::ShareRowExclusive;
+        }
+
+        self.tx.fences.claim(table, lock);
+        self.take_turn(table, lock).await?;
+
+        // It does not have to wait for itself.
+        if lock > TableLock::ShareUpdateExclusive {
+            self.tx.pins.release(table);
+        }
+        self.drain(table, lock).await?;
+
+        self.tx.fences.set_taken(table, lock);
+        // Rows that others have committed meanwhile are to be seen.
+        self.tx.txn.begin_statement(false);
+        Ok(())
+    }
+
+    /// Takes a fence as soon as no other session keeps it out.
+    async fn take_turn(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
+        let mut waiting = FenceWaiter::new(self.shared);
+        let (mut is_ahead, mut shown) = (false, None);
+        while let Some(other) = self.try_fence(table, lock, is_ahead).await? {
+            shown.get_or_insert_with(|| self.show_wait(table, lock));
+            if self.locked.contains(&table) {
+                // The other one goes on to lock the table too: run again, behind it.
+                return Err(catalog_changed());
+            }
+            let looked = waiting.look(self.tx, table, other).await;
+
+            // What a stronger lock waits for includes what keeps the others waiting.
+            let may_pass = waiting.is_in_cycle(&looked) && lock == TableLock::ShareUpdateExclusive;
+            is_ahead = may_pass && pass(self.shared, self.tx, table, lock);
+            if !(is_ahead || may_pass && waiting.tries_again().await) {
+                looked?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits for transactions that have used the table in a way that a fence does not allow.
+    async fn drain(&self, table: Oid, lock: TableLock) -> SqlResult<()> {
+        let engine = &self.shared.engine;
+        let to_sql = |error| errors::from_kv(error, &engine.catalog().current());
+        let now = engine.client().now().await.map_err(to_sql)?;
+
+        // A client that sees this wait may rely on its place in the queue. So the fence has to keep
+        // out later statements of this node first.
+        let loaded = engine.catalog().adopt(now, None).await;
+        loaded.map_err(|error| errors::from_catalog(error, &engine.catalog().current()))?;
+        let _shown = self.show_wait(table, lock);
+
+        let drain = async {
+            let announced = engine.catalog().announce(now, Some(Drain { table, lock })).await;
+            announced.map_err(|error| errors::from_catalog(error, &engine.catalog().current()))
+        };
+
+        // The transactions that are waited for may in turn wait for this one.
+        let begun = engine.clock().now();
+        let limit = lock_timeout(self.shared);
+        let mut drain = pin!(drain);
+        let mut cycles = 0;
+        loop {
+            let left = limit.map(|limit| limit.saturating_sub(engine.clock().now().since(begun)));
+            let pause = left.map_or(LOOK_AFTER, |left| left.min(LOOK_AFTER));
+            match select(drain.as_mut(), engine.clock().sleep(pause)).await {
+                Either::Left((drained, _)) => return drained,
+                Either::Right(_) if left == Some(pause) => return Err(timed_out()),
+                Either::Right(_) => {
+                    check_deadlock_again(engine, self.shared.session_id, &mut cycles).await?;
+                }
+            }
+        }
+    }
+
+    /// `pg_locks` and `pg_blocking_pids` show the wait until the answer is dropped.
+    fn show_wait(&self, table: Oid, lock: TableLock) -> Wait {
+        self.shared.transaction.wait_for(AwaitedLock::Table(table, lock))
+    }
+
+    /// Fences a table that no other session knows yet. It keeps out none of them, so there is nothing to
+    /// wait for.
+    pub(super) async fn fence_own(&mut self, table: Oid) -> SqlResult<()> {
+        let lock = TableLock::Definition;
+        if self.tx.fences.has(table) {
+            return Ok(());
+        }
+
+        self.tx.fences.claim(table, lock);
+        if self.try_fence(table, lock, false).await?.is_some() {
+            return Err(SqlError::internal("another session has locked a new table"));
+        }
+        self.tx.fences.set_taken(table, lock);
+        Ok(())
+    }
+
+    /// Takes a fence that no other session keeps out; answers the one that does. `is_ahead`: the others
+    /// only wait for the table.
+    async fn try_fence(
+        &self,
+        table: Oid,
+        lock: TableLock,
+        is_ahead: bool,
+    ) -> SqlResult<Option<FenceOwner>> {
+        let engine = &self.shared.engine;
+        let catalog = engine.catalog().current();
+        let to_sql = |error| errors::from_kv(error, &catalog);
+
+        // Other sessions have to see the fence long before this transaction commits.
+        let mut txn = engine.client().begin(Isolation::ReadCommitted, false);
+        let fence = Fence { owner: self.shared.fence_owner(), lock };
+        let taken = fence::take(&mut txn, table, fence, is_ahead).await;
+        if let Some(other) = taken.map_err(|e| errors::from_catalog(e, &catalog))? {
+            txn.rollback().await;
+            return Ok(Some(other));
+        }
+        let draw = engine.client().now().await.map_err(to_sql)?;
+        changes::note(&mut txn, &CatalogChanges::default(), &[table], draw);
+        if let Some(at) = txn.commit().await.map_err(to_sql)? {
+            let settled = engine.catalog().settle(draw, at).await;
+            settled.map_err(|error| errors::from_catalog(error, &catalog))?;
+        }
+        Ok(None)
+    }
+}
+
+// Waits of statements that need no fence of their own, and who goes first in a cycle.
+
+/// Waits until no other session keeps a lock on a table out.
+pub(crate) async fn wait(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    table: Oid,
+    lock: TableLock,
+) -> SqlResult<()> {
+    let mut waiting = FenceWaiter::new(shared);
+    let _shown = shared.transaction.wait_for(AwaitedLock::Table(table, lock));
+    let wanted = Fence { owner: shared.fence_owner(), lock };
+
+    // A transaction with a fence on the table has already waited for the others.
+    while !transaction.fences.has(table) {
+        let (catalog, held) = (shared.engine.catalog().current(), transaction.pins.locks_on(table));
+        let Some(owner) = catalog.in_the_way_of(table, wanted, &held) else { break };
+        let looked = waiting.look(transaction, table, owner).await;
+        let may_pass = waiting.is_in_cycle(&looked) && TableLock::WEAK.contains(&lock);
+        let is_ahead = may_pass && pass(shared, transaction, table, lock);
+        if !(is_ahead || may_pass && waiting.tries_again().await) {
+            looked?;
+        }
+    }
+    Ok(())
+}
+
+/// To wait for a table would be a deadlock. As in PostgreSQL, the transaction goes before sessions that
+/// have not got their locks on the table yet; false if one of them has.
+fn pass(shared: &SessionState, transaction: &mut Transaction, table: Oid, lock: TableLock) -> bool {
+    let catalog = shared.engine.catalog();
+    let (current, own) = (catalog.current(), shared.fence_owner());
+    let fences = current.fences().get(&table).into_iter().flatten();
+    let in_the_way = fences.filter(|fence| fence.owner != own && fence.lock.conflicts(lock));
+    let passed: Vec<TableLock> = in_the_way.map(|fence| fence.lock).collect();
+
+    // The others wait for locks that statements take. This one keeps out whatever any of those does.
+    let lock = if TableLock::WEAK.contains(&lock) { lock } else { TableLock::RowExclusive };
+    let pin = catalog.pin_ahead(table, lock, &passed);
+    let is_ahead = pin.is_some();
+    pin.into_iter().for_each(|pin| transaction.pins.push(pin));
+    is_ahead
+}
+
+// A session that waits for the fence of another one.
+
+/// Pause between looks at the fence of another session.
+const FENCE_POLL: Duration = Duration::from_millis(5);
+/// How often a session tries to go before others that seem to wait for it, [`FENCE_POLL`] apart.
+const TRIES_MAX: u32 = 100;
+
+/// A session that waits for a fence. Waits within the process are known to each other, so that a
+/// cycle of them does not last.
+struct FenceWaiter<'a> {
+    shared: &'a Arc<SessionState>,
+    /// When the fence's owner is looked after next, and whether the wait is part of a cycle.
+    next_check: MonoTime,
+    /// How often the wait was found to be part of a cycle, without a break.
+    cycles: u32,
+    waits_for: Option<FenceOwner>,
+    until: Option<MonoTime>,
+    /// How often the session has tried in vain to go before others.
+    tries: u32,
+}
+
+impl<'a> FenceWaiter<'a> {
+    fn new(shared: &'a Arc<SessionState>) -> FenceWaiter<'a> {
+        let until = lock_timeout(shared).map(|limit| shared.engine.clock().now() + limit);
+        let next_check = shared.engine.clock().now() + LOOK_AFTER;
+        FenceWaiter { shared, next_check, cycles: 0, waits_for: None, until, tries: 0 }
+    }
+
+    /// True if the session waits for itself by way of others, as far as the last look tells.
+    fn is_in_cycle(&self, looked: &SqlResult<()>) -> bool {
+        let is_deadlock = |error: &SqlError| error.code == sqlstate::T_R_DEADLOCK_DETECTED;
+        self.cycles > 0 || looked.as_ref().is_err_and(is_deadlock)
+    }
+
+    /// The others are known to wait a moment after they have taken their fences. Until then none can go before
+    /// them, so this pauses; false if it has lasted too long.
+    async fn tries_again(&mut self) -> bool {
+        self.tries += 1;
+        if self.tries > TRIES_MAX {
+            return false;
+        }
+        self.shared.engine.clock().sleep(FENCE_POLL).await;
+        true
+    }
+
+    /// Another session has the fence: pauses until the next look, unless that would be for ever. A
+    /// fence whose owner is gone is removed.
+    async fn look(
+        &mut self,
+        transaction: &Transaction,
+        table: Oid,
+        owner: FenceOwner,
+    ) -> SqlResult<()> {
+        let engine = &self.shared.engine;
+        // The owner of a fence waits for all transactions that have used the table in another way, then
+        // for its lock.
+        let catalog = engine.catalog().current();
+        let keeps_waiting = |pin: &Pin| {
+            let held = Fence { owner: self.shared.fence_owner(), lock: pin.lock() };
+            catalog.in_the_way(pin.table(), held) == Some(owner)
+        };
+        if transaction.pins.iter().any(keeps_waiting) || transaction.changes.has_changed(table) {
+            return Err(deadlock(&owner));
+        }
+
+        if self.waits_for != Some(owner) {
+            self.waits_for = Some(owner);
+
+            // That session already waits for this one, or for another that does.
+            if engine.fence_waits().begin(self.shared.fence_owner(), owner) {
+                return Err(deadlock(&owner));
+            }
+        }
+
+        if self.until.is_some_and(|until| engine.clock().now() >= until) {
+            return Err(timed_out());
+        }
+
+        if engine.clock().now() >= self.next_check {
+            self.next_check = engine.clock().now() + LOOK_AFTER;
+            if fence::is_abandoned(engine.catalog(), table, owner).await {
+                return release(engine, &[table], owner).await;
+            }
+            check_deadlock_again(engine, self.shared.session_id, &mut self.cycles).await?;
+        }
+
+        engine.clock().sleep(FENCE_POLL).await;
+        Ok(())
+    }
+}
+
+impl Drop for FenceWaiter<'_> {
+    fn drop(&mut self) {
+        self.shared.engine.fence_waits().end(self.shared.session_id);
+    }
+}
+
+fn lock_timeout(shared: &SessionState) -> Option<Duration> {
+    shared.guc.lock().derived().lock_timeout
+}
+
+fn timed_out() -> SqlError {
+    SqlError::new(sqlstate::LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout")
+}
+
+fn deadlock(owner: &FenceOwner) -> SqlError {
+    SqlError::new(sqlstate::T_R_DEADLOCK_DETECTED, "deadlock detected").with_detail(format!(
+        "A session of node {} changes the table and waits for this transaction.",
+        owner.node.0
+    ))
+}

@@ -1,0 +1,296 @@
+//! How transactions begin and end: for clients, and for procedures that end them in the middle.
+
+use crate::ddl;
+use crate::locks::advisory;
+use crate::locks::fence::Fences;
+use crate::portal::cursors;
+use crate::resolve::statement_context::StatementContext;
+use crate::routine::language::NestedReader;
+use crate::state::cancel::interruption;
+use crate::state::errors;
+use crate::state::notify::{self, Pending};
+use crate::state::session_state::{Modes, SessionState};
+use crate::transaction::id::{Outcome, TransactionId};
+use crate::transaction::misplaced::warning;
+use crate::transaction::referential::{self, ConstraintModes};
+use crate::transaction::{Transaction, begin};
+use base::{KvError, Timestamp};
+use catalog::{CatalogChanges, CatalogSnapshot, changes};
+use std::sync::Arc;
+use types::{SqlError, SqlResult, sqlstate};
+
+/// A transaction under the session's defaults. `started` is what `now()` gives in it.
+pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Transaction {
+    let mut guc = shared.guc.lock();
+    let (isolation, is_read_only) = (guc.derived().isolation, guc.derived().is_read_only);
+    let isolation_name = guc.derived().isolation_name;
+    let is_deferrable = guc.derived().is_deferrable;
+
+    // The transaction starts with the defaults, whatever SET TRANSACTION has said in the last one.
+    *shared.modes.lock() = Modes { isolation: isolation_name, is_read_only, is_deferrable };
+
+    // SET CONSTRAINTS holds for one transaction.
+    *shared.constraints.lock() = ConstraintModes::default();
+    shared.large_objects.lock().clear();
+    *shared.pending.lock() = Pending::default();
+    shared.orders.lock().clear();
+
+    let statement = guc.derived().types.statement_timestamp;
+    guc.set_times(started, statement);
+    let txn = begin(shared, &guc, isolation);
+    let transaction = Transaction::new(shared, txn, isolation, is_read_only, started);
+    *shared.transaction.id.lock() = transaction.id.clone();
+    transaction
+}
+
+/// What is left to do inside of the transaction. Whether it changes the catalog, and the time that
+/// `prepare` has drawn for that.
+async fn finish(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+) -> SqlResult<(bool, Option<Timestamp>)> {
+    run_deferred(shared, transaction).await?;
+
+    // Functions may have declared cursors WITH HOLD, which read their rows while the transaction is open.
+    if !cursors::to_hold(shared).is_empty() {
+        let mut reader = NestedReader { shared, transaction: &mut *transaction };
+        Box::pin(cursors::finish_held(&mut reader, shared)).await?;
+        run_deferred(shared, transaction).await?;
+    }
+
+    // What ON COMMIT says of temporary tables is done by this transaction, so it comes before the
+    // commit.
+    Box::pin(ddl::end_temporary(shared, transaction)).await?;
+
+    let has_ddl = !transaction.changes.is_empty() || !transaction.fences.is_empty();
+    let draw = prepare(shared, transaction, has_ddl).await?;
+    Ok((has_ddl, draw))
+}
+
+/// Runs what SET CONSTRAINTS DEFERRED has left for the end. Nothing has been promised yet: what it refuses fails the
+/// commit.
+async fn run_deferred(shared: &Arc<SessionState>, transaction: &mut Transaction) -> SqlResult<()> {
+    while !transaction.deferred.is_empty() {
+        // The checks look at the rows as they are now, not as they were when they were changed.
+        transaction.txn.begin_statement(false);
+        let deferred = std::mem::take(&mut transaction.deferred);
+        Box::pin(referential::check(shared, transaction, deferred)).await?;
+    }
+    Ok(())
+}
+
+/// Commits, then does what DDL has left to be done.
+pub(crate) async fn commit(
+    shared: &Arc<SessionState>,
+    mut transaction: Box<Transaction>,
+) -> SqlResult<()> {
+    let (has_ddl, draw) = match finish(shared, &mut transaction).await {
+        Ok(finished) => finished,
+        Err(error) => {
+            Box::pin(roll_back(shared, transaction)).await;
+            return Err(error);
+        }
+    };
+
+    let copied_keys = transaction.copied_keys.take();
+    let Transaction { mut txn, changes, pins, mut fences, has_garbage, is_read_only, id, .. } =
+        *transaction;
+    let id = id.lock().take();
+    if has_ddl {
+        // Fences go only once the tables certainly are as they were.
+        txn.require_outcome();
+    }
+    let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
+
+    let result = match txn.commit_unless(interruption(&token, &clock)).await {
+        Ok(at) => {
+            // A transaction that has written nothing has no time of its own.
+            let outcome = Outcome::Committed(at.unwrap_or_default());
+            id.into_iter().for_each(|id| id.end(outcome));
+            fences.forget_removed();
+            shared.guc.lock().commit();
+
+            // No fence has to wait for this transaction any more.
+            drop(pins);
+
+            let changed_at = at.filter(|_| has_ddl).map(|at| (draw, at));
+            tell_others(shared, changed_at, is_read_only).await;
+            release_fences(fences).await;
+            Ok(())
+        }
+        Err(error) => {
+            // If it was committed, this node must not go on with the old definitions.
+            if let Some(draw) = draw.filter(|_| error.is_ambiguous()) {
+                shared.engine.catalog().publish_later(draw);
+            }
+
+            // The release of the fences may have to wait, and others need not wait for the pins meanwhile.
+            drop(pins);
+            let changes = has_ddl.then_some(changes);
+            let line = copied_keys.and_then(|keys| keys.context(&error));
+            let error = Box::pin(after_failure(shared, error, id, fences, changes)).await;
+            Err(line.into_iter().fold(error, SqlError::with_context))
+        }
+    };
+
+    // The transaction's advisory locks go with its end, even if the commit has failed.
+    advisory::end_transaction(shared).await;
+    sweep(shared, has_garbage);
+    result
+}
+
+/// Undoes what the session keeps beside a transaction whose commit has failed; the error for the
+/// client.
+async fn after_failure(
+    shared: &Arc<SessionState>,
+    error: KvError,
+    id: Option<TransactionId>,
+    fences: Fences,
+    changes: Option<CatalogChanges>,
+) -> SqlError {
+    let outcome = match error.is_ambiguous() {
+        true => Outcome::Unknown,
+        false => Outcome::RolledBack,
+    };
+    id.into_iter().for_each(|id| id.end(outcome));
+    shared.guc.lock().rollback();
+    notify::after_rollback(shared);
+
+    // The error may name a table that only this transaction knew.
+    let mut catalog = shared.engine.catalog().current();
+    if let Some(changes) = changes {
+        catalog = changes.over(&catalog);
+    }
+
+    release_fences(fences).await;
+
+    commit_error(shared, error, catalog)
+}
+
+/// Others learn of NOTIFY and of changed definitions only after the commit. `changed_at`: its time, if there
+/// are any such definitions, and the draw under which they were noted.
+async fn tell_others(
+    shared: &Arc<SessionState>,
+    changed_at: Option<(Option<Timestamp>, Timestamp)>,
+    is_read_only: bool,
+) {
+    if !shared.pending.lock().is_empty() {
+        Box::pin(notify::after_commit(shared, is_read_only)).await;
+    }
+
+    let Some((draw, at)) = changed_at else { return };
+    if let Err(error) = Box::pin(ddl::publish(shared, draw, at)).await {
+        tracing::warn!(%error, "a committed change of the catalog could not be announced");
+
+        // After an error the client would do all of it again. PostgreSQL, too, only warns of a commit that no standby
+        // has confirmed.
+        let warning = warning(sqlstate::WARNING, "other nodes may not know yet what has changed")
+            .with_detail("The transaction is committed.");
+        shared.notice(warning);
+    }
+}
+
+/// The error of a COMMIT for the client.
+fn commit_error(
+    shared: &Arc<SessionState>,
+    error: KvError,
+    catalog: Arc<CatalogSnapshot>,
+) -> SqlError {
+    // A timeout and the end of the server cancel the commit as well, and have errors of their own.
+    let interrupted = shared.interrupted();
+    interrupted.filter(|_| error == KvError::Cancelled).unwrap_or_else(|| {
+        let view = StatementContext::new(shared.clone(), catalog, Vec::new());
+        errors::without_values(errors::from_write(error, &view), &view)
+    })
+}
+
+/// The last checks and writes before COMMIT. Answers the draw under which changes of the catalog are noted.
+async fn prepare(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    has_ddl: bool,
+) -> SqlResult<Option<Timestamp>> {
+    require_lease(shared, transaction, has_ddl)?;
+    let released = match has_ddl {
+        true => transaction.fences.release_with(&mut transaction.txn).await?,
+        false => Vec::new(),
+    };
+    // Others that notify wait from here on.
+    if !shared.pending.lock().is_empty() {
+        Box::pin(notify::before_commit(shared, transaction)).await?;
+    }
+
+    if transaction.changes.is_empty() && released.is_empty() {
+        return Ok(None);
+    }
+    let draw = shared.engine.client().now().await;
+    let draw = draw.map_err(|error| errors::from_kv(error, &shared.engine.catalog().current()))?;
+    changes::note(&mut transaction.txn, &transaction.changes, &released, draw);
+    Ok(Some(draw))
+}
+
+/// Makes the commit depend on the node's lease, if the transaction has a right that others take from a node
+/// without one: pins, fences, advisory locks.
+fn require_lease(
+    shared: &SessionState,
+    transaction: &mut Transaction,
+    has_ddl: bool,
+) -> SqlResult<()> {
+    let catalog = shared.engine.catalog();
+    let epoch = catalog.lease_epoch();
+    let advisory = shared.transaction.advisory.lock().epoch();
+    let rights = [transaction.pins.write_epoch(), transaction.fences.epoch(), advisory];
+
+    // This also holds of a transaction that writes nothing: what it has read was not under its locks.
+    if rights.iter().flatten().any(|made_in| *made_in != epoch) {
+        return Err(errors::from_kv(KvError::LeaseRevoked, &catalog.current()));
+    }
+
+    // The deadline tells when a change of unknown outcome can be announced.
+    if has_ddl || rights.iter().any(Option::is_some) {
+        transaction.txn.require_lease(epoch);
+    }
+    Ok(())
+}
+
+/// Rolls a transaction back and gives up what it holds.
+pub(crate) async fn roll_back(shared: &Arc<SessionState>, transaction: Box<Transaction>) {
+    let Transaction { txn, pins, fences, has_garbage, id, .. } = *transaction;
+    txn.rollback().await;
+    drop(id.lock().take());
+    drop(pins);
+    shared.guc.lock().rollback();
+    notify::after_rollback(shared);
+    release_fences(fences).await;
+    advisory::end_transaction(shared).await;
+    sweep(shared, has_garbage);
+}
+
+/// Keys may have been left to be deleted.
+fn sweep(shared: &SessionState, has_garbage: bool) {
+    if has_garbage {
+        shared.engine.catalog().sweeper().wake();
+    }
+}
+
+async fn release_fences(mut fences: Fences) {
+    if let Err(error) = fences.release().await {
+        // Tried once more in the background, when they are dropped.
+        tracing::warn!(%error, "fences could not be released");
+    }
+}
+
+/// Commits if there is memory for it. A commit that has begun cannot be told to stop.
+pub(crate) async fn commit_within_budget(
+    shared: &Arc<SessionState>,
+    transaction: Box<Transaction>,
+) -> SqlResult<()> {
+    let _reserved = match types::memory::reserve(transaction.txn.commit_bytes()) {
+        Ok(reserved) => reserved,
+        Err(refusal) => {
+            Box::pin(roll_back(shared, transaction)).await;
+            return Err(refusal.into());
+        }
+    };
+    commit(shared, transaction).await
+}

@@ -1,0 +1,83 @@
+//! Queries that the server itself runs inside a session's transaction.
+
+use super::query;
+use crate::common::values::first_value;
+use crate::prepare::planning::plan_single;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use std::sync::Arc;
+use types::{Datum, Settings, SqlResult, SqlType};
+
+/// Runs a statement in the transaction and keeps its rows.
+pub(crate) async fn query(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    view: &Arc<StatementContext>,
+    sql: &str,
+) -> SqlResult<Vec<Vec<Datum>>> {
+    let mut out = Vec::new();
+    each_row(shared, transaction, view, sql, &mut |row| out.push(row)).await?;
+    Ok(out)
+}
+
+/// Runs a statement in the transaction and hands out its rows one by one.
+pub(crate) async fn each_row(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    view: &Arc<StatementContext>,
+    sql: &str,
+    take: &mut (dyn FnMut(Vec<Datum>) + Send),
+) -> SqlResult<()> {
+    let statement = grammar::parse_statement(sql)?;
+    let settings = internal_settings(shared);
+    let planned = Arc::new(plan_single(view, &statement, sql, &[], &settings)?);
+
+    // The server asks for itself, whatever the role may do.
+    let mut run = planned.start_unchecked(Arc::new([]), settings);
+    while let Some(rows) = query::next_rows(shared, transaction, &mut run).await? {
+        rows.into_iter().for_each(&mut *take);
+    }
+
+    // Inserts are buffered, so a duplicate key is found only here.
+    if planned.is_write() {
+        let checked = transaction.txn.check_inserts().await;
+        checked.map_err(|error| errors::from_kv(error, &view.catalog))?;
+    }
+    Ok(())
+}
+
+/// What an expression without columns, such as a default, is in a column of this type.
+pub(crate) async fn value_in_column(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    view: &Arc<StatementContext>,
+    expression: &str,
+    ty: SqlType,
+) -> SqlResult<Datum> {
+    // A cast that is written out would cut what is too long for the column, or for a field of it.
+    let plain = types::plain_type(ty);
+    let has_length = plain.typmod >= 0 || types::fields_of(plain.oid).is_some();
+    let sql = match has_length {
+        true => format!("SELECT ({expression})"),
+        false => format!("SELECT ({expression})::{}", types::format_type(ty.oid, ty.typmod)),
+    };
+    let rows = query(shared, transaction, view, &sql).await?;
+    let value = first_value(rows);
+    if !has_length {
+        return Ok(value);
+    }
+
+    let settings = internal_settings(shared);
+    let statement = grammar::parse_statement(&sql)?;
+    let planned = plan_single(view, &statement, &sql, &[], &settings)?;
+    let from = planned.plan.output.first().map_or(SqlType::TEXT, |column| column.ty);
+    types::cast::cast(value, from, ty, false, &settings)
+}
+
+/// The settings under which the server's own statements are read.
+fn internal_settings(shared: &SessionState) -> Settings {
+    // Such statements are made of texts that the catalog keeps.
+    Settings { reads_former_labels: true, ..shared.settings() }
+}

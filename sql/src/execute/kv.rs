@@ -1,0 +1,115 @@
+//! A session's transaction as the executor sees it. Functions that a plan calls find the whole of it
+//! again: they run statements of their own.
+
+use crate::transaction::Transaction;
+use base::api::lock::{LockStrength, LockWait};
+use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
+use bytes::Bytes;
+use executor::Kv;
+use std::any::Any;
+use txn::{TxnLocked, TxnScan, TxnScanPage};
+
+impl Transaction {
+    /// The session's transaction, if that is what a query reads through.
+    pub(crate) fn behind(txn: &mut dyn Kv) -> Option<&mut Transaction> {
+        txn.as_any()?.downcast_mut()
+    }
+}
+
+impl Kv for Transaction {
+    fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>> {
+        Kv::get(&mut self.txn, keys)
+    }
+
+    fn scan(&mut self, request: TxnScan) -> BoxFuture<'_, KvResult<TxnScanPage>> {
+        Kv::scan(&mut self.txn, request)
+    }
+
+    fn probe(&mut self, spans: Vec<Span>) -> BoxFuture<'_, KvResult<Vec<(Key, Bytes)>>> {
+        Kv::probe(&mut self.txn, spans)
+    }
+
+    fn lock(
+        &mut self,
+        keys: Vec<Key>,
+        strength: LockStrength,
+        wait: LockWait,
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        Kv::lock(&mut self.txn, keys, strength, wait)
+    }
+
+    fn lock_free(
+        &mut self,
+        keys: Vec<Key>,
+        taken: Option<LockStrength>,
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        Kv::lock_free(&mut self.txn, keys, taken)
+    }
+
+    fn hold(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<()>> {
+        Kv::hold(&mut self.txn, keys)
+    }
+
+    fn read_newest(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Kv::read_newest(&mut self.txn)
+    }
+
+    fn lock_as_seen(&mut self, on: bool) {
+        Kv::lock_as_seen(&mut self.txn, on);
+    }
+
+    fn read_snapshot(&mut self) {
+        Kv::read_snapshot(&mut self.txn);
+    }
+
+    fn hide_writes(&mut self, on: bool) {
+        Kv::hide_writes(&mut self.txn, on);
+    }
+
+    fn is_hidden(&self, key: &Key) -> bool {
+        Kv::is_hidden(&self.txn, key)
+    }
+
+    fn is_changed_by_function(&self, key: &Key) -> bool {
+        Kv::is_changed_by_function(&self.txn, key)
+    }
+
+    fn put(&mut self, key: Key, value: Bytes) {
+        Kv::put(&mut self.txn, key, value);
+    }
+
+    fn delete(&mut self, key: Key) {
+        Kv::delete(&mut self.txn, key);
+    }
+
+    fn insert(&mut self, key: Key, value: Bytes) {
+        if let Some(keys) = &mut self.copied_keys {
+            keys.note(&key);
+        }
+        Kv::insert(&mut self.txn, key, value);
+    }
+
+    fn insert_numbered(&mut self, key: Key, value: Bytes) {
+        Kv::insert_numbered(&mut self.txn, key, value);
+    }
+
+    fn put_unconditional(&mut self, key: Key, value: Bytes) {
+        Kv::put_unconditional(&mut self.txn, key, value);
+    }
+
+    fn delete_unconditional(&mut self, key: Key) {
+        Kv::delete_unconditional(&mut self.txn, key);
+    }
+
+    fn buffered_bytes(&self) -> usize {
+        self.txn.buffered_bytes()
+    }
+
+    fn touched(&self) -> Vec<(RangeId, NodeId)> {
+        Kv::touched(&self.txn)
+    }
+
+    fn as_any(&mut self) -> Option<&mut (dyn Any + Send)> {
+        Some(self)
+    }
+}

@@ -1,0 +1,11 @@
+//! Runs plans and commands in a transaction: retries after conflicts, savepoints, the work of a commit.
+
+pub(crate) mod domain_condition;
+pub(crate) mod ending;
+pub(crate) mod internal;
+pub(crate) mod job;
+mod kv;
+pub(crate) mod pins;
+pub(crate) mod query;
+pub(crate) mod retry;
+mod savepoints;

@@ -1,0 +1,191 @@
+//! Before a plan runs: its tables are pinned in the catalog, and what it writes is checked.
+
+use crate::ddl::fence;
+use crate::prepare::planning::CachedPlan;
+use crate::state::errors::{self, catalog_changed};
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use crate::transaction::misplaced::read_only;
+use base::Timestamp;
+use base::api::lock::LockStrength;
+use base::zoo::Bug;
+use catalog::{CatalogChanges, CatalogSnapshot, Fence, Oid, Table, TableLock};
+pub(crate) use executor::transaction_too_large as too_large;
+use std::sync::Arc;
+use types::{SqlError, SqlResult, sqlstate};
+
+/// The first statement fixes the snapshot of a transaction that has one for all. Writing statements
+/// need a transaction that may write. All of them pin the tables that they use.
+pub(crate) async fn prepare_write(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    planned: &CachedPlan,
+) -> SqlResult<()> {
+    let fixed = transaction.txn.fix_snapshot().await;
+    fixed.map_err(|error| errors::from_kv(error, &planned.view.catalog))?;
+    if transaction.is_read_only {
+        check_read_only(shared, planned)?;
+    }
+
+    // Until the transaction ends, no other session may change the definition of these tables.
+    for (table, lock) in &planned.read {
+        pin_to_read(shared, transaction, *table, *lock).await?;
+    }
+
+    // A leader would pick the time of its last write. In abandoned storage that lies before the DDL, and
+    // `check_storage` would pass rows that were out of date when the statement began.
+    let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
+    let may_pick = !planned.read.is_empty() && transaction.txn.snapshot_ts().is_none();
+    if may_pick && !catalog.is_undisturbed(known) {
+        transaction.txn.snapshot().await.map_err(|error| errors::from_kv(error, known))?;
+    }
+
+    if !planned.is_write() {
+        return Ok(());
+    }
+
+    for table in &planned.written {
+        refuse_materialized(planned, *table)?;
+        pin_table(shared, transaction, &planned.view.catalog, *table).await?;
+    }
+    Ok(())
+}
+
+/// After a plan has read at a snapshot that was drawn for it: fails if DDL had abandoned its tables or indexes
+/// by then.
+pub(crate) async fn check_storage(
+    shared: &SessionState,
+    changes: &CatalogChanges,
+    planned: &CachedPlan,
+    snapshot: Option<Timestamp>,
+) -> SqlResult<()> {
+    let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
+    let Some(at) = snapshot.filter(|_| !catalog.is_undisturbed(known)) else { return Ok(()) };
+
+    // No other session can change a table that this one has made or changed.
+    let is_own = |oid: Oid| changes.has_created(oid) || changes.has_changed(oid);
+    let read = planned.read.iter().filter(|(oid, _)| !is_own(*oid));
+    let tables: Vec<&Table> =
+        read.filter_map(|(oid, _)| known.table(*oid).map(Arc::as_ref)).collect();
+    if tables.is_empty() || Bug::StalePlanReads.is_planted() {
+        return Ok(());
+    }
+
+    match Box::pin(catalog.has_abandoned(&tables, at)).await {
+        Ok(false) => Ok(()),
+        Ok(true) => Err(catalog_changed()),
+        Err(error) => Err(errors::from_catalog(error, known)),
+    }
+}
+
+/// Fails if a read-only transaction may not run the plan. As in PostgreSQL, it may write to temporary
+/// tables and lock their rows.
+pub(crate) fn check_read_only(shared: &SessionState, planned: &CachedPlan) -> SqlResult<()> {
+    let catalog = &planned.view.catalog;
+    let is_own = |table: &Oid| {
+        catalog.table(*table).is_some_and(|table| is_own_temporary(shared, catalog, table))
+    };
+    if !planned.written.iter().all(is_own) {
+        return Err(read_only(planned.command_name()));
+    }
+
+    let command = match planned.locked.iter().find(|(table, _)| !is_own(table)) {
+        None => return Ok(()),
+        Some((_, LockStrength::KeyShared)) => "SELECT FOR KEY SHARE",
+        Some((_, LockStrength::Shared)) => "SELECT FOR SHARE",
+        Some((_, LockStrength::NoKeyExclusive)) => "SELECT FOR NO KEY UPDATE",
+        Some((_, LockStrength::Exclusive)) => "SELECT FOR UPDATE",
+    };
+    Err(read_only(command))
+}
+
+/// True for a temporary table of the session.
+pub(crate) fn is_own_temporary(
+    shared: &SessionState,
+    catalog: &CatalogSnapshot,
+    table: &Table,
+) -> bool {
+    let own = catalog.schema_named(shared.database, &shared.temp_schema_name());
+    own.is_some_and(|own| own.oid == table.schema)
+}
+
+/// Only REFRESH changes the rows of a materialised view.
+fn refuse_materialized(planned: &CachedPlan, table: Oid) -> SqlResult<()> {
+    match planned.view.catalog.table(table) {
+        Some(table) if table.materialized.is_some() => {
+            let message = format!("cannot change materialized view \"{}\"", table.name);
+            Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// What a transaction writes stays in memory until its end, which must not be that of the process.
+pub(crate) fn check_size(shared: &SessionState, transaction: &Transaction) -> SqlResult<()> {
+    let bytes = transaction.txn.buffered_bytes();
+    if bytes == 0 || bytes <= shared.guc.lock().derived().transaction_bytes_max {
+        return Ok(());
+    }
+    Err(too_large(bytes))
+}
+
+/// A transaction is about to write to a table under this catalog.
+pub(crate) async fn pin_table(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    snapshot: &CatalogSnapshot,
+    table: Oid,
+) -> SqlResult<()> {
+    transaction.written.insert(table);
+    let is_own = transaction.changes.has_created(table);
+    let lock = TableLock::RowExclusive;
+
+    // Other sessions cannot change a table that this one has made or locked.
+    if is_own || transaction.fences.has(table) || transaction.has_pinned(table, lock) {
+        return Ok(());
+    }
+    let catalog = shared.engine.catalog();
+
+    // The owner of the fence may change the table, so the statement needs a new plan.
+    let wanted = Fence { owner: shared.fence_owner(), lock };
+    let held = transaction.pins.locks_on(table);
+    if snapshot.in_the_way_of(table, wanted, &held).is_some() {
+        Box::pin(fence::wait(shared, transaction, table, lock)).await?;
+        return Err(catalog_changed());
+    }
+
+    // There is no pin if the catalog has changed since the statement was planned.
+    let pin = catalog.pin(table, snapshot.base_id());
+    transaction.pins.push(pin.ok_or_else(catalog_changed)?);
+    Ok(())
+}
+
+/// A transaction is about to read a table. Its definition may change meanwhile, but no other session
+/// locks the table against readers before the transaction has ended.
+pub(crate) async fn pin_to_read(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    table: Oid,
+    lock: TableLock,
+) -> SqlResult<()> {
+    let is_own = transaction.changes.has_created(table);
+
+    // No other session can lock a table that this one has made or locked.
+    if is_own || transaction.fences.has(table) || transaction.has_pinned(table, lock) {
+        return Ok(());
+    }
+
+    let wanted = Fence { owner: shared.fence_owner(), lock };
+    let held = transaction.pins.locks_on(table);
+    match shared.engine.catalog().pin_to_read(table, wanted, &held) {
+        Ok(pin) => {
+            transaction.pins.push(pin);
+            Ok(())
+        }
+        // The table may be another one by then.
+        Err(_) => {
+            Box::pin(fence::wait(shared, transaction, table, lock)).await?;
+            Err(catalog_changed())
+        }
+    }
+}

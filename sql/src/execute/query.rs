@@ -1,0 +1,177 @@
+//! Running a plan and sending its rows.
+
+use super::job::{Output, Reading};
+use super::pins::{self, check_size, prepare_write};
+use crate::common::sink::RowSink;
+use crate::prepare::planning::{CachedPlan, Run, field_of};
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use base::KvError;
+use executor::{Deferred, ExecError};
+use std::collections::VecDeque;
+use std::sync::Arc;
+use types::{Datum, SqlError, SqlResult, sqlstate};
+
+/// Runs a plan to its end; the command tag.
+pub(crate) async fn run_plan<S: RowSink>(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    mut run: Run,
+    output: Output<'_>,
+    is_alone: bool,
+    sink: &mut S,
+) -> SqlResult<String> {
+    let had_snapshot = transaction.txn.snapshot_ts().is_some();
+    prepare_write(shared, transaction, &run.planned).await?;
+    let has_rows = run.planned.fields.is_some();
+
+    if let Some(fields) = &run.planned.fields {
+        sink.begin_rows(fields, output.formats, &run.settings, output.announce);
+    }
+    loop {
+        let batch = match run.execution.next_batch(transaction).await {
+            Ok(batch) => batch,
+            Err(error) => return Err(Box::pin(first_error(error, transaction, &run.planned)).await),
+        };
+
+        // A transaction that writes too much fails here, before it has used up the memory.
+        check_size(shared, transaction)?;
+        let Some(batch) = batch else { break };
+        if has_rows {
+            for i in 0..batch.rows {
+                sink.row_of(&batch, i)?;
+                // A few rows may be large.
+                sink.ready().await?;
+            }
+            run.rows_sent += batch.rows as u64;
+        }
+    }
+
+    let drawn = transaction.txn.snapshot_ts().filter(|_| !had_snapshot);
+    pins::check_storage(shared, &transaction.changes, &run.planned, drawn).await?;
+
+    // Deferred constraints are checked at the end of the transaction.
+    put_off(shared, transaction, run.execution.take_deferred())?;
+    run.note_changes(shared);
+
+    // As in PostgreSQL only the simple protocol has a place for the rows of rules.
+    if output.announce && !has_rows {
+        tell(&mut run, sink).await?;
+    }
+
+    // A COMMIT that follows at once checks the keys itself.
+    if !is_alone && run.planned.is_write() {
+        let checked = transaction.txn.check_inserts().await;
+        checked.map_err(|error| exec_error(ExecError::Kv(error), &run.planned))?;
+    }
+    Ok(run.tag())
+}
+
+/// The error of a statement. References are checked after unique keys, which is when a row is written: a row
+/// that breaks both is told of the key.
+async fn first_error(
+    error: ExecError,
+    transaction: &mut Transaction,
+    planned: &CachedPlan,
+) -> SqlError {
+    let error = exec_error(error, planned);
+    if error.code != sqlstate::FOREIGN_KEY_VIOLATION || !planned.is_write() {
+        return error;
+    }
+    match transaction.txn.check_inserts().await {
+        Err(exists @ KvError::KeyExists { .. }) => exec_error(ExecError::Kv(exists), planned),
+        _ => error,
+    }
+}
+
+/// Keeps what waits for the end of the transaction. There the session's own role counts, so functions that run for
+/// another one may leave nothing behind.
+fn put_off(
+    shared: &SessionState,
+    transaction: &mut Transaction,
+    deferred: Deferred,
+) -> SqlResult<()> {
+    if !deferred.is_empty() && shared.identity().is_restricted {
+        let message = "cannot fire deferred trigger within security-restricted operation";
+        return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
+    }
+    transaction.deferred.append(deferred);
+    Ok(())
+}
+
+/// Sends the rows of queries that rules have added to a statement.
+async fn tell<S: RowSink>(run: &mut Run, sink: &mut S) -> SqlResult<()> {
+    for told in run.execution.take_rule_results() {
+        let fields = told.columns.iter().map(field_of).collect();
+        sink.begin_rows(&fields, &[], &run.settings, true);
+        for batch in &told.rows {
+            for row in 0..batch.rows {
+                sink.row_of(batch, row)?;
+                sink.ready().await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The next rows of a plan that is run piece by piece; `None` at the end, when the keys of inserted
+/// rows are checked.
+pub(crate) async fn next_rows(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    run: &mut Run,
+) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
+    let rows = next_rows_unchecked(shared, transaction, run).await?;
+    if rows.is_none() && run.planned.is_write() {
+        let checked = transaction.txn.check_inserts().await;
+        checked.map_err(|error| exec_error(ExecError::Kv(error), &run.planned))?;
+    }
+    Ok(rows)
+}
+
+/// The same for callers that check the keys of many runs together.
+pub(crate) async fn next_rows_unchecked(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    run: &mut Run,
+) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
+    // Before its first rows the statement pins its tables.
+    if run.rows_sent == 0 {
+        prepare_write(shared, transaction, &run.planned).await?;
+    }
+    let batch = match run.execution.next_batch(transaction).await {
+        Ok(batch) => batch,
+        Err(error) => return Err(Box::pin(first_error(error, transaction, &run.planned)).await),
+    };
+    check_size(shared, transaction)?;
+
+    match batch {
+        Some(batch) => Ok(Some(run.hand_out(&batch))),
+        None if run.planned.is_write() => {
+            // COMMIT, or SET CONSTRAINTS, looks at the deferred checks of the rows.
+            put_off(shared, transaction, run.execution.take_deferred())?;
+            run.note_changes(shared);
+            Ok(None)
+        }
+        None => Ok(None),
+    }
+}
+
+/// The next rows of a plan that is read piece by piece; `None` at the end.
+pub(crate) async fn read_on(reading: &mut Reading) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
+    let Reading { run, reader } = reading;
+    let batch = run.execution.next_batch(reader).await;
+    let batch = batch.map_err(|error| exec_error(error, &run.planned))?;
+    Ok(batch.map(|batch| run.hand_out(&batch)))
+}
+
+/// An error of the executor as the client sees it.
+pub(crate) fn exec_error(error: ExecError, planned: &CachedPlan) -> SqlError {
+    let error = match error {
+        ExecError::Sql(error) => error,
+        ExecError::Kv(error) => errors::from_write(error, &planned.view),
+        ExecError::Restart => errors::concurrent_update(),
+    };
+    errors::without_values(error, &planned.view)
+}

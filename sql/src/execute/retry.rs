@@ -1,0 +1,156 @@
+//! A job in an open transaction runs again after conflicts, as far as that is allowed.
+
+use super::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, work};
+use crate::common::sink::RowSink;
+use crate::state::cancel::run_statement;
+use crate::state::errors::{self, is_catalog_changed};
+use crate::state::notify::Pending;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use base::KvResult;
+use catalog::CatalogChanges;
+use std::pin::pin;
+use std::sync::Arc;
+use txn::{Isolation, SavepointId, Txn};
+use types::{SqlError, SqlResult};
+
+/// What a rollback in the store does not undo, as it was before a statement.
+struct RetryPoint {
+    changes: CatalogChanges,
+    deferred: usize,
+    pending: Pending,
+    notices: usize,
+}
+
+impl RetryPoint {
+    fn of(shared: &SessionState, transaction: &Transaction) -> RetryPoint {
+        RetryPoint {
+            changes: transaction.changes.clone(),
+            deferred: transaction.deferred.len(),
+            pending: shared.pending.lock().clone(),
+            notices: shared.notices.lock().len(),
+        }
+    }
+
+    /// Undoes an attempt to run the statement, which has ended with this error. Answers whether the next one begins
+    /// with its locks.
+    async fn restore(
+        &self,
+        shared: &SessionState,
+        transaction: &mut Transaction,
+        savepoint: SavepointId,
+        error: &SqlError,
+    ) -> SqlResult<bool> {
+        let undone = undo_attempt(&mut transaction.txn, savepoint, error).await;
+        let keeps_locks =
+            undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
+
+        // The store has forgotten the attempt, and so must everything else.
+        transaction.changes = self.changes.clone();
+        transaction.deferred.truncate(self.deferred);
+        *shared.pending.lock() = self.pending.clone();
+        transaction.changed();
+        shared.notices.lock().truncate(self.notices);
+        Ok(keeps_locks)
+    }
+}
+
+/// Undoes in the store what a statement has done since a savepoint, as it runs again after this error. Answers whether
+/// it keeps its locks.
+pub(crate) async fn undo_attempt(
+    txn: &mut Txn,
+    savepoint: SavepointId,
+    error: &SqlError,
+) -> KvResult<bool> {
+    if is_catalog_changed(error) || errors::is_deadlock(error) {
+        txn.rollback_to(savepoint).await?;
+        return Ok(false);
+    }
+
+    // Others may change the rows all the time. The next attempt finds those unchanged whose locks it keeps.
+    txn.undo_writes(savepoint)?;
+    Ok(true)
+}
+
+/// True for failures that another attempt under READ COMMITTED may avoid. `has_kept`: this one began with the locks of
+/// an earlier one. It may need other rows than that, and others may wait for what it has no use for: then it has to
+/// begin without them.
+pub(crate) fn may_pass(error: &SqlError, has_kept: bool) -> bool {
+    errors::is_retryable(error) || has_kept && errors::is_deadlock(error)
+}
+
+/// Only READ COMMITTED lets a statement run again with a newer snapshot. With the same snapshot it
+/// runs again when just its plan was too old. `is_alone`: then it begins another transaction, without
+/// what it has used under the old catalog. `has_kept`: see [`may_pass`].
+fn can_repeat(
+    error: &SqlError,
+    transaction: &Transaction,
+    is_alone: bool,
+    has_kept: bool,
+    attempt: u32,
+) -> bool {
+    let is_passing = match transaction.isolation {
+        _ if is_catalog_changed(error) => !is_alone,
+        Isolation::ReadCommitted => may_pass(error, has_kept),
+        _ => false,
+    };
+
+    // What a procedure has committed cannot be done again.
+    is_passing && transaction.endings == 0 && attempt < ATTEMPTS_MAX
+}
+
+/// Runs a job in an open transaction, again after conflicts as far as that is allowed. `attempt` counts how often
+/// the statement has been begun.
+pub(crate) async fn run_with_retries<S: RowSink>(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    job: &mut Job<'_>,
+    attempt: &mut u32,
+    sink: &mut S,
+) -> SqlResult<JobResult> {
+    let clock = shared.engine.clock().clone();
+    let mark = sink.mark();
+
+    // A statement that was interrupted may have left these as they were.
+    transaction.calls.clear();
+    transaction.guards = 0;
+
+    let savepoint = (!matches!(job, Job::Part { .. })).then(|| transaction.txn.savepoint());
+    let before = RetryPoint::of(shared, transaction);
+    let is_alone = transaction.can_end;
+    let (mut backoff, mut has_kept) = (BACKOFF_MIN, false);
+
+    loop {
+        // A part reads on with the snapshot of its query.
+        if !matches!(job, Job::Part { .. }) {
+            transaction.txn.begin_statement(false);
+        }
+        let result = {
+            let work = pin!(work(shared, transaction, job, false, sink));
+            run_statement(shared, work).await
+        };
+
+        // A query that was interrupted may have left its reader in the transaction's place.
+        drop(transaction.read_itself());
+
+        match (result, savepoint) {
+            (Ok(done), savepoint) => {
+                savepoint.into_iter().for_each(|savepoint| transaction.txn.release(savepoint));
+                return Ok(done);
+            }
+            (Err(error), Some(savepoint))
+                if can_repeat(&error, transaction, is_alone, has_kept, *attempt)
+                    && sink.rewind(mark) =>
+            {
+                has_kept = before.restore(shared, transaction, savepoint, &error).await?;
+
+                // The conflict may have been with a change of the catalog.
+                job.plan_again();
+                clock.sleep(backoff).await;
+                backoff = (backoff * 2).min(BACKOFF_MAX);
+                *attempt += 1;
+            }
+            (Err(error), _) => return Err(error),
+        }
+    }
+}

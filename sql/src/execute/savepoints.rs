@@ -1,0 +1,63 @@
+//! Places in a transaction to go back to: SAVEPOINT, and blocks of code that handle errors.
+
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use crate::transaction::{Savepoint, Transaction};
+use std::sync::Arc;
+use types::SqlResult;
+
+impl Savepoint {
+    /// Marks the place where a transaction is. `portal`: the session's newest one.
+    pub(crate) fn set(
+        shared: &SessionState,
+        transaction: &mut Transaction,
+        name: String,
+        portal: u64,
+    ) -> Savepoint {
+        // The store returns to `id` by itself. All other state is kept here.
+        Savepoint {
+            name,
+            id: transaction.txn.savepoint(),
+            changes: transaction.changes.clone(),
+            new_storages: transaction.new_storages.len(),
+            guc: shared.guc.lock().mark(),
+            constraints: shared.constraints.lock().clone(),
+            deferred: transaction.deferred.clone(),
+            used: transaction.pins.tables().chain(transaction.fences.tables()).collect(),
+            pending: shared.pending.lock().clone(),
+            modes: *shared.modes.lock(),
+            portal,
+        }
+    }
+
+    /// Undoes what the transaction has done since. The savepoint stays.
+    pub(crate) async fn restore(
+        &self,
+        shared: &Arc<SessionState>,
+        transaction: &mut Transaction,
+    ) -> SqlResult<()> {
+        let undone = transaction.txn.rollback_to(self.id).await;
+        undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
+        transaction.changes = self.changes.clone();
+        transaction.deferred = self.deferred.clone();
+        *shared.constraints.lock() = self.constraints.clone();
+        *shared.pending.lock() = self.pending.clone();
+        shared.guc.lock().rollback_to(&self.guc);
+        self.restore_modes(shared, transaction);
+        transaction.changed();
+        self.unlock_tables(transaction).await
+    }
+
+    /// Gives back the locks of tables that the transaction has used only since then: no other one has to
+    /// wait for them any more.
+    pub(crate) async fn unlock_tables(&self, transaction: &mut Transaction) -> SqlResult<()> {
+        transaction.pins.retain(&self.used);
+        transaction.fences.retain(&self.used).await
+    }
+
+    /// What SET TRANSACTION says behind a savepoint holds until it is released or returned to.
+    pub(crate) fn restore_modes(&self, shared: &SessionState, transaction: &mut Transaction) {
+        transaction.is_read_only = self.modes.is_read_only;
+        *shared.modes.lock() = self.modes;
+    }
+}

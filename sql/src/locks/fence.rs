@@ -1,0 +1,255 @@
+//! The fences ([`catalog::fence`]) that a transaction holds, their release, and who waits for whose.
+
+use crate::state::engine::Engine;
+use crate::state::errors::{self, catalog_changed};
+use crate::state::session_state::SessionState;
+use base::meta_api::LeaseEpoch;
+use base::zoo::Bug;
+use catalog::{CatalogChanges, Claim, FenceOwner, Oid, TableLock, changes, fence};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use txn::{Isolation, Txn};
+use types::{SqlError, SqlResult, sqlstate};
+
+/// The fences of one transaction. They go with its commit, and not before: savepoints do not undo
+/// them. Whatever else ends the transaction releases them, in the background if need be.
+pub(crate) struct Fences {
+    shared: Arc<SessionState>,
+    /// False as long as it may or may not be taken yet.
+    held: BTreeMap<(Oid, TableLock), bool>,
+    /// One for each table of `held`.
+    claims: BTreeMap<Oid, Claim>,
+}
+
+impl Fences {
+    pub(crate) fn new(shared: Arc<SessionState>) -> Fences {
+        Fences { shared, held: BTreeMap::new(), claims: BTreeMap::new() }
+    }
+
+    /// Notes a fence before it is taken, so that it is released whatever happens.
+    pub(crate) fn claim(&mut self, table: Oid, lock: TableLock) {
+        let (catalog, owner) = (self.shared.engine.catalog(), self.shared.fence_owner());
+        self.claims.entry(table).or_insert_with(|| fence::claim(catalog, table, owner));
+        self.held.insert((table, lock), false);
+    }
+
+    /// The fence stands, and keeps others out.
+    pub(crate) fn set_taken(&mut self, table: Oid, lock: TableLock) {
+        self.held.insert((table, lock), true);
+    }
+
+    /// The epoch of the lease in which the first one was claimed.
+    pub(crate) fn epoch(&self) -> Option<LeaseEpoch> {
+        self.claims.values().map(Claim::epoch).min().filter(|_| !Bug::FenceNotChecked.is_planted())
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.held.is_empty()
+    }
+
+    /// True when no other session writes to the table, or has a lock of this kind on it.
+    pub(crate) fn has(&self, table: Oid) -> bool {
+        let of_table = (table, TableLock::AccessShare)..=(table, TableLock::Definition);
+        self.held.range(of_table).any(|((_, lock), is_taken)| *is_taken && lock.is_alone())
+    }
+
+    pub(crate) fn has_taken(&self, table: Oid, lock: TableLock) -> bool {
+        self.held.get(&(table, lock)) == Some(&true)
+    }
+
+    /// The tables that have one, or may have.
+    pub(crate) fn tables(&self) -> Vec<Oid> {
+        let mut tables: Vec<Oid> = self.held.keys().map(|(table, _)| *table).collect();
+        tables.dedup();
+        tables
+    }
+
+    /// Makes the transaction's commit remove those that no other session can have as well. Answers their
+    /// tables.
+    pub(crate) async fn release_with(&self, txn: &mut Txn) -> SqlResult<Vec<Oid>> {
+        let catalog = self.shared.engine.catalog().current();
+
+        // Locks that several sessions can have at once are released after the commit.
+        let tables: Vec<Oid> = self.tables().into_iter().filter(|table| self.has(*table)).collect();
+        for table in &tables {
+            let released = fence::release(txn, *table, self.shared.fence_owner()).await;
+            if !released.map_err(|error| errors::from_catalog(error, &catalog))? {
+                return Err(catalog_changed());
+            }
+        }
+        Ok(tables)
+    }
+
+    /// Those that [`Fences::release_with`] has removed are gone with the commit.
+    pub(crate) fn forget_removed(&mut self) {
+        let removed: Vec<Oid> = self.tables().into_iter().filter(|t| self.has(*t)).collect();
+        self.held.retain(|(table, _), is_taken| !*is_taken || !removed.contains(table));
+        self.claims.retain(|table, _| !removed.contains(table));
+    }
+
+    /// Removes those that are left after the transaction's end.
+    pub(crate) async fn release(&mut self) -> SqlResult<()> {
+        self.retain(&BTreeSet::new()).await
+    }
+
+    /// Removes all but those of some tables.
+    pub(crate) async fn retain(&mut self, used: &BTreeSet<Oid>) -> SqlResult<()> {
+        let mut tables = self.tables();
+        tables.retain(|table| !used.contains(table));
+        if tables.is_empty() {
+            return Ok(());
+        }
+
+        // Without their claims they protect nothing, also if the release fails.
+        self.claims.retain(|table, _| used.contains(table));
+        self.held.iter_mut().for_each(|((table, _), is_taken)| *is_taken &= used.contains(table));
+
+        // Every COMMIT comes here, and few have fences: in a box, the others need not make room for it.
+        let owner = self.shared.fence_owner();
+        Box::pin(release(&self.shared.engine, &tables, owner)).await?;
+        self.held.retain(|(table, _), _| used.contains(table));
+        Ok(())
+    }
+}
+
+impl Drop for Fences {
+    fn drop(&mut self) {
+        if self.held.is_empty() {
+            return;
+        }
+        let (engine, owner) = (self.shared.engine.clone(), self.shared.fence_owner());
+        let tables = self.tables();
+        self.held.clear();
+        self.claims.clear();
+        self.shared.engine.clock().spawn(Box::pin(async move {
+            if let Err(error) = release(&engine, &tables, owner).await {
+                // The next writer finds the fence abandoned.
+                tracing::warn!(%error, "fences could not be released");
+            }
+        }));
+    }
+}
+
+// Removal of fences outside of the transaction that took them.
+
+/// Removes fences on which their owner has no claim any more.
+pub(crate) async fn release(
+    engine: &Arc<Engine>,
+    tables: &[Oid],
+    owner: FenceOwner,
+) -> SqlResult<()> {
+    let catalog = engine.catalog().current();
+    let to_sql = |error| errors::from_kv(error, &catalog);
+    let to_sql_too = |error| errors::from_catalog(error, &catalog);
+
+    // A fence may be gone already, or belong to another session by now.
+    let mut txn = engine.client().begin(Isolation::ReadCommitted, false);
+    let mut released = Vec::new();
+    for table in tables {
+        if fence::release_abandoned(engine.catalog(), &mut txn, *table, owner)
+            .await
+            .map_err(to_sql_too)?
+        {
+            released.push(*table);
+        }
+    }
+    if released.is_empty() {
+        txn.rollback().await;
+
+        // The owner's commit has removed a fence that this node still knows, and may never be announced.
+        let is_known = |table: &Oid| {
+            catalog
+                .fences()
+                .get(table)
+                .is_some_and(|all| all.iter().any(|fence| fence.owner == owner))
+        };
+        if tables.iter().any(is_known) {
+            engine.catalog().publish_all().await.map_err(to_sql_too)?;
+        }
+        return Ok(());
+    }
+
+    // Every node learns of it with the other changes of the catalog.
+    let draw = engine.client().now().await.map_err(to_sql)?;
+    changes::note(&mut txn, &CatalogChanges::default(), &released, draw);
+    if let Some(at) = txn.commit().await.map_err(to_sql)? {
+        engine.catalog().publish(draw, at).await.map_err(to_sql_too)?;
+    }
+    Ok(())
+}
+
+/// Removes what an earlier life of this process has left, before a writer has to wait for it.
+pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> SqlResult<()> {
+    let catalog = engine.catalog().current();
+    let is_earlier = |owner: &FenceOwner| {
+        owner.node == engine.node() && owner.process_started != engine.started_millis()
+    };
+    for (table, fences) in catalog.fences() {
+        for fence in fences.iter().filter(|fence| is_earlier(&fence.owner)) {
+            release(engine, &[*table], fence.owner).await?;
+        }
+    }
+    Ok(())
+}
+
+// Which sessions of the process wait for whose fence, so that a cycle is found.
+
+/// Which sessions of the process wait for whose fence.
+#[derive(Default)]
+pub(crate) struct FenceWaits {
+    by_session: parking_lot::Mutex<BTreeMap<u64, FenceOwner>>,
+}
+
+impl FenceWaits {
+    /// Notes a wait; true when it closes a cycle, and is not noted.
+    pub(crate) fn begin(&self, waiter: FenceOwner, owner: FenceOwner) -> bool {
+        let mut waits = self.by_session.lock();
+        let mut at = owner;
+
+        // A session waits for one other at a time, so no chain is longer than the list.
+        for _ in 0..=waits.len() {
+            if at == waiter {
+                return true;
+            }
+            match waits.get(&at.session).filter(|_| at.node == waiter.node) {
+                Some(next) => at = *next,
+                None => break,
+            }
+        }
+        waits.insert(waiter.session, owner);
+        false
+    }
+
+    /// The session for whose fence or advisory lock a session waits.
+    pub(crate) fn awaited_by(&self, session: u64) -> Option<FenceOwner> {
+        self.by_session.lock().get(&session).copied()
+    }
+
+    pub(crate) fn end(&self, session: u64) {
+        self.by_session.lock().remove(&session);
+    }
+
+    /// Notes a wait until the answer is dropped; fails where it closes a cycle.
+    pub(crate) fn waiting(
+        &self,
+        waiter: FenceOwner,
+        owner: FenceOwner,
+    ) -> SqlResult<WaitGuard<'_>> {
+        match self.begin(waiter, owner) {
+            true => Err(SqlError::new(sqlstate::T_R_DEADLOCK_DETECTED, "deadlock detected")),
+            false => Ok(WaitGuard { waits: self, session: waiter.session }),
+        }
+    }
+}
+
+/// A wait that is known to the others of the process.
+pub(crate) struct WaitGuard<'a> {
+    waits: &'a FenceWaits,
+    session: u64,
+}
+
+impl Drop for WaitGuard<'_> {
+    fn drop(&mut self) {
+        self.waits.end(self.session);
+    }
+}

@@ -1,0 +1,198 @@
+//! Portals that are run piece by piece, and where their rows go.
+
+use super::Portal;
+use crate::common::sink::{RowKeeper, RowSink};
+use crate::execute::job::Reading;
+use crate::prepare::classify::{Class, command_name};
+use base::BoxFuture;
+use executor::spill::CursorRows;
+use std::collections::VecDeque;
+use txn::Txn;
+use types::{Datum, SqlResult};
+
+/// How far a portal has come.
+pub(crate) enum Progress {
+    /// Not started.
+    Fresh,
+    /// Not started either: a cursor whose query locks rows or calls functions that may write. The query reads
+    /// through this, or as it does: it sees what was there when the cursor was declared.
+    Declared(Box<Txn>),
+    /// Suspended between rows. Rows of the last batch that were not wanted yet wait in front.
+    Suspended(Box<Suspended>),
+    /// At its end.
+    Done,
+}
+
+/// A run between two Executes.
+pub(crate) struct Suspended {
+    /// `None` once the plan has ended and only waiting rows are left.
+    pub reading: Option<Box<Reading>>,
+    pub waiting: VecDeque<Vec<Datum>>,
+    /// The command tag; the number in it is that of the rows sent by each Execute.
+    pub tag: String,
+}
+
+impl Progress {
+    /// A cursor whose query was opened: it has its snapshot.
+    pub(crate) fn of_cursor(reading: Box<Reading>) -> Progress {
+        if !reading.run.planned.only_reads() {
+            return Progress::Declared(Box::new(reading.reader));
+        }
+        // The number of rows takes the place of the 0 when they are sent.
+        let (reading, tag) = (Some(reading), "SELECT 0".to_owned());
+        Progress::Suspended(Box::new(Suspended { reading, waiting: VecDeque::new(), tag }))
+    }
+}
+
+impl Suspended {
+    /// All rows are there already.
+    pub(crate) fn at_end(keeper: RowKeeper) -> Suspended {
+        Suspended { reading: None, waiting: keeper.rows.into(), tag: keeper.tag }
+    }
+}
+
+/// Who reads on in a portal: the session, or code inside one of its statements.
+pub(crate) trait Advances: Send {
+    /// Begins to run a portal. `snapshot`: see [`Progress::Declared`].
+    fn begin<'a>(
+        &'a mut self,
+        portal: &'a Portal,
+        snapshot: Option<Box<Txn>>,
+    ) -> BoxFuture<'a, SqlResult<Box<Suspended>>>;
+
+    /// The next rows of a plan; `None` at its end.
+    fn read(&mut self, reading: Box<Reading>) -> BoxFuture<'_, SqlResult<Option<Batch>>>;
+}
+
+/// Rows, and the plan that goes on behind them.
+pub(crate) type Batch = (Box<Reading>, VecDeque<Vec<Datum>>);
+
+/// Runs a portal until `limit` rows have gone to the taker; true at its end. As long as rows keep
+/// coming it does not look whether the last one was among them.
+pub(crate) async fn advance<R: Advances, T: TakeRow>(
+    reader: &mut R,
+    portal: &mut Portal,
+    limit: u64,
+    sent: &mut u64,
+    taker: &mut T,
+) -> SqlResult<(String, bool)> {
+    // If an error ends this, the portal has no more rows.
+    let mut suspended = match std::mem::replace(&mut portal.progress, Progress::Done) {
+        Progress::Done => return Ok((portal.empty_tag(), true)),
+        Progress::Suspended(suspended) => suspended,
+        Progress::Fresh => reader.begin(portal, None).await?,
+        Progress::Declared(snapshot) => reader.begin(portal, Some(snapshot)).await?,
+    };
+
+    while *sent < limit {
+        if let Some(row) = suspended.waiting.pop_front() {
+            // WHERE CURRENT OF means the row that was taken last.
+            portal.stands_on(Some(&row));
+            taker.take(&row)?;
+            *sent += 1;
+            taker.ready().await?;
+            continue;
+        }
+
+        // The plan has ended, and no row is left.
+        let Some(reading) = suspended.reading.take() else { break };
+        if let Some((reading, rows)) = reader.read(reading).await? {
+            suspended.reading = Some(reading);
+            suspended.waiting = rows;
+        }
+    }
+
+    // With all wanted rows sent, more may follow: the next Execute finds out, as in PostgreSQL.
+    let tag = with_count(&suspended.tag, *sent);
+    let is_done = *sent < limit;
+
+    // Behind the last row, the cursor stands on no row.
+    if is_done {
+        portal.stands_on(None);
+    } else {
+        portal.progress = Progress::Suspended(suspended);
+    }
+    Ok((tag, is_done))
+}
+
+impl Portal {
+    /// The tag of an Execute that finds the portal at its end.
+    fn empty_tag(&self) -> String {
+        match &self.statement.ast {
+            Some(ast) if self.statement.class != Class::Plan => with_count(&command_name(ast), 0),
+            Some(sqlparser::ast::Statement::Insert(_)) => "INSERT 0 0".to_owned(),
+            Some(sqlparser::ast::Statement::Update(_)) => "UPDATE 0".to_owned(),
+            Some(sqlparser::ast::Statement::Delete(_)) => "DELETE 0".to_owned(),
+            _ => "SELECT 0".to_owned(),
+        }
+    }
+}
+
+/// A command tag with another number of rows, if it has one.
+fn with_count(tag: &str, rows: u64) -> String {
+    match tag.rsplit_once(' ') {
+        Some((word, count)) if count.parse::<u64>().is_ok() => format!("{word} {rows}"),
+        _ => tag.to_owned(),
+    }
+}
+
+/// Where rows of a portal go.
+pub(crate) trait TakeRow: Send {
+    fn take(&mut self, row: &[Datum]) -> SqlResult<()>;
+    fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send;
+}
+
+/// Rows go to the client.
+pub(crate) struct Sender<'a, S> {
+    pub sink: &'a mut S,
+    /// How many columns it sees: more may follow.
+    pub columns: usize,
+}
+
+impl<S: RowSink> TakeRow for Sender<'_, S> {
+    fn take(&mut self, row: &[Datum]) -> SqlResult<()> {
+        self.sink.row(&row[..self.columns.min(row.len())])
+    }
+    fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send {
+        self.sink.ready()
+    }
+}
+
+/// Rows are passed over.
+pub(crate) struct Skipper;
+
+impl TakeRow for Skipper {
+    fn take(&mut self, _: &[Datum]) -> SqlResult<()> {
+        Ok(())
+    }
+    async fn ready(&mut self) -> SqlResult<()> {
+        Ok(())
+    }
+}
+
+/// Rows are kept for a cursor that can go back.
+impl TakeRow for CursorRows {
+    fn take(&mut self, row: &[Datum]) -> SqlResult<()> {
+        self.push(row);
+        Ok(())
+    }
+    fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send {
+        self.settle()
+    }
+}
+
+/// Rows are kept.
+#[derive(Default)]
+pub(crate) struct Keeper {
+    pub rows: Vec<Vec<Datum>>,
+}
+
+impl TakeRow for Keeper {
+    fn take(&mut self, row: &[Datum]) -> SqlResult<()> {
+        self.rows.push(row.to_vec());
+        Ok(())
+    }
+    async fn ready(&mut self) -> SqlResult<()> {
+        Ok(())
+    }
+}

@@ -1,0 +1,305 @@
+//! A plan with what the session has to know about it, and a run of it.
+
+use super::planning::state_of;
+use crate::access::RequiredPrivileges;
+use crate::common::sink::Field;
+use crate::resolve::plan_dependencies::PlanDependencies;
+use crate::resolve::statement_context::StatementContext;
+use crate::routine::large_objects;
+use crate::state::session_state::SessionState;
+use crate::transaction::referential::add_acting;
+use base::api::lock::LockStrength;
+use catalog::{Oid, TableKind, TableLock};
+use executor::Execution;
+use plan::expr::ExprKind;
+use plan::logical::{FunctionScan, FunctionSource, LogicalPlan};
+use plan::{Batch, Command, HostFunction, Plan};
+use std::collections::VecDeque;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use types::{Datum, Settings, SqlResult, SqlType};
+
+/// A plan with what a session has to know of it. It belongs to no session.
+pub(crate) struct PlannedStatement {
+    pub plan: Arc<Plan>,
+    /// Result columns; `None` for writes without RETURNING.
+    pub fields: Option<Arc<[Field]>>,
+    pub params: Arc<[Oid]>,
+    pub param_types: Vec<SqlType>,
+    pub command: Command,
+    /// What EXPLAIN ANALYZE runs; `command` for other statements.
+    pub runs: Command,
+    /// Tables that it writes to.
+    pub written: Vec<Oid>,
+    /// Tables that it reads, and how it locks them.
+    pub read: Vec<(Oid, TableLock)>,
+    /// Tables of which it locks rows that it reads: FOR UPDATE and the like.
+    pub locked: Vec<(Oid, LockStrength)>,
+    /// It calls functions that users have written, or those of large objects: they may write.
+    pub runs_code: bool,
+    /// What it needs privileges for.
+    pub(super) needs: RequiredPrivileges,
+    /// What it rests on in the catalog.
+    pub(crate) uses: PlanDependencies,
+    /// The snapshot in which that was last found unchanged, and the counts of rows at that time.
+    pub(crate) checked: [AtomicU64; 2],
+    /// Made for what one transaction sees: of no use for another catalog.
+    pub(crate) is_private: bool,
+    pub(crate) path: Vec<Oid>,
+}
+
+/// A plan for a session that sees this catalog.
+pub(crate) struct CachedPlan {
+    pub(crate) statement: Arc<PlannedStatement>,
+    pub view: Arc<StatementContext>,
+}
+
+impl Deref for CachedPlan {
+    type Target = PlannedStatement;
+
+    fn deref(&self) -> &PlannedStatement {
+        &self.statement
+    }
+}
+
+/// One run of a plan.
+pub(crate) struct Run {
+    pub execution: Execution,
+    pub planned: Arc<CachedPlan>,
+    pub settings: Settings,
+    /// Rows that went to the client so far.
+    pub rows_sent: u64,
+}
+
+impl PlannedStatement {
+    /// The plan for a session that sees this catalog, if it may use it.
+    pub(crate) fn for_view(self: &Arc<Self>, view: &Arc<StatementContext>) -> Option<CachedPlan> {
+        let is_for = |(role, row_security): (Oid, bool)| {
+            role == view.role && row_security == view.row_security
+        };
+        let chose_rules = |for_replica: bool| for_replica == view.is_replica();
+        // The path decides what names mean. Policies decide what a role sees.
+        if self.path != view.path
+            || !self.uses.seen_by.is_none_or(is_for)
+            || !self.uses.is_replica.is_none_or(chose_rules)
+        {
+            return None;
+        }
+        let now = state_of(view);
+        let is_checked = |(known, now): (&AtomicU64, &u64)| known.load(Ordering::Acquire) == *now;
+
+        if !self.checked.iter().zip(&now).all(is_checked) {
+            // The catalog has changed since then, but perhaps nothing that the plan uses.
+            let mark = |table| view.statistics_mark(table);
+            if self.is_private || !self.uses.hold(&view.catalog, &mark) {
+                return None;
+            }
+            for (known, now) in self.checked.iter().zip(now) {
+                known.store(now, Ordering::Release);
+            }
+        }
+        Some(CachedPlan { statement: self.clone(), view: view.clone() })
+    }
+}
+
+impl CachedPlan {
+    /// The part that belongs to no session.
+    pub(crate) fn statement(&self) -> &Arc<PlannedStatement> {
+        &self.statement
+    }
+
+    /// True when it changes rows.
+    pub(crate) fn is_write(&self) -> bool {
+        !self.written.is_empty()
+    }
+
+    /// True when it locks rows that it reads.
+    pub(crate) fn has_locks(&self) -> bool {
+        !self.locked.is_empty()
+    }
+
+    /// True when it can be run piece by piece, since it only reads.
+    pub(crate) fn only_reads(&self) -> bool {
+        self.is_plain_query() && !self.runs_code
+    }
+
+    /// True for a query that neither writes nor locks rows itself. Functions that it calls may.
+    pub(crate) fn is_plain_query(&self) -> bool {
+        self.command == Command::Select && !self.is_write() && !self.has_locks()
+    }
+
+    /// True when a cursor with this query takes its snapshot at DECLARE.
+    pub(crate) fn opens_at_declare(&self) -> bool {
+        self.is_plain_query() || self.has_locks()
+    }
+
+    /// The word for messages.
+    pub(crate) fn command_name(&self) -> &'static str {
+        match self.runs {
+            Command::Select => "SELECT",
+            Command::Insert => "INSERT",
+            Command::Update => "UPDATE",
+            Command::Delete => "DELETE",
+            Command::Merge => "MERGE",
+            Command::Call => "CALL",
+            Command::Explain => "EXPLAIN",
+        }
+    }
+
+    /// Fails if the session's role may not do what the plan does.
+    pub(crate) fn check(&self) -> SqlResult<()> {
+        self.view.check_needs(&self.needs)
+    }
+
+    /// Begins a run for the session's role, if it may.
+    pub(crate) fn start(
+        self: &Arc<Self>,
+        params: Arc<[Datum]>,
+        settings: Settings,
+    ) -> SqlResult<Run> {
+        self.check()?;
+        Ok(self.start_unchecked(params, settings))
+    }
+
+    /// Begins a run of the server's own: whatever the role may do.
+    pub(crate) fn start_unchecked(
+        self: &Arc<Self>,
+        params: Arc<[Datum]>,
+        settings: Settings,
+    ) -> Run {
+        let (mut settings, host) = (settings, self.view.for_functions());
+        settings.names = Some(types::Names(host.clone()));
+        let context = executor::Context { host, settings: settings.clone() };
+        let execution = executor::start(&self.plan, params, context);
+        Run { execution, planned: self.clone(), settings, rows_sent: 0 }
+    }
+}
+
+impl Run {
+    /// Counts the rows that were changed, all for the table that the statement names.
+    pub(crate) fn note_changes(&self, shared: &SessionState) {
+        let Some(table) = self.planned.written.first() else { return };
+        let (changed, rows) = (shared.engine.changed_rows(), self.execution.rows_affected());
+        match self.planned.plan.command {
+            Command::Insert => changed.note_inserted(*table, rows),
+            _ => changed.note_changed(*table, rows),
+        }
+    }
+
+    /// The rows of a batch, which count as sent from now on.
+    pub(crate) fn hand_out(&mut self, batch: &Batch) -> VecDeque<Vec<Datum>> {
+        self.rows_sent += batch.rows as u64;
+        (0..batch.rows).map(|i| batch.row(i)).collect()
+    }
+
+    /// The command tag, once the run has ended.
+    pub(crate) fn tag(&self) -> String {
+        let affected = self.execution.rows_affected();
+        match self.planned.command {
+            Command::Select => format!("SELECT {}", self.rows_sent),
+            Command::Insert => format!("INSERT 0 {affected}"),
+            Command::Update => format!("UPDATE {affected}"),
+            Command::Delete => format!("DELETE {affected}"),
+            Command::Merge => format!("MERGE {affected}"),
+            Command::Call => "CALL".to_owned(),
+            Command::Explain => "EXPLAIN".to_owned(),
+        }
+    }
+}
+
+// The tables that a plan reads, writes and locks, and whether it runs code of users.
+
+/// Calls `look` on every operator of a query. Subqueries in expressions are no part of the tree.
+fn visit_all(rel: &LogicalPlan, look: &mut dyn FnMut(&LogicalPlan)) {
+    rel.visit(look);
+    rel.visit_exprs(&mut |expr| {
+        if let ExprKind::Subquery(subquery) = &expr.kind {
+            subquery.rel.visit(look);
+        }
+    });
+}
+
+pub(super) fn locked_tables(rel: &LogicalPlan) -> Vec<(Oid, LockStrength)> {
+    let mut out = Vec::new();
+    visit_all(rel, &mut |node| {
+        if let LogicalPlan::Lock { targets, lock, .. } = node {
+            out.extend(targets.iter().map(|(table, _)| (table.oid, lock.strength)));
+        }
+    });
+    out
+}
+
+pub(super) fn runs_code(rel: &LogicalPlan) -> bool {
+    let mut found = false;
+    let mut look = |function: &HostFunction| {
+        // Such functions may write, whatever the query looks like.
+        found |= function.code.is_some() || large_objects::has(&function.name);
+    };
+    visit_all(rel, &mut |node| match node {
+        LogicalPlan::Function(FunctionScan { source: FunctionSource::Host(f), .. }) => look(f),
+        LogicalPlan::ProjectSet { calls, .. } => {
+            for (_, source, _) in calls {
+                if let FunctionSource::Host(function) = source {
+                    look(function);
+                }
+            }
+        }
+        _ => {}
+    });
+
+    // Functions are called in expressions as well.
+    rel.visit_exprs(&mut |expr| {
+        if let ExprKind::Host(function, _) = &expr.kind {
+            look(function);
+        }
+    });
+    found
+}
+
+/// Tables from which rows come, or whose rows foreign keys look for.
+pub(super) fn read_tables(rel: &LogicalPlan) -> Vec<(Oid, TableLock)> {
+    let mut out: Vec<(Oid, TableLock)> = Vec::new();
+
+    // A table that is used in several ways needs the strongest of its locks.
+    let mut add = |table: Oid, lock: TableLock| match out.iter_mut().find(|(t, _)| *t == table) {
+        Some((_, known)) => *known = lock.max(*known),
+        None => out.push((table, lock)),
+    };
+    let mut look = |node: &LogicalPlan| match node {
+        LogicalPlan::Get(get) if get.lock.is_some() => add(get.table.oid, TableLock::RowShare),
+        LogicalPlan::Get(get) => add(get.table.oid, TableLock::AccessShare),
+        LogicalPlan::Lock { targets, .. } => {
+            targets.iter().for_each(|(table, _)| add(table.oid, TableLock::RowShare));
+        }
+        // The rows that new foreign keys point to are looked up, and locked.
+        LogicalPlan::Insert(_) | LogicalPlan::Update(_) | LogicalPlan::Merge(_) => {
+            for target in node.targets() {
+                let keys = target.table.foreign_keys.iter();
+                keys.for_each(|key| add(key.references, TableLock::RowShare));
+            }
+        }
+        _ => {}
+    };
+
+    visit_all(rel, &mut look);
+    out
+}
+
+pub(super) fn written_tables(view: &StatementContext, rel: &LogicalPlan) -> Vec<Oid> {
+    let mut out = Vec::new();
+    rel.visit(&mut |node| {
+        // Nothing is stored in a view.
+        for target in node.targets().into_iter().filter(|t| t.table.kind != TableKind::Virtual) {
+            let table = target.table.oid;
+            if !out.contains(&table) {
+                out.push(table);
+            }
+            // Foreign keys act when rows go or change, which a plain INSERT never does.
+            if !matches!(node, LogicalPlan::Insert(insert) if insert.conflict.is_none()) {
+                add_acting(view, table, &mut out);
+            }
+        }
+    });
+    out
+}

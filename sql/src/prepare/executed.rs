@@ -1,0 +1,88 @@
+//! EXECUTE inside of another statement: CREATE TABLE AS EXECUTE, EXPLAIN EXECUTE.
+
+use crate::common::names::fold;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use sqlparser::ast::{Expr, Ident, Statement, Value, visit_expressions_mut};
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use types::{SqlError, SqlResult, SqlType};
+
+/// A prepared statement with the arguments of EXECUTE in the place of its parameters.
+pub(crate) fn executed(
+    view: &Arc<StatementContext>,
+    name: &Ident,
+    arguments: &[&Expr],
+) -> SqlResult<Statement> {
+    let name = fold(name);
+    let known = view.shared.statements.lock().get(&name).cloned();
+    let prepared = known.ok_or_else(|| errors::no_statement(&name))?;
+    let Some(statement) = &prepared.ast else {
+        return Err(SqlError::not_supported("the prepared statement has no plan"));
+    };
+
+    // The types come from the plan: PREPARE need not name them.
+    let types = prepared.plan(view, &view.shared.settings())?.param_types.clone();
+    if types.len() != arguments.len() {
+        return Err(errors::wrong_parameter_count(&name, types.len(), arguments.len()));
+    }
+    let values: SqlResult<Vec<Expr>> =
+        types.iter().zip(arguments).map(|(ty, argument)| value_of(*ty, argument)).collect();
+    let values = values?;
+
+    Ok(with_values(statement, &values))
+}
+
+/// The statement becomes a part of another one (EXPLAIN, CREATE TABLE AS), which has no parameters.
+/// So their values take their places.
+fn with_values(statement: &Statement, values: &[Expr]) -> Statement {
+    let mut statement = statement.clone();
+    let _ = visit_expressions_mut(&mut statement, |expr| {
+        if let Some(value) = parameter_index(expr).and_then(|at| values.get(at)) {
+            *expr = value.clone();
+        }
+        ControlFlow::<()>::Continue(())
+    });
+    statement
+}
+
+/// The place of a parameter, from 0; `None` for other expressions.
+fn parameter_index(expr: &Expr) -> Option<usize> {
+    let Expr::Value(value) = expr else { return None };
+    let Value::Placeholder(name) = &value.value else { return None };
+    name.strip_prefix('$')?.parse::<usize>().ok()?.checked_sub(1)
+}
+
+/// An argument as a value of its parameter's type.
+fn value_of(ty: SqlType, argument: &Expr) -> SqlResult<Expr> {
+    let cast =
+        grammar::parse_expression(&format!("NULL::{}", types::format_type(ty.oid, ty.typmod)))?;
+    let Expr::Cast { kind, data_type, format, .. } = cast else {
+        return Err(SqlError::internal("a type without a name"));
+    };
+    let expr = Box::new(Expr::Nested(Box::new(argument.clone())));
+    Ok(Expr::Nested(Box::new(Expr::Cast { kind, expr, data_type, format })))
+}
+
+/// True for EXPLAIN EXECUTE: what it means depends on the statements of the session.
+pub(crate) fn explains_execute(statement: &Statement) -> bool {
+    matches!(statement, Statement::Explain { statement, .. }
+        if matches!(**statement, Statement::Execute { .. }))
+}
+
+/// EXPLAIN EXECUTE as EXPLAIN of the prepared statement; `None` for any other statement.
+pub(crate) fn explained(
+    view: &Arc<StatementContext>,
+    statement: &Statement,
+) -> SqlResult<Option<Statement>> {
+    let mut explain = statement.clone();
+    let Statement::Explain { statement: inner, .. } = &mut explain else { return Ok(None) };
+    let Statement::Execute { name: Some(name), parameters, .. } = &**inner else {
+        return Ok(None);
+    };
+    let name = name.0.last().and_then(|part| part.as_ident()).cloned();
+    let Some(name) = name else { return Ok(None) };
+    let arguments: Vec<&Expr> = parameters.iter().collect();
+    **inner = executed(view, &name, &arguments)?;
+    Ok(Some(explain))
+}

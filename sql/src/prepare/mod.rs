@@ -1,0 +1,10 @@
+//! From the text of a statement to a plan that can be run any number of times, and the caches of both.
+
+mod cached_plan;
+pub(crate) mod classify;
+pub(crate) mod executed;
+pub(crate) mod normalize;
+pub(crate) mod planning;
+pub(crate) mod prepared;
+pub(crate) mod statement_cache;
+pub(crate) mod text;

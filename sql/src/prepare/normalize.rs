@@ -1,0 +1,402 @@
+//! Takes the constants out of a statement: clients of the simple protocol write them into the text, and
+//! statements that differ in nothing else share one plan.
+//!
+//! ```text
+//! SELECT name FROM people WHERE id = 17      SELECT name FROM people WHERE id = $1      17
+//! ```
+//!
+//! Only constants are taken that mean the same as a parameter: operands of comparisons, elements of IN
+//! and VALUES lists, and numbers that are added or subtracted. All others stay, and with them the text
+//! is another one. Of a text that this reader does not fully understand it says nothing.
+
+/// A statement without its constants.
+#[derive(Debug, PartialEq)]
+pub(crate) struct NormalizedQuery {
+    /// The statement with `$1`, `$2`, … in their places.
+    pub(crate) text: String,
+    pub(crate) literals: Vec<Literal>,
+}
+
+/// A constant as the text spells it.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Literal {
+    Int4(i32),
+    Int8(i64),
+    Text(String),
+}
+
+/// Most constants of a statement.
+const LITERALS_MAX: usize = 100;
+
+/// The shape of a single SELECT, INSERT, UPDATE or DELETE.
+pub(crate) fn shape(sql: &str) -> Option<NormalizedQuery> {
+    let first = sql.trim_start().get(..6)?;
+    let is_known = ["select", "insert", "update", "delete"];
+    if sql.len() > TEXT_BYTES_MAX || !is_known.iter().any(|word| first.eq_ignore_ascii_case(word)) {
+        return None;
+    }
+
+    let mut reader = Reader {
+        sql,
+        at: 0,
+        before: PrecedingToken::Other,
+        lists: Vec::new(),
+        has_rows: false,
+        out: NormalizedQuery { text: String::with_capacity(sql.len() + 16), literals: Vec::new() },
+    };
+
+    while reader.at < sql.len() {
+        reader.token()?;
+    }
+
+    // A statement with more constants hardly comes again in the same form.
+    (reader.out.literals.len() <= LITERALS_MAX).then_some(reader.out)
+}
+
+// Reads the text of a statement for its shape, one token after the other.
+
+/// Longer texts are not kept.
+const TEXT_BYTES_MAX: usize = 4 << 10;
+
+/// What stands in front of a constant.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum PrecedingToken {
+    /// `=`, `<`, `>` and their combinations.
+    Comparison,
+    /// `+` or `-` behind an operand.
+    Sum,
+    /// A name, a constant or a closing parenthesis.
+    Operand,
+    /// The word IN or VALUES: a list may follow.
+    ListWord,
+    /// `(` or `,` in a list.
+    Element,
+    Other,
+}
+
+impl PrecedingToken {
+    /// True where a parameter means the same as a number.
+    #[inline]
+    fn allows_number_parameter(self) -> bool {
+        matches!(self, PrecedingToken::Comparison | PrecedingToken::Element | PrecedingToken::Sum)
+    }
+}
+
+struct Reader<'a> {
+    sql: &'a str,
+    at: usize,
+    before: PrecedingToken,
+    /// For each open parenthesis: is it a list of IN or VALUES?
+    lists: Vec<bool>,
+    /// The last word outside of parentheses was VALUES: rows follow each other.
+    has_rows: bool,
+    out: NormalizedQuery,
+}
+
+impl Reader<'_> {
+    // Inlined in the files beside this one too: every token needs it.
+    #[inline]
+    fn byte(&self, ahead: usize) -> u8 {
+        self.sql.as_bytes().get(self.at + ahead).copied().unwrap_or(0)
+    }
+
+    /// Copies so many bytes.
+    #[inline]
+    fn copy(&mut self, length: usize) -> Option<()> {
+        self.out.text.push_str(self.sql.get(self.at..self.at + length)?);
+        self.at += length;
+        Some(())
+    }
+
+    /// Reads one token; `None` for what is not understood.
+    fn token(&mut self) -> Option<()> {
+        match self.byte(0) {
+            b' ' | b'\n' | b'\t' | b'\r' => self.copy(1),
+            // A statement with comments keeps its constants.
+            b'-' if self.byte(1) == b'-' => None,
+            b'/' if self.byte(1) == b'*' => None,
+            b'\'' => self.string(),
+            b'"' => self.quoted_name(),
+            b'0'..=b'9' => self.number(false),
+            b'-' if self.takes_sign() => self.number(true),
+            b if b.is_ascii_alphabetic() || b == b'_' => self.word(),
+            _ => self.symbol(),
+        }
+    }
+
+    /// A minus that belongs to the number behind it.
+    fn takes_sign(&self) -> bool {
+        self.byte(1).is_ascii_digit() && self.before.allows_number_parameter()
+    }
+}
+
+/// How many bytes at the start are of one kind.
+fn leading(bytes: &[u8], is_part: impl Fn(&u8) -> bool) -> usize {
+    bytes.iter().position(|byte| !is_part(byte)).unwrap_or(bytes.len())
+}
+
+// Numbers and strings: those that a parameter can replace leave the text.
+
+impl Reader<'_> {
+    fn number(&mut self, has_sign: bool) -> Option<()> {
+        let rest = &self.sql.as_bytes()[self.at + usize::from(has_sign)..];
+        let digits = leading(rest, u8::is_ascii_digit);
+        let length = digits + usize::from(has_sign);
+        // Fractions and exponents stay in the text.
+        if matches!(rest.get(digits), Some(b'.' | b'e' | b'E')) {
+            let whole =
+                leading(rest, |b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'+' | b'-'));
+            self.before = PrecedingToken::Operand;
+            return self.copy(whole + usize::from(has_sign));
+        }
+
+        // `1abc` is no number.
+        if rest.get(digits).is_some_and(|b| b.is_ascii_alphabetic() || *b == b'_') {
+            return None;
+        }
+
+        // Other numbers may mean something that no parameter can: `ORDER BY 1`, `numeric(5)`.
+        let is_taken = self.before.allows_number_parameter() && !self.has_more(self.at + length);
+        let value = self.sql.get(self.at..self.at + length)?.parse::<i64>();
+        self.before = PrecedingToken::Operand;
+        match value {
+            Ok(value) if is_taken => {
+                self.at += length;
+                let small = i32::try_from(value);
+                self.take(small.map_or(Literal::Int8(value), Literal::Int4));
+                Some(())
+            }
+            _ => self.copy(length),
+        }
+    }
+
+    fn string(&mut self) -> Option<()> {
+        let rest = self.sql.get(self.at + 1..)?;
+        let mut end = 0;
+        loop {
+            end += rest.get(end..)?.find('\'')?;
+
+            // Two quotes stand for one in the text.
+            if rest.as_bytes().get(end + 1) != Some(&b'\'') {
+                break;
+            }
+            end += 2;
+        }
+
+        let value = &rest[..end];
+
+        // A backslash means something else if `standard_conforming_strings` is off.
+        if value.contains('\\') {
+            return None;
+        }
+
+        let length = end + 2;
+        let is_taken = matches!(self.before, PrecedingToken::Comparison | PrecedingToken::Element)
+            && !self.has_more(self.at + length);
+        self.before = PrecedingToken::Operand;
+
+        if is_taken {
+            self.at += length;
+            self.take(Literal::Text(value.replace("''", "'")));
+            return Some(());
+        }
+        // A constant that stays is read when the statement is planned: not one that means a time.
+        if may_mean_a_time(value) {
+            return None;
+        }
+        self.copy(length)
+    }
+
+    /// True when a cast, a subscript or a field follows: they say what a constant is.
+    fn has_more(&self, end: usize) -> bool {
+        let rest = self.sql.as_bytes().get(end..).unwrap_or_default();
+        let next = rest.iter().find(|b| !b.is_ascii_whitespace());
+        matches!(next, Some(b':' | b'[' | b'.' | b'\''))
+    }
+
+    fn take(&mut self, literal: Literal) {
+        self.out.literals.push(literal);
+        self.out.text.push('$');
+        self.out.text.push_str(&self.out.literals.len().to_string());
+        // The number must not run into what follows.
+        if self.byte(0).is_ascii_digit() {
+            self.out.text.push(' ');
+        }
+    }
+}
+
+fn may_mean_a_time(value: &str) -> bool {
+    let lower = value.to_ascii_lowercase();
+    ["now", "today", "tomorrow", "yesterday", ":"].iter().any(|word| lower.contains(word))
+}
+
+// Operators, parentheses and other symbols.
+
+/// What operators are made of.
+const OPERATOR: &[u8] = b"+-*/<>=~!@#%^&|`?";
+
+impl Reader<'_> {
+    fn symbol(&mut self) -> Option<()> {
+        let before = match self.byte(0) {
+            b'(' => {
+                self.lists.push(self.before == PrecedingToken::ListWord);
+                self.in_list(PrecedingToken::Other)
+            }
+            b')' => {
+                self.lists.pop()?;
+                PrecedingToken::Operand
+            }
+            // In `VALUES (1), (2)` another row follows.
+            b',' if self.lists.is_empty() && self.has_rows => PrecedingToken::ListWord,
+            b',' => self.in_list(PrecedingToken::Other),
+            b'.' | b':' | b'[' => PrecedingToken::Other,
+            b']' => PrecedingToken::Operand,
+            b if OPERATOR.contains(&b) => return self.operator(),
+            // Nothing but blanks may follow.
+            b';' => {
+                let rest = self.sql.get(self.at + 1..)?;
+                return rest.trim().is_empty().then(|| self.at = self.sql.len());
+            }
+            _ => return None,
+        };
+        self.before = before;
+        self.copy(1)
+    }
+
+    fn operator(&mut self) -> Option<()> {
+        let rest = &self.sql.as_bytes()[self.at..];
+        let end = leading(rest, |b| OPERATOR.contains(b));
+        let mut symbol = &rest[..end];
+        if symbol.windows(2).any(|pair| pair == b"--" || pair == b"/*") {
+            return None;
+        }
+
+        while ends_in_operand_sign(symbol) {
+            symbol = &symbol[..symbol.len() - 1];
+        }
+        self.before = match symbol {
+            b"=" | b"<" | b">" | b"<=" | b">=" | b"<>" | b"!=" => PrecedingToken::Comparison,
+            b"+" | b"-" if self.before == PrecedingToken::Operand => PrecedingToken::Sum,
+            _ => PrecedingToken::Other,
+        };
+        self.copy(symbol.len())
+    }
+
+    fn in_list(&self, otherwise: PrecedingToken) -> PrecedingToken {
+        if self.lists.last() == Some(&true) { PrecedingToken::Element } else { otherwise }
+    }
+}
+
+/// True when the last character is the sign of what follows.
+fn ends_in_operand_sign(symbol: &[u8]) -> bool {
+    // `a=-1` is `a = -1`: only operators with one of these letters end in a sign.
+    symbol.len() > 1
+        && matches!(symbol.last(), Some(b'+' | b'-'))
+        && !symbol.iter().any(|b| b"~!@#%^&|`?".contains(b))
+}
+
+// Keywords and names.
+
+impl Reader<'_> {
+    fn word(&mut self) -> Option<()> {
+        let rest = &self.sql.as_bytes()[self.at..];
+        let length = leading(rest, |b| b.is_ascii_alphanumeric() || *b == b'_' || *b >= 0x80);
+        // `E'…'` and its kin are other constants.
+        if matches!(rest.get(length), Some(b'\'' | b'$')) {
+            return None;
+        }
+        let word = self.sql.get(self.at..self.at + length)?;
+        let is = |other: &str| word.eq_ignore_ascii_case(other);
+        match self.lists.last_mut() {
+            None => self.has_rows = is("values"),
+            // A query in parentheses is no list.
+            Some(is_list) => *is_list &= !is("select") && !is("with"),
+        }
+        self.before = match () {
+            () if is("in") || is("values") => PrecedingToken::ListWord,
+            () if expects_operand(word) => PrecedingToken::Other,
+            () => PrecedingToken::Operand,
+        };
+        self.copy(length)
+    }
+
+    fn quoted_name(&mut self) -> Option<()> {
+        let length = self.sql.get(self.at + 1..)?.find('"')? + 2;
+        self.before = PrecedingToken::Operand;
+        self.copy(length)
+    }
+}
+
+/// True for the keywords behind which an expression begins.
+fn expects_operand(word: &str) -> bool {
+    let keywords = ["and", "or", "not", "where", "then", "else", "when", "limit", "offset", "by"];
+    keywords.iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn check(sql: &str, text: &str, literals: &[Literal]) {
+        assert_eq!(
+            shape(sql),
+            Some(NormalizedQuery { text: text.to_owned(), literals: literals.to_vec() })
+        );
+    }
+
+    #[test]
+    fn constants_become_parameters() {
+        use Literal::{Int4, Int8, Text};
+        check("SELECT a FROM t WHERE id = 17;", "SELECT a FROM t WHERE id = $1", &[Int4(17)]);
+        check(
+            "UPDATE t SET a = a + -5 WHERE d=-1 and b<>'it''s' and c=5000000000",
+            "UPDATE t SET a = a + $1 WHERE d=$2 and b<>$3 and c=$4",
+            &[Int4(-5), Int4(-1), Text("it's".into()), Int8(5_000_000_000)],
+        );
+        check(
+            "insert into t (a, b) values (1, 'x'), (-2, now())",
+            "insert into t (a, b) values ($1, $2), ($3, now())",
+            &[Int4(1), Text("x".into()), Int4(-2)],
+        );
+        check(
+            "select 1 from t where a in (1, 2)",
+            "select 1 from t where a in ($1, $2)",
+            &[Int4(1), Int4(2)],
+        );
+    }
+
+    #[test]
+    fn others_stay() {
+        for sql in [
+            "select 1, 'a' from t order by 2 limit 10",
+            "select a::numeric(10, 2) from t group by 1, 2",
+            "select * from t where a = 1.5 and b = 5::int8",
+            "select substr(a, 1, 2) from t where f(3) and a between 4 and 5",
+            "select a->>'b', a || 'c' from t where a ~ '^x' and b[1]=c",
+            "select a - 1.5e3 from \"T 1\"",
+            "select timestamp '2020-01-01' from t group by f(a), (2)",
+            "select * from t where a in (select b from u order by 1, 2 limit 5)",
+        ] {
+            check(sql, sql, &[]);
+        }
+    }
+
+    #[test]
+    fn what_is_not_understood_is_left_alone() {
+        for sql in [
+            "begin",
+            "select 1; select 2",
+            "select 1 -- comment",
+            "select /* 1 */ 2",
+            "select E'a'",
+            "select $1",
+            "select $$a$$",
+            "select 'now'",
+            "select 'a",
+            "select 1a",
+        ] {
+            assert_eq!(shape(sql), None, "{sql}");
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! From a syntax tree to a plan that can be run any number of times, and one run of it.
+
+pub(crate) use super::cached_plan::{CachedPlan, PlannedStatement, Run};
+use super::cached_plan::{locked_tables, read_tables, runs_code, written_tables};
+use super::executed::{explained, explains_execute};
+use crate::access::RequiredPrivileges;
+use crate::common::sink::Field;
+use crate::resolve::statement_context::StatementContext;
+use binder::{BindContext, Parameters, TextIndex};
+use catalog::{Oid, ViewSource};
+use functions::with_waiter;
+use plan::logical::LogicalPlan;
+use plan::{BoundStatement, Command};
+use sqlparser::ast;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use types::{Settings, SqlResult, SqlType};
+
+impl StatementContext {
+    /// What the binder needs for a text without parameters.
+    pub(crate) fn bind_context<'a>(
+        &'a self,
+        sql: &'a str,
+        settings: &'a Settings,
+    ) -> BindContext<'a> {
+        BindContext::new(sql, self, settings)
+    }
+}
+
+/// The text in which a statement stands, and its index if other statements stand there too.
+pub(crate) type Text<'a> = (&'a str, Option<&'a TextIndex>);
+
+/// Binds and plans a statement that is alone in its text.
+pub(crate) fn plan_single(
+    view: &Arc<StatementContext>,
+    statement: &ast::Statement,
+    sql: &str,
+    declared: &[Oid],
+    settings: &Settings,
+) -> SqlResult<CachedPlan> {
+    plan_statement(view, statement, (sql, None), declared, settings)
+}
+
+/// Binds and plans a statement of a query string.
+pub(super) fn plan_statement(
+    view: &Arc<StatementContext>,
+    statement: &ast::Statement,
+    (sql, index): Text<'_>,
+    declared: &[Oid],
+    settings: &Settings,
+) -> SqlResult<CachedPlan> {
+    tracing::trace!(target: "statement", "plan_statement");
+    let explained = match explains_execute(statement) {
+        true => explained(view, statement)?,
+        false => None,
+    };
+    let statement = explained.as_ref().unwrap_or(statement);
+    let settings = &naming(view, settings);
+
+    // The plan notes what it has asked of the catalog, and serves as long as the answers are the
+    // same.
+    let noting = view.noting();
+    let context =
+        BindContext { index, param_types: declared, ..BindContext::new(sql, &noting, settings) };
+    plan_bound(binder::bind_statement(statement, &context)?, &noting, view, settings)
+}
+
+/// Binds and plans a statement of a function's body. `sources`: the relations that its names stand for, if that was
+/// bound when it was written.
+pub(crate) fn plan_in_function(
+    view: &Arc<StatementContext>,
+    statement: &ast::Statement,
+    ((text, index), sources): (Text<'_>, &[ViewSource]),
+    args: &[Oid],
+    parameters: Parameters,
+    settings: &Settings,
+) -> SqlResult<CachedPlan> {
+    let settings = &naming(view, settings);
+    let noting = view.noting();
+    let context =
+        BindContext { index, param_types: args, ..BindContext::new(text, &noting, settings) };
+    let bound = binder::bind_in_function(statement, parameters, sources, &context)?;
+    plan_bound(bound, &noting, view, settings)
+}
+
+/// Binds and plans a statement among the variables of code.
+pub(crate) fn plan_in_code(
+    view: &Arc<StatementContext>,
+    statement: &ast::Statement,
+    text: &str,
+    variables: &dyn binder::Variables,
+    settings: &Settings,
+) -> SqlResult<CachedPlan> {
+    let settings = &naming(view, settings);
+    let noting = view.noting();
+    let context = noting.bind_context(text, settings);
+    let bound = binder::bind_in_code(statement, variables, &context)?;
+    plan_bound(bound, &noting, view, settings)
+}
+
+/// Binds and plans the value of a variable of which a part changes: see [`binder::bind_part`].
+pub(crate) fn plan_part(
+    view: &Arc<StatementContext>,
+    (names, steps): (&[String], &[ast::ObjectNamePart]),
+    value: &ast::Statement,
+    variables: &dyn binder::Variables,
+    settings: &Settings,
+) -> SqlResult<CachedPlan> {
+    let noting = view.noting();
+    let context = noting.bind_context("", settings);
+    let bound = binder::bind_part(names, steps, value, variables, &context)?;
+    plan_bound(bound, &noting, view, settings)
+}
+
+/// Plans the query of a view, which need not be in the catalog.
+pub(crate) fn plan_view(
+    view: &Arc<StatementContext>,
+    definition: &catalog::View,
+    settings: &Settings,
+) -> SqlResult<CachedPlan> {
+    let noting = view.noting();
+    let context = noting.bind_context("", settings);
+    plan_bound(binder::bind_view_query(definition, &context)?, &noting, view, settings)
+}
+
+/// The same settings for constants whose values depend on the catalog.
+fn naming(view: &Arc<StatementContext>, settings: &Settings) -> Settings {
+    Settings { names: Some(types::Names(view.clone())), ..settings.clone() }
+}
+
+/// Plans a bound statement. `noting` is the view with which it was bound.
+fn plan_bound(
+    mut bound: BoundStatement,
+    noting: &StatementContext,
+    view: &Arc<StatementContext>,
+    settings: &Settings,
+) -> SqlResult<CachedPlan> {
+    // The planner takes `bound`, so this is looked up first.
+    let fields = fields_of(&bound);
+    let param_types = bound.params.clone();
+
+    // EXPLAIN without ANALYZE writes nothing.
+    let is_explain = bound.explain.is_some_and(|options| !options.analyze);
+    let written = if is_explain { Vec::new() } else { written_tables(noting, &bound.rel) };
+    let read = read_tables(&bound.rel);
+    let locked = if is_explain { Vec::new() } else { locked_tables(&bound.rel) };
+    let runs_code = runs_code(&bound.rel);
+
+    let command = bound.command;
+    let runs = if command == Command::Explain { explained_command(&bound.rel) } else { command };
+
+    // Privileges may change while the plan is kept, so it says what it needs, and each run checks
+    // that.
+    let needs = RequiredPrivileges::new(
+        std::mem::take(&mut bound.accesses),
+        std::mem::take(&mut bound.functions),
+    );
+    let planner = planner::PlanContext { settings, catalog: noting };
+    let plan = with_waiter(view.shared.clone(), || planner::plan(bound, &planner))?;
+
+    // The plan keeps the errors of its constants. An interruption must not stay as one of them.
+    plan::CatalogView::interrupted(noting).map_or(Ok(()), Err)?;
+
+    // Other sessions may use this plan too, so it says for whom and for how long it is right.
+    let statement = PlannedStatement {
+        plan: Arc::new(plan),
+        fields,
+        params: param_types.iter().map(|ty| ty.oid).collect(),
+        param_types,
+        command,
+        runs,
+        written,
+        read,
+        locked,
+        runs_code,
+        needs,
+        uses: noting.uses(),
+        checked: state_of(view).map(AtomicU64::new),
+        is_private: view.catalog.is_private(),
+        path: view.path.clone(),
+    };
+
+    Ok(CachedPlan { statement: Arc::new(statement), view: view.clone() })
+}
+
+/// What EXPLAIN would run.
+fn explained_command(rel: &LogicalPlan) -> Command {
+    match rel {
+        LogicalPlan::Insert(_) => Command::Insert,
+        LogicalPlan::Update(_) => Command::Update,
+        LogicalPlan::Delete(_) => Command::Delete,
+        LogicalPlan::Merge(_) => Command::Merge,
+        _ => Command::Select,
+    }
+}
+
+/// What plans are checked against, as numbers that differ when it does.
+pub(super) fn state_of(view: &StatementContext) -> [u64; 2] {
+    [view.catalog.id(), view.shared.engine.catalog().counts_id()]
+}
+
+fn fields_of(bound: &BoundStatement) -> Option<Arc<[Field]>> {
+    if let Some(explain) = &bound.explain {
+        let ty = if explain.json { SqlType::new(types::oid::JSON) } else { SqlType::TEXT };
+        return Some(Arc::new([Field::computed("QUERY PLAN", ty)]));
+    }
+
+    if bound.output.is_empty() && bound.command != Command::Select {
+        return None;
+    }
+    Some(bound.output.iter().map(|(_, column)| field_of(column)).collect())
+}
+
+/// A column as clients are told of it.
+pub(crate) fn field_of(column: &plan::OutputColumn) -> Field {
+    Field {
+        name: column.name.clone(),
+        table_oid: column.table_oid,
+        attnum: column.attnum,
+        // The modifier of a record's type means something to the binder alone.
+        ty: if column.ty.oid == types::oid::RECORD { SqlType::RECORD } else { column.ty },
+    }
+}

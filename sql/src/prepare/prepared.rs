@@ -1,0 +1,250 @@
+//! Prepared statements: a text, its syntax tree, and the plan made from it for the catalog of the
+//! moment.
+
+use super::classify::{Class, classify};
+use super::executed::explains_execute;
+use super::planning::{CachedPlan, PlannedStatement, plan_statement};
+use crate::common::sink::Field;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::offload::{self, LONG_TEXT_BYTES};
+use crate::utility::Command;
+use binder::TextIndex;
+use bytestring::ByteString;
+use grammar::{Parsed, ParsedStatement, Utility};
+use parking_lot::Mutex;
+use sqlparser::ast;
+use std::ops::Deref;
+use std::sync::{Arc, OnceLock};
+use types::{Oid, Settings, SqlError, SqlResult};
+
+/// A statement as all sessions of the process share it.
+pub(crate) struct SharedStatement {
+    /// The whole query string that it came in: positions in errors count from its start.
+    pub sql: ByteString,
+    /// The index of that string, if it has other statements too.
+    index: Option<Arc<TextIndex>>,
+    /// Itself as the client wrote it.
+    text: ByteString,
+    /// `None` for an empty query, and for a statement without a node in that tree.
+    pub ast: Option<ast::Statement>,
+    /// Such a statement.
+    pub utility: Option<Utility>,
+    pub class: Class,
+    /// Types of parameters that the client declared; 0 is undeclared.
+    params: Vec<Oid>,
+    /// The newest plan.
+    planned: Mutex<Option<Arc<PlannedStatement>>>,
+}
+
+impl SharedStatement {
+    /// A statement of a query string, of either kind.
+    pub(crate) fn new(sql: ByteString, parsed: Parsed, params: Vec<Oid>) -> SharedStatement {
+        let (ast, utility, class, text) = match parsed {
+            Parsed::Statement(parsed) => {
+                let class = classify(&parsed.ast);
+                (Some(parsed.ast), None, class, parsed.text)
+            }
+            Parsed::Utility(utility, text) => (None, Some(utility), Class::Maintenance, text),
+        };
+        let text = sql.get(text).map(|text| sql.slice_ref(text)).unwrap_or_default();
+        SharedStatement {
+            sql,
+            index: None,
+            text,
+            ast,
+            utility,
+            class,
+            params,
+            planned: Mutex::new(None),
+        }
+    }
+
+    /// Itself as something to run without a plan; `None` for an empty query.
+    pub(crate) fn command(&self) -> Option<Command<'_>> {
+        let utility = self.utility.as_ref().map(Command::Utility);
+        utility.or_else(|| self.ast.as_ref().map(Command::Node))
+    }
+
+    /// The plan for this view of the catalog: the one made before if it still fits.
+    pub(crate) fn plan(
+        self: &Arc<Self>,
+        view: &Arc<StatementContext>,
+        settings: &Settings,
+    ) -> SqlResult<Arc<CachedPlan>> {
+        let known = self.planned.lock().clone();
+        if let Some(planned) = known.and_then(|known| known.for_view(view)) {
+            return Ok(Arc::new(planned));
+        }
+
+        let fresh = match self.text.len() < LONG_TEXT_BYTES {
+            true => self.plan_anew(view, settings)?,
+            false => self.plan_offloaded(view, settings)?,
+        };
+
+        // Other sessions have other statements under the same name.
+        if !self.ast.as_ref().is_some_and(explains_execute) {
+            *self.planned.lock() = Some(fresh.statement().clone());
+        }
+        Ok(Arc::new(fresh))
+    }
+
+    /// False if its plan holds a large value. The process keeps a thousand statements for as long as
+    /// it runs, so those must be small.
+    pub(crate) fn is_small(&self) -> bool {
+        self.planned.lock().as_ref().is_none_or(|planned| !planned.plan.has_large_constant)
+    }
+
+    fn plan_anew(
+        &self,
+        view: &Arc<StatementContext>,
+        settings: &Settings,
+    ) -> SqlResult<CachedPlan> {
+        let Some(ast) = &self.ast else {
+            return Err(SqlError::internal("an empty query has no plan"));
+        };
+        let text = (&*self.sql, self.index.as_deref());
+        plan_statement(view, ast, text, &self.params, settings)
+    }
+
+    /// Plans on another thread. A walk over the tree of a long text has no pause, and the planner
+    /// makes dozens of them.
+    fn plan_offloaded(
+        self: &Arc<Self>,
+        view: &Arc<StatementContext>,
+        settings: &Settings,
+    ) -> SqlResult<CachedPlan> {
+        let (statement, own_view, settings) = (self.clone(), view.clone(), settings.clone());
+        offload::run(&view.shared, move || statement.plan_anew(&own_view, &settings))
+    }
+}
+
+/// One statement of a session, prepared under a name or for one use.
+pub(crate) struct Statement {
+    pub(crate) shared: Arc<SharedStatement>,
+    /// Itself as the client wrote it.
+    pub text: ByteString,
+    /// Types of parameters that the client declared; 0 is undeclared.
+    pub declared: Vec<Oid>,
+    /// Made by PREPARE, for `pg_prepared_statements`.
+    pub is_from_sql: bool,
+    /// When it got its name, microseconds since 2000.
+    pub prepared: i64,
+    /// The columns that the client was told of first.
+    pub(crate) fields: OnceLock<Option<Arc<[Field]>>>,
+}
+
+impl Deref for Statement {
+    type Target = SharedStatement;
+
+    fn deref(&self) -> &SharedStatement {
+        &self.shared
+    }
+}
+
+impl Statement {
+    /// A statement of a query string.
+    pub(crate) fn new(sql: ByteString, parsed: ParsedStatement, declared: Vec<Oid>) -> Statement {
+        Statement::parsed(sql, Parsed::Statement(parsed), declared)
+    }
+
+    /// A statement of a query string, of either kind.
+    pub(crate) fn parsed(sql: ByteString, parsed: Parsed, declared: Vec<Oid>) -> Statement {
+        Statement::of(Arc::new(SharedStatement::new(sql, parsed, declared)))
+    }
+
+    /// A statement of a simple query. `index`: that of a string with several statements.
+    pub(crate) fn simple(
+        sql: ByteString,
+        index: Option<Arc<TextIndex>>,
+        parsed: Parsed,
+    ) -> Statement {
+        let shared = SharedStatement { index, ..SharedStatement::new(sql, parsed, Vec::new()) };
+        Statement::of(Arc::new(shared))
+    }
+
+    /// A session's use of a statement.
+    pub(crate) fn of(shared: Arc<SharedStatement>) -> Statement {
+        let (text, declared) = (shared.text.clone(), shared.params.clone());
+        Statement {
+            shared,
+            text,
+            declared,
+            is_from_sql: false,
+            prepared: 0,
+            fields: OnceLock::new(),
+        }
+    }
+
+    /// The statement inside of PREPARE or DECLARE. It has the text of the whole command.
+    pub(crate) fn inner(&self, ast: ast::Statement, declared: Vec<Oid>) -> Statement {
+        let parsed = ParsedStatement { ast, text: 0..self.sql.len() };
+        Statement { text: self.text.clone(), ..Statement::new(self.sql.clone(), parsed, declared) }
+    }
+
+    /// The part that sessions share.
+    pub(crate) fn shared(&self) -> &Arc<SharedStatement> {
+        &self.shared
+    }
+
+    /// A query string without any statement.
+    pub(crate) fn empty(sql: ByteString) -> Statement {
+        Statement::of(Arc::new(SharedStatement {
+            sql,
+            index: None,
+            text: "".into(),
+            ast: None,
+            utility: None,
+            class: Class::Session,
+            params: Vec::new(),
+            planned: Mutex::new(None),
+        }))
+    }
+
+    /// Types of its parameters, as far as they are known.
+    pub(crate) fn param_types(&self) -> Vec<Oid> {
+        let planned = self.shared.planned.lock();
+        planned.as_ref().map_or_else(|| self.declared.clone(), |planned| planned.params.to_vec())
+    }
+
+    /// True for a query string without any statement.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.ast.is_none() && self.utility.is_none()
+    }
+
+    /// The plan for this view of the catalog. Its columns are always the same.
+    pub(crate) fn plan(
+        &self,
+        view: &Arc<StatementContext>,
+        settings: &Settings,
+    ) -> SqlResult<Arc<CachedPlan>> {
+        let planned = self.shared.plan(view, settings)?;
+        let first = self.fields.get_or_init(|| planned.fields.clone());
+        let is_same = *first == planned.fields
+            || are_same_columns(first.as_deref(), planned.fields.as_deref());
+        if !is_same {
+            return Err(result_type_changed());
+        }
+        Ok(planned)
+    }
+}
+
+/// Whether two results have columns of the same names and types, of whatever tables.
+fn are_same_columns(a: Option<&[Field]>, b: Option<&[Field]>) -> bool {
+    let columns = |fields: Option<&[Field]>| {
+        let fields = fields.unwrap_or_default().iter();
+        fields.map(|field| (field.name.clone(), field.ty)).collect::<Vec<_>>()
+    };
+    a.is_some() == b.is_some() && columns(a) == columns(b)
+}
+
+fn result_type_changed() -> SqlError {
+    // Drivers know the error by its routine, and prepare the statement again.
+    SqlError::not_supported("cached plan must not change result type")
+        .with_routine("RevalidateCachedQuery")
+}
+
+/// The query of DECLARE CURSOR.
+pub(crate) fn declared_query(statement: &Statement) -> Option<ast::Statement> {
+    let Some(ast::Statement::Declare { stmts, .. }) = &statement.ast else { return None };
+    stmts.first()?.for_query.clone().map(ast::Statement::Query)
+}

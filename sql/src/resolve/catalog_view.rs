@@ -1,0 +1,314 @@
+//! What the binder sees of the catalog through a session.
+
+use super::reg;
+use super::statement_context::StatementContext;
+use crate::common::firing::fires;
+use crate::common::quote;
+use catalog::acl::right;
+use catalog::{
+    CastApplies, CatalogSnapshot, Descriptor, Object, Oid, PG_CATALOG, Policy, Statistics, Table,
+    TableKind, TriggerFiring,
+};
+use plan::catalog_view::{CatalogView, HostFunction, Relation, TypeOrder, UserCast, UserOperator};
+use std::sync::Arc;
+use types::cast::CastContext;
+use types::{RowType, SqlError, SqlResult, SqlType};
+
+impl CatalogView for StatementContext {
+    fn follows_rules(&self, firing: TriggerFiring) -> bool {
+        self.runs_rules(firing)
+    }
+
+    fn relation(&self, schema: Option<&str>, name: &str) -> Option<Relation> {
+        self.relation_in_sight(schema, name)
+    }
+
+    fn is_anothers(&self, table: &Table) -> bool {
+        table.kind == TableKind::Temporary && !self.is_own_temp_schema(table.schema)
+    }
+
+    fn relation_by_oid(&self, oid: Oid) -> Option<Relation> {
+        self.note_object(oid);
+        readable(&self.catalog.relation_by_oid(oid)?)
+    }
+
+    fn table_by_oid(&self, oid: Oid) -> Option<Arc<Table>> {
+        self.note_object(oid);
+        self.catalog.table(oid).cloned()
+    }
+
+    fn type_named(&self, schema: Option<&str>, name: &str) -> Option<Oid> {
+        self.type_in_sight(schema, name)
+    }
+
+    fn row_type(&self, relation: Oid) -> Option<Oid> {
+        self.type_of_rows(relation)
+    }
+
+    fn fields_of(&self, ty: Oid) -> Option<Arc<RowType>> {
+        let found = types::fields_of(ty)?.clone();
+        self.note_object(ty);
+        Some(found)
+    }
+
+    fn relation_of_rows(&self, row_type: Oid) -> Option<Relation> {
+        self.relation_by_oid(self.catalog.object_with(row_type)?.header().oid)
+    }
+
+    fn policies(&self, table: &Table, role: Option<Oid>) -> SqlResult<Option<Vec<Policy>>> {
+        if let Some(notes) = &self.notes {
+            notes.policies(self.role, self.row_security);
+        }
+        self.policies_for(table, role.unwrap_or(self.role))
+    }
+
+    fn check_schema(&self, name: &str) -> SqlResult<()> {
+        match self.schema_named(name) {
+            Some(schema) if !self.is_superuser => self.need_of(schema.oid, right::USAGE),
+            _ => Ok(()),
+        }
+    }
+
+    fn schema_name(&self, oid: Oid) -> Option<String> {
+        self.catalog.schema(oid).map(|schema| schema.name.clone())
+    }
+
+    fn schema_exists(&self, name: &str) -> bool {
+        self.schema_named(name).is_some()
+    }
+
+    fn referencing(&self, table: Oid) -> Vec<Arc<Table>> {
+        self.tables_referring_to(table)
+    }
+
+    fn statistics(&self, table: &Table) -> Option<Arc<Statistics>> {
+        let found = self.statistics_of(table.oid);
+        if let Some(notes) = &self.notes {
+            notes.statistics(table.oid, found.as_ref().map(|found| found.mark));
+        }
+        found
+    }
+
+    fn virtual_rows(&self, table: &Table) -> u64 {
+        match self.transition_rows(table.oid) {
+            Some(rows) => rows.len() as u64,
+            None => crate::system_views::estimate(self, table),
+        }
+    }
+
+    fn reg_oid(&self, reg_type: Oid, text: &str) -> Option<Oid> {
+        self.noted_reg_oid(reg_type, text)
+    }
+
+    fn reg_problem(&self, reg_type: Oid, text: &str) -> Option<SqlError> {
+        super::reg::problem(reg_type, text)
+    }
+
+    fn host_functions(&self, schema: Option<&str>, name: &str) -> Vec<Arc<HostFunction>> {
+        crate::routine::functions::named(self, schema, name)
+    }
+
+    fn is_before_built_in(&self, schema: &str) -> bool {
+        let place = |schema: Oid| self.path.iter().position(|known| *known == schema);
+        let own = self.schema_oid(schema).and_then(place);
+        own.is_some_and(|own| place(PG_CATALOG).is_some_and(|built_in| own < built_in))
+    }
+
+    fn function(&self, oid: Oid) -> Option<Arc<HostFunction>> {
+        let found = self.catalog.function(oid)?;
+        Some(Arc::new(crate::routine::functions::host_function(self, found)))
+    }
+
+    fn operators(&self, schema: Option<&str>, symbol: &str) -> Vec<UserOperator> {
+        self.operators_in_sight(schema, symbol)
+    }
+
+    fn all_operators(&self, symbol: &str) -> Vec<UserOperator> {
+        self.operators_anywhere(symbol)
+    }
+
+    fn type_order(&self, ty: Oid) -> TypeOrder {
+        self.order_of_type(ty)
+    }
+
+    fn cast(&self, source: Oid, target: Oid) -> Option<UserCast> {
+        self.written_cast(source, target)
+    }
+
+    fn is_own_database(&self, name: &str) -> bool {
+        *name == *self.shared.database_name
+    }
+
+    fn is_restricted(&self, view: Oid) -> bool {
+        let guc = self.shared.guc.lock();
+        let kinds = guc.get("restrict_nonsystem_relation_kind").unwrap_or_default();
+        view > types::BUILT_IN_MAX && kinds.split(',').any(|kind| kind.trim() == "view")
+    }
+
+    fn with_search_path(&self, search_path: &[String]) -> Arc<dyn CatalogView> {
+        let names = search_path.to_vec();
+        let mut view = StatementContext::new(self.shared.clone(), self.catalog.clone(), names);
+        view.notes.clone_from(&self.notes);
+        Arc::new(view)
+    }
+
+    fn interrupted(&self) -> Option<SqlError> {
+        // A planner on another thread also stops once the session has left it behind.
+        functions::waiter_interrupted().or_else(|| self.shared.interrupted())
+    }
+}
+
+// Casts that users have made, and those of rows to the rows of a parent.
+
+impl StatementContext {
+    fn written_cast(&self, source: Oid, target: Oid) -> Option<UserCast> {
+        // The casts of a domain are those of its base type.
+        let plain = |ty: Oid| types::plain_type(SqlType::new(ty)).oid;
+        let (source, target) = (plain(source), plain(target));
+        let Some(found) = self.catalog.cast(self.shared.database, source, target) else {
+            let is_row = is_row_of(&self.catalog, source, target);
+            return is_row.then_some(UserCast {
+                context: CastContext::Implicit,
+                function: None,
+                is_relabel: true,
+            });
+        };
+        // The types of extensions know these casts themselves.
+        let is_own = [source, target].iter().any(|ty| types::own_base_type(*ty).is_some());
+        if found.is_relabel && !is_own {
+            return None;
+        }
+        Some(UserCast {
+            context: context_of(found.applies),
+            // Casts without a function have 0 there.
+            function: Some(found.function).filter(|function| *function != 0),
+            is_relabel: found.is_relabel,
+        })
+    }
+}
+
+fn context_of(applies: CastApplies) -> CastContext {
+    match applies {
+        CastApplies::WhenWritten => CastContext::Explicit,
+        CastApplies::InAssignments => CastContext::Assignment,
+        CastApplies::Everywhere => CastContext::Implicit,
+    }
+}
+
+/// Whether the rows of a table count as rows of a type: that of a table which it inherits from, or the type
+/// that it was made OF.
+fn is_row_of(catalog: &CatalogSnapshot, source: Oid, target: Oid) -> bool {
+    let Some(Descriptor::Table(table)) = catalog.object_with(source) else { return false };
+    let mut parents = table.parents.iter().filter_map(|oid| catalog.table(*oid));
+    source == table.row_type
+        && (table.of_type == target
+            || parents.any(|parent| {
+                parent.row_type == target || is_row_of(catalog, parent.row_type, target)
+            }))
+}
+
+// Operators that users have made.
+
+impl StatementContext {
+    fn operators_in_sight(&self, schema: Option<&str>, symbol: &str) -> Vec<UserOperator> {
+        operators_in(&self.catalog, &self.schemas_to_search(schema), symbol)
+    }
+
+    fn operators_anywhere(&self, symbol: &str) -> Vec<UserOperator> {
+        operators_in(&self.catalog, &self.path_with_all_schemas(), symbol)
+    }
+}
+
+fn operators_in(catalog: &CatalogSnapshot, schemas: &[Oid], symbol: &str) -> Vec<UserOperator> {
+    let named = schemas.iter().flat_map(|schema| catalog.operators_named(*schema, symbol));
+    named.map(|operator| for_binder(operator)).collect()
+}
+
+fn for_binder(operator: &catalog::Operator) -> UserOperator {
+    let catalog::Operator { left, right, function, .. } = *operator;
+    UserOperator { oid: operator.oid, schema: operator.schema, left, right, function }
+}
+
+// Relations, those that refer to them, and whether their rules apply.
+
+impl StatementContext {
+    fn relation_in_sight(&self, schema: Option<&str>, name: &str) -> Option<Relation> {
+        self.note_name(schema, name);
+        let transition = self.transition.as_ref().filter(|_| schema.is_none());
+        if let Some((table, relation)) = transition.and_then(|tables| tables.named(name)) {
+            // It has the columns of that table.
+            self.note_object(relation);
+            return Some(Relation::Table(table.clone()));
+        }
+        readable(self.find(schema, name)?)
+    }
+
+    fn tables_referring_to(&self, table: Oid) -> Vec<Arc<Table>> {
+        if let Some(notes) = &self.notes {
+            notes.referencing(&self.catalog, table);
+        }
+        let refers =
+            |other: &&Arc<Table>| other.foreign_keys.iter().any(|key| key.references == table);
+        self.catalog.referencing(table).filter_map(Table::of).filter(refers).cloned().collect()
+    }
+
+    fn runs_rules(&self, firing: TriggerFiring) -> bool {
+        let is_replica = self.is_replica();
+        if let Some(notes) = &self.notes {
+            notes.rules(is_replica);
+        }
+        !self.ignores_rules && fires(firing, is_replica)
+    }
+}
+
+/// A relation that queries can read: all but indexes.
+fn readable(relation: &catalog::Relation) -> Option<Relation> {
+    match relation {
+        catalog::Relation::Table(table) => Some(Relation::Table(table.clone())),
+        catalog::Relation::View(view) => Some(Relation::View(view.clone())),
+        catalog::Relation::Sequence(sequence) => Some(Relation::Sequence(sequence.clone())),
+        catalog::Relation::Index(..) => None,
+    }
+}
+
+// Types by their names, and types of rows.
+
+impl StatementContext {
+    fn type_in_sight(&self, schema: Option<&str>, name: &str) -> Option<Oid> {
+        if let Some(oid) = grammar::referenced_object(name) {
+            self.note_object(oid);
+            self.define_rows(oid);
+            return Some(oid);
+        }
+        // The type of a relation's rows has the relation's name.
+        self.note_name(schema, name);
+        let found = self.find_type(schema, name);
+        // Expressions that tables keep name types of `public` without it, whatever the path is.
+        found.or_else(|| self.find_type(Some("public"), name).filter(|_| schema.is_none()))
+    }
+
+    fn type_of_rows(&self, relation: Oid) -> Option<Oid> {
+        self.note_object(relation);
+        let row_type = match self.catalog.object(relation)? {
+            Descriptor::Table(table) if table.row_type != 0 => table.row_type,
+            Descriptor::View(view) => view.row_type,
+            _ => return None,
+        };
+        self.define_rows(row_type);
+        Some(row_type)
+    }
+
+    fn noted_reg_oid(&self, reg_type: Oid, text: &str) -> Option<Oid> {
+        let found = reg::find(self, reg_type, text);
+        if reg_type == types::oid::REGCLASS {
+            let names = quote::split_qualified(text).unwrap_or_default();
+            match names.as_slice() {
+                [name] => self.note_name(None, name),
+                [.., schema, name] => self.note_name(Some(schema), name),
+                [] => {}
+            }
+            found.into_iter().for_each(|oid| self.note_object(oid));
+        }
+        found
+    }
+}

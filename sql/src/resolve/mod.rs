@@ -1,0 +1,11 @@
+//! The catalog as one statement sees it: names are resolved through the session's search path.
+
+mod catalog_view;
+mod object_names;
+pub(crate) mod plan_dependencies;
+pub(crate) mod reg;
+mod search_path;
+pub(crate) mod statement_context;
+pub(crate) mod stored;
+pub(crate) mod type_names;
+mod type_order;

@@ -1,0 +1,33 @@
+//! The names of objects, for values that show them.
+
+use super::statement_context::StatementContext;
+use ::functions::FunctionEnv;
+use catalog::Type;
+use types::{Datum, Oid, SqlResult, SqlType};
+
+impl types::ObjectNames for StatementContext {
+    fn object_name(&self, reg_type: Oid, object: Oid) -> Option<String> {
+        FunctionEnv::reg_name(self, reg_type, object)
+    }
+
+    fn domain_condition(&self, base: SqlType, condition: &str, value: &Datum) -> SqlResult<Datum> {
+        crate::execute::domain_condition::holds(self, base, condition, value)
+    }
+
+    fn type_schema(&self, type_oid: Oid) -> Option<String> {
+        let schema = self.catalog.object_with(type_oid)?.header().schema;
+        self.catalog.schema(schema).map(|schema| schema.name.clone())
+    }
+
+    fn is_new_label(&self, type_oid: Oid, label: &str) -> bool {
+        let Some(own) = self.catalog.get::<Type>(type_oid).and_then(|ty| ty.label(label)) else {
+            return false;
+        };
+
+        // The committed catalog is without the changes of this transaction. There the label may have
+        // another name.
+        let committed = self.shared.engine.catalog().current();
+        let labels = committed.get::<Type>(type_oid).map_or(&[][..], |ty| ty.labels());
+        !labels.iter().any(|known| !known.is_pending && known.key == own.key)
+    }
+}

@@ -1,0 +1,121 @@
+//! What a plan rests on: the relations that it found by name or by id, in the versions that they had.
+//!
+//! After a change of the catalog a plan goes on to be used if it would find the same again. Changes of
+//! anything else than relations (schemas, types, functions) count against every plan:
+//! [`CatalogSnapshot::surroundings`].
+
+use catalog::{CatalogSnapshot, Oid};
+use parking_lot::Mutex;
+use std::sync::Arc;
+
+/// An object in one of its versions.
+type Version = (Oid, u64);
+
+/// A question to the catalog, with its answer.
+#[derive(Debug, PartialEq)]
+enum Dependency {
+    /// The first relation with a name in these schemas.
+    Name { schemas: Vec<Oid>, name: String, found: Option<Version> },
+    /// An object by its id.
+    Object { oid: Oid, version: Option<u64> },
+    /// Who refers to an object.
+    Referencing { oid: Oid, found: Vec<Version> },
+    /// What is known of a table's rows, by a number that changes with it.
+    Statistics { table: Oid, mark: Option<u64> },
+}
+
+/// All questions that planning a statement has asked.
+#[derive(Debug, Default)]
+pub(crate) struct PlanDependencies {
+    surroundings: u64,
+    /// The role for which it chose among policies, and `row_security`.
+    pub(crate) seen_by: Option<(Oid, bool)>,
+    /// Whether `session_replication_role` was `replica` when rules were chosen.
+    pub(crate) is_replica: Option<bool>,
+    list: Vec<Dependency>,
+}
+
+impl PlanDependencies {
+    /// Would a plan find the same in this catalog? `mark` gives the one of a table's statistics.
+    pub(crate) fn hold(
+        &self,
+        catalog: &CatalogSnapshot,
+        mark: &dyn Fn(Oid) -> Option<u64>,
+    ) -> bool {
+        let holds = |found: &Dependency| match found {
+            Dependency::Name { schemas, name, found } => by_name(catalog, schemas, name) == *found,
+            Dependency::Object { oid, version } => version_of(catalog, *oid) == *version,
+            Dependency::Referencing { oid, found } => referencing(catalog, *oid) == *found,
+            Dependency::Statistics { table, mark: known } => mark(*table) == *known,
+        };
+        self.surroundings == catalog.surroundings() && self.list.iter().all(holds)
+    }
+}
+
+/// Notes the questions that go through a view of the catalog while a statement is planned.
+#[derive(Clone, Default)]
+pub(crate) struct Notes(Arc<Mutex<PlanDependencies>>);
+
+impl Notes {
+    /// For statements that are planned with this catalog.
+    pub(crate) fn new(catalog: &CatalogSnapshot) -> Notes {
+        let uses = PlanDependencies {
+            surroundings: catalog.surroundings(),
+            ..PlanDependencies::default()
+        };
+        Notes(Arc::new(Mutex::new(uses)))
+    }
+
+    /// What was noted.
+    pub(crate) fn take(&self) -> PlanDependencies {
+        std::mem::take(&mut *self.0.lock())
+    }
+
+    /// Policies were chosen for a role.
+    pub(crate) fn policies(&self, role: Oid, row_security: bool) {
+        self.0.lock().seen_by = Some((role, row_security));
+    }
+
+    /// Rules were chosen.
+    pub(crate) fn rules(&self, is_replica: bool) {
+        self.0.lock().is_replica = Some(is_replica);
+    }
+
+    pub(crate) fn name(&self, catalog: &CatalogSnapshot, schemas: &[Oid], name: &str) {
+        let found = by_name(catalog, schemas, name);
+        self.add(Dependency::Name { schemas: schemas.to_vec(), name: name.to_owned(), found });
+    }
+
+    pub(crate) fn object(&self, catalog: &CatalogSnapshot, oid: Oid) {
+        self.add(Dependency::Object { oid, version: version_of(catalog, oid) });
+    }
+
+    pub(crate) fn referencing(&self, catalog: &CatalogSnapshot, oid: Oid) {
+        self.add(Dependency::Referencing { oid, found: referencing(catalog, oid) });
+    }
+
+    pub(crate) fn statistics(&self, table: Oid, mark: Option<u64>) {
+        self.add(Dependency::Statistics { table, mark });
+    }
+
+    fn add(&self, found: Dependency) {
+        let mut uses = self.0.lock();
+        if !uses.list.contains(&found) {
+            uses.list.push(found);
+        }
+    }
+}
+
+fn by_name(catalog: &CatalogSnapshot, schemas: &[Oid], name: &str) -> Option<Version> {
+    let found = catalog.find_relation(schemas, name)?.oid();
+    Some((found, version_of(catalog, found)?))
+}
+
+/// The version of an object, or of the one that it is a part of.
+fn version_of(catalog: &CatalogSnapshot, oid: Oid) -> Option<u64> {
+    catalog.object_with(oid).map(|object| object.header().version)
+}
+
+fn referencing(catalog: &CatalogSnapshot, oid: Oid) -> Vec<Version> {
+    catalog.referencing(oid).map(|other| (other.oid(), other.header().version)).collect()
+}

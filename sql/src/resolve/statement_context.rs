@@ -1,0 +1,324 @@
+//! One catalog snapshot seen through a session's search path.
+
+use super::plan_dependencies::{Notes, PlanDependencies};
+use super::search_path::{find_schema, on_path};
+use crate::access::EffectiveRole;
+use crate::routine::language::Transition;
+use crate::state::identity::is_superuser_role;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use base::layout::PRIMARY_INDEX;
+use catalog::acl::right;
+use catalog::{
+    CatalogSnapshot, Descriptor, Index, IndexState, Oid, PG_CATALOG, PendingStatistics, Statistics,
+    Table,
+};
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+use types::Datum;
+
+/// What binder and executor see of the catalog and of the session.
+pub(crate) struct StatementContext {
+    pub shared: Arc<SessionState>,
+    pub catalog: Arc<CatalogSnapshot>,
+    /// Schemas to look into, in order; `pg_catalog` is among them.
+    pub path: Vec<Oid>,
+    /// The same by name, as `search_path` says it.
+    pub path_names: Vec<String>,
+    /// The tables of the trigger whose code it is for.
+    pub transition: Option<Arc<Transition>>,
+    /// Statistics that the transaction itself has made.
+    pub analysed: PendingStatistics,
+    /// The role whose privileges count: `current_user`.
+    pub role: Oid,
+    pub is_superuser: bool,
+    /// The role that functions act for, if it is another one.
+    pub lent: Option<Oid>,
+    /// The parameter `row_security`.
+    pub row_security: bool,
+    /// The same role with all that it may act for, once that was asked.
+    pub acting: OnceLock<EffectiveRole>,
+    /// In a transaction with one snapshot: the catalog as it was there, which relations of the catalog show.
+    /// What the transaction does goes by the newest one.
+    pub before: Option<Arc<StatementContext>>,
+    /// Rules do not act: rows are copied.
+    pub(super) ignores_rules: bool,
+    /// Set while a statement is planned.
+    pub(super) notes: Option<Notes>,
+}
+
+/// The schemas of a search path.
+fn resolved(
+    shared: &SessionState,
+    catalog: &CatalogSnapshot,
+    role: Oid,
+    path_names: &[String],
+) -> Vec<Oid> {
+    // Two schemas may come on top.
+    let mut path = Vec::with_capacity(path_names.len() + 2);
+    for name in path_names {
+        let name = on_path(catalog, role, name);
+
+        // PostgreSQL passes over schemas that do not exist.
+        if let Some(schema) = find_schema(shared, catalog, name) {
+            path.push(schema.oid);
+        }
+    }
+
+    // Unless the path names them, temporary tables are found first and `pg_catalog` second.
+    if !path.contains(&PG_CATALOG) {
+        path.insert(0, PG_CATALOG);
+    }
+    if let Some(temp) = find_schema(shared, catalog, "pg_temp")
+        && !path.contains(&temp.oid)
+    {
+        path.insert(0, temp.oid);
+    }
+    path
+}
+
+impl StatementContext {
+    /// Resolves a search path against a snapshot.
+    pub(crate) fn new(
+        shared: Arc<SessionState>,
+        catalog: Arc<CatalogSnapshot>,
+        path_names: Vec<String>,
+    ) -> StatementContext {
+        let identity = shared.identity();
+        let role = identity.current;
+
+        let path = resolved(&shared, &catalog, role, &path_names);
+
+        let is_superuser = is_superuser_role(&catalog, role);
+        let acting = OnceLock::new();
+        let mut view = StatementContext {
+            shared,
+            catalog,
+            path,
+            path_names,
+            analysed: PendingStatistics::default(),
+            role,
+            is_superuser,
+            lent: identity.lent,
+            row_security: identity.row_security,
+            acting,
+            transition: None,
+            before: None,
+            ignores_rules: false,
+            notes: None,
+        };
+
+        // Schemas that the role may not use are left out of its path.
+        if !is_superuser {
+            view.leave_out_forbidden();
+        }
+        view
+    }
+
+    /// The catalog that its relations show.
+    pub(crate) fn shown(&self) -> &StatementContext {
+        self.before.as_deref().unwrap_or(self)
+    }
+
+    /// Schemas that the role may not use are not on its path.
+    fn leave_out_forbidden(&mut self) {
+        let mut path = std::mem::take(&mut self.path);
+        path.retain(|schema| *schema == PG_CATALOG || self.may_use(*schema));
+        self.path = path;
+    }
+
+    /// May the role use what is in a schema?
+    pub(crate) fn may_use(&self, schema: Oid) -> bool {
+        self.need_of(schema, right::USAGE).is_ok()
+    }
+
+    /// The same view, which notes what is asked of the catalog.
+    pub(crate) fn noting(&self) -> StatementContext {
+        StatementContext { notes: Some(Notes::new(&self.catalog)), ..self.without_notes() }
+    }
+
+    /// A copy that notes nothing.
+    pub(crate) fn without_notes(&self) -> StatementContext {
+        StatementContext {
+            shared: self.shared.clone(),
+            catalog: self.catalog.clone(),
+            path: self.path.clone(),
+            path_names: self.path_names.clone(),
+            transition: self.transition.clone(),
+            analysed: self.analysed.clone(),
+            role: self.role,
+            is_superuser: self.is_superuser,
+            lent: self.lent,
+            row_security: self.row_security,
+            acting: self.acting.clone(),
+            before: self.before.clone(),
+            ignores_rules: self.ignores_rules,
+            notes: None,
+        }
+    }
+
+    /// The same view for another role.
+    pub(crate) fn of_role(&self, role: Oid) -> StatementContext {
+        let is_superuser = is_superuser_role(&self.catalog, role);
+        StatementContext { role, is_superuser, acting: OnceLock::new(), ..self.without_notes() }
+    }
+
+    /// The view that functions get which are called with this one: it is that of the role for which they run.
+    pub(crate) fn for_functions(self: &Arc<Self>) -> Arc<StatementContext> {
+        match self.lent {
+            Some(role) => Arc::new(self.of_role(role)),
+            None => self.clone(),
+        }
+    }
+
+    /// The same view with further tables in sight.
+    pub(crate) fn with_tables(&self, tables: Arc<Transition>) -> StatementContext {
+        StatementContext { transition: Some(tables), ..self.without_notes() }
+    }
+
+    /// The same view for statements on which rules do not act.
+    pub(crate) fn without_rules(&self) -> StatementContext {
+        StatementContext { ignores_rules: true, ..self.without_notes() }
+    }
+
+    /// The parameter `session_replication_role` is `replica`.
+    pub(crate) fn is_replica(&self) -> bool {
+        self.shared.guc.lock().derived().is_replica
+    }
+
+    /// What was noted.
+    pub(crate) fn uses(&self) -> PlanDependencies {
+        self.notes.as_ref().map(Notes::take).unwrap_or_default()
+    }
+
+    /// Which columns of a view can be written; none if its rows cannot be changed.
+    pub(crate) fn updatable_columns(&self, schema: &str, view: &str) -> Vec<bool> {
+        // Nothing is written through the views of the catalog.
+        if ["pg_catalog", "information_schema"].contains(&schema) {
+            return Vec::new();
+        }
+        let settings = self.shared.settings();
+        binder::updatable_columns(schema, view, &self.bind_context("", &settings))
+    }
+
+    /// The rows of a table that a trigger names.
+    pub(crate) fn transition_rows(&self, table: Oid) -> Option<&Arc<Vec<Vec<Datum>>>> {
+        self.transition.as_ref()?.rows(table)
+    }
+
+    /// What ANALYZE has found out about a table.
+    pub(crate) fn statistics_of(&self, table: Oid) -> Option<Arc<Statistics>> {
+        match self.analysed.get(table) {
+            Some(own) => Some(own.clone()),
+            None => self.shared.engine.catalog().statistics(table),
+        }
+    }
+
+    /// How many rows a table has, if ANALYZE has counted them.
+    pub(crate) fn counted_rows(&self, table: Oid) -> Option<u64> {
+        Some(self.statistics_of(table)?.rows)
+    }
+
+    /// A number that changes with the statistics of a table.
+    pub(crate) fn statistics_mark(&self, table: Oid) -> Option<u64> {
+        Some(self.statistics_of(table)?.mark)
+    }
+
+    /// True when rows can be changed through a view.
+    pub(crate) fn is_updatable(&self, schema: &str, view: &str) -> bool {
+        !self.updatable_columns(schema, view).is_empty()
+    }
+}
+
+/// Notes of what plans rest on.
+impl StatementContext {
+    pub(super) fn note_name(&self, schema: Option<&str>, name: &str) {
+        let Some(notes) = &self.notes else { return };
+        match schema {
+            None => notes.name(&self.catalog, &self.path, name),
+            Some(schema) => notes.name(&self.catalog, self.schema_oid(schema).as_slice(), name),
+        }
+    }
+
+    pub(super) fn note_object(&self, oid: Oid) {
+        if let Some(notes) = &self.notes {
+            notes.object(&self.catalog, oid);
+        }
+    }
+}
+
+// The view that a statement has of the catalog.
+
+/// [`make_view`] for statements that read at the transaction's snapshot: an index that is younger
+/// has no entries there for the rows that are.
+pub(crate) fn statement_view(
+    shared: &Arc<SessionState>,
+    transaction: Option<&Transaction>,
+) -> StatementContext {
+    let mut view = make_view(shared, transaction);
+    let Some(transaction) = transaction else { return view };
+    let Some(first) = &transaction.first_catalog else { return view };
+
+    // Relations of the catalog show what was there at the snapshot.
+    if !transaction.is_read_only && first.id() != shared.engine.catalog().current_id() {
+        let before = transaction.changes.over(first);
+        let path = view.path_names.clone();
+        view.before = Some(Arc::new(StatementContext::new(shared.clone(), before, path)));
+    }
+    if let Some(known) = without_young_indexes(&view.catalog, first) {
+        view.catalog = Arc::new(known);
+    }
+    view
+}
+
+/// The catalog with indexes that `first` did not have in use kept for writes alone; `None` when
+/// there are none.
+fn without_young_indexes(
+    catalog: &CatalogSnapshot,
+    first: &CatalogSnapshot,
+) -> Option<CatalogSnapshot> {
+    if catalog.id() == first.id() {
+        return None;
+    }
+
+    // Such an index has no entries for older rows.
+    let is_young = |index: &Index| {
+        index.id != PRIMARY_INDEX
+            && !first.index(index.oid).is_some_and(|(_, known)| known.is_readable())
+    };
+
+    let mut changes = BTreeMap::new();
+    for table in catalog.tables().filter(|table| table.indexes.iter().any(is_young)) {
+        let mut table = Table::clone(table);
+        for index in table.indexes.iter_mut().filter(|index| is_young(index)) {
+            index.state = IndexState::WriteOnly;
+        }
+        // No committed table has this version: no plan for one fits.
+        table.header.version = 0;
+        changes.insert(table.oid, Some(Descriptor::Table(Arc::new(table))));
+    }
+    (!changes.is_empty()).then(|| catalog.with_changes(&changes))
+}
+
+/// The catalog that a statement sees, through the search path.
+pub(crate) fn make_view(
+    shared: &Arc<SessionState>,
+    transaction: Option<&Transaction>,
+) -> StatementContext {
+    let mut catalog = shared.engine.catalog().current();
+    if let Some(transaction) = transaction {
+        // One that only reads at its snapshot finds there what others have dropped since: `pg_dump` reads
+        // a database as it was at one moment.
+        if let Some(first) = transaction.first_catalog.as_ref().filter(|_| transaction.is_read_only)
+        {
+            catalog = first.clone();
+        }
+        catalog = transaction.changes.over(&catalog);
+    }
+    let path = shared.guc.lock().derived().search_path.clone();
+    let mut view = StatementContext::new(shared.clone(), catalog, path);
+    if let Some(transaction) = transaction {
+        view.analysed = transaction.changes.statistics();
+    }
+    view
+}

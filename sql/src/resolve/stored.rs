@@ -1,0 +1,100 @@
+//! Expressions that tables keep as text, with their columns by number.
+
+use super::statement_context::StatementContext;
+use binder::BindContext;
+use binder::deparse::Style;
+use catalog::{ColumnId, Condition, Function, Oid, Table};
+use grammar::referenced_columns;
+use plan::CatalogView;
+use plan::catalog_view::{HostFunction, UserOperator};
+use std::sync::Arc;
+use types::{Settings, SqlResult};
+
+/// The columns of the table that a stored expression reads, each once.
+pub(crate) fn columns_in(stored: &str, table: &Table) -> Vec<ColumnId> {
+    let column = |attnum: i16| table.columns.iter().find(|c| c.attnum == attnum).map(|c| c.id);
+    referenced_columns(stored).into_iter().filter_map(column).collect()
+}
+
+/// A stored expression as PostgreSQL prints it. `table`: whose columns it may read.
+pub(crate) fn expression_text(
+    view: &StatementContext,
+    stored: &str,
+    table: Option<&Table>,
+    is_pretty: bool,
+) -> SqlResult<String> {
+    with_style(view, is_pretty, 0, |style| {
+        // It was written under these settings, and is shown under those of the session.
+        let settings = Settings::default();
+        binder::print_expression(table, &view.bind_context(stored, &settings), style)
+    })
+}
+
+/// The condition of a policy as PostgreSQL prints it.
+pub(crate) fn policy_text(view: &StatementContext, condition: &Condition) -> String {
+    let text = with_style(view, false, 0, |style| {
+        let settings = Settings::default();
+        let catalog = view.with_search_path(&condition.search_path);
+        let sql = &condition.query;
+        let context = BindContext::new(sql, &*catalog, &settings);
+        binder::print_policy(condition, &context, style)
+    });
+    text.unwrap_or_else(|_| condition.query.clone())
+}
+
+/// Runs `print` with the look that texts have in this session.
+pub(crate) fn with_style<T>(
+    view: &StatementContext,
+    is_pretty: bool,
+    wrap: usize,
+    print: impl FnOnce(&Style<'_>) -> T,
+) -> T {
+    let mut settings = view.shared.settings();
+    let names =
+        StatementContext::new(view.shared.clone(), view.catalog.clone(), view.path_names.clone());
+    settings.names = Some(types::Names(Arc::new(names)));
+    let relation = |oid| view.display_name(oid);
+    let is_in_path = |function: &HostFunction| is_found_first(view, function);
+
+    // PostgreSQL's own operators come first.
+    let operator_schema = |symbol: &str, operands: [Oid; 2]| {
+        let is_own = operands.iter().all(|ty| *ty <= types::BUILT_IN_MAX);
+        if is_own && functions::operator(symbol, operands[0], operands[1]).is_some() {
+            return None;
+        }
+        let is_meant = |known: &&UserOperator| [known.left, known.right] == operands;
+        let all = view.all_operators(symbol);
+        let found = all.iter().find(is_meant)?;
+        let is_in_path = view.path.contains(&found.schema);
+        view.schema_name(found.schema).filter(|_| !is_in_path)
+    };
+
+    print(&Style {
+        settings: &settings,
+        relation: &relation,
+        is_in_path: &is_in_path,
+        operator_schema: &operator_schema,
+        is_pretty,
+        wrap,
+    })
+}
+
+/// Whether a function can be shown without its schema.
+fn is_found_first(view: &StatementContext, function: &HostFunction) -> bool {
+    let Some(own) = view.catalog.function(function.oid) else { return false };
+
+    // No other function with the same arguments may come before it on the path.
+    let mut named = view.path.iter().flat_map(|s| view.catalog.functions_named(*s, &own.name));
+    let first = named.find(|other| other.argument_types() == own.argument_types());
+
+    // A built-in function is found first unless the path says otherwise.
+    let is_hidden = has_built_in_like(own) && !view.is_before_built_in(&function.schema);
+    first.is_some_and(|first| first.oid == own.oid) && !is_hidden
+}
+
+/// True when a built-in function has the same name and arguments.
+fn has_built_in_like(function: &Function) -> bool {
+    let types = function.argument_types();
+    let mut built_in = ::functions::lookup(&function.name).iter();
+    built_in.any(|known| known.proc.is_some() && known.args == types.as_slice())
+}

@@ -1,0 +1,28 @@
+//! Who keeps whom waiting: `pg_blocking_pids` and its kin.
+
+use super::int_arg;
+use crate::locks::blocking::blockers;
+use crate::resolve::statement_context::StatementContext;
+use std::sync::Arc;
+use types::{Array, Datum, SqlResult, oid};
+
+/// `pg_blocking_pids(pid)`.
+pub(super) async fn pids(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
+    let pids = of(view, args).await?.into_iter().map(Datum::Int4).collect();
+    Ok(Datum::Array(Arc::new(Array::one_dimensional(oid::INT4, pids))))
+}
+
+/// `pg_isolation_test_session_is_blocked(pid, pids)`: true if one of these blocks the session.
+pub(super) async fn is_blocked(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
+    let Some(Datum::Array(others)) = args.get(1) else { return Ok(Datum::Null) };
+    let pids = of(view, args).await?;
+    let is_blocked = pids.into_iter().any(|pid| others.values.contains(&Datum::Int4(pid)));
+    Ok(Datum::Bool(is_blocked))
+}
+
+async fn of(view: &StatementContext, args: &[Datum]) -> SqlResult<Vec<i32>> {
+    match i32::try_from(int_arg(args, 0)?) {
+        Ok(pid) => blockers(&view.shared.engine, pid).await,
+        Err(_) => Ok(Vec::new()),
+    }
+}

@@ -1,0 +1,162 @@
+//! Functions that the session answers, because they wait, have side effects, or reach the cluster.
+
+mod activity;
+mod blocking;
+mod cluster;
+mod inspect;
+mod locks;
+pub(crate) mod sequence;
+mod settings;
+mod user_defined;
+
+pub(crate) use user_defined::{host_function, own_settings};
+
+use crate::access::denied;
+use crate::common::values::has_null;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::notify;
+use plan::catalog_view::HostFunction;
+use std::sync::{Arc, LazyLock};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+/// PostgreSQL's pseudo-type of functions that return nothing.
+const VOID: SqlType = SqlType::new(2278);
+const INT4_ARRAY: SqlType = SqlType::new(oid::INT4_ARRAY);
+
+/// All functions of this module, sorted by name.
+static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
+    let f = |schema: &str, name: &str, args: &[Oid], variadic: bool, returns: SqlType| {
+        Arc::new(HostFunction { variadic, ..HostFunction::new(schema, name, args, returns) })
+    };
+    let pg =
+        |name: &str, args: &[Oid], returns: SqlType| f("pg_catalog", name, args, false, returns);
+    let own = |name: &str, args: &[Oid], returns: SqlType| f("sharddb", name, args, false, returns);
+    vec![
+        pg("nextval", &[oid::REGCLASS], SqlType::INT8),
+        pg("currval", &[oid::REGCLASS], SqlType::INT8),
+        pg("lastval", &[], SqlType::INT8),
+        pg("setval", &[oid::REGCLASS, oid::INT8], SqlType::INT8),
+        pg("setval", &[oid::REGCLASS, oid::INT8, oid::BOOL], SqlType::INT8),
+        pg("pg_sleep", &[oid::FLOAT8], VOID),
+        pg("pg_blocking_pids", &[oid::INT4], INT4_ARRAY),
+        pg("pg_isolation_test_session_is_blocked", &[oid::INT4, oid::INT4_ARRAY], SqlType::BOOL),
+        pg("pg_cancel_backend", &[oid::INT4], SqlType::BOOL),
+        pg("pg_terminate_backend", &[oid::INT4], SqlType::BOOL),
+        f("sharddb", "split_table", &[oid::REGCLASS, oid::INT8], true, SqlType::INT8),
+        f("sharddb", "split_table", &[oid::REGCLASS, oid::TEXT], true, SqlType::INT8),
+        own("split_at_key", &[oid::BYTEA], SqlType::INT8),
+        own("move_range", &[oid::INT8, oid::INT8], VOID),
+        own("move_range", &[oid::INT8, oid::INT8, oid::INT8], VOID),
+        own("transfer_leader", &[oid::INT8, oid::INT8], VOID),
+        own("set_setting", &[oid::TEXT, oid::TEXT], VOID),
+        own("count_versions", &[oid::INT8, oid::INT8], SqlType::INT8),
+        own("count_intents", &[oid::INT8, oid::INT8], SqlType::INT8),
+    ]
+});
+
+/// Functions with this name: the session's own, and those that users have written.
+pub(crate) fn named(
+    view: &StatementContext,
+    schema: Option<&str>,
+    name: &str,
+) -> Vec<Arc<HostFunction>> {
+    let is_named =
+        |f: &&Arc<HostFunction>| f.name == name && schema.unwrap_or("pg_catalog") == f.schema;
+    let mut out: Vec<_> = FUNCTIONS.iter().filter(is_named).cloned().collect();
+    user_defined::add_named(view, schema, name, &mut out);
+    out
+}
+
+/// Calls a function that returns one value.
+pub(crate) async fn call(
+    view: &StatementContext,
+    function: &HostFunction,
+    args: Vec<Datum>,
+) -> SqlResult<Datum> {
+    if function.strict && has_null(&args) {
+        return Ok(Datum::Null);
+    }
+
+    // The functions of this schema change the cluster.
+    if function.schema == "sharddb" && !view.is_superuser {
+        return Err(denied("function", &function.name));
+    }
+
+    match function.name.as_str() {
+        "nextval" => sequence::nextval(view, oid_arg(&args, 0)?).await,
+        "currval" => sequence::currval(view, oid_arg(&args, 0)?),
+        "lastval" => sequence::lastval(view),
+        // `setval(seq, 5)` means `setval(seq, 5, true)`: 5 is used, and 6 comes next.
+        "setval" => {
+            let is_called = args.get(2).is_none_or(|arg| matches!(arg, Datum::Bool(true)));
+            sequence::setval(view, oid_arg(&args, 0)?, int_arg(&args, 1)?, is_called).await
+        }
+        "pg_notify" => {
+            // NULL as the message is the same as an empty one.
+            let text = |at| text_arg(&args, at).unwrap_or_default();
+            notify::send(&view.shared, text(0), text(1)).map(|()| void())
+        }
+        "pg_sleep" => activity::sleep(view, &args).await,
+        "pg_blocking_pids" => blocking::pids(view, &args).await,
+        "pg_isolation_test_session_is_blocked" => blocking::is_blocked(view, &args).await,
+        "pg_cancel_backend" => activity::signal(view, &args, false),
+        "pg_terminate_backend" => activity::signal(view, &args, true),
+        "split_table" => cluster::split_table(view, oid_arg(&args, 0)?, &args[1..]).await,
+        "split_at_key" => cluster::split_at_key(view, &args).await,
+        "move_range" => cluster::move_range(view, &args).await,
+        "transfer_leader" => cluster::transfer_leader(view, &args).await,
+        "set_setting" => settings::set(view, &args).await,
+        "count_versions" => inspect::count(view, &args, |counts| counts.versions).await,
+        "count_intents" => inspect::count(view, &args, |counts| counts.intents).await,
+        other => match locks::call(view, other, &args).await {
+            Some(answer) => answer,
+            None => Err(unknown(other)),
+        },
+    }
+}
+
+/// Calls a function that returns rows.
+pub(crate) async fn call_rows(
+    view: &StatementContext,
+    function: &HostFunction,
+    args: Vec<Datum>,
+) -> SqlResult<Vec<Vec<Datum>>> {
+    Ok(vec![vec![call(view, function, args).await?]])
+}
+
+pub(super) fn int_arg(args: &[Datum], at: usize) -> SqlResult<i64> {
+    match args.get(at) {
+        Some(Datum::Int8(n)) => Ok(*n),
+        Some(Datum::Int4(n)) => Ok(i64::from(*n)),
+        Some(Datum::Int2(n)) => Ok(i64::from(*n)),
+        _ => Err(SqlError::internal("an integer argument is missing")),
+    }
+}
+
+pub(super) fn text_arg(args: &[Datum], at: usize) -> SqlResult<&str> {
+    match args.get(at) {
+        Some(Datum::Text(text)) => Ok(text),
+        _ => Err(SqlError::internal("a text argument is missing")),
+    }
+}
+
+fn oid_arg(args: &[Datum], at: usize) -> SqlResult<Oid> {
+    match args.get(at) {
+        Some(Datum::Oid(oid)) => Ok(*oid),
+        _ => Err(SqlError::internal("an object argument is missing")),
+    }
+}
+
+fn unknown(name: &str) -> SqlError {
+    SqlError::new(sqlstate::UNDEFINED_FUNCTION, format!("function {name} does not exist"))
+}
+
+/// An argument that numbers a node or a range.
+pub(super) fn id_arg(args: &[Datum], at: usize) -> SqlResult<u64> {
+    u64::try_from(int_arg(args, at)?)
+        .map_err(|_| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, "ids are not negative"))
+}
+
+pub(super) fn void() -> Datum {
+    Datum::Text("".into())
+}

@@ -1,0 +1,189 @@
+//! nextval, currval, lastval, setval, and a sequence read as a table.
+
+use crate::resolve::statement_context::StatementContext;
+use crate::state::engine::Engine;
+use crate::state::errors;
+use crate::transaction::misplaced::read_only;
+use base::api::increment::Counter;
+use catalog::acl::right;
+use catalog::{CatalogChanges, CatalogError, Descriptor, Sequence, changes, layout, store};
+use std::sync::Arc;
+use txn::Isolation;
+use types::{Datum, Oid, SqlError, SqlResult, sqlstate};
+
+pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datum> {
+    let sequence = find(view, oid)?;
+    // Who may insert into a table may use its identity columns.
+    if !sequence.owned_by.is_some_and(|column| column.is_identity) {
+        view.need_of(oid, right::USAGE | right::UPDATE)?;
+    }
+    check_writable(view, &sequence, "nextval")?;
+
+    let engine = &view.shared.engine;
+    let value = engine.counters().next_value(engine.client(), &sequence).await;
+    let value = value.map_err(|error| errors::from_kv(error, &view.catalog))?;
+    let value = value.ok_or_else(|| exhausted(&sequence))?;
+
+    // `currval` and `lastval` answer with these.
+    let mut used = view.shared.sequences.lock();
+    used.current.insert(oid, value);
+    used.last = Some(oid);
+    Ok(Datum::Int8(value))
+}
+
+pub(super) fn currval(view: &StatementContext, oid: Oid) -> SqlResult<Datum> {
+    let sequence = find(view, oid)?;
+    view.need_of(oid, right::USAGE | right::SELECT)?;
+    match view.shared.sequences.lock().current.get(&oid) {
+        Some(value) => Ok(Datum::Int8(*value)),
+        None => Err(not_defined(format!(
+            "currval of sequence \"{}\" is not yet defined in this session",
+            sequence.name
+        ))),
+    }
+}
+
+pub(super) fn lastval(view: &StatementContext) -> SqlResult<Datum> {
+    let used = view.shared.sequences.lock();
+    let last = used.last.filter(|oid| view.catalog.sequence(*oid).is_some());
+    match last.and_then(|oid| used.current.get_key_value(&oid)) {
+        Some((oid, value)) => {
+            view.need_of(*oid, right::USAGE | right::SELECT)?;
+            Ok(Datum::Int8(*value))
+        }
+        None => Err(not_defined("lastval is not yet defined in this session".to_owned())),
+    }
+}
+
+pub(super) async fn setval(
+    view: &StatementContext,
+    oid: Oid,
+    value: i64,
+    is_called: bool,
+) -> SqlResult<Datum> {
+    let sequence = find(view, oid)?;
+    view.need_of(oid, right::UPDATE)?;
+    check_writable(view, &sequence, "setval")?;
+
+    if value < sequence.min || value > sequence.max {
+        return Err(out_of_bounds(&sequence, value));
+    }
+
+    // The value is set outside the transaction: ROLLBACK does not return to the old one.
+    let engine = &view.shared.engine;
+    let to_sql = |error| errors::from_kv(error, &view.catalog);
+    let set = engine.counters().set_value(engine.client(), &sequence, value, is_called);
+    set.await.map_err(to_sql)?;
+    // Other processes may hold values that were fetched before.
+    let renewed = renew(engine, &sequence).await;
+    renewed.map_err(|error| errors::from_catalog(error, &view.catalog))?;
+
+    // `currval` answers with this value from now on, unless it is still to be used.
+    if is_called {
+        view.shared.sequences.lock().current.insert(oid, value);
+    }
+    Ok(Datum::Int8(value))
+}
+
+/// Gives a sequence a new generation: what processes have fetched under the old one is void.
+async fn renew(engine: &Engine, sequence: &Sequence) -> Result<(), CatalogError> {
+    // No other process has fetched values of what this transaction has made. One that it has changed is locked.
+    let committed = engine.catalog().current().sequence(sequence.oid).map(|known| known.version);
+    if committed != Some(sequence.version) {
+        return Ok(());
+    }
+
+    // Like the value itself, the new generation stays after a ROLLBACK.
+    let mut txn = engine.client().begin(Isolation::ReadCommitted, false);
+    let mut changes = CatalogChanges::default();
+    let Some(old) = store::lock(&mut txn, sequence.oid).await? else { return Ok(()) };
+    let mut new = old.clone();
+    if let Descriptor::Sequence(sequence) = &mut new {
+        Arc::make_mut(sequence).generation += 1;
+    }
+    store::replace(&mut txn, &mut changes, &old, new).await?;
+    let draw = engine.client().now().await?;
+    changes::note(&mut txn, &changes, &[], draw);
+
+    match txn.commit().await? {
+        // Other nodes drop the values that they have fetched once they hear of the change.
+        Some(at) => engine.catalog().publish(draw, at).await,
+        None => Ok(()),
+    }
+}
+
+/// The one row of a sequence read as a table: last_value, log_cnt, is_called.
+pub(crate) async fn state(
+    view: &StatementContext,
+    sequence: &Arc<Sequence>,
+) -> SqlResult<Vec<Vec<Datum>>> {
+    let engine = &view.shared.engine;
+
+    // The counter belongs to no transaction, so its newest value counts.
+    let mut txn = engine.client().begin(Isolation::ReadCommitted, true);
+    txn.begin_statement(true);
+    let stored = txn.get(&[layout::sequence_key(sequence)]).await;
+    let stored = stored.map_err(|error| errors::from_kv(error, &view.catalog))?;
+    let counter = stored.into_iter().flatten().next().map(|bytes| Counter::decode(&bytes));
+
+    let unused = engine.counters().unused_values(sequence);
+    let (last, is_called) = match counter.transpose()? {
+        None => (sequence.first_value(), false),
+        Some(Counter { value, is_called: false }) => (value, false),
+        // The counter is ahead by the values that this process has fetched and not used yet.
+        Some(Counter { value, .. }) => {
+            let last = value.saturating_sub(unused.saturating_mul(sequence.increment));
+            let first = sequence.first_value();
+            let before_first = first.saturating_sub(sequence.increment);
+
+            // All fetched values are unused then, and no other was ever taken.
+            if last == before_first { (first, false) } else { (last, true) }
+        }
+    };
+
+    Ok(vec![vec![Datum::Int8(last), Datum::Int8(unused), Datum::Bool(is_called)]])
+}
+
+/// A read-only transaction changes no sequences but temporary ones.
+fn check_writable(view: &StatementContext, sequence: &Sequence, function: &str) -> SqlResult<()> {
+    let is_read_only = view.shared.modes.lock().is_read_only;
+    if is_read_only && !view.is_own_temp_schema(sequence.schema) {
+        return Err(read_only(&format!("{function}()")));
+    }
+    Ok(())
+}
+
+fn find(view: &StatementContext, oid: Oid) -> SqlResult<Arc<Sequence>> {
+    if let Some(sequence) = view.catalog.sequence(oid) {
+        return Ok(sequence.clone());
+    }
+    match view.catalog.relation_by_oid(oid) {
+        Some(relation) => Err(SqlError::new(
+            sqlstate::WRONG_OBJECT_TYPE,
+            format!("\"{}\" is not a sequence", relation.name()),
+        )),
+        None => Err(SqlError::new(
+            sqlstate::UNDEFINED_TABLE,
+            format!("could not open relation with OID {oid}"),
+        )),
+    }
+}
+
+fn exhausted(sequence: &Sequence) -> SqlError {
+    let (what, bound) =
+        if sequence.increment > 0 { ("maximum", sequence.max) } else { ("minimum", sequence.min) };
+    let name = &sequence.name;
+    let message = format!("nextval: reached {what} value of sequence \"{name}\" ({bound})");
+    SqlError::new(sqlstate::SEQUENCE_GENERATOR_LIMIT_EXCEEDED, message)
+}
+
+fn out_of_bounds(sequence: &Sequence, value: i64) -> SqlError {
+    let (name, min, max) = (&sequence.name, sequence.min, sequence.max);
+    let message =
+        format!("setval: value {value} is out of bounds for sequence \"{name}\" ({min}..{max})");
+    SqlError::new(sqlstate::NUMERIC_VALUE_OUT_OF_RANGE, message)
+}
+
+fn not_defined(message: String) -> SqlError {
+    SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+}

@@ -1,0 +1,159 @@
+//! The session as the executor sees it: functions with side effects, virtual tables, numbers.
+
+use super::{functions, language, large_objects, transaction_functions, user_ordering};
+use crate::resolve::statement_context::StatementContext;
+use crate::state::{acting_owner, errors};
+use crate::system_views;
+use crate::transaction::{exclusion, referential, shared_snapshot};
+use base::{BoxFuture, Key, NodeId, RangeId, Span};
+use catalog::{Index, Oid, Table, Timing};
+use executor::spill::ResourceLimits;
+use executor::{Acting, Action, ExecResult, Firing, Host, Kv, WantedRows};
+use plan::Plan;
+use plan::catalog_view::{HostFunction, Relation};
+use std::sync::Arc;
+use types::{Datum, Record, SqlError, SqlResult};
+
+impl Host for StatementContext {
+    fn call<'a>(
+        &'a self,
+        function: &'a HostFunction,
+        args: Vec<Datum>,
+        txn: &'a mut dyn Kv,
+    ) -> BoxFuture<'a, ExecResult<Datum>> {
+        match function.code.is_some() {
+            true => Box::pin(language::call(self, function, args, txn)),
+            // These need the transaction of the query that calls them.
+            false if function.name == "pg_export_snapshot" => {
+                Box::pin(shared_snapshot::export(&self.shared, txn))
+            }
+            false if transaction_functions::has(&function.name) => Box::pin(async move {
+                transaction_functions::call(self, &function.name, &args, txn).await
+            }),
+            false if user_ordering::has(function) => {
+                Box::pin(async move { user_ordering::call(self, &function.name, &args, txn).await })
+            }
+            false if large_objects::has(&function.name) => {
+                Box::pin(async move { large_objects::call(self, &function.name, &args, txn).await })
+            }
+            false => Box::pin(async move { Ok(functions::call(self, function, args).await?) }),
+        }
+    }
+
+    fn call_rows<'a>(
+        &'a self,
+        function: &'a HostFunction,
+        args: Vec<Datum>,
+        txn: &'a mut dyn Kv,
+    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
+        match function.code.is_some() {
+            true => Box::pin(language::call_rows(self, function, args, txn)),
+            false => Box::pin(async move { Ok(functions::call_rows(self, function, args).await?) }),
+        }
+    }
+
+    fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>> {
+        Box::pin(async move {
+            let WantedRows { columns, equal, .. } = *wanted;
+
+            // The tables that REFERENCING names have their rows in memory.
+            if let Relation::Table(table) = wanted.relation
+                && let Some(rows) = self.transition_rows(table.oid)
+            {
+                return Ok(rows.iter().map(|row| picked(row, columns)).collect());
+            }
+
+            match wanted.relation {
+                Relation::Table(table) => {
+                    system_views::rows(
+                        self.shown(),
+                        &system_views::ScanRequest { columns, equal, table },
+                    )
+                    .await
+                }
+                // A sequence is a relation with one row.
+                Relation::Sequence(sequence) => {
+                    let rows = functions::sequence::state(self, sequence).await?;
+                    Ok(rows.iter().map(|row| picked(row, columns)).collect())
+                }
+                // Queries read a view as the query that it stands for.
+                Relation::View(view) => {
+                    Err(SqlError::internal(format!("view \"{}\" has no rows", view.name)))
+                }
+            }
+        })
+    }
+
+    fn ranges<'a>(&'a self, span: &'a Span) -> BoxFuture<'a, Vec<(RangeId, NodeId)>> {
+        Box::pin(async move {
+            let routes = self.shared.engine.client().router().ranges(span).await;
+            let routes = routes.unwrap_or_default();
+            routes
+                .iter()
+                .map(|route| (route.descriptor.range, route.leader.unwrap_or(NodeId(0))))
+                .collect()
+        })
+    }
+
+    fn is_time_slice_over(&self) -> bool {
+        self.shared.is_time_slice_over()
+    }
+
+    fn offload_drop(&self, remains: Box<dyn Send>) {
+        self.shared.engine.clock().compute(Box::new(move || drop(remains)));
+    }
+
+    fn limits(&self) -> ResourceLimits {
+        self.shared.limits()
+    }
+
+    fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, SqlResult<i64>> {
+        Box::pin(async move {
+            let engine = &self.shared.engine;
+            let ids = engine.counters().row_ids(engine.client(), table.storage_id, count).await;
+            ids.map_err(|error| errors::from_kv(error, &self.catalog))
+        })
+    }
+
+    fn is_deferred(&self, timing: Timing) -> bool {
+        self.shared.constraints.lock().is_deferred(timing)
+    }
+
+    fn is_replica(&self) -> bool {
+        StatementContext::is_replica(self)
+    }
+
+    fn fire<'a>(
+        &'a self,
+        firing: &'a Firing<'a>,
+        txn: &'a mut dyn Kv,
+    ) -> BoxFuture<'a, ExecResult<Option<Arc<Record>>>> {
+        Box::pin(language::fire(self, firing, txn))
+    }
+
+    fn acting_for(&self, role: Oid) -> Option<Acting> {
+        acting_owner::acting_for(self, role)
+    }
+
+    fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
+        referential::plan_action(self, action)
+    }
+
+    fn plan_exclusion(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {
+        exclusion::plan_query(self, table, index)
+    }
+
+    fn table_of_key(&self, key: &Key) -> Option<Arc<Table>> {
+        let storage = base::layout::table_of(key)?;
+        self.catalog.table_by_storage(storage).cloned()
+    }
+
+    fn table_now(&self, table: &Arc<Table>) -> Option<Arc<Table>> {
+        self.catalog.table(table.oid).cloned()
+    }
+}
+
+/// The values that a row has in these columns.
+fn picked(row: &[Datum], columns: &[usize]) -> Vec<Datum> {
+    columns.iter().map(|at| row[*at].clone()).collect()
+}

@@ -1,0 +1,133 @@
+//! What a call changes in the session while it runs, and how deep calls may be.
+
+use crate::state::errors;
+use crate::state::guc::GucMark;
+use crate::state::identity::set_parameter;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use catalog::{CatalogSnapshot, Oid};
+use executor::{ExecError, Kv};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use types::{SqlError, SqlResult, sqlstate};
+
+/// How deep functions may call each other: about as deep as PostgreSQL's stack lets them.
+const DEPTH_MAX: usize = 1000;
+
+/// What holds while a function runs.
+pub(super) struct Entry<'a> {
+    pub(super) name: &'a str,
+    pub(super) catalog: &'a CatalogSnapshot,
+    /// SECURITY DEFINER: the role that it acts for.
+    pub(super) owner: Option<Oid>,
+    /// Parameters that it sets for itself.
+    pub(super) settings: Vec<(String, String)>,
+    pub(super) is_procedure: bool,
+    /// Its statements see what others have committed meanwhile.
+    pub(super) is_fresh: bool,
+}
+
+/// What holds around it.
+pub(super) struct CallerState {
+    caller: txn::Caller,
+    /// The query that calls it is a cursor's, and reads through this.
+    reader: Option<Box<txn::Txn>>,
+    /// Parameters as they were, and the names of those that the function has for itself.
+    settings: Option<(GucMark, Vec<String>)>,
+    could_end: bool,
+    endings: u32,
+    /// Counted for as long as this lives.
+    _running: DepthGuard,
+}
+
+/// A function that runs, also one that is left in the middle.
+struct DepthGuard(Arc<SessionState>);
+
+impl DepthGuard {
+    fn new(shared: &Arc<SessionState>) -> DepthGuard {
+        shared.code_depth.fetch_add(1, Ordering::Relaxed);
+        DepthGuard(shared.clone())
+    }
+}
+
+impl Drop for DepthGuard {
+    fn drop(&mut self) {
+        self.0.code_depth.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+impl Entry<'_> {
+    /// Code begins to run inside of the statement that calls it.
+    pub(super) fn enter<'t>(
+        self,
+        shared: &Arc<SessionState>,
+        txn: &'t mut dyn Kv,
+    ) -> Result<(&'t mut Transaction, CallerState), ExecError> {
+        // Only the transaction of a session can run statements.
+        let Some(transaction) = Transaction::behind(txn) else {
+            return Err(errors::not_callable(&format!("function {}", self.name)).into());
+        };
+
+        // A function that calls itself without end would use up the stack of the process.
+        if transaction.txn.running_functions() >= DEPTH_MAX {
+            return Err(too_deep().into());
+        }
+
+        // What the function sets for itself ends with it.
+        let changes_settings = !self.settings.is_empty() || self.owner.is_some();
+        let settings = changes_settings.then(|| shared.guc.lock().mark());
+        if let Err(error) = self.apply_settings(shared) {
+            // The session must not go on as the owner.
+            settings.iter().for_each(|before| shared.guc.lock().rollback_to(before));
+            return Err(error.into());
+        }
+
+        // A procedure may end the transaction if nothing around it relies on it, and if it has no role and no
+        // parameters of its own: those would end, too.
+        let (could_end, endings) = (transaction.can_end, transaction.endings);
+        transaction.can_end = could_end && self.is_procedure && !changes_settings;
+        let names = self.settings.into_iter().map(|(name, _)| name);
+        let settings = settings.map(|before| (before, names.collect()));
+
+        // In the query of a cursor, a VOLATILE function sees what has happened since DECLARE, and writes.
+        let reader = if self.is_fresh { transaction.read_itself() } else { None };
+        let caller = transaction.txn.enter_function(self.is_fresh);
+        let running = DepthGuard::new(shared);
+        let around =
+            CallerState { caller, reader, settings, could_end, endings, _running: running };
+        Ok((transaction, around))
+    }
+
+    /// The role comes first: it decides which parameters the function may set.
+    fn apply_settings(&self, shared: &SessionState) -> SqlResult<()> {
+        if let Some(owner) = self.owner {
+            shared.guc.lock().act_for(owner);
+        }
+        let set = |(name, value): &(String, String)| {
+            set_parameter(shared, self.catalog, name, Some(value), true)
+        };
+        self.settings.iter().try_for_each(set)
+    }
+}
+
+impl CallerState {
+    /// The code has returned.
+    pub(super) fn restore(self, shared: &SessionState, transaction: &mut Transaction) {
+        transaction.can_end = self.could_end;
+        if transaction.endings == self.endings {
+            transaction.txn.leave_function(self.caller);
+        }
+        if let Some(reader) = self.reader {
+            transaction.read_through(reader);
+        }
+        if let Some((before, own)) = self.settings {
+            shared.guc.lock().leave_function(&before, &own);
+        }
+    }
+}
+
+fn too_deep() -> SqlError {
+    let hint = "Increase the configuration parameter \"max_stack_depth\" (currently 2048kB), \
+                after ensuring the platform's stack depth limit is adequate.";
+    SqlError::new(sqlstate::STATEMENT_TOO_COMPLEX, "stack depth limit exceeded").with_hint(hint)
+}

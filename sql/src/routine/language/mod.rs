@@ -1,0 +1,203 @@
+//! Functions that users have written. Each language is a file: it is given the function, its
+//! arguments and the transaction of the calling statement, and answers with rows.
+//!
+//! A language that is added needs a line in [`LANGUAGES`] and nothing else: calls, snapshots, what
+//! the caller sees afterwards, settings and the depth of calls are the same for all.
+
+mod aggregate;
+mod columns;
+mod connect_by;
+mod cursors;
+mod enter;
+mod plpgsql;
+mod sql;
+mod statement;
+mod tablefunc;
+mod trigger;
+
+pub(crate) use cursors::NestedReader;
+use enter::Entry;
+pub(crate) use plpgsql::built_in::trigger as built_in_trigger;
+pub(crate) use plpgsql::{CodeStack, Programs, run_block, type_of_column};
+pub(crate) use sql::{needs_of_body, read_body, uses_of_body};
+pub(crate) use statement::Cache;
+pub(crate) use trigger::{SUPPRESS_REDUNDANT_UPDATES, Transition, fire, fire_event};
+
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use base::BoxFuture;
+use executor::{Deep, ExecError, Kv};
+use functions::Volatility;
+use plan::HostFunction;
+use std::sync::Arc;
+use types::{Datum, Record, SqlResult};
+
+/// A call while it runs.
+pub(super) struct Call<'a> {
+    pub(super) shared: &'a Arc<SessionState>,
+    pub(super) transaction: &'a mut Transaction,
+    pub(super) function: &'a HostFunction,
+    pub(super) args: Arc<[Datum]>,
+}
+
+impl<'a> Call<'a> {
+    /// The code of the function.
+    fn body(&self) -> &'a str {
+        self.function.code.as_ref().map_or("", |code| &code.body)
+    }
+
+    fn is_volatile(&self) -> bool {
+        self.function.volatility == Volatility::Volatile
+    }
+}
+
+/// Runs a function to its end: its rows, or the one with its value.
+type Run = for<'a> fn(Call<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
+
+/// The languages by the names that CREATE FUNCTION gives them.
+const LANGUAGES: &[(&str, Run)] = &[
+    ("sql", |call| Box::pin(sql::run(call))),
+    ("plpgsql", |call| Box::pin(plpgsql::run(call))),
+    (AGGREGATE, |call| Box::pin(aggregate::run(call))),
+    (EXTENSION, |call| Box::pin(tablefunc::run(call))),
+];
+
+/// The language of aggregates. No name in SQL has a space at its end.
+pub(crate) const AGGREGATE: &str = "aggregate ";
+
+/// The language of functions whose code extensions bring. Users cannot write in it.
+pub(crate) const EXTENSION: &str = "c";
+
+/// The language of functions that are built-in ones under another name. The binder puts those in their
+/// place, so nothing here runs them.
+pub(crate) const INTERNAL: &str = "internal";
+
+/// True when functions in a language can run.
+pub(crate) fn is_language(name: &str) -> bool {
+    let is_known = LANGUAGES.iter().any(|(known, _)| *known == name);
+    name == INTERNAL || name != AGGREGATE && name != EXTENSION && is_known
+}
+
+/// The built-in function that a function of LANGUAGE internal stands for.
+pub(crate) fn internal_function(
+    function: &catalog::Function,
+) -> Option<&'static functions::Function> {
+    functions::function_by_source(&function.body).filter(|_| function.language == INTERNAL)
+}
+
+fn is_procedure(function: &HostFunction) -> bool {
+    function.code.as_ref().is_some_and(|code| code.is_procedure)
+}
+
+fn is_pseudo(ty: types::Oid) -> bool {
+    types::type_by_oid(ty).is_some_and(|info| info.category == 'P')
+}
+
+/// Checks a function before it is kept. `sql`: the statement that makes it.
+pub(crate) async fn check_body(
+    view: &Arc<StatementContext>,
+    function: &catalog::Function,
+    sql: &str,
+) -> SqlResult<()> {
+    match function.language.as_str() {
+        "sql" => sql::check(view, function, sql).await,
+        "plpgsql" => plpgsql::check(view, function, sql),
+        _ => Ok(()),
+    }
+}
+
+/// Calls a function for its value.
+pub(crate) async fn call(
+    view: &StatementContext,
+    function: &HostFunction,
+    args: Vec<Datum>,
+    txn: &mut dyn Kv,
+) -> Result<Datum, ExecError> {
+    // A function that returns no row answers NULL.
+    let Some(mut row) = run(view, function, args, txn).await?.into_iter().next() else {
+        return Ok(Datum::Null);
+    };
+    match function.row_type() {
+        // One column that holds the whole row.
+        _ if matches!(row.as_slice(), [Datum::Record(_)]) => Ok(row.swap_remove(0)),
+        Some(row_type) if row.len() == row_type.fields.len() => {
+            Ok(Datum::Record(Arc::new(Record { row_type: Arc::new(row_type), values: row })))
+        }
+        _ => Ok(row.into_iter().next().unwrap_or(Datum::Null)),
+    }
+}
+
+/// Calls a function for its rows, a value for each column.
+pub(crate) async fn call_rows(
+    view: &StatementContext,
+    function: &HostFunction,
+    args: Vec<Datum>,
+    txn: &mut dyn Kv,
+) -> Result<Vec<Vec<Datum>>, ExecError> {
+    let mut rows = run(view, function, args, txn).await?;
+    let columns = function.columns.as_slice();
+
+    // A function without SETOF gives one row in any case.
+    if rows.is_empty() && !function.returns_set {
+        return Ok(vec![vec![Datum::Null; columns.len().max(1)]]);
+    }
+    let holds_rows = |ty: &types::SqlType| grammar::plpgsql::is_row(*ty);
+
+    // A single column for whole rows takes each row as it is.
+    if columns.is_empty() || matches!(columns, [(_, ty)] if holds_rows(ty)) {
+        return Ok(rows);
+    }
+
+    // A language may answer a row as one value.
+    for row in &mut rows {
+        match row.as_slice() {
+            [Datum::Record(record)] => *row = record.values.clone(),
+            [Datum::Null] => *row = vec![Datum::Null; columns.len()],
+            _ => {}
+        }
+    }
+    Ok(rows)
+}
+
+async fn run(
+    view: &StatementContext,
+    function: &HostFunction,
+    args: Vec<Datum>,
+    txn: &mut dyn Kv,
+) -> Result<Vec<Vec<Datum>>, ExecError> {
+    let language = function.code.as_ref().map_or("", |code| &code.language);
+    let Some((_, run)) = LANGUAGES.iter().find(|(name, _)| *name == language) else {
+        return Err(errors::not_callable(&format!("function {}", function.name)).into());
+    };
+
+    let mut settings = function.code.as_ref().map_or_else(Vec::new, |code| code.settings.clone());
+
+    // The path comes first, so that a setting of the function counts more.
+    if let Some(path) = function.code.as_ref().and_then(|code| code.search_path.as_ref()) {
+        settings.insert(0, ("search_path".to_owned(), path.join(", ")));
+    }
+
+    // Each statement of a VOLATILE function sees what was committed before it. Those of other
+    // functions see what their caller sees.
+    let is_fresh = function.volatility == Volatility::Volatile;
+    let owner = function.code.as_ref().and_then(|code| code.acts_for).or(view.lent);
+    let entry = Entry {
+        name: &function.name,
+        catalog: &view.catalog,
+        settings,
+        owner,
+        is_procedure: is_procedure(function),
+        is_fresh,
+    };
+
+    let shared = &view.shared;
+    let (transaction, around) = entry.enter(shared, txn)?;
+    let call = Call { shared, transaction: &mut *transaction, function, args: args.into() };
+
+    // Functions that call each other need much stack.
+    let result = Deep::new(run(call)).await;
+    around.restore(shared, transaction);
+    Ok(result?)
+}

@@ -1,0 +1,70 @@
+//! Blocks with EXCEPTION: an error undoes what the block has done, and a handler goes on.
+
+use super::control::Flow;
+use super::{Interpreter, settings_of};
+use crate::state::errors;
+use crate::transaction::Savepoint;
+use grammar::plpgsql::{Block, Handlers};
+use txn::Isolation;
+use types::{SqlError, SqlResult};
+
+impl Interpreter<'_> {
+    /// A block whose errors are handled: what it has done is undone first.
+    pub(super) async fn guarded(&mut self, block: &Block, handlers: &Handlers) -> SqlResult<Flow> {
+        // After an error, everything is undone that the block has done since here.
+        let savepoint = Savepoint::set(self.shared, self.transaction, String::new(), 0);
+        self.transaction.guards += 1;
+        let result = self.steps(&block.body).await;
+        self.transaction.guards -= 1;
+
+        let error = match result {
+            Ok(flow) => {
+                self.transaction.txn.release(savepoint.id);
+                return Ok(flow);
+            }
+            Err(error) => error,
+        };
+
+        // Of several handlers for the error, the first one runs.
+        let handler = handlers
+            .list
+            .iter()
+            .find(|handler| handler.conditions.iter().any(|condition| condition.fits(&error)));
+
+        // Errors that end or repeat the client's whole statement are not for handlers.
+        let handler = handler.filter(|_| !self.restarts(&error) && !self.is_ended());
+        let Some(handler) = handler else {
+            // The changes stay until what is around the block undoes them.
+            self.transaction.txn.release(savepoint.id);
+            return Err(error);
+        };
+
+        savepoint.restore(self.shared, self.transaction).await?;
+        self.transaction.txn.release(savepoint.id);
+
+        // The savepoint may have brought back other values of parameters.
+        self.settings = settings_of(self.shared, self.transaction);
+
+        // What the handler knows of the error.
+        let error = self.handled_error(error);
+        self.frame.set_text(handlers.sqlstate, error.code.0);
+        self.frame.set_text(handlers.sqlerrm, &error.message);
+
+        // GET STACKED DIAGNOSTICS and a plain RAISE are about this error.
+        self.handled.push(error);
+        let result = self.steps(&handler.body).await;
+        self.handled.pop();
+        result
+    }
+
+    /// Whether the whole statement of the client is to run again, at a fresh snapshot.
+    fn restarts(&self, error: &SqlError) -> bool {
+        let is_alike = self.transaction.isolation == Isolation::ReadCommitted && !self.is_fresh;
+        is_alike && errors::is_retryable(error)
+    }
+
+    /// Whether the statement was cancelled or timed out, or the session ends.
+    fn is_ended(&self) -> bool {
+        self.check_interrupted().is_err()
+    }
+}

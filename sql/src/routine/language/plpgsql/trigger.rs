@@ -1,0 +1,190 @@
+//! Trigger functions: what they know, and the row that they return.
+
+use super::frame::Frame;
+use super::returns::{other_type, other_width};
+use super::{Interpreter, context, current_view};
+use crate::resolve::statement_context::StatementContext;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use catalog::{Function, Trigger, TriggerTiming};
+use executor::{Firing, TriggerEvent};
+use plan::{CatalogView, HostFunction};
+use std::sync::Arc;
+use types::{Array, Datum, Record, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+/// Places of the variables: `found` comes first.
+const NEW: usize = 1;
+const OLD: usize = 2;
+
+/// Runs a trigger.
+pub(crate) async fn run_trigger(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    function: &Arc<Function>,
+    firing: &Firing<'_>,
+) -> SqlResult<Option<Arc<Record>>> {
+    let view = current_view(shared, transaction);
+    let called = HostFunction::new("", &function.name, &[], SqlType::new(oid::TRIGGER));
+    let program = shared.engine.programs().of(&view, &called, function, firing.relation);
+    let program =
+        program.map_err(|error| context::compiling(error, &function.body, &function.name))?;
+
+    let mut interpreter = Interpreter::new(shared, transaction, program);
+
+    // The code returns a row of the table, or NULL.
+    interpreter.wanted.ty = SqlType::RECORD;
+    set_variables(&mut interpreter.frame, firing, &view);
+
+    let Some((value, _)) = interpreter.body().await? else {
+        return Err(interpreter.no_return("trigger procedure"));
+    };
+
+    // The result of other triggers means nothing.
+    let decides = firing.trigger.is_for_rows && firing.trigger.timing != TriggerTiming::After;
+    match value {
+        Datum::Record(record) if decides => {
+            // A DELETE has no new row, so its old one tells the columns of the table.
+            let given = firing.new.as_ref().or(firing.old.as_ref());
+            let wanted = given.map_or(&record.row_type, |given| &given.row_type);
+            interpreter.doing = "during function exit";
+            interpreter.line = 0;
+            check(&record, wanted).map_err(|error| interpreter.told(error))?;
+            Ok(Some(record))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// The type of the table's rows. Another transaction may have changed its columns since the statement was
+/// planned; the rows are plain records then.
+fn type_of_rows(view: &StatementContext, firing: &Firing<'_>) -> Option<SqlType> {
+    let own = view.row_type(firing.relation)?;
+    let is_current = types::fields_of(own) == firing.row_type.as_ref();
+    is_current.then(|| SqlType::new(own))
+}
+
+/// The row that is going to be written. Triggers BEFORE it do not see its generated columns: those are computed
+/// from what the triggers have made of the row.
+fn new_row(firing: &Firing<'_>, view: &StatementContext) -> Option<Arc<Record>> {
+    let mut new = firing.new.clone()?;
+    if firing.trigger.timing == TriggerTiming::Before
+        && let Some(table) = view.catalog.table(firing.relation)
+    {
+        let columns = table.visible_columns().enumerate();
+        for (at, _) in columns.filter(|(_, column)| column.generated.is_some()) {
+            if let Some(value) = Arc::make_mut(&mut new).values.get_mut(at) {
+                *value = Datum::Null;
+            }
+        }
+    }
+    Some(new)
+}
+
+/// Gives NEW, OLD, TG_NAME and the others their values.
+fn set_variables(frame: &mut Frame, firing: &Firing<'_>, view: &StatementContext) {
+    let row = |row: Option<Arc<Record>>| row.map_or(Datum::Null, Datum::Record);
+    frame.slots[NEW].value = row(new_row(firing, view));
+    frame.slots[OLD].value = row(firing.old.clone());
+    let ty = type_of_rows(view, firing);
+
+    // NEW and OLD have the columns of the table even when there is no row.
+    for slot in &mut frame.slots[NEW..=OLD] {
+        slot.row_type.clone_from(&firing.row_type);
+        slot.held = ty;
+    }
+
+    // Behind OLD stand TG_NAME and the others.
+    let told = frame.slots[OLD + 1..].iter_mut().zip(variables(firing));
+    told.for_each(|(slot, value)| slot.value = value);
+}
+
+/// Runs the function of an event trigger.
+pub(crate) async fn run_event(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    function: &Arc<Function>,
+    event: &str,
+    tag: &str,
+) -> SqlResult<()> {
+    let view = current_view(shared, transaction);
+    let called = HostFunction::new("", &function.name, &[], SqlType::new(oid::EVENT_TRIGGER));
+    let program = shared.engine.programs().of(&view, &called, function, 0);
+    let program =
+        program.map_err(|error| context::compiling(error, &function.body, &function.name))?;
+
+    let mut interpreter = Interpreter::new(shared, transaction, program);
+
+    // Behind FOUND stand TG_EVENT and TG_TAG.
+    for (slot, value) in interpreter.frame.slots[1..].iter_mut().zip([event, tag]) {
+        slot.value = Datum::Text(value.into());
+    }
+    interpreter.body().await.map(|_| ())
+}
+
+/// The values of the variables that begin with `tg_`.
+fn variables(firing: &Firing<'_>) -> [Datum; 10] {
+    let text = |text: &str| Datum::Text(text.into());
+    let trigger = firing.trigger;
+
+    let when = match trigger.timing {
+        TriggerTiming::Before => "BEFORE",
+        TriggerTiming::After => "AFTER",
+        TriggerTiming::InsteadOf => "INSTEAD OF",
+    };
+    let event = match firing.event {
+        TriggerEvent::Insert => "INSERT",
+        TriggerEvent::Update => "UPDATE",
+        TriggerEvent::Delete => "DELETE",
+        TriggerEvent::Truncate => "TRUNCATE",
+    };
+
+    [
+        text(&trigger.name),
+        text(when),
+        text(if trigger.is_for_rows { "ROW" } else { "STATEMENT" }),
+        text(event),
+        Datum::Oid(firing.relation),
+        // `tg_relname` is the old name of `tg_table_name`.
+        text(firing.name),
+        text(firing.name),
+        text(firing.schema),
+        Datum::Int4(trigger.arguments.len() as i32),
+        arguments_of(trigger),
+    ]
+}
+
+/// The value of TG_ARGV.
+fn arguments_of(trigger: &Trigger) -> Datum {
+    let values = trigger.arguments.iter().map(|argument| Datum::Text(argument.as_str().into()));
+    let mut arguments = Array::one_dimensional(oid::TEXT, values.collect());
+
+    // They are counted from 0.
+    arguments.dimensions.iter_mut().for_each(|dimension| dimension.lower_bound = 0);
+    Datum::Array(arguments.into())
+}
+
+/// A row that a trigger returns has the columns of its table.
+fn check(record: &Record, wanted: &Arc<types::RowType>) -> SqlResult<()> {
+    let found = &record.row_type;
+
+    // Only the types count: the fields may have other names.
+    let is_same = Arc::ptr_eq(found, wanted)
+        || found.fields.len() == wanted.fields.len()
+            && found.fields.iter().zip(&wanted.fields).all(|(a, b)| a.ty.oid == b.ty.oid);
+    if is_same {
+        return Ok(());
+    }
+
+    let message = "returned row structure does not match the structure of the triggering table";
+    let error = SqlError::new(sqlstate::DATATYPE_MISMATCH, message);
+    if found.fields.len() != wanted.fields.len() {
+        return Err(error.with_detail(other_width(found.fields.len(), wanted.fields.len())));
+    }
+
+    let pairs = found.fields.iter().zip(&wanted.fields).enumerate();
+    let different = pairs.into_iter().find(|(_, (a, b))| a.ty.oid != b.ty.oid);
+    Err(match different {
+        Some((at, (found, wanted))) => error.with_detail(other_type(found.ty, wanted.ty, at + 1)),
+        None => error,
+    })
+}

@@ -1,0 +1,173 @@
+//! Values of expressions.
+
+use super::context::{in_prepared, in_sql};
+use super::frame::converted;
+use super::in_sight::VariableScope;
+use super::program::{Prepared, VariableUse};
+use super::run::kind_of;
+use super::{Interpreter, current_view};
+use crate::common::values::first_value;
+use crate::prepare::planning::{CachedPlan, plan_in_code};
+use crate::resolve::statement_context::StatementContext;
+use executor::{is_calculated, is_simple, simple_row};
+use grammar::Parsed;
+use grammar::plpgsql::{Conflict, Sql, SqlKind};
+use std::sync::Arc;
+use types::{Datum, SqlError, SqlResult, SqlType, cast, sqlstate};
+
+impl Interpreter<'_> {
+    /// The value of an expression, and its type.
+    pub(super) async fn value(&mut self, sql: &Sql) -> SqlResult<(Datum, SqlType)> {
+        let (prepared, params, planned) = self.prepared(sql)?;
+        self.value_of(&prepared, params, &planned, &sql.text).await
+    }
+
+    /// The only value of a planned query.
+    pub(super) async fn value_of(
+        &mut self,
+        prepared: &Prepared,
+        params: Vec<Datum>,
+        planned: &Arc<CachedPlan>,
+        text: &str,
+    ) -> SqlResult<(Datum, SqlType)> {
+        let ty = match planned.fields.as_deref() {
+            Some([field]) => field.ty,
+            fields => {
+                let count = fields.map_or(0, <[_]>::len);
+                let message = format!("query returned {count} columns");
+                let error = SqlError::new(sqlstate::SYNTAX_ERROR, message);
+                return Err(in_query(error, text));
+            }
+        };
+
+        // Such an expression needs no run of a plan.
+        if prepared.is_simple {
+            let row = simple_row(&planned.plan, &params, &self.settings, &*planned.view);
+            let row = row.map_err(|error| in_prepared(error, prepared))?;
+            return Ok((row.into_iter().next().unwrap_or(Datum::Null), ty));
+        }
+
+        // A second row is enough to see that there are too many.
+        let answer = self.run_planned(prepared, planned, params, 2).await?;
+        if answer.rows.len() > 1 {
+            let message = "query returned more than one row";
+            let error = SqlError::new(sqlstate::CARDINALITY_VIOLATION, message);
+            return Err(in_query(error, text));
+        }
+
+        Ok((first_value(answer.rows), ty))
+    }
+
+    /// The value as another type; NULL stays.
+    pub(super) async fn value_as(&mut self, sql: &Sql, to: SqlType) -> SqlResult<Datum> {
+        let (value, from) = self.value(sql).await?;
+        converted(value, from, to, &self.settings)
+    }
+
+    /// The value as text; `None` for NULL.
+    pub(super) async fn text(&mut self, sql: &Sql) -> SqlResult<Option<String>> {
+        let (value, ty) = self.value(sql).await?;
+        if matches!(value, Datum::Null) {
+            return Ok(None);
+        }
+        match value {
+            Datum::Text(text) if cast::in_catalog(ty.oid, types::oid::TEXT).is_none() => {
+                Ok(Some(text.to_string()))
+            }
+            value => Ok(Some(types::text::to_string(&value, ty, &self.settings))),
+        }
+    }
+
+    pub(super) async fn is_true(&mut self, sql: &Sql) -> SqlResult<bool> {
+        Ok(matches!(self.value_as(sql, SqlType::BOOL).await?, Datum::Bool(true)))
+    }
+
+    /// The plan of a piece of SQL for the variables as they are, with their values.
+    pub(super) fn prepared(
+        &mut self,
+        sql: &Sql,
+    ) -> SqlResult<(Arc<Prepared>, Vec<Datum>, Arc<CachedPlan>)> {
+        self.prepared_by(sql, |interpreter, view| {
+            let Parsed::Statement(statement) = &*sql.parsed else {
+                return Err(SqlError::internal("a statement without a plan"));
+            };
+            let in_sight = interpreter.in_sight(sql);
+            let settings = &interpreter.settings;
+            let planned = plan_in_code(view, &statement.ast, &sql.query(), &in_sight, settings);
+
+            // The text that was planned is a query around the expression, so its places are others.
+            let planned = planned.map_err(|mut error| {
+                error.position = error.position.map(|at| sql.place(at));
+                in_sql(error, &sql.text, &kind_of(sql))
+            })?;
+            Ok((planned, in_sight.used()))
+        })
+    }
+
+    /// The same with another way to plan it.
+    pub(super) fn prepared_by(
+        &mut self,
+        sql: &Sql,
+        plan: impl FnOnce(&Self, &Arc<StatementContext>) -> SqlResult<(CachedPlan, Vec<VariableUse>)>,
+    ) -> SqlResult<(Arc<Prepared>, Vec<Datum>, Arc<CachedPlan>)> {
+        let program = self.program.clone();
+        let view = current_view(self.shared, self.transaction);
+        let known = program.plans[sql.number].lock().clone();
+
+        // A plan from before serves as long as the catalog and the types of the variables are the
+        // same.
+        if let Some(known) = known
+            && let Some(planned) = known.planned.for_view(&view)
+            && let Some(params) = self.parameters(&known)
+        {
+            return Ok((known, params, Arc::new(planned)));
+        }
+
+        let (planned, variables) = plan(self, &view)?;
+        let is_simple = is_simple(&planned.plan) && !planned.is_write();
+        // What has no variables is calculated while it is planned.
+        let is_told = sql.kind == SqlKind::Statement
+            || !is_calculated(&planned.plan)
+            || (is_simple && variables.is_empty());
+
+        let fresh = Prepared {
+            planned: planned.statement().clone(),
+            variables,
+            context: is_told.then(|| kind_of(sql).into()),
+            is_simple,
+        };
+
+        let params = self.parameters(&fresh).ok_or_else(|| {
+            SqlError::internal("a variable has changed its type while SQL was planned")
+        })?;
+
+        // Other sessions that run this code find the plan, too.
+        let fresh = Arc::new(fresh);
+        *program.plans[sql.number].lock() = Some(fresh.clone());
+        Ok((fresh, params, Arc::new(planned)))
+    }
+
+    pub(super) fn parameters(&self, prepared: &Prepared) -> Option<Vec<Datum>> {
+        prepared.variables.iter().map(|used| self.frame.parameter(used)).collect()
+    }
+
+    /// The variables that a piece of SQL sees.
+    pub(super) fn in_sight<'s>(&'s self, sql: &'s Sql) -> VariableScope<'s> {
+        VariableScope::new(&self.program.code, &sql.names, &self.frame, self.on_conflict())
+    }
+
+    /// What counts where a name is a variable and a column.
+    pub(super) fn on_conflict(&self) -> Conflict {
+        let said = self.program.code.on_conflict;
+        said.unwrap_or_else(|| match self.shared.guc.lock().get("plpgsql.variable_conflict") {
+            Some("use_variable") => Conflict::Variable,
+            Some("use_column") => Conflict::Column,
+            _ => Conflict::Error,
+        })
+    }
+}
+
+/// `query: x`, behind an error about its result.
+fn in_query(error: SqlError, text: &str) -> SqlError {
+    super::context::added(error, &format!("query: {text}"))
+}

@@ -1,0 +1,195 @@
+//! Statements that functions run, in the transaction of the statement that calls them.
+
+use super::Call;
+use super::cursors::{NestedReader, is_about_cursor};
+use crate::execute::query::next_rows;
+use crate::prepare::classify::{Class, classify};
+use crate::prepare::planning::{CachedPlan, Text, plan_in_function};
+use crate::prepare::text::parse_body;
+use crate::resolve::statement_context::{StatementContext, statement_view};
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use crate::utility::{Code, Command, Language};
+use binder::{Parameters, TextIndex};
+use grammar::{Parsed, function_body};
+use parking_lot::Mutex;
+use plan::HostFunction;
+use plan::expr::{Expr, ExprKind};
+use rustc_hash::FxHashMap;
+use sqlparser::ast::Statement;
+use std::sync::Arc;
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
+
+/// What a transaction keeps of the functions that it has called.
+#[derive(Default)]
+pub(crate) struct Cache {
+    /// Bodies and plans by function and types of the arguments.
+    known: FxHashMap<(Oid, Vec<Oid>), Arc<Cached>>,
+    view: Option<(ViewKey, Arc<StatementContext>)>,
+}
+
+/// Catalog, own changes of it, search path, tables of a trigger.
+type ViewKey = (u64, u64, u64, usize);
+
+/// The statements of a function with their plans.
+pub(super) struct Cached {
+    text: String,
+    index: TextIndex,
+    statements: Vec<(Parsed, Mutex<Option<Arc<CachedPlan>>>)>,
+}
+
+/// Types of the columns, and rows.
+type Rows = (Vec<SqlType>, Vec<Vec<Datum>>);
+
+impl Cached {
+    /// The body of the function that is called.
+    pub(super) async fn of(call: &mut Call<'_>) -> SqlResult<Arc<Cached>> {
+        // A polymorphic function has other plans for other types of arguments.
+        let key = (call.function.oid, call.function.args.clone());
+        let text = call.body();
+        let known = &mut call.transaction.functions.known;
+
+        // The function may have been replaced since the last call.
+        if let Some(cached) = known.get(&key).filter(|cached| cached.text == text) {
+            return Ok(cached.clone());
+        }
+        let cached = Arc::new(Cached::new(text, parse_body(call.shared, text).await?));
+        known.insert(key, cached.clone());
+        Ok(cached)
+    }
+
+    /// A text that is no function's body.
+    pub(super) fn read(text: &str) -> SqlResult<Cached> {
+        let cached = Cached::new(text, function_body(text)?);
+        if cached.statements.is_empty() {
+            return Err(SqlError::new(types::sqlstate::SYNTAX_ERROR, "the query is empty"));
+        }
+        Ok(cached)
+    }
+
+    /// The statements of a text, still without plans.
+    fn new(text: &str, statements: Vec<Parsed>) -> Cached {
+        let statements = statements.into_iter().map(|parsed| (parsed, Mutex::new(None)));
+        Cached {
+            text: text.to_owned(),
+            index: TextIndex::new(text),
+            statements: statements.collect(),
+        }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.statements.len()
+    }
+}
+
+/// Runs one statement of a function's body.
+pub(super) async fn run_statement(
+    call: &mut Call<'_>,
+    cached: &Cached,
+    at: usize,
+) -> SqlResult<Rows> {
+    // Each statement of a VOLATILE function sees what others have committed before it.
+    let is_fresh = call.is_volatile();
+    call.transaction.txn.next_in_function(is_fresh);
+    let (parsed, planned) = &cached.statements[at];
+
+    if let Some(statement) = planned_node(parsed) {
+        let planned = plan(call, statement, (&cached.text, Some(&cached.index)), planned)?;
+        return run_plan(call, &planned).await;
+    }
+
+    // Commands such as CREATE TABLE have no plan.
+    let code = Code { language: Language::Sql, is_volatile: is_fresh };
+    let (shared, transaction) = (call.shared, &mut *call.transaction);
+    if is_about_cursor(parsed) {
+        Command::from(parsed).check_allowed(code)?;
+        let mut cursors = NestedReader { shared, transaction };
+        cursors.run(parsed, &cached.text, &call.function.args, &call.args).await?;
+        return Ok(Rows::default());
+    }
+    Command::from(parsed).run_in_function(shared, transaction, &cached.text, code).await?;
+    Ok(Rows::default())
+}
+
+/// A statement that has a plan.
+pub(super) fn planned_node(parsed: &Parsed) -> Option<&Statement> {
+    parsed.node().filter(|statement| classify(statement) == Class::Plan)
+}
+
+/// The plan made before, if it still fits.
+fn plan(
+    call: &mut Call<'_>,
+    statement: &Statement,
+    text: Text<'_>,
+    known: &Mutex<Option<Arc<CachedPlan>>>,
+) -> SqlResult<Arc<CachedPlan>> {
+    let view = current_view(call.shared, call.transaction);
+    let mut known = known.lock();
+    if let Some(planned) = known.as_ref().and_then(|known| known.statement().for_view(&view)) {
+        return Ok(Arc::new(planned));
+    }
+
+    // A statement is planned when its turn comes: the ones before it may have made its tables.
+    let function = call.function;
+    let parameters = parameters(function, &function.args);
+
+    // A body in SQL itself was bound when it was written.
+    let is_kept = function.code.as_ref().is_some_and(|code| code.search_path.is_some());
+    let settings = Settings { reads_former_labels: is_kept, ..call.shared.settings() };
+    let text = (text, function.sources());
+    let fresh = plan_in_function(&view, statement, text, &function.args, parameters, &settings)?;
+    let fresh = Arc::new(fresh);
+    *known = Some(fresh.clone());
+    Ok(fresh)
+}
+
+/// What names and numbers of parameters stand for: the arguments of the call.
+pub(super) fn parameters(function: &HostFunction, args: &[Oid]) -> Parameters {
+    let value = |(at, ty): (usize, &Oid)| Expr::new(ExprKind::Param(at), SqlType::new(*ty));
+    Parameters {
+        function: function.name.clone(),
+        names: function.names.clone(),
+        values: args.iter().enumerate().map(value).collect(),
+    }
+}
+
+/// The catalog as the next statement of a function sees it.
+pub(super) fn current_view(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+) -> Arc<StatementContext> {
+    // Each run of a trigger has its own tables under the same names, so they are a part of the key.
+    let key = (
+        shared.engine.catalog().current_id(),
+        transaction.changes_version,
+        shared.guc.lock().path_version(),
+        transaction.transition.as_ref().map_or(0, |tables| Arc::as_ptr(tables) as usize),
+    );
+
+    // Most statements see the same catalog as the one before.
+    if let Some((known, view)) = &transaction.functions.view
+        && *known == key
+    {
+        return view.clone();
+    }
+    let mut view = statement_view(shared, Some(transaction));
+    view.transition.clone_from(&transaction.transition);
+    let view = Arc::new(view);
+    transaction.functions.view = Some((key, view.clone()));
+    view
+}
+
+async fn run_plan(call: &mut Call<'_>, planned: &Arc<CachedPlan>) -> SqlResult<Rows> {
+    let mut run = planned.start(call.args.clone(), call.shared.settings())?;
+    let mut rows = Vec::new();
+    while let Some(more) = next_rows(call.shared, call.transaction, &mut run).await? {
+        rows.extend(more);
+
+        // The value is in the first row. A function without side effects needs no more.
+        if !call.is_volatile() && !call.function.returns_set && !rows.is_empty() {
+            break;
+        }
+    }
+    let types = planned.fields.iter().flat_map(|fields| fields.iter()).map(|field| field.ty);
+    Ok((types.collect(), rows))
+}

@@ -1,0 +1,195 @@
+//! Triggers: functions that run for the rows that a statement writes.
+
+use super::{Deep, Entry, columns, plpgsql};
+use crate::common::firing::fires;
+use crate::resolve::statement_context::{StatementContext, make_view};
+use crate::routine::functions::own_settings;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use catalog::{Column, FunctionVolatility, Header, Oid, Table, TableKind, TriggerTiming};
+use executor::{ExecError, Firing, Kv, TransitionTables, TriggerEvent};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use types::{Datum, Record, SqlError, SqlResult, SqlType, sqlstate};
+
+/// OIDs of the tables that a trigger names by REFERENCING; no object of the catalog has them.
+const OLD_TABLE: Oid = Oid::MAX - 1;
+const NEW_TABLE: Oid = Oid::MAX - 2;
+
+/// `suppress_redundant_updates_trigger`, whose code is here.
+pub(crate) const SUPPRESS_REDUNDANT_UPDATES: Oid = 1291;
+
+/// Rows of a table.
+type Rows = Arc<Vec<Vec<Datum>>>;
+
+/// The rows that a statement has changed, as tables in the code of its trigger.
+pub(crate) struct Transition {
+    /// The table that they belong to.
+    relation: Oid,
+    tables: Vec<(Arc<Table>, Rows)>,
+}
+
+impl Transition {
+    fn new(firing: &Firing<'_>) -> Option<Arc<Transition>> {
+        let TransitionTables { row_type, old, new } = &firing.tables;
+
+        // A trigger without REFERENCING has no such rows.
+        let row_type = row_type.as_ref()?;
+        let trigger = firing.trigger;
+        let named = [
+            (OLD_TABLE, trigger.old_table.as_ref(), old),
+            (NEW_TABLE, trigger.new_table.as_ref(), new),
+        ];
+
+        let fields = columns::of_row(row_type);
+        let table = |(oid, name, rows): (Oid, Option<&String>, &Rows)| {
+            Some((Arc::new(table_of(oid, name?, &fields)), rows.clone()))
+        };
+
+        let tables: Vec<_> = named.into_iter().filter_map(table).collect();
+        let relation = firing.relation;
+        (!tables.is_empty()).then(|| Arc::new(Transition { relation, tables }))
+    }
+
+    /// A single table with these rows.
+    pub(crate) fn of_rows(
+        name: &str,
+        fields: Vec<(String, SqlType)>,
+        rows: Vec<Vec<Datum>>,
+    ) -> Arc<Transition> {
+        let table = Arc::new(table_of(NEW_TABLE, name, &fields));
+        Arc::new(Transition { relation: 0, tables: vec![(table, Arc::new(rows))] })
+    }
+
+    /// The table of a name, and the one whose rows it has.
+    pub(crate) fn named(&self, name: &str) -> Option<(&Arc<Table>, Oid)> {
+        let (table, _) = self.tables.iter().find(|(table, _)| table.name == name)?;
+        Some((table, self.relation))
+    }
+
+    /// The rows of a table.
+    pub(crate) fn rows(&self, table: Oid) -> Option<&Rows> {
+        self.tables.iter().find(|(known, _)| known.oid == table).map(|(_, rows)| rows)
+    }
+}
+
+fn table_of(oid: Oid, name: &str, fields: &[(String, SqlType)]) -> Table {
+    let mut table = Table::new(Header::new(oid, 0, name.to_owned()), TableKind::Virtual);
+    let columns = (1i16..).zip(fields);
+    table.columns = columns.map(|(at, (name, ty))| Column::new(at as u32, at, name, *ty)).collect();
+    table
+}
+
+/// Runs a trigger. Answers the row that it returns.
+pub(crate) async fn fire(
+    view: &StatementContext,
+    firing: &Firing<'_>,
+    txn: &mut dyn Kv,
+) -> Result<Option<Arc<Record>>, ExecError> {
+    let shared = &view.shared;
+    // The row goes on as if the trigger had returned it.
+    if !fires(firing.trigger.firing, view.is_replica()) {
+        return Ok(firing.new.clone().or_else(|| firing.old.clone()));
+    }
+
+    // This function has no code in PL/pgSQL.
+    if firing.trigger.function == SUPPRESS_REDUNDANT_UPDATES {
+        return suppress_redundant_update(firing).map_err(ExecError::from);
+    }
+
+    let known = view.catalog.function(firing.trigger.function).cloned();
+    let Some(function) = known.or_else(|| plpgsql::built_in::trigger(firing.trigger.function))
+    else {
+        return Err(SqlError::internal("the function of a trigger is gone").into());
+    };
+
+    let settings = own_settings(&function);
+
+    // Only a volatile function sees what the statement has written so far.
+    let is_fresh = function.volatility == FunctionVolatility::Volatile;
+
+    let entry = Entry {
+        name: &function.name,
+        catalog: &view.catalog,
+        settings,
+        owner: function.is_security_definer.then_some(function.owner),
+        is_procedure: false,
+        is_fresh,
+    };
+
+    let (transaction, around) = entry.enter(shared, txn)?;
+
+    // A trigger may cause others: the tables of this one come back after them.
+    let outer = std::mem::replace(&mut transaction.transition, Transition::new(firing));
+
+    // `pg_trigger_depth()` shows this.
+    let depth = shared.trigger_depth.fetch_add(1, Ordering::Relaxed);
+
+    // ALTER TABLE and DROP TABLE fail for this table while its trigger runs.
+    transaction.firing.push(firing.relation);
+
+    let run = plpgsql::run_trigger(shared, &mut *transaction, &function, firing);
+    let result = Deep::new(Box::pin(run)).await;
+
+    // This is done after an error, too: a handler may let the statement go on.
+    transaction.firing.pop();
+    shared.trigger_depth.store(depth, Ordering::Relaxed);
+    transaction.transition = outer;
+    around.restore(shared, transaction);
+    Ok(result?)
+}
+
+/// Runs the function of an event trigger. `event` and `tag`: when, and for which command.
+pub(crate) async fn fire_event(
+    shared: &Arc<SessionState>,
+    tx: &mut Transaction,
+    function: Oid,
+    event: &str,
+    tag: &str,
+) -> SqlResult<()> {
+    // The transaction may have made or replaced the function itself.
+    let catalog = make_view(shared, Some(tx)).catalog;
+    let Some(function) = catalog.function(function).cloned() else {
+        return Err(SqlError::internal("the function of an event trigger is gone"));
+    };
+
+    // The function runs with the parameters of its own SET clauses.
+    let settings = own_settings(&function);
+
+    let entry = Entry {
+        name: &function.name,
+        catalog: &catalog,
+        settings,
+        owner: function.is_security_definer.then_some(function.owner),
+        is_procedure: false,
+        is_fresh: true,
+    };
+
+    let entered = entry.enter(shared, tx).map_err(|error| match error {
+        ExecError::Sql(error) => error,
+        other => SqlError::internal(other.to_string()),
+    });
+
+    let (transaction, around) = entered?;
+    let run = plpgsql::run_event(shared, &mut *transaction, &function, event, tag);
+    let result = Deep::new(Box::pin(run)).await;
+    around.restore(shared, transaction);
+    result
+}
+
+/// Leaves a row alone that an update would not change.
+fn suppress_redundant_update(firing: &Firing<'_>) -> SqlResult<Option<Arc<Record>>> {
+    let trigger = firing.trigger;
+    let problem = match (&firing.old, &firing.new) {
+        _ if firing.event != TriggerEvent::Update => "must be called on update",
+        _ if trigger.timing != TriggerTiming::Before => "must be called before update",
+        (Some(old), Some(new)) => {
+            // Without a row, the update of this row is left out.
+            return Ok((old.values != new.values).then(|| new.clone()));
+        }
+        _ => "must be called for each row",
+    };
+
+    let message = format!("suppress_redundant_updates_trigger: {problem}");
+    Err(SqlError::new(sqlstate::E_R_I_E_TRIGGER_PROTOCOL_VIOLATED, message))
+}

@@ -1,0 +1,372 @@
+//! The functions of large objects: `lo_open`, `loread` and their kin. An object is opened for the rest of the
+//! transaction, under a small number like a file.
+
+use super::functions::{int_arg, text_arg, void};
+use crate::access::refused;
+use crate::common::values::has_null;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use crate::state::session_state::OpenLargeObject;
+use crate::transaction::Transaction;
+use catalog::acl::{AclKind, held, right};
+use catalog::large_objects::{Address, LargeObject, SIZE_MAX};
+use catalog::{CatalogError, Oid, large_objects as store};
+use executor::{ExecError, Kv};
+use types::{Datum, SqlError, SqlResult, sqlstate};
+
+/// What `lo_open` is asked for.
+const WRITE: i64 = 0x2_0000;
+const READ: i64 = 0x4_0000;
+
+/// Most bytes that one call reads.
+const READ_MAX: u64 = 1 << 30;
+
+/// True for the functions of this module.
+pub(crate) fn has(name: &str) -> bool {
+    name.starts_with("lo_") || matches!(name, "loread" | "lowrite")
+}
+
+/// Calls a function. None of them is called with NULL.
+pub(super) async fn call(
+    view: &StatementContext,
+    name: &str,
+    args: &[Datum],
+    txn: &mut dyn Kv,
+) -> Result<Datum, ExecError> {
+    if has_null(args) {
+        return Ok(Datum::Null);
+    }
+    let Some(transaction) = Transaction::behind(txn) else {
+        return Err(errors::not_callable(name).into());
+    };
+
+    // The query of a cursor reads through another transaction, which cannot write.
+    let reader = transaction.read_itself();
+    let done = Objects { view, transaction: &mut *transaction }.call(name, args).await;
+    if let Some(reader) = reader {
+        transaction.read_through(reader);
+    }
+    Ok(done?)
+}
+
+struct Objects<'a> {
+    view: &'a StatementContext,
+    transaction: &'a mut Transaction,
+}
+
+impl Objects<'_> {
+    async fn call(mut self, name: &str, args: &[Datum]) -> SqlResult<Datum> {
+        let number = |at: usize| int_arg(args, at);
+
+        Ok(match name {
+            "lo_creat" => Datum::Oid(self.create(0).await?),
+            "lo_create" => Datum::Oid(self.create(oid_arg(args)?).await?),
+            "lo_unlink" => {
+                self.unlink(oid_arg(args)?).await?;
+
+                // This tells that it has worked.
+                Datum::Int4(1)
+            }
+            "lo_from_bytea" => Datum::Oid(self.create_from(args).await?),
+            "lo_get" => Datum::Bytea(self.get(args).await?.into()),
+            "lo_put" => {
+                let (oid, from) = (oid_arg(args)?, offset(number(1)?)?);
+                self.found(oid, right::UPDATE).await?;
+                self.put(oid, from, bytes_arg(args, 2)?).await?;
+                void()
+            }
+            "lo_open" => Datum::Int4(self.open(oid_arg(args)?, number(1)?).await?),
+            "lo_close" => {
+                self.close(number(0)?)?;
+                Datum::Int4(0)
+            }
+            "loread" => Datum::Bytea(self.read_on(number(0)?, number(1)?).await?.into()),
+            "lowrite" => Datum::Int4(self.write_on(number(0)?, bytes_arg(args, 1)?).await?),
+            // The answer is an integer, so larger positions are errors.
+            "lo_tell" => small(self.opened(number(0)?)?.position)?,
+            "lo_tell64" => Datum::Int8(self.opened(number(0)?)?.position as i64),
+            "lo_lseek" => small(self.seek(number(0)?, number(1)?, number(2)?).await?)?,
+            "lo_lseek64" => {
+                Datum::Int8(self.seek(number(0)?, number(1)?, number(2)?).await? as i64)
+            }
+            "lo_truncate" | "lo_truncate64" => {
+                self.truncate(number(0)?, number(1)?).await?;
+                Datum::Int4(0)
+            }
+            _ => return Err(self.no_files(name)),
+        })
+    }
+
+    async fn create_from(&mut self, args: &[Datum]) -> SqlResult<Oid> {
+        let oid = self.create(oid_arg(args)?).await?;
+        self.put(oid, 0, bytes_arg(args, 1)?).await?;
+        Ok(oid)
+    }
+
+    /// The other functions read and write files of the server.
+    fn no_files(&self, name: &str) -> SqlError {
+        if matches!(name, "lo_import" | "lo_export") && !self.view.is_superuser {
+            return refused(format!("permission denied for function {name}"));
+        }
+        let message = format!("{name} with a file on the server is not supported");
+        let hint = "psql's \\lo_import and \\lo_export read and write files of the client.";
+        SqlError::not_supported(message).with_hint(hint)
+    }
+
+    /// `lo_get`: the bytes of an object that need not be open.
+    async fn get(&mut self, args: &[Datum]) -> SqlResult<Vec<u8>> {
+        // Without a place and a length, the whole object is read.
+        let from = if args.len() > 1 { offset(int_arg(args, 1)?)? } else { 0 };
+        let length = if args.len() > 2 { offset(int_arg(args, 2)?)? } else { READ_MAX };
+        let oid = oid_arg(args)?;
+        let object = self.found(oid, right::SELECT).await?;
+        if args.len() == 1 && object.size > READ_MAX {
+            let message = "large object read request is too large";
+            return Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message));
+        }
+        self.read(oid, &object, from, length).await
+    }
+
+    async fn truncate(&mut self, fd: i64, size: i64) -> SqlResult<()> {
+        let open = self.opened(fd)?;
+        check_writable(fd, open)?;
+        let size = offset(size)?;
+        let mut object = self.locked(open.oid).await?;
+        let at = self.address(open.oid);
+        let cut = store::truncate(&mut self.transaction.txn, at, &mut object, size).await;
+        self.checked(cut)
+    }
+}
+
+fn check_writable(fd: i64, open: OpenLargeObject) -> SqlResult<()> {
+    if open.may_write {
+        return Ok(());
+    }
+    let message = format!("large object descriptor {fd} was not opened for writing");
+    Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
+}
+
+/// A place in an object.
+fn offset(value: i64) -> SqlResult<u64> {
+    let offset = u64::try_from(value).ok().filter(|value| *value <= SIZE_MAX);
+    offset.ok_or_else(|| invalid(format!("invalid large object seek target: {value}")))
+}
+
+fn invalid(message: String) -> SqlError {
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+}
+
+pub(crate) fn missing(oid: Oid) -> SqlError {
+    let message = format!("large object {oid} does not exist");
+    SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+}
+
+fn oid_arg(args: &[Datum]) -> SqlResult<Oid> {
+    match args.first() {
+        Some(Datum::Oid(oid)) => Ok(*oid),
+        _ => text_arg(args, 0).map(|_| 0),
+    }
+}
+
+fn bytes_arg(args: &[Datum], at: usize) -> SqlResult<&[u8]> {
+    match args.get(at) {
+        Some(Datum::Bytea(bytes)) => Ok(bytes),
+        _ => Err(SqlError::internal("an argument of bytes is missing")),
+    }
+}
+
+// Large objects that are open: reading and writing goes on where the last call has stopped.
+
+impl Objects<'_> {
+    fn close(&self, fd: i64) -> SqlResult<()> {
+        self.opened(fd)?;
+
+        // The next `lo_open` may use the number again.
+        self.view.shared.large_objects.lock()[fd as usize] = None;
+        Ok(())
+    }
+
+    /// Reads from where an open object stands, and moves it on.
+    async fn read_on(&mut self, fd: i64, length: i64) -> SqlResult<Vec<u8>> {
+        let open = self.opened(fd)?;
+
+        // `lo_open` has checked the privileges.
+        let object = self.found(open.oid, 0).await?;
+
+        // PostgreSQL takes a negative length for 0.
+        let length = offset(length.max(0))?;
+        let bytes = self.read(open.oid, &object, open.position, length).await?;
+        self.keep(fd, open.moved_on(bytes.len()));
+        Ok(bytes)
+    }
+
+    /// Writes where an open object stands, and moves it on.
+    async fn write_on(&mut self, fd: i64, bytes: &[u8]) -> SqlResult<i32> {
+        let open = self.opened(fd)?;
+        check_writable(fd, open)?;
+        self.put(open.oid, open.position, bytes).await?;
+        self.keep(fd, open.moved_on(bytes.len()));
+        Ok(bytes.len() as i32)
+    }
+
+    async fn open(&mut self, oid: Oid, mode: i64) -> SqlResult<i32> {
+        let may_write = mode & WRITE != 0;
+        if mode & (READ | WRITE) == 0 {
+            return Err(invalid(format!("invalid flags for opening a large object: {mode}")));
+        }
+
+        // Who writes may read as well.
+        let wanted = if may_write { right::SELECT | right::UPDATE } else { right::SELECT };
+        self.found(oid, wanted).await?;
+        let mut all = self.view.shared.large_objects.lock();
+
+        // As with files, the smallest free number is used.
+        let fd = all.iter().position(Option::is_none).unwrap_or(all.len());
+        if fd == all.len() {
+            all.push(None);
+        }
+        all[fd] = Some(OpenLargeObject { oid, may_write, position: 0 });
+        Ok(fd as i32)
+    }
+
+    fn opened(&self, fd: i64) -> SqlResult<OpenLargeObject> {
+        let all = self.view.shared.large_objects.lock();
+        let open = usize::try_from(fd).ok().and_then(|fd| all.get(fd).copied().flatten());
+        open.ok_or_else(|| {
+            let message = format!("invalid large-object descriptor: {fd}");
+            SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+        })
+    }
+
+    fn keep(&self, fd: i64, open: OpenLargeObject) {
+        if let Some(slot) = self.view.shared.large_objects.lock().get_mut(fd as usize) {
+            *slot = Some(open);
+        }
+    }
+
+    async fn seek(&mut self, fd: i64, by: i64, whence: i64) -> SqlResult<u64> {
+        let mut open = self.opened(fd)?;
+
+        // The numbers are those of `lseek`: from the start, from here, from the end.
+        let from = match whence {
+            0 => 0,
+            1 => open.position as i64,
+            2 => self.found(open.oid, 0).await?.size as i64,
+            _ => return Err(invalid(format!("invalid whence setting: {whence}"))),
+        };
+
+        open.position = offset(from.saturating_add(by))?;
+        self.keep(fd, open);
+        Ok(open.position)
+    }
+}
+
+impl OpenLargeObject {
+    /// The same object after so many bytes were read or written.
+    fn moved_on(self, bytes: usize) -> OpenLargeObject {
+        OpenLargeObject { position: self.position + bytes as u64, ..self }
+    }
+}
+
+/// A place for functions that answer it with 32 bits.
+fn small(value: u64) -> SqlResult<Datum> {
+    i32::try_from(value).map(Datum::Int4).map_err(|_| {
+        let message = "lo_lseek result out of range for large-object descriptor";
+        SqlError::new(sqlstate::NUMERIC_VALUE_OUT_OF_RANGE, message)
+    })
+}
+
+// Large objects by their OIDs, with the rights that each call needs.
+
+impl Objects<'_> {
+    fn address(&self, oid: Oid) -> Address {
+        Address { database: self.view.shared.database, oid }
+    }
+
+    fn checked<T>(&self, result: Result<T, CatalogError>) -> SqlResult<T> {
+        result.map_err(|error| errors::from_catalog(error, &self.view.catalog))
+    }
+
+    async fn create(&mut self, wanted: Oid) -> SqlResult<Oid> {
+        let oid = match wanted {
+            0 => self.view.shared.engine.new_oid(&self.view.catalog).await?,
+            wanted => wanted,
+        };
+        let at = self.address(oid);
+
+        // The lock keeps others from making the same object now.
+        let before = store::lock(&mut self.transaction.txn, at).await;
+        if self.checked(before)?.is_some() {
+            return Err(duplicate(oid));
+        }
+        let object = LargeObject { owner: self.view.role, ..LargeObject::default() };
+        store::save(&mut self.transaction.txn, at, &object);
+        Ok(oid)
+    }
+
+    async fn unlink(&mut self, oid: Oid) -> SqlResult<()> {
+        let object = self.locked(oid).await?;
+        if !self.view.current().has(object.owner) {
+            return Err(refused(format!("must be owner of large object {oid}")));
+        }
+
+        // An object that is gone cannot be read under the numbers that it was opened with.
+        let mut open = self.view.shared.large_objects.lock();
+        open.iter_mut().for_each(|slot| *slot = slot.take().filter(|open| open.oid != oid));
+        drop(open);
+        let at = self.address(oid);
+        store::remove(&mut self.transaction.txn, at, &object);
+        Ok(())
+    }
+
+    /// The object, if the role has these privileges for it.
+    async fn found(&mut self, oid: Oid, wanted: u32) -> SqlResult<LargeObject> {
+        let at = self.address(oid);
+        let found = store::find(&mut self.transaction.txn, at).await;
+        let object = self.checked(found)?.ok_or_else(|| missing(oid))?;
+        let acting = self.view.current();
+        let default = AclKind::LargeObject.default(object.owner);
+        let acl = object.acl.as_ref().unwrap_or(&default);
+        if acting.is_superuser || held(acl, &|role: Oid| acting.has(role), wanted) == wanted {
+            return Ok(object);
+        }
+        Err(refused(format!("permission denied for large object {oid}")))
+    }
+
+    async fn locked(&mut self, oid: Oid) -> SqlResult<LargeObject> {
+        let at = self.address(oid);
+        let found = store::lock(&mut self.transaction.txn, at).await;
+        self.checked(found)?.ok_or_else(|| missing(oid))
+    }
+
+    async fn read(
+        &mut self,
+        oid: Oid,
+        object: &LargeObject,
+        from: u64,
+        length: u64,
+    ) -> SqlResult<Vec<u8>> {
+        let at = self.address(oid);
+        let length = length.min(READ_MAX);
+        let bytes = store::read(&mut self.transaction.txn, at, object, from, length).await;
+        self.checked(bytes)
+    }
+
+    async fn put(&mut self, oid: Oid, from: u64, bytes: &[u8]) -> SqlResult<()> {
+        if from + bytes.len() as u64 > SIZE_MAX {
+            let message = format!("invalid large object write request size: {}", bytes.len());
+            return Err(invalid(message));
+        }
+        let mut object = self.locked(oid).await?;
+        let at = self.address(oid);
+        let written = store::write(&mut self.transaction.txn, at, &mut object, from, bytes).await;
+        self.checked(written)
+    }
+}
+
+fn duplicate(oid: Oid) -> SqlError {
+    let index = "pg_largeobject_metadata_oid_index";
+    let message = format!("duplicate key value violates unique constraint \"{index}\"");
+    SqlError::new(sqlstate::UNIQUE_VIOLATION, message)
+        .with_detail(format!("Key (oid)=({oid}) already exists."))
+}

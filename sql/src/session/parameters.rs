@@ -1,0 +1,280 @@
+//! SET, RESET and SHOW as statements of a client, and the modes of its transaction.
+
+use super::Session;
+use crate::common::names;
+use crate::common::sink::RowSink;
+use crate::execute::job::Output;
+use crate::state::errors;
+use crate::state::guc::connection::TcpSettings;
+use crate::state::guc::{self, on_off};
+use crate::state::identity::set_parameter;
+use crate::transaction::State;
+use crate::transaction::modes::{set_deferrable, set_modes};
+use crate::utility::set::{assignment_of, characteristic};
+use crate::utility::show::{fields_of_all, show_name, text, text_fields, title};
+use base::Timestamp;
+use base::meta_api::{MetaRequest, MetaResponse};
+use sqlparser::ast::{self, Set, TransactionMode};
+use txn::Isolation;
+use types::{SqlError, SqlResult, sqlstate};
+
+impl Session {
+    pub(super) fn set_command(&mut self, set: &Set) -> SqlResult<String> {
+        if let Set::SetTransaction { modes, session, .. } = set {
+            self.set_transaction(modes, *session)?;
+            return Ok("SET".to_owned());
+        }
+        let Some((name, value, is_local)) = assignment_of(set)? else {
+            return Err(SqlError::not_supported(format!("{set} is not supported")));
+        };
+        self.set_parameter(&name, value.as_deref(), is_local)?;
+        Ok("SET".to_owned())
+    }
+
+    pub(super) fn set_parameter(
+        &mut self,
+        name: &str,
+        value: Option<&str>,
+        is_local: bool,
+    ) -> SqlResult<()> {
+        if self.set_of_transaction(name, value)? {
+            return Ok(());
+        }
+
+        // The setting would end with this statement.
+        if is_local && self.is_idle() {
+            self.warn_outside_block("SET LOCAL");
+            return Ok(());
+        }
+
+        let catalog = self.view().catalog.clone();
+        set_parameter(&self.shared, &catalog, name, value, is_local)?;
+
+        // No transaction is open whose rollback could undo the setting.
+        if self.is_idle() {
+            self.shared.guc.lock().commit();
+        }
+        Ok(())
+    }
+
+    pub(super) fn reset(&mut self, reset: &ast::Reset) -> SqlResult<String> {
+        match reset {
+            ast::Reset::ALL => self.reset_parameters(),
+            ast::Reset::SessionAuthorization => {
+                self.set_parameter("session_authorization", None, false)?;
+            }
+            ast::Reset::ConfigurationParameter(name) => {
+                let name = names::parts(name).join(".");
+                self.set_parameter(&name, None, false)?;
+            }
+        }
+        Ok("RESET".to_owned())
+    }
+
+    pub(super) fn reset_parameters(&self) {
+        let mut guc = self.shared.guc.lock();
+        guc.reset_all();
+        if self.is_idle() {
+            guc.commit();
+        }
+    }
+}
+
+impl Session {
+    fn set_transaction(&mut self, modes: &[TransactionMode], session: bool) -> SqlResult<()> {
+        // SESSION CHARACTERISTICS are the defaults of later transactions.
+        if session {
+            for mode in modes {
+                let (name, value) = characteristic(mode, modes);
+                self.set_parameter(name, Some(&value), false)?;
+            }
+            return Ok(());
+        }
+
+        // A transaction that began here would end with the statement, and its modes with it.
+        if self.is_idle() {
+            self.warn_outside_block("SET TRANSACTION");
+            return Ok(());
+        }
+        self.set_transaction_modes(modes)
+    }
+
+    /// Sets a parameter that belongs to the open transaction, not to the session; false for others.
+    fn set_of_transaction(&mut self, name: &str, value: Option<&str>) -> SqlResult<bool> {
+        match name.to_ascii_lowercase().as_str() {
+            "transaction_isolation" => {
+                let mode = transaction_mode(value.unwrap_or("read committed"))?;
+                self.set_transaction_modes(&[mode])?;
+            }
+            "transaction_deferrable" => self.set_transaction_deferrable(is_on(name, value)?)?,
+            "transaction_read_only" => {
+                let mode = if is_on(name, value)? {
+                    ast::TransactionAccessMode::ReadOnly
+                } else {
+                    ast::TransactionAccessMode::ReadWrite
+                };
+                self.set_transaction_modes(&[TransactionMode::AccessMode(mode)])?;
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+}
+
+fn transaction_mode(value: &str) -> SqlResult<TransactionMode> {
+    use ast::TransactionIsolationLevel as Level;
+    let level = match value.to_ascii_lowercase().as_str() {
+        "serializable" => Level::Serializable,
+        "repeatable read" => Level::RepeatableRead,
+        "read committed" => Level::ReadCommitted,
+        "read uncommitted" => Level::ReadUncommitted,
+        _ => return Err(unknown_isolation(value)),
+    };
+
+    Ok(TransactionMode::IsolationLevel(level))
+}
+
+fn unknown_isolation(value: &str) -> SqlError {
+    let message = format!("invalid value for parameter \"transaction_isolation\": \"{value}\"");
+    let hint = "Available values: serializable, repeatable read, read committed, read uncommitted.";
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message).with_hint(hint)
+}
+
+/// Reads the value of a Boolean parameter whose default is off.
+fn is_on(name: &str, value: Option<&str>) -> SqlResult<bool> {
+    Ok(guc::check(name, value.unwrap_or("off"))? == "on")
+}
+
+impl Session {
+    /// SET TRANSACTION, and the modes of BEGIN.
+    pub(super) fn set_transaction_modes(&mut self, modes: &[TransactionMode]) -> SqlResult<()> {
+        match &mut self.state {
+            State::Implicit(open) | State::Block(open) => set_modes(&self.shared, open, modes),
+            _ => Ok(()),
+        }
+    }
+
+    /// SET transaction_deferrable.
+    fn set_transaction_deferrable(&mut self, on: bool) -> SqlResult<()> {
+        match &self.state {
+            State::Implicit(open) | State::Block(open) => set_deferrable(&self.shared, open, on),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Session {
+    /// SET TRANSACTION SNAPSHOT: the transaction reads what the exporting one reads.
+    pub(super) async fn import_snapshot(&mut self, identifier: &str) -> SqlResult<()> {
+        let client = self.engine().client().clone();
+        let open = match &mut self.state {
+            State::Implicit(open) | State::Block(open) => open,
+            _ => return Ok(()),
+        };
+
+        if open.has_run || !open.savepoints.is_empty() {
+            let message = "SET TRANSACTION SNAPSHOT must be called before any query";
+            return Err(SqlError::new(sqlstate::ACTIVE_SQL_TRANSACTION, message));
+        }
+
+        // Under READ COMMITTED the next statement would have another snapshot.
+        if open.isolation == Isolation::ReadCommitted {
+            return Err(SqlError::not_supported(
+                "a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ",
+            ));
+        }
+
+        let unknown = || {
+            let message = format!("invalid snapshot identifier: \"{identifier}\"");
+            SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+        };
+        let at = timestamp(identifier).ok_or_else(unknown)?;
+        // From here on it is kept, unless the exporting transaction has ended long ago.
+        open.txn.set_snapshot(at);
+
+        // What an old snapshot needs may have been removed from the store.
+        let safe_point = client.meta(MetaRequest::SafePoint).await;
+        match safe_point.map_err(|e| errors::from_kv(e, &self.engine().catalog().current()))? {
+            MetaResponse::SafePoint(oldest) if oldest <= at => Ok(()),
+            _ => Err(unknown()),
+        }
+    }
+}
+
+fn timestamp(identifier: &str) -> Option<Timestamp> {
+    let mut parts = identifier.split('-');
+    let mut number = || u64::from_str_radix(parts.next()?, 16).ok();
+    let (high, low, rest) = (number()?, number()?, number()?);
+    (high <= u64::from(u32::MAX) && low <= u64::from(u32::MAX) && rest == 1)
+        .then_some(Timestamp(high << 32 | low))
+}
+
+impl Session {
+    pub(super) fn show<S: RowSink>(
+        &mut self,
+        words: &[String],
+        output: Output<'_>,
+        sink: &mut S,
+    ) -> SqlResult<String> {
+        let settings = self.settings();
+        if words == ["all"] {
+            let fields = fields_of_all();
+            sink.begin_rows(&fields, output.formats, &settings, output.announce);
+            let guc = self.shared.guc.lock();
+
+            // As in PostgreSQL, SHOW ALL leaves some parameters out.
+            for parameter in guc::parameters().iter().filter(|parameter| parameter.is_listed()) {
+                let value = guc.show(parameter.name)?;
+                sink.row(&[text(parameter.name), text(&value), text(parameter.description)])?;
+            }
+            return Ok("SHOW".to_owned());
+        }
+
+        let name = show_name(words);
+        let value = self.shown_value(&name)?;
+
+        sink.begin_rows(&text_fields(&[title(&name)]), output.formats, &settings, output.announce);
+        sink.row(&[text(&value)])?;
+        Ok("SHOW".to_owned())
+    }
+
+    /// What SHOW prints for a parameter; those of the transaction come from the open one.
+    pub(super) fn shown_value(&self, name: &str) -> SqlResult<String> {
+        let open = match &self.state {
+            State::Implicit(open) | State::Block(open) => Some(open),
+            _ => None,
+        };
+        let guc = self.shared.guc.lock();
+
+        // SET TRANSACTION changes the open transaction alone. Without one, SHOW tells the defaults
+        // of the next one.
+        match name.to_ascii_lowercase().as_str() {
+            "transaction_isolation" => {
+                let name = open.map(|_| self.shared.modes.lock().isolation);
+                Ok(name.unwrap_or(guc.derived().isolation_name).to_owned())
+            }
+            "transaction_read_only" => {
+                Ok(on_off(open.map_or(guc.derived().is_read_only, |open| open.is_read_only)))
+            }
+            "transaction_deferrable" => {
+                let is_deferrable = open.map(|_| self.shared.modes.lock().is_deferrable);
+                Ok(on_off(is_deferrable.unwrap_or(guc.derived().is_deferrable)))
+            }
+            _ => guc.show(name),
+        }
+    }
+}
+
+impl Session {
+    /// Tells the session what SHOW says of the server and of the client's socket.
+    pub fn describe_connection(&self, max_connections: u32, system: TcpSettings) {
+        let mut guc = self.shared.guc.lock();
+        guc.store_initial("max_connections".to_owned(), max_connections.to_string());
+        guc.system_tcp = system;
+    }
+
+    /// The options that the client's socket should have.
+    pub fn tcp_settings(&self) -> TcpSettings {
+        self.shared.guc.lock().tcp_settings()
+    }
+}

@@ -1,0 +1,130 @@
+//! Parses a client's query strings, unless the statement cache of the process knows them.
+
+use super::Session;
+use crate::prepare::classify::Class;
+use crate::prepare::normalize::{self, Literal};
+use crate::prepare::prepared::{SharedStatement, Statement};
+use crate::prepare::statement_cache::{CacheEntry, StatementKey};
+use crate::prepare::text::parse_long;
+use crate::state::offload::LONG_TEXT_BYTES;
+use bytestring::ByteString;
+use catalog::Oid;
+use grammar::{Parsed, cut_names, parse, standard_strings};
+use rustc_hash::FxHasher;
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+use types::{Datum, Severity, SqlError, SqlResult, sqlstate};
+
+impl Session {
+    /// A text of the client as it is with `standard_conforming_strings = on`.
+    pub(super) fn standard_text(&self, sql: &ByteString) -> SqlResult<ByteString> {
+        let have_escapes = self.shared.guc.lock().derived().strings_have_escapes;
+        match have_escapes {
+            true => Ok(standard_strings(sql)?.into_owned().into()),
+            false => Ok(sql.clone()),
+        }
+    }
+
+    /// Cuts a query string into statements.
+    pub(super) async fn parse_text(&mut self, sql: &ByteString) -> SqlResult<Vec<Parsed>> {
+        if sql.len() < LONG_TEXT_BYTES {
+            let parsed = parse(sql)?;
+            for (written, cut) in cut_names(sql) {
+                self.notice(name_too_long(&written, &cut));
+            }
+            return Ok(parsed);
+        }
+
+        // Its timeout begins here: the statement itself is not known yet.
+        self.start_statement();
+        Box::pin(parse_long(&self.shared, sql.clone(), parse)).await
+    }
+}
+
+fn name_too_long(written: &str, cut: &str) -> SqlError {
+    let message = format!("identifier \"{written}\" will be truncated to \"{cut}\"");
+    SqlError::new(sqlstate::NAME_TOO_LONG, message).with_severity(Severity::Notice)
+}
+
+/// Longer texts are not kept.
+const TEXT_BYTES_MAX: usize = 8 << 10;
+
+impl Session {
+    /// The statement of a simple query if only its constants are new, with these as parameters.
+    pub(super) fn known_shape(&mut self, sql: &str) -> Option<(Statement, Arc<[Datum]>)> {
+        let shape = normalize::shape(sql)?;
+        let declared = shape.literals.iter().map(Literal::declared).collect();
+        let key = self.statement_key(shape.text.into(), declared)?;
+
+        let engine = self.engine().clone();
+        let known = engine.statements().find(&key);
+        let statement = match known {
+            Some(known) => known?,
+            // A plan is made only for a text that comes again.
+            None if !engine.statements().comes_again(&key) => return None,
+            None => {
+                let made = self.plan_shape(&key);
+                engine.statements().keep(key, made.clone());
+                made?
+            }
+        };
+
+        // What goes wrong here goes wrong again on the long way, with the client's own text.
+        let settings = self.settings();
+        let planned = statement.plan(&self.view(), &settings).ok()?;
+        let values = shape.literals.into_iter().zip(&planned.param_types);
+        let values = values.map(|(literal, ty)| literal.value(*ty, &settings));
+        let values: Arc<[Datum]> = values.collect::<Option<Vec<Datum>>>()?.into();
+        Some((Statement::of(statement), values))
+    }
+
+    fn plan_shape(&mut self, key: &StatementKey) -> CacheEntry {
+        let parsed = grammar::parse(&key.text).ok()?.pop()?;
+        let statement =
+            Arc::new(SharedStatement::new(key.text.clone(), parsed, key.params.clone()));
+        if statement.class != Class::Plan {
+            return None;
+        }
+        statement.plan(&self.view(), &self.settings()).ok()?;
+        statement.is_small().then_some(statement)
+    }
+
+    /// A statement that was prepared before, by whatever session.
+    pub(super) fn known_text(&mut self, sql: &ByteString, params: &[Oid]) -> Option<Statement> {
+        let key = self.statement_key(sql.clone(), params.to_vec())?;
+        let statement = Statement::of(self.engine().statements().find(&key)??);
+        self.current_plan(&statement).ok()?;
+        Some(statement)
+    }
+
+    /// Keeps a prepared statement for all sessions.
+    pub(super) fn keep_text(&mut self, sql: &ByteString, params: &[Oid], statement: &Statement) {
+        if let Some(key) = self.statement_key(sql.clone(), params.to_vec())
+            && !names_a_time(sql)
+            && statement.is_small()
+        {
+            self.engine().statements().keep(key, Some(statement.shared().clone()));
+        }
+    }
+
+    /// What a statement is found by; `None` in transactions with a catalog of their own.
+    fn statement_key(&mut self, text: ByteString, params: Vec<Oid>) -> Option<StatementKey> {
+        if self.is_failed() || text.len() > TEXT_BYTES_MAX {
+            return None;
+        }
+        let view = self.view();
+        let mut hasher = FxHasher::default();
+        self.shared.guc.lock().derived().types_key.hash(&mut hasher);
+        (self.shared.database, &view.path, view.role).hash(&mut hasher);
+        let surroundings = hasher.finish();
+        (!view.catalog.is_private()).then_some(StatementKey { text, params, surroundings })
+    }
+}
+
+/// Constants that mean the time at which a statement is planned: each session plans them anew.
+fn names_a_time(sql: &str) -> bool {
+    let text = sql.to_ascii_lowercase();
+    ["'now", "'today", "'tomorrow", "'yesterday", "timetz", "with time zone"]
+        .iter()
+        .any(|word| text.contains(word))
+}

@@ -1,0 +1,179 @@
+//! Runs a statement's job: in the open transaction, or in one of its own that is retried and committed.
+
+use super::Session;
+use crate::common::sink::RowSink;
+use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, Output, work};
+use crate::execute::retry::run_with_retries;
+use crate::prepare::classify::Class;
+use crate::prepare::prepared::Statement;
+use crate::state::cancel::{interruptible, run_statement};
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use crate::transaction::State;
+use crate::transaction::misplaced::failed_block;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+use txn::Isolation;
+use types::{Datum, SqlError, SqlResult, sqlstate};
+
+/// How long a statement waits on a node that is cut off: as long as others wait for their data.
+const LEASE_PATIENCE: Duration = Duration::from_secs(10);
+
+impl Session {
+    /// Runs any statement but those of the class [`Class::Session`] and [`Class::Transaction`].
+    pub(super) async fn run_in_transaction<S: RowSink>(
+        &mut self,
+        statement: &Statement,
+        params: &Arc<[Datum]>,
+        output: Output<'_>,
+        alone: bool,
+        sink: &mut S,
+    ) -> SqlResult<()> {
+        self.check_place(statement, output.announce, alone)?;
+
+        // A node that is cut off from the cluster may have an old catalog.
+        if !self.has_lease() {
+            Box::pin(wait_for_lease(self.shared.clone())).await?;
+        }
+        let job = match statement.class {
+            Class::Plan => {
+                let planned = statement.plan(&self.view(), &self.settings())?;
+
+                // A single row by its key needs no plan in operation, and often no transaction either.
+                if self.read_point(&planned, params, output, alone, sink)? {
+                    return Ok(());
+                }
+                Job::Plan { statement, planned: Some(planned), params, output, snapshot: None }
+            }
+            _ => Job::Command { statement },
+        };
+
+        if let JobResult::Tag(tag) = Box::pin(self.run_job(job, alone, sink)).await? {
+            self.send_reports(sink);
+            sink.complete(&tag);
+        }
+        Ok(())
+    }
+
+    /// Runs a job. `alone`: in a transaction of its own that is committed before this returns.
+    pub(super) async fn run_job<S: RowSink>(
+        &mut self,
+        mut job: Job<'_>,
+        alone: bool,
+        sink: &mut S,
+    ) -> SqlResult<JobResult> {
+        if !self.has_lease() {
+            wait_for_lease(self.shared.clone()).await?;
+            // The catalog may have changed meanwhile.
+            job.plan_again();
+        }
+        if alone { self.run_autocommit(job, sink).await } else { self.run_inside(job, sink).await }
+    }
+
+    async fn run_autocommit<S: RowSink>(
+        &mut self,
+        mut job: Job<'_>,
+        sink: &mut S,
+    ) -> SqlResult<JobResult> {
+        tracing::trace!(target: "statement", "Session::run_autocommit");
+
+        // Another attempt begins with the output and the notices as they are now.
+        let (mark, notices) = (sink.mark(), self.shared.notices.lock().len());
+        let mut backoff = BACKOFF_MIN;
+        let mut attempt = 1;
+        loop {
+            let mut transaction = Box::new(self.new_transaction());
+            // A leader's choice of snapshot that was not enough once is not tried again.
+            transaction.txn.begin_statement(attempt == 1);
+
+            // A procedure may end this transaction, since nothing else is in it.
+            transaction.can_end = true;
+            let result = if attempt > 1 && matches!(job, Job::Plan { .. }) {
+                // Others may change its rows all the time: from now on it keeps the locks that it has got.
+                let work =
+                    run_with_retries(&self.shared, &mut transaction, &mut job, &mut attempt, sink);
+                Box::pin(work).await
+            } else {
+                let work = pin!(work(&self.shared, &mut transaction, &mut job, true, sink));
+                run_statement(&self.shared, work).await
+            };
+            let is_continued = transaction.endings > 0;
+
+            let error = match result {
+                Ok(done) => match self.commit_transaction(transaction).await {
+                    Ok(()) => return Ok(done),
+                    Err(error) => error,
+                },
+                Err(error) => {
+                    Box::pin(self.roll_back(transaction)).await;
+                    error
+                }
+            };
+
+            // The catalog may have changed, so the next attempt plans again.
+            job.plan_again();
+
+            // What a procedure has committed, or what the client has received, cannot be done
+            // again.
+            let again = errors::is_retryable(&error)
+                && attempt < ATTEMPTS_MAX
+                && !matches!(job, Job::Part { .. })
+                && !is_continued
+                && sink.rewind(mark);
+            if !again {
+                return Err(error);
+            }
+
+            // The next attempt sends its notices again.
+            self.shared.notices.lock().truncate(notices);
+            self.clock().sleep(backoff).await;
+            backoff = (backoff * 2).min(BACKOFF_MAX);
+            attempt += 1;
+        }
+    }
+
+    async fn run_inside<S: RowSink>(
+        &mut self,
+        mut job: Job<'_>,
+        sink: &mut S,
+    ) -> SqlResult<JobResult> {
+        // The session gets the transaction back once the work is done.
+        let (mut transaction, is_block) = match std::mem::take(&mut self.state) {
+            State::Idle => (Box::new(self.new_transaction()), false),
+            State::Implicit(open) => (open, false),
+            State::Block(open) => (open, true),
+            failed => {
+                self.state = failed;
+                return Err(failed_block());
+            }
+        };
+
+        let shared = self.shared.clone();
+
+        // An index that is younger than the snapshot has no entries for its rows, so the catalog of
+        // now is kept.
+        if !transaction.has_run && transaction.isolation != Isolation::ReadCommitted {
+            transaction.first_catalog = Some(shared.engine.catalog().current());
+        }
+        transaction.has_run = true;
+        let result = run_with_retries(&shared, &mut transaction, &mut job, &mut 1, sink).await;
+        self.state =
+            if is_block { State::Block(transaction) } else { State::Implicit(transaction) };
+        result
+    }
+}
+
+/// A node that has not heard from the cluster for long may serve an old catalog no more: its
+/// statements wait until it hears again.
+async fn wait_for_lease(shared: Arc<SessionState>) -> SqlResult<()> {
+    let wait = async {
+        if shared.engine.catalog().wait_for_lease(LEASE_PATIENCE).await {
+            return Ok(());
+        }
+        let message = "this node is cut off from the cluster";
+        Err(SqlError::new(sqlstate::CANNOT_CONNECT_NOW, message)
+            .with_hint("Nothing was changed. Try again once a majority of the nodes is up."))
+    };
+    interruptible(&shared.cancel, shared.engine.clock(), wait).await
+}

@@ -1,0 +1,36 @@
+//! A session that acts for the owner of a table while a foreign key changes rows there: triggers, defaults and checks
+//! of the table are the owner's, and must not run with the rights of the role that has deleted a referenced row.
+
+use super::guc::ActingAs;
+use super::session_state::SessionState;
+use crate::resolve::statement_context::StatementContext;
+use catalog::Oid;
+use executor::Acting;
+use std::sync::Arc;
+
+/// The role that counted before.
+struct RoleGuard {
+    shared: Arc<SessionState>,
+    acting: ActingAs,
+}
+
+impl Drop for RoleGuard {
+    fn drop(&mut self) {
+        self.shared.guc.lock().act_again(std::mem::take(&mut self.acting));
+    }
+}
+
+/// The session as it acts for a role from now on; `None` if it does so already.
+pub(crate) fn acting_for(view: &StatementContext, role: Oid) -> Option<Acting> {
+    if view.role == role {
+        return None;
+    }
+
+    let shared = view.shared.clone();
+    let acting = shared.guc.lock().acting_as();
+    shared.guc.lock().act_for(role);
+
+    let mut view = view.of_role(role);
+    view.lent = None;
+    Some(Acting { host: Arc::new(view), before: Box::new(RoleGuard { shared, acting }) })
+}

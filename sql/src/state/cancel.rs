@@ -1,0 +1,203 @@
+//! How a running statement is told to end: by a cancel request, by its timeout, by shutdown,
+//! by the memory budget, or because its client has disconnected.
+
+use super::errors::{cancelled_by_user, terminated_by_administrator};
+use super::session_state::SessionState;
+use base::{Clock, MonoTime};
+use functions::with_waiter;
+use futures::task::AtomicWaker;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::task::Poll;
+use std::time::Duration;
+use types::{Severity, SqlError, SqlResult, sqlstate};
+
+const RUNNING: u8 = 0;
+const CANCEL: u8 = 1;
+const TERMINATE: u8 = 2;
+
+/// Interval of the checks whether the client of a running statement is still connected.
+pub const CLIENT_CHECK_INTERVAL: Duration = Duration::from_millis(70);
+
+/// Shared between a session and all that may interrupt it.
+#[derive(Default)]
+pub struct CancelToken {
+    request: AtomicU8,
+    /// Nanoseconds of [`MonoTime`] when the statement times out; 0 for never.
+    deadline: AtomicU64,
+    waker: AtomicWaker,
+    /// Tells whether the client has disconnected.
+    is_client_gone: OnceLock<Box<dyn Fn() -> bool + Send + Sync>>,
+    /// Nanoseconds of [`MonoTime`] when it is asked next; 0 at the start of a message.
+    next_client_check: AtomicU64,
+}
+
+impl CancelToken {
+    /// Ends the statement that is running now, if any, with 57014.
+    pub fn cancel(&self) {
+        let _ = self.request.compare_exchange(RUNNING, CANCEL, Ordering::AcqRel, Ordering::Acquire);
+        self.waker.wake();
+    }
+
+    /// Ends the session with 57P01: the running statement now, or the next one.
+    pub fn terminate(&self) {
+        self.request.store(TERMINATE, Ordering::Release);
+        self.waker.wake();
+    }
+
+    /// Lets statements that compute without a pause find out that their client has disconnected.
+    /// The first call counts.
+    pub fn watch_client(&self, is_gone: impl Fn() -> bool + Send + Sync + 'static) {
+        self.is_client_gone.get_or_init(|| Box::new(is_gone));
+    }
+
+    /// Cancels the statement if its client is gone. Short statements never ask the socket.
+    fn check_client(&self, clock: &dyn Clock) {
+        let Some(is_gone) = self.is_client_gone.get() else { return };
+        let (now, next) = (clock.now(), self.next_client_check.load(Ordering::Relaxed));
+        if now.0 < next {
+            return;
+        }
+
+        self.next_client_check.store((now + CLIENT_CHECK_INTERVAL).0, Ordering::Relaxed);
+        if next != 0 && is_gone() {
+            self.cancel();
+        }
+    }
+
+    /// True once [`CancelToken::terminate`] was called: the connection should close.
+    pub fn is_terminated(&self) -> bool {
+        self.request.load(Ordering::Acquire) == TERMINATE
+    }
+
+    /// Ends once [`CancelToken::terminate`] was called. For a session between statements.
+    pub async fn terminated(&self) {
+        poll_fn(|cx| {
+            self.waker.register(cx.waker());
+            if self.is_terminated() { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await
+    }
+
+    /// A message of the client begins: an earlier cancel request came too late. A later one holds for
+    /// the whole message, also if it comes between two statements of a query string.
+    pub(crate) fn begin_message(&self) {
+        let _ = self.request.compare_exchange(CANCEL, RUNNING, Ordering::AcqRel, Ordering::Acquire);
+        self.clear_deadline();
+        self.next_client_check.store(0, Ordering::Relaxed);
+    }
+
+    /// The session is over. What has ended its last statement must not end its clean-up.
+    pub(crate) fn begin_close(&self) {
+        self.request.store(RUNNING, Ordering::Release);
+        self.clear_deadline();
+    }
+
+    /// Sets the time at which the statement times out. An earlier call counts: the timeout of a
+    /// long text begins before it is parsed.
+    pub(crate) fn begin_timeout(&self, deadline: MonoTime) {
+        if self.deadline.load(Ordering::Relaxed) == 0 {
+            self.deadline.store(deadline.0.max(1), Ordering::Relaxed);
+        }
+    }
+
+    /// The next statement has a timeout of its own.
+    pub(crate) fn clear_deadline(&self) {
+        self.deadline.store(0, Ordering::Relaxed);
+    }
+
+    /// True if a cancel request has come during this message.
+    pub(crate) fn is_cancelled(&self) -> bool {
+        self.request.load(Ordering::Acquire) == CANCEL
+    }
+
+    /// The error to end with, once there is a reason.
+    pub(crate) fn interrupted(&self, clock: &dyn Clock) -> Option<SqlError> {
+        self.check_client(clock);
+        match self.request.load(Ordering::Acquire) {
+            CANCEL => return Some(cancelled_by_user()),
+            TERMINATE => return Some(terminated_by_administrator().with_severity(Severity::Fatal)),
+            _ => {}
+        }
+
+        // A deadline of 0 means that the statement has none.
+        let deadline = self.deadline.load(Ordering::Relaxed);
+        (deadline != 0 && clock.now().0 >= deadline).then(timed_out)
+    }
+
+    fn left(&self, clock: &dyn Clock) -> Option<Duration> {
+        match self.deadline.load(Ordering::Relaxed) {
+            0 => None,
+            deadline => Some(MonoTime(deadline).since(clock.now())),
+        }
+    }
+}
+
+/// Runs the work of a statement until it ends or there is a reason to interrupt it.
+pub(crate) async fn run_statement<T>(
+    shared: &Arc<SessionState>,
+    mut work: Pin<&mut impl Future<Output = SqlResult<T>>>,
+) -> SqlResult<T> {
+    // A range on this node runs fragments in this task, and they do not know the session.
+    let work = poll_fn(|cx| with_waiter(shared.clone(), || work.as_mut().poll(cx)));
+    interruptible(&shared.cancel, shared.engine.clock(), work).await
+}
+
+/// Runs a future until it ends or there is a reason to interrupt it.
+pub(crate) async fn interruptible<T>(
+    token: &CancelToken,
+    clock: &Arc<dyn Clock>,
+    work: impl Future<Output = SqlResult<T>>,
+) -> SqlResult<T> {
+    // The server wakes the task of a session that has to give its memory back.
+    let mut work = pin!(work);
+    let work = poll_fn(|cx| match out_of_memory() {
+        Some(error) => Poll::Ready(Err(error)),
+        None => work.as_mut().poll(cx),
+    });
+    until_cancelled(token, clock, work).await
+}
+
+/// The error of a statement that is the largest taker of a process without memory.
+pub(super) fn out_of_memory() -> Option<SqlError> {
+    types::memory::check().err().map(SqlError::from)
+}
+
+/// Runs a future until it ends or the token interrupts it.
+async fn until_cancelled<T>(
+    token: &CancelToken,
+    clock: &Arc<dyn Clock>,
+    work: impl Future<Output = SqlResult<T>>,
+) -> SqlResult<T> {
+    let mut work = pin!(work);
+    let mut timer = token.left(&**clock).map(|left| clock.sleep(left));
+    poll_fn(|cx| {
+        // The task is registered before the token is checked: a request that comes in between wakes
+        // it.
+        token.waker.register(cx.waker());
+        if let Some(timer) = &mut timer {
+            // Only to be woken: the deadline itself is checked below.
+            let _ = Pin::new(timer).poll(cx);
+        }
+        if let Some(error) = token.interrupted(&**clock) {
+            return Poll::Ready(Err(error));
+        }
+        work.as_mut().poll(cx)
+    })
+    .await
+}
+
+/// Ends when there is a reason to interrupt a commit. Memory is none: the commit would go on without its caller.
+pub(crate) async fn interruption(token: &CancelToken, clock: &Arc<dyn Clock>) {
+    // The caller asks for the reason itself when it gives up.
+    let _ = until_cancelled(token, clock, std::future::pending::<SqlResult<()>>()).await;
+}
+
+fn timed_out() -> SqlError {
+    SqlError::new(sqlstate::QUERY_CANCELED, "canceling statement due to statement timeout")
+}
+
+/// Time between two looks whether a statement should end that waits for one of its functions.
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(10);

@@ -1,0 +1,227 @@
+//! The process's SQL engine: what all sessions share.
+
+use super::changed_rows::{ChangedRows, StaleTable};
+use super::errors;
+use super::listed_session::SessionInfo;
+use super::notify::Listeners;
+use super::session_state::EPOCH_MICROS;
+use crate::locks::advisory;
+use crate::locks::fence::{self, FenceWaits};
+use crate::locks::freed::FreedLocks;
+use crate::prepare::statement_cache::StatementCache;
+use crate::routine::language::Programs;
+use crate::system_views;
+use crate::transaction::id::TransactionIds;
+use base::meta_api::IdKind;
+use base::{Clock, NodeId};
+use catalog::{Catalog, CatalogBroadcast, CatalogSnapshot, Counters, Oid};
+use executor::spill::TempSpace;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use txn::TxnClient;
+use types::{SqlError, SqlResult, sqlstate};
+
+/// OIDs fetched at once.
+const OID_BLOCK: u64 = 64;
+
+/// What the engine needs from its process.
+pub struct EngineEnv {
+    /// The way to the data.
+    pub client: TxnClient,
+    /// Time.
+    pub clock: Arc<dyn Clock>,
+    /// This process.
+    pub node: NodeId,
+    /// Tells the other processes of catalog changes.
+    pub broadcast: Arc<dyn CatalogBroadcast>,
+    /// Where statements put rows for which there is no memory.
+    pub temp: Arc<dyn TempSpace>,
+}
+
+/// One per process.
+pub struct Engine {
+    client: TxnClient,
+    pub(crate) clock: Arc<dyn Clock>,
+    node: NodeId,
+    catalog: Arc<Catalog>,
+    counters: Counters,
+    /// Fetched and not used yet.
+    oids: Mutex<Range<Oid>>,
+    statements: StatementCache,
+    programs: Programs,
+    pub(crate) sessions: Mutex<BTreeMap<u64, Arc<SessionInfo>>>,
+    fence_waits: FenceWaits,
+    freed_locks: FreedLocks,
+    pub(super) listeners: Listeners,
+    changed_rows: ChangedRows,
+    transaction_ids: TransactionIds,
+    pub(super) next_session: AtomicU64,
+    pub(crate) started_millis: u64,
+    temp: Arc<dyn TempSpace>,
+}
+
+impl Engine {
+    /// Knows nothing of the cluster's catalog until [`Engine::open`].
+    pub fn new(env: EngineEnv) -> Arc<Engine> {
+        // The relations of `pg_catalog` are the same in every cluster, so they are not stored.
+        let catalog = Catalog::new(
+            env.client.clone(),
+            env.clock.clone(),
+            env.broadcast,
+            system_views::objects(),
+        );
+
+        let started_millis = env.clock.wall_millis();
+        Arc::new(Engine {
+            client: env.client,
+            clock: env.clock,
+            node: env.node,
+            catalog,
+            counters: Counters::default(),
+            oids: Mutex::new(0..0),
+            statements: StatementCache::default(),
+            programs: Programs::default(),
+            sessions: Mutex::new(BTreeMap::new()),
+            fence_waits: FenceWaits::default(),
+            freed_locks: FreedLocks::default(),
+            listeners: Listeners::default(),
+            changed_rows: ChangedRows::default(),
+            transaction_ids: TransactionIds::default(),
+            next_session: AtomicU64::new(1),
+            started_millis,
+            temp: env.temp,
+        })
+    }
+
+    /// Sets the catalog up on the first start of a cluster, and loads it. What DDL of an earlier
+    /// life of the process has left behind is cleared away.
+    pub async fn open(self: &Arc<Self>) -> SqlResult<()> {
+        let opened = self.catalog.open().await;
+        opened.map_err(|error| errors::from_catalog(error, &self.catalog.current()))?;
+        fence::release_of_earlier_life(self).await?;
+        advisory::release_of_earlier_life(self).await?;
+        self.catalog.sweeper().wake();
+
+        // That life may have ended between a commit and its announcement.
+        let catalog = self.catalog.clone();
+        self.clock.spawn(Box::pin(async move {
+            if let Err(error) = catalog.publish_all().await {
+                tracing::info!(%error, "changes of the catalog were not announced again");
+            }
+        }));
+        Ok(())
+    }
+
+    /// Renews the lease of the process until that ends. Without one the engine serves no statement.
+    pub async fn keep_lease(self: Arc<Self>) {
+        self.catalog.keep_lease(|| advisory::end_revoked_sessions(&self)).await;
+    }
+
+    /// What is kept of a role's password, while it counts.
+    pub fn password_of(&self, role: &str) -> Option<String> {
+        let catalog = self.catalog.current();
+        let role = catalog.role_named(role)?;
+        let now = self.clock.wall_micros() as i64 - EPOCH_MICROS;
+        let is_over = role.valid_until.is_some_and(|until| until <= now);
+        role.password.clone().filter(|_| !is_over)
+    }
+
+    /// The process's copy of the catalog: the server calls [`Catalog::adopt`] and
+    /// [`Catalog::is_claimed`] on it for other nodes.
+    pub fn catalog(&self) -> &Arc<Catalog> {
+        &self.catalog
+    }
+
+    /// The way to the data.
+    pub fn client(&self) -> &TxnClient {
+        &self.client
+    }
+
+    /// Time.
+    pub fn clock(&self) -> &Arc<dyn Clock> {
+        &self.clock
+    }
+
+    /// This process.
+    pub fn node(&self) -> NodeId {
+        self.node
+    }
+
+    /// Blocks of numbers in use.
+    pub fn counters(&self) -> &Counters {
+        &self.counters
+    }
+
+    /// Statements that sessions share.
+    pub(crate) fn statements(&self) -> &StatementCache {
+        &self.statements
+    }
+
+    /// Code in PL/pgSQL that sessions share.
+    pub(crate) fn programs(&self) -> &Programs {
+        &self.programs
+    }
+
+    /// When the process started, milliseconds since 1970.
+    pub fn started_millis(&self) -> u64 {
+        self.started_millis
+    }
+
+    /// Where statements put rows for which there is no memory.
+    pub(crate) fn temp(&self) -> &Arc<dyn TempSpace> {
+        &self.temp
+    }
+
+    /// Who waits for fences.
+    pub(crate) fn fence_waits(&self) -> &FenceWaits {
+        &self.fence_waits
+    }
+
+    /// Tells of advisory locks that are free again.
+    pub(crate) fn freed_locks(&self) -> &FreedLocks {
+        &self.freed_locks
+    }
+
+    /// Who listens for notifications.
+    pub(super) fn listeners(&self) -> &Listeners {
+        &self.listeners
+    }
+
+    /// The numbers that transactions of this process were given.
+    pub(crate) fn transaction_ids(&self) -> &TransactionIds {
+        &self.transaction_ids
+    }
+
+    /// Counts the rows that statements change.
+    pub(crate) fn changed_rows(&self) -> &ChangedRows {
+        &self.changed_rows
+    }
+
+    /// Tables that this process has changed so much that ANALYZE should look at them now. Each is named
+    /// once.
+    pub fn take_stale_tables(&self) -> Vec<StaleTable> {
+        self.changed_rows.take_stale(&self.catalog, self.clock.now())
+    }
+
+    /// A fresh OID. They are fetched in blocks: a table takes several.
+    pub async fn new_oid(&self, catalog: &CatalogSnapshot) -> SqlResult<Oid> {
+        if let Some(oid) = self.oids.lock().next() {
+            return Ok(oid);
+        }
+
+        // One request to the cluster gives ids for many objects. Those that are left when the
+        // process ends are lost.
+        let first = self.client.next_ids(IdKind::Oid, OID_BLOCK).await;
+        let first = first.map_err(|error| errors::from_kv(error, catalog))?;
+        let block = Oid::try_from(first).ok().zip(Oid::try_from(first + OID_BLOCK).ok());
+        let (first, end) = block.ok_or_else(|| {
+            SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "all object ids are used up")
+        })?;
+
+        *self.oids.lock() = first + 1..end;
+        Ok(first)
+    }
+}

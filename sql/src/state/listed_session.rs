@@ -1,0 +1,102 @@
+//! What others can see of a session: `pg_stat_activity` and cancel requests find it here.
+
+use super::engine::Engine;
+use crate::common::api::ConnectParams;
+use crate::transaction::info::TransactionInfo;
+use bytestring::ByteString;
+use catalog::Oid;
+use parking_lot::Mutex;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// Bytes of a statement that others see: `track_activity_query_size`.
+const QUERY_BYTES: usize = 1024;
+
+/// What others may know of a session: `pg_stat_activity`.
+pub struct SessionInfo {
+    /// Unique within the process.
+    pub id: u64,
+    pub process_id: i32,
+    /// The role that has logged in. It may get another name meanwhile.
+    pub role: Oid,
+    pub database: Oid,
+    pub started_millis: u64,
+    /// The ends of its connection: the client's, and the server's.
+    pub connection: Option<[SocketAddr; 2]>,
+    pub cancel: Arc<super::cancel::CancelToken>,
+    pub activity: Mutex<Activity>,
+    pub transaction: Arc<TransactionInfo>,
+}
+
+/// What a session is doing.
+#[derive(Clone, Debug, Default)]
+pub struct Activity {
+    pub application_name: String,
+    /// `active`, `idle`, `idle in transaction`, …
+    pub state: &'static str,
+    /// The text that the client has sent; of one that has ended only its begin.
+    pub query: ByteString,
+    pub query_start_millis: u64,
+}
+
+impl Activity {
+    /// As much of its text as other sessions see.
+    pub fn shown_query(&self) -> &str {
+        &self.query[..self.query.floor_char_boundary(QUERY_BYTES)]
+    }
+
+    /// The session waits for its client. Long texts go, the begin of them stays.
+    pub(crate) fn end(&mut self, state: &'static str) {
+        self.state = state;
+        if self.query.len() > QUERY_BYTES {
+            self.query = self.shown_query().into();
+        }
+    }
+}
+
+impl Engine {
+    /// The sessions of this process, in the order in which they began.
+    pub fn sessions(&self) -> Vec<Arc<SessionInfo>> {
+        self.sessions.lock().values().cloned().collect()
+    }
+
+    /// The number of sessions of this process in a database; `end` tells them to end.
+    pub fn sessions_in(&self, database: Oid, end: bool) -> usize {
+        let mut sessions = self.sessions();
+        sessions.retain(|session| session.database == database);
+        if end {
+            sessions.iter().for_each(|session| session.cancel.terminate());
+        }
+        sessions.len()
+    }
+
+    pub(crate) fn register(
+        &self,
+        params: &ConnectParams,
+        role: Oid,
+        database: Oid,
+        cancel: Arc<super::cancel::CancelToken>,
+    ) -> Arc<SessionInfo> {
+        let info = Arc::new(SessionInfo {
+            id: self.next_session.fetch_add(1, Ordering::Relaxed),
+            process_id: params.process_id,
+            role,
+            database,
+            started_millis: self.clock.wall_millis(),
+            connection: params.connection,
+            cancel,
+            activity: Mutex::new(Activity { state: "idle", ..Activity::default() }),
+            transaction: Arc::default(),
+        });
+
+        // Cancel requests and `pg_stat_activity` find the session by this entry.
+        self.sessions.lock().insert(info.id, info.clone());
+        info
+    }
+
+    pub(crate) fn unregister(&self, id: u64) {
+        self.sessions.lock().remove(&id);
+        self.listeners.remove(id);
+    }
+}

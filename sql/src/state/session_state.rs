@@ -1,0 +1,218 @@
+//! What outlives a statement and is reached from several places at once: the session's functions
+//! run while the session itself is busy with the statement that calls them.
+
+use super::cancel::{CancelToken, out_of_memory};
+use super::engine::Engine;
+use super::guc::{ExtraChecks, Guc, Identity};
+use super::listed_cursors::ListedCursors;
+use super::notify::{Inbox, Pending};
+use crate::portal::Portals;
+use crate::portal::current_row::CursorRows;
+use crate::prepare::prepared::Statement;
+use crate::routine::user_ordering::Orders;
+use crate::transaction::info::TransactionInfo;
+use crate::transaction::referential::ConstraintModes;
+use catalog::{DdlEvent, FenceOwner, Oid};
+use executor::spill::ResourceLimits;
+use parking_lot::Mutex;
+use rustc_hash::FxHashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use types::{Datum, Drafts, Settings, SqlError};
+
+/// Functions called one by the other from which on none pauses.
+pub(crate) const PAUSING_DEPTH_MAX: u32 = 8;
+
+/// How far splitmix64 goes each time.
+const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
+/// Microseconds between 1970 and 2000.
+pub(super) const EPOCH_MICROS: i64 = 946_684_800_000_000;
+
+/// The shared part of a session.
+pub(crate) struct SessionState {
+    pub engine: Arc<Engine>,
+    pub database: Oid,
+    pub database_name: String,
+    /// The role that has logged in. As whom the session acts now is in its parameters.
+    pub login: Oid,
+    pub process_id: i32,
+    /// Unique within the process.
+    pub session_id: u64,
+    pub cancel: Arc<CancelToken>,
+    pub guc: Mutex<Guc>,
+    pub sequences: Mutex<SessionSequences>,
+    /// Notices of functions, sent with the next message.
+    pub notices: Mutex<Vec<SqlError>>,
+    /// Prepared statements by name.
+    pub statements: Mutex<FxHashMap<String, Arc<Statement>>>,
+    /// Cursors, for `pg_cursors`.
+    pub cursors: Arc<ListedCursors>,
+    /// For `random()`.
+    pub random: Mutex<Random>,
+    /// What an event trigger can ask, while one runs.
+    pub happened: Mutex<Option<Arc<EventTriggerState>>>,
+    /// The modes of the newest transaction.
+    pub modes: Mutex<Modes>,
+    /// Portals and cursors.
+    pub portals: Portals,
+    /// What others may know of its transaction.
+    pub transaction: Arc<TransactionInfo>,
+    /// What the transaction has notified, and which channels it has changed.
+    pub pending: Mutex<Pending>,
+    /// Notifications for its client.
+    pub inbox: Arc<Inbox>,
+    /// The rows on which cursors stand.
+    pub current_rows: Mutex<CursorRows>,
+    /// Values of types that functions of users put in order.
+    pub orders: Mutex<Orders>,
+    /// Large objects that the transaction has opened, by their numbers in the session.
+    pub large_objects: Mutex<Vec<Option<OpenLargeObject>>>,
+    /// What it has said about constraints.
+    pub constraints: Mutex<ConstraintModes>,
+    /// How many triggers run, one because of the other.
+    pub trigger_depth: AtomicU32,
+    /// True once it has made a temporary table to which commits do something.
+    pub has_commit_actions: AtomicBool,
+    /// How many functions are running, one called by the other.
+    pub code_depth: AtomicU32,
+    /// Bytes of its temporary files.
+    pub temp_bytes: Arc<AtomicU64>,
+    /// Types as its transaction has changed them.
+    pub drafts: Drafts,
+}
+
+/// What SET TRANSACTION has said, as functions and SHOW tell it.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Modes {
+    /// The isolation level by name: READ UNCOMMITTED is shown as such, though it is none.
+    pub isolation: &'static str,
+    pub is_read_only: bool,
+    /// Shown, and of no other use: here no transaction that only reads has to wait or fails.
+    pub is_deferrable: bool,
+}
+
+/// Numbers for `random()`: splitmix64, each session on a sequence of its own.
+pub(crate) struct Random {
+    state: u64,
+    step: u64,
+}
+
+impl Random {
+    /// Starts the sequence that belongs to two seeds.
+    pub(crate) fn new(seed: u64, sequence: u64) -> Random {
+        let mut random = Random { state: sequence, step: STEP };
+        let step = random.next() | 1;
+        Random { state: seed, step }
+    }
+
+    /// Starts again.
+    pub(crate) fn seed(&mut self, seed: u64) {
+        *self = Random { state: seed, step: STEP };
+    }
+
+    /// The next 64 bits.
+    pub(crate) fn next(&mut self) -> u64 {
+        self.state = self.state.wrapping_add(self.step);
+        let mut z = self.state;
+        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        z ^ (z >> 31)
+    }
+}
+
+/// What the session knows of sequences it has used: currval, lastval.
+#[derive(Default)]
+pub(crate) struct SessionSequences {
+    /// Last value that nextval returned, by sequence.
+    pub current: FxHashMap<Oid, i64>,
+    /// The sequence of the last nextval.
+    pub last: Option<Oid>,
+}
+
+impl SessionState {
+    /// Whether the statement should let others run first. Deep in calls it goes on: after a pause all
+    /// of them are polled again from the outermost one, which may take longer than a time slice.
+    pub(crate) fn is_time_slice_over(&self) -> bool {
+        self.code_depth.load(Ordering::Relaxed) < PAUSING_DEPTH_MAX
+            && self.engine.clock().is_time_slice_over()
+    }
+
+    /// What input and output of values depend on, as of now.
+    pub(crate) fn settings(&self) -> Settings {
+        self.guc.lock().derived().types.clone()
+    }
+
+    /// Who the session is, and as whom it acts.
+    pub(crate) fn identity(&self) -> Identity {
+        self.guc.lock().derived().identity
+    }
+
+    /// What PL/pgSQL looks for besides errors.
+    pub(crate) fn extra_checks(&self) -> ExtraChecks {
+        self.guc.lock().derived().extra_checks
+    }
+
+    /// True when a Boolean parameter is off.
+    pub(crate) fn is_off(&self, parameter: &str) -> bool {
+        self.guc.lock().get(parameter) == Some("off")
+    }
+
+    /// Keeps a notice for the client.
+    pub(crate) fn notice(&self, notice: SqlError) {
+        self.notices.lock().push(notice);
+    }
+
+    /// The error that the running statement has to end with, once there is a reason.
+    pub(crate) fn interrupted(&self) -> Option<SqlError> {
+        self.cancel.interrupted(&**self.engine.clock()).or_else(out_of_memory)
+    }
+
+    /// What the session may use for rows that operators and cursors keep.
+    pub(crate) fn limits(&self) -> ResourceLimits {
+        let guc = self.guc.lock();
+        ResourceLimits {
+            work_mem: guc.derived().work_mem,
+            file_limit: guc.derived().temp_file_limit,
+            used: self.temp_bytes.clone(),
+            transaction_bytes_max: guc.derived().transaction_bytes_max,
+            space: self.engine.temp().clone(),
+        }
+    }
+
+    /// Microseconds since 2000.
+    pub(crate) fn now_micros(&self) -> i64 {
+        self.engine.clock().wall_micros() as i64 - EPOCH_MICROS
+    }
+
+    /// This session as the owner of fences.
+    pub(crate) fn fence_owner(&self) -> FenceOwner {
+        FenceOwner {
+            node: self.engine.node(),
+            session: self.session_id,
+            process_started: self.engine.started_millis(),
+        }
+    }
+
+    /// The name of the schema that holds the session's temporary tables.
+    pub(crate) fn temp_schema_name(&self) -> String {
+        format!("pg_temp_{}_{}", self.engine.node().0, self.process_id)
+    }
+}
+
+/// What functions can ask while an event trigger runs.
+#[derive(Default)]
+pub(crate) struct EventTriggerState {
+    pub(crate) event: DdlEvent,
+    /// Rows of `pg_event_trigger_ddl_commands`.
+    pub(crate) commands: Vec<Vec<Datum>>,
+    /// Rows of `pg_event_trigger_dropped_objects`.
+    pub(crate) dropped: Vec<Vec<Datum>>,
+}
+
+/// An open object.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OpenLargeObject {
+    pub(crate) oid: Oid,
+    pub(crate) may_write: bool,
+    pub(crate) position: u64,
+}

@@ -1,0 +1,144 @@
+//! `pg_catalog`: a file for each relation that has rows.
+
+pub(crate) mod comments;
+mod pg_aggregate;
+mod pg_attrdef;
+mod pg_attribute;
+mod pg_auth_members;
+mod pg_authid;
+mod pg_available_extension_versions;
+mod pg_available_extensions;
+mod pg_cast;
+pub(crate) mod pg_class;
+mod pg_config;
+mod pg_constraint;
+mod pg_cursors;
+pub(crate) mod pg_database;
+mod pg_db_role_setting;
+mod pg_default_acl;
+mod pg_depend;
+mod pg_description;
+mod pg_enum;
+mod pg_event_trigger;
+mod pg_extension;
+mod pg_group;
+mod pg_index;
+mod pg_indexes;
+mod pg_inherits;
+mod pg_init_privs;
+mod pg_largeobject_metadata;
+mod pg_locks;
+mod pg_matviews;
+mod pg_namespace;
+mod pg_operator;
+mod pg_partitioned_table;
+mod pg_policies;
+mod pg_policy;
+mod pg_prepared_statements;
+mod pg_proc;
+mod pg_range;
+mod pg_rewrite;
+mod pg_roles;
+mod pg_sequence;
+mod pg_sequences;
+mod pg_settings;
+mod pg_shadow;
+mod pg_shdescription;
+mod pg_stat_activity;
+mod pg_stat_all_indexes;
+mod pg_stat_all_tables;
+mod pg_stat_bgwriter;
+mod pg_stat_database;
+mod pg_stat_gssapi;
+mod pg_stat_slru;
+mod pg_stat_ssl;
+mod pg_stat_user_indexes;
+mod pg_stat_user_tables;
+mod pg_stat_wal;
+mod pg_statio_all_tables;
+mod pg_statio_user_tables;
+mod pg_statistic_ext;
+mod pg_statistic_ext_data;
+mod pg_stats;
+mod pg_stats_ext;
+mod pg_stats_ext_exprs;
+mod pg_tables;
+mod pg_tablespace;
+mod pg_timezone_abbrevs;
+mod pg_timezone_names;
+mod pg_trigger;
+mod pg_type;
+mod pg_user;
+mod pg_views;
+pub(crate) mod recorded;
+
+pub(in crate::system_views) use pg_namespace::schemas;
+pub(in crate::system_views) use pg_stats::may_read;
+
+use super::source::Source;
+
+/// The relations that have rows.
+pub(super) const SOURCES: &[&dyn Source] = &[
+    &pg_attrdef::SOURCE,
+    &pg_attribute::SOURCE,
+    &pg_auth_members::SOURCE,
+    &pg_authid::SOURCE,
+    &pg_available_extension_versions::SOURCE,
+    &pg_available_extensions::SOURCE,
+    &pg_class::SOURCE,
+    &pg_config::SOURCE,
+    &pg_constraint::SOURCE,
+    &pg_cursors::SOURCE,
+    &pg_database::SOURCE,
+    &pg_event_trigger::SOURCE,
+    &pg_db_role_setting::SOURCE,
+    &pg_default_acl::SOURCE,
+    &pg_depend::SOURCE,
+    &pg_enum::SOURCE,
+    &pg_extension::SOURCE,
+    &pg_group::SOURCE,
+    &pg_index::SOURCE,
+    &pg_indexes::SOURCE,
+    &pg_inherits::SOURCE,
+    &pg_init_privs::SOURCE,
+    &pg_largeobject_metadata::SOURCE,
+    &pg_locks::SOURCE,
+    &pg_matviews::SOURCE,
+    &pg_namespace::SOURCE,
+    &pg_partitioned_table::SOURCE,
+    &pg_policies::SOURCE,
+    &pg_policy::SOURCE,
+    &pg_prepared_statements::SOURCE,
+    &pg_rewrite::SOURCE,
+    &pg_roles::SOURCE,
+    &pg_sequence::SOURCE,
+    &pg_sequences::SOURCE,
+    &pg_settings::SOURCE,
+    &pg_shadow::SOURCE,
+    &pg_shdescription::SOURCE,
+    &pg_stat_activity::SOURCE,
+    &pg_stat_all_indexes::SOURCE,
+    &pg_stat_all_tables::SOURCE,
+    &pg_stat_bgwriter::SOURCE,
+    &pg_stat_database::SOURCE,
+    &pg_stat_gssapi::SOURCE,
+    &pg_stat_ssl::SOURCE,
+    &pg_stat_user_indexes::SOURCE,
+    &pg_stat_user_tables::SOURCE,
+    &pg_statio_all_tables::SOURCE,
+    &pg_statio_user_tables::SOURCE,
+    &pg_statistic_ext::SOURCE,
+    &pg_statistic_ext_data::SOURCE,
+    &pg_stats::SOURCE,
+    &pg_stats_ext::SOURCE,
+    &pg_stats_ext_exprs::SOURCE,
+    &pg_tables::SOURCE,
+    &pg_tablespace::SOURCE,
+    &pg_timezone_abbrevs::SOURCE,
+    &pg_timezone_names::SOURCE,
+    &pg_stat_slru::SOURCE,
+    &pg_stat_wal::SOURCE,
+    &pg_trigger::SOURCE,
+    &pg_user::SOURCE,
+    &pg_views::SOURCE,
+];

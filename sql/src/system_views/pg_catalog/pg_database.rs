@@ -1,0 +1,37 @@
+//! `pg_database`.
+
+use crate::access::acl_value;
+use crate::resolve::statement_context::StatementContext;
+use crate::system_views::cell::{id, int4, letter, text, yes};
+use crate::system_views::source::{Items, ScanRequest, source};
+use catalog::Database;
+use std::sync::Arc;
+
+/// The number of UTF-8 among PostgreSQL's encodings.
+const UTF8: i32 = 6;
+/// OID of the tablespace `pg_default`.
+pub(in crate::system_views) const PG_DEFAULT: u32 = 1663;
+
+source! {
+    "pg_database", Items::Now(databases), |database: Arc<Database>, view| {
+        oid => id(database.oid),
+        datname => text(&database.name),
+        datdba => id(database.owner),
+        encoding => int4(UTF8),
+        datlocprovider => letter('c'),
+        datistemplate => yes(database.is_template),
+        datallowconn => yes(!database.is_closed),
+        datconnlimit => int4(database.connection_limit.unwrap_or(-1)),
+        dattablespace => id(PG_DEFAULT),
+        datcollate => text("C"),
+        datctype => text("C"),
+        datacl => acl_value(view, database.acl.as_ref()),
+    }
+}
+
+pub(in crate::system_views) fn databases(
+    view: &StatementContext,
+    _wanted: &ScanRequest<'_>,
+) -> Vec<Arc<Database>> {
+    view.catalog.databases().cloned().collect()
+}

@@ -1,0 +1,29 @@
+//! `pg_largeobject_metadata`: large objects with their owners, as the newest commit has left them.
+
+use crate::access::acl_value;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use crate::system_views::cell::id;
+use crate::system_views::source::{Items, source};
+use base::BoxFuture;
+use catalog::Oid;
+use catalog::large_objects::{self, LargeObject};
+use txn::Isolation;
+use types::SqlResult;
+
+source! {
+    "pg_largeobject_metadata", Items::Later(objects), |found: (Oid, LargeObject), view| {
+        oid => id(found.0),
+        lomowner => id(found.1.owner),
+        lomacl => acl_value(view, found.1.acl.as_ref()),
+    }
+}
+
+fn objects(view: &StatementContext) -> BoxFuture<'_, SqlResult<Vec<(Oid, LargeObject)>>> {
+    Box::pin(async move {
+        let mut txn = view.shared.engine.client().begin(Isolation::ReadCommitted, true);
+        txn.begin_statement(true);
+        let found = large_objects::all(&mut txn, view.shared.database).await;
+        found.map_err(|error| errors::from_catalog(error, &view.catalog))
+    })
+}

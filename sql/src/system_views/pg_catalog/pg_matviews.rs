@@ -1,0 +1,27 @@
+//! `pg_matviews`: materialised views with their queries.
+
+use crate::ddl::defining_view;
+use crate::resolve::statement_context::StatementContext;
+use crate::system_views::cell::{opt_text, text, yes};
+use crate::system_views::own::{self, role_name, schema_name};
+use crate::system_views::source::{Items, ScanRequest, source};
+use crate::system_views::view_text::view_definition;
+use catalog::Table;
+use std::sync::Arc;
+
+source! {
+    "pg_matviews", Items::Now(matviews), |found: Arc<Table>, view| {
+        schemaname => text(schema_name(view, found.schema)),
+        matviewname => text(&found.name),
+        matviewowner => opt_text(role_name(view, found.owner)),
+        hasindexes => yes(found.all_indexes().next().is_some()),
+        ispopulated => yes(found.materialized.as_ref().is_some_and(|m| m.is_populated)),
+        definition => opt_text(defining_view(found).map(|v| view_definition(view, &v, false, 0))),
+    }
+}
+
+fn matviews(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Arc<Table>> {
+    let mut tables = own::tables(view, None);
+    tables.retain(|table| table.materialized.is_some());
+    tables
+}

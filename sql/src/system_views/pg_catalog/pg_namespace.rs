@@ -1,0 +1,28 @@
+//! `pg_namespace`: schemas.
+
+use crate::access::acl_value;
+use crate::resolve::statement_context::StatementContext;
+use crate::system_views::cell::{id, text};
+use crate::system_views::own;
+use crate::system_views::source::{Items, ScanRequest, source};
+use catalog::Schema;
+use std::sync::Arc;
+
+source! {
+    "pg_namespace", Items::Now(schemas), |schema: Arc<Schema>, view| {
+        oid => id(schema.oid),
+        nspname => text(&schema.name),
+        nspowner => id(schema.owner),
+        nspacl => acl_value(view, schema.acl.as_ref()),
+    }
+}
+
+pub(in crate::system_views) fn schemas(
+    view: &StatementContext,
+    wanted: &ScanRequest<'_>,
+) -> Vec<Arc<Schema>> {
+    match wanted.oids("oid") {
+        Some(oids) => oids.iter().filter_map(|oid| own::schema(view, *oid).cloned()).collect(),
+        None => own::schemas(view).cloned().collect(),
+    }
+}

@@ -1,0 +1,48 @@
+//! `pg_sequences`.
+
+use crate::resolve::statement_context::StatementContext;
+use crate::routine::functions::sequence::state;
+use crate::system_views::cell::{id, int8, opt_text, text, yes};
+use crate::system_views::own::{self, role_name, schema_name};
+use crate::system_views::source::{Items, source};
+use base::BoxFuture;
+use catalog::Sequence;
+use std::sync::Arc;
+use types::{Datum, SqlResult};
+
+/// A sequence with the value that was drawn last, if one was.
+pub(super) struct SequenceRow {
+    sequence: Arc<Sequence>,
+    last: Option<i64>,
+}
+
+source! {
+    "pg_sequences", Items::Later(counted), |found: SequenceRow, view| {
+        schemaname => text(schema_name(view, found.sequence.schema)),
+        sequencename => text(&found.sequence.name),
+        sequenceowner => opt_text(role_name(view, found.sequence.owner)),
+        data_type => id(found.sequence.ty.oid),
+        start_value => int8(found.sequence.start),
+        min_value => int8(found.sequence.min),
+        max_value => int8(found.sequence.max),
+        increment_by => int8(found.sequence.increment),
+        cycle => yes(found.sequence.cycle),
+        cache_size => int8(found.sequence.cache),
+        last_value => found.last.map_or(Datum::Null, Datum::Int8),
+    }
+}
+
+fn counted(view: &StatementContext) -> BoxFuture<'_, SqlResult<Vec<SequenceRow>>> {
+    Box::pin(async move {
+        let mut out = Vec::new();
+        for sequence in own::objects(view, None).into_iter().filter_map(own::as_sequence) {
+            let last = match state(view, &sequence).await?.concat().as_slice() {
+                // There is no last value before the first `nextval`.
+                [Datum::Int8(last), _, Datum::Bool(true)] => Some(*last),
+                _ => None,
+            };
+            out.push(SequenceRow { sequence, last });
+        }
+        Ok(out)
+    })
+}

@@ -1,0 +1,23 @@
+//! `pg_stat_user_tables`.
+
+use crate::resolve::statement_context::StatementContext;
+use crate::system_views::cell::{id, int8, text};
+use crate::system_views::own::{self, schema_name};
+use crate::system_views::source::{Items, ScanRequest, source};
+use catalog::{Table, TableKind};
+use std::sync::Arc;
+
+source! {
+    "pg_stat_user_tables", Items::Now(tables), |table: Arc<Table>, view| {
+        relid => id(table.oid),
+        schemaname => text(schema_name(view, table.schema)),
+        relname => text(&table.name),
+        n_live_tup => int8(view.counted_rows(table.oid).unwrap_or(0)),
+    }
+}
+
+pub(super) fn tables(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Arc<Table>> {
+    let mut tables = own::tables(view, wanted.oids("relid").as_deref());
+    tables.retain(|table| table.kind != TableKind::Virtual);
+    tables
+}

@@ -1,0 +1,24 @@
+//! `pg_tables`.
+
+use crate::system_views::cell::{opt_text, text, yes};
+use crate::system_views::own::{self, role_name, schema_name};
+use crate::system_views::shape::is_view;
+use crate::system_views::source::{Items, source};
+use catalog::Table;
+use std::sync::Arc;
+
+source! {
+    "pg_tables",
+    Items::Now(|view, _| {
+        let mut tables = own::tables(view, None);
+        tables.retain(|table| !is_view(table) && table.materialized.is_none());
+        tables
+    }),
+    |table: Arc<Table>, view| {
+        schemaname => text(schema_name(view, table.schema)),
+        tablename => text(&table.name),
+        tableowner => opt_text(role_name(view, table.owner)),
+        hasindexes => yes(table.all_indexes().next().is_some()),
+        hastriggers => yes(!table.foreign_keys.is_empty() || !table.triggers.is_empty()),
+    }
+}

@@ -1,0 +1,64 @@
+//! What EXCLUDE constraints ask of the session: the queries for rows that conflict.
+
+use super::referential::plan_text;
+use crate::common::quote;
+use crate::resolve::statement_context::StatementContext;
+use crate::resolve::stored::expression_text;
+use catalog::{Column, Index, Oid, Table};
+use plan::Plan;
+use std::sync::Arc;
+use types::SqlResult;
+
+/// Plans the query for rows that conflict with another one, whose values are its parameters.
+pub(crate) fn plan_query(
+    view: &StatementContext,
+    table: &Table,
+    index: &Index,
+) -> SqlResult<Arc<Plan>> {
+    let elements = elements(view, table, index)?;
+
+    // The operators of the constraint say which rows conflict, as `&&` in EXCLUDE USING gist
+    // (during WITH &&).
+    let mut conditions: Vec<String> = elements
+        .iter()
+        .zip(&index.exclusion)
+        .enumerate()
+        .map(|(at, (element, operator))| format!("{element} {operator} ${}", at + 1))
+        .collect();
+
+    // A constraint with WHERE compares only the rows for which that is true.
+    if let Some(predicate) = &index.predicate {
+        conditions.push(format!("({})", expression_text(view, predicate, Some(table), false)?));
+    }
+
+    // The new row may be found too, so a second one is asked for.
+    let sql = format!(
+        "SELECT ctid, {} FROM ONLY {} WHERE {} LIMIT 2",
+        elements.join(", "),
+        view.display_name(table.oid),
+        conditions.join(" AND ")
+    );
+
+    let types: Vec<Oid> = key_columns(table, index).map(|column| column.ty.oid).collect();
+    plan_text(view, &sql, &types)
+}
+
+/// The columns and expressions of an index's key, as a query writes them.
+pub(crate) fn elements(
+    view: &StatementContext,
+    table: &Table,
+    index: &Index,
+) -> SqlResult<Vec<String>> {
+    key_columns(table, index).map(|column| element(view, table, column)).collect()
+}
+
+fn element(view: &StatementContext, table: &Table, column: &Column) -> SqlResult<String> {
+    match column.generated.as_ref().filter(|_| column.is_hidden) {
+        Some(stored) => Ok(format!("({})", expression_text(view, stored, Some(table), false)?)),
+        None => Ok(quote::identifier(&column.name)),
+    }
+}
+
+fn key_columns<'t>(table: &'t Table, index: &Index) -> impl Iterator<Item = &'t Column> {
+    index.columns.iter().filter_map(|key| table.column(key.column))
+}

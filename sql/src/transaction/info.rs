@@ -1,0 +1,143 @@
+//! What others may know of a session's transaction: what it holds, and for what it waits. For
+//! `pg_locks`, `pg_stat_activity` and `pg_blocking_pids`.
+
+use super::id::TransactionIdSlot;
+use crate::locks::advisory::AdvisoryLocks;
+use base::meta_api::LeaseEpoch;
+use catalog::advisory::AdvisoryKey;
+use catalog::{Oid, Pin, TableLock};
+use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use txn::TxnWatch;
+
+/// One per session; each of its transactions uses it in turn.
+#[derive(Default)]
+pub struct TransactionInfo {
+    /// The rows that it wants to lock.
+    pub(crate) rows: Arc<TxnWatch>,
+    /// Advisory locks that the session holds.
+    pub(crate) advisory: Mutex<AdvisoryLocks>,
+    /// The number of the open transaction, once it was asked for.
+    pub(crate) id: Mutex<TransactionIdSlot>,
+    /// When it began, microseconds since 2000.
+    began: AtomicI64,
+    /// Tables that it has used: a session that locks them against that waits for its end.
+    tables: Mutex<Vec<(Oid, TableLock)>>,
+    waits_for: Mutex<Option<AwaitedLock>>,
+}
+
+/// What a session waits for, besides rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AwaitedLock {
+    /// The end of transactions that use a table in a way that this lock does not allow.
+    Table(Oid, TableLock),
+    Advisory {
+        key: AdvisoryKey,
+        is_shared: bool,
+    },
+}
+
+impl TransactionInfo {
+    /// A transaction has begun.
+    pub(crate) fn begin(&self, now: i64) {
+        self.began.store(now, Ordering::Relaxed);
+    }
+
+    /// When the newest transaction began.
+    pub(crate) fn began(&self) -> i64 {
+        self.began.load(Ordering::Relaxed)
+    }
+
+    /// Tables that the transaction has used, and how.
+    pub(crate) fn tables(&self) -> Vec<(Oid, TableLock)> {
+        self.tables.lock().clone()
+    }
+
+    /// What the session waits for.
+    pub(crate) fn awaited(&self) -> Option<AwaitedLock> {
+        *self.waits_for.lock()
+    }
+
+    /// Shows a wait until the answer is dropped.
+    pub(crate) fn wait_for(self: &Arc<Self>, awaited: AwaitedLock) -> Wait {
+        let before = self.waits_for.lock().replace(awaited);
+        Wait { info: self.clone(), before }
+    }
+}
+
+/// A wait that others see.
+pub(crate) struct Wait {
+    info: Arc<TransactionInfo>,
+    before: Option<AwaitedLock>,
+}
+
+impl Drop for Wait {
+    fn drop(&mut self) {
+        *self.info.waits_for.lock() = self.before;
+    }
+}
+
+/// Tables that a transaction uses. The definitions of those that it writes to stay as they are until
+/// its end.
+pub(crate) struct Pins {
+    pins: Vec<Pin>,
+    info: Arc<TransactionInfo>,
+    /// The epoch of the first pin for writing. It stays when a fence takes the place of the pin.
+    write_epoch: Option<LeaseEpoch>,
+}
+
+impl Pins {
+    pub(crate) fn new(info: Arc<TransactionInfo>) -> Pins {
+        Pins { pins: Vec::new(), info, write_epoch: None }
+    }
+
+    pub(crate) fn push(&mut self, pin: Pin) {
+        self.info.tables.lock().push((pin.table(), pin.lock()));
+        if pin.lock() >= TableLock::RowExclusive {
+            self.write_epoch.get_or_insert(pin.epoch());
+        }
+        self.pins.push(pin);
+    }
+
+    /// The epoch of the lease on which the transaction's writes rest. Reads need none: their snapshot fits
+    /// the definition that they know.
+    pub(crate) fn write_epoch(&self) -> Option<LeaseEpoch> {
+        self.write_epoch
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Pin> {
+        self.pins.iter()
+    }
+
+    /// How the transaction uses a table.
+    pub(crate) fn locks_on(&self, table: Oid) -> Vec<TableLock> {
+        self.pins.iter().filter(|pin| pin.table() == table).map(Pin::lock).collect()
+    }
+
+    /// The tables that the transaction uses.
+    pub(crate) fn tables(&self) -> impl Iterator<Item = Oid> {
+        self.pins.iter().map(Pin::table)
+    }
+
+    /// Gives up all but these tables.
+    pub(crate) fn retain(&mut self, used: &BTreeSet<Oid>) {
+        self.pins.retain(|pin| used.contains(&pin.table()));
+        self.info.tables.lock().retain(|(table, _)| used.contains(table));
+    }
+
+    /// The table is the transaction's own from now on.
+    pub(crate) fn release(&mut self, table: Oid) {
+        self.pins.retain(|pin| pin.table() != table);
+        self.info.tables.lock().retain(|(used, _)| *used != table);
+    }
+}
+
+impl Drop for Pins {
+    fn drop(&mut self) {
+        if !self.pins.is_empty() {
+            self.info.tables.lock().clear();
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! An open transaction of a session, and the state of the session's transaction block.
+
+pub(crate) mod exclusion;
+pub(crate) mod failed;
+pub(crate) mod id;
+pub(crate) mod info;
+pub(crate) mod key_lines;
+pub(crate) mod misplaced;
+pub(crate) mod modes;
+pub(crate) mod referential;
+pub(crate) mod shared_snapshot;
+mod uncommitted_types;
+
+use crate::depend::Address;
+use crate::locks::fence::Fences;
+use crate::routine::language::{Cache, CodeStack, Transition};
+use crate::state::guc::{Guc, GucMark};
+use crate::state::notify::Pending;
+use crate::state::session_state::{Modes, SessionState};
+use catalog::{CatalogChanges, CatalogSnapshot, Oid, TableLock};
+use executor::Deferred;
+use failed::Failed;
+use id::TransactionIdSlot;
+use info::Pins;
+use referential::ConstraintModes;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use txn::{Isolation, SavepointId, Txn};
+use uncommitted_types::UncommittedTypes;
+
+static NEXT_CHANGES: AtomicU64 = AtomicU64::new(1);
+
+/// A transaction with what SQL keeps beside it.
+pub(crate) struct Transaction {
+    pub txn: Txn,
+    /// While `txn` reads for a cursor what was there when that was declared: the transaction itself.
+    pub own: Option<Box<Txn>>,
+    pub isolation: Isolation,
+    pub is_read_only: bool,
+    /// What it has changed in the catalog.
+    pub changes: CatalogChanges,
+    /// Another number, never used before in this process, with every change of `changes`.
+    pub changes_version: u64,
+    /// The types among `changes`, as the session sees them.
+    pub uncommitted_types: UncommittedTypes,
+    pub savepoints: Vec<Savepoint>,
+    /// Tables that it has used.
+    pub pins: Pins,
+    /// Tables that it has written rows to.
+    pub written: BTreeSet<Oid>,
+    /// Storages that it has made, for tables old and new.
+    pub new_storages: Vec<u32>,
+    /// Tables whose fence it has.
+    pub fences: Fences,
+    /// What deferred constraints have to say at its end.
+    pub deferred: Deferred,
+    /// The lines from which COPY has its keys, until these are checked.
+    pub copied_keys: Option<Box<key_lines::KeyLines>>,
+    /// Its end may leave keys to be deleted.
+    pub has_garbage: bool,
+    /// True once a statement has run: the isolation level is settled.
+    pub has_run: bool,
+    /// With one snapshot for all statements: the catalog before it was drawn.
+    pub first_catalog: Option<Arc<CatalogSnapshot>>,
+    /// Keep the snapshots that it has exported.
+    pub exported: Vec<Txn>,
+    /// `now()` in it, microseconds since 2000.
+    pub started: i64,
+    /// Its number, once it was asked for.
+    pub id: TransactionIdSlot,
+    /// What it keeps of the functions that it has called.
+    pub functions: Cache,
+    /// The rows that a trigger sees as tables.
+    pub transition: Option<Arc<Transition>>,
+    /// What a command has named to be dropped, while event triggers wait for its end.
+    pub named_drops: Option<Vec<Address>>,
+    /// Tables whose triggers are running.
+    pub firing: Vec<Oid>,
+    /// The code that runs in it.
+    pub calls: CodeStack,
+    /// How many blocks of code that handle errors are open.
+    pub guards: u32,
+    /// A procedure may end it: its statement is a transaction of its own.
+    pub can_end: bool,
+    /// How many transactions its statement has ended before: it cannot be run again then.
+    pub endings: u32,
+}
+
+/// A SAVEPOINT.
+pub(crate) struct Savepoint {
+    pub name: String,
+    pub id: SavepointId,
+    pub changes: CatalogChanges,
+    /// How many storages the transaction had made.
+    pub new_storages: usize,
+    pub guc: GucMark,
+    pub constraints: ConstraintModes,
+    /// What deferred constraints had to say.
+    pub deferred: Deferred,
+    /// Tables that the transaction had used or locked.
+    pub used: BTreeSet<Oid>,
+    /// What had been notified.
+    pub pending: Pending,
+    /// What SET TRANSACTION had said.
+    pub modes: Modes,
+    /// Number of the session's newest portal when it was set.
+    pub portal: u64,
+}
+
+/// Where a session stands between statements.
+#[derive(Default)]
+pub(crate) enum State {
+    /// Outside of any transaction.
+    #[default]
+    Idle,
+    /// Inside a query string of several statements, or a pipeline that awaits its Sync.
+    Implicit(Box<Transaction>),
+    /// Inside BEGIN … COMMIT.
+    Block(Box<Transaction>),
+    /// A statement of the block has failed.
+    Failed(Failed),
+}
+
+impl Transaction {
+    /// Nothing has happened in it yet.
+    pub(crate) fn new(
+        shared: &Arc<SessionState>,
+        txn: Txn,
+        isolation: Isolation,
+        is_read_only: bool,
+        started: i64,
+    ) -> Transaction {
+        // Other sessions see the transaction there: `pg_stat_activity` shows when it began.
+        shared.transaction.begin(started);
+
+        Transaction {
+            txn,
+            own: None,
+            isolation,
+            is_read_only,
+            changes: CatalogChanges::default(),
+            changes_version: 0,
+            uncommitted_types: UncommittedTypes::new(shared.clone()),
+            savepoints: Vec::new(),
+            pins: Pins::new(shared.transaction.clone()),
+            written: BTreeSet::new(),
+            new_storages: Vec::new(),
+            fences: Fences::new(shared.clone()),
+            deferred: Deferred::default(),
+            copied_keys: None,
+            has_garbage: false,
+            has_run: false,
+            first_catalog: None,
+            exported: Vec::new(),
+            started,
+            id: TransactionIdSlot::default(),
+            functions: Cache::default(),
+            transition: None,
+            named_drops: None,
+            firing: Vec::new(),
+            calls: CodeStack::default(),
+            guards: 0,
+            can_end: false,
+            endings: 0,
+        }
+    }
+
+    /// `changes` are different now.
+    pub(crate) fn changed(&mut self) {
+        self.changes_version = NEXT_CHANGES.fetch_add(1, Ordering::Relaxed);
+        self.uncommitted_types.follow(&self.changes);
+    }
+
+    /// Reads go through this from now on, until [`Transaction::read_itself`].
+    pub(crate) fn read_through(&mut self, mut reader: Box<Txn>) {
+        std::mem::swap(&mut self.txn, &mut *reader);
+        self.own = Some(reader);
+    }
+
+    /// The transaction reads for itself again. Answers what it has read through until now.
+    pub(crate) fn read_itself(&mut self) -> Option<Box<Txn>> {
+        let mut own = self.own.take()?;
+        std::mem::swap(&mut self.txn, &mut *own);
+        Some(own)
+    }
+
+    /// True when it uses the table already in this way, or in one that keeps more others out.
+    pub(crate) fn has_pinned(&self, table: Oid, lock: TableLock) -> bool {
+        self.pins.iter().any(|pin| pin.table() == table && pin.lock() >= lock)
+    }
+
+    /// Position of the innermost savepoint with this name.
+    pub(crate) fn find_savepoint(&self, name: &str) -> Option<usize> {
+        self.savepoints.iter().rposition(|savepoint| savepoint.name == name)
+    }
+}
+
+/// Begins a transaction of the store under the session's settings.
+pub(crate) fn begin(shared: &SessionState, guc: &Guc, isolation: Isolation) -> Txn {
+    // A read-only transaction may write to temporary tables and large objects. So its statements are
+    // checked, and not what the store is told.
+    let mut txn = shared.engine.client().begin(isolation, false);
+    txn.set_watch(shared.transaction.rows.clone());
+    txn.set_lock_timeout(guc.derived().lock_timeout);
+    txn.set_follower_reads(guc.derived().follower_reads);
+    txn
+}

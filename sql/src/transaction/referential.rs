@@ -1,0 +1,254 @@
+//! What foreign keys ask of the session: the statements of their actions, and when they are checked.
+
+use super::Transaction;
+use crate::common::{names, quote};
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use binder::BindContext;
+use catalog::descriptor::{ForeignKey, ForeignKeyAction};
+use catalog::{Descriptor, Index, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
+use executor::{Action, Change, Context, Deferred, ExecError};
+use plan::Plan;
+use sqlparser::ast::ObjectName;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use types::{SqlError, SqlResult, sqlstate};
+
+/// What SET CONSTRAINTS has said in a transaction.
+#[derive(Clone, Default)]
+pub(crate) struct ConstraintModes {
+    /// Of all constraints: whether they wait for the end of the transaction.
+    all: Option<bool>,
+    /// Of single ones, said later than that.
+    named: BTreeMap<Oid, bool>,
+}
+
+impl ConstraintModes {
+    /// Whether a constraint is checked at the end of the transaction.
+    pub(crate) fn is_deferred(&self, timing: Timing) -> bool {
+        let said = self.named.get(&timing.constraint).copied().or(self.all);
+        timing.is_deferrable && said.unwrap_or(timing.initially_deferred)
+    }
+}
+
+/// Plans the statement of a foreign key's action.
+pub(crate) fn plan_action(view: &StatementContext, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
+    let Action { key, child, parent, change, set } = action;
+    let name = |column: &u32| match child.column(*column) {
+        Some(column) => Ok(quote::identifier(&column.name)),
+        None => Err(SqlError::internal(format!("foreign key \"{}\" lacks a column", key.name))),
+    };
+
+    let columns = key.columns.iter().map(name).collect::<Result<Vec<_>, _>>()?;
+
+    // For ON UPDATE CASCADE the new values follow the old ones as parameters.
+    let follow = |at: usize| format!("{} = ${}", columns[at], columns.len() + at + 1);
+    let set_to = |value: &str| -> SqlResult<String> {
+        let names = set.iter().map(name).collect::<Result<Vec<_>, _>>()?;
+        Ok(names.iter().map(|c| format!("{c} = {value}")).collect::<Vec<_>>().join(", "))
+    };
+
+    // Rows of a partitioned table lie in its partitions; other tables have nothing to do with those that
+    // inherit from them.
+    let only = if child.is_partitioned() { "" } else { "ONLY " };
+    let table = format!("{only}{}", view.display_name(child.oid));
+    let verb = match change {
+        Change::Delete => format!("DELETE FROM {table}"),
+        Change::Follow => {
+            let items: Vec<String> = (0..columns.len()).map(follow).collect();
+            format!("UPDATE {table} SET {}", items.join(", "))
+        }
+        Change::SetNull => format!("UPDATE {table} SET {}", set_to("NULL")?),
+        Change::SetDefault => format!("UPDATE {table} SET {}", set_to("DEFAULT")?),
+    };
+
+    let matches = columns.iter().enumerate().map(|(at, c)| format!("{c} = ${}", at + 1));
+    let sql = format!("{verb} WHERE {}", matches.collect::<Vec<_>>().join(" AND "));
+
+    // The values are those of the referenced columns, old ones and perhaps new ones.
+    let types = key.referenced_columns.iter().filter_map(|id| parent.column(*id));
+    let types: Vec<Oid> = types.map(|column| column.ty.oid).collect();
+    let declared = if *change == Change::Follow { types.repeat(2) } else { types };
+
+    plan_text(view, &sql, &declared)
+}
+
+/// Plans a statement that a constraint asks for. `declared`: the types of its parameters. It sees all rows, whatever
+/// policies the session's role has to keep to.
+pub(super) fn plan_text(
+    view: &StatementContext,
+    sql: &str,
+    declared: &[Oid],
+) -> SqlResult<Arc<Plan>> {
+    let (settings, view) = (view.shared.settings(), view.of_role(POSTGRES_ROLE));
+    let statement = grammar::parse_statement(sql)?;
+    let context = BindContext { param_types: declared, ..BindContext::new(sql, &view, &settings) };
+    let bound = binder::bind_statement(&statement, &context)?;
+    planner::plan(bound, &planner::PlanContext { settings: &settings, catalog: &view })
+        .map(Arc::new)
+}
+
+/// Tables that actions of foreign keys may write to when rows of a table go or change.
+pub(crate) fn add_acting(view: &StatementContext, table: Oid, written: &mut Vec<Oid>) {
+    let acts = |key: &ForeignKey| key.references == table && changes_rows(key);
+    for child in plan::CatalogView::referencing(view, table) {
+        if child.foreign_keys.iter().any(acts) {
+            add_written(view, &child, written);
+        }
+    }
+}
+
+/// False for a key that only refuses changes.
+fn changes_rows(key: &ForeignKey) -> bool {
+    let is_check =
+        |action| matches!(action, ForeignKeyAction::NoAction | ForeignKeyAction::Restrict);
+    !(is_check(key.on_delete) && is_check(key.on_update))
+}
+
+/// Adds a table that an action writes to, with its partitions and all that follows from changes of those.
+fn add_written(view: &StatementContext, table: &Table, written: &mut Vec<Oid>) {
+    if written.contains(&table.oid) {
+        return;
+    }
+    written.push(table.oid);
+    add_acting(view, table.oid, written);
+    let partitions = table.children.iter().filter(|_| table.is_partitioned());
+    for partition in partitions.filter_map(|oid| plan::CatalogView::table_by_oid(view, *oid)) {
+        add_written(view, &partition, written);
+    }
+}
+
+/// Looks at what deferred constraints have to say.
+pub(crate) async fn check(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    due: Deferred,
+) -> SqlResult<()> {
+    if due.is_empty() {
+        return Ok(());
+    }
+
+    let view = Arc::new(crate::resolve::statement_context::make_view(shared, Some(transaction)));
+    // Without changes of the catalog, the transaction cannot have dropped a constraint.
+    let due = if transaction.changes.is_empty() { due } else { still_there(&view, &due) };
+
+    let context = Context { host: view.clone(), settings: shared.settings() };
+    due.check(transaction, context).await.map_err(|error| match error {
+        ExecError::Sql(error) => error,
+        ExecError::Kv(error) => errors::from_kv(error, &view.catalog),
+        ExecError::Restart => errors::concurrent_update(),
+    })
+}
+
+/// What constraints have to say that the transaction has not dropped meanwhile.
+fn still_there(view: &StatementContext, due: &Deferred) -> Deferred {
+    // Plain triggers are no constraints.
+    let mut known = BTreeSet::from([0]);
+    for table in view.catalog.all::<Table>() {
+        // A key goes with the table that it references.
+        let keys = table.foreign_keys.iter();
+        let keys = keys.filter(|key| view.catalog.table(key.references).is_some());
+        known.extend(keys.map(|key| key.timing().constraint));
+        known.extend(table.indexes.iter().map(|index| index.timing().constraint));
+        known.extend(table.triggers.iter().map(|trigger| trigger.constraint));
+    }
+    due.of(|timing| known.contains(&timing.constraint))
+}
+
+/// SET CONSTRAINTS. No names mean all constraints. What need not wait any longer is looked at.
+pub(crate) async fn set_constraints(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    constraints: &[ObjectName],
+    deferred: bool,
+) -> SqlResult<()> {
+    if constraints.is_empty() {
+        // What was said of single constraints before does not count any more.
+        *shared.constraints.lock() = ConstraintModes { all: Some(deferred), ..Default::default() };
+    } else {
+        let view = crate::resolve::statement_context::make_view(shared, Some(transaction));
+        for name in constraints {
+            for key in find(&view, name)? {
+                shared.constraints.lock().named.insert(key, deferred);
+            }
+        }
+    }
+
+    if deferred {
+        return Ok(());
+    }
+
+    // IMMEDIATE also counts for rows that were written before.
+    let modes = shared.constraints.lock().clone();
+    let due = transaction.deferred.of(|timing| !modes.is_deferred(timing));
+    check(shared, transaction, due).await?;
+
+    // What was looked at now need not be looked at again by COMMIT.
+    transaction.deferred = transaction.deferred.of(|timing| modes.is_deferred(timing));
+    Ok(())
+}
+
+/// Constraints by name: all of that name in the first schema of the search path that has one.
+fn find(view: &StatementContext, name: &ObjectName) -> SqlResult<Vec<Oid>> {
+    let parts = names::parts(name);
+    let (schema, name) = match parts.as_slice() {
+        [name] => (None, name),
+        [schema, name] | [_, schema, name] => (Some(schema.as_str()), name),
+        _ => return Err(SqlError::new(sqlstate::SYNTAX_ERROR, "improper qualified name")),
+    };
+
+    // Several tables of a schema may have constraints of the same name.
+    for schema in view.schemas_to_search(schema) {
+        let tables = view.catalog.tables().filter(|table| table.schema == schema);
+        let found: Vec<Timing> = tables.flat_map(|table| timings(table, name)).collect();
+        if found.iter().any(|timing| !timing.is_deferrable) {
+            let message = format!("constraint \"{name}\" is not deferrable");
+            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+        }
+        if !found.is_empty() {
+            let mut found: Vec<Oid> = found.iter().map(|timing| timing.constraint).collect();
+
+            // The keys that stand for the constraint in partitions are deferred with it.
+            add_standing_for(view, &mut found);
+            return Ok(found);
+        }
+    }
+
+    let message = format!("constraint \"{name}\" does not exist");
+    Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message))
+}
+
+/// Adds the constraints that stand for these: those of partitions, and copies of foreign keys for referenced partitions.
+fn add_standing_for(view: &StatementContext, constraints: &mut Vec<Oid>) {
+    let mut at = 0;
+
+    // The list grows meanwhile, so partitions of partitions are found too.
+    while let Some(constraint) = constraints.get(at).copied() {
+        at += 1;
+        let Some(Descriptor::Table(table)) = view.catalog.object_with(constraint) else { continue };
+        let partitions = || table.children.iter().filter_map(|oid| view.catalog.table(*oid));
+        let keys = partitions().chain([table]).flat_map(|table| &table.foreign_keys);
+        let more = keys.filter(|key| key.parent == constraint).map(|key| key.oid);
+
+        // Unique keys of partitions belong to the index, not to its constraint.
+        let index = table.indexes.iter().find(|index| index.constraint_oid == constraint);
+        let below = partitions().flat_map(|table| &table.indexes);
+        let below = below.filter(|own| index.is_some_and(|index| own.parent == index.oid));
+        let more = more.chain(below.map(|own| own.constraint_oid).filter(|oid| *oid != 0));
+        let more: Vec<Oid> = more.filter(|oid| !constraints.contains(oid)).collect();
+        constraints.extend(more);
+    }
+}
+
+/// When the constraints of a table are checked that have a name.
+fn timings(table: &Table, name: &str) -> Vec<Timing> {
+    let keys = table.foreign_keys.iter().filter(|key| key.name == name).map(ForeignKey::timing);
+    let indexes = table.indexes.iter().filter(|index| index.is_constraint && index.name == name);
+    let checks = table.checks.iter().filter(|check| check.name == name);
+    let checks = checks.map(|check| Timing { constraint: check.oid, ..Timing::default() });
+    let triggers = table.triggers.iter();
+    let triggers = triggers.filter(|trigger| trigger.constraint != 0 && trigger.name == name);
+    let triggers = triggers.map(Trigger::constraint_timing);
+    keys.chain(indexes.map(Index::timing)).chain(checks).chain(triggers).collect()
+}

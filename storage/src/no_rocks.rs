@@ -1,0 +1,75 @@
+//! Stands in for `rocks` where the feature `rocksdb` is off. Opening a directory fails, so no value
+//! of these types ever exists, and the rest of the crate needs no conditions.
+
+use crate::damage::DamageLog;
+use crate::mvcc::IntentRun;
+use crate::{DiskUsage, Durability, EngineOptions, Keyspace, Room};
+use crate::{StorageError, StorageResult, WriteBatch};
+use base::{RowEntries, StoredRows, Timestamp};
+use bytes::Bytes;
+use std::convert::Infallible;
+use std::path::Path;
+use std::sync::Arc;
+
+/// Declares a type without values, and its methods.
+macro_rules! uninhabited {
+    ($name:ident { $(fn $method:ident($this:ident: $own:ty $(, $arg:ty)*) -> $result:ty;)* }) => {
+        pub(crate) struct $name(Infallible);
+
+        impl $name {
+            $(pub(crate) fn $method($this: $own $(, _: $arg)*) -> $result {
+                match $this.0 {}
+            })*
+        }
+    };
+}
+
+impl RocksEngine {
+    pub(crate) fn open(_: &Path, _: &EngineOptions) -> StorageResult<RocksEngine> {
+        Err(StorageError::Io("built without the feature `rocksdb`".to_owned()))
+    }
+}
+
+uninhabited!(RocksEngine {
+    fn snapshot(self: &Self) -> Arc<RocksSnapshot>;
+    fn get(self: &Self, Keyspace, &[u8]) -> StorageResult<Option<Bytes>>;
+    fn iter(self: &Self, Keyspace, &[u8], &[u8]) -> RocksIter;
+    fn write(self: &Self, &WriteBatch, Durability) -> StorageResult<()>;
+    fn sync(self: &Self) -> StorageResult<()>;
+    fn damage_log(self: &Self) -> &DamageLog;
+    fn is_behind(self: &Self) -> bool;
+    fn disk(self: &Self) -> DiskUsage;
+    fn has_room(self: &Self, Room) -> bool;
+    fn approximate_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
+    fn compact(self: &Self, Keyspace, &[u8], &[u8]) -> ();
+    fn property(self: &Self, &str) -> Option<u64>;
+});
+
+uninhabited!(RocksSnapshot {
+    fn get(self: &Self, Keyspace, &[u8]) -> StorageResult<Option<Bytes>>;
+    fn iter(this: &Arc<Self>, Keyspace, &[u8], &[u8]) -> RocksIter;
+    fn scan(this: &Arc<Self>, &[u8], &[u8]) -> PageReader;
+    fn scan_locks(this: &Arc<Self>, &[u8], &[u8], bool) -> PageReader;
+    fn point_iter(this: &Arc<Self>) -> PageReader;
+});
+
+pub(crate) type RocksIter = PageReader;
+
+uninhabited!(PageReader {
+    fn seek(self: &mut Self, &[u8]) -> StorageResult<bool>;
+    fn seek_for_prev(self: &mut Self, &[u8]) -> StorageResult<bool>;
+    fn seek_before(self: &mut Self, &[u8]) -> StorageResult<bool>;
+    fn seek_to_last(self: &mut Self) -> StorageResult<bool>;
+    fn next(self: &mut Self) -> StorageResult<bool>;
+    fn prev(self: &mut Self) -> StorageResult<bool>;
+    fn key(self: &Self) -> &[u8];
+    fn value(self: &Self) -> &[u8];
+    fn rows(self: &Self, Timestamp) -> Option<StoredRows<'_>>;
+    fn intents(self: &Self) -> Option<IntentRun>;
+    fn go_to(self: &mut Self, usize) -> ();
+});
+
+uninhabited!(Page {
+    fn entry(self: &Self, usize) -> (&[u8], &[u8]);
+    fn stored(self: &Self, RowEntries<'_>) -> StoredRows<'_>;
+});
