@@ -5,7 +5,7 @@ use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::executor::Executor;
 use crate::network::within;
-use crate::trap::{Moment, Step};
+use crate::trap::{Aim, Catch, Moment, Step};
 use base::api::RangeOp;
 use base::api::admin::{ChangeReplicasRequest, TransferLeaderRequest};
 use base::layout::FIRST_USER_OID;
@@ -25,6 +25,8 @@ pub struct Trouble {
     pub kinds: Vec<Fault>,
     /// How many faults may be under way at once.
     pub nemeses: usize,
+    /// Where most ambushes lie, if not at all steps alike.
+    pub(crate) aim: Option<Aim>,
 }
 
 /// Kinds of faults.
@@ -95,7 +97,7 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
             Fault::Split => split(&clients, random_key(&cluster)).await,
             Fault::Transfer => transfer(&clients, random_key(&cluster), node).await,
             Fault::Move => move_replica(&clients, node).await,
-            Fault::Ambush => ambush(&cluster).await,
+            Fault::Ambush => ambush(&cluster, trouble.aim).await,
         }
     }
 }
@@ -111,34 +113,47 @@ fn lasting(world: &Executor) -> Duration {
     world.between(Duration::from_millis(low), Duration::from_millis(high))
 }
 
-/// Stops a request at some step, and strikes its node while it stands there.
-async fn ambush(cluster: &Cluster) {
+/// Sets traps until one of them catches a request.
+async fn lie_in_wait(cluster: &Cluster, aim: Option<Aim>) -> (Aim, Catch) {
     let world = &cluster.executor;
-    let (step, moment, catch) = loop {
-        let step = world.pick(&Step::AIMS);
-        let moment = match step {
-            Step::MovedStaging => Moment::Answered,
-            _ => world.pick(&[Moment::Sending, Moment::UnderWay, Moment::Answered]),
-        };
+    loop {
+        let (step, moment) =
+            aim.filter(|_| world.chance(0.85)).unwrap_or_else(|| match world.pick(&Step::AIMS) {
+                Step::MovedStaging => (Step::MovedStaging, Moment::Answered),
+                step => (step, world.pick(&Moment::ALL)),
+            });
 
         // Not every workload takes every step. But nodes always draw timestamps, so this ends.
-        if let Some(Ok(catch)) =
-            within(world, TRAP_TIME, cluster.network.traps.set(step, moment)).await
-        {
-            break (step, moment, catch);
+        let trap = cluster.network.traps.set(step, moment);
+        if let Some(Ok(catch)) = within(world, TRAP_TIME, trap).await {
+            return ((step, moment), catch);
+        }
+    }
+}
+
+/// Stops a request at some step, and strikes its node while it stands there.
+async fn ambush(cluster: &Cluster, aim: Option<Aim>) {
+    let world = &cluster.executor;
+    let ((step, moment), catch) = lie_in_wait(cluster, aim).await;
+
+    // A pause that outlasts the node's lease and transactions lets it act on what has long been taken from it.
+    let (blow, time) = match aim.is_some() && world.chance(0.6) {
+        true => (Fault::Pause, world.between(Duration::from_secs(7), Duration::from_secs(11))),
+        false => {
+            let blows =
+                [Fault::Pause, Fault::Pause, Fault::Isolation, Fault::Isolation, Fault::Crash];
+            (world.pick(&blows), lasting(world))
         }
     };
-    let (node, time) = (catch.sender, lasting(world));
-    let blow =
-        world.pick(&[Fault::Pause, Fault::Pause, Fault::Isolation, Fault::Isolation, Fault::Crash]);
+    let node = catch.sender;
     world.note(|| format!("fault {blow:?} at {node} for {time:?}: {step:?} {moment:?}"));
 
     // The requests that were sent beside this one may get ahead.
     let lead = world.between(Duration::ZERO, Duration::from_millis(5));
-    let straggles = if moment == Moment::UnderWay {
-        world.between(Duration::ZERO, time)
-    } else {
-        Duration::ZERO
+    let straggles = match moment {
+        Moment::UnderWay => world.between(Duration::ZERO, time),
+        Moment::Delayed => world.between(time * 3 / 4, time),
+        Moment::Sending | Moment::Answered => Duration::ZERO,
     };
     world.after(lead + straggles + Duration::from_micros(1), move || drop(catch));
     world.sleep(lead).await;

@@ -1,6 +1,6 @@
 //! Where crates that do not know each other meet, as in the server.
 
-use crate::network::Network;
+use crate::network::{Network, within};
 use crate::trap::{Moment, Step};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::{LEASE_DURATION, MetaRequest, MetaResponse};
@@ -18,6 +18,9 @@ use types::{SqlError, SqlResult};
 
 /// How long it takes until a sender notices that its connection has broken.
 const NOTICE_LOSS: Duration = Duration::from_millis(20);
+
+/// How long a sender waits for a request that a trap delays: longer than any fault lasts.
+const DELAY_MAX: Duration = Duration::from_secs(17);
 
 /// How long a node may take to tell of its claims.
 const CLAIMS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -57,9 +60,15 @@ impl Transport for SimTransport {
             let answer = if let Some(store) = local {
                 store.execute(request).await
             } else if let Some(released) = network.traps.pass(own, step, Moment::UnderWay) {
-                network.straggle(node, request, released);
+                drop(network.straggle(node, request, released));
                 network.executor().sleep(NOTICE_LOSS).await;
                 Err(KvError::Unreachable { node, maybe_sent: true })
+            } else if let Some(released) = network.traps.pass(own, step, Moment::Delayed) {
+                let answer = network.straggle(node, request, released);
+                let answer = within(network.executor(), DELAY_MAX, answer).await;
+                answer
+                    .and_then(Result::ok)
+                    .unwrap_or(Err(KvError::Unreachable { node, maybe_sent: true }))
             } else {
                 network.call_range(own, node, request).await
             };

@@ -14,6 +14,7 @@ use base::{KvError, NodeId};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use rand::Rng;
+use rand::seq::IndexedRandom;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -52,7 +53,7 @@ const NODES: (u64, u64) = (4, 3);
 /// Runs one seed.
 pub fn run(seed: u64) -> Outcome {
     let (executor, scenario) = (Executor::new(seed), Scenario::of(seed));
-    let mut climate = Climate::draw(&executor);
+    let mut climate = Climate::draw(&executor, scenario);
     // Writes that were never synced are missed only when all replicas lose them at once.
     if Bug::LogNotSynced.is_planted() {
         climate.trouble.kinds = vec![Fault::PowerFailure];
@@ -103,7 +104,7 @@ struct Climate {
 }
 
 impl Climate {
-    fn draw(executor: &Executor) -> Climate {
+    fn draw(executor: &Executor, scenario: Scenario) -> Climate {
         executor.random(|rng| {
             let is_bad = rng.random_bool(0.5);
             let weather = Weather {
@@ -118,9 +119,10 @@ impl Climate {
             let ambushes = [0, 3, 10, 10][rng.random_range(0..4)];
             kinds.extend(vec![Fault::Ambush; ambushes]);
             let pause = Duration::from_millis(rng.random_range(300..3_000));
+            let aim = scenario.aims().choose(rng).copied().filter(|_| rng.random_bool(0.6));
             Climate {
                 weather,
-                trouble: Trouble { pause, kinds, nemeses: rng.random_range(1..=3) },
+                trouble: Trouble { pause, kinds, nemeses: rng.random_range(1..=3), aim },
                 limits: Limits::draw(rng),
                 has_silence: rng.random_bool(0.1),
             }

@@ -1,5 +1,6 @@
 //! The workloads of a run. With a few of them at a time, their transactions meet often enough.
 
+use crate::trap::{Aim, Moment, Step};
 use crate::workload::{bank, bulk, counter, duty, ledger, lists, row_key, spill, tags};
 use base::Key;
 use base::layout::{PRIMARY_INDEX, index_prefix};
@@ -40,6 +41,34 @@ impl Scenario {
     /// True if the nodes serve SQL.
     pub(crate) fn has_sql(self) -> bool {
         !matches!(self, Scenario::Mixed | Scenario::Serializable)
+    }
+
+    /// The moments at which the commits of these workloads are most exposed.
+    pub(crate) fn aims(self) -> &'static [Aim] {
+        use Moment::{Answered, Delayed, Sending, UnderWay};
+        match self {
+            Scenario::Mixed => {
+                &[(Step::Prewrite, Delayed), (Step::Decision, Sending), (Step::Read, Delayed)]
+            }
+            Scenario::Serializable => {
+                &[(Step::Staging, Delayed), (Step::Refresh, Answered), (Step::OnePhase, Delayed)]
+            }
+            Scenario::References => &[
+                (Step::Prewrite, Delayed),
+                (Step::Prewrite, Delayed),
+                (Step::Resolve, Sending),
+                (Step::MovedStaging, Answered),
+            ],
+            Scenario::Schema => &[
+                (Step::OnePhase, Sending),
+                (Step::OnePhase, UnderWay),
+                (Step::Draw, Sending),
+                (Step::Staging, Sending),
+            ],
+            Scenario::Locks => {
+                &[(Step::OnePhase, UnderWay), (Step::Draw, Sending), (Step::Lock, Answered)]
+            }
+        }
     }
 
     /// Keys at which a split separates rows that transactions use together. `tables`: the storage of

@@ -104,9 +104,19 @@ pub(crate) enum Moment {
     Sending,
     /// In the network: its sender hears that it is lost, and it arrives all the same.
     UnderWay,
+    /// In the network, while its sender goes on waiting for the answer.
+    Delayed,
     /// Before its sender has the answer.
     Answered,
 }
+
+impl Moment {
+    pub(crate) const ALL: [Moment; 4] =
+        [Moment::Sending, Moment::UnderWay, Moment::Delayed, Moment::Answered];
+}
+
+/// A step, and where its request is stopped.
+pub(crate) type Aim = (Step, Moment);
 
 /// A request in a trap. It goes on when this is dropped.
 pub(crate) struct Catch {

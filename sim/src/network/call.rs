@@ -52,22 +52,23 @@ impl Network {
         self.call((from, to), request, timeout, |endpoint, request| endpoint.store.execute(request))
     }
 
-    /// A request that the network keeps until it is released, long after its sender has given up.
+    /// A request that the network keeps until it is released, maybe long after its sender has given up.
     pub(crate) fn straggle(
         &self,
         to: NodeId,
         request: RangeRequest,
         released: oneshot::Receiver<()>,
-    ) {
-        let network = self.clone();
+    ) -> oneshot::Receiver<KvResult<RangeResponse>> {
+        let (network, (answer, answered)) = (self.clone(), oneshot::channel());
         let deliver = async move {
             let _ = released.await;
             let Some(endpoint) = network.endpoint(to) else { return };
             let owner = endpoint.owner;
-            let work = async move { drop(endpoint.store.execute(request).await) };
+            let work = async move { drop(answer.send(endpoint.store.execute(request).await)) };
             network.executor.spawn(owner, Box::pin(work));
         };
         self.executor.spawn(Owner::OUTSIDE, Box::pin(deliver));
+        answered
     }
 
     /// A request to the meta replica on another node.
