@@ -16,6 +16,8 @@ const REPEATED: u64 = 21;
 
 /// Each bug, the scenario that meets it, and within how many seeds of that scenario.
 const ZOO: &[(Bug, Scenario, usize)] = &[
+    (Bug::LateCheckIntent, Scenario::References, 200),
+    (Bug::DeadlineIgnored, Scenario::Schema, 300),
     (Bug::FenceNotChecked, Scenario::Schema, 400),
     (Bug::RefreshShortCut, Scenario::Serializable, 30),
     (Bug::AdvisoryLockNotChecked, Scenario::Locks, 30),
@@ -34,13 +36,13 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::FollowerReadsEarly, Scenario::Mixed, 30),
     (Bug::SavepointKeepsWrites, Scenario::References, 30),
     (Bug::SpillNotAwaited, Scenario::Mixed, 30),
+    (Bug::DeadSpanNotCut, Scenario::Mixed, 30),
+    (Bug::DeadSpanTooYoung, Scenario::Mixed, 30),
     (Bug::LogNotSynced, Scenario::Mixed, 30),
 ];
 
 /// Bugs that a short run does not find. `BUG` can name them too.
 const ELUSIVE: &[Bug] = &[
-    Bug::LateCheckIntent,
-    Bug::DeadlineIgnored,
     Bug::EarlyRevocation,
     Bug::UnknownOutcomeNotAwaited,
     Bug::NewLeaderForgetsReads,
