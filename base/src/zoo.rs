@@ -58,6 +58,10 @@ pub enum Bug {
     SavepointKeepsWrites,
     /// COMMIT does not wait for spilled writes.
     SpillNotAwaited,
+    /// A write leaves the dead span in which it lies as it is.
+    DeadSpanNotCut,
+    /// A scan jumps over rows that were deleted after its snapshot.
+    DeadSpanTooYoung,
     /// Disks say that they have synced, and have not.
     LogNotSynced,
 }

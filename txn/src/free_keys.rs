@@ -3,8 +3,8 @@
 use crate::locks::Undone;
 use crate::txn::{Txn, TxnLocked};
 use base::api::lock::{LockStrength, LockWait, LockedValue};
-use base::{Key, KvError, KvResult};
-use std::collections::{BTreeMap, BTreeSet};
+use base::{FingerMap, Key, KvError, KvResult};
+use std::collections::BTreeSet;
 
 impl Txn {
     /// Locks keys for rows that the statement inserts where nothing is, and returns what they hold.
@@ -44,9 +44,9 @@ impl Txn {
     /// The others are locked only for a moment, in which nothing is waited for: the transaction that holds one key
     /// may be about to delete what stands under another, and could not commit. So if one of the keys is locked,
     /// each half of them is tried by itself, until that key is left alone.
-    async fn lock_if_free(&mut self, mut keys: Vec<Key>) -> KvResult<BTreeMap<Key, LockedValue>> {
+    async fn lock_if_free(&mut self, mut keys: Vec<Key>) -> KvResult<FingerMap<Key, LockedValue>> {
         keys.sort();
-        let mut found = BTreeMap::new();
+        let mut found = FingerMap::default();
         let mut parts = vec![keys];
         while let Some(mut part) = parts.pop() {
             let wait = if part.len() > 1 { LockWait::Error } else { LockWait::Block };
@@ -76,7 +76,7 @@ impl Txn {
     /// Releases locks that were taken since the mark on keys that hold something.
     async fn give_up_taken(
         &mut self,
-        locked: &BTreeMap<Key, LockedValue>,
+        locked: &FingerMap<Key, LockedValue>,
         mark: usize,
     ) -> KvResult<()> {
         let is_taken =

@@ -9,9 +9,8 @@ use crate::txn::{Isolation, Txn, TxnLocked};
 use crate::view::View;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
-use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
+use base::{FingerMap, Key, KvError, KvResult, Span, Timestamp, TxnId};
 use bytes::Bytes;
-use std::collections::BTreeMap;
 
 /// Keys that are locked between two pauses: some milliseconds of work.
 const PORTION_KEYS: usize = 2_048;
@@ -50,8 +49,8 @@ impl Txn {
     /// the snapshot shows. For rows that others write on the transaction's behalf, as those of fences.
     pub async fn lock_past_snapshot(&mut self, key: Key) -> KvResult<Option<Bytes>> {
         let locked = self.lock_newest(vec![key], LockStrength::Exclusive, LockWait::Block).await?;
-        match locked.into_values().next() {
-            Some(LockedValue::Held { value, .. }) => Ok(value.map(|value| value.0)),
+        match locked.into_iter().next() {
+            Some((_, LockedValue::Held { value, .. })) => Ok(value.map(|value| value.0)),
             _ => Err(mismatch("a locking read")),
         }
     }
@@ -186,7 +185,7 @@ impl Txn {
         keys: Vec<Key>,
         strength: LockStrength,
         wait: LockWait,
-    ) -> KvResult<BTreeMap<Key, LockedValue>> {
+    ) -> KvResult<FingerMap<Key, LockedValue>> {
         self.send_lock(LockRequest { keys, strength, wait, rows_only: false }).await
     }
 
@@ -194,8 +193,8 @@ impl Txn {
     pub(crate) async fn send_lock(
         &mut self,
         mut request: LockRequest,
-    ) -> KvResult<BTreeMap<Key, LockedValue>> {
-        let mut locked = BTreeMap::new();
+    ) -> KvResult<FingerMap<Key, LockedValue>> {
+        let mut locked = FingerMap::default();
         let mut keys = std::mem::take(&mut request.keys);
         if keys.is_empty() {
             return Ok(locked);
@@ -230,7 +229,7 @@ impl Txn {
         &mut self,
         id: TxnId,
         request: LockRequest,
-        locked: &mut BTreeMap<Key, LockedValue>,
+        locked: &mut FingerMap<Key, LockedValue>,
     ) -> KvResult<()> {
         let LockRequest { keys, strength, wait, rows_only } = request;
 

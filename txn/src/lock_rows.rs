@@ -7,9 +7,8 @@
 use crate::txn::{Isolation, Txn, TxnLocked};
 use crate::view::View;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
-use base::{Key, KvResult, Timestamp};
+use base::{FingerMap, Key, KvResult, Timestamp};
 use bytes::Bytes;
-use std::collections::BTreeMap;
 
 /// A row whose newest version is younger than the snapshot.
 struct NewerRow {
@@ -69,7 +68,7 @@ impl Txn {
     /// Keys that were empty when their ranges looked at them, but hold a row in the snapshot. Ranges
     /// answer one after the other, and a transaction may commit in between: the statement must see all
     /// of its rows, or none.
-    async fn missed(&mut self, locked: &BTreeMap<Key, LockedValue>) -> KvResult<Vec<Key>> {
+    async fn missed(&mut self, locked: &FingerMap<Key, LockedValue>) -> KvResult<Vec<Key>> {
         // READ COMMITTED may see a single row as its range has answered.
         if locked.len() < 2 && self.isolation == Isolation::ReadCommitted {
             return Ok(Vec::new());

@@ -10,11 +10,10 @@ use crate::errors::ExecResult;
 use crate::host::TriggerEvent;
 use crate::op::{Operator, Step, mismatch};
 use crate::state::Cx;
-use base::Key;
 use base::api::lock::LockStrength;
+use base::{FingerMap, Key};
 use plan::batch::Batch;
 use plan::physical::{DeleteNode, Op, PhysicalPlan};
-use std::collections::BTreeSet;
 use types::Datum;
 
 /// A running DELETE.
@@ -54,7 +53,7 @@ async fn write(
     cx: &mut Cx<'_>,
 ) -> ExecResult<Vec<Batch>> {
     let mut changes = Changes::default();
-    let mut seen: BTreeSet<Key> = BTreeSet::new();
+    let mut seen: FingerMap<Key, ()> = FingerMap::default();
     let mut gone = Vec::new();
     let mut affected = 0;
 
@@ -71,7 +70,7 @@ async fn write(
             triggers::check_untouched(&key, TriggerOp::DELETE, cx)?;
 
             // A join may find a row several times.
-            if !seen.insert(key.clone()) || cx.txn.is_hidden(&key) {
+            if seen.insert(key.clone(), ()).is_some() || cx.txn.is_hidden(&key) {
                 continue;
             }
 

@@ -6,7 +6,7 @@
 
 use base::api::lock::LockStrength;
 use base::api::{Write, WriteCondition, WriteOp};
-use base::{Key, Span, Timestamp};
+use base::{FingerMap, Key, Span, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One lock.
@@ -63,11 +63,11 @@ pub(crate) struct Undone {
 /// All locks of a transaction.
 #[derive(Debug, Default)]
 pub(crate) struct LockSet {
-    held: BTreeMap<Key, HeldLock>,
+    held: FingerMap<Key, HeldLock>,
     /// The locks in the order in which they were taken, so that a savepoint can undo the later ones.
     order: Vec<Taken>,
     /// Keys that a failed request may have locked.
-    stray: BTreeSet<Key>,
+    stray: FingerMap<Key, ()>,
 }
 
 impl LockSet {
@@ -83,7 +83,7 @@ impl LockSet {
 
     /// True when a key of the span may be locked.
     pub(crate) fn is_any_in(&self, span: &Span) -> bool {
-        self.held.keys().chain(&self.stray).any(|key| span.contains(key))
+        self.held.keys().chain(self.stray.keys()).any(|key| span.contains(key))
     }
 
     /// Records a granted lock.
@@ -124,7 +124,8 @@ impl LockSet {
     /// Records keys that a request is going to lock. If it fails, they may be locked all the same.
     pub(crate) fn suspect(&mut self, keys: impl IntoIterator<Item = Key>) {
         let held = &self.held;
-        self.stray.extend(keys.into_iter().filter(|key| !held.contains_key(key)));
+        self.stray
+            .extend(keys.into_iter().filter(|key| !held.contains_key(key)).map(|key| (key, ())));
     }
 
     /// Removes a key from the suspected ones: the request has reported its state.
@@ -140,7 +141,8 @@ impl LockSet {
     /// Undoes what was locked since the mark, and forgets all suspected keys. The caller must tell the
     /// ranges.
     pub(crate) fn undo_to(&mut self, mark: usize) -> Undone {
-        let mut released: BTreeSet<Key> = std::mem::take(&mut self.stray);
+        let stray = std::mem::take(&mut self.stray);
+        let mut released: BTreeSet<Key> = stray.into_iter().map(|(key, ())| key).collect();
         let mut weakened = BTreeMap::new();
 
         // Undo the latest lock first, so that the oldest state of each key stays.
@@ -181,8 +183,20 @@ impl LockSet {
 
     /// Every key that may be locked, sorted.
     pub(crate) fn keys(&self) -> Vec<Key> {
-        let held: BTreeSet<&Key> = self.held.keys().chain(&self.stray).collect();
-        held.into_iter().cloned().collect()
+        self.keys_besides(&[])
+    }
+
+    /// The same without these sorted keys.
+    pub(crate) fn keys_besides(&self, others: &[Key]) -> Vec<Key> {
+        let mut keys: Vec<Key> = Vec::new();
+        let (mut held, mut stray) = (absent_from(others.iter()), absent_from(others.iter()));
+        keys.extend(self.held.keys().filter(|key| held(key)).cloned());
+        keys.extend(self.stray.keys().filter(|key| stray(key)).cloned());
+        if !self.stray.is_empty() {
+            keys.sort();
+            keys.dedup();
+        }
+        keys
     }
 
     /// True if the commit depends on one of the locks itself.
@@ -213,11 +227,11 @@ impl LockSet {
             }
         }
 
-        let is_written = |key: &Key| writes.binary_search_by(|write| write.key.cmp(key)).is_ok();
+        let mut is_unwritten = absent_from(writes.iter().map(|write| &write.key));
         let checks: Vec<Write> = self
             .held
             .iter()
-            .filter(|(key, _)| !is_written(key))
+            .filter(move |(key, _)| is_unwritten(key))
             .map(|(key, lock)| Write {
                 key: key.clone(),
                 op: WriteOp::Check,
@@ -234,6 +248,15 @@ impl LockSet {
         // The commit expects its writes in the order of their keys.
         all.sort_by(|a, b| a.key.cmp(&b.key));
         all
+    }
+}
+
+/// Tells which keys are not among these sorted ones. It must be asked in ascending order.
+fn absent_from<'a>(sorted: impl Iterator<Item = &'a Key>) -> impl FnMut(&Key) -> bool {
+    let mut sorted = sorted.peekable();
+    move |key| {
+        while sorted.next_if(|other| *other < key).is_some() {}
+        sorted.peek() != Some(&key)
     }
 }
 

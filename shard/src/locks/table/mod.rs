@@ -32,7 +32,7 @@ mod txns;
 
 use crate::replica::recent::RecentTxns;
 use base::api::lock::LockStrength;
-use base::{Key, KvError, KvResult, MonoTime, NodeId, Span, TxnId};
+use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, Span, TxnId};
 use futures::channel::oneshot;
 use lock::{Lock, Waiter};
 use recent::Recent;
@@ -40,7 +40,6 @@ pub(crate) use recent::{Reign, WrittenRow};
 use release::dismiss;
 pub(crate) use rows::Moment;
 use rows::Row;
-use std::collections::BTreeMap;
 use txns::Txns;
 
 /// Tells a waiting request that it holds the lock, or why it never will.
@@ -71,7 +70,7 @@ pub(crate) enum Requested {
 #[derive(Default)]
 pub(crate) struct LockTable {
     next: Ticket,
-    locks: BTreeMap<Key, Lock>,
+    locks: FingerMap<Key, Lock>,
     txns: Txns,
     ended: RecentTxns,
     recent: Recent,
@@ -114,7 +113,7 @@ impl LockTable {
 
         let (waker, receiver) = oneshot::channel();
         let fresh = || Lock::new(Row::unknown(self.next));
-        let lock = self.locks.entry(key.clone()).or_insert_with(fresh);
+        let lock = self.locks.get_or_insert_with(key, fresh);
         lock.enqueue(Waiter { asker, strength, waker });
         self.txns.note(asker.txn, now).awaited.push(key.clone());
         Requested::Waiting(receiver)
@@ -129,7 +128,7 @@ impl LockTable {
         now: MonoTime,
     ) -> bool {
         let fresh = || Lock::new(Row::unknown(self.next));
-        let lock = self.locks.entry(key.clone()).or_insert_with(fresh);
+        let lock = self.locks.get_or_insert_with(key, fresh);
         let held = lock.holds(asker.txn);
 
         // `FOR UPDATE` after `FOR SHARE` needs a stronger lock.

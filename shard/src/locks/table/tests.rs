@@ -122,7 +122,7 @@ fn check(table: &mut LockTable, waiting: &mut Vec<Waiting>) {
     });
 
     // Holders get along with each other, and no request waits that could go on.
-    for (key, lock) in &table.locks {
+    for (key, lock) in table.locks.iter() {
         for (at, (_, held)) in lock.holders.iter().enumerate() {
             let mut others = lock.holders[at + 1..].iter();
             assert!(

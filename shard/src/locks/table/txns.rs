@@ -1,7 +1,7 @@
 //! The locks by transaction: which keys each one holds, and for which it waits.
 
 use super::Ticket;
-use base::{Key, MonoTime, NodeId, Span, TxnId};
+use base::{FingerMap, Key, MonoTime, NodeId, Span, TxnId};
 use smallvec::SmallVec;
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ pub(super) struct Txns(BTreeMap<TxnId, TxnLocks>);
 /// The locks of one transaction.
 pub(super) struct TxnLocks {
     /// The held keys. A map, because a large transaction releases its many keys one by one.
-    pub(super) held: BTreeMap<Key, Hold>,
+    pub(super) held: FingerMap<Key, Hold>,
     /// The key of every waiting request.
     pub(super) awaited: SmallVec<[Key; 1]>,
     /// The time of its last request.
@@ -71,7 +71,7 @@ impl Txns {
     /// Returns the entry of a transaction and creates it if necessary. Records that the transaction
     /// is alive.
     pub(super) fn note(&mut self, txn: TxnId, now: MonoTime) -> &mut TxnLocks {
-        let fresh = || TxnLocks { held: BTreeMap::new(), awaited: SmallVec::new(), seen: now };
+        let fresh = || TxnLocks { held: FingerMap::default(), awaited: SmallVec::new(), seen: now };
         let found = self.0.entry(txn).or_insert_with(fresh);
         found.seen = now;
         found

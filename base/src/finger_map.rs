@@ -1,0 +1,273 @@
+//! An ordered map with finger search: it remembers where the last search ended, and looks there first.
+//!
+//! A large statement locks, checks and releases its rows in the order of their keys, and looks each one up a dozen
+//! times. A B-tree compares some forty keys for each of these; this map compares two. Other searches are binary.
+
+use std::cmp::Ordering;
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+/// Most entries of a leaf. An insertion moves at most half of them.
+const LEAF_MAX: usize = 128;
+
+/// The number of a leaf, and that of an entry in it.
+type Place = (usize, usize);
+
+/// Entries in the order of their keys.
+pub struct FingerMap<K, V> {
+    /// None is empty.
+    leaves: VecDeque<VecDeque<(K, V)>>,
+    len: usize,
+    /// The place of the last search as one number. It is only a hint: any value gives the same answers.
+    finger: AtomicUsize,
+}
+
+impl<K, V> Default for FingerMap<K, V> {
+    fn default() -> Self {
+        FingerMap { leaves: VecDeque::new(), len: 0, finger: AtomicUsize::new(0) }
+    }
+}
+
+impl<K, V> FingerMap<K, V> {
+    /// Number of entries.
+    pub fn len(&self) -> usize {
+        self.len
+    }
+
+    /// True if there are no entries.
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    /// The entries, ascending.
+    pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
+        self.leaves.iter().flatten().map(|(key, value)| (key, value))
+    }
+
+    /// The keys, ascending.
+    pub fn keys(&self) -> impl Iterator<Item = &K> {
+        self.iter().map(|(key, _)| key)
+    }
+
+    /// The values, in the order of their keys.
+    pub fn values(&self) -> impl Iterator<Item = &V> {
+        self.iter().map(|(_, value)| value)
+    }
+
+    /// Removes the entries for which `keeps` is false.
+    pub fn retain(&mut self, mut keeps: impl FnMut(&K, &V) -> bool) {
+        for leaf in &mut self.leaves {
+            leaf.retain(|(key, value)| keeps(key, value));
+        }
+        self.leaves.retain(|leaf| !leaf.is_empty());
+        self.len = self.leaves.iter().map(VecDeque::len).sum();
+    }
+}
+
+impl<K: Ord, V> FingerMap<K, V> {
+    /// The value under a key.
+    pub fn get(&self, key: &K) -> Option<&V> {
+        let (leaf, at) = self.find(key).ok()?;
+        Some(&self.leaves[leaf][at].1)
+    }
+
+    /// The same, to change it.
+    pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+        let (leaf, at) = self.find(key).ok()?;
+        Some(&mut self.leaves[leaf][at].1)
+    }
+
+    /// True if there is a value under the key.
+    pub fn contains_key(&self, key: &K) -> bool {
+        self.find(key).is_ok()
+    }
+
+    /// Sets the value under a key, and returns the one that was there.
+    pub fn insert(&mut self, key: K, value: V) -> Option<V> {
+        match self.find(&key) {
+            Ok((leaf, at)) => Some(std::mem::replace(&mut self.leaves[leaf][at].1, value)),
+            Err(place) => {
+                self.insert_at(place, (key, value));
+                None
+            }
+        }
+    }
+
+    /// The value under a key; `make` gives it if there is none.
+    pub fn get_or_insert_with(&mut self, key: &K, make: impl FnOnce() -> V) -> &mut V
+    where
+        K: Clone,
+    {
+        let found = self.find(key);
+        let (leaf, at) = found.unwrap_or_else(|place| self.insert_at(place, (key.clone(), make())));
+        &mut self.leaves[leaf][at].1
+    }
+
+    /// Removes the value under a key.
+    pub fn remove(&mut self, key: &K) -> Option<V> {
+        let (leaf, at) = self.find(key).ok()?;
+        let (_, value) = self.leaves[leaf].remove(at)?;
+        if self.leaves[leaf].is_empty() {
+            self.leaves.remove(leaf);
+        }
+        self.len -= 1;
+        Some(value)
+    }
+
+    /// The place of a key, or the place at which it would be inserted.
+    fn find(&self, key: &K) -> Result<Place, Place> {
+        if self.is_empty() {
+            return Err((0, 0));
+        }
+        let found = self.near_finger(key).unwrap_or_else(|| self.search(key));
+        self.point_at(found.unwrap_or_else(|(leaf, at)| (leaf, at.saturating_sub(1))));
+        found
+    }
+
+    /// Looks at the entry under the finger and at the next one.
+    fn near_finger(&self, key: &K) -> Option<Result<Place, Place>> {
+        let finger = self.finger.load(Relaxed);
+        let leaf = (finger / LEAF_MAX).min(self.leaves.len() - 1);
+        let entries = &self.leaves[leaf];
+        let at = (finger % LEAF_MAX).min(entries.len() - 1);
+        match key.cmp(&entries[at].0) {
+            Ordering::Equal => return Some(Ok((leaf, at))),
+            Ordering::Less => return (leaf == 0 && at == 0).then_some(Err((0, 0))),
+            Ordering::Greater => {}
+        }
+
+        // The next entry may be the first one of the next leaf.
+        let next = if at + 1 < entries.len() { (leaf, at + 1) } else { (leaf + 1, 0) };
+        match self.leaves.get(next.0).map(|entries| key.cmp(&entries[next.1].0)) {
+            Some(Ordering::Equal) => Some(Ok(next)),
+            Some(Ordering::Less) | None => Some(Err((leaf, at + 1))),
+            Some(Ordering::Greater) => None,
+        }
+    }
+
+    fn search(&self, key: &K) -> Result<Place, Place> {
+        let leaf = self.leaves.partition_point(|entries| entries[0].0 <= *key).saturating_sub(1);
+        let found = self.leaves[leaf].binary_search_by(|(own, _)| own.cmp(key));
+        found.map(|at| (leaf, at)).map_err(|at| (leaf, at))
+    }
+
+    /// Returns where the entry is afterwards.
+    fn insert_at(&mut self, (mut leaf, mut at): Place, entry: (K, V)) -> Place {
+        if self.leaves.is_empty() {
+            self.leaves.push_back(VecDeque::new());
+        }
+
+        // Ascending keys leave full leaves behind.
+        if at == LEAF_MAX && leaf + 1 == self.leaves.len() {
+            self.leaves.push_back(VecDeque::with_capacity(LEAF_MAX));
+            (leaf, at) = (leaf + 1, 0);
+        } else if self.leaves[leaf].len() == LEAF_MAX {
+            let upper = self.leaves[leaf].split_off(LEAF_MAX / 2);
+            self.leaves.insert(leaf + 1, upper);
+            if at > LEAF_MAX / 2 {
+                (leaf, at) = (leaf + 1, at - LEAF_MAX / 2);
+            }
+        }
+
+        self.leaves[leaf].insert(at, entry);
+        self.len += 1;
+        self.point_at((leaf, at));
+        (leaf, at)
+    }
+
+    fn point_at(&self, (leaf, at): Place) {
+        self.finger.store(leaf * LEAF_MAX + at, Relaxed);
+    }
+}
+
+impl<K, V> IntoIterator for FingerMap<K, V> {
+    type Item = (K, V);
+    type IntoIter = std::iter::Flatten<std::collections::vec_deque::IntoIter<VecDeque<(K, V)>>>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.leaves.into_iter().flatten()
+    }
+}
+
+impl<K: Ord, V> Extend<(K, V)> for FingerMap<K, V> {
+    fn extend<I: IntoIterator<Item = (K, V)>>(&mut self, entries: I) {
+        for (key, value) in entries {
+            self.insert(key, value);
+        }
+    }
+}
+
+impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for FingerMap<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.iter()).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::cell::Cell;
+    use std::collections::BTreeMap;
+
+    #[test]
+    fn it_answers_as_a_b_tree_does() {
+        let (mut map, mut model) = (FingerMap::default(), BTreeMap::new());
+        let mut state = 1u64;
+        let mut draw = |below: u64| {
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            (state >> 33) % below
+        };
+
+        // Runs of one operation on keys that ascend, descend or jump.
+        for round in 0..600 {
+            let (operation, first) = (draw(5), draw(2_000) as i64);
+            let step = [1, 1, -1, 2, 577][draw(5) as usize];
+            for key in (0..draw(700) as i64).map(|n| (first + n * step).rem_euclid(2_000)) {
+                match operation {
+                    0 => assert_eq!(map.insert(key, round), model.insert(key, round)),
+                    1 => assert_eq!(
+                        map.get_or_insert_with(&key, || round),
+                        model.entry(key).or_insert(round)
+                    ),
+                    2 | 3 => assert_eq!(map.remove(&key), model.remove(&key)),
+                    _ => assert_eq!(map.get(&key), model.get(&key)),
+                }
+            }
+            if round % 50 == 0 {
+                map.retain(|key, _| *key < first);
+                model.retain(|key, _| *key < first);
+            }
+            assert_eq!(map.len(), model.len());
+            assert!(map.iter().eq(model.iter()));
+        }
+    }
+
+    thread_local!(static COMPARISONS: Cell<usize> = const { Cell::new(0) });
+
+    #[derive(PartialEq, Eq)]
+    struct Counted(usize);
+
+    impl Ord for Counted {
+        fn cmp(&self, other: &Self) -> Ordering {
+            COMPARISONS.set(COMPARISONS.get() + 1);
+            self.0.cmp(&other.0)
+        }
+    }
+
+    impl PartialOrd for Counted {
+        fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+            Some(self.cmp(other))
+        }
+    }
+
+    #[test]
+    fn keys_in_their_order_take_two_comparisons_at_most() {
+        const KEYS: usize = 50_000;
+        let mut map = FingerMap::default();
+        map.extend((0..KEYS).map(|key| (Counted(key), key)));
+        assert!((0..KEYS).all(|key| map.get(&Counted(key)) == Some(&key)));
+        assert!((0..KEYS).all(|key| map.remove(&Counted(key)) == Some(key)));
+        assert!(COMPARISONS.get() <= 3 * 2 * KEYS, "{}", COMPARISONS.get());
+    }
+}
