@@ -85,7 +85,6 @@ impl WriteBatch {
     }
 
     /// True if it writes in this keyspace.
-    #[cfg(feature = "rocksdb")]
     pub(crate) fn has(&self, keyspace: Keyspace) -> bool {
         self.keyspaces & (1 << keyspace as u8) != 0
     }

@@ -1,8 +1,10 @@
 //! The store of a process.
 
 use crate::damage::{Damage, DamageLog};
+use crate::dead_spans::{AllDeadSpans, Limits};
 use crate::memory::{MemDisk, MemEngine};
 use crate::rocks::RocksEngine;
+use crate::snapshot::Pinned;
 use crate::{DiskUsage, Durability, EngineOptions, Iter, Keyspace, Room, Snapshot};
 use crate::{StorageError, StorageResult, WriteBatch};
 use bytes::Bytes;
@@ -12,7 +14,10 @@ use std::sync::Arc;
 /// A store: RocksDB in a directory, or a simulated disk in memory. It is cheap to clone. The store
 /// closes when its last clone, snapshot and iterator is dropped.
 #[derive(Clone)]
-pub struct Engine(Inner);
+pub struct Engine {
+    inner: Inner,
+    dead_spans: Arc<AllDeadSpans>,
+}
 
 #[derive(Clone)]
 enum Inner {
@@ -23,26 +28,28 @@ enum Inner {
 impl Engine {
     /// Opens the store in a directory. Creates both if they do not exist.
     pub fn open(path: &Path, options: &EngineOptions) -> StorageResult<Engine> {
-        RocksEngine::open(path, options).map(|engine| Engine(Inner::Rocks(Arc::new(engine))))
+        let inner = Inner::Rocks(Arc::new(RocksEngine::open(path, options)?));
+        Ok(Engine { inner, dead_spans: Arc::new(AllDeadSpans::new(Limits::ON_DISK)) })
     }
 
     /// Opens a simulated disk. An engine that was open on it can write no more, like a process that
     /// has died.
     pub fn in_memory(disk: MemDisk) -> Engine {
-        Engine(Inner::Memory(Arc::new(MemEngine::open(disk))))
+        let inner = Inner::Memory(Arc::new(MemEngine::open(disk)));
+        Engine { inner, dead_spans: Arc::new(AllDeadSpans::new(Limits::SIMULATED)) }
     }
 
     /// Pins the present state.
     pub fn snapshot(&self) -> Snapshot {
-        match &self.0 {
-            Inner::Rocks(engine) => Snapshot::rocks(engine.snapshot()),
-            Inner::Memory(engine) => Snapshot::memory(engine.snapshot()),
-        }
+        Snapshot::new(&self.dead_spans, || match &self.inner {
+            Inner::Rocks(engine) => Pinned::Rocks(engine.snapshot()),
+            Inner::Memory(engine) => Pinned::Memory(engine.snapshot()),
+        })
     }
 
     /// Reads the present value of a key.
     pub fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
-        match &self.0 {
+        match &self.inner {
             Inner::Rocks(engine) => engine.get(keyspace, key),
             Inner::Memory(engine) => engine.get(keyspace, key),
         }
@@ -50,7 +57,7 @@ impl Engine {
 
     /// Iterates over the present state of `[lower, upper)`. An empty `upper` is no bound.
     pub fn iter(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> Iter {
-        match &self.0 {
+        match &self.inner {
             Inner::Rocks(engine) => Iter::rocks(engine.iter(keyspace, lower, upper), lower, upper),
             Inner::Memory(engine) => Iter::memory(engine.snapshot().iter(keyspace), lower, upper),
         }
@@ -58,20 +65,21 @@ impl Engine {
 
     /// Writes a batch: all of it or nothing.
     pub fn write(&self, batch: WriteBatch, durability: Durability) -> StorageResult<()> {
-        match &self.0 {
-            Inner::Rocks(engine) => engine.write(&batch, durability),
-            Inner::Memory(engine) => engine.write(&batch, durability),
+        self.write_batch(&batch, durability)
+    }
+
+    fn write_batch(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
+        let _writing = self.dead_spans.begin(batch);
+        match &self.inner {
+            Inner::Rocks(engine) => engine.write(batch, durability),
+            Inner::Memory(engine) => engine.write(batch, durability),
         }
     }
 
     /// Like [`Engine::write`], for writes that must succeed in the end. Returns false if the disk
     /// is full: then nothing was written, and the caller may repeat the batch when there is space.
     pub fn write_if_room(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<bool> {
-        let result = match &self.0 {
-            Inner::Rocks(engine) => engine.write(batch, durability),
-            Inner::Memory(engine) => engine.write(batch, durability),
-        };
-        match result {
+        match self.write_batch(batch, durability) {
             Ok(()) => Ok(true),
             Err(StorageError::DiskFull) => Ok(false),
             Err(error) => Err(error),
@@ -80,7 +88,7 @@ impl Engine {
 
     /// Makes all earlier writes durable.
     pub fn sync(&self) -> StorageResult<()> {
-        match &self.0 {
+        match &self.inner {
             Inner::Rocks(engine) => engine.sync(),
             Inner::Memory(engine) => engine.sync(),
         }
@@ -89,7 +97,7 @@ impl Engine {
     /// True if many writes wait for their flush. Large work should pause then: soon the store would slow
     /// down all writes, even the smallest.
     pub fn is_behind(&self) -> bool {
-        match &self.0 {
+        match &self.inner {
             Inner::Rocks(engine) => engine.is_behind(),
             Inner::Memory(_) => false,
         }
@@ -111,7 +119,7 @@ impl Engine {
     }
 
     fn damage_log(&self) -> &DamageLog {
-        match &self.0 {
+        match &self.inner {
             Inner::Rocks(engine) => engine.damage_log(),
             Inner::Memory(engine) => &engine.damage_log,
         }
@@ -119,7 +127,7 @@ impl Engine {
 
     /// The used and the free space of the disk.
     pub fn disk(&self) -> DiskUsage {
-        match &self.0 {
+        match &self.inner {
             Inner::Rocks(engine) => engine.disk(),
             Inner::Memory(engine) => engine.disk(),
         }
@@ -131,7 +139,7 @@ impl Engine {
     /// Call this before you accept work. [`Engine::write`] does not check, so that accepted work
     /// can still be completed. The check is cheap: it rarely asks the file system.
     pub fn check_room(&self, wanted: Room) -> Result<(), StorageError> {
-        let has_room = match &self.0 {
+        let has_room = match &self.inner {
             Inner::Rocks(engine) => engine.has_room(wanted),
             Inner::Memory(engine) => engine.has_room(),
         };
@@ -140,7 +148,7 @@ impl Engine {
 
     /// Estimates the size of the keys and values in `[lower, upper)`.
     pub fn approximate_bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {
-        match &self.0 {
+        match &self.inner {
             Inner::Rocks(engine) => engine.approximate_bytes(keyspace, lower, upper),
             Inner::Memory(engine) => engine.approximate_bytes(keyspace, lower, upper),
         }
@@ -148,7 +156,7 @@ impl Engine {
 
     /// Frees the disk space of overwritten and deleted entries in `[lower, upper)`. This is slow.
     pub fn compact(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) {
-        if let Inner::Rocks(engine) = &self.0 {
+        if let Inner::Rocks(engine) = &self.inner {
             engine.compact(keyspace, lower, upper);
         }
     }
@@ -156,7 +164,7 @@ impl Engine {
     /// An integer property of the engine, summed over the keyspaces, for metrics. `None` if there
     /// is no such property. Names are those of RocksDB, for example `rocksdb.estimate-num-keys`.
     pub fn property(&self, name: &str) -> Option<u64> {
-        match &self.0 {
+        match &self.inner {
             Inner::Rocks(engine) => engine.property(name),
             Inner::Memory(_) => None,
         }

@@ -3,7 +3,7 @@
 use crate::StorageResult;
 use crate::memory::MemIter;
 use crate::mvcc::IntentRun;
-use crate::rocks::{PageReader, RocksIter};
+use crate::rocks::{PageReader, RocksIter, tombstones_passed};
 use base::{StoredRows, Timestamp};
 
 /// Walks a stretch of one keyspace. Starts nowhere: seek first. Every step says whether it found an
@@ -13,6 +13,9 @@ pub struct Iter {
     lower: Vec<u8>,
     upper: Vec<u8>,
     is_valid: bool,
+    moves: u64,
+    /// What [`tombstones_passed`] said at the beginning.
+    tombstones_before: u64,
 }
 
 enum Inner {
@@ -46,7 +49,19 @@ impl Iter {
     }
 
     fn new(inner: Inner, lower: &[u8], upper: &[u8]) -> Iter {
-        Iter { inner, lower: lower.to_vec(), upper: upper.to_vec(), is_valid: false }
+        let (lower, upper, tombstones_before) =
+            (lower.to_vec(), upper.to_vec(), tombstones_passed());
+        Iter { inner, lower, upper, is_valid: false, moves: 0, tombstones_before }
+    }
+
+    /// Its moves, and the deleted entries that RocksDB has passed in them. These are counted for the thread, so
+    /// the number is an estimate if other iterators have moved meanwhile.
+    #[inline]
+    pub(crate) fn steps(&self) -> u64 {
+        match self.inner {
+            Inner::Memory(_) => self.moves,
+            _ => self.moves + tombstones_passed().saturating_sub(self.tombstones_before),
+        }
     }
 
     /// Goes to the first entry.
@@ -160,6 +175,7 @@ impl Iter {
     /// RocksDB was told the bounds; the engine in memory was not.
     #[inline]
     fn settle(&mut self, found: bool) -> bool {
+        self.moves += 1;
         self.is_valid = found;
         if found && let Inner::Memory(iter) = &self.inner {
             let key = iter.key();

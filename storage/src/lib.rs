@@ -22,8 +22,10 @@
 //!   a second sync could report success although data is lost.
 
 mod batch;
+mod changes;
 pub mod chunks;
 mod damage;
+mod dead_spans;
 #[cfg(feature = "rocksdb")]
 mod directory;
 mod engine;

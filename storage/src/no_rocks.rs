@@ -30,6 +30,10 @@ impl RocksEngine {
     }
 }
 
+pub(crate) fn tombstones_passed() -> u64 {
+    0
+}
+
 uninhabited!(RocksEngine {
     fn snapshot(self: &Self) -> Arc<RocksSnapshot>;
     fn get(self: &Self, Keyspace, &[u8]) -> StorageResult<Option<Bytes>>;
@@ -48,6 +52,7 @@ uninhabited!(RocksEngine {
 uninhabited!(RocksSnapshot {
     fn get(self: &Self, Keyspace, &[u8]) -> StorageResult<Option<Bytes>>;
     fn iter(this: &Arc<Self>, Keyspace, &[u8], &[u8]) -> RocksIter;
+    fn impatient_iter(this: &Arc<Self>, Keyspace, (&[u8], &[u8]), u64) -> RocksIter;
     fn scan(this: &Arc<Self>, &[u8], &[u8]) -> PageReader;
     fn scan_locks(this: &Arc<Self>, &[u8], &[u8], bool) -> PageReader;
     fn point_iter(this: &Arc<Self>) -> PageReader;

@@ -89,6 +89,11 @@ impl IntentRows {
         self.len
     }
 
+    /// Number of rows that are not deleted.
+    pub(super) fn live_len(&self) -> usize {
+        self.len - self.deleted.len()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.len == 0
     }

@@ -27,7 +27,7 @@ pub(super) struct Overlay {
 }
 
 impl Overlay {
-    /// Reads the intents in a span, until they have about `bytes_max` bytes or `rows_max` are visible.
+    /// Reads the intents in a span, until they have about `bytes_max` bytes or put `rows_max` visible rows.
     pub(super) fn of_span(
         read_view: &ReadView<'_>,
         span: &Span,
@@ -85,7 +85,7 @@ struct Gather<'a> {
 impl Gather<'_> {
     /// How many more intents it takes.
     fn room(&self) -> usize {
-        let rows = self.rows_max.saturating_sub(self.overlay.written.len() as u64);
+        let rows = self.rows_max.saturating_sub(self.overlay.written.live_len() as u64);
         let rows = usize::try_from(rows).unwrap_or(usize::MAX);
 
         // Each may carry a large row, also one that the read does not see.

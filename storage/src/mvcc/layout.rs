@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 /// Length of the inverted timestamp after a version's key. It is inverted so that newer versions
 /// come first.
-pub(super) const TIMESTAMP_LEN: usize = 8;
+pub(crate) const TIMESTAMP_LEN: usize = 8;
 /// First byte of an intent's key.
 pub(super) const INTENT: u8 = 0x01;
 /// First byte of a transaction record's key.

@@ -7,7 +7,7 @@ use super::point::Reader;
 use super::raw_intent::{Head, RawIntent};
 use super::scan::STEPS_BEFORE_SEEK;
 use super::version::{RawVersion, Version};
-use crate::{Iter, Snapshot, StorageResult};
+use crate::{Iter, Keyspace, Snapshot, StorageResult};
 use base::{Key, Span, Timestamp};
 use std::ops::ControlFlow;
 
@@ -16,15 +16,31 @@ const WALK_KEYS_MIN: usize = 16;
 
 /// The newest committed version of each key, in the order of the keys.
 pub fn newest_of(snapshot: &Snapshot, keys: &[&Key]) -> StorageResult<Vec<Option<Version>>> {
-    let Some(span) = walked(keys) else {
-        // One reader serves all keys: a new iterator is the largest part of a read's cost.
-        let mut reader = Reader::new(snapshot);
-        return keys.iter().map(|key| reader.get(key, Timestamp::MAX)).collect();
-    };
+    let mut out = Vec::with_capacity(keys.len());
 
+    // One reader serves all keys: a new iterator is the largest part of a read's cost.
+    let mut reader = Reader::new(snapshot);
+    for (keys, walked) in groups(snapshot, Keyspace::Data, keys) {
+        match walked {
+            Some(span) => walk_newest(snapshot, &span, keys, &mut out)?,
+            None => {
+                for key in keys {
+                    out.push(reader.get(key, Timestamp::MAX)?);
+                }
+            }
+        }
+    }
+    Ok(out)
+}
+
+fn walk_newest(
+    snapshot: &Snapshot,
+    span: &Span,
+    keys: &[&Key],
+    out: &mut Vec<Option<Version>>,
+) -> StorageResult<()> {
     let mut walk = Walk::new(snapshot.scan(&span.start, &span.end))?;
     let mut target = Vec::new();
-    let mut out = Vec::with_capacity(keys.len());
     for key in keys {
         // Newer versions come first, so the first entry from here on is the newest of the key.
         version_key(&mut target, key, Timestamp::MAX);
@@ -39,7 +55,7 @@ pub fn newest_of(snapshot: &Snapshot, keys: &[&Key]) -> StorageResult<Vec<Option
 
         out.push(found);
     }
-    Ok(out)
+    Ok(())
 }
 
 /// The intent of each key, in the order of the keys.
@@ -58,35 +74,55 @@ pub fn visit_intents_of(
     keys: &[&Key],
     take: &mut dyn FnMut(&Key, Option<RawIntent<'_>>) -> ControlFlow<()>,
 ) -> StorageResult<()> {
-    let mut walk = match walked(keys) {
-        Some(span) => {
-            let (lower, upper) = lock_bounds(INTENT, &span);
-            Some(Walk::new(snapshot.scan_locks(&lower, &upper, false))?)
-        }
-        None => None,
-    };
-
-    for key in keys {
-        let flow = match &mut walk {
-            Some(walk) => take(key, walk.intent(key)?),
-            None => take(key, intent(snapshot, key)?.as_ref().map(RawIntent::of)),
+    for (keys, walked) in groups(snapshot, Keyspace::Locks, keys) {
+        let mut walk = match walked {
+            Some(span) => {
+                let (lower, upper) = lock_bounds(INTENT, &span);
+                Some(Walk::new(snapshot.scan_locks(&lower, &upper, false))?)
+            }
+            None => None,
         };
-        if flow.is_break() {
-            break;
+
+        for key in keys {
+            let flow = match &mut walk {
+                Some(walk) => take(key, walk.intent(key)?),
+                None => take(key, intent(snapshot, key)?.as_ref().map(RawIntent::of)),
+            };
+            if flow.is_break() {
+                return Ok(());
+            }
         }
     }
     Ok(())
 }
 
-/// The span of the keys if they are worth a walk: many, and in order.
-fn walked(keys: &[&Key]) -> Option<Span> {
+/// The keys in groups, each with its span if it is worth a walk: many keys, in order. No walk crosses a dead span,
+/// such as the one between a queue's newest rows and the newest entries of its index.
+fn groups<'a>(
+    snapshot: &Snapshot,
+    keyspace: Keyspace,
+    mut keys: &'a [&'a Key],
+) -> impl Iterator<Item = (&'a [&'a Key], Option<Span>)> {
     let is_ascending = keys.is_sorted_by(|a, b| a < b);
-    match (keys.first(), keys.last()) {
-        (Some(first), Some(last)) if is_ascending && keys.len() >= WALK_KEYS_MIN => {
-            Some(Span::new((*first).clone(), last.after()))
+    let dead_spans = snapshot.dead_spans(keyspace);
+    std::iter::from_fn(move || {
+        let first = *keys.first()?;
+        if !is_ascending || keys.len() < WALK_KEYS_MIN {
+            return Some((std::mem::take(&mut keys), None));
         }
-        _ => None,
-    }
+
+        let border = match keyspace {
+            Keyspace::Data => dead_spans.next_border(first),
+            _ => dead_spans
+                .next_border(&intent_key(first))
+                .and_then(|border| Some(border.strip_prefix(&[INTENT])?.to_vec())),
+        };
+        let count =
+            border.map_or(keys.len(), |border| keys.partition_point(|key| key[..] < border[..]));
+        let group = keys.split_off(..count.max(1))?;
+        let span = || Span::new(first.clone(), group[group.len() - 1].after());
+        Some((group, (group.len() >= WALK_KEYS_MIN).then(span)))
+    })
 }
 
 /// An iterator that only moves forward.

@@ -36,6 +36,7 @@ pub(crate) use alike::Alike;
 pub use alike::IntentRun;
 pub use count::count;
 pub use cuts::cuts;
+pub(crate) use layout::TIMESTAMP_LEN;
 pub use layout::{range_parts, row_of};
 pub use locks::{
     Intent, TxnRecord, bare_intents, count_intents, intent, intents, put_intent, put_record,

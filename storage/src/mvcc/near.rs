@@ -1,44 +1,44 @@
 //! The near part of a span, for reads that should not look at all of it.
 
 use super::layout::split_version_key;
+use super::visit::ScanMode;
+use crate::dead_spans::Sweep;
 use crate::{Keyspace, Snapshot, StorageResult};
 use base::{Key, Span, Timestamp};
 
 /// The first part of a span with about so many versions, or with `reverse` the last part. It holds at least one
-/// key, if there is any.
+/// key, if there is any. Dead spans do not count.
 pub fn near(
     snapshot: &Snapshot,
     span: &Span,
     reverse: bool,
     versions: usize,
 ) -> StorageResult<Span> {
-    let mut iter = match reverse {
-        false => snapshot.scan(&span.start, &span.end),
-        true => snapshot.iter(Keyspace::Data, &span.start, &span.end),
-    };
-    let is_empty = span.is_empty();
-    let mut is_valid =
-        !is_empty && if reverse { iter.seek_to_last()? } else { iter.seek_to_first()? };
+    let mode = if reverse { ScanMode::Backward } else { ScanMode::Forward };
+    let sweep =
+        Sweep::new(snapshot, Keyspace::Data, (&span.start, &span.end), Timestamp::MAX, mode);
+    let mut sweep = sweep.without_notes();
+    let mut is_valid = sweep.start()?;
 
     let mut left = versions;
     while is_valid && left > 0 {
         // Scans have copies of many neighbouring rows in memory, and can jump over them.
-        let jump = iter.rows(Timestamp::MAX).map(|rows| {
+        let jump = sweep.iter.rows(Timestamp::MAX).map(|rows| {
             let count = rows.len().min(left);
             (count, rows.entry(count - 1))
         });
         if let Some((_, last)) = jump {
-            iter.go_to(last);
+            sweep.iter.go_to(last);
         }
         left -= jump.map_or(1, |(count, _)| count);
-        is_valid = if reverse { iter.prev()? } else { iter.next()? };
+        is_valid = sweep.step()?;
     }
     if !is_valid {
         return Ok(span.clone());
     }
 
     // All versions of a key lie in the same part.
-    let key = Key::copy_from(split_version_key(iter.key())?.0);
+    let key = Key::copy_from(split_version_key(sweep.iter.key())?.0);
     Ok(match reverse {
         false => Span::new(span.start.clone(), key.after()),
         true => Span::new(key, span.end.clone()),

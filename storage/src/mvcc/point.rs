@@ -2,6 +2,8 @@
 
 use super::layout::{split_version_key, version_key};
 use super::version::{RawVersion, Version};
+use super::visit::ScanMode;
+use crate::dead_spans::Sweep;
 use crate::{Iter, Keyspace, Snapshot, StorageResult};
 use base::{Key, Span, Timestamp};
 
@@ -81,23 +83,27 @@ pub fn any_newer(
         return Ok(None);
     }
 
-    let mut iter = snapshot.iter(Keyspace::Data, &span.start, &span.end);
+    // Dead spans that a reader at `above` may use hold no newer version.
+    let sweep =
+        Sweep::new(snapshot, Keyspace::Data, (&span.start, &span.end), above, ScanMode::Forward);
+    let mut sweep = sweep.without_notes();
     let mut target = Vec::new();
-    let mut is_valid = iter.seek_to_first()?;
+    let mut is_valid = sweep.start()?;
 
     while is_valid {
-        let (key, ts) = split_version_key(iter.key())?;
+        let (key, ts) = split_version_key(sweep.iter.key())?;
 
         // Skip the versions that are too new.
-        if ts > at_most {
+        let moved = if ts > at_most {
             version_key(&mut target, key, at_most);
-            is_valid = iter.seek(&target)?;
+            sweep.iter.seek(&target)?
         } else if ts > above {
             return Ok(Some((Key::copy_from(key), ts)));
         } else {
             // The other versions of this key are even older.
-            is_valid = next_key(&mut iter, &mut target)?;
-        }
+            next_key(&mut sweep.iter, &mut target)?
+        };
+        is_valid = sweep.settle(moved)?;
     }
     Ok(None)
 }

@@ -3,8 +3,9 @@
 use super::alike::IntentRun;
 use super::layout::{INTENT, lock_bounds};
 use super::raw_intent::{Head, RawIntent};
+use crate::dead_spans::Sweep;
 use crate::{Keyspace, Snapshot, StorageResult};
-use base::{Key, Span};
+use base::{Key, Span, Timestamp};
 use std::ops::ControlFlow;
 
 /// Takes the intents of a span.
@@ -61,30 +62,37 @@ pub fn feed_intents(
     }
     let (lower, upper) = lock_bounds(INTENT, span);
     let reverse = mode == ScanMode::Backward;
-    let mut iter = match mode {
-        ScanMode::Backward => snapshot.iter(Keyspace::Locks, &lower, &upper),
-        _ => snapshot.scan_locks(&lower, &upper, mode == ScanMode::ThroughMany),
-    };
+    let mut sweep = Sweep::new(snapshot, Keyspace::Locks, (&lower, &upper), Timestamp::MAX, mode);
 
-    let mut is_valid = if reverse { iter.seek_to_last()? } else { iter.seek_to_first()? };
+    let mut is_valid = sweep.start()?;
     let mut head = Head::default();
     while is_valid {
         // After a load there are thousands in a row that need not be looked at one by one.
-        if let Some(run) = iter.intents() {
+        if let Some(run) = sweep.iter.intents() {
             let (first, taken) = (run.first_entry(), sink.run(run));
             if taken > 0 {
-                iter.go_to(first + taken - 1);
-                is_valid = iter.next()?;
+                sweep.meet();
+                sweep.iter.go_to(first + taken - 1);
+                sweep.meet_visible(Timestamp::ZERO);
+                is_valid = sweep.step()?;
                 continue;
             }
         }
 
+        match reverse {
+            false => sweep.meet_visible(Timestamp::ZERO),
+            true => {
+                let entry = sweep.iter.key().to_vec();
+                sweep.meet_backward(&entry, None, sweep.iter.steps());
+            }
+        }
+
         // The first byte only tells intents from records.
-        let key = &iter.key()[1..];
-        if sink.intent(key, head.parse(iter.value())?).is_break() {
+        let key = &sweep.iter.key()[1..];
+        if sink.intent(key, head.parse(sweep.iter.value())?).is_break() {
             return Ok(Some(Key::copy_from(key)));
         }
-        is_valid = if reverse { iter.prev()? } else { iter.next()? };
+        is_valid = sweep.step()?;
     }
     Ok(None)
 }
@@ -95,7 +103,7 @@ mod tests {
     use crate::mvcc::{Intent, RawOp, put_intent};
     use crate::{Durability, Engine, EngineOptions, MemDisk, WriteBatch};
     use base::api::{TxnAnchor, WriteOp};
-    use base::{NodeId, Timestamp, TxnId};
+    use base::{NodeId, TxnId};
 
     #[test]
     fn intents_are_read_as_they_were_written_both_ways() {

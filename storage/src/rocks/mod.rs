@@ -23,7 +23,7 @@ use database::Database;
 use errors::{read_error, sync_error, write_error};
 use pages::{AllPages, Writing};
 pub(crate) use pages::{Page, PageReader};
-pub(crate) use pinned::{RocksIter, RocksSnapshot};
+pub(crate) use pinned::{RocksIter, RocksSnapshot, tombstones_passed};
 use recovery::Recovery;
 use rocksdb::properties::NUM_IMMUTABLE_MEM_TABLE;
 use rocksdb::{ColumnFamily, DB, Range};

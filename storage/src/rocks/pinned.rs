@@ -9,7 +9,7 @@ use super::pages::{AllPages, PageReader, Purpose};
 use super::{Database, column};
 use crate::{Keyspace, StorageResult};
 use bytes::Bytes;
-use rocksdb::{DBRawIterator, ReadOptions, Snapshot};
+use rocksdb::{DBRawIterator, PerfContext, PerfMetric, ReadOptions, Snapshot};
 use std::sync::Arc;
 
 /// A pinned view. Fields drop in order: the snapshot before its database.
@@ -49,6 +49,18 @@ impl RocksSnapshot {
         RocksSnapshot::iter_with(this, keyspace, scan_options(lower, upper))
     }
 
+    /// An iterator whose steps fail rather than pass more than so many deleted entries.
+    pub(crate) fn impatient_iter(
+        this: &Arc<RocksSnapshot>,
+        keyspace: Keyspace,
+        (lower, upper): (&[u8], &[u8]),
+        deleted_max: u64,
+    ) -> RocksIter {
+        let mut options = scan_options(lower, upper);
+        options.set_max_skippable_internal_keys(deleted_max);
+        RocksSnapshot::iter_with(this, keyspace, options)
+    }
+
     /// An iterator with these options.
     pub(super) fn iter_with(
         this: &Arc<RocksSnapshot>,
@@ -81,6 +93,13 @@ impl RocksSnapshot {
         let (pages, seen) = (this.pages.data.clone(), this.seen.0);
         PageReader::new(Purpose::Points, LateIter::points(this), pages, seen, &[])
     }
+}
+
+/// How many of RocksDB's own tombstones the iterators of this thread have passed.
+#[inline]
+pub(crate) fn tombstones_passed() -> u64 {
+    thread_local!(static COUNTERS: PerfContext = PerfContext::default());
+    COUNTERS.with(|counters| counters.metric(PerfMetric::InternalDeleteSkippedCount))
 }
 
 /// Options of an iterator over `[lower, upper)`.

@@ -12,20 +12,32 @@ impl Scan {
     /// From the last (oldest) version of a key, finds the nearest live row at or before it, copies
     /// it, and leaves the iterator before all versions of its key.
     pub(super) fn settle_backward(&mut self) -> StorageResult<bool> {
-        while self.iter.valid() {
-            let (key, ts) = split_version_key(self.iter.key())?;
+        while self.sweep.settle(self.sweep.iter.valid())? {
+            let (key, ts) = split_version_key(self.sweep.iter.key())?;
 
             // The iterator leaves the key below, and the caller still needs it.
             self.key.clear();
             self.key.extend_from_slice(key);
             let is_visible = ts <= self.at;
-            if is_visible {
-                self.take_newest_visible()?;
+            match is_visible {
+                true => self.take_newest_visible()?,
+                false => self.entry_steps = self.sweep.iter.steps(),
             }
-            self.leave_key_backward()?;
+            let has_newer = self.leave_key_backward()?;
 
             // If the visible version is a tombstone, the key has no row.
-            if is_visible && RawVersion::parse(&self.entry)?.value.is_some() {
+            let is_row = is_visible && RawVersion::parse(&self.entry)?.value.is_some();
+            if !is_row && !has_newer {
+                self.sweep.pass(self.entry_ts);
+                continue;
+            }
+            self.sweep.meet_backward(
+                &self.key,
+                is_visible.then_some(self.entry_ts),
+                self.entry_steps,
+            );
+            if is_row {
+                self.sweep.pause_backward();
                 return Ok(true);
             }
         }
@@ -37,10 +49,10 @@ impl Scan {
         for _ in 0..STEPS_BEFORE_SEEK {
             // Backward the oldest version comes first, so each later one replaces it.
             self.take_entry()?;
-            if !self.iter.prev()? {
+            if !self.sweep.iter.prev()? {
                 return Ok(());
             }
-            let (key, ts) = split_version_key(self.iter.key())?;
+            let (key, ts) = split_version_key(self.sweep.iter.key())?;
             if key != &self.key[..] || ts > self.at {
                 return Ok(());
             }
@@ -49,36 +61,44 @@ impl Scan {
         // The key has many versions: jump to the newest visible one.
         let mut target = Vec::new();
         version_key(&mut target, &self.key, self.at);
-        self.iter.seek(&target)?;
+        self.sweep.iter.seek(&target)?;
         self.take_entry()
     }
 
     fn take_entry(&mut self) -> StorageResult<()> {
-        self.entry_ts = split_version_key(self.iter.key())?.1;
+        self.entry_ts = split_version_key(self.sweep.iter.key())?.1;
+        self.entry_steps = self.sweep.iter.steps();
         self.entry.clear();
-        self.entry.extend_from_slice(self.iter.value());
+        self.entry.extend_from_slice(self.sweep.iter.value());
         Ok(())
     }
 
-    /// Leaves the versions of `self.key`, towards smaller keys.
-    fn leave_key_backward(&mut self) -> StorageResult<()> {
+    /// Leaves the versions of `self.key`, towards smaller keys. True if some are too new for the reader.
+    fn leave_key_backward(&mut self) -> StorageResult<bool> {
+        let mut has_newer = false;
         for _ in 0..STEPS_BEFORE_SEEK {
-            if !self.iter.valid() || split_version_key(self.iter.key())?.0 != &self.key[..] {
-                return Ok(());
+            if !self.sweep.iter.valid() {
+                return Ok(has_newer);
             }
-            self.iter.prev()?;
+            let (key, ts) = split_version_key(self.sweep.iter.key())?;
+            if key != &self.key[..] {
+                return Ok(has_newer);
+            }
+            has_newer |= ts > self.at;
+            self.sweep.iter.prev()?;
         }
+
         // Before the key's newest possible version; keys are prefix-free, so nothing else of
         // interest lies between the bare key and its versions.
         let mut target = std::mem::take(&mut self.key);
         let length = target.len();
         target.extend_from_slice(&[0; TIMESTAMP_LEN]);
-        let mut result = self.iter.seek_for_prev(&target);
-        if result == Ok(true) && self.iter.key() == &target[..] {
-            result = self.iter.prev();
+        let mut result = self.sweep.iter.seek_for_prev(&target);
+        if result == Ok(true) && self.sweep.iter.key() == &target[..] {
+            result = self.sweep.iter.prev();
         }
         target.truncate(length);
         self.key = target;
-        result.map(|_| ())
+        result.map(|_| has_newer)
     }
 }

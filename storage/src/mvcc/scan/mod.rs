@@ -2,7 +2,8 @@
 //!
 //! Forward, a key's versions come newest first, so the first one at or below the timestamp is the
 //! row. Backward they come oldest first, so the row is the last one at or below it. A few unwanted
-//! versions are stepped over, many are jumped over with a seek.
+//! versions are stepped over, many are jumped over with a seek. Long stretches without rows
+//! are jumped over from the second scan on ([`crate::dead_spans`]).
 
 mod backward;
 
@@ -10,7 +11,9 @@ use super::layout::{split_version_key, version_key};
 use super::point::next_key;
 use super::sink::{Each, RowSink, Visitor};
 use super::version::{RawVersion, Version};
-use crate::{Iter, Keyspace, Snapshot, StorageResult};
+use super::visit::ScanMode;
+use crate::dead_spans::Sweep;
+use crate::{Keyspace, Snapshot, StorageResult};
 use base::{Key, Span, Timestamp};
 use std::ops::ControlFlow;
 
@@ -19,7 +22,7 @@ pub(super) const STEPS_BEFORE_SEEK: usize = 6;
 
 /// A running scan.
 pub struct Scan {
-    iter: Iter,
+    sweep: Sweep,
     at: Timestamp,
     reverse: bool,
     state: State,
@@ -28,6 +31,8 @@ pub struct Scan {
     /// Backward only: the row's stored value and timestamp.
     entry: Vec<u8>,
     entry_ts: Timestamp,
+    /// Backward only: the steps of the iterator when it stood on that version.
+    entry_steps: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,21 +53,22 @@ impl Scan {
     /// Starts before the first row of the span, or behind the last one if `reverse`.
     pub fn new(snapshot: &Snapshot, span: &Span, at: Timestamp, reverse: bool) -> Scan {
         let state = if span.is_empty() { State::End } else { State::Start };
-
-        // Copies of rows in memory (see `rocks::pages`) serve forward scans only.
-        let iter = match reverse {
-            false => snapshot.scan(&span.start, &span.end),
-            true => snapshot.iter(Keyspace::Data, &span.start, &span.end),
-        };
+        let mode = if reverse { ScanMode::Backward } else { ScanMode::Forward };
         Scan {
-            iter,
+            sweep: Sweep::new(snapshot, Keyspace::Data, (&span.start, &span.end), at, mode),
             at,
             reverse,
             state,
             key: Vec::new(),
             entry: Vec::new(),
             entry_ts: Timestamp::ZERO,
+            entry_steps: 0,
         }
+    }
+
+    /// The entries that it has stepped over so far, RocksDB's own tombstones included.
+    pub fn steps(&self) -> u64 {
+        self.sweep.steps()
     }
 
     /// The next row, copied out.
@@ -77,27 +83,26 @@ impl Scan {
             let version = RawVersion::parse(&self.entry)?.to_version(self.entry_ts);
             return Ok(Some((Key::copy_from(&self.key), version)));
         }
-        let (key, ts) = split_version_key(self.iter.key())?;
-        let version = RawVersion::parse(self.iter.value())?.to_version(ts);
+        let (key, ts) = split_version_key(self.sweep.iter.key())?;
+        let version = RawVersion::parse(self.sweep.iter.value())?.to_version(ts);
         Ok(Some((Key::copy_from(key), version)))
     }
 
     /// Goes on with the first row at or behind this key, which may not lie before the last row that was
     /// read. Forward only.
     pub fn skip_to(&mut self, key: &[u8]) -> StorageResult<()> {
-        let is_before = match self.state {
-            State::Start => self.iter.seek(key)?,
+        let is_valid = match self.state {
+            State::Start => self.sweep.skip_to(key)?,
             // The row behind the last one is often the next that is wanted.
-            State::OnRow if split_version_key(self.iter.key())?.0 < key => {
-                next_key(&mut self.iter, &mut self.key)?
-            }
-            State::OnRow | State::Before => self.iter.valid(),
+            State::OnRow if split_version_key(self.sweep.iter.key())?.0 < key => self.next_key()?,
+            State::OnRow | State::Before => self.sweep.iter.valid(),
             State::End => return Ok(()),
         };
 
         // One step was not enough: the wanted key may be far away.
-        if is_before && split_version_key(self.iter.key())?.0 < key {
-            self.iter.seek(key)?;
+        if is_valid && split_version_key(self.sweep.iter.key())?.0 < key {
+            self.sweep.meet();
+            self.sweep.skip_to(key)?;
         }
         self.state = State::Before;
         Ok(())
@@ -128,27 +133,29 @@ impl Scan {
     /// The loop of all large scans: an entry that is a row is looked at once.
     fn feed_forward(&mut self, sink: &mut impl RowSink) -> StorageResult<ControlFlow<()>> {
         let mut is_valid = match self.state {
-            State::Start => self.iter.seek_to_first()?,
-            State::Before => self.iter.valid(),
-            State::OnRow => next_key(&mut self.iter, &mut self.key)?,
+            State::Start => self.sweep.start()?,
+            State::Before => self.sweep.iter.valid(),
+            State::OnRow => self.next_key()?,
             State::End => false,
         };
         while is_valid {
-            if let Some(rows) = self.iter.rows(self.at) {
+            if let Some(rows) = self.sweep.iter.rows(self.at) {
                 let (taken, flow) = sink.rows(rows.clone());
                 let last = rows.entry(taken.max(1) - 1);
+                self.sweep.meet();
 
                 // Older versions of the last row may follow.
-                self.iter.go_to(last);
+                self.sweep.iter.go_to(last);
+                self.sweep.meet_visible(split_version_key(self.sweep.iter.key())?.1);
                 if flow.is_break() {
                     self.state = State::OnRow;
                     return Ok(flow);
                 }
-                is_valid = next_key(&mut self.iter, &mut self.key)?;
+                is_valid = self.next_key()?;
                 continue;
             }
 
-            let (key, ts) = split_version_key(self.iter.key())?;
+            let (key, ts) = split_version_key(self.sweep.iter.key())?;
             if ts > self.at {
                 // Newer than what is read: go to the version that counts, if there is one.
                 is_valid = self.settle_forward(true)?;
@@ -156,14 +163,18 @@ impl Scan {
             }
 
             // This is the version that the reader sees. Without a value the row is deleted.
-            if let Some(value) = RawVersion::parse(self.iter.value())?.value
-                && sink.row(key, value).is_break()
-            {
+            let value = RawVersion::parse(self.sweep.iter.value())?.value;
+            let flow = value.map(|value| sink.row(key, value));
+            match flow {
+                Some(_) => self.sweep.meet_visible(ts),
+                None => self.sweep.pass(ts),
+            }
+            if flow.is_some_and(|flow| flow.is_break()) {
                 // The visitor has read this row, so a later call goes on behind it.
                 self.state = State::OnRow;
                 return Ok(ControlFlow::Break(()));
             }
-            is_valid = next_key(&mut self.iter, &mut self.key)?;
+            is_valid = self.next_key()?;
         }
         self.state = State::End;
         Ok(ControlFlow::Continue(()))
@@ -174,19 +185,19 @@ impl Scan {
         let found = match (self.state, self.reverse) {
             (State::End, _) => false,
             (State::Start, false) => {
-                let is_valid = self.iter.seek_to_first()?;
+                let is_valid = self.sweep.start()?;
                 self.settle_forward(is_valid)?
             }
             (State::Before, _) => {
-                let is_valid = self.iter.valid();
+                let is_valid = self.sweep.iter.valid();
                 self.settle_forward(is_valid)?
             }
             (State::OnRow, false) => {
-                let is_valid = next_key(&mut self.iter, &mut self.key)?;
+                let is_valid = self.next_key()?;
                 self.settle_forward(is_valid)?
             }
             (State::Start, true) => {
-                self.iter.seek_to_last()?;
+                self.sweep.start()?;
                 self.settle_backward()?
             }
 
@@ -202,28 +213,42 @@ impl Scan {
     fn settle_forward(&mut self, mut is_valid: bool) -> StorageResult<bool> {
         let mut steps = 0;
         while is_valid {
-            let (key, ts) = split_version_key(self.iter.key())?;
+            let (key, ts) = split_version_key(self.sweep.iter.key())?;
 
             // Too new. Usually few versions are: only after some steps does a seek cost less.
             if ts > self.at {
                 steps += 1;
-                is_valid = if steps < STEPS_BEFORE_SEEK {
-                    self.iter.next()?
-                } else {
+                let is_far = steps == STEPS_BEFORE_SEEK;
+                if is_far {
                     steps = 0;
                     version_key(&mut self.key, key, self.at);
-                    self.iter.seek(&self.key)?
+                }
+                self.sweep.meet();
+                is_valid = if is_far {
+                    self.sweep.iter.seek(&self.key)?
+                } else {
+                    self.sweep.iter.next()?
                 };
+                is_valid = self.sweep.settle(is_valid)?;
                 continue;
             }
 
             // This is the version that the reader sees. If it is a tombstone, the key has no row.
             steps = 0;
-            if RawVersion::parse(self.iter.value())?.value.is_some() {
+            if RawVersion::parse(self.sweep.iter.value())?.value.is_some() {
+                self.sweep.meet_visible(ts);
                 return Ok(true);
             }
-            is_valid = next_key(&mut self.iter, &mut self.key)?;
+            self.sweep.pass(ts);
+            is_valid = self.next_key()?;
         }
         Ok(false)
+    }
+
+    /// Moves to the first version of the next key that may be a row.
+    #[inline]
+    fn next_key(&mut self) -> StorageResult<bool> {
+        let is_valid = next_key(&mut self.sweep.iter, &mut self.key)?;
+        self.sweep.settle(is_valid)
     }
 }

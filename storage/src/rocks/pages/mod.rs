@@ -21,7 +21,6 @@
 //!
 //! A load leaves pages, too ([`loaded`]): it writes many entries in a row where there were none.
 
-mod changes;
 mod heads;
 mod loaded;
 mod page;
@@ -29,8 +28,8 @@ mod reader;
 mod state;
 mod writing;
 
+use crate::changes::Changes;
 use crate::{Keyspace, WriteBatch};
-use changes::Changes;
 pub(crate) use page::Page;
 use parking_lot::Mutex;
 pub(crate) use reader::PageReader;
@@ -41,6 +40,9 @@ use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 pub(super) use writing::Writing;
+
+/// Changes that are remembered. A page whose snapshot is older than the oldest one is not kept.
+const CHANGES_MAX: usize = 4_096;
 
 /// All pages of a store.
 #[derive(Clone)]
@@ -78,7 +80,7 @@ pub(crate) struct Pages {
 impl Pages {
     fn new(keyspace: Keyspace, room: Arc<PageBudget>, page_bytes: usize) -> Arc<Pages> {
         let (ended, is_empty) = (AtomicU64::new(0), AtomicBool::new(true));
-        let (changes, pages) = (Changes::default(), BTreeMap::new());
+        let (changes, pages) = (Changes::new(CHANGES_MAX), BTreeMap::new());
         let state = Mutex::new(State { changes, pages, room, clock: 0 });
         Arc::new(Pages { keyspace, page_bytes, ended, is_empty, state })
     }

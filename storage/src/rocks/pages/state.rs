@@ -1,7 +1,7 @@
 //! The pages of one keyspace, and the memory that they may take.
 
-use super::changes::Changes;
 use super::page::Page;
+use crate::changes::Changes;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;

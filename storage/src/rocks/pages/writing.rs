@@ -1,9 +1,9 @@
 //! Writes that have begun: they remove the pages that they touch, and a load leaves new ones.
 
 use super::Pages;
-use super::changes::Changes;
 use super::loaded::{self, Run};
 use super::state::State;
+use crate::changes::Changes;
 use crate::{BatchOp, Keyspace, WriteBatch};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::atomic::Ordering;

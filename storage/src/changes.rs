@@ -2,12 +2,10 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-/// Changes that are remembered. A page whose snapshot is older than the oldest one is not kept.
-const CHANGES_MAX: usize = 4_096;
-
 /// The latest changes, by the numbers of their writes.
-#[derive(Default)]
-pub(super) struct Changes {
+pub(crate) struct Changes {
+    /// How many are remembered.
+    capacity: usize,
     /// The number of the last write that has begun.
     begun: u64,
     /// Writes that have begun and not ended.
@@ -25,27 +23,31 @@ struct Change {
 }
 
 impl Changes {
+    pub(crate) fn new(capacity: usize) -> Changes {
+        Changes { capacity, begun: 0, open: BTreeSet::new(), latest: VecDeque::new(), forgotten: 0 }
+    }
+
     /// The number up to which all writes have ended.
-    pub(super) fn ended(&self) -> u64 {
+    pub(crate) fn ended(&self) -> u64 {
         self.open.first().map_or(self.begun, |first| first - 1)
     }
 
     /// Gives a write its number.
-    pub(super) fn begin(&mut self) -> u64 {
+    pub(crate) fn begin(&mut self) -> u64 {
         self.begun += 1;
         self.open.insert(self.begun);
         self.begun
     }
 
     /// Answers the number up to which all writes have ended.
-    pub(super) fn end(&mut self, number: u64) -> u64 {
+    pub(crate) fn end(&mut self, number: u64) -> u64 {
         self.open.remove(&number);
         self.ended()
     }
 
     /// Remembers a key of a write, or a stretch up to `upper`.
-    pub(super) fn note(&mut self, number: u64, lower: &[u8], upper: Option<&[u8]>) {
-        if self.latest.len() == CHANGES_MAX
+    pub(crate) fn note(&mut self, number: u64, lower: &[u8], upper: Option<&[u8]>) {
+        if self.latest.len() == self.capacity
             && let Some(oldest) = self.latest.pop_front()
         {
             self.forgotten = oldest.number;
@@ -53,8 +55,19 @@ impl Changes {
         self.latest.push_back(Change { number, lower: lower.into(), upper: upper.map(Into::into) });
     }
 
+    /// What the writes behind this number have noted; `None` if some of it is forgotten.
+    pub(crate) fn behind(
+        &self,
+        number: u64,
+    ) -> Option<impl Iterator<Item = (&[u8], Option<&[u8]>)>> {
+        let behind = self.latest.iter().rev().take_while(move |change| change.number > number);
+        let behind = behind.map(|change| (&change.lower[..], change.upper.as_deref()));
+        (self.forgotten <= number).then_some(behind)
+    }
+
     /// True if a write behind this number, other than `own`, has, or may have, touched `[lower, upper)`.
-    pub(super) fn any_behind(
+    #[cfg(feature = "rocksdb")]
+    pub(crate) fn any_behind(
         &self,
         number: u64,
         own: Option<u64>,
