@@ -1,20 +1,32 @@
 //! Numbers handed out in blocks: hidden row ids and sequence values. A block is fetched from its
 //! counter once and then used up in memory by all sessions of the process; what is left of it when
 //! the process ends is skipped for ever. Index numbers are drawn one by one.
+//!
+//! A statement that takes many values of a sequence fetches larger and larger blocks, and gives the rest back when it
+//! ends. **Values go back only if the counter was not written since they were fetched**, which the commit checks, and
+//! only after the process has forgotten them. So none is handed out twice.
 
-use base::KvResult;
-use base::api::increment::IncrementOp;
+use base::api::increment::{Counter, IncrementOp};
+use base::{KvError, KvResult, Timestamp};
+use bytes::Bytes;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use schema::descriptor::{Sequence, Table};
 use schema::layout::{index_number_key, row_id_key, sequence_key};
 use std::sync::Arc;
-use txn::TxnClient;
+use txn::{Isolation, TxnClient};
 
 /// Row ids fetched at once; large inserts fetch what they need.
 const ROW_ID_BLOCK: u64 = 1024;
 /// Sequence values fetched at once, as many as PostgreSQL logs ahead.
 const SEQUENCE_BLOCK: i64 = 32;
+/// From so many values in one statement on, blocks grow. Below it, giving back would cost more than is saved.
+pub const BULK_VALUES: i64 = 128;
+/// A block is then so many times what the statement has taken, up to a limit.
+const GROWTH: i64 = 8;
+const BULK_BLOCK_MAX: i64 = 65_536;
+/// It takes no more than this part of what the sequence has left: other nodes must not find it used up.
+const BULK_PART: i128 = 16;
 
 #[derive(Clone, Copy)]
 struct Block {
@@ -39,6 +51,11 @@ struct SequenceBlock {
     block: Block,
     /// Of the sequence when the block was fetched.
     generation: u64,
+    cache: i64,
+    /// The values that it had at first.
+    size: i64,
+    /// If the counter has no version above this, it still stands at the end of the block.
+    written: Timestamp,
 }
 
 impl Counters {
@@ -60,10 +77,10 @@ impl Counters {
         };
 
         let got = client.increment(row_id_key(storage_id), op).await?;
-        let first = got.first.ok_or_else(|| base::KvError::Fatal("row ids are used up".into()))?;
+        let first = got.first.ok_or_else(|| KvError::Fatal("row ids are used up".into()))?;
         let mut block = Block { next: first, left: got.count, by: 1 };
         let taken = take(Some(&mut block), wanted)
-            .ok_or_else(|| base::KvError::Fatal("row ids are used up".into()))?;
+            .ok_or_else(|| KvError::Fatal("row ids are used up".into()))?;
 
         // Another session may have fetched a block meanwhile. It is replaced, and the ids left in
         // it are skipped.
@@ -73,10 +90,14 @@ impl Counters {
 
     /// The next value of a sequence, `None` at its end. Blocks of an older generation of the sequence
     /// are not used: setval or ALTER SEQUENCE has happened in between. A new name keeps them.
+    ///
+    /// The statement has `taken` so many values before. From [`BULK_VALUES`] on it has to call
+    /// [`Counters::end_bulk`] at its end.
     pub async fn next_value(
         &self,
         client: &TxnClient,
         sequence: &Sequence,
+        taken: i64,
     ) -> KvResult<Option<i64>> {
         // The slot stays locked until a block is there: other sessions wait for it and fetch none
         // of their own.
@@ -89,24 +110,44 @@ impl Counters {
             return Ok(Some(value));
         }
 
+        // After an ALTER SEQUENCE on another node the values follow those that were handed out here.
+        let count = block_size(sequence, slot.as_ref(), taken);
+        Box::pin(give_back(client, sequence, &mut slot)).await;
+
         let op = IncrementOp::Next {
             by: sequence.increment,
-            // Values that are left in a block are lost at a restart, as in PostgreSQL after a crash.
-            count: sequence.cache.max(SEQUENCE_BLOCK),
+            count,
             min: sequence.min,
             max: sequence.max,
             start: sequence.first_value(),
             cycle: sequence.cycle,
         };
 
-        let got = client.increment(sequence_key(sequence), op).await?;
+        let written = client.now().await?;
+        let got = client.increment_at(sequence_key(sequence), op, written).await?;
 
         // The caller reports "nextval: reached maximum value of sequence".
         let Some(first) = got.first else { return Ok(None) };
         let mut block = Block { next: first, left: got.count, by: sequence.increment };
         let value = take(Some(&mut block), 1);
-        *slot = Some(SequenceBlock { block, generation: sequence.generation });
+        let Sequence { generation, cache, .. } = *sequence;
+        *slot = Some(SequenceBlock { block, generation, cache, size: got.count, written });
         Ok(value)
+    }
+
+    /// Gives back what is left of a block, so that the sequence goes on behind the last value that was handed out.
+    /// Nothing happens if another node has used the sequence since.
+    pub async fn give_back(&self, client: &TxnClient, sequence: &Sequence) {
+        give_back(client, sequence, &mut *self.slot(sequence).lock().await).await;
+    }
+
+    /// The same if more is left than of a usual block.
+    pub async fn end_bulk(&self, client: &TxnClient, sequence: &Sequence) {
+        let slot = self.slot(sequence);
+        let mut slot = slot.lock().await;
+        if slot.is_some_and(|entry| entry.block.left >= usual_size(sequence)) {
+            give_back(client, sequence, &mut slot).await;
+        }
     }
 
     /// How many values of a sequence are fetched but not yet handed out: the counter runs ahead
@@ -137,6 +178,46 @@ impl Counters {
 
     fn slot(&self, sequence: &Sequence) -> Arc<SequenceSlot> {
         self.sequences.lock().entry(sequence.storage_id).or_default().clone()
+    }
+}
+
+/// Values that are left in a block are lost at a restart, as in PostgreSQL after a crash.
+fn usual_size(sequence: &Sequence) -> i64 {
+    sequence.cache.max(SEQUENCE_BLOCK)
+}
+
+/// How many values to fetch after the `last` block, for a statement that has `taken` so many.
+fn block_size(sequence: &Sequence, last: Option<&SequenceBlock>, taken: i64) -> i64 {
+    let Some(last) = last.filter(|_| taken >= BULK_VALUES) else { return usual_size(sequence) };
+    let bound = if sequence.increment > 0 { sequence.max } else { sequence.min };
+    let left = (i128::from(bound) - i128::from(last.block.next)) / i128::from(sequence.increment);
+    let share = (left / BULK_PART).clamp(0, BULK_BLOCK_MAX.into()) as i64;
+    taken.saturating_mul(GROWTH).min(share).max(usual_size(sequence))
+}
+
+/// Sets the counter back over the unused values of the block in a slot. A failure leaves a gap at worst.
+async fn give_back(client: &TxnClient, sequence: &Sequence, slot: &mut Option<SequenceBlock>) {
+    let Some(entry) = *slot else { return };
+    let Block { next, left, by } = entry.block;
+
+    // With CACHE, PostgreSQL's counter is ahead too: by the rest of what the session has cached.
+    let kept = (left - entry.size).rem_euclid(entry.cache);
+    let last = i64::try_from(i128::from(next) + i128::from(by) * i128::from(kept - 1));
+    let Some(value) = last.ok().filter(|_| kept < left) else { return };
+    let counter = Bytes::copy_from_slice(&Counter { value, is_called: true }.encode());
+
+    // The counter may be set even if no answer arrives, so the values go first.
+    *slot = None;
+    let mut txn = client.begin(Isolation::ReadCommitted, false);
+    txn.put_unless_newer(sequence_key(sequence), counter, entry.written);
+    match txn.commit().await {
+        Ok(written) => {
+            let (block, size) = (Block { next, left: kept, by }, entry.size - left + kept);
+            *slot = written.map(|written| SequenceBlock { block, size, written, ..entry });
+        }
+        // Another node has come in between, so the values stay with this one.
+        Err(KvError::WriteConflict { .. }) => *slot = Some(entry),
+        Err(error) => tracing::debug!(%error, sequence = sequence.name, "values are skipped"),
     }
 }
 

@@ -36,7 +36,7 @@ mod sweeper;
 
 pub use bootstrap::public_schema;
 pub use catalog::{Catalog, CatalogBroadcast, Claim, DRAIN_TIMEOUT, Drain, Pin};
-pub use counters::{Counters, next_index_number};
+pub use counters::{BULK_VALUES, Counters, next_index_number};
 pub use error::CatalogError;
 pub use garbage::Garbage;
 pub use pending::{CatalogChanges, PendingStatistics};

@@ -1,4 +1,4 @@
-//! Blocks of sequence values while a setval or another refill is under way.
+//! Blocks of sequence values: their sizes, and a setval or another refill that is under way.
 
 use base::api::increment::{IncrementOp, IncrementResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
@@ -27,6 +27,7 @@ struct Network(Arc<Mutex<State>>);
 struct State {
     counter: i64,
     draws: u64,
+    increments: usize,
     held: Option<VecDeque<oneshot::Sender<()>>>,
 }
 
@@ -45,6 +46,7 @@ impl Network {
 
 impl State {
     fn increment(&mut self, op: IncrementOp) -> IncrementResponse {
+        self.increments += 1;
         match op {
             IncrementOp::Set { value, .. } => {
                 self.counter = value;
@@ -184,11 +186,11 @@ fn a_block_from_before_setval_is_not_used_after_it() {
     let (client, counters, sequence) = (client(&network), Counters::default(), sequence());
     let (value, set) = run(
         &network,
-        counters.next_value(&client, &sequence),
+        counters.next_value(&client, &sequence, 0),
         counters.set_value(&client, &sequence, 1000, true),
     );
     assert_eq!((value, set), (Ok(Some(1)), Ok(())));
-    let next = LocalPool::new().run_until(counters.next_value(&client, &sequence));
+    let next = LocalPool::new().run_until(counters.next_value(&client, &sequence, 0));
     assert_eq!(next, Ok(Some(1001)));
 }
 
@@ -196,8 +198,33 @@ fn a_block_from_before_setval_is_not_used_after_it() {
 fn two_refills_at_once_hand_out_no_value_late() {
     let network = Network::default();
     let (client, counters, sequence) = (client(&network), Counters::default(), sequence());
-    let next = || counters.next_value(&client, &sequence);
+    let next = || counters.next_value(&client, &sequence, 0);
     let (a, b) = run(&network, next(), next());
     let (c, d) = LocalPool::new().run_until(join(next(), next()));
     assert_eq!([a, b, c, d], [1, 2, 3, 4].map(|value| Ok(Some(value))));
+}
+
+/// Takes so many values in one statement. Returns the number of blocks, and where the counter stands.
+fn take_in_bulk(sequence: &Sequence, count: i64) -> (usize, i64) {
+    let network = Network::default();
+    let (client, counters) = (client(&network), Counters::default());
+    LocalPool::new().run_until(async {
+        for taken in 0..count {
+            assert_eq!(counters.next_value(&client, sequence, taken).await, Ok(Some(taken + 1)));
+        }
+    });
+    let state = network.0.lock();
+    (state.increments, state.counter)
+}
+
+#[test]
+fn blocks_grow_in_a_large_statement_only() {
+    assert_eq!(take_in_bulk(&sequence(), 100), (4, 128));
+    assert_eq!(take_in_bulk(&sequence(), 100_000).0, 8);
+}
+
+#[test]
+fn a_block_leaves_most_of_a_short_sequence_to_other_nodes() {
+    let (_, counter) = take_in_bulk(&Sequence { max: 3_000, ..sequence() }, 1_000);
+    assert!(counter < 1_200, "{counter}");
 }

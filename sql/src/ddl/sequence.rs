@@ -104,6 +104,9 @@ impl Ddl<'_> {
 
     /// The counter goes on from where it is.
     async fn keep_counter(&mut self, old: &Arc<Sequence>, new: &mut Sequence) -> SqlResult<()> {
+        let engine = &self.shared.engine;
+        engine.counters().give_back(engine.client(), old).await;
+
         let counted = state(&self.view(), old).await?.concat();
         if let Some(Datum::Int8(last)) = counted.first() {
             check_restart(*last, new)?;

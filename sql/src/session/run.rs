@@ -6,6 +6,7 @@ use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult
 use crate::execute::retry::run_with_retries;
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::Statement;
+use crate::routine::functions::sequence;
 use crate::state::cancel::{interruptible, run_statement};
 use crate::state::errors;
 use crate::state::session_state::SessionState;
@@ -68,7 +69,16 @@ impl Session {
             // The catalog may have changed meanwhile.
             job.plan_again();
         }
-        if alone { self.run_autocommit(job, sink).await } else { self.run_inside(job, sink).await }
+        let result = match alone {
+            true => self.run_autocommit(job, sink).await,
+            false => self.run_inside(job, sink).await,
+        };
+
+        let in_bulk = self.shared.sequences.lock().end_statement();
+        if !in_bulk.is_empty() {
+            Box::pin(sequence::end_bulk(&self.shared.engine, in_bulk)).await;
+        }
+        result
     }
 
     async fn run_autocommit<S: RowSink>(

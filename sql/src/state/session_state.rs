@@ -12,7 +12,7 @@ use crate::prepare::prepared::Statement;
 use crate::routine::user_ordering::Orders;
 use crate::transaction::info::TransactionInfo;
 use crate::transaction::referential::ConstraintModes;
-use catalog::{DdlEvent, FenceOwner, Oid};
+use catalog::{BULK_VALUES, DdlEvent, FenceOwner, Oid, Sequence};
 use executor::spill::ResourceLimits;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
@@ -127,6 +127,27 @@ pub(crate) struct SessionSequences {
     pub current: FxHashMap<Oid, i64>,
     /// The sequence of the last nextval.
     pub last: Option<Oid>,
+    /// How many values the present statement has taken, by counter.
+    taken: FxHashMap<u32, i64>,
+    /// The sequences of which it has taken many.
+    in_bulk: Vec<Arc<Sequence>>,
+}
+
+impl SessionSequences {
+    /// Counts a value that the statement takes. Returns how many it has taken before.
+    pub(crate) fn count_value(&mut self, sequence: &Arc<Sequence>) -> i64 {
+        let taken = self.taken.entry(sequence.storage_id).or_default();
+        if *taken == BULK_VALUES {
+            self.in_bulk.push(sequence.clone());
+        }
+        std::mem::replace(taken, *taken + 1)
+    }
+
+    /// Returns the sequences of which the statement has taken many values.
+    pub(crate) fn end_statement(&mut self) -> Vec<Arc<Sequence>> {
+        self.taken.clear();
+        std::mem::take(&mut self.in_bulk)
+    }
 }
 
 impl SessionState {

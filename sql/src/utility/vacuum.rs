@@ -5,15 +5,17 @@ use super::busy::{Busy, warn};
 use crate::common::missing;
 use crate::common::names::{fold, qualified};
 use crate::resolve::statement_context::{StatementContext, make_view};
+use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::layout;
 use base::meta_api::{MetaRequest, MetaResponse};
+use catalog::layout::{index_span, row_span};
 use catalog::{Relation, Table, TableKind};
 use sqlparser::ast::{Ident, ObjectName};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use txn::TxnClient;
+use txn::{Isolation, TxnClient, TxnScan};
 use types::{SqlError, SqlResult, sqlstate};
 
 pub(super) async fn run_vacuum(
@@ -37,6 +39,13 @@ pub(super) async fn run_vacuum(
         .collect();
     let tables = busy.free(shared, tx, tables).await?;
 
+    if vacuum {
+        for table in &tables {
+            let passed = pass_dead_rows(shared.engine.client(), table).await;
+            passed.map_err(|error| errors::from_kv(error, &view.catalog))?;
+        }
+    }
+
     if analyze {
         for table in &tables {
             analyze_table(shared, tx, &view, table).await?;
@@ -48,6 +57,28 @@ pub(super) async fn run_vacuum(
 
     if vacuum {
         collect_later(shared, &tables);
+    }
+    Ok(())
+}
+
+/// Scans jump over deleted rows that one of them has passed. VACUUM is that one at both ends of each index, where
+/// queues have them.
+async fn pass_dead_rows(client: &TxnClient, table: &Table) -> base::KvResult<()> {
+    client.wait_for_cleanup(&layout::table_span(table.storage_id)).await;
+
+    let mut txn = client.begin(Isolation::ReadCommitted, true);
+    txn.begin_statement(false);
+    let indexes = table.secondary_indexes().map(|index| index_span(table, index));
+    let spans: Vec<_> = indexes.chain([row_span(table)]).collect();
+    for span in spans {
+        for reverse in [false, true] {
+            let mut rest = Some(span.clone());
+            while let Some(span) = rest {
+                let page =
+                    txn.scan(TxnScan { reverse, limit_rows: 1, ..TxnScan::forward(span) }).await?;
+                rest = page.resume.filter(|_| page.rows.is_empty());
+            }
+        }
     }
     Ok(())
 }

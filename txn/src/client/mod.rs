@@ -4,6 +4,7 @@
 mod admin;
 
 use crate::backoff::Backoff;
+use crate::commit::LargeCleanups;
 use crate::config::TxnConfig;
 use crate::ids::{TxnIds, allocate};
 use crate::keeper::Keeper;
@@ -52,6 +53,7 @@ pub(crate) struct Core {
     pub(crate) snapshots: ActiveSnapshots,
     pub(crate) keeper: Keeper,
     pub(crate) lease: Lease,
+    pub(crate) cleanups: LargeCleanups,
     pub(crate) contradicted_commits: AtomicU64,
 }
 
@@ -68,6 +70,7 @@ impl TxnClient {
             snapshots: ActiveSnapshots::default(),
             keeper: Keeper::default(),
             lease: Lease::default(),
+            cleanups: LargeCleanups::default(),
             contradicted_commits: AtomicU64::new(0),
             meta,
             env,
@@ -122,7 +125,16 @@ impl TxnClient {
     /// it is repeated: a sequence may have gaps. Setting a counter takes effect once, as repeated
     /// requests carry the same timestamp.
     pub async fn increment(&self, key: Key, op: IncrementOp) -> KvResult<IncrementResponse> {
-        let ts = self.now().await?;
+        self.increment_at(key, op, self.now().await?).await
+    }
+
+    /// The same with a timestamp that the caller has just drawn. The counter's new version lies at or above it.
+    pub async fn increment_at(
+        &self,
+        key: Key,
+        op: IncrementOp,
+        ts: Timestamp,
+    ) -> KvResult<IncrementResponse> {
         let make = || RangeOp::Increment(IncrementRequest { key: key.clone(), op, ts });
         match self.at_key(&key, make).await? {
             RangeResponse::Increment(response) => Ok(response),

@@ -11,6 +11,7 @@
 //! Cleanup may fail at any point. Transactions that find the remaining intents do the rest.
 
 use super::job::CommitJob;
+use super::large_cleanups::LargeCleanup;
 use crate::backoff::Backoff;
 use crate::client::{Core, fate};
 use crate::meta_client::mismatch;
@@ -60,10 +61,7 @@ impl CommitJob {
     /// Cleans up in the background. Also releases the locks on keys without an intent; resolving an
     /// intent releases the lock on its key.
     pub(super) fn finish_in_background(&self, record: Record, keys: Vec<Key>, verdict: Verdict) {
-        let is_written = |key: &Key| keys.binary_search(key).is_ok();
-        let strays = self.locks.keys().into_iter().filter(|key| !is_written(key)).collect();
-        self.release_in_background(strays);
-
+        self.release_in_background(self.locks.keys_besides(&keys));
         finish_later(&self.core, record, keys, verdict);
     }
 }
@@ -72,8 +70,9 @@ impl CommitJob {
 pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, verdict: Verdict) {
     let (own_core, txn) = (core.clone(), record.anchor.txn);
     let is_long = keys.len() >= MANY_KEYS;
+    let large = (keys.len() > KEYS_AT_ONCE).then(|| core.cleanups.begin(&keys));
     let work = Box::pin(async move {
-        if let Err(error) = finish(&own_core, record, keys.clone(), verdict).await {
+        if let Err(error) = finish(&own_core, record, &keys, verdict, large.as_deref()).await {
             tracing::debug!(%txn, %error, "cleanup is left to others");
             // They meet the locks first, and could only wait for them.
             release::run(&own_core, Release { txn, keys }).await;
@@ -88,11 +87,12 @@ pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, ver
 async fn finish(
     core: &Arc<Core>,
     record: Record,
-    keys: Vec<Key>,
+    keys: &[Key],
     verdict: Verdict,
+    large: Option<&LargeCleanup>,
 ) -> KvResult<()> {
     let action = match verdict {
-        Verdict::Commit(ts) => Some(commit(core, ts, &keys)),
+        Verdict::Commit(ts) => Some(commit(core, ts, keys)),
         // The record says this already.
         Verdict::Committed(_) => None,
         Verdict::Abort => Some(EndTxnAction::Abort),
@@ -101,7 +101,7 @@ async fn finish(
     if let Verdict::Commit(ts) = verdict
         && Bug::ResolveBeforeRecord.is_planted()
     {
-        resolve(core, record.anchor.txn, keys.clone(), TxnStatus::Committed(ts)).await?;
+        resolve(core, record.anchor.txn, keys, TxnStatus::Committed(ts), large).await?;
     }
 
     let recorded = match action {
@@ -123,7 +123,7 @@ async fn finish(
         }
     };
 
-    resolve(core, record.anchor.txn, keys, status).await?;
+    resolve(core, record.anchor.txn, keys, status, large).await?;
 
     // No intent refers to the record any more.
     end_txn(core, &record, EndTxnAction::Forget).await?;
@@ -131,15 +131,21 @@ async fn finish(
 }
 
 /// Resolves the intents under all keys.
-async fn resolve(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, status: TxnStatus) -> KvResult<()> {
+async fn resolve(
+    core: &Arc<Core>,
+    txn: TxnId,
+    keys: &[Key],
+    status: TxnStatus,
+    large: Option<&LargeCleanup>,
+) -> KvResult<()> {
     let sending = SendOptions::to_each_range(txn, core.env.config.outage);
     let make = |keys: &[Key], _: Attempt| {
         let (keys, spans) = (keys.to_vec(), Vec::new());
         RangeOp::Resolve(ResolveRequest { txn, status, keys, spans })
     };
     let clock = &core.env.clock;
-    let is_load = keys.len() > KEYS_AT_ONCE;
-    if is_load {
+    let pauses = || large.is_some_and(|large| !large.is_awaited());
+    if pauses() {
         clock.sleep(PAUSE_AFTER_LOAD).await;
     }
 
@@ -147,7 +153,7 @@ async fn resolve(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, status: TxnStatus
     for part in keys.chunks(KEYS_AT_ONCE) {
         let begun = clock.now();
         core.scatter(part.to_vec(), sending, &make).await.complete()?;
-        if is_load {
+        if pauses() {
             clock.sleep(clock.now().since(begun)).await;
         }
     }

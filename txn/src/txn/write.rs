@@ -15,6 +15,12 @@ impl Txn {
         self.buffer.change(key, Change::Put(value), guard);
     }
 
+    /// Writes a value without a lock or a read: COMMIT fails with `WriteConflict` if the key has a version above `ts`.
+    pub fn put_unless_newer(&mut self, key: Key, value: Bytes, ts: Timestamp) {
+        let guard = Guard::Seen(WriteCondition::NotNewerThan(ts));
+        self.buffer.change(key, Change::Put(value), guard);
+    }
+
     /// Deletes; as for [`Txn::put`].
     pub fn delete(&mut self, key: Key) {
         let guard = self.guard(&key);

@@ -7,9 +7,15 @@ use crate::transaction::misplaced::read_only;
 use base::api::increment::Counter;
 use catalog::acl::right;
 use catalog::{CatalogChanges, CatalogError, Descriptor, Sequence, changes, layout, store};
+use futures::future::select;
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 use txn::Isolation;
 use types::{Datum, Oid, SqlError, SqlResult, sqlstate};
+
+/// How long a statement that is over waits for the counter's range. Nothing worse than a gap comes of giving up.
+const GIVE_BACK_WAIT: Duration = Duration::from_secs(2);
 
 pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datum> {
     let sequence = find(view, oid)?;
@@ -20,7 +26,8 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
     check_writable(view, &sequence, "nextval")?;
 
     let engine = &view.shared.engine;
-    let value = engine.counters().next_value(engine.client(), &sequence).await;
+    let taken = view.shared.sequences.lock().count_value(&sequence);
+    let value = engine.counters().next_value(engine.client(), &sequence, taken).await;
     let value = value.map_err(|error| errors::from_kv(error, &view.catalog))?;
     let value = value.ok_or_else(|| exhausted(&sequence))?;
 
@@ -29,6 +36,16 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
     used.current.insert(oid, value);
     used.last = Some(oid);
     Ok(Datum::Int8(value))
+}
+
+/// Gives back what a statement has fetched in bulk and not used, before its client can ask another node for a value.
+pub(crate) async fn end_bulk(engine: &Engine, sequences: Vec<Arc<Sequence>>) {
+    let give_back = async {
+        for sequence in &sequences {
+            engine.counters().end_bulk(engine.client(), sequence).await;
+        }
+    };
+    select(pin!(give_back), engine.clock().sleep(GIVE_BACK_WAIT)).await;
 }
 
 pub(super) fn currval(view: &StatementContext, oid: Oid) -> SqlResult<Datum> {

@@ -1,0 +1,34 @@
+//! Sequences that several nodes use: what one fetches in bulk leaves no gap, and no value comes twice.
+
+use crate::common::{Cluster, value};
+use futures::future::join_all;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn values_fetched_in_bulk_go_back() {
+    let cluster = Cluster::start(3).await;
+    let clients = [cluster.client(0).await, cluster.client(1).await, cluster.client(2).await];
+    let [first, second, _] = &clients;
+    let insert = |rows: u32| format!("INSERT INTO t SELECT FROM generate_series(1, {rows})");
+    first.simple_query("CREATE TABLE t (id serial PRIMARY KEY)").await.expect("creates");
+
+    first.simple_query(&insert(2_000)).await.expect("inserts");
+    assert_eq!(value(second, "SELECT last_value FROM t_id_seq").await, "2000");
+
+    // A statement that fails gives them back too.
+    let failing = "SELECT nextval('t_id_seq') / (2000 - g) FROM generate_series(1, 2000) g";
+    first.simple_query(failing).await.expect_err("divides by zero");
+    assert_eq!(value(second, "SELECT nextval('t_id_seq')").await, "4001");
+
+    // The second node holds the rest of its block, and gives it back when it hears of the change.
+    first.simple_query("ALTER SEQUENCE t_id_seq INCREMENT 2").await.expect("alters");
+    assert_eq!(value(second, "SELECT nextval('t_id_seq')").await, "4003");
+
+    // The primary key would refuse a value that two nodes have handed out.
+    join_all(clients.iter().map(async |client| {
+        for rows in [200, 1, 1_500, 3, 130].repeat(4) {
+            client.simple_query(&insert(rows)).await.expect("inserts");
+        }
+    }))
+    .await;
+    assert_eq!(value(first, "SELECT count(*) FROM t").await, (2_000 + 3 * 4 * 1_834).to_string());
+}
