@@ -17,7 +17,7 @@ use bytes::{Buf, Bytes, BytesMut};
 /// frame or of an existing message changes. A new variant at the end of an enum does not need that.
 /// Raise it too when nodes rely on something that older ones do not do, such as a new kind of note in
 /// the catalog's change log.
-pub const VERSION: u8 = 8;
+pub const VERSION: u8 = 9;
 /// Bytes of the length and the checksum, with which a frame begins.
 const PREFIX_BYTES: usize = 8;
 /// Version, kind, id and timeout.

@@ -6,6 +6,7 @@ use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::{LEASE_DURATION, MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, Timestamp, Transport, TxnId};
+use catalog::advisory::{self, Answer, Question};
 use catalog::{CatalogBroadcast, DRAIN_TIMEOUT, Drain, FenceOwner, TableLock};
 use executor::spill::{TempFile, TempSpace};
 use meta::MetaService;
@@ -152,6 +153,22 @@ impl CatalogBroadcast for SimBroadcast {
             },
         );
         Box::pin(async move { answer.await.ok() })
+    }
+
+    fn ask_for_advisory(
+        &self,
+        node: NodeId,
+        question: Question,
+    ) -> BoxFuture<'static, Option<Answer>> {
+        let answer =
+            self.network.call((self.node, node), question, CLAIMS_TIMEOUT, |endpoint, question| {
+                let catalog = endpoint.catalog.clone();
+                Box::pin(async move {
+                    let catalog = catalog.ok_or(KvError::Shutdown)?;
+                    Ok(advisory::answer(&catalog, question).await.ok())
+                })
+            });
+        Box::pin(async move { answer.await.ok().flatten() })
     }
 }
 

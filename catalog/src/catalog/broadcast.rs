@@ -15,6 +15,7 @@
 
 use super::Catalog;
 use super::drain::Drain;
+use crate::advisory::{Answer, Question};
 use crate::{CatalogError, changes};
 use base::meta_api::{CATALOG_VERSION, LEASE_DURATION, MetaRequest, NodeStatus};
 use base::session_wait::SessionWait;
@@ -39,6 +40,13 @@ pub trait CatalogBroadcast: Send + Sync {
 
     /// What [`Catalog::is_claimed`] answers on the owner's node; `None` if that is silent.
     fn is_claimed(&self, owner: FenceOwner, lock: Key) -> BoxFuture<'static, Option<bool>>;
+
+    /// What [`crate::advisory::answer`] gives on another node; `None` if that is silent.
+    fn ask_for_advisory(
+        &self,
+        node: NodeId,
+        question: Question,
+    ) -> BoxFuture<'static, Option<Answer>>;
 
     /// Tells every other live process that serves SQL that there are new notifications. A process
     /// that does not hear of it finds them by itself, a little later.
@@ -167,6 +175,15 @@ impl Catalog {
     /// See [`CatalogBroadcast::announce_notifications`].
     pub fn announce_notifications(&self) -> BoxFuture<'static, ()> {
         self.broadcast.announce_notifications()
+    }
+
+    /// See [`CatalogBroadcast::ask_for_advisory`].
+    pub(crate) fn ask_for_advisory(
+        &self,
+        node: NodeId,
+        question: Question,
+    ) -> BoxFuture<'static, Option<Answer>> {
+        self.broadcast.ask_for_advisory(node, question)
     }
 
     /// See [`CatalogBroadcast::waits`].

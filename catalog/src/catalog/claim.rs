@@ -1,4 +1,4 @@
-//! Claims: which fences and advisory locks the sessions of this process hold, or are about to take.
+//! Claims: which fences the sessions of this process hold, or are about to take.
 //!
 //! The row of a lock may outlive its use: its session is cancelled or cut off, its process killed.
 //! **Anyone may remove an owner from the row, if the owner has no claim while the row is locked**: its

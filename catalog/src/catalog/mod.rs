@@ -24,6 +24,7 @@ pub use claim::Claim;
 pub use drain::{DRAIN_TIMEOUT, Drain};
 pub use pin::Pin;
 
+use crate::advisory;
 use crate::changes::Log;
 use crate::sweeper::Sweeper;
 use crate::{CatalogError, bootstrap};
@@ -51,6 +52,7 @@ pub struct Catalog {
     current_id: AtomicU64,
     lease: Lease,
     claims: Arc<Claims>,
+    advisory: advisory::Tables,
     /// Changes of this process that are committed and could not be made known yet.
     unpublished: AtomicU64,
     /// How many transactions have used a table under the version of a timestamp, by how they lock it.
@@ -89,6 +91,7 @@ impl Catalog {
             }),
             lease: Lease::default(),
             claims: Arc::default(),
+            advisory: advisory::Tables::default(),
             unpublished: AtomicU64::new(0),
             pins: Mutex::new(BTreeMap::new()),
             draining: Mutex::new(Vec::new()),
@@ -127,6 +130,11 @@ impl Catalog {
     /// Deletes what dropped and rewritten tables leave behind.
     pub fn sweeper(&self) -> &Arc<Sweeper> {
         &self.sweeper
+    }
+
+    /// The advisory locks of this process.
+    pub(crate) fn advisory(&self) -> &advisory::Tables {
+        &self.advisory
     }
 
     /// The transaction client that descriptors are read through.

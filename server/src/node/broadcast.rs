@@ -6,6 +6,7 @@ use base::codec::{from_message, to_message};
 use base::meta_api::LEASE_DURATION;
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, Timestamp};
+use catalog::advisory::{Answer, Question};
 use catalog::{CatalogBroadcast, DRAIN_TIMEOUT, Drain, FenceOwner};
 use futures::future::join_all;
 use std::sync::Arc;
@@ -45,6 +46,15 @@ impl CatalogBroadcast for Broadcast {
         Box::pin(async move { inner.is_claimed(owner, lock).await })
     }
 
+    fn ask_for_advisory(
+        &self,
+        node: NodeId,
+        question: Question,
+    ) -> BoxFuture<'static, Option<Answer>> {
+        let inner = self.inner.clone();
+        Box::pin(async move { inner.ask_for_advisory(node, question).await })
+    }
+
     fn announce_notifications(&self) -> BoxFuture<'static, ()> {
         let inner = self.inner.clone();
         Box::pin(async move { inner.announce_notifications().await })
@@ -74,6 +84,15 @@ impl Inner {
         let answer = self.peers.call_control(node, &request, SESSIONS_TIMEOUT).await.ok()?;
         match from_message(&answer) {
             Ok(ControlResponse::IsClaimed(is_claimed)) => Some(is_claimed),
+            _ => None,
+        }
+    }
+
+    async fn ask_for_advisory(&self, node: NodeId, question: Question) -> Option<Answer> {
+        let request = to_message(&ControlRequest::Advisory(question));
+        let answer = self.peers.call_control(node, &request, SESSIONS_TIMEOUT).await.ok()?;
+        match from_message(&answer) {
+            Ok(ControlResponse::Advisory(answer)) => Some(answer),
             _ => None,
         }
     }

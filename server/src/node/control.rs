@@ -38,8 +38,10 @@ pub(crate) enum ControlRequest {
     SplitKey { key: base::Key },
     /// Splits a table before a primary key, given as SQL literals.
     SplitTable { table: String, at: Vec<String> },
-    /// Asks whether a session of this node claims a fence or an advisory lock.
+    /// Asks whether a session of this node claims a fence.
     Claimed { session: u64, process_started: u64, lock: base::Key },
+    /// Asks what this node has in the way of an advisory lock.
+    Advisory(catalog::advisory::Question),
 }
 
 impl ControlRequest {
@@ -92,6 +94,7 @@ pub(crate) enum ControlResponse {
     Failed(String),
     /// Whether the session claims the lock.
     IsClaimed(bool),
+    Advisory(catalog::advisory::Answer),
 }
 
 /// One of the nodes with which a cluster began.

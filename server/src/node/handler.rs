@@ -10,6 +10,7 @@ use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, Key, KvError, KvResult, NodeDescriptor, NodeId, RangeId};
+use catalog::advisory::{self, Question};
 use catalog::{DRAIN_TIMEOUT, Drain, FenceOwner, TableLock};
 use rpc::{Caller, Handler};
 use shard::raft::RaftHandle;
@@ -134,6 +135,7 @@ impl Services {
                 let owner = FenceOwner { node: self.client.node(), session, process_started };
                 self.is_claimed(owner, lock).await
             }
+            ControlRequest::Advisory(question) => self.advisory(question).await,
             ControlRequest::Meta(request) => {
                 self.client.meta(request).await.map(ControlResponse::Meta)
             }
@@ -171,6 +173,16 @@ impl Services {
             // The node has given up the role proxy. It renews no lease, so the caller can revoke that.
             None => Err(KvError::Unavailable("this node serves no SQL".into())),
         }
+    }
+
+    async fn advisory(&self, question: Question) -> KvResult<ControlResponse> {
+        let Some(engine) = &self.engine else {
+            return Err(KvError::Unavailable("this node serves no SQL".into()));
+        };
+        let answer = advisory::answer(engine.catalog(), question).await;
+        answer
+            .map(ControlResponse::Advisory)
+            .map_err(|error| KvError::Unavailable(error.to_string()))
     }
 
     /// Lets a new node join, through meta.

@@ -47,6 +47,38 @@ async fn one_session_of_the_cluster_holds_a_lock() {
     eventually("the lock is free", async || value(&second, try_it).await == "t").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn of_sessions_that_try_at_once_one_gets_each_lock() {
+    let cluster = Cluster::start(3).await;
+    let mut tries = Vec::new();
+    for node in [0, 0, 1, 1, 2, 2] {
+        let client = cluster.client(node).await;
+        tries.push(async move {
+            let sql = "SELECT count(*) FILTER (WHERE pg_try_advisory_lock(g)) FROM generate_series(1, 300) g";
+            (value(&client, sql).await.parse::<u32>().expect("a number"), client)
+        });
+    }
+
+    // The sessions stay until all have tried.
+    let got = futures::future::join_all(tries).await;
+    assert_eq!(got.iter().map(|(count, _)| count).sum::<u32>(), 300);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lock_needs_no_replicated_write_of_its_own() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let versions = async || {
+        let sql = "SELECT sum(sharddb.count_versions(range_id, 1)) FROM sharddb.ranges";
+        value(&client, sql).await.parse::<i64>().expect("a number")
+    };
+
+    let before = versions().await;
+    run(&client, "SELECT count(pg_advisory_xact_lock(g)) FROM generate_series(1, 500) g").await;
+    let written = versions().await - before;
+    assert!(written < 20, "{written} versions for 500 locks");
+}
+
 /// Functions of users are known to every node, and what they do is part of the transaction.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn functions_run_on_every_node() {

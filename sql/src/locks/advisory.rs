@@ -4,26 +4,28 @@
 //! As in PostgreSQL, a lock is lost only with its session: when the lease of its node is revoked, the
 //! session ends, and commits nothing more.
 
-use super::deadlock::check_deadlock;
+use super::deadlock::{LOOK_AFTER, check_deadlock};
 use crate::state::engine::Engine;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
-use base::BoxFuture;
-use base::meta_api::LeaseEpoch;
+use base::meta_api::{LEASE_DURATION, LeaseEpoch};
 use base::zoo::Bug;
-use catalog::advisory::{self, AdvisoryKey, Holder};
-use catalog::{Catalog, CatalogError, Claim, FenceOwner};
-use futures::future::select;
+use catalog::CatalogError;
+use catalog::advisory::{self, AdvisoryKey, Attempt, Grant};
+use futures::future::{Either, select};
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-use txn::{Isolation, Txn};
 use types::{Severity, SqlError, SqlResult, sqlstate};
 
 /// Pauses between looks at a lock that others hold.
 const POLL_MIN: Duration = Duration::from_millis(2);
 const POLL_MAX: Duration = Duration::from_millis(50);
+
+/// How long a `try` function waits for a silent node that may have the lock: until its lease can be revoked.
+const TRY_PATIENCE: Duration = LEASE_DURATION.saturating_mul(2);
 
 /// A lock in one of its strengths: true if it is shared.
 pub(crate) type HeldLock = (AdvisoryKey, bool);
@@ -36,7 +38,7 @@ pub(crate) struct AdvisoryLocks {
 
 /// How often a lock was taken.
 struct Count {
-    claim: Claim,
+    grant: Grant,
     /// To be given back by hand, or when the session ends.
     by_session: u32,
     /// Goes with the transaction.
@@ -62,22 +64,17 @@ impl AdvisoryLocks {
 
     /// The epoch of the lease in which the oldest one was taken.
     pub(crate) fn epoch(&self) -> Option<LeaseEpoch> {
-        let oldest = self.held.values().map(|count| count.claim.epoch()).min();
+        let oldest = self.held.values().map(|count| count.grant.epoch()).min();
         oldest.filter(|_| !Bug::AdvisoryLockNotChecked.is_planted())
     }
 
     /// Changes all counts; answers the locks that the session no longer needs.
-    fn end(&mut self, change: impl Fn(&mut Count)) -> Vec<HeldLock> {
-        let mut gone = Vec::new();
-        self.held.retain(|held, count| {
+    fn end(&mut self, change: impl Fn(&mut Count)) -> Vec<Grant> {
+        let gone = self.held.extract_if(.., |_, count| {
             change(count);
-            let is_needed = count.by_session > 0 || count.by_transaction;
-            if !is_needed {
-                gone.push(*held);
-            }
-            is_needed
+            count.by_session == 0 && !count.by_transaction
         });
-        gone
+        gone.map(|(_, count)| count.grant).collect()
     }
 }
 
@@ -87,8 +84,8 @@ pub(crate) async fn lock(shared: &Arc<SessionState>, request: Request) -> SqlRes
     let is_held = shared.transaction.advisory.lock().held.contains_key(&held);
     // A lock that the session has already is only counted.
     if !is_held {
-        let Some(claim) = take(shared, request).await? else { return Ok(false) };
-        let (epoch, count) = (claim.epoch(), Count { claim, by_session: 0, by_transaction: false });
+        let Some(grant) = take(shared, request).await? else { return Ok(false) };
+        let (epoch, count) = (grant.epoch(), Count { grant, by_session: 0, by_transaction: false });
         shared.transaction.advisory.lock().held.insert(held, count);
 
         // The lease was revoked before `end_revoked_sessions` could find the lock.
@@ -124,37 +121,6 @@ pub(crate) fn end_revoked_sessions(engine: &Engine) {
     }
 }
 
-// Changes of the locks that the cluster knows.
-
-/// Runs a change of the locks in a transaction of its own, again after conflicts.
-async fn change<T>(
-    engine: &Arc<Engine>,
-    run: impl for<'t> Fn(&'t Catalog, &'t mut Txn) -> BoxFuture<'t, Result<T, CatalogError>>,
-) -> SqlResult<T> {
-    loop {
-        // The change does not belong to the session's transaction: others see it at once.
-        let mut txn = engine.client().begin(Isolation::ReadCommitted, false);
-        let catalog = engine.catalog().current();
-        let done = run(engine.catalog(), &mut txn)
-            .await
-            .map_err(|error| errors::from_catalog(error, &catalog));
-
-        let done = match done {
-            Ok(done) => txn.commit().await.map(|_| done),
-            Err(error) => {
-                txn.rollback().await;
-                return Err(error);
-            }
-        };
-
-        // If another session has changed the same lock, a new transaction sees that change.
-        match done.map_err(|error| errors::from_kv(error, &catalog)) {
-            Err(error) if errors::is_retryable(&error) => engine.clock().sleep(POLL_MIN).await,
-            done => return done,
-        }
-    }
-}
-
 // Gives locks back: by hand, and at the end of transactions, sessions and processes.
 
 /// Gives a lock back that was taken for the session; false, with a warning, when it was not.
@@ -164,7 +130,7 @@ pub(crate) async fn unlock(
     is_shared: bool,
 ) -> SqlResult<bool> {
     let held = (key, is_shared);
-    let is_last = {
+    let last = {
         let mut locks = shared.transaction.advisory.lock();
 
         // The transaction's own locks end with it: pg_advisory_unlock does not find them.
@@ -182,18 +148,13 @@ pub(crate) async fn unlock(
 
                 // The transaction may still hold the lock.
                 let is_last = count.by_session == 0 && !count.by_transaction;
-                if is_last {
-                    locks.held.remove(&held);
-                }
-                is_last
+                is_last.then(|| locks.held.remove(&held)).flatten()
             }
         }
     };
 
     // Others can get the lock once nothing in this session holds it.
-    if is_last {
-        give_back(shared, vec![held]).await?;
-    }
+    give_back(shared, last.map(|count| count.grant).into_iter().collect()).await?;
     Ok(true)
 }
 
@@ -216,94 +177,92 @@ pub(crate) async fn end_transaction(shared: &Arc<SessionState>) {
 
 /// Removes what an earlier life of this process has left.
 pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> SqlResult<()> {
-    let now =
-        FenceOwner { node: engine.node(), session: 0, process_started: engine.started_millis() };
-    change(engine, |catalog, txn| Box::pin(advisory::forget_earlier_life(catalog, txn, now))).await
+    let forgotten = advisory::forget_earlier_life(engine.catalog()).await;
+    forgotten.map_err(|error| to_sql(engine, error))
 }
 
-async fn give_back(shared: &Arc<SessionState>, locks: Vec<HeldLock>) -> SqlResult<()> {
-    let owner = shared.fence_owner();
-    for (key, is_shared) in locks {
-        let holder = Holder { owner, is_shared };
-        change(&shared.engine, |catalog, txn| {
-            Box::pin(advisory::release(catalog, txn, key, holder))
-        })
-        .await?;
-        shared.engine.freed_locks().tell();
+async fn give_back(shared: &Arc<SessionState>, grants: Vec<Grant>) -> SqlResult<()> {
+    if grants.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    let released = advisory::release(shared.engine.catalog(), grants).await;
+    released.map_err(|error| to_sql(&shared.engine, error))
+}
+
+fn to_sql(engine: &Engine, error: CatalogError) -> SqlError {
+    errors::from_catalog(error, &engine.catalog().current())
 }
 
 // Takes a lock from the cluster, and waits for the sessions that hold it.
 
-/// After how many looks the holders are looked after.
-const ABANDONED_LOOKS: u32 = 40;
-
 /// Takes a lock that the session does not have yet; `None` when others hold it and are not waited for.
-async fn take(shared: &Arc<SessionState>, request: Request) -> SqlResult<Option<Claim>> {
-    let Request { key, is_shared, waits, .. } = request;
-    let (engine, owner) = (&shared.engine, shared.fence_owner());
-    let until = shared.guc.lock().derived().lock_timeout.map(|limit| engine.clock().now() + limit);
-    let (holder, mut pause, mut looks) = (Holder { owner, is_shared }, POLL_MIN, 0u32);
+async fn take(shared: &Arc<SessionState>, request: Request) -> SqlResult<Option<Grant>> {
+    let limit = match request.waits {
+        true => shared.guc.lock().derived().lock_timeout,
+        false => Some(TRY_PATIENCE),
+    };
+    let taking = pin!(take_when_free(shared, request));
+    let Some(limit) = limit else { return taking.await };
 
-    // Sessions do not stand in a queue: each looks again until the lock is free.
-    loop {
-        looks += 1;
-        // Asked for before the look, so that no lock is given back unnoticed. Most locks are free at the first look.
-        let freed = (looks > 1).then(|| engine.freed_locks().next());
-        let claim = advisory::claim(engine.catalog(), key, holder);
-        let others = change(engine, |_, txn| Box::pin(advisory::take(txn, key, holder))).await?;
-        let Some(other) = others.first().map(|other| other.owner) else { return Ok(Some(claim)) };
-        drop(claim);
-
-        // To find out whether a holder is gone takes a request to the cluster, so not every look
-        // does it.
-        let is_time = looks == 1 || looks.is_multiple_of(ABANDONED_LOOKS);
-        if is_time && forget_abandoned(engine, key, &others).await? {
-            continue;
-        }
-
-        if !waits {
-            return Ok(None);
-        }
-        if until.is_some_and(|until| engine.clock().now() >= until) {
+    match select(taking, shared.engine.clock().sleep(limit)).await {
+        Either::Left((taken, _)) => taken,
+        Either::Right(_) if !request.waits => Ok(None),
+        Either::Right(_) => {
             let message = "canceling statement due to lock timeout";
-            return Err(SqlError::new(sqlstate::LOCK_NOT_AVAILABLE, message));
+            Err(SqlError::new(sqlstate::LOCK_NOT_AVAILABLE, message))
         }
-
-        // Fails if the holder waits for this session.
-        let waiting = engine.fence_waits().waiting(owner, other)?;
-
-        // `pg_locks` shows the wait until this is dropped.
-        let shown = shared.transaction.wait_for(AwaitedLock::Advisory { key, is_shared });
-        match freed {
-            Some(freed) => drop(select(freed, engine.clock().sleep(pause)).await),
-            None => engine.clock().sleep(pause).await,
-        }
-        if is_time && looks > 1 {
-            check_deadlock(engine, shared.session_id).await?;
-        }
-        drop((waiting, shown));
-        pause = (pause * 2).min(POLL_MAX);
     }
 }
 
-/// Removes holders that have given the lock up, or whose node is gone; true when there were any.
-async fn forget_abandoned(
-    engine: &Arc<Engine>,
-    key: AdvisoryKey,
-    holders: &[Holder],
-) -> SqlResult<bool> {
-    let mut any = false;
+async fn take_when_free(shared: &Arc<SessionState>, request: Request) -> SqlResult<Option<Grant>> {
+    let Request { key, is_shared, waits, .. } = request;
+    let (engine, owner) = (&shared.engine, shared.fence_owner());
+    let (mut pause, mut next_check) = (POLL_MIN, engine.clock().now() + LOOK_AFTER);
 
-    // A session that is gone cannot give its locks back, so the one that waits for them removes
-    // them.
-    for holder in holders.iter().copied() {
-        if advisory::is_abandoned(engine.catalog(), key, holder).await {
-            change(engine, |catalog, txn| Box::pin(advisory::release(catalog, txn, key, holder)))
-                .await?;
-            any = true;
+    // `pg_locks` shows the wait until this is dropped.
+    let mut shown = None;
+    let mut cycle_until = None;
+
+    // Sessions do not stand in a queue: each looks again until the lock is free.
+    loop {
+        let attempt = advisory::take(engine.catalog(), owner, key, is_shared).await;
+        let (holder, freed) = match attempt.map_err(|error| to_sql(engine, error)) {
+            Ok(Attempt::Granted(grant)) => return Ok(Some(grant)),
+            Ok(Attempt::Refused { .. }) if !waits => return Ok(None),
+            Ok(Attempt::Refused { holder, freed }) => (holder, freed),
+            Err(error) if errors::is_retryable(&error) => {
+                engine.clock().sleep(POLL_MIN).await;
+                continue;
+            }
+            Err(error) => return Err(error),
+        };
+
+        shown.get_or_insert_with(|| {
+            shared.transaction.wait_for(AwaitedLock::Advisory { key, is_shared })
+        });
+
+        // The holder waits for this session. That is a deadlock if it lasts: the holder may have been woken already.
+        let _waiting = match engine.fence_waits().waiting(owner, holder) {
+            Ok(waiting) => waiting,
+            Err(deadlock) => {
+                let now = engine.clock().now();
+                if now >= *cycle_until.get_or_insert(now + LOOK_AFTER) {
+                    return Err(deadlock);
+                }
+                engine.clock().sleep(POLL_MIN).await;
+                continue;
+            }
+        };
+        cycle_until = None;
+        if engine.clock().now() >= next_check {
+            next_check = engine.clock().now() + LOOK_AFTER;
+            check_deadlock(engine, shared.session_id).await?;
         }
+
+        match freed {
+            Some(freed) => drop(select(freed, engine.clock().sleep(LOOK_AFTER)).await),
+            None => engine.clock().sleep(pause).await,
+        }
+        pause = (pause * 2).min(POLL_MAX);
     }
-    Ok(any)
 }

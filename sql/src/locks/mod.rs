@@ -4,4 +4,3 @@ pub(crate) mod advisory;
 pub(crate) mod blocking;
 pub(crate) mod deadlock;
 pub(crate) mod fence;
-pub(crate) mod freed;

@@ -7,7 +7,6 @@ use super::notify::Listeners;
 use super::session_state::EPOCH_MICROS;
 use crate::locks::advisory;
 use crate::locks::fence::{self, FenceWaits};
-use crate::locks::freed::FreedLocks;
 use crate::prepare::statement_cache::StatementCache;
 use crate::routine::language::Programs;
 use crate::system_views;
@@ -54,7 +53,6 @@ pub struct Engine {
     programs: Programs,
     pub(crate) sessions: Mutex<BTreeMap<u64, Arc<SessionInfo>>>,
     fence_waits: FenceWaits,
-    freed_locks: FreedLocks,
     pub(super) listeners: Listeners,
     changed_rows: ChangedRows,
     transaction_ids: TransactionIds,
@@ -86,7 +84,6 @@ impl Engine {
             programs: Programs::default(),
             sessions: Mutex::new(BTreeMap::new()),
             fence_waits: FenceWaits::default(),
-            freed_locks: FreedLocks::default(),
             listeners: Listeners::default(),
             changed_rows: ChangedRows::default(),
             transaction_ids: TransactionIds::default(),
@@ -178,11 +175,6 @@ impl Engine {
     /// Who waits for fences.
     pub(crate) fn fence_waits(&self) -> &FenceWaits {
         &self.fence_waits
-    }
-
-    /// Tells of advisory locks that are free again.
-    pub(crate) fn freed_locks(&self) -> &FreedLocks {
-        &self.freed_locks
     }
 
     /// Who listens for notifications.

@@ -1,0 +1,284 @@
+//! The advisory locks of this process in one database, and what it knows of the other processes.
+
+use super::roster::{Listing, Roster, Scope};
+use super::{AdvisoryKey, Answer, Obstacle, Question};
+use crate::Catalog;
+use base::meta_api::LeaseEpoch;
+use base::{KvResult, NodeId};
+use futures::channel::oneshot::{Receiver, Sender, channel};
+use parking_lot::Mutex;
+use schema::descriptor::Oid;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// A process with more locks stays open: their list would be too long for the roster.
+const LISTED_MAX: usize = 1_000;
+
+/// Those of all databases.
+#[derive(Default)]
+pub(crate) struct Tables(Mutex<BTreeMap<Oid, Arc<Table>>>);
+
+impl Tables {
+    pub(super) fn of(&self, database: Oid) -> Arc<Table> {
+        let new = || Arc::new(Table { database, ..Table::default() });
+        self.0.lock().entry(database).or_insert_with(new).clone()
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Table {
+    pub(super) database: Oid,
+    state: Mutex<State>,
+    /// Locked while the roster is updated.
+    pub(super) listing: futures::lock::Mutex<Listing>,
+}
+
+#[derive(Default)]
+struct State {
+    locks: BTreeMap<AdvisoryKey, Lock>,
+    next_entry: u64,
+    /// The epoch in which the process has opened; `None` while it is parked.
+    open: Option<LeaseEpoch>,
+    /// What the other processes may have.
+    others: Roster,
+    /// Those that have asked since the last update of the roster began, which may have missed them.
+    askers: BTreeSet<NodeId>,
+    /// One of the others has parked since the roster was read.
+    is_outdated: bool,
+    /// A request was entered since [`Table::take_is_used`].
+    is_used: bool,
+    /// No commit can arrive any more under a lock of an earlier life of the process.
+    is_settled: bool,
+}
+
+#[derive(Default)]
+struct Lock {
+    entries: Vec<Entry>,
+    /// They wake when they are dropped.
+    waiters: Vec<Sender<()>>,
+}
+
+struct Entry {
+    id: u64,
+    session: u64,
+    is_shared: bool,
+    is_granted: bool,
+}
+
+impl Lock {
+    /// A session never waits for itself, and shared locks go together. `own`: the session, if it is of this process.
+    fn obstacle(&self, own: Option<u64>, is_shared: bool) -> Option<Obstacle> {
+        let conflicts =
+            |entry: &&Entry| Some(entry.session) != own && !(is_shared && entry.is_shared);
+        let found = self.entries.iter().filter(conflicts).max_by_key(|entry| entry.is_granted)?;
+        Some(if found.is_granted { Obstacle::Holder(found.session) } else { Obstacle::Request })
+    }
+}
+
+impl State {
+    fn is_ready(&self, epoch: LeaseEpoch) -> bool {
+        self.open == Some(epoch) && !self.is_outdated
+    }
+}
+
+/// What the own table says to a request.
+pub(super) enum Entered {
+    /// It has an entry, and these processes have to be asked.
+    Requested {
+        ticket: Ticket,
+        others: Vec<NodeId>,
+    },
+    Held {
+        session: u64,
+        freed: Receiver<()>,
+    },
+    /// Another request for the lock is not decided yet.
+    Contended,
+    /// The process has to open first.
+    Closed,
+}
+
+impl Table {
+    /// Enters the request of a session of this process.
+    pub(super) fn enter(
+        self: &Arc<Self>,
+        session: u64,
+        key: AdvisoryKey,
+        is_shared: bool,
+        epoch: LeaseEpoch,
+    ) -> Entered {
+        let mut state = self.state.lock();
+        if let Some(lock) = state.locks.get_mut(&key)
+            && let Some(obstacle) = lock.obstacle(Some(session), is_shared)
+        {
+            let Obstacle::Holder(session) = obstacle else { return Entered::Contended };
+            let (waiter, freed) = channel();
+            lock.waiters.retain(|waiter| !waiter.is_canceled());
+            lock.waiters.push(waiter);
+            return Entered::Held { session, freed };
+        }
+        if !state.is_ready(epoch) {
+            return Entered::Closed;
+        }
+
+        // The entry and the choice of whom to ask are one step: a process that is missing here will find the entry.
+        let id = state.next_entry;
+        (state.next_entry, state.is_used) = (id + 1, true);
+        let entry = Entry { id, session, is_shared, is_granted: false };
+        state.locks.entry(key).or_default().entries.push(entry);
+        let others = state.others.iter().filter(|(_, scope)| scope.includes(key));
+        let others = others.map(|(node, _)| *node).collect();
+        Entered::Requested { ticket: Ticket { table: self.clone(), key, id }, others }
+    }
+
+    /// From now on this process asks the other one, too.
+    pub(super) fn answer(&self, Question { from, key, is_shared }: Question) -> Answer {
+        let mut state = self.state.lock();
+        state.askers.insert(from);
+        state.others.insert(from, Scope::Any);
+        let obstacle = state.locks.get(&key).and_then(|lock| lock.obstacle(None, is_shared));
+        Answer { obstacle, is_open: state.open.is_some() }
+    }
+
+    /// Which locks another process may have.
+    pub(super) fn scope_of(&self, node: NodeId) -> Option<Scope> {
+        self.state.lock().others.get(&node).cloned()
+    }
+
+    /// Another process says that it is parked.
+    pub(super) fn note_parked(&self, node: NodeId) {
+        let mut state = self.state.lock();
+        state.is_outdated |= state.others.get(&node) == Some(&Scope::Any);
+    }
+
+    /// Waits for the commits of an earlier life of the process, whose locks are in no table any more.
+    pub(super) async fn settle_earlier_life(&self, catalog: &Catalog) -> KvResult<()> {
+        if !self.state.lock().is_settled {
+            catalog.client().settle_commits().await?;
+            self.state.lock().is_settled = true;
+        }
+        Ok(())
+    }
+}
+
+// The table's side of an update of the roster.
+
+impl Table {
+    /// True if requests can be entered.
+    pub(super) fn is_ready(&self, epoch: LeaseEpoch) -> bool {
+        self.state.lock().is_ready(epoch)
+    }
+
+    /// True if a request was entered since the last call.
+    pub(super) fn take_is_used(&self) -> bool {
+        std::mem::take(&mut self.state.lock().is_used)
+    }
+
+    /// Enters no more requests. Answers what the roster is to say, which includes the undecided ones.
+    pub(super) fn park(&self) -> Scope {
+        let mut state = self.state.lock();
+        if state.locks.len() > LISTED_MAX {
+            return Scope::Any;
+        }
+        state.open = None;
+        Scope::Only(state.locks.keys().copied().collect())
+    }
+
+    /// The roster is about to be read. It has all that have asked so far.
+    pub(super) fn begin_update(&self) {
+        self.state.lock().askers.clear();
+    }
+
+    /// The roster was written, and has these other processes. `open`: the epoch, if this one may have any lock.
+    pub(super) fn end_update(&self, mut others: Roster, open: Option<LeaseEpoch>) {
+        let mut state = self.state.lock();
+        others.extend(state.askers.iter().map(|node| (*node, Scope::Any)));
+        (state.others, state.open) = (others, open);
+        (state.is_outdated, state.is_settled) = (false, true);
+    }
+}
+
+/// An entry of the table. It goes when this is dropped.
+pub(super) struct Ticket {
+    table: Arc<Table>,
+    key: AdvisoryKey,
+    id: u64,
+}
+
+impl Ticket {
+    /// No other process is in the way.
+    pub(super) fn grant(&self) {
+        let mut state = self.table.state.lock();
+        let entries = state.locks.get_mut(&self.key).into_iter().flat_map(|lock| &mut lock.entries);
+        entries.filter(|entry| entry.id == self.id).for_each(|entry| entry.is_granted = true);
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        let mut state = self.table.state.lock();
+        let Some(lock) = state.locks.get_mut(&self.key) else { return };
+        let is_own = |entry: &mut Entry| entry.id == self.id;
+        if lock.entries.extract_if(.., is_own).any(|entry| entry.is_granted) {
+            lock.waiters.clear();
+        }
+        if lock.entries.is_empty() {
+            state.locks.remove(&self.key);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::Timestamp;
+
+    const EPOCH: LeaseEpoch = LeaseEpoch(Timestamp::ZERO);
+    const KEY: AdvisoryKey = AdvisoryKey { database: 5, is_pair: false, number: 7 };
+    const OTHER: NodeId = NodeId(2);
+    const QUESTION: Question = Question { from: OTHER, key: KEY, is_shared: false };
+
+    fn open(others: Roster) -> Arc<Table> {
+        let table = Arc::new(Table::default());
+        table.end_update(others, Some(EPOCH));
+        table
+    }
+
+    fn request(table: &Arc<Table>, key: AdvisoryKey) -> (Ticket, Vec<NodeId>) {
+        match table.enter(1, key, false, EPOCH) {
+            Entered::Requested { ticket, others } => (ticket, others),
+            _ => panic!("the request is not entered"),
+        }
+    }
+
+    #[test]
+    fn a_process_that_has_asked_is_asked_even_if_the_roster_has_missed_it() {
+        let table = open(Roster::new());
+        assert_eq!(request(&table, KEY).1, []);
+
+        table.begin_update();
+        assert_eq!(table.answer(QUESTION).obstacle, None);
+        table.end_update(Roster::new(), Some(EPOCH));
+        assert_eq!(request(&table, KEY).1, [OTHER]);
+    }
+
+    #[test]
+    fn a_parked_process_is_asked_only_for_what_it_has_listed() {
+        let table = open(Roster::from([(OTHER, Scope::Only([KEY].into()))]));
+        assert_eq!(request(&table, KEY).1, [OTHER]);
+        assert_eq!(request(&table, AdvisoryKey { number: 8, ..KEY }).1, []);
+    }
+
+    #[test]
+    fn an_undecided_request_is_seen_and_listed() {
+        let table = open(Roster::new());
+        let (ticket, _) = request(&table, KEY);
+        assert_eq!(table.answer(QUESTION).obstacle, Some(Obstacle::Request));
+        assert_eq!(table.park(), Scope::Only([KEY].into()));
+
+        ticket.grant();
+        assert_eq!(table.answer(QUESTION).obstacle, Some(Obstacle::Holder(1)));
+        drop(ticket);
+        assert!(matches!(table.enter(1, KEY, false, EPOCH), Entered::Closed));
+    }
+}
