@@ -4,6 +4,10 @@
 //! A fence is a row that is committed and announced before the work begins and that the work's own
 //! transaction removes, so that the end of the fence and the new descriptor become visible
 //! together.
+//!
+//! The row is also the queue. **A fence is granted once its drain is over and no fence in conflict stands before it.** A new
+//! one goes to the front, and only if each of those in conflict still waits for a lock that its owner holds. The owner's pins
+//! enter the row with it, and may be given up then: whoever has waited for them waits for the row from now on.
 
 use crate::{Catalog, CatalogError, Claim};
 use base::codec::{CodecError, Direction, KeyReader};
@@ -12,7 +16,7 @@ use base::{Key, KvError, layout};
 use schema::descriptor::Oid;
 use schema::fence::{VERSION, is_in_the_way};
 use schema::layout::{FENCE_TABLE, counter_key};
-use schema::{Fence, FenceOwner, TableLock};
+use schema::{CatalogSnapshot, Fence, FenceOwner, TableLock};
 use std::collections::BTreeMap;
 use txn::{Txn, TxnScan};
 
@@ -67,29 +71,38 @@ pub async fn is_abandoned(catalog: &Catalog, table: Oid, owner: FenceOwner) -> b
     catalog.is_abandoned(owner, counter_key(FENCE_TABLE, table)).await
 }
 
-/// Takes a fence; answers another owner who has one in its way. `is_ahead`: all others wait for this one's
-/// owner, so none is in its way.
+/// Takes a fence; answers another owner who has one in its way. `held`: the locks that its owner has on the table.
 pub async fn take(
     txn: &mut Txn,
     table: Oid,
     fence: Fence,
-    is_ahead: bool,
+    held: &[TableLock],
 ) -> Result<Option<FenceOwner>, CatalogError> {
     let key = counter_key(FENCE_TABLE, table);
     let mut fences = fences(txn, key.clone()).await?;
-    let mut others = fences.iter().filter(|_| !is_ahead);
-    if let Some(other) = others.find(|other| is_in_the_way(other, fence)) {
+    let is_passed = |other: &Fence| held.iter().any(|held| held.conflicts(other.lock));
+    if let Some(other) =
+        fences.iter().find(|other| is_in_the_way(other, fence) && !is_passed(other))
+    {
         return Ok(Some(other.owner));
     }
 
     // A session may lock the same table several times, also in different modes.
-    if !fences.contains(&fence) {
-        fences.push(fence);
+    for lock in held.iter().filter(|lock| TableLock::WEAK.contains(lock)).chain([&fence.lock]) {
+        let own = Fence { lock: *lock, ..fence };
+        fences.retain(|other| *other != own);
+        fences.insert(0, own);
     }
 
     // Also if the row stays as it is: another session may be about to remove the owner as abandoned.
     txn.put(key, encode(&fences).into());
     Ok(None)
+}
+
+/// The owner of a fence in conflict that stands before this one.
+pub fn ahead_of(catalog: &CatalogSnapshot, table: Oid, fence: Fence) -> Option<FenceOwner> {
+    let mut before = catalog.fences().get(&table)?.iter().take_while(|other| **other != fence);
+    before.find(|other| is_in_the_way(other, fence)).map(|other| other.owner)
 }
 
 /// Removes an owner's fences of a table with the transaction's commit; false when there are none any

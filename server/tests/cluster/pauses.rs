@@ -76,6 +76,24 @@ async fn transactions_fail_that_have_lost_a_pin_or_a_fence() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reader_that_is_waited_for_no_more_does_not_go_first() {
+    let (cluster, other, proxy) = cluster().await;
+    run(&other, "CREATE TABLE t (id int PRIMARY KEY)").await;
+    let (writer, locker) = (cluster.client(proxy).await, cluster.client(proxy).await);
+    run(&writer, "BEGIN; TABLE t").await;
+    run(&locker, "BEGIN; TABLE t").await;
+
+    cluster.signal(proxy, Signal::STOP);
+    run(&other, "BEGIN; LOCK t").await;
+    cluster.signal(proxy, Signal::CONT);
+    cluster.client(proxy).await;
+
+    locker.batch_execute("LOCK t").await.expect_err("the other one has the lock");
+    writer.batch_execute("INSERT INTO t VALUES (1); COMMIT").await.expect_err("so it cannot write");
+    assert!(rows(&other, "TABLE t").await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_row_that_serves_as_a_mutex_has_one_holder() {
     let (cluster, other, proxy) = cluster().await;
     run(&other, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0)")

@@ -10,7 +10,8 @@ use crate::state::session_state::SessionState;
 use crate::system_views::partition_text::ancestors;
 use crate::transaction::Transaction;
 use crate::transaction::info::{AwaitedLock, Wait};
-use base::MonoTime;
+use base::meta_api::LeaseEpoch;
+use base::{KvError, MonoTime, Timestamp};
 use catalog::{CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, TableLock, changes, fence};
 use futures::future::{Either, select};
 use std::pin::pin;
@@ -69,18 +70,27 @@ impl Ddl<'_> {
         }
 
         // Who has written to the table keeps out others that want it to stay as it is.
-        if lock == TableLock::Share && self.tx.has_pinned(table, TableLock::RowExclusive) {
+        if lock == TableLock::Share && self.tx.locks_on(table).contains(&TableLock::RowExclusive) {
             lock = TableLock::ShareRowExclusive;
         }
 
         self.tx.fences.claim(table, lock);
         self.take_turn(table, lock).await?;
 
-        // It does not have to wait for itself.
+        // It does not have to wait for itself. The row of the fence has these locks now.
         if lock > TableLock::ShareUpdateExclusive {
+            let epoch = self.fence_epoch()?;
+            for pin in self.tx.pins.on(table).filter(|pin| pin.epoch() == epoch) {
+                self.tx.fences.set_taken(table, pin.lock());
+            }
             self.tx.pins.release(table);
         }
+
+        // A transaction that is waited for may take a fence itself, which goes first.
         self.drain(table, lock).await?;
+        while self.wait_for_those_ahead(table, lock).await? {
+            self.drain(table, lock).await?;
+        }
 
         self.tx.fences.set_taken(table, lock);
         // Rows that others have committed meanwhile are to be seen.
@@ -91,35 +101,51 @@ impl Ddl<'_> {
     /// Takes a fence as soon as no other session keeps it out.
     async fn take_turn(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
         let mut waiting = FenceWaiter::new(self.shared);
-        let (mut is_ahead, mut shown) = (false, None);
-        while let Some(other) = self.try_fence(table, lock, is_ahead).await? {
+        let mut shown = None;
+        while let Some(other) = self.try_fence(table, lock).await? {
             shown.get_or_insert_with(|| self.show_wait(table, lock));
-            if self.locked.contains(&table) {
-                // The other one goes on to lock the table too: run again, behind it.
-                return Err(catalog_changed());
-            }
-            let looked = waiting.look(self.tx, table, other).await;
-
-            // What a stronger lock waits for includes what keeps the others waiting.
-            let may_pass = waiting.is_in_cycle(&looked) && lock == TableLock::ShareUpdateExclusive;
-            is_ahead = may_pass && pass(self.shared, self.tx, table, lock);
-            if !(is_ahead || may_pass && waiting.tries_again().await) {
-                looked?;
-            }
+            self.check_may_wait(table)?;
+            waiting.look_or_pass(self.tx, table, lock, other).await?;
         }
         Ok(())
     }
 
-    /// Waits for transactions that have used the table in a way that a fence does not allow.
-    async fn drain(&self, table: Oid, lock: TableLock) -> SqlResult<()> {
-        let engine = &self.shared.engine;
-        let to_sql = |error| errors::from_kv(error, &engine.catalog().current());
-        let now = engine.client().now().await.map_err(to_sql)?;
+    /// Waits for the fences that have gone before this one; false if there are none.
+    async fn wait_for_those_ahead(&mut self, table: Oid, lock: TableLock) -> SqlResult<bool> {
+        let catalog = self.shared.engine.catalog();
+        let own = Fence { owner: self.shared.fence_owner(), lock };
+        self.catch_up().await?;
 
+        let (mut waiting, mut shown) = (FenceWaiter::new(self.shared), None);
+        while let Some(other) = fence::ahead_of(&catalog.current(), table, own) {
+            shown.get_or_insert_with(|| self.show_wait(table, lock));
+            self.check_may_wait(table)?;
+            waiting.look(self.tx, table, other).await?;
+        }
+        Ok(shown.is_some())
+    }
+
+    /// The owner of a fence goes on to lock the table's descriptor. A statement that has it runs again, behind that one.
+    fn check_may_wait(&self, table: Oid) -> SqlResult<()> {
+        match self.locked.contains(&table) {
+            true => Err(catalog_changed()),
+            false => Ok(()),
+        }
+    }
+
+    /// Loads the catalog as it is now, and answers that time.
+    async fn catch_up(&self) -> SqlResult<Timestamp> {
+        let engine = &self.shared.engine;
+        let now = engine.client().now().await.map_err(|error| self.kv(error))?;
+        engine.catalog().adopt(now, None).await.map_err(|error| self.catalog_error(error))?;
+        Ok(now)
+    }
+
+    /// Waits for transactions that have used the table in a way that a fence does not allow.
+    pub(super) async fn drain(&self, table: Oid, lock: TableLock) -> SqlResult<()> {
         // A client that sees this wait may rely on its place in the queue. So the fence has to keep
         // out later statements of this node first.
-        let loaded = engine.catalog().adopt(now, None).await;
-        loaded.map_err(|error| errors::from_catalog(error, &engine.catalog().current()))?;
+        let (engine, now) = (&self.shared.engine, self.catch_up().await?);
         let _shown = self.show_wait(table, lock);
 
         let drain = async {
@@ -145,6 +171,15 @@ impl Ddl<'_> {
         }
     }
 
+    /// The epoch of the lease on which the transaction's fences rest. Fails if that is over.
+    pub(super) fn fence_epoch(&self) -> SqlResult<LeaseEpoch> {
+        let current = self.shared.engine.catalog().lease_epoch();
+        match self.tx.fences.epoch().is_none_or(|epoch| epoch == current) {
+            true => Ok(current),
+            false => Err(self.kv(KvError::LeaseRevoked)),
+        }
+    }
+
     /// `pg_locks` and `pg_blocking_pids` show the wait until the answer is dropped.
     fn show_wait(&self, table: Oid, lock: TableLock) -> Wait {
         self.shared.transaction.wait_for(AwaitedLock::Table(table, lock))
@@ -159,21 +194,15 @@ impl Ddl<'_> {
         }
 
         self.tx.fences.claim(table, lock);
-        if self.try_fence(table, lock, false).await?.is_some() {
+        if self.try_fence(table, lock).await?.is_some() {
             return Err(SqlError::internal("another session has locked a new table"));
         }
         self.tx.fences.set_taken(table, lock);
         Ok(())
     }
 
-    /// Takes a fence that no other session keeps out; answers the one that does. `is_ahead`: the others
-    /// only wait for the table.
-    async fn try_fence(
-        &self,
-        table: Oid,
-        lock: TableLock,
-        is_ahead: bool,
-    ) -> SqlResult<Option<FenceOwner>> {
+    /// Takes a fence that no other session keeps out; answers the one that does.
+    async fn try_fence(&self, table: Oid, lock: TableLock) -> SqlResult<Option<FenceOwner>> {
         let engine = &self.shared.engine;
         let catalog = engine.catalog().current();
         let to_sql = |error| errors::from_kv(error, &catalog);
@@ -181,7 +210,16 @@ impl Ddl<'_> {
         // Other sessions have to see the fence long before this transaction commits.
         let mut txn = engine.client().begin(Isolation::ReadCommitted, false);
         let fence = Fence { owner: self.shared.fence_owner(), lock };
-        let taken = fence::take(&mut txn, table, fence, is_ahead).await;
+
+        // Others wait for the locks of this transaction only within the epoch of these.
+        let epoch = self.fence_epoch()?;
+        let pinned = self.tx.pins.on(table).filter(|pin| pin.epoch() == epoch).map(Pin::lock);
+        let held: Vec<TableLock> = pinned.chain(self.tx.fences.locks_on(table)).collect();
+        if !held.is_empty() {
+            txn.require_lease(epoch);
+        }
+
+        let taken = fence::take(&mut txn, table, fence, &held).await;
         if let Some(other) = taken.map_err(|e| errors::from_catalog(e, &catalog))? {
             txn.rollback().await;
             return Ok(Some(other));
@@ -211,14 +249,9 @@ pub(crate) async fn wait(
 
     // A transaction with a fence on the table has already waited for the others.
     while !transaction.fences.has(table) {
-        let (catalog, held) = (shared.engine.catalog().current(), transaction.pins.locks_on(table));
+        let (catalog, held) = (shared.engine.catalog().current(), transaction.locks_on(table));
         let Some(owner) = catalog.in_the_way_of(table, wanted, &held) else { break };
-        let looked = waiting.look(transaction, table, owner).await;
-        let may_pass = waiting.is_in_cycle(&looked) && TableLock::WEAK.contains(&lock);
-        let is_ahead = may_pass && pass(shared, transaction, table, lock);
-        if !(is_ahead || may_pass && waiting.tries_again().await) {
-            looked?;
-        }
+        waiting.look_or_pass(transaction, table, lock, owner).await?;
     }
     Ok(())
 }
@@ -228,12 +261,15 @@ pub(crate) async fn wait(
 fn pass(shared: &SessionState, transaction: &mut Transaction, table: Oid, lock: TableLock) -> bool {
     let catalog = shared.engine.catalog();
     let (current, own) = (catalog.current(), shared.fence_owner());
-    let fences = current.fences().get(&table).into_iter().flatten();
-    let in_the_way = fences.filter(|fence| fence.owner != own && fence.lock.conflicts(lock));
-    let passed: Vec<TableLock> = in_the_way.map(|fence| fence.lock).collect();
 
     // The others wait for locks that statements take. This one keeps out whatever any of those does.
+    let wanted = lock;
     let lock = if TableLock::WEAK.contains(&lock) { lock } else { TableLock::RowExclusive };
+    let others =
+        current.fences().get(&table).into_iter().flatten().filter(|fence| fence.owner != own);
+    let in_the_way = |other: &TableLock| other.conflicts(wanted) || other.conflicts(lock);
+    let passed: Vec<TableLock> = others.map(|fence| fence.lock).filter(in_the_way).collect();
+
     let pin = catalog.pin_ahead(table, lock, &passed);
     let is_ahead = pin.is_some();
     pin.into_iter().for_each(|pin| transaction.pins.push(pin));
@@ -266,6 +302,23 @@ impl<'a> FenceWaiter<'a> {
         let until = lock_timeout(shared).map(|limit| shared.engine.clock().now() + limit);
         let next_check = shared.engine.clock().now() + LOOK_AFTER;
         FenceWaiter { shared, next_check, cycles: 0, waits_for: None, until, tries: 0 }
+    }
+
+    /// [`FenceWaiter::look`], or [`pass`] where the wait is part of a cycle.
+    async fn look_or_pass(
+        &mut self,
+        transaction: &mut Transaction,
+        table: Oid,
+        lock: TableLock,
+        owner: FenceOwner,
+    ) -> SqlResult<()> {
+        let looked = self.look(transaction, table, owner).await;
+        if self.is_in_cycle(&looked)
+            && (pass(self.shared, transaction, table, lock) || self.tries_again().await)
+        {
+            return Ok(());
+        }
+        looked
     }
 
     /// True if the session waits for itself by way of others, as far as the last look tells.

@@ -148,7 +148,7 @@ pub(crate) async fn pin_table(
 
     // The owner of the fence may change the table, so the statement needs a new plan.
     let wanted = Fence { owner: shared.fence_owner(), lock };
-    let held = transaction.pins.locks_on(table);
+    let held = transaction.locks_on(table);
     if snapshot.in_the_way_of(table, wanted, &held).is_some() {
         Box::pin(fence::wait(shared, transaction, table, lock)).await?;
         return Err(catalog_changed());
@@ -157,6 +157,9 @@ pub(crate) async fn pin_table(
     // There is no pin if the catalog has changed since the statement was planned.
     let pin = catalog.pin(table, snapshot.base_id());
     transaction.pins.push(pin.ok_or_else(catalog_changed)?);
+    if snapshot.in_the_way(table, wanted).is_some() {
+        transaction.pins.rest_on_earlier(table);
+    }
     Ok(())
 }
 
@@ -176,7 +179,7 @@ pub(crate) async fn pin_to_read(
     }
 
     let wanted = Fence { owner: shared.fence_owner(), lock };
-    let held = transaction.pins.locks_on(table);
+    let held = transaction.locks_on(table);
     match shared.engine.catalog().pin_to_read(table, wanted, &held) {
         Ok(pin) => {
             transaction.pins.push(pin);

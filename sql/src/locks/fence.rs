@@ -49,12 +49,17 @@ impl Fences {
 
     /// True when no other session writes to the table, or has a lock of this kind on it.
     pub(crate) fn has(&self, table: Oid) -> bool {
-        let of_table = (table, TableLock::AccessShare)..=(table, TableLock::Definition);
-        self.held.range(of_table).any(|((_, lock), is_taken)| *is_taken && lock.is_alone())
+        self.locks_on(table).any(TableLock::is_alone)
     }
 
     pub(crate) fn has_taken(&self, table: Oid, lock: TableLock) -> bool {
         self.held.get(&(table, lock)) == Some(&true)
+    }
+
+    /// The locks that are granted on a table.
+    pub(crate) fn locks_on(&self, table: Oid) -> impl Iterator<Item = TableLock> {
+        let of_table = (table, TableLock::AccessShare)..=(table, TableLock::Definition);
+        self.held.range(of_table).filter(|(_, is_taken)| **is_taken).map(|((_, lock), _)| *lock)
     }
 
     /// The tables that have one, or may have.

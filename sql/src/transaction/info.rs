@@ -101,6 +101,11 @@ impl Pins {
         self.pins.push(pin);
     }
 
+    /// The transaction writes to a table before a fence that waits for its earlier pins. A revocation ends that wait.
+    pub(crate) fn rest_on_earlier(&mut self, table: Oid) {
+        self.write_epoch = self.on(table).map(Pin::epoch).chain(self.write_epoch).min();
+    }
+
     /// The epoch of the lease on which the transaction's writes rest. Reads need none: their snapshot fits
     /// the definition that they know.
     pub(crate) fn write_epoch(&self) -> Option<LeaseEpoch> {
@@ -111,9 +116,9 @@ impl Pins {
         self.pins.iter()
     }
 
-    /// How the transaction uses a table.
-    pub(crate) fn locks_on(&self, table: Oid) -> Vec<TableLock> {
-        self.pins.iter().filter(|pin| pin.table() == table).map(Pin::lock).collect()
+    /// The pins on a table.
+    pub(crate) fn on(&self, table: Oid) -> impl Iterator<Item = &Pin> {
+        self.pins.iter().filter(move |pin| pin.table() == table)
     }
 
     /// The tables that the transaction uses.

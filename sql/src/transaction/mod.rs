@@ -17,7 +17,7 @@ use crate::routine::language::{Cache, CodeStack, Transition};
 use crate::state::guc::{Guc, GucMark};
 use crate::state::notify::Pending;
 use crate::state::session_state::{Modes, SessionState};
-use catalog::{CatalogChanges, CatalogSnapshot, Oid, TableLock};
+use catalog::{CatalogChanges, CatalogSnapshot, Oid, Pin, TableLock};
 use executor::Deferred;
 use failed::Failed;
 use id::TransactionIdSlot;
@@ -42,6 +42,8 @@ pub(crate) struct Transaction {
     pub changes: CatalogChanges,
     /// Another number, never used before in this process, with every change of `changes`.
     pub changes_version: u64,
+    /// Tables that its statement has changed in transactions of their own.
+    pub changed_apart: BTreeSet<Oid>,
     /// The types among `changes`, as the session sees them.
     pub uncommitted_types: UncommittedTypes,
     pub savepoints: Vec<Savepoint>,
@@ -141,6 +143,7 @@ impl Transaction {
             is_read_only,
             changes: CatalogChanges::default(),
             changes_version: 0,
+            changed_apart: BTreeSet::new(),
             uncommitted_types: UncommittedTypes::new(shared.clone()),
             savepoints: Vec::new(),
             pins: Pins::new(shared.transaction.clone()),
@@ -188,6 +191,11 @@ impl Transaction {
     /// True when it uses the table already in this way, or in one that keeps more others out.
     pub(crate) fn has_pinned(&self, table: Oid, lock: TableLock) -> bool {
         self.pins.iter().any(|pin| pin.table() == table && pin.lock() >= lock)
+    }
+
+    /// The locks that it holds on a table, as pins or fences.
+    pub(crate) fn locks_on(&self, table: Oid) -> Vec<TableLock> {
+        self.pins.on(table).map(Pin::lock).chain(self.fences.locks_on(table)).collect()
     }
 
     /// Position of the innermost savepoint with this name.

@@ -29,7 +29,15 @@ const LOCKS: [Lock; 4] = [
         exclusive: &["SELECT pg_advisory_lock(1)"],
         shared: "SELECT pg_advisory_lock_shared(1)",
     },
-    Lock { exclusive: &["LOCK guard IN EXCLUSIVE MODE"], shared: "LOCK guard IN SHARE MODE" },
+    Lock {
+        // A holder of a weaker lock goes before those that wait for it.
+        exclusive: &[
+            "LOCK guard IN EXCLUSIVE MODE",
+            "LOCK guard",
+            "SELECT FROM guard; SELECT pg_sleep(0.1); LOCK guard IN EXCLUSIVE MODE",
+        ],
+        shared: "LOCK guard IN SHARE MODE",
+    },
     Lock {
         exclusive: &[
             "SELECT FROM mutex WHERE id = 1 FOR UPDATE",
