@@ -24,7 +24,10 @@ impl Binder<'_> {
         }
 
         // An indexed expression has a hidden column, which holds its value.
-        for computed in table.computed_columns() {
+        // Rows have it for certain only where an index on it may be read.
+        let is_read =
+            |id| table.indexes.iter().any(|index| index.is_readable() && index.has_column(id));
+        for computed in table.computed_columns().filter(|computed| is_read(computed.id)) {
             let Some(position) = table.position(computed.id) else { continue };
             let found = columns.iter().find(|(_, at)| *at == position);
             let (Some((column, _)), Some(text)) = (found, &computed.generated) else { continue };

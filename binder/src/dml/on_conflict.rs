@@ -213,7 +213,7 @@ impl Binder<'_> {
         };
 
         // PostgreSQL takes any unique index of these columns, in whatever order.
-        let unique = table.indexes.iter().filter(|index| index.is_unique);
+        let unique = table.indexes.iter().filter(|index| index.is_unique && index.is_valid());
         let candidates: Vec<&Index> = unique.filter(|index| indexed(index) == wanted).collect();
         let found = self.inferred(&candidates, predicate, written, alias)?;
 
@@ -291,7 +291,7 @@ impl Binder<'_> {
         let mut found = Vec::new();
 
         // An expression with an index has a hidden column, which holds its values.
-        for computed in table.computed_columns() {
+        for computed in table.filled_columns() {
             let Some(text) = &computed.generated else { continue };
             if same_expr(&self.table_expression(text, scope)?, &bound) {
                 found.push(computed.id);

@@ -5,6 +5,7 @@ use crate::scope::{Item, Scope};
 use crate::trigger::trigger_below;
 use plan::expr::ColId;
 use plan::logical::{Target, Triggers};
+use schema::IndexState;
 use schema::descriptor::{Table, Trigger};
 use std::sync::Arc;
 use types::SqlResult;
@@ -34,7 +35,8 @@ impl Binder<'_> {
 
         // Besides GENERATED ALWAYS AS columns these are the hidden ones of indexed expressions.
         for (position, column) in table.columns.iter().enumerate() {
-            if let Some(sql) = column.generated.as_ref().filter(|_| !column.is_dropped) {
+            let is_kept = !column.is_dropped && !table.is_given_up(column);
+            if let Some(sql) = column.generated.as_ref().filter(|_| is_kept) {
                 let expr = self.table_expression(sql, &scope)?;
                 target.generated.push((position, self.assign(expr, column.ty, &column.name)?));
             }
@@ -46,7 +48,7 @@ impl Binder<'_> {
         }
 
         // A partial index has entries only for rows that its WHERE accepts.
-        for index in &table.indexes {
+        for index in table.indexes.iter().filter(|index| index.state != IndexState::Failed) {
             if let Some(sql) = &index.predicate {
                 target.predicates.push((index.id, self.table_condition(sql, "WHERE", &scope)?));
             }

@@ -9,7 +9,7 @@ use super::Catalog;
 use crate::{CatalogError, store};
 use base::{KvError, Timestamp};
 use schema::CatalogSnapshot;
-use schema::descriptor::{Descriptor, Table};
+use schema::descriptor::{Descriptor, Index, Table};
 use txn::Isolation;
 
 impl Catalog {
@@ -54,6 +54,7 @@ impl Catalog {
 }
 
 fn keeps_storage(old: &Table, new: &Table) -> bool {
-    let has_index = |id| new.indexes.iter().any(|index| index.id == id);
-    new.storage_id == old.storage_id && old.indexes.iter().all(|index| has_index(index.id))
+    let is_kept = |id| new.index(id).is_some_and(Index::takes_entries);
+    let mut read = old.indexes.iter().filter(|index| index.is_readable());
+    new.storage_id == old.storage_id && read.all(|index| is_kept(index.id))
 }

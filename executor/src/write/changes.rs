@@ -62,7 +62,8 @@ impl Changes {
             Some(_) => NewEntry::Numbered(key.clone(), value),
             None => NewEntry::Insert(key.clone(), value),
         });
-        each_entry(target, row, env, |entry| self.add_entry(entry))?;
+        let indexes = target.table.secondary_indexes().filter(|index| index.takes_entries());
+        each_entry(target, indexes, row, env, |entry| self.add_entry(entry))?;
         Ok(key)
     }
 
@@ -76,7 +77,8 @@ impl Changes {
     ) -> SqlResult<()> {
         self.bytes += ENTRY_BYTES + key.len();
         self.gone.push(RemovedEntry::Row(key));
-        each_entry(target, row, env, |entry| self.remove_entry(entry))
+        let indexes = target.table.secondary_indexes();
+        each_entry(target, indexes, row, env, |entry| self.remove_entry(entry))
     }
 
     /// A row that changes.
@@ -119,7 +121,7 @@ impl Changes {
     ) -> SqlResult<()> {
         // A change may bring the row into a partial index, or take it out.
         let was_there = belongs(target, index, old, env)?;
-        let is_there = belongs(target, index, new, env)?;
+        let is_there = index.takes_entries() && belongs(target, index, new, env)?;
         if index.has_search_keys {
             let (old, new) = (was_there.then_some(old), is_there.then_some(new));
             return self.update_search_keys(target, index, old, new);
@@ -269,14 +271,15 @@ fn keeps_columns(table: &Table, columns: &[IndexColumn], old: &[Datum], new: &[D
     places.all(|at| at.is_some_and(|at| is_untouched(&old[at], &new[at])))
 }
 
-/// Gives the entries of a row in all secondary indexes.
-fn each_entry(
+/// Gives the entries of a row in some secondary indexes.
+fn each_entry<'a>(
     target: &WriteTarget,
+    indexes: impl Iterator<Item = &'a Index>,
     row: &[Datum],
     env: &Env<'_>,
     mut take: impl FnMut(IndexEntry),
 ) -> SqlResult<()> {
-    for index in target.table.secondary_indexes() {
+    for index in indexes {
         if belongs(target, index, row, env)? {
             layout::index_entries(&target.table, index, row, &mut take)?;
         }

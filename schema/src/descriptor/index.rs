@@ -1,6 +1,6 @@
 //! Indexes, the primary key among them.
 
-use super::{ColumnId, Oid, Timing};
+use super::{Column, ColumnId, Oid, Table, Timing};
 use crate::record::{UnknownFields, plain_record, record};
 use crate::wire::wire_enum;
 use base::codec::Direction;
@@ -153,11 +153,16 @@ pub enum IndexState {
     /// In use.
     #[default]
     Public,
-    /// Every write maintains it and checks it; no read uses it yet (being built) or any more
-    /// (about to go).
+    /// In use, but not for the reads of a transaction whose snapshot is older.
     WriteOnly,
+    /// Invalid. Writes remove the entries of their rows, and add none.
+    DeleteOnly,
+    /// Invalid. Every write maintains it and checks it, but older rows may lack entries.
+    Incomplete,
+    /// Invalid, and without entries: its build has failed.
+    Failed,
 }
-wire_enum!(IndexState { Public = 1, WriteOnly = 2 });
+wire_enum!(IndexState { Public = 1, WriteOnly = 2, DeleteOnly = 3, Incomplete = 4, Failed = 5 });
 
 impl Index {
     /// May reads use it?
@@ -165,9 +170,20 @@ impl Index {
         self.state == IndexState::Public
     }
 
+    /// False while it is built or dropped concurrently, and after that has failed: nothing may rely on it.
+    pub fn is_valid(&self) -> bool {
+        matches!(self.state, IndexState::Public | IndexState::WriteOnly)
+    }
+
+    /// True when writes add entries to it.
+    pub fn takes_entries(&self) -> bool {
+        self.is_valid() || self.state == IndexState::Incomplete
+    }
+
     /// True when the index has entries.
     pub fn is_stored(&self) -> bool {
-        self.method.is_stored() || self.is_exclusion() || self.has_search_keys
+        (self.method.is_stored() || self.is_exclusion() || self.has_search_keys)
+            && self.state != IndexState::Failed
     }
 
     /// The operator class of a key column by its place; 0 for the type's default.
@@ -182,7 +198,7 @@ impl Index {
 
     /// True when ON CONFLICT DO NOTHING looks here for rows in the way.
     pub fn arbitrates(&self) -> bool {
-        self.is_unique || self.is_exclusion()
+        (self.is_unique || self.is_exclusion()) && self.takes_entries()
     }
 
     /// True for the index of an EXCLUDE constraint.
@@ -202,5 +218,33 @@ impl Index {
     /// True when the column is part of the key.
     pub fn has_column(&self, column: ColumnId) -> bool {
         self.columns.iter().any(|c| c.column == column)
+    }
+}
+
+// The hidden columns of invalid indexes.
+
+impl Table {
+    /// True for the column of an expression that only invalid indexes hold: rows may lack its values.
+    pub fn is_unfilled(&self, column: &Column) -> bool {
+        self.is_held_only_by(column, |index| !index.is_valid())
+    }
+
+    /// True for the column of an expression that writes do not compute: it may be why its index has failed.
+    pub fn is_given_up(&self, column: &Column) -> bool {
+        self.is_held_only_by(column, |index| index.state == IndexState::Failed)
+    }
+
+    /// The columns of expressions whose values all rows have.
+    pub fn filled_columns(&self) -> impl Iterator<Item = &Column> {
+        self.computed_columns().filter(|column| !self.is_unfilled(column))
+    }
+
+    fn is_held_only_by(&self, column: &Column, is_such: impl Fn(&Index) -> bool) -> bool {
+        let mut holders =
+            self.indexes.iter().filter(|index| index.has_column(column.id)).peekable();
+        column.is_hidden
+            && column.generated.is_some()
+            && holders.peek().is_some()
+            && holders.all(is_such)
     }
 }

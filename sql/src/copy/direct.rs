@@ -145,7 +145,7 @@ impl DirectLoad {
             }
         };
         take(PRIMARY_INDEX, row);
-        for index in self.table.secondary_indexes() {
+        for index in self.table.secondary_indexes().filter(|index| index.takes_entries()) {
             self.writer.entries(index, &self.row, |entry| {
                 // A short text can have many entries in a GIN index, so these count too.
                 self.bytes += entry.key.len() * usize::from(index.has_search_keys);

@@ -32,6 +32,14 @@ impl Ddl<'_> {
         self.remove_targets(&targets, &graph).await
     }
 
+    /// Fails as DROP without CASCADE would, and drops nothing.
+    pub(super) fn check_unneeded(&mut self, address: Address) -> SqlResult<()> {
+        let (named, graph) = ([address], Graph::new(&self.view().catalog));
+        let targets =
+            graph.dropped_with(&named).map_err(|whole| self.is_part(&named, &whole, &graph))?;
+        self.report(&named, &targets, &graph, false)
+    }
+
     /// Drops what reads a field of a composite type, before the field goes. `field` describes that.
     pub(super) async fn drop_readers(
         &mut self,

@@ -26,10 +26,19 @@ impl Ddl<'_> {
             | ObjectType::MaterializedView
             | ObjectType::Index
             | ObjectType::Sequence => {
-                if is_concurrent_drop(statement) {
+                let is_concurrent = is_concurrent_drop(statement);
+                if is_concurrent {
                     self.check_concurrent_drop(names, *cascade)?;
                 }
-                self.drop_relations(*object_type, names, *if_exists, *cascade).await?;
+                let found = self.find_all_to_drop(*object_type, names, *if_exists)?;
+                match &found[..] {
+                    [Relation::Index(table, index)]
+                        if is_concurrent && self.can_work_concurrently(table) =>
+                    {
+                        Box::pin(self.drop_concurrently(table.oid, *index)).await?;
+                    }
+                    _ => self.drop_relations(&found, *cascade).await?,
+                }
             }
             ObjectType::Type => self.drop_types(names, *if_exists, *cascade, false).await?,
             _ => {
@@ -68,13 +77,12 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    async fn drop_relations(
+    fn find_all_to_drop(
         &mut self,
         kind: ObjectType,
         names: &[ObjectName],
         if_exists: bool,
-        cascade: bool,
-    ) -> SqlResult<()> {
+    ) -> SqlResult<Vec<Relation>> {
         let mut found = Vec::new();
         for name in names {
             if let Some(relation) = self.find_to_drop(kind, name, if_exists)? {
@@ -87,9 +95,12 @@ impl Ddl<'_> {
                 found.push(relation);
             }
         }
+        Ok(found)
+    }
 
+    async fn drop_relations(&mut self, found: &[Relation], cascade: bool) -> SqlResult<()> {
         // Rows that others write from now on belong into a table that may take the place of a dropped one.
-        for relation in &found {
+        for relation in found {
             if let Relation::Table(table) = relation {
                 self.keep_writers_out_below(table).await?;
             }

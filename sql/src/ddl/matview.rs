@@ -143,7 +143,7 @@ impl Ddl<'_> {
 
         // PostgreSQL needs such an index to compare the old rows with the new ones.
         let is_hidden = |key: &IndexColumn| table.column(key.column).is_none_or(|c| c.is_hidden);
-        for index in table.indexes.iter().filter(|index| index.is_unique) {
+        for index in table.indexes.iter().filter(|index| index.is_unique && index.is_valid()) {
             let has_expressions = index.columns.iter().any(is_hidden);
             if !has_expressions && self.has_all_rows(table, index).await? {
                 return Ok(());

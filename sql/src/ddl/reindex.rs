@@ -1,11 +1,11 @@
-//! REINDEX. Indexes here are always whole, so that there is nothing to make anew: the names are looked up and the
-//! rights checked, as PostgreSQL does it.
+//! REINDEX. A valid index is always whole, so only invalid ones are built anew. Names are looked up and rights
+//! checked, as PostgreSQL does it.
 
 use super::messages::not_of_kind;
 use super::schema::existing_schema;
 use super::{Ddl, fence};
 use crate::common::names::simple;
-use catalog::{Oid, Relation, Table, TableKind, TableLock};
+use catalog::{Index, Oid, Relation, Table, TableKind, TableLock};
 use grammar::utility::{Reindex, ReindexOf};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -20,6 +20,32 @@ impl Ddl<'_> {
         };
         for table in self.reindexed(reindex)? {
             fence::wait(self.shared, self.tx, table, lock).await?;
+            self.rebuild_invalid(reindex, table).await?;
+        }
+        Ok(())
+    }
+
+    /// Builds those of a table's invalid indexes anew that are meant.
+    async fn rebuild_invalid(&mut self, reindex: &Reindex, table: Oid) -> SqlResult<()> {
+        let Some(table) = self.view().catalog.table(table).cloned() else { return Ok(()) };
+        let named = match reindex.of {
+            ReindexOf::Index => Some(self.find(&reindex.name)?.oid()),
+            _ => None,
+        };
+
+        let is_meant =
+            |index: &&Index| !index.is_valid() && named.is_none_or(|oid| oid == index.oid);
+        for index in table.indexes.iter().filter(is_meant) {
+            if reindex.is_concurrent && named.is_none() {
+                let name = format!("{}.{}", self.schema_name(&table), index.name);
+                let message =
+                    format!("cannot reindex invalid index \"{name}\" concurrently, skipping");
+                self.warn(sqlstate::FEATURE_NOT_SUPPORTED, message);
+            } else if reindex.is_concurrent && self.can_work_concurrently(&table) {
+                Box::pin(self.reindex_concurrently(table.oid, index.oid)).await?;
+            } else {
+                Box::pin(self.rebuild_index(table.oid, index.oid)).await?;
+            }
         }
         Ok(())
     }
@@ -37,7 +63,18 @@ impl Ddl<'_> {
                 let tables = view.catalog.tables().filter(|table| table.schema == schema);
                 tables.map(|table| table.oid).collect()
             }
-            ReindexOf::Database | ReindexOf::System => Vec::new(),
+            ReindexOf::Database => {
+                let (view, database) = (self.view(), self.shared.database);
+                let is_here = |table: &Table| {
+                    view.catalog.schema(table.schema).is_some_and(|s| s.database == database)
+                };
+                let tables = view.catalog.tables().filter(|table| is_here(table));
+                tables
+                    .filter(|table| !table.indexes.iter().all(Index::is_valid))
+                    .map(|table| table.oid)
+                    .collect()
+            }
+            ReindexOf::System => Vec::new(),
         })
     }
 
@@ -115,7 +152,7 @@ impl Ddl<'_> {
     /// Tells what PostgreSQL would leave as it is.
     fn warn_of_skipped(&mut self, table: &Table, is_concurrent: bool) {
         // PostgreSQL cannot build such an index beside the old one.
-        let is_left = |index: &&catalog::Index| is_concurrent && index.is_exclusion();
+        let is_left = |index: &&Index| is_concurrent && index.is_exclusion();
         let schema = self.schema_name(table);
         for index in table.indexes.iter().filter(is_left) {
             let message = format!(

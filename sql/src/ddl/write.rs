@@ -3,7 +3,7 @@
 use super::Ddl;
 use catalog::{Descriptor, Oid, Table, store};
 use std::sync::Arc;
-use types::{SqlError, SqlResult};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// Writes a new object of the session's role.
@@ -87,6 +87,15 @@ impl Ddl<'_> {
         old: &Arc<Table>,
         mut new: Table,
     ) -> SqlResult<Arc<Table>> {
+        // A constraint that takes over an index relies on what that has checked.
+        if let Some(index) =
+            new.indexes.iter().find(|index| index.is_constraint && !index.is_valid())
+        {
+            let name = &old.index_by_oid(index.oid).unwrap_or(index).name;
+            let message = format!("index \"{name}\" is not valid");
+            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+
         // The hidden column of an expression goes with the last index that needs it.
         new.drop_unused_computed();
         match self.put(&Descriptor::Table(old.clone()), new.into()).await? {

@@ -444,6 +444,7 @@ impl Edges<'_> {
 /// True when an index makes exactly the columns unique that a foreign key points to, in all rows.
 fn serves(index: &Index, key: &ForeignKey) -> bool {
     index.is_unique
+        && index.is_valid()
         && index.predicate.is_none()
         && index.columns.len() == key.referenced_columns.len()
         && key.referenced_columns.iter().all(|column| index.has_column(*column))

@@ -57,7 +57,8 @@ impl Watch {
 
         // What the command has done is the difference between the catalogs before and after it.
         let after = make_view(shared, Some(tx));
-        let changed = tx.changes.changed_since(&before.catalog, &after.catalog);
+        let mut changed = tx.changes.changed_since(&before.catalog, &after.catalog);
+        changed.extend(std::mem::take(&mut tx.changed_apart));
         let named = tx.named_drops.take().unwrap_or_default();
         let dropped = dropped(&before, &after, &changed, &named);
         let happened = |event| EventTriggerState {

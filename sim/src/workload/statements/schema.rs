@@ -1,5 +1,5 @@
-//! DDL beside writers. An index is built and dropped, and the table is rewritten. Every snapshot finds the same rows
-//! through the index as without it, and no acknowledged row is lost.
+//! DDL beside writers. Indexes are built and dropped, also concurrently, and the table is rewritten. Every snapshot finds the
+//! same rows through an index as without it, a valid unique index has no duplicates, and no acknowledged row is lost.
 
 use super::connection::Connection;
 use super::{check_ledger, insert_for_good};
@@ -7,8 +7,11 @@ use rand::Rng;
 use types::SqlResult;
 
 pub(super) const TABLES: &str = "
-    CREATE TABLE IF NOT EXISTS item (id bigint PRIMARY KEY, v int NOT NULL, w int NOT NULL);
-    INSERT INTO item SELECT id, 0, 0 FROM generate_series(1, 4) id ON CONFLICT DO NOTHING";
+    CREATE TABLE IF NOT EXISTS item (id bigint PRIMARY KEY, v int NOT NULL, w int NOT NULL, u int);
+    INSERT INTO item SELECT id, 0, 0, id FROM generate_series(1, 4) id ON CONFLICT DO NOTHING";
+
+/// The values of `u`, which is unique at times. They are few, so that rows meet.
+const KEYS: [i32; 7] = [1, 2, 3, 4, 5, 6, 7];
 
 const ALL: &str = "SELECT id FROM item";
 
@@ -16,27 +19,32 @@ const ALL: &str = "SELECT id FROM item";
 pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, SqlResult<()>) {
     let world = connection.world();
     let (row, v) = (world.pick(&[1, 2, 3, 4]), world.pick(&[0, 1]));
-    match world.random(|rng| rng.random_range(0..100)) {
-        0..40 => {
+    let u = world.pick(&KEYS);
+    let change = match world.random(|rng| rng.random_range(0..100)) {
+        0..28 => {
             let statements =
                 in_block_or_alone(connection, format!("INSERT INTO item VALUES ({id}, {v}, 0)"));
-            ("item", insert_for_good(connection, id, &statements).await)
+            return ("item", insert_for_good(connection, id, &statements).await);
         }
-        40..55 => {
-            let statements =
-                in_block_or_alone(connection, format!("UPDATE item SET v = {v} WHERE id = {row}"));
-            ("item", connection.run_all(&statements).await)
-        }
-        55..75 => ("ddl", change_table(connection).await),
-        75..92 => ("index", check_index(connection).await),
-        _ => ("items", check_ledger(connection, ALL).await),
-    }
+        28..40 => format!("UPDATE item SET v = {v} WHERE id = {row}"),
+        40..44 => format!("UPDATE item SET u = {u} WHERE id = {row}"),
+        44..50 => format!("UPDATE item SET u = nullif(id, {u}), v = 1 - v WHERE id <= 4"),
+        50..70 => return ("ddl", change_table(connection).await),
+        70..79 => return ("concurrent ddl", change_concurrently(connection).await),
+        79..95 => return ("index", check_index(connection).await),
+        _ => return ("items", check_ledger(connection, ALL).await),
+    };
+    let statements = in_block_or_alone(connection, change);
+    ("item", connection.run_all(&statements).await)
 }
 
 fn in_block_or_alone(connection: &Connection, statement: String) -> Vec<String> {
-    match connection.world().chance(0.5) {
-        true => vec![connection.begin_at_any_level(), statement, "COMMIT".into()],
-        false => vec![statement],
+    let (begin, commit) = (connection.begin_at_any_level(), "COMMIT".to_owned());
+    match connection.world().pick(&[0, 0, 1, 2]) {
+        0 => vec![statement],
+        1 => vec![begin, statement, commit],
+        // It stays open for as long as a build takes.
+        _ => vec![begin, statement, "SELECT pg_sleep(0.3)".into(), commit],
     }
 }
 
@@ -59,15 +67,48 @@ async fn change_table(connection: &mut Connection) -> SqlResult<()> {
     connection.run("COMMIT").await
 }
 
-/// Reads the rows of each value through the index, if there is one, and from the table.
+/// Whatever ends one of these early leaves an invalid index, which a later one finds.
+async fn change_concurrently(connection: &mut Connection) -> SqlResult<()> {
+    let world = connection.world();
+    let (name, kind, columns) = world.pick(&[
+        ("item_v", "INDEX", "(v)"),
+        ("item_u", "UNIQUE INDEX", "(u) INCLUDE (v)"),
+        ("item_e", "INDEX", "((v * 2))"),
+    ]);
+
+    check_index(connection).await?;
+    if world.chance(0.6) {
+        connection.run(&format!("DROP INDEX CONCURRENTLY IF EXISTS {name}")).await?;
+        check_index(connection).await?;
+    }
+    connection
+        .run(&format!("CREATE {kind} CONCURRENTLY IF NOT EXISTS {name} ON item {columns}"))
+        .await?;
+    let how = world.pick(&["", "CONCURRENTLY", "CONCURRENTLY"]);
+    connection.run(&format!("REINDEX INDEX {how} {name}")).await?;
+    check_index(connection).await
+}
+
+/// Reads the rows of each value through the indexes, as far as there are any, and from the table.
 async fn check_index(connection: &mut Connection) -> SqlResult<()> {
-    let sum = |condition: &str| format!("(SELECT sum(id)::bigint FROM item WHERE {condition})");
-    let sums = ["v = 0", "v = 1", "v + 0 = 0", "v + 0 = 1", "id <= 4"].map(sum);
-    let found = connection.row(&format!("SELECT {}", sums.join(", "))).await?;
+    let sum =
+        |condition: &str| format!("(SELECT sum(id * 3 + v)::bigint FROM item WHERE {condition})");
+    let mut pairs = vec![
+        ("v = 0".to_owned(), "v + 0 = 0".to_owned()),
+        ("v = 1".to_owned(), "v + 0 = 1".to_owned()),
+        ("v * 2 = 0".to_owned(), "v + 0 = 0".to_owned()),
+        ("v * 2 = 2".to_owned(), "v + 0 = 1".to_owned()),
+    ];
+
+    // A row that a unique index has let in beside another one is not found by its key.
+    pairs.extend(KEYS.map(|u| (format!("u = {u}"), format!("u + 0 = {u}"))));
+    let sums: Vec<String> = pairs.iter().flat_map(|(a, b)| [sum(a), sum(b)]).collect();
+    let first = "(SELECT sum(id)::bigint FROM item WHERE id <= 4)";
+    let found = connection.row(&format!("SELECT {first}, {}", sums.join(", "))).await?;
 
     // The first four rows are always there.
-    let is_right = found[..2] == found[2..4] && found[4] == 10;
-    connection.expect(is_right, || format!("the index and the table differ: {found:?}"));
+    let is_right = found[0] == 10 && found[1..].chunks(2).all(|pair| pair[0] == pair[1]);
+    connection.expect(is_right, || format!("an index and the table differ: {found:?}"));
     Ok(())
 }
 

@@ -317,6 +317,7 @@ fn is_comparable(own: SqlType, other: SqlType) -> bool {
 fn keeps_unique(index: &Index, ids: &[catalog::ColumnId]) -> bool {
     // The order of the columns does not matter.
     index.promises_unique()
+        && index.is_valid()
         && index.predicate.is_none()
         && index.columns.len() == ids.len()
         && ids.iter().all(|id| index.has_column(*id))

@@ -218,7 +218,8 @@ pub(super) struct Counterpart {
 impl Counterpart {
     /// True for an index that holds the same. A unique key can be the counterpart of a primary key.
     pub(super) fn is_like(&self, own: &Index) -> bool {
-        own.columns == self.columns
+        own.is_valid()
+            && own.columns == self.columns
             && own.include == self.include
             && own.predicate == self.predicate
             && own.promises_unique() == self.is_unique

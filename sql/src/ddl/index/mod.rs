@@ -1,5 +1,8 @@
 //! CREATE INDEX, ALTER INDEX.
 
+mod backfill;
+mod concurrent;
+
 use super::collation::collation_of;
 use super::columns::is_system_column;
 use super::constraints::{
@@ -14,10 +17,13 @@ use super::user_opclass::find_in;
 use super::{Ddl, storage_options};
 use crate::common::names::{fold, simple};
 use crate::resolve::stored::expression_text;
+use crate::state::errors::catalog_changed;
 use base::codec::Direction;
 use binder::Stored;
 use catalog::acl::right;
-use catalog::{ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
+use catalog::{
+    Column, ColumnId, Index, IndexColumn, IndexMethod, IndexState, Oid, Table, next_index_number,
+};
 use executor::{Kv, RowExpr};
 use grammar::node;
 use grammar::utility::IndexChange;
@@ -39,31 +45,50 @@ impl Ddl<'_> {
             return Err(SqlError::not_supported(message));
         }
 
-        let given = create.name.as_ref().map(|name| Ident::with_quote('"', simple(name)));
-
-        // Without a name there is nothing to find: a chosen name is always a free one.
-        if let Some(name) = &given
-            && create.if_not_exists
-            && self.exists_already(found.schema, &name.value, true)?
-        {
+        if self.index_exists_already(create, found.schema)? {
             return Ok(());
         }
 
         self.check_settled("CREATE INDEX", &found)?;
+        if create.concurrently && self.can_work_concurrently(&found) {
+            return Box::pin(self.create_concurrently(create, found.oid)).await;
+        }
 
         // Rows that are written during the build would be missing in the index.
         self.fence(found.oid).await?;
         let old = self.lock_table(found.oid).await?;
         let mut table = (*old).clone();
+        let id = self.declare_index(&mut table, create).await?;
+        self.fill_index(&old, table, id).await?;
 
-        let plan = self.index_plan(&mut table, create, method, given.as_ref())?;
-        let id = self.add_index(&mut table, plan).await?;
+        match old.is_partitioned() {
+            // With ON ONLY each partition gets its index later, by ATTACH PARTITION.
+            true if node::is_on_only(create) => self.leave_partitions_out(&old, old.oid).await,
+            true => {
+                let before = self.lend_to(old.owner);
+                let followed = self.follow(old, &[]).await;
+                self.take_back(&before);
+                followed
+            }
+            false => Ok(()),
+        }
+    }
 
-        // Functions in the index's expressions act for the owner of the table, as in PostgreSQL.
-        let before = self.lend_to(old.owner);
-        let filled = self.fill_index(create, old, table, id).await;
-        self.take_back(&before);
-        filled
+    /// True, with a notice, if IF NOT EXISTS leaves nothing to do.
+    fn index_exists_already(&mut self, create: &CreateIndex, schema: Oid) -> SqlResult<bool> {
+        // Without a name there is nothing to find: a chosen name is always a free one.
+        match &create.name {
+            Some(name) if create.if_not_exists => self.exists_already(schema, &simple(name), true),
+            _ => Ok(false),
+        }
+    }
+
+    /// Adds the index to a descriptor; its number in keys.
+    async fn declare_index(&mut self, table: &mut Table, create: &CreateIndex) -> SqlResult<u16> {
+        let given = create.name.as_ref().map(|name| Ident::with_quote('"', simple(name)));
+        let plan =
+            self.index_plan(table, create, method(create.using.as_ref())?, given.as_ref())?;
+        self.add_index(table, plan).await
     }
 
     /// What the statement says of the new index. Expressions get columns in the table.
@@ -116,29 +141,72 @@ impl Ddl<'_> {
         self.stored_text(expr, Some(table), SqlType::BOOL).map(Some)
     }
 
-    async fn fill_index(
+    /// Writes the descriptor of a fenced table, and fills its new index.
+    async fn fill_index(&mut self, old: &Arc<Table>, table: Table, id: u16) -> SqlResult<()> {
+        // Functions in the index's expressions act for the owner of the table, as in PostgreSQL.
+        let before = self.lend_to(old.owner);
+        let filled = async {
+            // The values of an expression get a column, which all rows need before the index is built.
+            if table.columns.len() > old.columns.len() {
+                return self.compute_columns(old, table).await;
+            }
+            let table = self.replace_table(old, table).await?;
+            match table.index(id).is_some_and(Index::is_stored) {
+                true => self.build_index(&table, id).await,
+                false => Ok(()),
+            }
+        };
+        let filled = filled.await;
+        self.take_back(&before);
+        filled
+    }
+}
+
+// Invalid indexes are built anew.
+
+impl Ddl<'_> {
+    /// Builds an index anew if it is invalid, and keeps writers out meanwhile.
+    pub(super) async fn rebuild_index(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        self.fence(table).await?;
+        let old = self.lock_table(table).await?;
+        if old.index_by_oid(index).is_none_or(Index::is_valid) {
+            return Ok(());
+        }
+
+        let mut new = (*old).clone();
+        let id = self.renew_index(&mut new, index, IndexState::Public).await?;
+        self.fill_index(&old, new, id).await
+    }
+
+    /// Gives up all that an invalid index has stored: entries, and values of its expressions. Answers its new number.
+    async fn renew_index(
         &mut self,
-        create: &CreateIndex,
-        old: Arc<Table>,
-        table: Table,
-        id: u16,
-    ) -> SqlResult<()> {
-        // The values of an expression get a column, which all rows need before the index is built.
-        if table.columns.len() > old.columns.len() {
-            self.compute_columns(&old, table).await?;
-        } else {
-            let table = self.replace_table(&old, table).await?;
-            if table.index(id).is_some_and(Index::is_stored) {
-                self.build_index(&table, id).await?;
+        table: &mut Table,
+        oid: Oid,
+        state: IndexState,
+    ) -> SqlResult<u16> {
+        let mut index = table.index_by_oid(oid).cloned().ok_or_else(catalog_changed)?;
+        self.abandon(table, Some(index.id));
+        for key in &mut index.columns {
+            let unfilled = table.column(key.column).filter(|column| table.is_unfilled(column));
+            if let Some(Column { name, ty, generated: Some(text), .. }) = unfilled.cloned() {
+                let filled = table.filled_columns().find(|c| c.generated.as_ref() == Some(&text));
+                key.column =
+                    filled.map(|c| c.id).unwrap_or_else(|| table.add_computed(&name, ty, text));
             }
         }
 
-        match old.is_partitioned() {
-            // With ON ONLY each partition gets its index later, by ATTACH PARTITION.
-            true if node::is_on_only(create) => self.leave_partitions_out(&old, old.oid).await,
-            true => self.follow(old, &[]).await,
-            false => Ok(()),
+        // A number is used once: the old entries stay for a while.
+        let id = next_index_number(self.shared.engine.client(), table).await;
+        let id =
+            id.map_err(|error| self.kv(error))?.filter(|id| *id < u16::MAX).ok_or_else(|| {
+                SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "all index numbers are used up")
+            })?;
+        table.next_index = id + 1;
+        for known in table.indexes.iter_mut().filter(|known| known.oid == oid) {
+            *known = Index { id, state, ..index.clone() };
         }
+        Ok(id)
     }
 }
 
@@ -232,7 +300,7 @@ impl Ddl<'_> {
         let text = self.stored_text(expr, Some(table), ty)?;
 
         // Indexes on the same expression share its column.
-        let known = table.computed_columns().find(|c| c.generated.as_ref() == Some(&text));
+        let known = table.filled_columns().find(|c| c.generated.as_ref() == Some(&text));
         if let Some(known) = known {
             return Ok(known.id);
         }
