@@ -114,6 +114,7 @@ impl Binder<'_> {
             columns,
             row_key: Some(key),
             lock: None,
+            goal: None,
             table: table.clone(),
         };
         let value = oid_constant(table.oid);
@@ -148,27 +149,33 @@ impl Binder<'_> {
         table: &Arc<Table>,
         columns: &[(ColId, usize)],
     ) -> SqlResult<()> {
-        let mut lower = table.clone();
+        for (name, limits) in self.limits_of(table)? {
+            if let Some((column, _)) =
+                columns.iter().find(|(_, at)| table.columns[*at].name == name)
+            {
+                self.meta_mut(*column).limits.get_or_insert(limits);
+            }
+        }
+        Ok(())
+    }
+
+    /// The same by the names of the columns, the nearest bound first.
+    pub(crate) fn limits_of(&self, table: &Arc<Table>) -> SqlResult<Vec<(String, Arc<Limits>)>> {
+        let (mut lower, mut out) = (table.clone(), Vec::new());
         while let Some(bound) = &lower.bound {
             let Some(parent) = self.parent_of(&lower) else { break };
             let Some(key) = &parent.partition_key else { break };
 
             // Only the first part of a key has limits of its own. The others count where the first
             // ones are equal to those of the bound.
-            let part = key.parts.first().and_then(|part| parent.column(part.column));
-            let here = part.and_then(|part| {
-                let is_same = |(_, at): &&(ColId, usize)| table.columns[*at].name == part.name;
-                columns.iter().find(is_same)
-            });
-            if let Some((column, _)) = here {
-                let limits = Limits::new(bound, key)?;
-                let meta = &mut self.columns[column.0 as usize];
-                meta.limits = meta.limits.take().or(limits.map(Arc::new));
+            if let Some(part) = key.parts.first().and_then(|part| parent.column(part.column)) {
+                out.extend(
+                    Limits::new(bound, key)?.map(|limits| (part.name.clone(), Arc::new(limits))),
+                );
             }
             lower = parent;
         }
-
-        Ok(())
+        Ok(out)
     }
 
     /// The partitioned table that a partition belongs to.

@@ -81,6 +81,7 @@ pub fn bind_part(
     functions.extend(called);
 
     Ok(BoundStatement {
+        is_cursor: false,
         rel,
         output: vec![(column, meta)],
         params: std::mem::take(&mut binder.params),

@@ -2,14 +2,18 @@
 
 use base::codec::Direction;
 use base::{Key, Span, layout};
-use bytes::Bytes;
 use plan::eval::values::as_key_value;
 use plan::eval::{Env, Row, eval_row};
 use plan::expr::Expr;
+use plan::partition::Limits;
 use plan::physical::{KeyColumn, KeyRange, KeySpec};
 use std::cmp::Ordering;
 use std::ops::Bound;
-use types::{Datum, SqlError, SqlResult, SqlType};
+use types::datetime::{
+    date_to_timestamp, date_to_timestamptz, is_infinite, timestamp_to_date,
+    timestamp_to_timestamptz, timestamptz_to_timestamp,
+};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid};
 
 /// Where to look.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,6 +23,8 @@ pub enum KeySet {
     /// These spans, sorted, apart from each other.
     Spans(Vec<Span>),
 }
+
+const MICROS_PER_DAY: i64 = 86_400_000_000;
 
 /// Most keys that lists in conditions may multiply to.
 const KEYS_MAX: usize = 1 << 20;
@@ -32,11 +38,14 @@ pub(crate) fn resolve<R: Row + ?Sized>(
     row: &R,
     env: &Env<'_>,
 ) -> SqlResult<KeySet> {
+    if !spec.union.is_empty() {
+        return union(spec, storage, index, row, env);
+    }
     let mut prefixes = vec![layout::index_prefix(storage, index)];
 
     // `ctid = …` names a row by its whole key.
     if let Some(wanted) = &spec.row {
-        return named_row(wanted, &prefixes[0], row, env);
+        return named_rows(wanted, &prefixes[0], row, env);
     }
 
     // `a IN (1, 2) AND b IN (3, 4)` has four prefixes.
@@ -72,20 +81,85 @@ pub(crate) fn resolve<R: Row + ?Sized>(
     Ok(KeySet::Spans(spans))
 }
 
-/// The row that has this whole key.
-fn named_row<R: Row + ?Sized>(
-    wanted: &Expr,
+/// The keys of all arms of an OR.
+fn union<R: Row + ?Sized>(
+    spec: &KeySpec,
+    storage: u32,
+    index: u16,
+    row: &R,
+    env: &Env<'_>,
+) -> SqlResult<KeySet> {
+    let (mut keys, mut spans) = (Vec::new(), Vec::new());
+    for (at, arm) in spec.union.iter().enumerate() {
+        env.go_on(at)?;
+        match resolve(arm, storage, index, row, env)? {
+            KeySet::Points(points) => keys.extend(points),
+            KeySet::Spans(more) => spans.extend(more),
+        }
+    }
+
+    if spec.unique {
+        sort(&mut keys);
+        return Ok(KeySet::Points(keys));
+    }
+    spans.extend(keys.into_iter().map(Span::point));
+    Ok(KeySet::Spans(disjoint(spans)))
+}
+
+/// The same keys in spans that are in order and do not touch.
+pub(crate) fn disjoint(mut spans: Vec<Span>) -> Vec<Span> {
+    spans.sort_unstable_by(|a, b| a.start.cmp(&b.start));
+    let mut out: Vec<Span> = Vec::with_capacity(spans.len());
+    for span in spans {
+        match out.last_mut() {
+            Some(last) if span.start <= last.end => last.end = span.end.max(last.end.clone()),
+            _ => out.push(span),
+        }
+    }
+    out
+}
+
+/// The rows that have these whole keys.
+fn named_rows<R: Row + ?Sized>(
+    wanted: &KeyColumn,
     prefix: &[u8],
     row: &R,
     env: &Env<'_>,
 ) -> SqlResult<KeySet> {
     // A key of another table finds nothing here.
-    let is_own = |key: &Bytes| key.starts_with(prefix);
-    let found = match eval_row(wanted, row, env)? {
-        Datum::Bytea(key) if is_own(&key) => vec![Key(key)],
-        _ => Vec::new(),
+    let own = |value: Datum| match value {
+        Datum::Bytea(key) if key.starts_with(prefix) => Some(Key(key)),
+        _ => None,
     };
-    Ok(KeySet::Points(found))
+    let mut keys = equal_values(wanted, row, env)?.into_iter().filter_map(own).collect();
+    sort(&mut keys);
+    Ok(KeySet::Points(keys))
+}
+
+/// False if none of the wanted values of a column lies within the limits of its partition.
+pub(crate) fn may_hold(limits: &Limits, wanted: &KeySpec, env: &Env<'_>) -> SqlResult<bool> {
+    let none: &[Datum] = &[];
+    if let Some(column) = wanted.equal.first() {
+        let may_be = |value: &Datum| matches!(value, Datum::Null) || limits.allows("=", value);
+        return Ok(equal_values(column, none, env)?.iter().any(may_be));
+    }
+    if let Some(range) = &wanted.range {
+        let reaches = |bound: Bound<Datum>, [closed, open]: [&str; 2]| match bound {
+            Bound::Included(value) => limits.allows(closed, &value),
+            Bound::Excluded(value) => limits.allows(open, &value),
+            Bound::Unbounded => true,
+        };
+        let bounds = bounds(range, none, env)?;
+        return Ok(bounds
+            .is_some_and(|(low, high)| reaches(low, [">=", ">"]) && reaches(high, ["<=", "<"])));
+    }
+
+    for arm in &wanted.union {
+        if may_hold(limits, arm, env)? {
+            return Ok(true);
+        }
+    }
+    Ok(wanted.union.is_empty())
 }
 
 fn sort(keys: &mut Vec<Key>) {
@@ -126,6 +200,7 @@ fn equal_values<R: Row + ?Sized>(
             Datum::Array(array) if column.is_array => {
                 out.extend(array.values.iter().filter_map(|v| as_key_value(v, column.ty)));
             }
+            Datum::Null if column.null_matches => out.push(Datum::Null),
             // Nothing equals NULL.
             Datum::Null => {}
             value => out.extend(as_key_value(&value, column.ty)),
@@ -161,6 +236,7 @@ fn tightest<R: Row + ?Sized>(
         if matches!(value, Datum::Null) {
             return Ok(None);
         }
+        let Some(value) = time_bound(value, ty, is_low, env.settings) else { continue };
         let bound = match as_key_value(&value, ty) {
             Some(value) if *inclusive => Bound::Included(value),
             Some(value) => Bound::Excluded(value),
@@ -171,6 +247,34 @@ fn tightest<R: Row + ?Sized>(
         best = tighter(best, bound, ty, is_low);
     }
     Ok(Some(best))
+}
+
+/// A date or timestamp as a bound of a column that has another of these types: the lowest or highest value of the column
+/// that may be equal to it. `None` if there is none. Other values stay as they are.
+fn time_bound(value: Datum, column: SqlType, is_low: bool, settings: &Settings) -> Option<Datum> {
+    // Around a change of the zone's offset, an instant stands for the local times of both offsets.
+    let local = |instant: i64| {
+        let at = |shift: i64| {
+            timestamptz_to_timestamp(instant.checked_add(shift)?, settings).ok()?.checked_sub(shift)
+        };
+        let all = [at(-MICROS_PER_DAY)?, at(0)?, at(MICROS_PER_DAY)?].into_iter();
+        if is_low { all.min() } else { all.max() }
+    };
+    let local = |instant: i64| if is_infinite(instant) { Some(instant) } else { local(instant) };
+
+    Some(match (types::base_oid(column.oid), value) {
+        (oid::DATE, Datum::Timestamp(value)) => Datum::Date(timestamp_to_date(value)),
+        (oid::DATE, Datum::Timestamptz(value)) => Datum::Date(timestamp_to_date(local(value)?)),
+        (oid::TIMESTAMP, Datum::Date(value)) => Datum::Timestamp(date_to_timestamp(value).ok()?),
+        (oid::TIMESTAMP, Datum::Timestamptz(value)) => Datum::Timestamp(local(value)?),
+        (oid::TIMESTAMPTZ, Datum::Date(value)) => {
+            Datum::Timestamptz(date_to_timestamptz(value, settings).ok()?)
+        }
+        (oid::TIMESTAMPTZ, Datum::Timestamp(value)) => {
+            Datum::Timestamptz(timestamp_to_timestamptz(value, settings).ok()?)
+        }
+        (_, value) => value,
+    })
 }
 
 fn is_positive(value: &Datum) -> bool {
@@ -224,4 +328,19 @@ fn span(prefix: &[u8], range: &KeyRange, low: &Bound<Datum>, high: &Bound<Datum>
         Bound::Unbounded => Key::copy_from(prefix).after(),
     };
     Span::new(start, end)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spans_that_overlap_become_one() {
+        let key = |name: &str| Key::copy_from(name.as_bytes());
+        let spans = |all: &[(&str, &str)]| -> Vec<Span> {
+            all.iter().map(|(from, to)| Span::new(key(from), key(to))).collect()
+        };
+        let mixed = spans(&[("m", "p"), ("a", "c"), ("b", "d"), ("m", "n"), ("d", "e")]);
+        assert_eq!(disjoint(mixed), spans(&[("a", "e"), ("m", "p")]));
+    }
 }

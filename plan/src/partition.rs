@@ -333,6 +333,21 @@ impl Limits {
         }
     }
 
+    /// True if all values within these limits are below all within the others.
+    pub fn precede(&self, other: &Limits) -> bool {
+        let (
+            AllowedValues::Range(_, Some((high, is_included))),
+            AllowedValues::Range(Some(low), _),
+        ) = (&self.allowed, &other.allowed)
+        else {
+            return false;
+        };
+        match compare::cmp_as(self.ty.oid, high, low) {
+            Ordering::Equal => !is_included,
+            order => order.is_lt(),
+        }
+    }
+
     /// The type of the values that it speaks of.
     pub fn ty(&self) -> SqlType {
         self.ty

@@ -62,6 +62,8 @@ pub struct BoundStatement {
     pub columns: Vec<ColumnMeta>,
     /// Set for EXPLAIN: `rel` is the statement to explain.
     pub explain: Option<ExplainOptions>,
+    /// The query of a cursor, which may not be read to its end.
+    pub is_cursor: bool,
     /// What it needs privileges for.
     pub accesses: Vec<Access>,
     /// Functions of users that it calls.

@@ -5,6 +5,8 @@
 //! ```
 
 pub mod optimize;
+mod parameters;
 mod physical;
 
+pub use parameters::with_values;
 pub use physical::{PlanContext, Restriction, Test, plan, restrictions};

@@ -36,14 +36,12 @@ impl Binder<'_> {
         let written = self.written(name, CommandType::Delete)?;
 
         // Each table that holds rows has a plan of its own: columns and indexes differ.
-        let mut parts = Vec::new();
         let targets = self.targets(&written, inheritance.as_ref());
-        for written in &targets {
+        let all = self.write_each(&targets, |binder, written| {
             // The binding of each table takes the rows of a rule, if there are any.
-            self.given.clone_from(&given);
-            parts.push(self.delete_from(delete, alias.as_ref(), written, outer)?);
-        }
-        let all = self.together(parts);
+            binder.given.clone_from(&given);
+            binder.delete_from(delete, alias.as_ref(), written, outer)
+        })?;
 
         // The parts run only triggers for rows. Those for the statement run once, around all
         // parts.

@@ -60,6 +60,7 @@ impl Binder<'_> {
         let stored = table.columns.iter().zip(&ids).enumerate();
         let columns: Vec<(ColId, usize)> =
             stored.filter(|(_, (c, _))| !c.is_dropped).map(|(i, (_, id))| (*id, i)).collect();
+        self.note_limits(table, &columns)?;
         let get = Get {
             table: table.clone(),
             alias: alias.to_owned(),
@@ -67,6 +68,7 @@ impl Binder<'_> {
             columns,
             row_key: Some(key),
             lock: None,
+            goal: None,
             statistics: self.context.catalog.statistics(table),
             expressions: Vec::new(),
         };

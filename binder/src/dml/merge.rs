@@ -99,6 +99,7 @@ impl Binder<'_> {
             predicates: Vec::new(),
             row_key: None,
             lock: None,
+            goal: None,
             statistics: self.context.catalog.statistics(table),
             expressions: Vec::new(),
         };

@@ -13,6 +13,7 @@ mod insert;
 mod merge;
 mod new_rule;
 mod on_conflict;
+mod pruning;
 mod references;
 mod result_relation;
 mod routes;

@@ -36,14 +36,12 @@ impl Binder<'_> {
 
         // Each table that holds rows has a plan of its own: columns and indexes differ.
         let mut routes = None;
-        let mut parts = Vec::new();
         let targets = self.targets(&written, inheritance.as_ref());
-        for written in &targets {
+        let all = self.write_each(&targets, |binder, written| {
             // The binding of each table takes the rows of a rule, if there are any.
-            self.given.clone_from(&given);
-            parts.push(self.update_table(update, alias.as_ref(), written, &mut routes, outer)?);
-        }
-        let all = self.together(parts);
+            binder.given.clone_from(&given);
+            binder.update_table(update, alias.as_ref(), written, &mut routes, outer)
+        })?;
         if !targets.iter().any(|written| written.is_part) {
             return Ok(all);
         }

@@ -122,6 +122,7 @@ impl Binder<'_> {
             columns,
             row_key: None,
             lock: None,
+            goal: None,
         };
         if has_children { self.with_children(get, item) } else { Ok(LogicalPlan::Get(get)) }
     }

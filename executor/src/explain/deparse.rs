@@ -10,13 +10,18 @@ pub(super) struct Names<'a> {
     pub(super) slots: Vec<String>,
     /// By column number, for conditions that were not lowered.
     pub(super) column: &'a dyn Fn(plan::expr::ColId) -> String,
+    /// The values of the parameters, as far as they are known.
+    pub(super) params: &'a [Datum],
 }
 
 /// An expression as SQL.
 pub(super) fn show(expr: &Expr, names: &Names<'_>) -> String {
     match &expr.kind {
         ExprKind::Const(value) => constant(value, expr),
-        ExprKind::Param(at) => format!("${}", at + 1),
+        ExprKind::Param(at) => names
+            .params
+            .get(*at)
+            .map_or_else(|| format!("${}", at + 1), |value| constant(value, expr)),
         // PostgreSQL shows an outer value as it shows a parameter.
         ExprKind::Outer(at) => format!("${at}"),
         // A slot is shown as the column that it holds.

@@ -85,7 +85,7 @@ impl Maker<'_> {
 
     pub(super) fn show(&self, expr: &Expr, columns: &[ColId]) -> String {
         let slots = columns.iter().map(|c| self.column(*c)).collect();
-        show(expr, &Names { slots, column: &|id| self.column(id) })
+        show(expr, &Names { slots, column: &|id| self.column(id), params: &self.state.params })
     }
 
     pub(super) fn show_each(&self, exprs: &[Expr], columns: &[ColId]) -> Vec<String> {
@@ -144,14 +144,26 @@ impl Maker<'_> {
             Op::Aggregate(aggregate) => self.aggregate(node, aggregate),
             Op::Window { input, .. } => self.over(node, "WindowAgg", &[input]),
             Op::ProjectSet { input, .. } => self.over(node, "ProjectSet", &[input]),
+            Op::HashJoin(join) if !join.batch_keys.is_empty() => self.batched_join(node, join),
             Op::HashJoin(join) => self.hash_join(node, join),
             Op::LookupJoin(join) => self.lookup_join(node, join),
             Op::NestedLoop(join) => self.nested_loop(node, join),
-            Op::Sort { input, keys, limit } => self.sort(node, input, keys, limit.is_some()),
+            Op::Sort { input, keys, presorted: 0, limit } => {
+                self.sort(node, input, keys, limit.is_some())
+            }
+            Op::Sort { input, keys, presorted, .. } => {
+                self.incremental_sort(node, input, keys, *presorted)
+            }
             Op::Limit { input, .. } => self.over(node, "Limit", &[input]),
+            Op::Distinct { input, is_grouped: true, .. } => self.over(node, "Unique", &[input]),
             Op::Distinct { input, on, .. } => self.distinct(node, input, on),
+            Op::Append { inputs, order, merges: true } => {
+                let mut out = self.over_all(node, "Merge Append", inputs);
+                out.details.push(("Sort Key", self.sort_keys(order, node)));
+                out
+            }
             // UNION ALL, or a table with partitions.
-            Op::Append { inputs } => self.over_all(node, "Append", inputs),
+            Op::Append { inputs, .. } => self.over_all(node, "Append", inputs),
             Op::SetOp { kind, all, left, right } => {
                 self.over(node, set_op_name(*kind, *all), &[left, right])
             }
@@ -284,6 +296,15 @@ impl Maker<'_> {
         out
     }
 
+    fn batched_join(&self, node: &PhysicalPlan, join: &HashJoin) -> PlanNode {
+        let mut out =
+            self.over(node, join_name("Nested Loop", join.kind), &[&join.left, &join.right]);
+        out.details.push(("Batch Cond", self.hash_condition(join)));
+        let columns = pair_columns(&join.left, &join.right);
+        out.details.extend(self.join_filter(join.residual.as_ref(), &columns));
+        out
+    }
+
     /// The equalities of the keys.
     fn hash_condition(&self, join: &HashJoin) -> String {
         let left = self.show_each(&join.left_keys, &join.left.columns);
@@ -325,7 +346,11 @@ fn join_name(base: &str, kind: JoinKind) -> String {
 
 impl Maker<'_> {
     fn aggregate(&self, node: &PhysicalPlan, aggregate: &AggregateNode) -> PlanNode {
-        let strategy = strategy(&aggregate.groups);
+        let strategy = if aggregate.presorted.is_empty() {
+            strategy(&aggregate.groups)
+        } else {
+            "GroupAggregate"
+        };
         let name =
             if aggregate.merges { format!("Finalize {strategy}") } else { strategy.to_owned() };
         let mut out = self.over(node, name, &[&aggregate.input]);
@@ -381,6 +406,23 @@ impl Maker<'_> {
         }
         sort.rows = input.rows;
         out.inputs.push(sort);
+        out
+    }
+
+    fn incremental_sort(
+        &self,
+        node: &PhysicalPlan,
+        input: &PhysicalPlan,
+        keys: &[SortSlot],
+        presorted: usize,
+    ) -> PlanNode {
+        let mut out = self.over(node, "Incremental Sort", &[input]);
+        let names: Vec<String> =
+            keys[..presorted].iter().map(|key| self.column(input.columns[key.slot])).collect();
+        out.details.extend([
+            ("Sort Key", self.sort_keys(keys, input)),
+            ("Presorted Key", names.join(", ")),
+        ]);
         out
     }
 

@@ -95,7 +95,7 @@ pub(super) struct AppendOp {
 
 impl Step for AppendOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::Append { inputs } = &node.op else { return mismatch() };
+        let Op::Append { inputs, .. } = &node.op else { return mismatch() };
         while let (Some(operator), Some(input)) =
             (self.inputs.get_mut(self.at), inputs.get(self.at))
         {

@@ -4,14 +4,14 @@ use super::join::{Pairs, returns_left};
 use super::scan::{RowKeys, needs_key};
 use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
-use crate::keys::{KeySet, resolve};
+use crate::keys::{KeySet, disjoint, resolve};
 use crate::kv::present;
 use crate::rows::{filters, has_all_columns, reader};
 use crate::state::Cx;
 use base::{Key, Span};
 use bytes::Bytes;
 use functions::vector::{Typed, Vector};
-use plan::batch::Batch;
+use plan::batch::{BATCH_ROWS, Batch};
 use plan::eval::{BatchRow, Env, filter_batch};
 use plan::expr::Expr;
 use plan::logical::JoinKind;
@@ -23,34 +23,63 @@ use types::SqlResult;
 /// Pairs of rows over which a condition is evaluated at once.
 const PAIRS_AT_ONCE: usize = 8 << 10;
 
+/// Pairs that a portion of left rows should not exceed.
+const PAIRS_MAX: usize = 64 << 10;
+
+/// Left rows with which a join by bounds finds out how many partners they have.
+const FIRST_ROWS: usize = 16;
+
 /// A running lookup join.
 pub(super) struct LookupOp {
     left: Box<dyn Operator>,
+    /// Left rows that were read and not joined yet.
+    rest: Option<Batch>,
+    /// How many are joined at once. Rows with many partners go in small portions.
+    rows_max: usize,
 }
 
 impl LookupOp {
-    pub(super) fn new(left: Box<dyn Operator>) -> LookupOp {
-        LookupOp { left }
+    pub(super) fn new(plan: &LookupJoin, left: Box<dyn Operator>) -> LookupOp {
+        let keys = &plan.right.keys;
+        let rows_max = if keys.equal.is_empty() && !keys.unique { FIRST_ROWS } else { BATCH_ROWS };
+        LookupOp { left, rest: None, rows_max }
     }
 }
 
 impl Step for LookupOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::LookupJoin(plan) = &node.op else { return mismatch() };
-        while let Some(batch) = self.left.next(&plan.left, cx).await? {
-            if batch.rows == 0 {
-                continue;
+        loop {
+            let mut batch = match self.rest.take() {
+                Some(rest) => rest,
+                None => match self.left.next(&plan.left, cx).await? {
+                    Some(batch) if batch.rows == 0 => continue,
+                    Some(batch) => batch,
+                    None => return Ok(None),
+                },
+            };
+            if batch.rows > self.rows_max {
+                self.rest = Some(batch.slice_from(self.rows_max));
+                batch = batch.slice(0, self.rows_max);
             }
-            let out = join_batch(plan, &batch, cx).await?;
+
+            let (out, pairs) = join_batch(plan, &batch, cx).await?;
+            self.rows_max =
+                (batch.rows * PAIRS_MAX / pairs.max(1)).clamp(1, self.rows_max * 4).min(BATCH_ROWS);
             if out.rows > 0 {
                 return Ok(Some(out));
             }
+            cx.state.pause().await?;
         }
-        Ok(None)
     }
 }
 
-async fn join_batch(plan: &LookupJoin, left: &Batch, cx: &mut Cx<'_>) -> ExecResult<Batch> {
+/// The joined rows, and how many pairs the keys have made.
+async fn join_batch(
+    plan: &LookupJoin,
+    left: &Batch,
+    cx: &mut Cx<'_>,
+) -> ExecResult<(Batch, usize)> {
     // The keys of every left row.
     let scan = &plan.right;
     let mut sets = Vec::with_capacity(left.rows);
@@ -63,16 +92,23 @@ async fn join_batch(plan: &LookupJoin, left: &Batch, cx: &mut Cx<'_>) -> ExecRes
 
     // All keys of the batch are fetched together, which saves requests.
     let found = LookupRows::read(scan, &sets, cx).await?;
+    if let Some(stats) = cx.state.stats_of(plan.right_id) {
+        stats.loops += 1;
+        stats.rows += found.rows.rows as u64;
+        stats.rows_read += found.read as u64;
+    }
+
     let env = cx.state.env();
     let mut pairs = Pairs::default();
     for (row, set) in sets.iter().enumerate() {
         env.go_on(row)?;
         found.rows_of(set, |right| pairs.push(row as u32, right));
     }
+    let count = pairs.left.len();
     if let Some(condition) = &plan.residual {
         pairs = matching(condition, left, &found.rows, pairs, &env)?;
     }
-    Ok(output(plan.kind, left, &found.rows, pairs))
+    Ok((output(plan.kind, left, &found.rows, pairs), count))
 }
 
 /// The pairs that satisfy a condition over the columns of both.
@@ -135,6 +171,8 @@ pub(super) struct LookupRows {
     pub(super) rows: Batch,
     /// Where each was found: its own key, or that of its index entry. Ascending.
     places: Vec<Key>,
+    /// How many were read, passing or not.
+    read: usize,
 }
 
 /// A stored row, where it was found, and its key.
@@ -179,7 +217,7 @@ impl LookupRows {
             }
             _ => Vec::new(),
         };
-        Ok(LookupRows { rows: rows.project(&scan.emit), places })
+        Ok(LookupRows { rows: rows.project(&scan.emit), places, read: stored.len() })
     }
 
     /// Calls `f` with the numbers of the rows that belong to a key set.
@@ -226,24 +264,10 @@ pub(super) async fn fetch(sets: &[KeySet], cx: &mut Cx<'_>) -> ExecResult<Vec<St
         let values = cx.txn.get(&keys).await?;
         present(keys, values).collect()
     } else {
-        cx.txn.probe(apart(spans)).await?
+        cx.txn.probe(disjoint(spans)).await?
     };
     let stored = |(key, value): (Key, Bytes)| StoredRow { place: key.clone(), key, value };
     Ok(rows.into_iter().map(stored).collect())
-}
-
-/// The same keys in spans that are in order and do not overlap.
-fn apart(mut spans: Vec<Span>) -> Vec<Span> {
-    spans.sort_unstable_by(|a, b| a.start.cmp(&b.start));
-    let mut out: Vec<Span> = Vec::with_capacity(spans.len());
-    for span in spans {
-        match out.last_mut() {
-            // Two left rows may ask for the same keys, which are read once.
-            Some(last) if span.start < last.end => last.end = span.end.max(last.end.clone()),
-            _ => out.push(span),
-        }
-    }
-    out
 }
 
 /// Replaces index entries by the rows they belong to.
@@ -269,19 +293,4 @@ pub(super) async fn behind_entries(
         Some(StoredRow { place: entry.place, key, value: value? })
     });
     Ok(found.collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn spans_that_overlap_become_one() {
-        let key = |name: &str| Key::copy_from(name.as_bytes());
-        let spans = |all: &[(&str, &str)]| -> Vec<Span> {
-            all.iter().map(|(from, to)| Span::new(key(from), key(to))).collect()
-        };
-        let mixed = spans(&[("m", "p"), ("a", "c"), ("b", "d"), ("m", "n"), ("d", "e")]);
-        assert_eq!(apart(mixed), spans(&[("a", "d"), ("d", "e"), ("m", "p")]));
-    }
 }

@@ -13,12 +13,14 @@ mod limit;
 mod lock;
 mod lookup_join;
 mod materialize;
+mod merge_append;
 mod nested_loop;
 mod portions;
 mod prefetch;
 mod project_set;
 mod scan;
 mod search;
+mod segments;
 mod set_op;
 mod sort;
 mod steps;
@@ -87,7 +89,7 @@ fn build_inner(node: &PhysicalPlan) -> Box<dyn Operator> {
     match &node.op {
         // `Unit` gives one row without columns, `Empty` gives no row.
         Op::Unit | Op::Empty | Op::Values { .. } => Box::new(basic::ValuesOp::default()),
-        Op::Scan(scan) => Box::new(scan::ScanOp::new(scan)),
+        Op::Scan(scan) => Box::new(scan::ScanOp::new(node.id, scan)),
         Op::HostRows { .. } => Box::new(host_rows::HostRowsOp::default()),
         Op::Function { .. } => Box::new(function::FunctionOp::default()),
         Op::CteScan { .. } => Box::new(with::CteScanOp::default()),
@@ -98,22 +100,48 @@ fn build_inner(node: &PhysicalPlan) -> Box<dyn Operator> {
         Op::Project { input, .. } => {
             Box::new(basic::ProjectOp { input: portions::Portions::new(build(input)) })
         }
-        Op::Aggregate(a) => Box::new(aggregate::AggregateOp::new(build(&a.input))),
+        Op::Aggregate(a) if a.presorted.is_empty() => {
+            Box::new(aggregate::AggregateOp::new(build(&a.input), true))
+        }
+        Op::Aggregate(a) => Box::new(segments::SegmentedOp::new(
+            build(&a.input),
+            &a.presorted,
+            |input, is_one_run| {
+                // Groups that were spilled come last, which only those of one run may.
+                Box::new(aggregate::AggregateOp::new(input, is_one_run))
+            },
+        )),
+        Op::Window { input, presorted, .. } if !presorted.is_empty() => {
+            Box::new(segments::SegmentedOp::new(build(input), presorted, |input, _| {
+                Box::new(window::WindowOp::new(input))
+            }))
+        }
         Op::Window { input, .. } => Box::new(window::WindowOp::new(build(input))),
         Op::ProjectSet { input, .. } => Box::new(project_set::ProjectSetOp::new(build(input))),
+        Op::HashJoin(join) if !join.batch_keys.is_empty() => {
+            Box::new(hash_join::BatchedJoinOp::new(build(&join.left)))
+        }
         Op::HashJoin(join) => {
             Box::new(hash_join::HashJoinOp::new(build(&join.left), build(&join.right)))
         }
-        Op::LookupJoin(join) => Box::new(lookup_join::LookupOp::new(build(&join.left))),
+        Op::LookupJoin(join) => Box::new(lookup_join::LookupOp::new(join, build(&join.left))),
         Op::NestedLoop(join) => {
             // A lateral side is started anew for each left row.
             let right = (!join.lateral).then(|| build(&join.right));
             Box::new(nested_loop::NestedOp::new(build(&join.left), right))
         }
-        Op::Sort { input, .. } => Box::new(sort::SortOp::new(build(input))),
+        Op::Sort { input, presorted: 0, .. } => Box::new(sort::SortOp::new(build(input))),
+        Op::Sort { input, keys, presorted, .. } => {
+            Box::new(segments::SegmentedOp::new(build(input), &keys[..*presorted], |input, _| {
+                Box::new(sort::SortOp::new(input))
+            }))
+        }
         Op::Limit { input, .. } => Box::new(limit::LimitOp::new(build(input))),
         Op::Distinct { input, .. } => Box::new(distinct::DistinctOp::new(build(input))),
-        Op::Append { inputs } => {
+        Op::Append { inputs, merges: true, .. } => {
+            Box::new(merge_append::MergeAppendOp::new(inputs.iter().map(build).collect()))
+        }
+        Op::Append { inputs, .. } => {
             Box::new(basic::AppendOp { inputs: inputs.iter().map(build).collect(), at: 0 })
         }
         Op::SetOp { left, right, .. } => Box::new(set_op::SetOpOp::new(build(left), build(right))),

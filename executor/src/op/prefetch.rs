@@ -17,7 +17,7 @@ use base::{Key, Span};
 use bytes::Bytes;
 use plan::batch::Batch;
 use plan::expr::{Expr, ExprKind};
-use plan::physical::{Awaited, KeySpec, Op, PhysicalPlan, Plan, Scan, SubPlan};
+use plan::physical::{Awaited, Op, PhysicalPlan, Plan, Scan, SubPlan};
 use rustc_hash::FxHashMap;
 use std::ops::Range;
 
@@ -191,7 +191,10 @@ fn find<'p>(node: &'p PhysicalPlan, sub: &SubPlan, out: &mut Vec<(usize, &'p Sca
                 && scan.top.is_none()
                 && scan.search.is_none()
                 && !scan.reverse;
-            if is_plain && scan.looks_up_few(node.rows) && is_by_argument(&scan.keys, sub) {
+            if is_plain
+                && scan.looks_up_few(node.rows)
+                && !scan.keys.any(&|part| !is_argument(part, sub))
+            {
                 out.push((node.id, scan));
             }
         }
@@ -208,14 +211,6 @@ fn find<'p>(node: &'p PhysicalPlan, sub: &SubPlan, out: &mut Vec<(usize, &'p Sca
         }
         _ => {}
     }
-}
-
-/// Whether keys are made of the subquery's arguments alone.
-fn is_by_argument(keys: &KeySpec, sub: &SubPlan) -> bool {
-    let values = keys.equal.iter().flat_map(|column| &column.values);
-    let range = keys.range.iter().flat_map(|range| range.low.iter().chain(&range.high));
-    let mut all = values.chain(range.map(|(value, _)| value));
-    !all.any(|e| e.any(&|part| !is_argument(part, sub)))
 }
 
 /// False for values from outside of a subquery that are not among its arguments.

@@ -8,7 +8,7 @@ use super::fragment::fragment;
 use super::limit::bounds;
 use super::{Operator, Step, mismatch, search};
 use crate::errors::{ExecError, ExecResult};
-use crate::keys::{KeySet, resolve};
+use crate::keys::{KeySet, may_hold, resolve};
 use crate::kv::present;
 use crate::one_time::Rest;
 use crate::pushdown::{KeyFilter, LocalFragment, Reader, decode_batch};
@@ -32,12 +32,28 @@ use types::{Datum, SqlResult};
 /// Stretches that are read at once where the order of rows does not matter.
 const SCATTER_SPANS: usize = 16;
 
+/// Short spans that are read with one request.
+const PROBED_SPANS: usize = 256;
+
+/// A scan that may end early begins with a short page. Each is so many times longer than the one before.
+const PAGE_GROWTH: u64 = 4;
+
+/// Pages of more rows than this have no limit but their bytes.
+const GROWING_ROWS_MAX: u64 = 16 << 10;
+
+/// Fewest rows of a page whose rows may fall out.
+const FILTERED_ROWS_MIN: u64 = 16;
+
 /// A running scan.
 pub(super) struct ScanOp {
+    /// Its number in the plan.
+    id: usize,
     reader: Reader,
     plan: Option<Work>,
     /// Rows still wanted; `None` is all.
     left: Option<u64>,
+    /// Most rows of the next page, while pages grow.
+    page_rows: Option<u64>,
     ready: VecDeque<Batch>,
     /// Outputs of fragments that have run ahead, with the key at which each begins.
     waiting: Vec<(Key, Bytes)>,
@@ -74,11 +90,13 @@ pub fn key_set(scan: &Scan, env: &Env<'_>) -> SqlResult<KeySet> {
 }
 
 impl ScanOp {
-    pub(super) fn new(scan: &Scan) -> ScanOp {
+    pub(super) fn new(id: usize, scan: &Scan) -> ScanOp {
         ScanOp {
+            id,
             reader: reader(scan, needs_key(scan)),
             plan: None,
             left: None,
+            page_rows: None,
             ready: VecDeque::new(),
             waiting: Vec::new(),
         }
@@ -94,6 +112,19 @@ impl ScanOp {
             None => None,
             Some(limit) => bounds(limit, env)?.wanted(),
         };
+        for column in &scan.partition {
+            if !may_hold(&column.limits, &column.wanted, env)? {
+                self.plan = Some(Work::default());
+                return Ok(());
+            }
+        }
+
+        // Shards end a page at the limit by themselves, unless its rows are looked at again.
+        let is_checked_again = !has_all_columns(scan) || scan.lock.is_some();
+        let early = self.left.filter(|_| is_checked_again).map(|left| left.max(FILTERED_ROWS_MIN));
+        self.page_rows =
+            scan.first_rows.filter(|_| scan.partial.is_none() && scan.top.is_none()).max(early);
+
         let mut work = Work::new(key_set(scan, env)?);
         if scan.reverse {
             work.reverse();
@@ -114,18 +145,19 @@ impl ScanOp {
     }
 
     /// Takes the rows that were read before the subquery around the scan has begun.
-    async fn take_ahead(&mut self, id: usize, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+    async fn take_ahead(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
         let Some(work) = &mut self.plan else { return Ok(()) };
         let (keys, spans) = (work.keys.make_contiguous(), work.spans.make_contiguous());
-        let Some(rows) = cx.state.ahead.rows(id, keys, spans) else { return Ok(()) };
+        let Some(rows) = cx.state.ahead.rows(self.id, keys, spans) else { return Ok(()) };
         *work = Work::default();
         self.gather(scan, rows, false, cx).await
     }
 
     /// Replaces the whole table by the rows that an index finds.
     async fn search(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let (Some(search), Some(work)) = (&scan.search, &mut self.plan) else { return Ok(()) };
-        if let Some(keys) = search::find(scan, search, cx).await? {
+        let work = self.plan.as_mut().filter(|work| !work.spans.is_empty());
+        let (Some(search), Some(work)) = (&scan.search, work) else { return Ok(()) };
+        if let Some(keys) = search::find(self.id, scan, search, cx).await? {
             work.spans.clear();
             work.keys = keys.into();
 
@@ -157,7 +189,7 @@ impl Step for ScanOp {
                 return Ok(None);
             }
             self.search(scan, cx).await?;
-            self.take_ahead(node.id, scan, cx).await?;
+            self.take_ahead(scan, cx).await?;
         }
 
         loop {
@@ -173,14 +205,17 @@ impl Step for ScanOp {
                 let chunk = work.keys.len().min(BATCH_ROWS);
                 let keys: Vec<Key> = work.keys.drain(..chunk).collect();
                 self.points(scan, keys, cx).await?;
+            } else if self.page_rows.is_none() && is_worth_probing(scan, work.spans.len()) {
+                let spans = work.spans.drain(..work.spans.len().min(PROBED_SPANS)).collect();
+                self.probe(scan, spans, cx).await?;
             } else if let Some(span) = work.spans.pop_front() {
                 // Several spans are read at once if the order of the rows does not matter and no
                 // LIMIT ends the scan early.
-                let scatter = work.fragment.is_some() && self.left.is_none() && may_scatter(scan);
+                let may_end_early = self.left.is_some() || self.page_rows.is_some();
+                let scatter = work.fragment.is_some() && !may_end_early && may_scatter(scan);
                 let more = if scatter { work.spans.len().min(SCATTER_SPANS - 1) } else { 0 };
                 let also = work.spans.drain(..more).collect();
-                self.page(node, scan, TxnScan { span, scatter, also, ..TxnScan::default() }, cx)
-                    .await?;
+                self.page(scan, TxnScan { span, scatter, also, ..TxnScan::default() }, cx).await?;
             } else {
                 return Ok(None);
             }
@@ -204,6 +239,15 @@ fn may_scatter(scan: &Scan) -> bool {
     !scan.ordered && !scan.reverse && scan.lock.is_none()
 }
 
+/// Whether so many spans of a scan are better read together as they are, than one by one through the shards' filters.
+fn is_worth_probing(scan: &Scan, spans: usize) -> bool {
+    let is_plain =
+        scan.partial.is_none() && scan.top.is_none() && scan.limit.is_none() && !scan.reverse;
+    let at_once = if has_all_columns(scan) { SCATTER_SPANS } else { 1 };
+    let locks_pages = scan.lock.is_some() && has_all_columns(scan);
+    scan.has_short_spans && is_plain && !locks_pages && spans > at_once
+}
+
 /// True when the row's key is a slot: an operator above wants it, or the scan locks by it.
 pub(super) fn needs_key(scan: &Scan) -> bool {
     scan.row_key || scan.lock.is_some()
@@ -218,13 +262,7 @@ const WAITING_BYTES: usize = 32 << 20;
 
 impl ScanOp {
     /// One page of a span, or of several.
-    async fn page(
-        &mut self,
-        node: &PhysicalPlan,
-        scan: &Scan,
-        place: TxnScan,
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<()> {
+    async fn page(&mut self, scan: &Scan, place: TxnScan, cx: &mut Cx<'_>) -> ExecResult<()> {
         let Some(work) = &self.plan else { return mismatch() };
 
         let is_reduced = work.local.is_none() && (scan.partial.is_some() || scan.top.is_some());
@@ -239,8 +277,12 @@ impl ScanOp {
             fragment: work.fragment.clone(),
             ..place
         };
+        self.page_rows = self
+            .page_rows
+            .map(|rows| rows.saturating_mul(PAGE_GROWTH))
+            .filter(|rows| *rows <= GROWING_ROWS_MAX);
         let page = cx.txn.scan(request).await?;
-        cx.state.count_read(node.id, page.rows_read);
+        cx.state.count_read(self.id, page.rows_read);
         if let Some(work) = &mut self.plan {
             // The rest of this span comes before the others.
             page.resume.into_iter().for_each(|rest| work.spans.push_front(rest));
@@ -263,6 +305,19 @@ impl ScanOp {
         // These entries only lead to the rows.
         let entries = page.rows.into_iter().map(|(_, value)| value).collect();
         self.through_entries(scan, entries, cx).await
+    }
+
+    /// All rows of some short spans.
+    async fn probe(&mut self, scan: &Scan, spans: Vec<Span>, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let rows = cx.txn.probe(spans).await?;
+        cx.state.count_read(self.id, rows.len() as u64);
+        match has_all_columns(scan) {
+            true => self.gather(scan, rows, false, cx).await,
+            false => {
+                self.through_entries(scan, rows.into_iter().map(|(_, value)| value).collect(), cx)
+                    .await
+            }
+        }
     }
 
     /// Takes what a fragment has made of a page.
@@ -297,8 +352,9 @@ impl ScanOp {
     /// Raw entries of an index need no more than the rows wanted, when nothing filters them.
     fn row_limit(&self, scan: &Scan) -> u64 {
         let filtered = scan.filter.is_some() || scan.local_filter.is_some();
-        match self.left {
-            Some(left) if !filtered && scan.partial.is_none() && scan.lock.is_none() => left,
+        match (self.left, self.page_rows) {
+            (Some(left), _) if !filtered && scan.partial.is_none() && scan.lock.is_none() => left,
+            (_, Some(rows)) => rows,
             _ if has_all_columns(scan) => 0,
             _ => BATCH_ROWS as u64,
         }
@@ -308,32 +364,28 @@ impl ScanOp {
 // Rows whose keys are known, and those that index entries lead to.
 
 impl ScanOp {
+    async fn get(&mut self, keys: &[Key], cx: &mut Cx<'_>) -> ExecResult<Vec<Option<Bytes>>> {
+        cx.state.count_read(self.id, keys.len() as u64);
+        Ok(cx.txn.get(keys).await?)
+    }
+
     /// Rows under known keys.
     async fn points(&mut self, scan: &Scan, keys: Vec<Key>, cx: &mut Cx<'_>) -> ExecResult<()> {
         // Keys of another index have entries, which lead to the rows.
         if scan.index != PRIMARY_INDEX {
-            let values = cx.txn.get(&keys).await?;
+            let values = self.get(&keys, cx).await?;
             let entries: Vec<Bytes> = values.into_iter().flatten().collect();
             return self.through_entries(scan, entries, cx).await;
         }
 
         match scan.lock {
             None => {
-                let values = cx.txn.get(&keys).await?;
+                let values = self.get(&keys, cx).await?;
                 self.gather(scan, present(keys, values).collect(), false, cx).await
             }
-            // A search may have found too many rows, and those stay unlocked.
-            Some(_) if scan.search.is_some() => {
-                let values = cx.txn.get(&keys).await?;
-                match self.passing(scan, present(keys, values), cx).await? {
-                    Some(batch) => self.take_fragment(scan, batch, cx).await,
-                    None => Ok(()),
-                }
-            }
-            Some(lock) => {
-                let rows = lock_rows(keys, lock, cx).await?;
-                self.gather(scan, rows, false, cx).await
-            }
+            // A search may have found too many rows.
+            Some(_) if scan.search.is_some() => self.lock_passing(scan, &keys, cx).await,
+            Some(lock) => self.lock_until_enough(scan, &keys, lock, cx).await,
         }
     }
 
@@ -362,11 +414,18 @@ impl ScanOp {
         for chunk in keys.chunks(BATCH_ROWS) {
             match scan.lock {
                 None => {
-                    let values = cx.txn.get(chunk).await?;
+                    let values = self.get(chunk, cx).await?;
                     let rows = present(chunk.iter().cloned(), values).collect();
                     self.gather(scan, rows, false, cx).await?;
                 }
-                Some(lock) => self.lock_entries(scan, chunk, lock, cx).await?,
+                // A queue must not hold jobs that are not its own.
+                Some(_) if scan.ordered && filters(scan).next().is_some() => {
+                    self.lock_passing(scan, chunk, cx).await?
+                }
+                Some(lock) => self.lock_until_enough(scan, chunk, lock, cx).await?,
+            }
+            if self.still_wanted() == Some(0) {
+                break;
             }
 
             // A range on this node answers without any wait, and a page may hold very many entries.
@@ -375,35 +434,43 @@ impl ScanOp {
         Ok(())
     }
 
-    /// Locks the rows behind index entries.
-    async fn lock_entries(
+    /// Locks those rows that satisfy the conditions at the snapshot.
+    async fn lock_passing(&mut self, scan: &Scan, keys: &[Key], cx: &mut Cx<'_>) -> ExecResult<()> {
+        let values = self.get(keys, cx).await?;
+        match self.passing(scan, present(keys.iter().cloned(), values), cx).await? {
+            Some(batch) => self.take_fragment(scan, batch, cx).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Locks rows in this order. Those beyond the limit stay unlocked, so that SKIP LOCKED leaves them to others.
+    async fn lock_until_enough(
         &mut self,
         scan: &Scan,
-        keys: &[Key],
+        mut keys: &[Key],
         lock: RowLock,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        // Keys are locked in their own order, so that two statements do not wait for each other.
-        let mut sorted = keys.to_vec();
-        sorted.sort();
-        for part in sorted.chunks(self.lock_chunk()) {
-            let rows = lock_rows(part.to_vec(), lock, cx).await?;
+        loop {
+            let count = self.still_wanted().unwrap_or(BATCH_ROWS).min(BATCH_ROWS).min(keys.len());
+            if count == 0 {
+                return Ok(());
+            }
+            cx.state.count_read(self.id, count as u64);
+            let rows = lock_rows(keys[..count].to_vec(), lock, cx).await?;
             self.gather(scan, rows, true, cx).await?;
-            if self.enough() {
-                break;
+            keys = &keys[count..];
+
+            // A range on this node locks without any wait, and a page may hold very many rows.
+            if !keys.is_empty() {
+                cx.state.pause().await?;
             }
         }
-        Ok(())
     }
 
-    /// Rows locked at a time: no more than are wanted, so that SKIP LOCKED leaves the rest alone.
-    fn lock_chunk(&self) -> usize {
-        self.left.map_or(BATCH_ROWS, |left| (left as usize).clamp(1, BATCH_ROWS))
-    }
-
-    fn enough(&self) -> bool {
-        let ready = row_count(&self.ready);
-        self.left.is_some_and(|left| ready as u64 >= left)
+    /// How many rows the limit asks for beyond those that are ready.
+    fn still_wanted(&self) -> Option<usize> {
+        self.left.map(|left| (left as usize).saturating_sub(row_count(&self.ready)))
     }
 }
 
@@ -468,19 +535,7 @@ impl ScanOp {
         let mut keys = Vec::with_capacity(batch.rows);
         keys.extend((0..batch.rows).filter_map(|row| batch.key_at(last, row)));
 
-        for chunk in keys.chunks(self.lock_chunk()) {
-            let rows = lock_rows(chunk.to_vec(), lock, cx).await?;
-            self.gather(scan, rows, true, cx).await?;
-
-            // Rows beyond the limit stay unlocked.
-            if self.enough() {
-                break;
-            }
-
-            // A range on this node locks without any wait, and a page may hold very many rows.
-            cx.state.pause().await?;
-        }
-        Ok(())
+        self.lock_until_enough(scan, &keys, lock, cx).await
     }
 
     fn decoded(
@@ -590,10 +645,11 @@ async fn check(
         top: None,
         lock: None,
         search: None,
+        partition: Vec::new(),
         ..scan.clone()
     };
 
-    let mut rows = ScanOp::new(&bare);
+    let mut rows = ScanOp::new(node.id, &bare);
     let op = Op::Scan(Box::new(bare));
     let node = PhysicalPlan { id: node.id, op, types: Vec::new(), columns: Vec::new(), rows: 0.0 };
     while let Some(batch) = rows.next(&node, cx).await? {

@@ -1,11 +1,16 @@
-//! Finding rows through GIN indexes: the entries of several search keys, joined or intersected.
+//! Finding rows through several indexes, or several keys of a GIN index: their entries are joined or intersected.
 //!
 //! The result may have rows for which the condition does not hold, so a search stops where looking at
 //! these rows is cheaper than to read more entries.
 
+use super::scan::RowKeys;
 use crate::errors::ExecResult;
+use crate::keys::{KeySet, resolve};
+use crate::kv::present;
 use crate::state::Cx;
+use base::layout::PRIMARY_INDEX;
 use base::{BoxFuture, Key, Span};
+use bytes::Bytes;
 use plan::eval::values::has_null;
 use plan::eval::{Env, eval_scalars};
 use plan::physical::{IndexSearch, Scan, SearchFor, SearchTest};
@@ -13,7 +18,7 @@ use schema::descriptor::{Index, Table};
 use schema::search_keys::{class, key_span, range_span, row_key};
 use txn::TxnScan;
 use types::gin::Search;
-use types::{SqlError, SqlResult};
+use types::{Datum, SqlError, SqlResult};
 
 /// Entries of each search key that are read before the first look at which keys are rare.
 const FIRST_ROWS: usize = 1000;
@@ -27,6 +32,7 @@ const FEW_ROWS: usize = 50;
 /// The keys of the rows that a search finds, in order and each once. `None`: so many that the whole
 /// table should be read.
 pub(super) async fn find(
+    id: usize,
     scan: &Scan,
     search: &IndexSearch,
     cx: &mut Cx<'_>,
@@ -38,6 +44,7 @@ pub(super) async fn find(
     let mark = cx.state.memory_mark();
     let found = read(table, &rows, search.rows_max.unwrap_or(usize::MAX), cx).await?;
     cx.state.memory_reset(mark);
+    cx.state.count_read(id, found.as_ref().map_or(0, Vec::len) as u64);
     cx.state.charge(found.as_ref().map_or(0, Vec::len) * KEY_BYTES)?;
     Ok(found)
 }
@@ -45,7 +52,10 @@ pub(super) async fn find(
 /// A set of rows, described by entries of indexes.
 enum Rows {
     All,
+    /// Those of a GIN index.
     Behind(Span),
+    /// Those of an ordered index, or the rows themselves.
+    Keyed(u16, KeySet),
     /// In at least so many of these sets.
     Some(usize, Vec<Rows>),
 }
@@ -59,6 +69,13 @@ impl Resolver<'_> {
     fn rows(&self, wanted: &SearchFor) -> SqlResult<Rows> {
         match wanted {
             SearchFor::Test(test) => self.test(test),
+            SearchFor::Keys(index, keys) => {
+                let none: &[Datum] = &[];
+                Ok(Rows::Keyed(
+                    *index,
+                    resolve(keys, self.table.storage_id, *index, none, self.env)?,
+                ))
+            }
             SearchFor::All(parts) => self.all(parts),
             SearchFor::Any(parts) => self.any(parts),
         }
@@ -124,36 +141,60 @@ fn read<'a>(
         match rows {
             // Reading the whole table needs no index.
             Rows::All => Ok(None),
-            Rows::Behind(span) => read_span(table, span, most, cx).await,
+            Rows::Behind(span) => {
+                let found = read_spans(std::slice::from_ref(span), most, cx).await?;
+                let malformed = || SqlError::internal("malformed entry of a GIN index").into();
+                row_keys(found, |entry, _| row_key(table, &entry).ok_or_else(malformed))
+            }
+            Rows::Keyed(index, keys) => {
+                let found = match keys {
+                    KeySet::Spans(spans) => read_spans(spans, most, cx).await?,
+                    KeySet::Points(keys) if keys.len() > most => None,
+                    KeySet::Points(keys) => {
+                        Some(present(keys.iter().cloned(), cx.txn.get(keys).await?).collect())
+                    }
+                };
+                let mut finder = RowKeys::new(table);
+                row_keys(found, |key, value| match *index {
+                    PRIMARY_INDEX => Ok(key),
+                    _ => finder.row_key(table, &value),
+                })
+            }
             Rows::Some(least, parts) => read_some(table, *least, parts, most, cx).await,
         }
     })
 }
 
-async fn read_span(
-    table: &Table,
-    span: &Span,
-    most: usize,
-    cx: &mut Cx<'_>,
-) -> ExecResult<Option<Vec<Key>>> {
-    let mut out = Vec::new();
-    let mut rest = (!span.is_empty()).then(|| span.clone());
-    while let Some(span) = rest.take() {
-        // One more tells that there are too many. 0 is no limit.
-        let limit_rows = most.checked_add(1).map_or(0, |enough| enough - out.len()) as u64;
-        let page = cx.txn.scan(TxnScan { limit_rows, ..TxnScan::forward(span) }).await?;
-        cx.state.charge(page.rows.len() * KEY_BYTES)?;
-        for (entry, _) in &page.rows {
-            let key = row_key(table, entry);
-            out.push(key.ok_or_else(|| SqlError::internal("malformed entry of a GIN index"))?);
-        }
-        if out.len() > most {
-            return Ok(None);
-        }
-        rest = page.resume;
-    }
+type Entries = Vec<(Key, Bytes)>;
 
-    // The entries of several search keys may lead to one row.
+/// What some spans hold; `None` if that is more than `most` entries.
+async fn read_spans(spans: &[Span], most: usize, cx: &mut Cx<'_>) -> ExecResult<Option<Entries>> {
+    let mut out = Entries::new();
+    for span in spans {
+        let mut rest = (!span.is_empty()).then(|| span.clone());
+        while let Some(span) = rest.take() {
+            // One more tells that there are too many. 0 is no limit.
+            let limit_rows = most.checked_add(1).map_or(0, |enough| enough - out.len()) as u64;
+            let page = cx.txn.scan(TxnScan { limit_rows, ..TxnScan::forward(span) }).await?;
+            cx.state.charge(page.rows.iter().map(|(_, value)| KEY_BYTES + value.len()).sum())?;
+            out.extend(page.rows);
+            if out.len() > most {
+                return Ok(None);
+            }
+            rest = page.resume;
+        }
+    }
+    Ok(Some(out))
+}
+
+/// The keys of the rows that entries lead to, in order and each once.
+fn row_keys(
+    entries: Option<Entries>,
+    mut row_key: impl FnMut(Key, Bytes) -> ExecResult<Key>,
+) -> ExecResult<Option<Vec<Key>>> {
+    let Some(entries) = entries else { return Ok(None) };
+    let mut out: Vec<Key> =
+        entries.into_iter().map(|(key, value)| row_key(key, value)).collect::<ExecResult<_>>()?;
     out.sort_unstable();
     out.dedup();
     Ok(Some(out))

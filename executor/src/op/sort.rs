@@ -44,7 +44,7 @@ impl Step for SortOp {
 impl SortOp {
     /// Sorts everything.
     async fn sort(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<SorterOutput> {
-        let Op::Sort { input, keys, limit } = &node.op else { return mismatch() };
+        let Op::Sort { input, keys, limit, .. } = &node.op else { return mismatch() };
 
         // With the limit known, the sort keeps only the first rows.
         let bounds = match limit {

@@ -37,7 +37,7 @@ pub fn as_key_value(value: &Datum, ty: SqlType) -> Option<Datum> {
         return None;
     }
     let Some(wide) = integer(value) else { return Some(value.clone()) };
-    match ty.oid {
+    match types::base_oid(ty.oid) {
         // No smallint equals 100000, so there is no key to look for.
         oid::INT2 => i16::try_from(wide).ok().map(Datum::Int2),
         oid::INT4 => i32::try_from(wide).ok().map(Datum::Int4),

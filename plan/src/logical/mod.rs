@@ -8,7 +8,7 @@ mod write;
 pub use group::{
     AggregateCall, Aggregation, Frame, FrameBound, FrameUnit, WindowCall, WindowFunction,
 };
-pub use source::{FunctionScan, FunctionSource, Get, HostRows, RowLock};
+pub use source::{FunctionScan, FunctionSource, Get, HostRows, RowLock, ScanGoal};
 pub use write::{
     Conflict, ConflictUpdate, Delete, InheritedWrite, Insert, Merge, MergeAction, MergeHolders,
     MergePolicies, MergeWhen, PolicyCheck, Target, Triggers, Update,

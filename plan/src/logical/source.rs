@@ -29,6 +29,19 @@ pub struct Get {
     pub statistics: Option<Arc<Statistics>>,
     /// The expressions of the table's statistics objects, in their order; none where they are not looked at.
     pub expressions: Vec<Expr>,
+    /// Set by the planner on the table that drives a query of which only the first rows are wanted.
+    pub goal: Option<ScanGoal>,
+}
+
+/// How a table is read for the first rows of a query.
+#[derive(Clone, Copy, Debug)]
+pub struct ScanGoal {
+    /// Through the index with this number.
+    pub index: u16,
+    /// The share of its entries that is expected to be read.
+    pub fraction: f64,
+    /// How many of them the first page has.
+    pub rows: f64,
 }
 
 impl Get {

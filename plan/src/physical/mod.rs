@@ -4,8 +4,8 @@ mod scan;
 mod write;
 
 pub use scan::{
-    IndexSearch, KeyColumn, KeyRange, KeySpec, PartialAggregate, Scan, ScanColumn, SearchFor,
-    SearchTest, TopRows,
+    ColumnFacts, IndexSearch, KeyColumn, KeyRange, KeySpec, PartialAggregate, PartitionColumn,
+    Scan, ScanColumn, SearchFor, SearchTest, TopRows,
 };
 pub use write::{
     ConflictNode, DeleteNode, InheritedMerge, InheritedWriteNode, InsertNode, MergeHolder,
@@ -39,6 +39,8 @@ pub struct Plan {
     pub awaited: Vec<Awaited>,
     /// It holds far more memory than its text suggests, as for `repeat('x', 30000000)`.
     pub has_large_constant: bool,
+    /// A plan that knows the values of the parameters may be a much better one.
+    pub values_matter: bool,
     /// Its reads must not see its own writes.
     pub hides_writes: bool,
     /// It writes, and calls functions of users that see for each row what was done to those before it.
@@ -107,8 +109,14 @@ pub enum Op {
     Project { input: Box<PhysicalPlan>, exprs: Vec<Expr> },
     /// Groups and aggregates.
     Aggregate(Box<AggregateNode>),
-    /// The input and window functions.
-    Window { input: Box<PhysicalPlan>, calls: Vec<WindowNode> },
+    /// The input and window functions. `is_sorted`: they only count rows, and the input is in their order.
+    /// `presorted`: else the input is in the order of these columns, with which all their partitions begin.
+    Window {
+        input: Box<PhysicalPlan>,
+        calls: Vec<WindowNode>,
+        is_sorted: bool,
+        presorted: Vec<SortSlot>,
+    },
     /// The input and set-returning functions.
     ProjectSet { input: Box<PhysicalPlan>, calls: Vec<(FunctionSource, Vec<Expr>)> },
     /// Builds a table of the right side, probes it with the left.
@@ -117,15 +125,22 @@ pub enum Op {
     LookupJoin(Box<LookupJoin>),
     /// Every left row with every right row.
     NestedLoop(Box<NestedLoop>),
-    /// Sorts; with a limit keeps only the first.
-    Sort { input: Box<PhysicalPlan>, keys: Vec<SortSlot>, limit: Option<Box<LimitExprs>> },
+    /// Sorts; with a limit keeps only the first. The input is in the order of the first `presorted` keys; if
+    /// there are any, the sort is incremental and has no limit.
+    Sort {
+        input: Box<PhysicalPlan>,
+        keys: Vec<SortSlot>,
+        presorted: usize,
+        limit: Option<Box<LimitExprs>>,
+    },
     /// LIMIT and OFFSET; `ties` are the sort keys for WITH TIES.
     Limit { input: Box<PhysicalPlan>, bounds: LimitExprs, ties: Option<Vec<SortSlot>> },
     /// First row of every combination of these columns. `is_grouped`: rows with the same combination stand
     /// together.
     Distinct { input: Box<PhysicalPlan>, on: Vec<usize>, is_grouped: bool },
-    /// One input after the other.
-    Append { inputs: Vec<PhysicalPlan> },
+    /// One input after the other. Each input, and the whole, is in this `order`; `merges`: to that end the
+    /// inputs are interleaved.
+    Append { inputs: Vec<PhysicalPlan>, order: Vec<SortSlot>, merges: bool },
     /// UNION, INTERSECT, EXCEPT.
     SetOp { kind: SetOpKind, all: bool, left: Box<PhysicalPlan>, right: Box<PhysicalPlan> },
     /// WITH RECURSIVE.
@@ -197,6 +212,11 @@ pub struct HashJoin {
     /// The left side has few rows for certain, whatever the estimates say: conditions name the objects that
     /// they are about.
     pub is_left_named: bool,
+    /// An operator above relies on the order of the left rows, so the join never spills.
+    pub keeps_order: bool,
+    /// If there are any, the right side runs anew for each batch of left rows, and finds their keys as arrays
+    /// among the outer values: outer index, place in `left_keys`.
+    pub batch_keys: Vec<(usize, usize)>,
 }
 
 /// A join by keys of the right side. Output: left columns, then right ones (not for semi and anti joins).
@@ -253,6 +273,8 @@ pub struct AggregateNode {
     pub marks: Vec<Vec<i32>>,
     /// The input carries groups and encoded states from the shards.
     pub merges: bool,
+    /// The input is in the order of these grouping columns: groups come out in it, as soon as they are complete.
+    pub presorted: Vec<SortSlot>,
 }
 
 /// A window function over slots.
@@ -336,7 +358,7 @@ impl PhysicalPlan {
             Op::Filter { input, .. } | Op::Project { input, .. } | Op::Limit { input, .. } => {
                 input.runs_backward()
             }
-            Op::Append { inputs } => inputs.iter().all(PhysicalPlan::runs_backward),
+            Op::Append { inputs, .. } => inputs.iter().all(PhysicalPlan::runs_backward),
             Op::With { body, .. } => body.runs_backward(),
             // For example joins and aggregates.
             _ => false,

@@ -3,6 +3,7 @@
 use super::{AggregateSlot, LimitExprs};
 use crate::expr::{ColId, Expr, ExprKind};
 use crate::logical::RowLock;
+use crate::partition::Limits;
 use base::codec::Direction;
 use schema::descriptor::Table;
 use std::collections::BTreeSet;
@@ -49,10 +50,16 @@ pub struct Scan {
     pub top: Option<TopRows>,
     /// Lock what is found.
     pub lock: Option<RowLock>,
-    /// Partial indexes that have all rows for which the conditions hold.
-    pub partial_indexes: Vec<u16>,
-    /// For a scan of the whole table: a GIN index tells which rows are worth a look.
+    /// For a scan of the whole table: indexes tell which rows are worth a look.
     pub search: Option<Box<IndexSearch>>,
+    /// The operators above probably stop early. The first page has so many rows, and later ones grow.
+    pub first_rows: Option<u64>,
+    /// Each span is expected to have few rows, so many are read with one request.
+    pub has_short_spans: bool,
+    /// What the conditions say of single columns, as far as the order of the rows goes.
+    pub facts: ColumnFacts,
+    /// For a partition: what its key columns can hold.
+    pub partition: Vec<PartitionColumn>,
 }
 
 impl Scan {
@@ -68,6 +75,24 @@ impl Scan {
         };
         is_few && self.keys.reads_outer_row()
     }
+}
+
+/// What is true of all rows of a scan. Columns are named by their ids.
+#[derive(Clone, Debug, Default)]
+pub struct ColumnFacts {
+    /// They have one value.
+    pub constant: Vec<u32>,
+    /// They are never NULL.
+    pub not_null: Vec<u32>,
+}
+
+/// A column by which a table is partitioned. The scan reads nothing if no wanted value lies within its limits.
+#[derive(Clone, Debug)]
+pub struct PartitionColumn {
+    pub id: u32,
+    pub limits: Arc<Limits>,
+    /// The wanted values, as the keys of an index on this column alone.
+    pub wanted: KeySpec,
 }
 
 /// A column that a scan decodes.
@@ -95,14 +120,17 @@ pub struct KeySpec {
     pub range: Option<KeyRange>,
     /// `equal` covers all columns of a unique key: at most one row for each combination.
     pub unique: bool,
-    /// Instead of all that: the row's whole key, as `ctid` shows it.
-    pub row: Option<Expr>,
+    /// Instead of all that: whole keys of rows, as `ctid` shows them.
+    pub row: Option<KeyColumn>,
+    /// Instead of all that: the keys of any of these, one for each arm of an OR.
+    pub union: Vec<KeySpec>,
 }
 
 impl KeySpec {
     /// At most one key, known before anything is read.
     pub fn is_point(&self) -> bool {
-        self.unique && self.equal.iter().all(KeyColumn::has_one_value)
+        let mut columns = self.equal.iter().chain(&self.row);
+        self.unique && self.union.is_empty() && columns.all(KeyColumn::has_one_value)
     }
 
     /// Keys are listed one by one.
@@ -112,7 +140,15 @@ impl KeySpec {
 
     /// No restriction at all.
     pub fn is_full(&self) -> bool {
-        self.equal.is_empty() && self.range.is_none() && self.row.is_none()
+        self.equal.is_empty() && self.range.is_none() && self.row.is_none() && self.union.is_empty()
+    }
+
+    /// Whether a node of one of its expressions passes a test.
+    pub fn any(&self, test: &dyn Fn(&Expr) -> bool) -> bool {
+        let values = self.equal.iter().chain(&self.row).flat_map(|column| &column.values);
+        let bounds = self.range.iter().flat_map(|range| range.low.iter().chain(&range.high));
+        values.chain(bounds.map(|(value, _)| value)).any(|value| value.any(test))
+            || self.union.iter().any(|arm| arm.any(test))
     }
 
     /// Whether a key column has to equal a value of the rows around the plan.
@@ -132,6 +168,8 @@ pub struct KeyColumn {
     pub values: Vec<Expr>,
     /// The only value is an array whose elements it may equal.
     pub is_array: bool,
+    /// A NULL among the values finds the rows with NULL, as for IS NOT DISTINCT FROM.
+    pub null_matches: bool,
 }
 
 impl KeyColumn {
@@ -141,7 +179,7 @@ impl KeyColumn {
     }
 }
 
-/// Bounds on a key column.
+/// Bounds on a key column. NULL lies outside, even if there are none.
 #[derive(Clone, Debug)]
 pub struct KeyRange {
     pub ty: SqlType,
@@ -177,9 +215,9 @@ pub struct PartialAggregate {
     pub calls: Vec<AggregateSlot>,
 }
 
-// Searches in GIN indexes.
+// Searches: unions and intersections of the rows that indexes find.
 
-/// A search in GIN indexes. It may find too many rows: the scan's filters have all conditions.
+/// A search in indexes. It may find too many rows: the scan's filters have all conditions.
 #[derive(Clone, Debug)]
 pub struct IndexSearch {
     /// One for each condition; all have to hold.
@@ -195,7 +233,10 @@ pub struct IndexSearch {
 /// What a search looks for.
 #[derive(Clone, Debug)]
 pub enum SearchFor {
+    /// In a GIN index.
     Test(SearchTest),
+    /// In the ordered index with this number.
+    Keys(u16, KeySpec),
     All(Vec<SearchFor>),
     Any(Vec<SearchFor>),
 }
@@ -205,6 +246,7 @@ impl SearchFor {
     pub fn indexes(&self) -> BTreeSet<u16> {
         match self {
             SearchFor::Test(test) => BTreeSet::from([test.index]),
+            SearchFor::Keys(index, _) => BTreeSet::from([*index]),
             SearchFor::All(parts) | SearchFor::Any(parts) => {
                 parts.iter().flat_map(SearchFor::indexes).collect()
             }

@@ -12,6 +12,7 @@
 use crate::eval::{Env, HASHED_MIN, eval_scalar};
 use crate::expr::equal::same_expr;
 use crate::expr::{Callee, Expr, ExprKind};
+use crate::walk::deep;
 use functions::{self, Operator, Volatility};
 use std::sync::Arc;
 use types::{Array, Datum, Settings, SqlType};
@@ -45,6 +46,24 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
             compute(expr, settings);
         }
 
+        // What a custom plan makes of `coalesce($1, a)` and of `CASE WHEN $1 IS NULL THEN …`.
+        ExprKind::Coalesce(args) => {
+            if let Some(at) = args.iter().position(|arg| !arg.is_null_const())
+                && (is_const(&args[at]) || at + 1 == args.len())
+                && args[at].ty.oid == expr.ty.oid
+            {
+                expr.kind = args.swap_remove(at).kind;
+            }
+        }
+        ExprKind::Case { whens, otherwise } if expr.ty == SqlType::BOOL => {
+            let open = whens.iter().position(|(when, _)| !is_const(when) || when.is_true_const());
+            match open {
+                Some(at) if whens[at].0.is_true_const() => *expr = whens.swap_remove(at).1,
+                Some(_) => {}
+                None => *expr = otherwise.take().map_or(Expr::null(expr.ty), |value| *value),
+            }
+        }
+
         // A hash table of a long list is faster than one comparison after the other.
         ExprKind::InList { eq, arg, list, negated }
             if list.len() >= HASHED_MIN && all_const(list) =>
@@ -58,8 +77,51 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
         {
             compute(expr, settings);
         }
+        ExprKind::Not(arg) => {
+            if let Some(opposite) = negated(arg) {
+                *expr = opposite;
+            }
+        }
+        // `(a = 5) = true`, as some libraries write it.
+        ExprKind::Call(Callee::Operator(op), args)
+            if op.symbol == "="
+                && args[1].is_true_const()
+                && matches!(args[0].kind, ExprKind::Call(..)) =>
+        {
+            *expr = args.swap_remove(0);
+        }
         _ => {}
     }
+}
+
+/// `NOT (a > 5)` as `a <= 5`, which an index can serve. `None` if NOT has to stay in front of the whole condition.
+fn negated(condition: &Expr) -> Option<Expr> {
+    let all = |parts: &[Expr]| {
+        let not = |part: &Expr| Expr::new(ExprKind::Not(Box::new(part.clone())), SqlType::BOOL);
+        parts.iter().map(|part| deep(|| negated(part)).unwrap_or_else(|| not(part))).collect()
+    };
+    let kind = match &condition.kind {
+        ExprKind::Not(arg) => return Some(Expr::clone(arg)),
+        ExprKind::Or(parts) => return Some(Expr::and(all(parts))),
+        ExprKind::And(parts) => ExprKind::Or(all(parts)),
+        // A row may be neither NULL nor NOT NULL.
+        ExprKind::IsNull(arg, is_not) if !types::is_row_type(types::base_oid(arg.ty.oid)) => {
+            ExprKind::IsNull(arg.clone(), !is_not)
+        }
+        ExprKind::Call(Callee::Operator(op), args) => {
+            const OPPOSITES: [[&str; 2]; 3] = [["=", "<>"], ["<", ">="], [">", "<="]];
+            let pair = OPPOSITES.iter().find(|pair| pair.contains(&op.symbol))?;
+
+            // Numbers, strings and times have a total order. Geometric types, for example, compare within a tolerance.
+            let is_total =
+                types::type_by_oid(op.left).is_some_and(|info| "NSD".contains(info.category));
+            let opposite =
+                functions::operator(pair[usize::from(pair[0] == op.symbol)], op.left, op.right);
+            ExprKind::Call(Callee::Operator(opposite.filter(|_| is_total)?), args.clone())
+        }
+        _ => return None,
+    };
+    Some(Expr::new(kind, SqlType::BOOL))
 }
 
 /// A long list of constants as `= ANY (array)`, or `<> ALL (array)`: such an array is hashed once.

@@ -25,7 +25,7 @@ pub fn rejects_nulls(predicate: &Expr, columns: &BTreeSet<ColId>) -> bool {
 }
 
 /// True when the value is NULL whenever all of these columns are.
-fn null_in_null_out(expr: &Expr, columns: &BTreeSet<ColId>) -> bool {
+pub fn null_in_null_out(expr: &Expr, columns: &BTreeSet<ColId>) -> bool {
     match &expr.kind {
         ExprKind::Column(id, _) => columns.contains(id),
         ExprKind::Call(callee, args) => {

@@ -85,7 +85,7 @@ struct Source<'a> {
 }
 
 /// The number of groups of an input with so many rows; `None` if a table below was never looked at.
-pub(super) fn groups(
+pub(crate) fn groups(
     input: &LogicalPlan,
     rows: f64,
     by: impl Iterator<Item = Expr>,

@@ -4,8 +4,11 @@ use super::distinct::{self, distinct_values};
 use super::ors::restriction;
 use super::selectivity::selectivity;
 use plan::Relation;
+use plan::eval::values::integer;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
-use plan::logical::{Aggregation, HostRows, JoinKind, LogicalPlan, SetOpKind};
+use plan::logical::{
+    Aggregation, FunctionScan, FunctionSource, HostRows, JoinKind, LogicalPlan, SetOpKind,
+};
 use schema::{ColumnId, IndexColumn, Table};
 use std::collections::BTreeSet;
 use types::{Datum, SqlType};
@@ -21,7 +24,7 @@ pub fn estimate(rel: &LogicalPlan) -> f64 {
         LogicalPlan::Rows(host) => (host.rows as f64).max(1.0),
         LogicalPlan::Values { rows, .. } => rows.len() as f64,
         // These sizes are known only when the statement runs, so they are guessed.
-        LogicalPlan::Function(_) => 100.0,
+        LogicalPlan::Function(scan) => function_rows(scan).unwrap_or(100.0).max(1.0),
         LogicalPlan::CteRef { .. } => 100.0,
         LogicalPlan::Filter { input, predicate } => filtered(input, predicate),
         LogicalPlan::Project { input, .. }
@@ -60,6 +63,21 @@ pub fn estimate(rel: &LogicalPlan) -> f64 {
     })
 }
 
+/// The rows of `generate_series` and `unnest` over constants.
+fn function_rows(scan: &FunctionScan) -> Option<f64> {
+    let FunctionSource::Set(function) = &scan.source else { return None };
+    let args: Vec<&Datum> = scan.args.iter().map(Expr::as_const).collect::<Option<_>>()?;
+    match (function.name, &args[..]) {
+        ("generate_series", [first, last, step @ ..]) => {
+            let step =
+                step.first().map_or(Some(1), |step| integer(step)).filter(|step| *step != 0)?;
+            Some(((integer(last)? as f64 - integer(first)? as f64) / step as f64).floor() + 1.0)
+        }
+        ("unnest", [Datum::Array(array)]) => Some(array.values.len() as f64),
+        _ => None,
+    }
+}
+
 /// LIMIT.
 fn limited(input: &LogicalPlan, limit: Option<&Expr>) -> f64 {
     let rows = estimate(input);
@@ -68,6 +86,19 @@ fn limited(input: &LogicalPlan, limit: Option<&Expr>) -> f64 {
         // The value of a parameter is not known yet.
         _ => rows,
     }
+}
+
+/// The rows that are expected of a LIMIT whose value is not known.
+const USUAL_LIMIT: f64 = 100.0;
+
+/// How many of the first rows LIMIT and OFFSET look at; `None` is all.
+pub fn expected_rows(limit: Option<&Expr>, offset: Option<&Expr>) -> Option<f64> {
+    let rows = |count: &Expr| match count.as_const() {
+        Some(Datum::Int8(rows)) => Some(*rows as f64),
+        Some(_) => None,
+        None => Some(USUAL_LIMIT),
+    };
+    Some(rows(limit?)? + offset.and_then(rows).unwrap_or(0.0))
 }
 
 /// The rows of all grouping sets.

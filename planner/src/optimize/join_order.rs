@@ -31,7 +31,7 @@ pub(super) fn reorder(rel: LogicalPlan) -> LogicalPlan {
             // Left joins that the inner ones do not need come after them.
             let outer = take_outer(&mut leaves, &mut conditions);
             let leaves = leaves.into_iter().map(reorder).collect();
-            let inner = joined(leaves, conditions);
+            let inner = joined(leaves, conditions, None);
 
             // The left joins follow in the order in which they were written.
             outer.into_iter().rev().fold(inner, |left, (right, on)| {
@@ -43,6 +43,20 @@ pub(super) fn reorder(rel: LogicalPlan) -> LogicalPlan {
             other
         }
     })
+}
+
+/// No more inputs are tried as the one that drives a pipeline.
+const DRIVERS_MAX: usize = 4;
+
+/// Inner joins in the best order from each of the inputs on that may come first.
+pub(crate) fn orders_by_start(
+    rel: &LogicalPlan,
+    may_start: &dyn Fn(&LogicalPlan) -> bool,
+) -> Vec<LogicalPlan> {
+    let (mut leaves, mut conditions) = (Vec::new(), Vec::new());
+    flatten(rel.clone(), &mut leaves, &mut conditions);
+    let starts = (0..leaves.len()).filter(|at| may_start(&leaves[*at])).take(DRIVERS_MAX);
+    starts.map(|start| joined(leaves.clone(), conditions.clone(), Some(start))).collect()
 }
 
 /// The inputs of inner joins that follow each other; too many are not counted to the end.
@@ -108,13 +122,13 @@ fn is_pure(condition: &Expr) -> bool {
 }
 
 /// Joins the inputs one after the other, with every condition as soon as it can be asked.
-fn joined(inputs: Vec<LogicalPlan>, conditions: Vec<Expr>) -> LogicalPlan {
+fn joined(inputs: Vec<LogicalPlan>, conditions: Vec<Expr>, start: Option<usize>) -> LogicalPlan {
     let all: BTreeSet<ColId> = inputs.iter().flat_map(LogicalPlan::columns).collect();
 
     // What asks for none of the inputs is checked once, before any of them is read.
     let (mut conditions, constant): (Vec<_>, Vec<_>) =
         conditions.into_iter().partition(|condition| !condition.columns().is_disjoint(&all));
-    let order = join_order(&inputs, &conditions);
+    let order = join_order(&inputs, &conditions, start);
     let mut inputs: Vec<Option<LogicalPlan>> = inputs.into_iter().map(Some).collect();
     let mut ordered = order.into_iter().filter_map(|at| inputs[at].take());
     let Some(mut rel) = ordered.next() else { return LogicalPlan::Unit };
@@ -165,7 +179,7 @@ struct Edge {
 }
 
 /// The order in which inputs are joined under these conditions, by their numbers.
-fn join_order(inputs: &[LogicalPlan], conditions: &[Expr]) -> Vec<usize> {
+fn join_order(inputs: &[LogicalPlan], conditions: &[Expr], start: Option<usize>) -> Vec<usize> {
     let rows: Vec<f64> = inputs.iter().map(estimate).collect();
     let columns: Vec<BTreeSet<ColId>> = inputs.iter().map(LogicalPlan::column_set).collect();
 
@@ -187,7 +201,8 @@ fn join_order(inputs: &[LogicalPlan], conditions: &[Expr]) -> Vec<usize> {
 
     // A condition on one input connects nothing.
     let edges = conditions.iter().map(edge).filter(|edge| edge.ends.len() > 1).collect();
-    Graph { rows, edges }.best_order()
+    let graph = Graph { rows, edges };
+    start.map_or_else(|| graph.best_order(), |start| graph.order_from(start).1)
 }
 
 impl Graph {

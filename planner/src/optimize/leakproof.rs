@@ -11,12 +11,12 @@ pub fn is_leakproof(condition: &Expr) -> bool {
 }
 
 /// True when no value makes an expression fail.
-pub fn cannot_fail(expr: &Expr) -> bool {
+pub(super) fn cannot_fail(expr: &Expr) -> bool {
     !expr.any(&leaks)
 }
 
 /// Whether this part of an expression may fail, or tell a value in another way.
-pub(super) fn leaks(expr: &Expr) -> bool {
+pub fn leaks(expr: &Expr) -> bool {
     match &expr.kind {
         // These cannot fail, so no error shows a value.
         ExprKind::Const(_)

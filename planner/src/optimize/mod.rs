@@ -12,13 +12,18 @@ mod ors;
 mod postpone_projection;
 mod prune_columns;
 mod reduce_outer_joins;
+mod restrict;
+mod run_condition;
 mod selectivity;
 mod unnest;
 
 pub use constants::constant_error;
-pub use estimate::{default_selectivity, estimate, table_rows, whole_rows};
-pub use leakproof::{cannot_fail, is_leakproof};
-pub use selectivity::{restriction_selectivity, selectivity};
+pub(crate) use distinct::groups;
+pub use estimate::{default_selectivity, estimate, expected_rows, table_rows, whole_rows};
+pub(crate) use join_order::orders_by_start;
+pub use leakproof::{is_leakproof, leaks};
+pub(crate) use restrict::restrict;
+pub use selectivity::{is_skewed, restriction_selectivity, selectivity};
 pub use unnest::decorrelate_lateral;
 
 use plan::expr::Expr;
@@ -65,8 +70,9 @@ impl Optimizer<'_> {
 
 /// Moves conditions down, orders joins and computes late what can wait, in a plan and in the subqueries of its expressions.
 fn settle(rel: LogicalPlan) -> LogicalPlan {
-    let mut rel =
-        postpone_projection::postpone(join_order::reorder(filters::push(rel, Vec::new())));
+    let mut rel = join_order::reorder(filters::push(rel, Vec::new()));
+    run_condition::limit_windows(&mut rel);
+    let mut rel = postpone_projection::postpone(rel);
     settle_expressions(&mut rel);
     rel
 }

@@ -1,132 +1,156 @@
-//! The way to a table's rows that costs least: by their key, or through an index.
+//! The ways to a table's rows: by their key, or through an index. Each has a cost, and an order in which the rows
+//! come. Costs are counted in rows that are read in their order.
 
-use super::keys::{IndexMatch, ROWS_PER_POINT, match_index, of_ors};
-use super::restrictions::{Restriction, by_row_key, restrictions};
-use crate::optimize::{restriction_selectivity, selectivity, table_rows};
+use super::keys::{Conditions, IndexMatch, ROWS_PER_POINT};
+use super::restrictions::by_row_key;
+use crate::optimize::{selectivity, table_rows};
+use base::codec::Direction;
 use base::layout::PRIMARY_INDEX;
 use plan::expr::{ColId, Expr};
 use plan::logical::Get;
-use schema::descriptor::{Index, IndexColumn, Table};
+use plan::physical::ColumnFacts;
+use schema::descriptor::{Index, Table};
 use std::collections::BTreeSet;
 use std::slice::from_ref;
+
+/// Reading a whole table costs so many rows more than it has. In a small one a search by an index costs
+/// about the same and meets fewer writes of others.
+pub(super) const WHOLE_TABLE: f64 = 1000.0;
 
 /// A way to reach a table's rows.
 pub(super) struct AccessPath {
     pub(super) index: u16,
     pub(super) found: IndexMatch,
     pub(super) covering: bool,
+    /// How many entries it reads.
+    pub(super) entries: f64,
+    /// Its keys leave out hardly any rows.
+    pub(super) is_whole: bool,
 }
 
 impl AccessPath {
-    /// The way by the row's key, which leads to all columns.
-    pub(super) fn by_primary(found: IndexMatch) -> AccessPath {
-        AccessPath { index: PRIMARY_INDEX, found, covering: true }
+    fn new(get: &Get, index: u16, found: IndexMatch, covering: bool) -> AccessPath {
+        // A partial index has only the rows that satisfy its predicate.
+        let partial = get.predicate(index).map(|predicate| selectivity(get, from_ref(predicate)));
+        let entries = (table_rows(get.rows()) * found.share * partial.unwrap_or(1.0)).max(1.0);
+        let is_whole = partial.is_none() && found.score() == (false, 0, 0) && found.share > 0.5;
+        AccessPath { index, found, covering, entries, is_whole }
+    }
+
+    /// The way over all rows.
+    pub(super) fn whole_table(get: &Get) -> AccessPath {
+        AccessPath::new(get, PRIMARY_INDEX, IndexMatch::default(), true)
+    }
+
+    /// What it costs to read all of its rows.
+    pub(super) fn cost(&self) -> f64 {
+        self.entries * self.cost_of_entry() + if self.is_whole { WHOLE_TABLE } else { 0.0 }
+    }
+
+    pub(super) fn cost_of_entry(&self) -> f64 {
+        // The row of an entry lies elsewhere.
+        if self.covering { 1.0 } else { ROWS_PER_POINT as f64 }
     }
 }
 
-/// Chooses between the row's key and the secondary indexes.
-pub(super) fn choose(
-    get: &Get,
-    parts: &[Expr],
-    own: &BTreeSet<ColId>,
-    wanted: &BTreeSet<u32>,
-) -> AccessPath {
-    if let Some(found) = by_row_key(get, parts, own) {
-        return AccessPath::by_primary(found);
+/// All ways to the rows that satisfy these conditions, the one by the row's key first. `read`: the columns
+/// that are read of them.
+pub(super) fn access_paths(get: &Get, parts: &[Expr], read: &BTreeSet<ColId>) -> Vec<AccessPath> {
+    if let Some(found) = by_row_key(get, parts, &get.own_columns()) {
+        return vec![AccessPath::new(get, PRIMARY_INDEX, found, true)];
     }
-
-    // Of several restrictions of a column the first one counts, and ORs give the longer lists.
-    let mut restrictions = restrictions(parts, own, &|id| get.position(id), &get.table);
-    restrictions.extend(of_ors(get, parts, own));
-    best(get, &restrictions, wanted, &|columns, unique| {
-        match_index(&get.table, get.rows(), columns, unique, &restrictions)
-    })
-}
-
-/// The best access path by what each index makes of the restrictions: the one that reads least. Where the
-/// table's rows were not counted, it is the one with the most columns in its keys.
-pub(super) fn best(
-    get: &Get,
-    restrictions: &[Restriction],
-    wanted: &BTreeSet<u32>,
-    matches: &dyn Fn(&[IndexColumn], bool) -> IndexMatch,
-) -> AccessPath {
-    let table = &get.table;
-    let found = matches(&table.key, true);
-    let mut chosen = AccessPath::by_primary(found);
+    let (table, conditions) = (&get.table, Conditions::new(get, parts));
+    let mut paths =
+        vec![AccessPath::new(get, PRIMARY_INDEX, conditions.keys(&table.key, true), true)];
 
     // With a value for the whole key, no index can be better.
-    if chosen.found.spec.unique {
-        return chosen;
+    if paths[0].found.spec.is_point() {
+        return paths;
     }
 
-    let partial = get.partial_indexes();
-    for index in usable(table, &partial) {
-        let found = matches(&index.columns, index.is_unique);
+    // An entry has no room for a lock, and does not tell the key of its row.
+    let needs_row = get.lock.is_some() || get.row_key.is_some_and(|key| read.contains(&key));
+    for index in usable(get) {
+        let covering = !needs_row && covers(get, index, read);
+        paths.push(AccessPath::new(
+            get,
+            index.id,
+            conditions.keys(&index.columns, index.is_unique),
+            covering,
+        ));
+    }
+    paths
+}
 
-        // It would lead to all rows of the table.
-        if found.used.is_empty() && index.predicate.is_none() {
+/// The way that reads least. Where the table's rows were not counted, it is the one with the most columns in its keys.
+pub(super) fn cheapest(get: &Get, paths: Vec<AccessPath>) -> AccessPath {
+    let is_better = |new: &AccessPath, old: &AccessPath| {
+        let has_more = new.found.score() > old.found.score();
+        match get.rows() {
+            _ if new.is_whole
+                || (old.index == PRIMARY_INDEX
+                    && old.found.spec.unique
+                    && !new.found.spec.is_point()) =>
+            {
+                false
+            }
+            Some(_) if new.cost() != old.cost() => new.cost() < old.cost(),
+            _ => has_more,
+        }
+    };
+    let best = paths.into_iter().reduce(|old, new| if is_better(&new, &old) { new } else { old });
+    best.unwrap_or_else(|| AccessPath::whole_table(get))
+}
+
+/// Secondary indexes that hold every row that is wanted, and may be read.
+fn usable(get: &Get) -> impl Iterator<Item = &Index> {
+    let has_all = |index: &&Index| index.predicate.is_none() || get.predicate(index.id).is_some();
+    get.table.ordered_indexes().filter(|index| index.is_readable()).filter(has_all)
+}
+
+fn covers(get: &Get, index: &Index, read: &BTreeSet<ColId>) -> bool {
+    let stored = schema::layout::entry_columns(&get.table, index);
+    let mut wanted = get.columns.iter().filter(|(column, _)| read.contains(column));
+    wanted.all(|(_, position)| stored.binary_search(&get.table.columns[*position].id).is_ok())
+}
+
+/// A key of ORDER BY over a column of a table: the column's id, whether it descends, and whether NULLs come first.
+pub(super) type ColumnOrder = (u32, bool, bool);
+
+/// By how many of the wanted keys an index sorts its rows, and whether it has to be read backward for that.
+/// The direction is `None` if it does not matter.
+pub(super) fn index_order(
+    table: &Table,
+    index: u16,
+    facts: &ColumnFacts,
+    wanted: &[ColumnOrder],
+) -> (usize, Option<bool>) {
+    // Entries with the same columns are in the order of their rows' keys.
+    let own = table.index(index).filter(|_| index != PRIMARY_INDEX).map(|index| &index.columns[..]);
+    let mut columns = own.unwrap_or_default().iter().chain(&table.key);
+
+    // A column does not change the order if it has one value, or if the rows are sorted by it already.
+    let mut settled = facts.constant.clone();
+    let mut reverse = None;
+    for (at, (id, desc, nulls_first)) in wanted.iter().enumerate() {
+        if settled.contains(id) {
             continue;
         }
+        // No two rows agree in all columns of their key.
+        let Some(column) = columns.find(|column| !settled.contains(&column.column)) else {
+            continue;
+        };
 
-        // An entry has no room for a lock, and does not tell the key of its row.
-        let covering = get.lock.is_none() && get.row_key.is_none() && covers(table, index, wanted);
-        let access = AccessPath { index: index.id, found, covering };
-        if is_better(get, restrictions, &access, &chosen) {
-            chosen = access;
+        // Ascending keys have NULLs last, descending ones first. A scan has one direction for all columns.
+        let backward = *desc != (column.direction == Direction::Desc);
+        let has_nulls =
+            !facts.not_null.contains(id) && table.column(*id).is_none_or(|c| !c.is_not_null);
+        if column.column != *id || (has_nulls && desc != nulls_first) || reverse == Some(!backward)
+        {
+            return (at, reverse);
         }
+        reverse = Some(backward);
+        settled.push(*id);
     }
-    chosen
-}
-
-/// Whether one way to a table's rows is better than another.
-fn is_better(get: &Get, restrictions: &[Restriction], new: &AccessPath, old: &AccessPath) -> bool {
-    let score = new.found.score().cmp(&old.found.score());
-    if get.rows().is_none() {
-        return score.is_gt();
-    }
-    let (new, old) = (cost(get, restrictions, new), cost(get, restrictions, old));
-    if new == old { score.is_gt() } else { new < old }
-}
-
-/// Reading a whole table costs so many rows more than it has. In a small one a search by an index costs
-/// about the same and meets fewer writes of others.
-const WHOLE_TABLE: f64 = 1000.0;
-
-/// The share of rows above or below a value that is known only when the statement runs. Mostly such
-/// statements want few rows (`WHERE at > $1`), and to read all of a large table is far worse than to
-/// look up a part of it.
-const EXPECTED_PART: f64 = 0.005;
-
-/// What a way to the rows costs, in rows that are read in their order.
-fn cost(get: &Get, restrictions: &[Restriction], access: &AccessPath) -> f64 {
-    // An OR may restrict more columns than the keys have.
-    let IndexMatch { used, positions, .. } = &access.found;
-    let used =
-        restrictions.iter().filter(|r| used.contains(&r.part) && positions.contains(&r.position));
-    let mut rows = table_rows(get.rows()) * restriction_selectivity(get, used, EXPECTED_PART);
-
-    // A partial index has only the rows that satisfy its predicate.
-    let partial = get.predicate(access.index);
-    if let Some(predicate) = partial {
-        rows *= selectivity(get, from_ref(predicate));
-    }
-
-    let is_whole = access.found.used.is_empty() && partial.is_none();
-    let start = if is_whole { WHOLE_TABLE } else { 0.0 };
-    // The row of an entry lies elsewhere.
-    let each = if access.covering { 1.0 } else { ROWS_PER_POINT as f64 };
-    start + rows.max(1.0) * each
-}
-
-/// Secondary indexes that hold every row that is wanted, and may be read. `partial`: the partial ones
-/// among them.
-pub(super) fn usable<'t>(table: &'t Table, partial: &'t [u16]) -> impl Iterator<Item = &'t Index> {
-    let has_all = move |index: &&Index| index.predicate.is_none() || partial.contains(&index.id);
-    table.ordered_indexes().filter(|index| index.is_readable()).filter(has_all)
-}
-
-pub(super) fn covers(table: &Table, index: &Index, wanted: &BTreeSet<u32>) -> bool {
-    let stored = schema::layout::entry_columns(table, index);
-    wanted.iter().all(|id| stored.binary_search(id).is_ok())
+    (wanted.len(), reverse)
 }

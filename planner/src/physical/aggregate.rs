@@ -1,5 +1,7 @@
 //! Aggregation (on the shards where it can be) and window functions.
 
+use super::goal::{common_keys, counting_order, driven_fraction, partition_key};
+use super::order::sort_slots;
 use super::pushdown::push_aggregate;
 use super::{NeededColumns, PhysicalPlanner};
 use plan::expr::parts::read_by;
@@ -24,6 +26,7 @@ impl PhysicalPlanner<'_> {
             needed.contains(column) || call.exprs().any(Expr::has_volatile)
         });
         calls.iter_mut().for_each(|(_, call)| guard_args(call));
+        let presorted = grouped_order(&input, &groups).filter(|_| sets.is_none());
         let own = groups.iter_mut().map(|(_, e)| e);
         let of_calls = calls.iter_mut().flat_map(|(_, call)| call.exprs_mut());
 
@@ -32,7 +35,10 @@ impl PhysicalPlanner<'_> {
 
         // The input gives only what the aggregates read.
         let below = read_by_groups(&groups, &calls);
-        let input = self.rel(input, &below)?;
+        let ends =
+            (groups.is_empty() && sets.is_none()).then(|| self.extremes(&input, &calls, &below));
+        let input = self.rel(ends.flatten().unwrap_or(input), &below)?;
+        let presorted = sort_slots(&presorted.unwrap_or_default(), &input.columns)?;
 
         // The groups come first, then the aggregates, then `grouping(…)`.
         let mut columns: Vec<ColId> =
@@ -47,9 +53,10 @@ impl PhysicalPlanner<'_> {
         }
 
         let marks = marks.into_iter().map(|(_, values)| values).collect();
-        let mut node = AggregateNode { input, groups, calls: slots, sets, marks, merges: false };
+        let mut node =
+            AggregateNode { input, groups, calls: slots, sets, marks, merges: false, presorted };
         // What runs for each row looks up few rows, but those of many runs at once.
-        if self.runs.is_none() || !looks_up_few(&node.input) {
+        if node.presorted.is_empty() && (self.runs.is_none() || !looks_up_few(&node.input)) {
             push_aggregate(&mut node);
         }
         Ok(self.node(Op::Aggregate(Box::new(node)), columns, rows))
@@ -94,6 +101,12 @@ impl PhysicalPlanner<'_> {
             return self.rel(input, needed);
         }
 
+        let is_sorted_by = |order: &[SortKey]| matches!(&input, LogicalPlan::Sort { keys, .. } if common_keys(keys, order) == order.len());
+        let is_sorted = counting_order(&calls).is_some_and(|order| is_sorted_by(&order));
+        let presorted = Vec::from_iter(
+            partition_key(&calls)
+                .filter(|key| !is_sorted && is_sorted_by(std::slice::from_ref(key))),
+        );
         let own = calls.iter_mut().flat_map(exprs_of);
 
         // A window looks at rows several times, but a subquery runs once for each row.
@@ -115,7 +128,8 @@ impl PhysicalPlanner<'_> {
             lowered.push(self.window_node(call, &layout)?);
         }
 
-        let op = Op::Window { input: Box::new(input), calls: lowered };
+        let presorted = sort_slots(&presorted, &layout)?;
+        let op = Op::Window { input: Box::new(input), calls: lowered, is_sorted, presorted };
         Ok(self.node(op, columns, rows))
     }
 
@@ -143,6 +157,17 @@ impl PhysicalPlanner<'_> {
             other => other,
         })
     }
+}
+
+/// The grouping columns by which a pipeline is sorted.
+fn grouped_order(input: &LogicalPlan, groups: &[(ColId, Expr)]) -> Option<Vec<SortKey>> {
+    let LogicalPlan::Sort { keys, .. } = input else { return None };
+    let is_group = |key: &&SortKey| {
+        groups
+            .iter()
+            .any(|(_, group)| group.as_column().is_some_and(|id| key.expr.as_column() == Some(id)))
+    };
+    driven_fraction(input).map(|_| keys.iter().take_while(is_group).cloned().collect())
 }
 
 /// The expressions of a call.

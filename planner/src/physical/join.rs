@@ -1,22 +1,21 @@
 //! Joins: by hash, by key lookup, or by nested loop.
 
-use super::access_path::{AccessPath, best};
+use super::goal::driven_fraction;
 use super::host_rows::{is_named, is_told_keys, made_for_each};
-use super::keys::match_index;
-use super::restrictions::{is_integer, restrictions};
-use super::scan::wanted_columns;
+use super::probe::{Outer, Probe};
+use super::restrictions::is_integer;
 use super::search::searched_for_each;
 use super::{NeededColumns, PhysicalPlanner, with_read};
 use crate::optimize::{decorrelate_lateral, estimate};
 use functions::Operator;
 use functions::postgres::is_hashable_operator;
-use plan::expr::parts::{conjuncts_of, read_by};
-use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::{Get, JoinKind, LogicalPlan};
+use plan::expr::parts::read_by;
+use plan::expr::{Callee, ColId, Expr, ExprKind};
+use plan::logical::{JoinKind, LogicalPlan};
 use plan::physical::*;
 use plan::volatility::{is_pure, is_volatile};
 use std::collections::BTreeSet;
-use types::SqlResult;
+use types::{SqlResult, SqlType};
 
 impl PhysicalPlanner<'_> {
     #[allow(clippy::too_many_arguments)]
@@ -43,17 +42,37 @@ impl PhysicalPlanner<'_> {
             return self.waiting_join(kind, left, right, (parts, waiting), needed, rows);
         }
 
-        if kind == JoinKind::Inner && self.should_swap(&left, &right, &parts) {
-            std::mem::swap(&mut left, &mut right);
+        // The side that drives a query to its first rows stays the outer one.
+        let fraction = driven_fraction(&left);
+        if fraction.is_none() {
+            if kind == JoinKind::Semi
+                && let Some((keys, on)) = self.distinct_keys(&left, &right, &parts)
+            {
+                if on.and_parts().len() == parts.len() {
+                    return self.join(JoinKind::Inner, keys, left, on, false, needed, rows);
+                }
+                // The other conditions are checked for the left rows that the keys leave.
+                left = LogicalPlan::plain_join(JoinKind::Inner, keys, left, on);
+            }
+            if kind == JoinKind::Inner && self.should_swap(&left, &right, &parts) {
+                std::mem::swap(&mut left, &mut right);
+            }
         }
 
-        let sides = Sides::new(&left, &right);
         // With an index for the join's condition, the right side need not be read as a whole.
-        if kind.starts_from_left_rows()
-            && let Some((get, filters, access)) = self.lookup_access(&left, &right, &parts, needed)
-        {
-            let parts = (filters, parts);
-            return self.lookup(kind, left, get, parts, access, needed, rows);
+        let sides = Sides::new(&left, &right);
+        let outer = Outer { rel: &left, rows: estimate(&left) * fraction.unwrap_or(1.0), kind };
+        match self.probe(outer, &right, &parts, needed) {
+            Some((Probe::Lookup(lookup), _)) => {
+                return self.lookup(kind, left, *lookup, parts, needed, rows);
+            }
+            Some((Probe::Batched, _)) => {
+                return self.batched(kind, left, right, parts, needed, rows);
+            }
+            Some((Probe::EachRow(right), _)) => {
+                return self.lateral(kind, left, *right, Expr::bool(true), needed, rows);
+            }
+            None => {}
         }
 
         if kind.starts_from_left_rows()
@@ -67,6 +86,45 @@ impl PhysicalPlanner<'_> {
         let (keys, residual) = sides.split_equalities(parts);
 
         self.join_by((keys, residual), kind, left, right, needed, rows)
+    }
+
+    /// A semi join with few right rows starts from them: their different keys, and the condition on which the left
+    /// rows are joined to these.
+    fn distinct_keys(
+        &mut self,
+        left: &LogicalPlan,
+        right: &LogicalPlan,
+        parts: &[Expr],
+    ) -> Option<(LogicalPlan, Expr)> {
+        let sides = Sides::new(left, right);
+        let outer = Outer { rel: right, rows: estimate(right), kind: JoinKind::Inner };
+        let equalities: Vec<Expr> = parts
+            .iter()
+            .filter(|part| sides.is_equality(part) && !part.has_volatile())
+            .cloned()
+            .collect();
+        let is_better = outer.rows < estimate(left)
+            && (equalities.len() == parts.len() || is_pure(right))
+            && self.probe(outer, left, &equalities, &NeededColumns::new()).is_some();
+        if !is_better {
+            return None;
+        }
+
+        let (mut exprs, mut on) = (Vec::new(), Vec::new());
+        for (op, a, b) in equalities.iter().filter_map(Expr::as_binary) {
+            let mut args = vec![a.clone(), b.clone()];
+            let key = &mut args[usize::from(sides.is_left(a))];
+            let name = key
+                .as_column()
+                .map_or("?column?".to_owned(), |id| self.columns[id.0 as usize].name.clone());
+            let column = self.new_column(&name, key.ty);
+            exprs.push((column, std::mem::replace(key, Expr::column(column, key.ty))));
+            on.push(Expr::new(ExprKind::Call(Callee::Operator(op), args), SqlType::BOOL));
+        }
+
+        let columns = exprs.iter().map(|(column, _)| *column).collect();
+        let input = Box::new(LogicalPlan::Project { input: Box::new(right.clone()), exprs });
+        Some((LogicalPlan::Distinct { input, on: columns }, Expr::and(on)))
     }
 
     /// A join whose right side may read columns of the left row.
@@ -155,7 +213,8 @@ impl PhysicalPlanner<'_> {
         let sides = Sides::new(left, right);
         let has_equality = parts.iter().any(|part| sides.is_equality(part));
         let has_way = |from: &LogicalPlan, to: &LogicalPlan| {
-            self.lookup_access(from, to, parts, &all).is_some()
+            let outer = Outer { rel: from, rows: estimate(from), kind: JoinKind::Inner };
+            self.probe(outer, to, parts, &all).is_some()
                 || made_for_each(from, to, parts).is_some()
                 || (!has_equality && searched_for_each(self, to, parts).is_some())
         };
@@ -178,7 +237,7 @@ impl PhysicalPlanner<'_> {
         }
     }
 
-    fn side_needed(
+    pub(super) fn side_needed(
         &self,
         side: &LogicalPlan,
         needed: &NeededColumns,
@@ -187,7 +246,7 @@ impl PhysicalPlanner<'_> {
         side.columns().into_iter().filter(|c| needed.contains(c) || used.contains(c)).collect()
     }
 
-    fn rel_side(
+    pub(super) fn rel_side(
         &mut self,
         side: LogicalPlan,
         needed: &NeededColumns,
@@ -230,7 +289,7 @@ impl Sides {
         Sides { left: left.column_set(), right: right.column_set() }
     }
 
-    fn is_left(&self, expr: &Expr) -> bool {
+    pub(super) fn is_left(&self, expr: &Expr) -> bool {
         expr.columns().iter().any(|c| self.left.contains(c))
     }
 
@@ -239,7 +298,7 @@ impl Sides {
     }
 
     /// `left expression = right expression` that a hash table can decide.
-    fn is_equality(&self, part: &Expr) -> bool {
+    pub(super) fn is_equality(&self, part: &Expr) -> bool {
         let Some((op, a, b)) = part.as_binary() else { return false };
         let apart = (self.is_left(a) && !self.is_right(a) && self.is_right(b) && !self.is_left(b))
             || (self.is_right(a) && !self.is_left(a) && self.is_left(b) && !self.is_right(b));
@@ -247,7 +306,7 @@ impl Sides {
     }
 
     /// The conditions that a hash table can decide, and all others.
-    fn split_equalities(&self, parts: Vec<Expr>) -> (Vec<Expr>, Vec<Expr>) {
+    pub(super) fn split_equalities(&self, parts: Vec<Expr>) -> (Vec<Expr>, Vec<Expr>) {
         parts.into_iter().partition(|part| self.is_equality(part))
     }
 }
@@ -265,7 +324,7 @@ fn joined_columns(left: &PhysicalPlan, right: &PhysicalPlan) -> Vec<ColId> {
     left.columns.iter().chain(&right.columns).copied().collect()
 }
 
-fn output_columns(kind: JoinKind, left: &PhysicalPlan, both: Vec<ColId>) -> Vec<ColId> {
+pub(super) fn output_columns(kind: JoinKind, left: &PhysicalPlan, both: Vec<ColId>) -> Vec<ColId> {
     match kind {
         JoinKind::Semi | JoinKind::Anti => left.columns.clone(),
         _ => both,
@@ -288,9 +347,22 @@ impl PhysicalPlanner<'_> {
     ) -> SqlResult<PhysicalPlan> {
         let (sides, is_left_named) = (Sides::new(&left, &right), is_named(&left));
         let used = read_by(keys.iter().chain(&residual));
-        let mut left = self.rel_side(left, needed, &used)?;
-        let mut right = self.rel_side(right, needed, &used)?;
+        let left = self.rel_side(left, needed, &used)?;
+        let right = self.rel_side(right, needed, &used)?;
+        let (join, columns) =
+            self.hash_of(kind, (left, right), &sides, (keys, residual), needed)?;
+        Ok(self.node(Op::HashJoin(Box::new(HashJoin { is_left_named, ..join })), columns, rows))
+    }
 
+    /// The hash join of two lowered sides, and its columns.
+    pub(super) fn hash_of(
+        &mut self,
+        kind: JoinKind,
+        (mut left, mut right): (PhysicalPlan, PhysicalPlan),
+        sides: &Sides,
+        (keys, residual): (Vec<Expr>, Vec<Expr>),
+        needed: &NeededColumns,
+    ) -> SqlResult<(HashJoin, Vec<ColId>)> {
         // A hash join has no use for the order of its inputs.
         for side in [&mut left, &mut right] {
             if let Op::Scan(scan) = &mut side.op {
@@ -298,8 +370,7 @@ impl PhysicalPlanner<'_> {
             }
         }
 
-        let (left_keys, right_keys) =
-            self.join_keys(keys, &sides, &left.columns, &right.columns)?;
+        let (left_keys, right_keys) = self.join_keys(keys, sides, &left.columns, &right.columns)?;
         let both = joined_columns(&left, &right);
         self.input_rows = left.rows;
         let residual = self.residual(residual, &both)?;
@@ -309,9 +380,20 @@ impl PhysicalPlanner<'_> {
         let is_read = |slot: &usize| needed.contains(&all[*slot]);
         let emit: Vec<usize> = (0..all.len()).filter(is_read).collect();
         let columns = emit.iter().map(|slot| all[*slot]).collect();
-        let join =
-            HashJoin { kind, left, right, left_keys, right_keys, residual, emit, is_left_named };
-        Ok(self.node(Op::HashJoin(Box::new(join)), columns, rows))
+        let (is_left_named, keeps_order, batch_keys) = (false, false, Vec::new());
+        let join = HashJoin {
+            kind,
+            left,
+            right,
+            left_keys,
+            right_keys,
+            residual,
+            emit,
+            is_left_named,
+            keeps_order,
+            batch_keys,
+        };
+        Ok((join, columns))
     }
 
     /// The two sides of equalities.
@@ -336,153 +418,16 @@ impl PhysicalPlanner<'_> {
         Ok((left_keys, right_keys))
     }
 
-    fn residual(&mut self, parts: Vec<Expr>, layout: &[ColId]) -> SqlResult<Option<Expr>> {
+    pub(super) fn residual(
+        &mut self,
+        parts: Vec<Expr>,
+        layout: &[ColId],
+    ) -> SqlResult<Option<Expr>> {
         if parts.is_empty() {
             return Ok(None);
         }
         self.expr(Expr::and(parts), layout).map(Some)
     }
-}
-
-// Joins whose right rows are found by a key, for each left row.
-
-/// Rows that are read and hashed in the time that it takes to fetch one by its key.
-pub(super) const POINT_ROWS: f64 = 25.0;
-/// The same for a scan of those with equal leading columns of a key.
-const SPAN_ROWS: f64 = 250.0;
-/// The same for an inner table of unknown size, which may take very long to read.
-const UNKNOWN_ROWS: f64 = 4.0;
-
-impl PhysicalPlanner<'_> {
-    #[allow(clippy::too_many_arguments)]
-    fn lookup(
-        &mut self,
-        kind: JoinKind,
-        left: LogicalPlan,
-        get: Get,
-        (filters, on): (Vec<Expr>, Vec<Expr>),
-        access: AccessPath,
-        needed: &NeededColumns,
-        rows: f64,
-    ) -> SqlResult<PhysicalPlan> {
-        let own = get.own_columns();
-        // Keys were matched over filters and join conditions together: split them again.
-        let count = filters.len();
-        let used_on: Vec<usize> =
-            access.found.used.iter().filter(|&&i| i >= count).map(|i| i - count).collect();
-        let used = read_by(&on);
-
-        let left = self.rel_side(left, needed, &used)?;
-        let mut scan_parts = filters;
-        let mut residual = Vec::new();
-
-        // Conditions that the keys express belong to the scan.
-        for (i, part) in on.into_iter().enumerate() {
-            if used_on.contains(&i) { scan_parts.push(part) } else { residual.push(part) }
-        }
-        // Positions of the used conditions within `scan_parts`.
-        let mut found = access.found;
-        found.used.retain(|&i| i < count);
-        found.used.extend(count..scan_parts.len());
-        let access = AccessPath { found, ..access };
-
-        let right_needed = needed_of_scan(&own, get.row_key, &residual, needed, &used);
-
-        let (right, right_columns, _) =
-            self.build_scan(get, scan_parts, access, &right_needed, &left.columns)?;
-        let mut both = left.columns.clone();
-        both.extend(right_columns.iter().copied());
-        let residual = self.residual(residual, &both)?;
-
-        let columns = output_columns(kind, &left, both);
-        let right_types = right_columns.iter().map(|c| self.ty(*c)).collect();
-
-        // The right side is no node of its own, but EXPLAIN counts its rows apart.
-        let right_id = self.new_node_id();
-        let join = LookupJoin { kind, left, right, right_types, residual, right_id };
-        Ok(self.node(Op::LookupJoin(Box::new(join)), columns, rows))
-    }
-
-    /// The right side's own conditions and the way to its rows by columns of the left side, when that
-    /// is worth it.
-    fn lookup_access(
-        &self,
-        left: &LogicalPlan,
-        right: &LogicalPlan,
-        on: &[Expr],
-        needed: &NeededColumns,
-    ) -> Option<(Get, Vec<Expr>, AccessPath)> {
-        let (get, filters) = filtered_table(right)?;
-
-        // A lookup neither locks rows nor waits for the session.
-        if get.lock.is_some() || filters.iter().any(Expr::waits) {
-            return None;
-        }
-
-        let mut get = get.clone();
-        let own = get.own_columns();
-        let mut parts = filters.clone();
-        parts.extend(on.iter().cloned());
-        self.keep_usable(&mut get, &parts);
-        let found = restrictions(&parts, &own, &|id| get.position(id), &get.table);
-
-        let uses_on = |used: &[usize]| used.iter().any(|&i| i >= filters.len());
-
-        // An index is enough for the lookup if it has all of these columns.
-        let ids = wanted_columns(&get, &parts, needed);
-        let access = best(&get, &found, &ids, &|columns, unique| {
-            let mut m = match_index(&get.table, get.rows(), columns, unique, &found);
-            // Ranges per left row would read too much.
-            if m.spec.range.take().is_some() {
-                let equal = m.spec.equal.len();
-                m.used.truncate(equal);
-            }
-            m
-        });
-        if access.found.spec.equal.is_empty() || !uses_on(&access.found.used) {
-            return None;
-        }
-
-        // With several keys for each left row, a lookup costs more than is counted here.
-        let is_array = access.found.spec.equal.iter().any(|c| c.is_array || c.values.len() > 1);
-        let is_worth_it = is_cheap(estimate(left), &access, get.rows());
-        (is_worth_it && !is_array).then_some((get, filters, access))
-    }
-}
-
-fn needed_of_scan(
-    own: &NeededColumns,
-    row_key: Option<ColId>,
-    residual: &[Expr],
-    needed: &NeededColumns,
-    used: &NeededColumns,
-) -> NeededColumns {
-    // The scan gives what is needed above, and what the other conditions read.
-    let mut right_needed: NeededColumns =
-        own.iter().copied().filter(|c| needed.contains(c)).collect();
-    right_needed.extend(read_by(residual).intersection(own));
-    right_needed.extend(row_key.filter(|k| needed.contains(k) || used.contains(k)));
-    right_needed
-}
-
-/// Whether so many lookups take less time than to read the whole table.
-fn is_cheap(lookups: f64, access: &AccessPath, table: Option<u64>) -> bool {
-    let rows_a_lookup = match access.found.spec.unique {
-        _ if table.is_none() => UNKNOWN_ROWS,
-        true => POINT_ROWS,
-        false => SPAN_ROWS,
-    };
-    lookups * rows_a_lookup <= crate::optimize::table_rows(table)
-}
-
-/// A stored table and the conditions on it; `None` for anything else.
-fn filtered_table(rel: &LogicalPlan) -> Option<(&Get, Vec<Expr>)> {
-    let (LogicalPlan::Get(get), filter) = rel.below_filter() else { return None };
-
-    // As in a filter: what is cheap comes first.
-    let mut parts = conjuncts_of(filter);
-    parts.sort_by_cached_key(Expr::price);
-    Some((get, parts))
 }
 
 // Joins that look at every pair, or run the right side for each left row.
@@ -518,7 +463,7 @@ impl PhysicalPlanner<'_> {
         needed: &NeededColumns,
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
-        let free = right.free_columns();
+        let (free, fraction) = (right.free_columns(), driven_fraction(&left).unwrap_or(1.0));
         let mut used = free.clone();
         on.free_columns(&mut used);
         let left = self.rel_side(left, needed, &used)?;
@@ -527,7 +472,7 @@ impl PhysicalPlanner<'_> {
         // The right side reads columns of the left row as outer values.
         let (params, saved) = self.hand_in(&free, &left.columns);
 
-        let right = self.for_each(left.rows, |lower| lower.rel(right, &wanted))?;
+        let right = self.for_each(left.rows * fraction, |lower| lower.rel(right, &wanted))?;
 
         // Operators above this join do not see these values.
         self.outer = saved;

@@ -7,11 +7,10 @@
 //!
 //! It does not hold for what is volatile, for what locks rows, and for WITH queries that begin anew.
 
-use super::access_path::choose;
-use super::join::POINT_ROWS;
-use super::scan::wanted_columns;
+use super::probe::POINT_ROWS;
+use super::scan::best_access;
 use super::subquery::read_ctes;
-use super::{NeededColumns, PhysicalPlanner};
+use super::{NeededColumns, PhysicalPlanner, with_read};
 use crate::optimize::{estimate, is_leakproof, table_rows};
 use plan::expr::Expr;
 use plan::logical::{Get, LogicalPlan};
@@ -116,7 +115,7 @@ impl PhysicalPlanner<'_> {
         // What could fail may rely on the others to leave out the rows for which it does.
         let (own, rest): (Vec<Expr>, Vec<Expr>) =
             parts.iter().cloned().partition(|part| !is_tied(part) && is_leakproof(part));
-        let rel = LogicalPlan::Get(get.clone()).filter(Expr::and(own));
+        let rel = LogicalPlan::Get(Get { goal: None, ..get.clone() }).filter(Expr::and(own));
         self.is_worth_keeping(&rel).then_some((rel, rest))
     }
 
@@ -124,9 +123,9 @@ impl PhysicalPlanner<'_> {
     fn has_tied_key(&self, get: &Get, parts: &[Expr], needed: &NeededColumns) -> bool {
         let mut get = get.clone();
         self.keep_usable(&mut get, parts);
-        let own = get.own_columns();
-        let access = choose(&get, parts, &own, &wanted_columns(&get, parts, needed));
-        access.found.used.iter().any(|at| is_tied(&parts[*at], &get))
+        let (access, search) = best_access(&get, parts, &with_read(needed, parts));
+        let searched = search.iter().flat_map(|search| &search.tests).flat_map(|(_, used)| used);
+        access.found.used.iter().chain(searched).any(|at| is_tied(&parts[*at], &get))
     }
 }
 

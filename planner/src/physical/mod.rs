@@ -2,14 +2,21 @@
 
 mod access_path;
 mod aggregate;
+mod bitmap;
+mod cost;
 mod expr;
 mod filter;
 mod function;
+mod goal;
 mod host_rows;
 mod join;
 mod keys;
 mod materialize;
+mod min_max;
 mod order;
+mod prefix;
+mod presorted;
+mod probe;
 mod project;
 mod prune_partitions;
 mod pushdown;
@@ -27,12 +34,14 @@ pub use restrictions::{Restriction, Test, restrictions};
 pub(crate) use restrictions::{column_of, key_compatible};
 
 use crate::optimize::{Optimizer, estimate};
+use crate::parameters;
 use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr};
 use plan::logical::LogicalPlan;
 use plan::physical::*;
 use plan::routes::{Routes, RoutesNode};
 use plan::statement::add_column;
+use plan::volatility::is_pure;
 use plan::{BoundStatement, CatalogView, ColumnMeta, Command};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,6 +49,9 @@ use types::{Settings, SqlError, SqlResult, SqlType};
 
 /// Steps between two checks whether the statement should end.
 const LOOK_EVERY: usize = 64;
+
+/// The share of its rows that a cursor is expected to fetch, as in PostgreSQL.
+const CURSOR_FRACTION: f64 = 0.1;
 
 /// What planning depends on.
 pub struct PlanContext<'a> {
@@ -55,10 +67,19 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
     let mut optimizer = Optimizer { columns: bound.columns, settings, catalog };
     let rel = optimizer.optimize(bound.rel)?;
 
+    let values_matter = !bound.params.is_empty() && parameters::values_matter(&rel);
     let mut lower = PhysicalPlanner::new(optimizer.columns, planner);
 
     let wanted: Vec<ColId> = bound.output.iter().map(|(id, _)| *id).collect();
-    let root = lower.rel(rel, &wanted.iter().copied().collect())?;
+    let needed = wanted.iter().copied().collect();
+    let rel = match bound.is_cursor && is_pure(&rel) {
+        true => {
+            let rows = estimate(&rel) * CURSOR_FRACTION;
+            lower.for_first_rows(rel, rows, &needed)
+        }
+        false => rel,
+    };
+    let root = lower.rel(rel, &needed)?;
 
     // A write without RETURNING has no output to arrange.
     let root = if wanted.is_empty() && bound.command != Command::Select {
@@ -79,6 +100,7 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
         root,
         awaited: lower.awaited,
         has_large_constant: lower.has_large_constant,
+        values_matter,
         hides_writes,
         row_by_row,
         outer_count: lower.outer_count,

@@ -1,8 +1,10 @@
 //! ORDER BY, DISTINCT and LIMIT.
 
+use super::goal::driven_fraction;
+use super::presorted::presort;
 use super::pushdown::{push_distinct, push_limit, push_top};
-use super::scan::use_order;
 use super::{NeededColumns, PhysicalPlanner, place, with_read};
+use crate::optimize::expected_rows;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, SortKey};
 use plan::physical::{LimitExprs, Op, PhysicalPlan, SortSlot};
@@ -18,28 +20,34 @@ impl PhysicalPlanner<'_> {
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
         let below = with_read(needed, keys.iter().map(|key| &key.expr));
+        let is_pipeline = driven_fraction(&input).is_some();
         let mut node = self.rel(input, &below)?;
-
-        // An index in this order saves the sort.
-        if use_order(&mut node, &keys, limit.is_some()) {
-            return Ok(match limit {
-                None => node,
-                Some(bounds) => self.limited(node, bounds, None, rows),
-            });
-        }
-
-        let keys = self.sort_slots(&keys, &node.columns)?;
-        // Shards need to send only the first rows of each stretch.
-        if let Some(limit) = &limit {
-            push_top(&mut node, &keys, limit);
-        }
+        let keys = sort_slots(&keys, &node.columns)?;
         let columns = node.columns.clone();
-        let limit = limit.map(Box::new);
-        Ok(self.node(Op::Sort { input: Box::new(node), keys, limit }, columns, rows))
-    }
 
-    fn sort_slots(&self, keys: &[SortKey], layout: &[ColId]) -> SqlResult<Vec<SortSlot>> {
-        keys.iter().map(|key| sort_slot(key, layout)).collect()
+        // An index in this order saves the sort, or leaves only short runs of rows to sort.
+        let presorted = presort(&mut node, &keys, is_pipeline);
+        if presorted == 0 {
+            // Shards need to send only the first rows of each stretch.
+            if let Some(limit) = &limit {
+                push_top(&mut node, &keys, limit);
+            }
+            let (input, limit) = (Box::new(node), limit.map(Box::new));
+            return Ok(self.node(Op::Sort { input, keys, presorted, limit }, columns, rows));
+        }
+
+        if presorted < keys.len() {
+            let all = node.rows;
+            node = self.node(
+                Op::Sort { input: Box::new(node), keys, presorted, limit: None },
+                columns,
+                all,
+            );
+        }
+        Ok(match limit {
+            None => node,
+            Some(bounds) => self.limited(node, bounds, None, rows),
+        })
     }
 
     /// One row for each combination of these columns.
@@ -54,12 +62,15 @@ impl PhysicalPlanner<'_> {
         let mut below = needed.clone();
         below.extend(on.iter().copied());
 
-        let is_grouped = is_grouped(&input, &on);
+        let (is_grouped, is_pipeline) =
+            (is_grouped(&input, &on), driven_fraction(&input).is_some());
         let mut input = self.rel(input, &below)?;
         let slots: Vec<usize> = on.iter().filter_map(|c| place(&input.columns, *c)).collect();
 
         // Shards can leave out rows that they have seen before.
-        push_distinct(&mut input, &slots);
+        if !is_pipeline {
+            push_distinct(&mut input, &slots);
+        }
         let columns = input.columns.clone();
         let distinct = Op::Distinct { input: Box::new(input), on: slots, is_grouped };
         Ok(self.node(distinct, columns, rows))
@@ -78,7 +89,12 @@ impl PhysicalPlanner<'_> {
         let offset = self.optional_expr(offset, &[])?;
         let bounds = LimitExprs { limit, offset };
 
-        let mut input = input;
+        let mut input = match expected_rows(bounds.limit.as_ref(), bounds.offset.as_ref()) {
+            Some(wanted) if driven_fraction(&input).is_none() => {
+                self.for_first_rows(input, wanted, needed)
+            }
+            _ => input,
+        };
         let compared = if ties > 0 { sorted_by(&mut input) } else { None };
         match (input, compared) {
             // With a limit, the sort keeps only the first rows.
@@ -91,7 +107,7 @@ impl PhysicalPlanner<'_> {
                 keys.truncate(ties);
                 let below = with_read(needed, keys.iter().map(|key| &key.expr));
                 let node = self.rel(input, &below)?;
-                let slots = self.sort_slots(&keys, &node.columns)?;
+                let slots = sort_slots(&keys, &node.columns)?;
                 Ok(self.limited(node, bounds, Some(slots), rows))
             }
             (input, None) => {
@@ -123,6 +139,10 @@ impl PhysicalPlanner<'_> {
         let columns = node.columns.clone();
         self.node(Op::Limit { input: Box::new(node), bounds, ties }, columns, rows)
     }
+}
+
+pub(super) fn sort_slots(keys: &[SortKey], layout: &[ColId]) -> SqlResult<Vec<SortSlot>> {
+    keys.iter().map(|key| sort_slot(key, layout)).collect()
 }
 
 /// A sort key as a slot of the input.

@@ -1,63 +1,44 @@
-//! Conditions that no row of a partition satisfies.
+//! Conditions that no row of a partition satisfies. Those over constants are found here. Parameters, stable
+//! functions and the values of outer rows are compared when the scan begins.
 
 use super::PhysicalPlanner;
-use functions::Operator;
-use plan::expr::{Callee, Expr, ExprKind, turned};
-use plan::partition::Limits;
-use std::sync::Arc;
-use types::Datum;
+use super::keys::Conditions;
+use plan::expr::{Expr, ExprKind, SubqueryKind};
+use plan::logical::Get;
+use plan::physical::PartitionColumn;
+use plan::simplify::is_excluded;
+use schema::IndexColumn;
+use types::{Direction, SqlResult};
 
 impl PhysicalPlanner<'_> {
     /// True for a condition that no row of a partition satisfies: `day = '2020-01-01'` where the partition
     /// begins in 2021.
     pub(super) fn is_never_true(&self, part: &Expr) -> bool {
-        match &part.kind {
-            ExprKind::Call(Callee::Operator(op), args) => self.is_outside(op, args),
-            ExprKind::AnyAll { op, arg, array, all: false } if op.symbol == "=" => {
-                let (Some(limits), ExprKind::Const(Datum::Array(values))) =
-                    (self.limits(arg), &array.kind)
-                else {
-                    return false;
-                };
-                compares_own_type(op, &limits)
-                    && !values.values.iter().any(|value| limits.allows("=", value))
-            }
-            ExprKind::InList { eq, arg, list, negated: false } => {
-                let Some(limits) = self.limits(arg) else { return false };
-                let may_be = |item: &Expr| match &item.kind {
-                    ExprKind::Const(value) => limits.allows("=", value),
-                    // The value of a parameter is not known yet.
-                    _ => true,
-                };
-                compares_own_type(eq, &limits) && !list.iter().any(may_be)
-            }
-            // An OR is impossible only if all its parts are, an AND if one of them is.
-            ExprKind::Or(parts) => parts.iter().all(|part| self.is_never_true(part)),
-            ExprKind::And(parts) => parts.iter().any(|part| self.is_never_true(part)),
-            _ => false,
+        is_excluded(part, &|column| self.columns.get(column.0 as usize)?.limits.clone())
+    }
+
+    /// The columns by which a table is a partition, with the values that these conditions allow.
+    pub(super) fn partition_columns(
+        &mut self,
+        get: &Get,
+        parts: &[Expr],
+    ) -> SqlResult<Vec<PartitionColumn>> {
+        let mut out = Vec::new();
+        for (column, position) in &get.columns {
+            let Some(limits) = self.columns[column.0 as usize].limits.clone() else { continue };
+            let id = get.table.columns[*position].id;
+
+            let parts: Vec<Expr> =
+                parts.iter().filter(|part| !part.any(&runs_each_time)).cloned().collect();
+            let found =
+                Conditions::new(get, &parts).keys(&[IndexColumn::new(id, Direction::Asc)], false);
+            out.push(PartitionColumn { id, limits, wanted: self.lower_keys(found.spec, &[])? });
         }
-    }
-
-    /// The limits of a column whose table is a partition.
-    fn limits(&self, expr: &Expr) -> Option<Arc<Limits>> {
-        self.columns[expr.as_column()?.0 as usize].limits.clone()
-    }
-
-    /// True for a comparison that no value within the limits of a column satisfies.
-    fn is_outside(&self, op: &Operator, args: &[Expr]) -> bool {
-        let [left, right] = args else { return false };
-        let (limits, symbol, value) = match (self.limits(left), self.limits(right)) {
-            (Some(limits), _) => (limits, op.symbol, right),
-            (_, Some(limits)) => (limits, turned(op.symbol).unwrap_or(op.symbol), left),
-            _ => return false,
-        };
-        let ExprKind::Const(value) = &value.kind else { return false };
-
-        compares_own_type(op, &limits) && !limits.allows(symbol, value)
+        Ok(out)
     }
 }
 
-fn compares_own_type(op: &Operator, limits: &Limits) -> bool {
-    // The limits and the value can be compared only if both have the column's type.
-    op.left == op.right && op.left == limits.ty().oid
+/// Only a scalar subquery runs once however often it is named.
+fn runs_each_time(expr: &Expr) -> bool {
+    matches!(&expr.kind, ExprKind::Subquery(sub) if !matches!(sub.kind, SubqueryKind::Scalar))
 }

@@ -14,11 +14,13 @@ pub(super) fn push_limit(node: &mut PhysicalPlan, bounds: &LimitExprs) {
         return;
     }
     match &mut node.op {
-        Op::Scan(scan) if scan.partial.is_none() && scan.local_filter.is_none() => {
+        Op::Scan(scan)
+            if scan.partial.is_none() && (scan.local_filter.is_none() || scan.lock.is_some()) =>
+        {
             scan.limit = Some(bounds.clone());
         }
         Op::Project { input, .. } => push_limit(input, bounds),
-        Op::Append { inputs } => inputs.iter_mut().for_each(|input| push_limit(input, bounds)),
+        Op::Append { inputs, .. } => inputs.iter_mut().for_each(|input| push_limit(input, bounds)),
         // Rows beyond the limit stay unlocked.
         Op::Lock { limit, .. } => *limit = Some(bounds.clone()),
         _ => {}
@@ -184,6 +186,7 @@ fn over_scan(node: &mut PhysicalPlan, exprs: Vec<Expr>) -> Option<(&mut Physical
 /// Whole stretches of an index that holds all that is needed, with no more to be done to the rows.
 fn gives_spans(scan: &Scan) -> bool {
     scan.local_filter.is_none()
+        && !scan.ordered
         && scan.lock.is_none()
         && scan.limit.is_none()
         && scan.top.is_none()

@@ -1,6 +1,8 @@
 //! What conditions ask of single columns.
 
 use super::keys::IndexMatch;
+use super::prefix::{network_bounds, prefix_bounds, whole_pattern};
+use crate::optimize::table_rows;
 use base::codec::Direction;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::logical::Get;
@@ -9,15 +11,15 @@ use schema::descriptor::Table;
 use std::collections::BTreeSet;
 use types::{Datum, Oid, SqlType, oid};
 
-/// A conjunct that restricts one column.
+/// What a conjunct says of one column.
 pub struct Restriction {
     /// Which conjunct.
     pub part: usize,
     /// The column's position in the table.
     pub position: usize,
     pub test: Test,
-    /// Whether its values may be combined with several values of an earlier column of a key.
-    pub combines: bool,
+    /// The test says all that the conjunct does. If not, rows are checked against the conjunct as well.
+    pub is_exact: bool,
 }
 
 /// What a restriction says of the column's value.
@@ -26,6 +28,10 @@ pub enum Test {
     Equal(Vec<Expr>),
     /// Equal to an element of this array.
     EqualAny(Expr),
+    /// Not distinct from one of these: NULL finds NULL.
+    Same(Vec<Expr>),
+    /// Not NULL.
+    Present,
     /// Above (inclusive?).
     Low(Expr, bool),
     /// Below (inclusive?).
@@ -34,53 +40,66 @@ pub enum Test {
 
 /// Finds the conjuncts that restrict a column of the table by a value known before the scan.
 /// `column_at` tells the position of a column of this table reference.
-pub fn restrictions(
-    parts: &[Expr],
+pub fn restrictions<'e>(
+    parts: impl IntoIterator<Item = &'e Expr>,
     own: &BTreeSet<ColId>,
     column_at: &dyn Fn(ColId) -> Option<usize>,
     table: &Table,
 ) -> Vec<Restriction> {
     let mut out = Vec::new();
-    for (part, expr) in parts.iter().enumerate() {
-        if let Some((column, test)) = restriction(expr, own)
-            && let Some(position) = column_at(column)
-            && fits(table.columns[position].ty, &test)
-        {
-            out.push(Restriction { part, position, test, combines: true });
-        }
+    for (part, expr) in parts.into_iter().enumerate() {
+        let Some(position) = subject(expr, own).and_then(column_at) else { continue };
+        let ty = table.columns[position].ty;
+        let (tests, is_exact) = match test(expr, own) {
+            Some(test) if fits(ty, &test) => (vec![test], true),
+            Some(test) => (near_time(ty, test), false),
+            None if ty.oid == oid::INET => (network_bounds(expr, own).unwrap_or_default(), false),
+            None => (prefix_bounds(expr, ty), false),
+        };
+        out.extend(tests.into_iter().map(|test| Restriction { part, position, test, is_exact }));
     }
     out
 }
 
-/// A condition that names a row by its key: `ctid = …`, WHERE CURRENT OF.
+/// A condition that names rows by their keys: `ctid = …`, `ctid IN (…)`, WHERE CURRENT OF.
 pub(super) fn by_row_key(get: &Get, parts: &[Expr], own: &BTreeSet<ColId>) -> Option<IndexMatch> {
     let row_key = get.row_key?;
     let is_key = |expr: &Expr| {
         // `ctid` is the row's key as another type.
         let column = match &expr.kind {
-            ExprKind::Cast { arg, .. } => arg,
+            ExprKind::Cast { arg, .. } if expr.ty.oid == oid::TID => arg,
             _ => expr,
         };
         column.as_column() == Some(row_key)
     };
-
-    // A volatile expression may have another value for each row.
-    let is_known = |expr: &Expr| {
-        let used = expr.columns();
-        let is_free = used.is_disjoint(own) && !used.contains(&row_key);
-        is_free && !expr.has_volatile()
-    };
+    let known = |expr: &Expr| is_known(expr, own) && !expr.columns().contains(&row_key);
 
     parts.iter().enumerate().find_map(|(part, expr)| {
-        let (op, a, b) = expr.as_binary()?;
-        let wanted = match (is_key(a), is_key(b)) {
-            (true, false) => b,
-            (false, true) => a,
-            _ => return None,
+        let (values, is_array) = match &expr.kind {
+            ExprKind::InList { arg, list, negated: false, .. } if is_key(arg) => {
+                (list.clone(), false)
+            }
+            ExprKind::AnyAll { op, arg, array, all: false } if op.symbol == "=" && is_key(arg) => {
+                (vec![Expr::clone(array)], true)
+            }
+            _ => match expr.as_equality()? {
+                (key, value) | (value, key) if is_key(key) => (vec![value.clone()], false),
+                _ => return None,
+            },
         };
-        let row = (op.symbol == "=" && is_known(wanted)).then(|| wanted.clone())?;
+
+        let points = values.len();
+        let (ty, direction) = (SqlType::BYTEA, Direction::Asc);
+        let row = values.iter().all(known).then_some(KeyColumn {
+            ty,
+            direction,
+            values,
+            is_array,
+            null_matches: false,
+        })?;
         let spec = KeySpec { row: Some(row), unique: true, ..KeySpec::default() };
-        Some(IndexMatch { spec, used: vec![part], positions: Vec::new() })
+        let share = points as f64 / table_rows(get.rows());
+        Some(IndexMatch { spec, used: vec![part], exact: vec![part], share, points })
     })
 }
 
@@ -90,29 +109,70 @@ pub(super) fn equalities(table: &Table, found: Vec<Restriction>) -> Vec<(usize, 
         let (values, is_array) = match restriction.test {
             Test::Equal(values) => (values, false),
             Test::EqualAny(array) => (vec![array], true),
-            Test::Low(..) | Test::High(..) => return None,
+            _ => return None,
         };
         let (place, direction) = (restriction.position, Direction::Asc);
-        Some((place, KeyColumn { ty: table.columns[place].ty, direction, values, is_array }))
+        let ty = table.columns[place].ty;
+        Some((place, KeyColumn { ty, direction, values, is_array, null_matches: false }))
     };
     found.into_iter().filter_map(key).collect()
 }
 
-fn restriction(expr: &Expr, own: &BTreeSet<ColId>) -> Option<(ColId, Test)> {
+/// The column of the table that a condition is about, if it is the condition or one of its operands.
+fn subject(expr: &Expr, own: &BTreeSet<ColId>) -> Option<ColId> {
+    let of = |expr: &Expr| column_of(expr).filter(|column| own.contains(column));
+    let mut found = of(expr);
+    expr.children(&mut |operand| found = found.or_else(|| of(operand)));
+    found
+}
+
+/// What a condition says of its [`subject`].
+fn test(expr: &Expr, own: &BTreeSet<ColId>) -> Option<Test> {
+    let is_subject = |e: &Expr| column_of(e).is_some_and(|column| own.contains(&column));
     let known = |e: &Expr| is_known(e, own);
+    let truth = |value: bool| Test::Equal(vec![Expr::bool(value)]);
+
     match &expr.kind {
-        ExprKind::Call(Callee::Operator(op), args) => compared(op.symbol, args, own),
-        ExprKind::InList { arg, list, negated: false, .. } => {
-            let column = column_of(arg).filter(|c| own.contains(c))?;
-            list.iter().all(known).then(|| (column, Test::Equal(list.clone())))
+        ExprKind::Call(Callee::Operator(op), args) => match args.as_slice() {
+            [a, b] if is_subject(a) && known(b) => compared(op.symbol, b),
+            // `5 < a` says the same as `a > 5`.
+            [a, b] if is_subject(b) && known(a) => compared(turned(op.symbol)?, a),
+            _ => None,
+        },
+        ExprKind::InList { arg, list, negated: false, .. } if is_subject(arg) => {
+            list.iter().all(known).then(|| Test::Equal(list.clone()))
         }
-        ExprKind::AnyAll { op, arg, array, all: false } if op.symbol == "=" => {
-            let column = column_of(arg).filter(|c| own.contains(c))?;
-            known(array).then(|| (column, Test::EqualAny(array.as_ref().clone())))
+        ExprKind::AnyAll { op, arg, array, all: false } if op.symbol == "=" && is_subject(arg) => {
+            known(array).then(|| Test::EqualAny(Expr::clone(array)))
         }
-        // A boolean column by itself.
-        ExprKind::Column(id, _) if own.contains(id) => {
-            Some((*id, Test::Equal(vec![Expr::bool(true)])))
+        // Of several bounds the loosest one counts.
+        ExprKind::AnyAll { op, arg, array, all: false }
+            if is_subject(arg) && turned(op.symbol).is_some() =>
+        {
+            let Datum::Array(array) = array.as_const()? else { return None };
+            let values = array.values.iter().filter(|value| !matches!(value, Datum::Null));
+            let order = |a: &&Datum, b: &&Datum| types::compare::cmp_as(array.element_oid, a, b);
+            let loosest = if op.symbol.starts_with('<') {
+                values.max_by(order)
+            } else {
+                values.min_by(order)
+            };
+            compared(op.symbol, &Expr::constant(loosest?.clone(), SqlType::new(array.element_oid)))
+        }
+        ExprKind::Distinct { args, negated: true, .. } => match &**args {
+            [a, b] | [b, a] if is_subject(a) && known(b) => Some(Test::Same(vec![b.clone()])),
+            _ => None,
+        },
+        // Of a row, IS NULL asks for its fields.
+        ExprKind::IsNull(arg, _) if types::is_row_type(types::base_oid(arg.ty.oid)) => None,
+        ExprKind::IsNull(arg, false) => Some(Test::Same(vec![Expr::null(arg.ty)])),
+        ExprKind::IsNull(_, true) => Some(Test::Present),
+
+        ExprKind::Column(..) => Some(truth(true)),
+        ExprKind::Not(_) => Some(truth(false)),
+        ExprKind::IsBool { value, negated: false, .. } => Some(truth(*value)),
+        ExprKind::IsBool { value, negated: true, .. } => {
+            Some(Test::Same(vec![Expr::bool(!value), Expr::null(SqlType::BOOL)]))
         }
         _ => None,
     }
@@ -123,30 +183,37 @@ pub(super) fn is_known(expr: &Expr, own: &BTreeSet<ColId>) -> bool {
     expr.columns().is_disjoint(own) && !expr.has_volatile()
 }
 
-/// A comparison of a column with something that is known before the scan.
-fn compared(symbol: &str, args: &[Expr], own: &BTreeSet<ColId>) -> Option<(ColId, Test)> {
-    let [a, b] = args else { return None };
+/// `column symbol value`.
+fn compared(symbol: &str, value: &Expr) -> Option<Test> {
+    let own = || value.clone();
+    Some(match (symbol, value.as_const()) {
+        ("=", _) => Test::Equal(vec![own()]),
+        ("<>", Some(Datum::Bool(value))) => Test::Equal(vec![Expr::bool(!value)]),
+        ("~", _) => Test::Equal(vec![whole_pattern(value)?]),
+        ("<" | "~<~", _) => Test::High(own(), false),
+        ("<=" | "~<=~", _) => Test::High(own(), true),
+        (">" | "~>~", _) => Test::Low(own(), false),
+        (">=" | "~>=~", _) => Test::Low(own(), true),
+        _ => return None,
+    })
+}
 
-    // `5 < a` says the same as `a > 5`.
-    let (column, value, symbol) = match (column_of(a), column_of(b)) {
-        (Some(column), _) if is_known(b, own) && own.contains(&column) => (column, b, symbol),
-        (_, Some(column)) if is_known(a, own) && own.contains(&column) => {
-            (column, a, turned(symbol)?)
-        }
-        _ => return None,
+/// Bounds for a comparison between dates, timestamps and timestamps with a zone. Such values have no exact
+/// counterpart in the column's type, so the keys include all that may be meant.
+fn near_time(column: SqlType, test: Test) -> Vec<Test> {
+    let is_time = |ty: SqlType| {
+        matches!(types::base_oid(ty.oid), oid::DATE | oid::TIMESTAMP | oid::TIMESTAMPTZ)
     };
-    let value = value.clone();
-    let test = match symbol {
-        "=" => Test::Equal(vec![value]),
-        // `a ~ '^(x)$'` says the same as `a = 'x'`.
-        "~" => Test::Equal(vec![literal_pattern(&value)?]),
-        "<" => Test::High(value, false),
-        "<=" => Test::High(value, true),
-        ">" => Test::Low(value, false),
-        ">=" => Test::Low(value, true),
-        _ => return None,
+    let (low, high) = match test {
+        Test::Low(value, _) => (Some(value), None),
+        Test::High(value, _) => (None, Some(value)),
+        Test::Equal(mut values) if values.len() == 1 => (Some(values[0].clone()), values.pop()),
+        _ => (None, None),
     };
-    Some((column, test))
+
+    let fits = |value: &Expr| is_time(column) && is_time(value.ty);
+    let low = low.filter(fits).map(|value| Test::Low(value, true));
+    low.into_iter().chain(high.filter(fits).map(|value| Test::High(value, true))).collect()
 }
 
 /// A column, or one behind a cast that changes no bytes (varchar to text).
@@ -172,7 +239,7 @@ pub(super) fn is_same_string(a: Oid, b: Oid) -> bool {
 }
 
 /// Types whose values are strings without padding.
-fn is_string(ty: Oid) -> bool {
+pub(super) fn is_string(ty: Oid) -> bool {
     matches!(ty, oid::TEXT | oid::VARCHAR | oid::NAME)
 }
 
@@ -181,21 +248,12 @@ pub(super) fn is_integer(ty: Oid) -> bool {
     matches!(ty, oid::INT2 | oid::INT4 | oid::INT8)
 }
 
-/// The one string that a regular expression matches, if it is as simple as `^(people)$`: so psql asks
-/// for a relation by name.
-fn literal_pattern(pattern: &Expr) -> Option<Expr> {
-    let ExprKind::Const(Datum::Text(text)) = &pattern.kind else { return None };
-    let inner = text.strip_prefix('^')?.strip_suffix('$')?;
-    let inner = inner.strip_prefix('(').and_then(|rest| rest.strip_suffix(')')).unwrap_or(inner);
-    let is_literal = inner.chars().all(|c| c.is_alphanumeric() || c == '_' || c == ' ');
-    is_literal.then(|| Expr { kind: ExprKind::Const(Datum::Text(inner.into())), ..pattern.clone() })
-}
-
 /// Values of the other side's type can be written as keys of the column's.
 fn fits(column: SqlType, test: &Test) -> bool {
     let ok = |e: &Expr| key_compatible(column.oid, e.ty.oid);
     match test {
-        Test::Equal(values) => values.iter().all(ok),
+        Test::Equal(values) | Test::Same(values) => values.iter().all(ok),
+        Test::Present => true,
         Test::EqualAny(array) => {
             types::element_of(array.ty.oid).is_some_and(|e| key_compatible(column.oid, e))
         }

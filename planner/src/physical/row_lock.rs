@@ -1,5 +1,6 @@
 //! SELECT … FOR UPDATE.
 
+use super::goal::driven_fraction;
 use super::write::key_slot;
 use super::{NeededColumns, PhysicalPlanner};
 use plan::expr::ColId;
@@ -26,6 +27,17 @@ impl PhysicalPlanner<'_> {
             return self.rel(input, needed);
         }
 
+        // So it does below a sort that its index saves.
+        if driven_fraction(&input).is_some() {
+            let mut sorted = input.clone();
+            if lock_below_sort(&mut sorted, lock) {
+                let node = self.rel(sorted, needed)?;
+                if is_scan(&node) {
+                    return Ok(node);
+                }
+            }
+        }
+
         // Rows are locked by their keys, so the input has to give these.
         let mut below = needed.clone();
         below.extend(targets.iter().map(|(_, key)| *key));
@@ -39,6 +51,23 @@ impl PhysicalPlanner<'_> {
             node = self.node(op, columns, rows);
         }
         Ok(node)
+    }
+}
+
+fn lock_below_sort(rel: &mut LogicalPlan, lock: RowLock) -> bool {
+    match rel {
+        LogicalPlan::Sort { input, .. }
+        | LogicalPlan::Project { input, .. }
+        | LogicalPlan::Extend { input, .. } => lock_below_sort(input, lock),
+        _ => lock_in_scan(rel, lock),
+    }
+}
+
+/// A scan, under projections at most.
+fn is_scan(node: &PhysicalPlan) -> bool {
+    match &node.op {
+        Op::Project { input, .. } => is_scan(input),
+        other => matches!(other, Op::Scan(_)),
     }
 }
 

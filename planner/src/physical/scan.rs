@@ -1,22 +1,39 @@
-//! Scans of stored tables: which index, which keys, what the shards evaluate, and in which order
-//! rows come.
+//! Scans of stored tables: which index, which keys, and what the shards evaluate.
 
-use super::access_path::{AccessPath, choose, covers, usable};
-use super::keys::is_plain;
-use super::{NeededColumns, PhysicalPlanner, place, search, with_read};
+use super::access_path::{AccessPath, access_paths, cheapest};
+use super::keys::Conditions;
+use super::search::SearchConditions;
+use super::{NeededColumns, PhysicalPlanner, bitmap, place, search, with_read};
 use crate::optimize::{is_leakproof, selectivity, table_rows, whole_rows};
-use base::codec::Direction;
 use base::layout::PRIMARY_INDEX;
 use plan::expr::parts::read_by;
-use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::{Get, SortKey};
+use plan::expr::{ColId, Expr};
+use plan::logical::Get;
 use plan::physical::*;
 use plan::pushable::is_pushable;
 use plan::simplify::{fold_expr, is_implied_by};
-use schema::descriptor::{Column, IndexColumn, Table};
+use schema::descriptor::Column;
 use std::collections::BTreeSet;
 use std::slice::from_ref;
 use types::{Datum, SqlResult};
+
+/// A span with no more entries than this is a short one.
+const SHORT_SPAN: f64 = 200.0;
+
+/// The way to all rows that satisfy some conditions. A search takes the place of the path, which is over the whole
+/// table then.
+pub(super) fn best_access(
+    get: &Get,
+    parts: &[Expr],
+    read: &NeededColumns,
+) -> (AccessPath, Option<SearchConditions>) {
+    let access = cheapest(get, access_paths(get, parts, read));
+    let search = search::find(get, parts, &get.own_columns(), &access);
+    match search.or_else(|| bitmap::find(get, parts, &access)) {
+        None => (access, None),
+        search => (AccessPath::whole_table(get), search),
+    }
+}
 
 impl PhysicalPlanner<'_> {
     /// Lowers a scan with the conditions on it.
@@ -27,18 +44,18 @@ impl PhysicalPlanner<'_> {
         needed: &NeededColumns,
     ) -> SqlResult<PhysicalPlan> {
         self.keep_usable(&mut get, &parts);
-        let own = get.own_columns();
-        let wanted = wanted_columns(&get, &parts, needed);
-        let mut access = choose(&get, &parts, &own, &wanted);
-        let mut search = None;
+        let read = with_read(needed, &parts);
+        let aimed = get.goal.and_then(|goal| {
+            access_paths(&get, &parts, &read).into_iter().find(|path| path.index == goal.index)
+        });
+        let (access, search) =
+            aimed.map_or_else(|| best_access(&get, &parts, &read), |path| (path, None));
 
-        // A search in GIN indexes takes the place of any other way to the rows.
-        if let Some(found) = search::find(&get, &parts, &own, &access) {
-            search = Some(Box::new(self.index_search(&get, &parts, found)?));
-            access = search::whole_table();
-        }
-        let (mut scan, columns, rows) = self.build_scan(get, parts, access, needed, &[])?;
-        scan.search = search;
+        let search = search.map(|found| self.index_search(&get, &parts, found)).transpose()?;
+        let partition = self.partition_columns(&get, &parts)?;
+        let facts = Conditions::new(&get, &parts).facts();
+        let (scan, columns, rows) = self.build_scan(get, parts, access, needed, &[])?;
+        let scan = Scan { search: search.map(Box::new), partition, facts, ..scan };
         Ok(self.node(Op::Scan(Box::new(scan)), columns, rows))
     }
 
@@ -62,7 +79,8 @@ impl PhysicalPlanner<'_> {
     ) -> SqlResult<(Scan, Vec<ColId>, f64)> {
         let rows = whole_rows(table_rows(get.rows()) * selectivity(&get, &parts));
         let (condition, rest) = split_by_access(&get, parts, &access);
-        let AccessPath { index, found, covering } = access;
+        let AccessPath { index, found, covering, entries, .. } = access;
+        let has_short_spans = get.rows().is_some() && entries <= SHORT_SPAN * found.points as f64;
 
         // All columns of a unique key have one value each.
         let rows = if found.spec.is_point() { 1.0 } else { rows };
@@ -98,6 +116,7 @@ impl PhysicalPlanner<'_> {
             filter: pushed,
             local_filter: local,
             emit,
+            has_short_spans,
             ..bare_scan(get, index, covering, keys)
         };
         Ok((scan, emitted, rows.max(1.0)))
@@ -162,7 +181,6 @@ fn missing_value(column: &Column) -> SqlResult<Datum> {
 
 /// A scan that gives no columns yet.
 fn bare_scan(get: Get, index: u16, covering: bool, keys: KeySpec) -> Scan {
-    let partial_indexes = get.partial_indexes();
     Scan {
         table: get.table,
         alias: get.alias,
@@ -185,7 +203,10 @@ fn bare_scan(get: Get, index: u16, covering: bool, keys: KeySpec) -> Scan {
         top: None,
         lock: get.lock,
         search: None,
-        partial_indexes,
+        first_rows: get.goal.map(|goal| goal.rows.ceil() as u64),
+        has_short_spans: false,
+        facts: ColumnFacts::default(),
+        partition: Vec::new(),
     }
 }
 
@@ -198,7 +219,7 @@ fn split_by_access(get: &Get, parts: Vec<Expr>, access: &AccessPath) -> (Vec<Exp
     let (mut condition, mut rest) = (Vec::new(), Vec::new());
     for (i, part) in parts.into_iter().enumerate() {
         if access.found.used.contains(&i) {
-            if !is_plain(&part) {
+            if !access.found.exact.contains(&i) {
                 rest.push(part.clone());
             }
             condition.push(part);
@@ -207,142 +228,4 @@ fn split_by_access(get: &Get, parts: Vec<Expr>, access: &AccessPath) -> (Vec<Exp
         }
     }
     (condition, rest)
-}
-
-/// Columns that the scan has to give or to look at.
-pub(super) fn wanted_columns(get: &Get, parts: &[Expr], needed: &NeededColumns) -> BTreeSet<u32> {
-    let used = with_read(needed, parts);
-    let own = get.columns.iter().filter(|(c, _)| used.contains(c));
-    own.map(|(_, p)| get.table.columns[*p].id).collect()
-}
-
-// Scans that give their rows in a wanted order, which saves a sort.
-
-/// Makes a scan (under projections and filters) give its rows in this order, if an index can.
-pub(super) fn use_order(node: &mut PhysicalPlan, keys: &[SortKey], limited: bool) -> bool {
-    let mut wanted = Vec::with_capacity(keys.len());
-    for key in keys {
-        // An index is in the order of its columns, and not of any other expression.
-        let ExprKind::Column(id, _) = key.expr.kind else { return false };
-        let Some(slot) = place(&node.columns, id) else { return false };
-        wanted.push((slot, key.desc, key.nulls_first));
-    }
-    order_node(node, wanted, limited)
-}
-
-fn order_node(node: &mut PhysicalPlan, wanted: Vec<(usize, bool, bool)>, limited: bool) -> bool {
-    match &mut node.op {
-        Op::Project { input, exprs } => {
-            let mut below = Vec::with_capacity(wanted.len());
-            for (slot, desc, nulls_first) in wanted {
-                // The order of the scan is seen only in columns that the projection passes on.
-                let ExprKind::Slot(at) = exprs[slot].kind else { return false };
-                below.push((at, desc, nulls_first));
-            }
-            order_node(input, below, limited)
-        }
-        Op::Filter { input, .. } => order_node(input, wanted, limited),
-        Op::Scan(scan) => order_scan(scan, &wanted, limited),
-        _ => false,
-    }
-}
-
-fn order_scan(scan: &mut Scan, wanted: &[(usize, bool, bool)], limited: bool) -> bool {
-    // Groups from shards have no order.
-    if scan.partial.is_some() {
-        return false;
-    }
-
-    // Rows behind entries are locked, and come, in the order of their own keys.
-    if scan.lock.is_some() && scan.index != PRIMARY_INDEX {
-        return false;
-    }
-
-    let mut columns = Vec::with_capacity(wanted.len());
-    for (slot, desc, nulls_first) in wanted {
-        let Some(column) = scan.columns.get(scan.emit[*slot]) else { return false };
-        columns.push((column.id, *desc, *nulls_first));
-    }
-
-    let table = scan.table.clone();
-
-    // The rows may come in the wanted order already, perhaps from the other end.
-    let current = match scan.index {
-        PRIMARY_INDEX => Some(table.key.as_slice()),
-        id => table.index(id).map(|i| i.columns.as_slice()),
-    };
-    if let Some(reverse) = current.and_then(|c| ordering(&table, c, &scan.keys, &columns)) {
-        scan.reverse = reverse;
-        scan.ordered = true;
-        return true;
-    }
-    // Reading a few rows through another index beats sorting all of them.
-    if !limited || !scan.keys.is_full() || scan.index != PRIMARY_INDEX || scan.lock.is_some() {
-        return false;
-    }
-    if scan.search.is_some() {
-        return false;
-    }
-
-    order_by_other_index(scan, &table, &columns)
-}
-
-/// Reads another index if its entries are in the wanted order.
-fn order_by_other_index(scan: &mut Scan, table: &Table, columns: &[(u32, bool, bool)]) -> bool {
-    let partial = std::mem::take(&mut scan.partial_indexes);
-    for index in usable(table, &partial) {
-        if let Some(reverse) = ordering(table, &index.columns, &scan.keys, columns) {
-            let wanted: BTreeSet<u32> = scan.columns.iter().map(|c| c.id).collect();
-            scan.index = index.id;
-            scan.covering = !scan.row_key && covers(table, index, &wanted);
-            scan.reverse = reverse;
-            scan.ordered = true;
-            return true;
-        }
-    }
-    false
-}
-
-/// Does an index give this order under these keys, and in which direction?
-fn ordering(
-    table: &Table,
-    columns: &[IndexColumn],
-    keys: &KeySpec,
-    wanted: &[(u32, bool, bool)],
-) -> Option<bool> {
-    let mut wanted = wanted.iter().peekable();
-    let mut reverse: Option<bool> = None;
-    for (i, column) in columns.iter().enumerate() {
-        let Some((id, desc, nulls_first)) = wanted.peek() else { break };
-        let single = keys.equal.get(i).is_some_and(KeyColumn::has_one_value);
-
-        // A column with a single value does not change the order, so it may be missing in ORDER BY.
-        if *id != column.column {
-            if single {
-                continue;
-            }
-            return None;
-        }
-
-        wanted.next();
-        if single {
-            continue;
-        }
-
-        let not_null = table.column(*id).is_some_and(|c| c.is_not_null);
-        let descending = column.direction == Direction::Desc;
-        let backward = *desc != descending;
-        // Ascending keys have NULLs last, descending ones first.
-        let nulls_first_here = descending != backward;
-        if !not_null && nulls_first_here != *nulls_first {
-            return None;
-        }
-
-        // A scan has one direction for all columns.
-        if reverse.is_some_and(|r| r != backward) {
-            return None;
-        }
-        reverse = Some(backward);
-    }
-    wanted.peek().is_none().then(|| reverse.unwrap_or(false))
 }

@@ -1,9 +1,9 @@
 //! Conditions that GIN indexes find rows for: `tags @> '{a}'`, `doc ? 'k'`, `name LIKE '%x%'`.
 
-use super::PhysicalPlanner;
 use super::access_path::AccessPath;
-use super::keys::{IndexMatch, ROWS_PER_POINT};
+use super::keys::ROWS_PER_POINT;
 use super::restrictions::{column_of, is_known};
+use super::{PhysicalPlanner, bitmap};
 use crate::optimize::{selectivity, table_rows};
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
@@ -18,14 +18,14 @@ use types::{Datum, SqlResult, SqlType};
 
 /// Conditions that indexes find rows for.
 pub(super) struct SearchConditions {
-    tests: Vec<SearchFor>,
-    /// Which conjuncts they are.
-    used: Vec<usize>,
+    /// What is looked for, and the conjuncts that each test is made of.
+    pub(super) tests: Vec<(SearchFor, Vec<usize>)>,
+    pub(super) cost: f64,
 }
 
 /// The share of rows that a condition of this kind is expected to find: as for a value of a column with an
 /// index.
-const SHARE: f64 = 0.005;
+pub(super) const SHARE: f64 = 0.005;
 
 /// Smallest number of rows up to which an index is read, whatever the table's size is.
 const READ_AT_LEAST: u64 = 1000;
@@ -37,35 +37,28 @@ pub(super) fn find(
     own: &BTreeSet<ColId>,
     other: &AccessPath,
 ) -> Option<SearchConditions> {
-    let has_all = |index: &Index| index.predicate.is_none() || get.predicate(index.id).is_some();
-    let is_usable = |index: &&Index| index.has_search_keys && index.is_readable() && has_all(index);
-    let indexes: Vec<&Index> = get.table.indexes.iter().filter(is_usable).collect();
+    let finder = Finder::new(get, own);
 
     // A known key is faster than any search.
-    if indexes.is_empty() || other.found.spec.is_points() {
+    if finder.indexes.is_empty() || other.found.spec.is_points() {
         return None;
     }
 
-    let finder = Finder { get, own, indexes };
     let tests = parts.iter().enumerate();
-    let tests = tests.filter_map(|(at, part)| Some((at, finder.test(part)?)));
-    let (used, tests): (Vec<usize>, Vec<SearchFor>) = tests.unzip();
+    let tests: Vec<_> =
+        tests.filter_map(|(at, part)| Some((finder.test(part)?, vec![at]))).collect();
 
     // A condition that both can use says nothing against either.
     let others = other.found.used.iter().map(|at| parts[*at].clone());
-    let share = selectivity(get, &others.collect::<Vec<_>>());
-    let is_better =
-        !used.is_empty() && (other.found.used.is_empty() || SHARE.powi(used.len() as i32) < share);
-    is_better.then_some(SearchConditions { tests, used })
-}
-
-/// The way over the whole table, which a search makes shorter.
-pub(super) fn whole_table() -> AccessPath {
-    AccessPath::by_primary(IndexMatch::default())
+    let (own, share) =
+        (SHARE.powi(tests.len() as i32), selectivity(get, &others.collect::<Vec<_>>()));
+    let is_better = !tests.is_empty() && (other.found.used.is_empty() || own < share);
+    let cost = ROWS_PER_SEARCH + table_rows(get.rows()) * own * ROWS_PER_POINT as f64;
+    is_better.then_some(SearchConditions { tests, cost })
 }
 
 /// A search takes as long as the comparison with so many rows.
-const ROWS_PER_SEARCH: f64 = 100.0;
+pub(super) const ROWS_PER_SEARCH: f64 = 100.0;
 
 /// The right side of a join with the join's conditions on it, when an index finds its rows for each row
 /// of the left side. The alternative is to compare all pairs.
@@ -88,7 +81,8 @@ pub(super) fn searched_for_each(
     lower.keep_usable(&mut get, &parts);
 
     // Only the join's own conditions count: the others find the same rows for each left row.
-    find(&get, on, &own, &whole_table())?;
+    let whole = AccessPath::whole_table(&get);
+    find(&get, on, &own, &whole).or_else(|| bitmap::find(&get, on, &whole))?;
     Some(LogicalPlan::Filter {
         input: Box::new(LogicalPlan::Get(get)),
         predicate: Expr::and(parts),
@@ -104,16 +98,18 @@ impl PhysicalPlanner<'_> {
         found: SearchConditions,
     ) -> SqlResult<IndexSearch> {
         // The scan itself checks all conditions. These lists are for EXPLAIN.
-        let (mut condition, mut filter) = (Vec::new(), Vec::new());
-        for (at, part) in parts.iter().enumerate() {
-            let shown = if found.used.contains(&at) { &mut condition } else { &mut filter };
-            shown.push(part.clone());
-        }
+        let (tests, used): (Vec<SearchFor>, Vec<Vec<usize>>) = found.tests.into_iter().unzip();
+        let made_of =
+            |used: &Vec<usize>| Expr::and(used.iter().map(|at| parts[*at].clone()).collect());
+        let condition = used.iter().map(made_of).collect();
+        let others =
+            parts.iter().enumerate().filter(|(at, _)| !used.iter().any(|used| used.contains(at)));
+        let filter = others.map(|(_, part)| part.clone()).collect();
 
         // If the search finds too many rows, it is faster to read the whole table.
         let rows = get.rows().map(|_| table_rows(get.rows()) as u64);
         Ok(IndexSearch {
-            wanted: self.search_tests(found.tests)?,
+            wanted: self.search_tests(tests)?,
             rows_max: rows.map(|rows| READ_AT_LEAST.max(rows / ROWS_PER_POINT) as usize),
             condition,
             filter,
@@ -127,6 +123,7 @@ impl PhysicalPlanner<'_> {
                     let operands = self.exprs(test.operands, &[])?;
                     SearchFor::Test(SearchTest { operands, ..test })
                 }
+                SearchFor::Keys(index, keys) => SearchFor::Keys(index, self.lower_keys(keys, &[])?),
                 SearchFor::All(tests) => SearchFor::All(self.search_tests(tests)?),
                 SearchFor::Any(tests) => SearchFor::Any(self.search_tests(tests)?),
             })
@@ -138,12 +135,20 @@ impl PhysicalPlanner<'_> {
 // Which tests of a condition an index can find rows for, and how many rows these are.
 
 pub(super) struct Finder<'a> {
-    pub(super) get: &'a Get,
-    pub(super) own: &'a BTreeSet<ColId>,
-    pub(super) indexes: Vec<&'a Index>,
+    get: &'a Get,
+    own: &'a BTreeSet<ColId>,
+    indexes: Vec<&'a Index>,
 }
 
-impl Finder<'_> {
+impl<'a> Finder<'a> {
+    pub(super) fn new(get: &'a Get, own: &'a BTreeSet<ColId>) -> Finder<'a> {
+        let has_all =
+            |index: &Index| index.predicate.is_none() || get.predicate(index.id).is_some();
+        let is_usable =
+            |index: &&Index| index.has_search_keys && index.is_readable() && has_all(index);
+        Finder { get, own, indexes: get.table.indexes.iter().filter(is_usable).collect() }
+    }
+
     /// What indexes are asked for, if they help with a condition.
     pub(super) fn test(&self, part: &Expr) -> Option<SearchFor> {
         match &part.kind {

@@ -33,7 +33,7 @@ impl PhysicalPlanner<'_> {
                 only.columns = op.columns;
                 return Ok(only);
             }
-            Op::Append { inputs }
+            Op::Append { inputs, order: Vec::new(), merges: false }
         } else {
             let (left, right) = (Box::new(left), Box::new(right));
             Op::SetOp { kind: op.kind, all: op.all, left, right }
@@ -62,8 +62,8 @@ impl PhysicalPlanner<'_> {
 fn flat_append(left: PhysicalPlan, right: PhysicalPlan) -> Vec<PhysicalPlan> {
     let inputs = |node: PhysicalPlan| match node.op {
         // `a UNION ALL b UNION ALL c` needs only one operator.
-        Op::Append { inputs } => inputs,
-        Op::Empty => Vec::new(),
+        Op::Append { inputs, order, .. } if order.is_empty() => inputs,
+        _ if does_nothing(&node) => Vec::new(),
         _ => vec![node],
     };
 
@@ -71,6 +71,18 @@ fn flat_append(left: PhysicalPlan, right: PhysicalPlan) -> Vec<PhysicalPlan> {
     let mut all = inputs(left);
     all.extend(inputs(right));
     all
+}
+
+/// True for the scan of a pruned partition, and for a write to it. Triggers for the whole statement belong to the
+/// table that it names.
+fn does_nothing(node: &PhysicalPlan) -> bool {
+    match &node.op {
+        Op::Empty => true,
+        Op::Project { input, .. } => does_nothing(input),
+        Op::Update(update) => does_nothing(&update.input),
+        Op::Delete(delete) => does_nothing(&delete.input),
+        _ => false,
+    }
 }
 
 /// UNION ALL gives no columns that nothing above reads.

@@ -45,6 +45,10 @@ impl PhysicalPlanner<'_> {
         // Its own plan, in which those columns are values handed in.
         let reads = read_ctes(&rel);
         let wanted = wanted_columns(&kind, &columns);
+        let rel = match kind {
+            SubqueryKind::Exists => self.for_first_rows(rel, 1.0, &NeededColumns::new()),
+            _ => rel,
+        };
         let (node, params) = self.sub_node(rel, &free, &wanted)?;
 
         // The test reads the arguments in front of the subquery's columns.

@@ -11,9 +11,10 @@ use crate::transaction::referential::add_acting;
 use base::api::lock::LockStrength;
 use catalog::{Oid, TableKind, TableLock};
 use executor::Execution;
+use functions::with_waiter;
 use plan::expr::ExprKind;
 use plan::logical::{FunctionScan, FunctionSource, LogicalPlan};
-use plan::{Batch, Command, HostFunction, Plan};
+use plan::{Batch, BoundStatement, Command, HostFunction, Plan};
 use std::collections::VecDeque;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -23,6 +24,10 @@ use types::{Datum, Settings, SqlResult, SqlType};
 /// A plan with what a session has to know of it. It belongs to no session.
 pub(crate) struct PlannedStatement {
     pub plan: Arc<Plan>,
+    /// What custom plans are made of, if it has parameters and reads tables.
+    pub(super) bound: Option<BoundStatement>,
+    /// For EXPLAIN EXECUTE: the arguments, which are the parameters of each run.
+    pub(super) arguments: Option<Arc<[Datum]>>,
     /// Result columns; `None` for writes without RETURNING.
     pub fields: Option<Arc<[Field]>>,
     pub params: Arc<[Oid]>,
@@ -170,9 +175,27 @@ impl CachedPlan {
     ) -> Run {
         let (mut settings, host) = (settings, self.view.for_functions());
         settings.names = Some(types::Names(host.clone()));
+        let params = self.arguments.clone().unwrap_or(params);
+        let custom = self.custom_plan(&params, &settings);
+
         let context = executor::Context { host, settings: settings.clone() };
-        let execution = executor::start(&self.plan, params, context);
+        let execution = executor::start(custom.as_ref().unwrap_or(&self.plan), params, context);
         Run { execution, planned: self.clone(), settings, rows_sent: 0 }
+    }
+
+    /// A plan for these values, where they matter.
+    fn custom_plan(&self, params: &[Datum], settings: &Settings) -> Option<Arc<Plan>> {
+        let (bound, shared) = (self.bound.as_ref()?, &self.view.shared);
+        let forced = shared.guc.lock().derived().custom_plans;
+        if !forced.unwrap_or(self.plan.values_matter) {
+            return None;
+        }
+
+        // The generic plan meets the same errors, but only if a row gets to them.
+        let context = planner::PlanContext { settings, catalog: &*self.view };
+        let plan = || planner::plan(planner::with_values(bound, params), &context);
+        let plan = with_waiter(shared.clone(), || plan::walk::deep(plan)).ok()?;
+        plan.fails.is_none().then(|| Arc::new(plan))
     }
 }
 

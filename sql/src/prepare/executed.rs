@@ -1,12 +1,13 @@
 //! EXECUTE inside of another statement: CREATE TABLE AS EXECUTE, EXPLAIN EXECUTE.
 
+use super::planning::plan_single;
 use crate::common::names::fold;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use sqlparser::ast::{Expr, Ident, Statement, Value, visit_expressions_mut};
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlType};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 
 /// A prepared statement with the arguments of EXECUTE in the place of its parameters.
 pub(crate) fn executed(
@@ -14,6 +15,16 @@ pub(crate) fn executed(
     name: &Ident,
     arguments: &[&Expr],
 ) -> SqlResult<Statement> {
+    let (statement, _, values) = with_arguments(view, name, arguments)?;
+    Ok(with_values(&statement, &values))
+}
+
+/// A prepared statement, the types of its parameters, and the arguments of EXECUTE as values of these types.
+fn with_arguments(
+    view: &Arc<StatementContext>,
+    name: &Ident,
+    arguments: &[&Expr],
+) -> SqlResult<(Statement, Vec<SqlType>, Vec<Expr>)> {
     let name = fold(name);
     let known = view.shared.statements.lock().get(&name).cloned();
     let prepared = known.ok_or_else(|| errors::no_statement(&name))?;
@@ -29,8 +40,7 @@ pub(crate) fn executed(
     let values: SqlResult<Vec<Expr>> =
         types.iter().zip(arguments).map(|(ty, argument)| value_of(*ty, argument)).collect();
     let values = values?;
-
-    Ok(with_values(statement, &values))
+    Ok((statement.clone(), types, values))
 }
 
 /// The statement becomes a part of another one (EXPLAIN, CREATE TABLE AS), which has no parameters.
@@ -70,11 +80,21 @@ pub(crate) fn explains_execute(statement: &Statement) -> bool {
         if matches!(**statement, Statement::Execute { .. }))
 }
 
-/// EXPLAIN EXECUTE as EXPLAIN of the prepared statement; `None` for any other statement.
+/// EXPLAIN of a prepared statement.
+pub(crate) struct Explained {
+    pub statement: Statement,
+    /// The types of its parameters, and their values. Without values, the arguments stand in the statement.
+    pub params: Vec<Oid>,
+    pub arguments: Option<Arc<[Datum]>>,
+}
+
+/// EXPLAIN EXECUTE as EXPLAIN of the prepared statement, which gets the same plan as EXECUTE does; `None` for any other
+/// statement.
 pub(crate) fn explained(
     view: &Arc<StatementContext>,
     statement: &Statement,
-) -> SqlResult<Option<Statement>> {
+    settings: &Settings,
+) -> SqlResult<Option<Explained>> {
     let mut explain = statement.clone();
     let Statement::Explain { statement: inner, .. } = &mut explain else { return Ok(None) };
     let Statement::Execute { name: Some(name), parameters, .. } = &**inner else {
@@ -83,6 +103,29 @@ pub(crate) fn explained(
     let name = name.0.last().and_then(|part| part.as_ident()).cloned();
     let Some(name) = name else { return Ok(None) };
     let arguments: Vec<&Expr> = parameters.iter().collect();
-    **inner = executed(view, &name, &arguments)?;
-    Ok(Some(explain))
+    let (prepared, types, values) = with_arguments(view, &name, &arguments)?;
+
+    let arguments = computed(view, &values, settings);
+    **inner = if arguments.is_some() { prepared } else { with_values(&prepared, &values) };
+    let params = types.iter().filter(|_| arguments.is_some()).map(|ty| ty.oid).collect();
+    Ok(Some(Explained { statement: explain, params, arguments }))
+}
+
+/// The values of arguments that call no function of the session.
+fn computed(
+    view: &Arc<StatementContext>,
+    arguments: &[Expr],
+    settings: &Settings,
+) -> Option<Arc<[Datum]>> {
+    let numbers: Vec<String> = (1..=arguments.len()).map(|number| format!("${number}")).collect();
+    let query = grammar::parse_statement(&format!("SELECT {}", numbers.join(", "))).ok()?;
+    let planned = plan_single(view, &with_values(&query, arguments), "", &[], settings).ok()?;
+
+    let is_simple =
+        executor::is_simple(&planned.plan) && planned.params.is_empty() && planned.check().is_ok();
+    let settings = Settings { names: Some(types::Names(view.clone())), ..settings.clone() };
+    is_simple
+        .then(|| executor::simple_row(&planned.plan, &[], &settings, &**view))?
+        .ok()
+        .map(Arc::from)
 }

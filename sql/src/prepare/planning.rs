@@ -38,7 +38,7 @@ pub(crate) fn plan_single(
     declared: &[Oid],
     settings: &Settings,
 ) -> SqlResult<CachedPlan> {
-    plan_statement(view, statement, (sql, None), declared, settings)
+    plan_statement(view, statement, (sql, None), declared, false, settings)
 }
 
 /// Binds and plans a statement of a query string.
@@ -47,14 +47,16 @@ pub(super) fn plan_statement(
     statement: &ast::Statement,
     (sql, index): Text<'_>,
     declared: &[Oid],
+    is_cursor: bool,
     settings: &Settings,
 ) -> SqlResult<CachedPlan> {
     tracing::trace!(target: "statement", "plan_statement");
     let explained = match explains_execute(statement) {
-        true => explained(view, statement)?,
+        true => explained(view, statement, settings)?,
         false => None,
     };
-    let statement = explained.as_ref().unwrap_or(statement);
+    let (statement, declared) =
+        explained.as_ref().map_or((statement, declared), |it| (&it.statement, &it.params));
     let settings = &naming(view, settings);
 
     // The plan notes what it has asked of the catalog, and serves as long as the answers are the
@@ -62,7 +64,15 @@ pub(super) fn plan_statement(
     let noting = view.noting();
     let context =
         BindContext { index, param_types: declared, ..BindContext::new(sql, &noting, settings) };
-    plan_bound(binder::bind_statement(statement, &context)?, &noting, view, settings)
+    let bound = BoundStatement { is_cursor, ..binder::bind_statement(statement, &context)? };
+    let mut planned = plan_bound(bound, &noting, view, settings)?;
+
+    if let Some(arguments) = explained.and_then(|explained| explained.arguments)
+        && let Some(own) = Arc::get_mut(&mut planned.statement)
+    {
+        (own.arguments, own.params, own.param_types) = (Some(arguments), Arc::new([]), Vec::new());
+    }
+    Ok(planned)
 }
 
 /// Binds and plans a statement of a function's body. `sources`: the relations that its names stand for, if that was
@@ -155,6 +165,8 @@ fn plan_bound(
         std::mem::take(&mut bound.accesses),
         std::mem::take(&mut bound.functions),
     );
+    let kept = (!param_types.is_empty() && !read.is_empty() && is_small(&bound.rel))
+        .then(|| bound.clone());
     let planner = planner::PlanContext { settings, catalog: noting };
     let plan = with_waiter(view.shared.clone(), || planner::plan(bound, &planner))?;
 
@@ -164,6 +176,8 @@ fn plan_bound(
     // Other sessions may use this plan too, so it says for whom and for how long it is right.
     let statement = PlannedStatement {
         plan: Arc::new(plan),
+        bound: kept,
+        arguments: None,
         fields,
         params: param_types.iter().map(|ty| ty.oid).collect(),
         param_types,
@@ -181,6 +195,15 @@ fn plan_bound(
     };
 
     Ok(CachedPlan { statement: Arc::new(statement), view: view.clone() })
+}
+
+/// A statement with more nodes in its expressions takes too long to plan for each run.
+const CUSTOM_NODES_MAX: usize = 20_000;
+
+fn is_small(rel: &LogicalPlan) -> bool {
+    let mut nodes = 0;
+    rel.visit_exprs(&mut |_| nodes += 1);
+    nodes <= CUSTOM_NODES_MAX
 }
 
 /// What EXPLAIN would run.

@@ -32,6 +32,8 @@ pub(crate) struct SharedStatement {
     pub class: Class,
     /// Types of parameters that the client declared; 0 is undeclared.
     params: Vec<Oid>,
+    /// The query of DECLARE CURSOR.
+    is_cursor: bool,
     /// The newest plan.
     planned: Mutex<Option<Arc<PlannedStatement>>>,
 }
@@ -55,6 +57,7 @@ impl SharedStatement {
             utility,
             class,
             params,
+            is_cursor: false,
             planned: Mutex::new(None),
         }
     }
@@ -103,7 +106,7 @@ impl SharedStatement {
             return Err(SqlError::internal("an empty query has no plan"));
         };
         let text = (&*self.sql, self.index.as_deref());
-        plan_statement(view, ast, text, &self.params, settings)
+        plan_statement(view, ast, text, &self.params, self.is_cursor, settings)
     }
 
     /// Plans on another thread. A walk over the tree of a long text has no pause, and the planner
@@ -178,7 +181,12 @@ impl Statement {
     /// The statement inside of PREPARE or DECLARE. It has the text of the whole command.
     pub(crate) fn inner(&self, ast: ast::Statement, declared: Vec<Oid>) -> Statement {
         let parsed = ParsedStatement { ast, text: 0..self.sql.len() };
-        Statement { text: self.text.clone(), ..Statement::new(self.sql.clone(), parsed, declared) }
+        let is_cursor = matches!(self.ast, Some(ast::Statement::Declare { .. }));
+        let shared = SharedStatement::new(self.sql.clone(), Parsed::Statement(parsed), declared);
+        Statement {
+            text: self.text.clone(),
+            ..Statement::of(Arc::new(SharedStatement { is_cursor, ..shared }))
+        }
     }
 
     /// The part that sessions share.
@@ -196,6 +204,7 @@ impl Statement {
             utility: None,
             class: Class::Session,
             params: Vec::new(),
+            is_cursor: false,
             planned: Mutex::new(None),
         }))
     }

@@ -6,13 +6,14 @@
 
 use catalog::{CatalogSnapshot, Oid};
 use parking_lot::Mutex;
+use rustc_hash::FxHashSet;
 use std::sync::Arc;
 
 /// An object in one of its versions.
 type Version = (Oid, u64);
 
 /// A question to the catalog, with its answer.
-#[derive(Debug, PartialEq)]
+#[derive(Debug, PartialEq, Eq, Hash)]
 enum Dependency {
     /// The first relation with a name in these schemas.
     Name { schemas: Vec<Oid>, name: String, found: Option<Version> },
@@ -32,7 +33,7 @@ pub(crate) struct PlanDependencies {
     pub(crate) seen_by: Option<(Oid, bool)>,
     /// Whether `session_replication_role` was `replica` when rules were chosen.
     pub(crate) is_replica: Option<bool>,
-    list: Vec<Dependency>,
+    list: FxHashSet<Dependency>,
 }
 
 impl PlanDependencies {
@@ -99,10 +100,7 @@ impl Notes {
     }
 
     fn add(&self, found: Dependency) {
-        let mut uses = self.0.lock();
-        if !uses.list.contains(&found) {
-            uses.list.push(found);
-        }
+        self.0.lock().list.insert(found);
     }
 }
 

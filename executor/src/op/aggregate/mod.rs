@@ -25,6 +25,8 @@ pub(super) struct AggregateOp {
     groups: Option<Groups>,
     /// Rows of groups for which there was no room.
     waiting: Vec<SpilledGroups>,
+    /// Otherwise groups come out in the order of their first rows.
+    may_spill_groups: bool,
 }
 
 /// Groups that take no further rows.
@@ -37,12 +39,13 @@ struct Groups {
 }
 
 impl AggregateOp {
-    pub(super) fn new(input: Box<dyn Operator>) -> AggregateOp {
+    pub(super) fn new(input: Box<dyn Operator>, may_spill_groups: bool) -> AggregateOp {
         AggregateOp {
             input: Portions::new(input),
             filling: None,
             groups: None,
             waiting: Vec::new(),
+            may_spill_groups,
         }
     }
 }
@@ -53,7 +56,7 @@ impl Step for AggregateOp {
 
         // No group is complete before the last row.
         if self.groups.is_none() {
-            let filling = self.filling.insert(HashAggregation::new(plan));
+            let filling = self.filling.insert(HashAggregation::new(plan, self.may_spill_groups));
             while let Some(batch) = self.input.next(node, &plan.input, &[], cx).await? {
                 filling.push(plan, &batch, cx).await?;
                 self.input.adapt(cx.state);
@@ -70,8 +73,8 @@ impl Step for AggregateOp {
             }
 
             // Now there is room for groups that have waited.
-            let Some(next) = self.waiting.pop() else { return Ok(None) };
             cx.state.release(std::mem::take(held));
+            let Some(next) = self.waiting.pop() else { return Ok(None) };
             *table = Table::new(plan);
             self.filling
                 .insert(HashAggregation::of_waiting(plan, &next))
@@ -108,6 +111,7 @@ pub(super) struct HashAggregation {
     others: Option<Vec<Partitioner>>,
     /// What the groups have put aside and has no room.
     aside: SpilledCalls,
+    may_spill_groups: bool,
 }
 
 /// Rows of groups that come later, of one grouping set.
@@ -119,7 +123,7 @@ pub(super) struct SpilledGroups {
 
 impl HashAggregation {
     /// For the rows of the input.
-    pub(super) fn new(plan: &AggregateNode) -> HashAggregation {
+    pub(super) fn new(plan: &AggregateNode, may_spill_groups: bool) -> HashAggregation {
         let mut table = Table::new(plan);
         table.add_empty_sets();
         let sets = 0..table.set_count();
@@ -130,6 +134,7 @@ impl HashAggregation {
             level: 0,
             others: None,
             aside: SpilledCalls::default(),
+            may_spill_groups,
         }
     }
 
@@ -137,7 +142,15 @@ impl HashAggregation {
     fn of_waiting(plan: &AggregateNode, waiting: &SpilledGroups) -> HashAggregation {
         let (table, sets) = (Table::new(plan), waiting.set..waiting.set + 1);
         let aside = SpilledCalls::default();
-        HashAggregation { table, sets, held: 0, level: waiting.level, others: None, aside }
+        HashAggregation {
+            table,
+            sets,
+            held: 0,
+            level: waiting.level,
+            others: None,
+            aside,
+            may_spill_groups: true,
+        }
     }
 
     /// Takes all of these rows.
@@ -183,7 +196,7 @@ impl HashAggregation {
         if self.table.aside() > self.held / 2 {
             self.aside.take(plan, &mut self.table, state).await?;
             self.held = self.table.memory();
-        } else if self.others.is_none() && self.table.len() > 1 {
+        } else if self.may_spill_groups && self.others.is_none() && self.table.len() > 1 {
             let mut others = Vec::with_capacity(self.sets.len());
             for _ in self.sets.clone() {
                 others.push(Partitioner::create(self.level, state).await?);

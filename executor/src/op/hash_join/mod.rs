@@ -1,9 +1,12 @@
 //! Hash join: the right side becomes a table, the left side probes it.
 
+mod batched;
 pub(super) mod build;
 mod partitions;
 mod probe;
 mod runtime_filter;
+
+pub(super) use batched::BatchedJoinOp;
 
 use super::join::needs_partner;
 use super::{Operator, Step, mismatch};
@@ -100,7 +103,10 @@ impl HashJoinOp {
         cx.state.runtime_filters.forget(id);
 
         // Without left rows the right side need not be read.
-        if is_left_first(plan, cx.state)
+        let is_whole = plan.batch_keys.is_empty();
+        if is_whole
+            && !plan.keeps_order
+            && is_left_first(plan, cx.state)
             && let Some(rows) = self.left.read_ahead(&plan.left, cx).await?
         {
             if rows.is_empty() {
@@ -116,7 +122,10 @@ impl HashJoinOp {
             None => self.build(id, plan, cx).await?,
         };
         if let Right::Held(built) = &table {
-            tell_left(id, plan, built.rows(), cx.state)?;
+            // The right rows of one batch say nothing of later left rows.
+            if is_whole {
+                tell_left(id, plan, built.rows(), cx.state)?;
+            }
             self.left_done = built.rows().rows == 0 && needs_partner(plan.kind);
         }
         Ok(Some(table))
@@ -137,7 +146,7 @@ impl HashJoinOp {
             batches.push(batch);
 
             // Without room for the right side, both sides are joined part by part.
-            if cx.state.should_spill(held) {
+            if !plan.keeps_order && cx.state.should_spill(held) {
                 return Ok(Right::Divided(self.divide(plan, batches, cx).await?));
             }
             cx.state.charge(held)?;

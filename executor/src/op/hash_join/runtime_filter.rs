@@ -188,7 +188,7 @@ fn find_scans(node: &PhysicalPlan, slot: usize, out: &mut Vec<Place>) {
         {
             find_scans(input, slot, out);
         }
-        Op::Append { inputs } => inputs.iter().for_each(|input| find_scans(input, slot, out)),
+        Op::Append { inputs, .. } => inputs.iter().for_each(|input| find_scans(input, slot, out)),
         Op::Sort { input, limit: None, .. } => find_scans(input, slot, out),
         // A group is left out as a whole, as all its rows have the same key.
         Op::Aggregate(plan) if plan.sets.is_none() => {

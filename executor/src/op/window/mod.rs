@@ -32,17 +32,48 @@ pub(super) struct WindowOp {
     input: Box<dyn Operator>,
     /// The last stage, once the rows have gone through the others.
     last: Option<Stage>,
+    /// In place of stages, for an input that is sorted already.
+    counter: Option<Counter>,
+}
+
+/// Numbers sorted rows. It needs only the row before, so partitions take no memory.
+struct Counter {
+    order: Order,
+    last_key: Option<(Vec<u8>, usize)>,
+    numbers: Numbers,
+}
+
+impl Counter {
+    fn new(order: Order) -> Counter {
+        Counter { order, last_key: None, numbers: Numbers::default() }
+    }
+
+    fn numbered(&mut self, calls: &[WindowNode], mut batch: Batch) -> SqlResult<Batch> {
+        let mut begins = Vec::with_capacity(batch.rows);
+        note_begins(&self.order, &mut self.last_key, &batch, &mut begins)?;
+        batch.columns.truncate(self.order.width);
+        batch.columns.extend(self.numbers.next(calls, &begins));
+        Ok(batch)
+    }
 }
 
 impl WindowOp {
     pub(super) fn new(input: Box<dyn Operator>) -> WindowOp {
-        WindowOp { input, last: None }
+        WindowOp { input, last: None, counter: None }
     }
 }
 
 impl Step for WindowOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::Window { input, calls } = &node.op else { return mismatch() };
+        let Op::Window { input, calls, is_sorted, .. } = &node.op else { return mismatch() };
+        if *is_sorted {
+            let Some(batch) = self.input.next(input, cx).await? else { return Ok(None) };
+            let counter = self
+                .counter
+                .get_or_insert_with(|| Counter::new(Order::new(&calls[0], &input.types)));
+            return Ok(Some(counter.numbered(calls, batch)?));
+        }
+
         if self.last.is_none() {
             self.last = self.run_stages(node, input, calls, cx).await?;
         }
@@ -83,9 +114,9 @@ impl WindowOp {
             types.extend(calls[from..to].iter().map(|call| call.ty));
             let rows = sorter.finish(Some(node.id), cx.state).await?;
 
-            // `row_number()` needs only the row before, so its partitions take no memory.
-            let numbers = calls[from..to].iter().all(only_counts).then(Numbers::default);
-            last = Some(Stage::new(from..to, order, rows, numbers));
+            let counter =
+                calls[from..to].iter().all(only_counts).then(|| Counter::new(order.clone()));
+            last = Some(Stage::new(from..to, order, rows, counter));
             from = to;
         }
         Ok(last)
@@ -109,7 +140,7 @@ struct Stage {
     /// Bytes of the rows in work, which are charged.
     held: usize,
     /// Set if the calls only count rows.
-    numbers: Option<Numbers>,
+    counter: Option<Counter>,
 }
 
 impl Stage {
@@ -117,7 +148,7 @@ impl Stage {
         calls: Range<usize>,
         order: Order,
         rows: SorterOutput,
-        numbers: Option<Numbers>,
+        counter: Option<Counter>,
     ) -> Stage {
         Stage {
             calls,
@@ -129,21 +160,17 @@ impl Stage {
             ready: Batch::default(),
             given: 0,
             held: 0,
-            numbers,
+            counter,
         }
     }
 
     async fn next(&mut self, calls: &[WindowNode], state: &mut State) -> ExecResult<Option<Batch>> {
         // Calls that only count need no whole partition.
-        if let Some(numbers) = &mut self.numbers {
-            let Some(mut batch) = self.rows.next(&self.order.types, state).await? else {
-                return Ok(None);
-            };
-            note_begins(&self.order, &mut self.last_key, &batch, &mut self.begins)?;
-            batch.columns.truncate(self.order.width);
-            batch.columns.extend(numbers.next(&calls[self.calls.clone()], &self.begins));
-            self.begins.clear();
-            return Ok(Some(batch));
+        if let Some(counter) = &mut self.counter {
+            let batch = self.rows.next(&self.order.types, state).await?;
+            return Ok(batch
+                .map(|batch| counter.numbered(&calls[self.calls.clone()], batch))
+                .transpose()?);
         }
 
         if self.given == self.ready.rows {
@@ -217,6 +244,7 @@ fn is_same_key(a: &(Expr, bool, bool), b: &(Expr, bool, bool)) -> bool {
 }
 
 /// By what the rows of a stage are sorted.
+#[derive(Clone)]
 struct Order {
     /// How many columns the rows have without those for keys.
     width: usize,

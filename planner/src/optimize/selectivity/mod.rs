@@ -304,7 +304,9 @@ pub fn restriction_selectivity<'r>(
             let range = ranges.entry(restriction.position).or_insert((1.0, 1.0));
             match value.as_const().filter(|_| variable.known.is_some()) {
                 Some(value) => {
-                    let part = variable.compared(symbol, Some(value)).unwrap_or(unknown_bound);
+                    let time = variable.time(value);
+                    let part = variable.compared(symbol, time.as_ref().or(Some(value)));
+                    let part = part.unwrap_or(unknown_bound);
                     let side = if symbol == ">=" { &mut range.0 } else { &mut range.1 };
                     *side = side.min(part);
                 }
@@ -319,6 +321,14 @@ pub fn restriction_selectivity<'r>(
                     values.iter().take(LISTED_MAX).map(|v| variable.equal_to(v.as_const()));
                 share *= shares.sum::<f64>().min(1.0);
             }
+            Test::Same(values) => {
+                let own = |value: &Expr| match value.is_null_const() && variable.known.is_some() {
+                    true => variable.nulls(),
+                    false => variable.equal_to(value.as_const()),
+                };
+                share *= values.iter().map(own).sum::<f64>().min(1.0);
+            }
+            Test::Present => share *= 1.0 - variable.nulls(),
             Test::EqualAny(array) => {
                 share *= any_selectivity(&variable, array);
             }
@@ -340,4 +350,9 @@ fn any_selectivity(variable: &Variable<'_>, array: &Expr) -> f64 {
         _ => variable.equal_to(None) * f64::from(USUAL_ELEMENTS),
     };
     equal.min(1.0)
+}
+
+/// Whether it matters much which value a column has to equal: a few values have most of the rows.
+pub fn is_skewed(get: &Get, position: usize) -> bool {
+    Variable::at(get, position).is_skewed()
 }

@@ -22,6 +22,10 @@ const USUAL_DISTINCT: f64 = 200.0;
 /// The same for a column that no index begins with, in a table whose columns were not looked at.
 const UNINDEXED_DISTINCT: f64 = 10.0;
 
+/// A column is skewed if one value has more rows than this, and so many times those of another one.
+const SKEWED_ROWS_MIN: f64 = 500.0;
+const SKEW: f64 = 20.0;
+
 /// What is known of a column or an expression.
 pub(in crate::optimize) struct Variable<'a> {
     ty: SqlType,
@@ -101,6 +105,17 @@ impl<'a> Variable<'a> {
     /// The share of rows that have any of the frequent values.
     fn share_of_all_common(&self) -> f64 {
         self.common().map(|(_, share)| share).sum()
+    }
+
+    /// True if the most frequent value has many rows, and many times those of the rarest one.
+    pub(super) fn is_skewed(&self) -> bool {
+        let Some((_, most)) = self.common().next() else { return false };
+        let others = self.distinct() - self.common().count() as f64;
+        let least = match others >= 1.0 {
+            true => (1.0 - self.nulls() - self.share_of_all_common()) / others,
+            false => self.common().last().map_or(most, |(_, least)| least),
+        };
+        most * self.rows > SKEWED_ROWS_MIN && most > SKEW * least
     }
 
     /// The share of rows for `variable op value`, where the value may not be known yet. `None`: the operator

@@ -37,6 +37,8 @@ pub(crate) struct Derived {
     pub is_replica: bool,
     /// A setting of our own: plain reads may be answered by this node's replicas.
     pub follower_reads: bool,
+    /// Whether each run gets a plan of its own, if `plan_cache_mode` does not leave that to the planner.
+    pub custom_plans: Option<bool>,
     /// Bytes that a transaction may hold in memory until it is committed.
     pub transaction_bytes_max: usize,
     /// Bytes that an operator may hold, once `work_mem` is set. Until then the executor decides: it can
@@ -71,6 +73,7 @@ impl Default for Derived {
             is_deferrable: false,
             is_replica: false,
             follower_reads: false,
+            custom_plans: None,
             transaction_bytes_max: TRANSACTION_BYTES_MAX,
             work_mem: None,
             temp_file_limit: None,
@@ -109,6 +112,9 @@ impl Derived {
             is_read_only: parse_bool(text("default_transaction_read_only")).unwrap_or(false),
             is_deferrable: parse_bool(text("default_transaction_deferrable")).unwrap_or(false),
             is_replica: text("session_replication_role") == "replica",
+            custom_plans: Some(text("plan_cache_mode"))
+                .filter(|mode| *mode != "auto")
+                .map(|mode| mode == "force_custom_plan"),
             follower_reads: parse_bool(text("sharddb.follower_reads")).unwrap_or(false),
             transaction_bytes_max: super::units::parse_integer(
                 text("sharddb.transaction_bytes_max"),

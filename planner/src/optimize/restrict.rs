@@ -1,0 +1,108 @@
+//! Adds conditions to a plan whose own ones have their places already, and moves them down to the tables.
+//!
+//! The plan's own conditions stay where they are: those above a security barrier must not pass it.
+
+use super::join_order::reorder;
+use super::leakproof::cannot_fail;
+use plan::expr::parts::replace;
+use plan::expr::{ColId, Expr};
+use plan::logical::{JoinKind, LogicalPlan, SetOpKind};
+use plan::walk::deep;
+
+/// The rows of a plan that satisfy conditions which only compare values, and tell equal values not apart.
+pub(crate) fn restrict(mut rel: LogicalPlan, conditions: Vec<Expr>) -> LogicalPlan {
+    for condition in conditions {
+        // What may fail must not see rows that the plan leaves out.
+        let mut is_safe = true;
+        condition.children(&mut |operand| is_safe &= cannot_fail(operand));
+        match is_safe {
+            true => add(&mut rel, condition),
+            false => rel = rel.filter(condition),
+        }
+    }
+    reorder(rel)
+}
+
+fn add(rel: &mut LogicalPlan, condition: Expr) {
+    if deep(|| add_below(rel, &condition)).is_some() {
+        return;
+    }
+    match rel {
+        LogicalPlan::Filter { predicate, .. } => {
+            let own = std::mem::replace(predicate, Expr::bool(true));
+            *predicate = Expr::and(vec![own, condition]);
+        }
+        _ => *rel = rel.take().filter(condition),
+    }
+}
+
+/// `None` if the condition cannot pass this operator.
+fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
+    let (own, mut columns) = (rel.column_set(), condition.columns());
+    columns.retain(|column| own.contains(column));
+
+    match rel {
+        LogicalPlan::Filter { input, .. } if !matches!(**input, LogicalPlan::Get(_)) => {
+            add(input, condition.clone())
+        }
+        LogicalPlan::Sort { input, .. } => add(input, condition.clone()),
+        LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
+            add(input, spelled_out(condition, exprs)?);
+        }
+        LogicalPlan::Aggregate(aggregation) if aggregation.sets.is_none() => {
+            let groups = &aggregation.groups;
+            columns.iter().all(|column| groups.iter().any(|(id, _)| id == column)).then_some(())?;
+            add(
+                &mut aggregation.input,
+                spelled_out(condition, groups).filter(|_| !groups.is_empty())?,
+            );
+        }
+        LogicalPlan::Distinct { input, on } if columns.iter().all(|column| on.contains(column)) => {
+            add(input, condition.clone());
+        }
+        LogicalPlan::Window { input, calls }
+            if calls
+                .iter()
+                .all(|call| columns.iter().all(|column| call.is_partitioned_by(*column))) =>
+        {
+            add(input, condition.clone());
+        }
+        LogicalPlan::Join { kind, left, .. }
+            if kind.starts_from_left_rows() && columns.is_subset(&left.column_set()) =>
+        {
+            add(left, condition.clone());
+        }
+        LogicalPlan::Join { kind: JoinKind::Inner, right, .. }
+            if columns.is_subset(&right.column_set()) =>
+        {
+            add(right, condition.clone());
+        }
+        LogicalPlan::SetOp(op) if op.kind == SetOpKind::Union => {
+            for (side, columns) in
+                [(&mut op.left, &op.left_columns), (&mut op.right, &op.right_columns)]
+            {
+                let mut own = condition.clone();
+                own.rewrite(&mut |expr| {
+                    if let Some(at) = op.columns.iter().position(|id| Some(*id) == expr.as_column())
+                    {
+                        *expr = Expr::column(columns[at], expr.ty);
+                    }
+                });
+                add(side, own);
+            }
+        }
+        _ => return None,
+    }
+    Some(())
+}
+
+/// A condition over what computes its columns; `None` unless these are mere copies or casts.
+fn spelled_out(condition: &Expr, computed: &[(ColId, Expr)]) -> Option<Expr> {
+    let made = |column: ColId| computed.iter().find(|(id, _)| *id == column).map(|(_, expr)| expr);
+    let is_copy = |expr: &Expr| cannot_fail(expr) && expr.typed_columns().len() == 1;
+    condition.columns().into_iter().filter_map(made).all(is_copy).then(|| {
+        let mut condition = condition.clone();
+        replace(&mut condition, &made);
+        condition
+    })
+}

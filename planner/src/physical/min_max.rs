@@ -1,0 +1,85 @@
+//! `min` and `max` read the ends of indexes.
+//!
+//! ```text
+//! SELECT min(a), max(b) FROM t      SELECT min(a), max(b) FROM (
+//!                                     (SELECT * FROM t WHERE a IS NOT NULL ORDER BY a LIMIT 1) UNION ALL
+//!                                     (SELECT * FROM t WHERE b IS NOT NULL ORDER BY b DESC LIMIT 1))
+//! ```
+//!
+//! It does not hold beside other aggregates or groups, nor over rows that differ each time they are read.
+
+use super::cost::columns_read;
+use super::restrictions::column_of;
+use super::{NeededColumns, PhysicalPlanner};
+use crate::optimize::restrict;
+use plan::expr::{ColId, Expr, ExprKind};
+use plan::logical::{AggregateCall, LogicalPlan, SetOp, SetOpKind, SortKey};
+use plan::volatility::is_pure;
+use types::{Datum, SqlType};
+
+impl PhysicalPlanner<'_> {
+    /// A few rows of the input among which are the extremes, if they are cheaper than all. `needed`: the columns that
+    /// the calls read.
+    pub(super) fn extremes(
+        &self,
+        input: &LogicalPlan,
+        calls: &[(ColId, AggregateCall)],
+        needed: &NeededColumns,
+    ) -> Option<LogicalPlan> {
+        let own = input.column_set();
+        let keys =
+            calls.iter().map(|(_, call)| self.end_of(call).filter(|key| key.expr.reads_only(&own)));
+        let keys: Vec<SortKey> = keys.collect::<Option<_>>().filter(|_| is_pure(input))?;
+
+        let (mut ends, mut cost) = (Vec::new(), 0.0);
+        for key in keys {
+            let is_present =
+                Expr::new(ExprKind::IsNull(Box::new(key.expr.clone()), true), SqlType::BOOL);
+            let input = Box::new(restrict(input.clone(), vec![is_present]));
+            let (sorted, own) =
+                self.pipeline_for(&LogicalPlan::Sort { input, keys: vec![key] }, 1.0, needed)?;
+            let limit = Some(Expr::constant(Datum::Int8(1), SqlType::INT8));
+            ends.push(LogicalPlan::Limit { input: Box::new(sorted), limit, offset: None, ties: 0 });
+            cost += own;
+        }
+
+        let columns: Vec<ColId> = needed.iter().copied().collect();
+        let both = |left, right| {
+            let (left, right) = (Box::new(left), Box::new(right));
+            let (columns, left_columns, right_columns) =
+                (columns.clone(), columns.clone(), columns.clone());
+            LogicalPlan::SetOp(SetOp {
+                kind: SetOpKind::Union,
+                all: true,
+                columns,
+                left,
+                left_columns,
+                right,
+                right_columns,
+            })
+        };
+        let is_cheaper = cost < self.cost(input, &columns_read(input, needed));
+        ends.into_iter().reduce(both).filter(|_| is_cheaper)
+    }
+
+    /// The order in which the first row has the result of a call.
+    fn end_of(&self, call: &AggregateCall) -> Option<SortKey> {
+        let desc = match call.function.name {
+            "min" => false,
+            "max" => true,
+            _ => return None,
+        };
+        let ([arg], None, []) = (&call.args[..], &call.filter, &call.order[..]) else {
+            return None;
+        };
+        let column = column_of(arg)?;
+
+        // A row with a NULL among its fields is no NULL to an aggregate.
+        let expr = Expr::column(column, self.ty(column));
+        (!types::is_row_type(types::base_oid(expr.ty.oid))).then_some(SortKey {
+            expr,
+            desc,
+            nulls_first: desc,
+        })
+    }
+}
