@@ -28,7 +28,14 @@ pub struct CatalogChanges {
     analysed: PendingStatistics,
     /// The catalog with all changes so far, once it was asked for: each further change is added to
     /// it, so that a transaction of many statements does not apply all changes for each of them.
-    seen: Mutex<Option<Arc<CatalogSnapshot>>>,
+    seen: Mutex<Option<Overlay>>,
+}
+
+/// A committed catalog, and the same with the changes.
+#[derive(Clone)]
+struct Overlay {
+    committed: Arc<CatalogSnapshot>,
+    changed: Arc<CatalogSnapshot>,
 }
 
 impl Clone for CatalogChanges {
@@ -78,16 +85,17 @@ impl CatalogChanges {
         }
 
         let mut seen = self.seen.lock();
-        match &*seen {
-            Some(known) if known.base_id() == committed.id() => known.clone(),
-            // Nothing was asked for yet, or another transaction has committed since.
-            _ => {
-                let changes = self.objects.iter().map(|(oid, object)| (oid, object));
-                let fresh = Arc::new(committed.with_changes(changes));
-                *seen = Some(fresh.clone());
-                fresh
+        let changed = Arc::new(match &*seen {
+            Some(known) if known.committed.id() == committed.id() => return known.changed.clone(),
+            // Each ALTER TABLE commits a fence, which makes another committed catalog.
+            Some(known) if known.committed.shares_objects(committed) => {
+                known.changed.rebased(committed)
             }
-        }
+            // Nothing was asked for yet, or another transaction has committed since.
+            _ => committed.with_changes(self.objects.iter().map(|(oid, object)| (oid, object))),
+        });
+        *seen = Some(Overlay { committed: committed.clone(), changed: changed.clone() });
+        changed
     }
 
     /// New statistics.
@@ -125,7 +133,7 @@ impl CatalogChanges {
     fn set(&mut self, oid: Oid, change: Option<Descriptor>) {
         // To add one change costs less than to apply all of them again.
         if let Some(seen) = self.seen.get_mut() {
-            *seen = Arc::new(seen.with_changes([(&oid, &change)]));
+            seen.changed = Arc::new(seen.changed.with_changes([(&oid, &change)]));
         }
         self.objects.insert(oid, change);
     }
@@ -162,5 +170,20 @@ mod tests {
         let seen = changes.over(&next);
         assert!(seen.relation(2200, "a").is_none() && seen.relation(2200, "c").is_some());
         assert_eq!(seen.base_id(), next.id());
+    }
+
+    #[test]
+    fn a_new_fence_does_not_apply_the_changes_again() {
+        let first = Arc::new(CatalogSnapshot::new([table(1, "a")]));
+        let mut changes = CatalogChanges::default();
+        changes.create(table(2, "b"));
+        let before = changes.over(&first);
+
+        let fences = [(1, Vec::new())].into_iter().collect();
+        let fenced = Arc::new(first.next([]).with_fences(fences));
+        let after = changes.over(&fenced);
+        assert!(after.shares_objects(&before));
+        assert_eq!((after.base_id(), after.fences().len()), (fenced.id(), 1));
+        assert_ne!(after.id(), before.id());
     }
 }

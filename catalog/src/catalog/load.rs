@@ -8,7 +8,6 @@ use base::layout::FIRST_USER_OID;
 use schema::descriptor::{Descriptor, Oid};
 use schema::map::Map;
 use schema::{CatalogSnapshot, Fence, Statistics, builtin_roles};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use txn::{Isolation, Txn};
@@ -66,7 +65,7 @@ impl Catalog {
     /// Reads everything.
     async fn whole(&self, txn: &mut Txn, at: Timestamp) -> Result<LoadedCatalog, CatalogError> {
         let objects = store::load(txn).await?;
-        let fences = fence::load(txn).await?;
+        let fences = fence::load(txn).await?.into_iter().collect();
         let snapshot = Arc::new(with_builtin(objects, &self.builtin).with_fences(fences));
 
         // A column may have the row type of another table, so all objects have to be known first.
@@ -132,12 +131,12 @@ async fn changed(
 /// The fences that stand now. Those of thousands of tables leave deleted rows behind, so only the rows that have
 /// changed are read.
 async fn changed_fences(
-    known: &BTreeMap<Oid, Vec<Fence>>,
+    known: &Map<Oid, Vec<Fence>>,
     news: &News,
     txn: &mut Txn,
-) -> Result<BTreeMap<Oid, Vec<Fence>>, CatalogError> {
+) -> Result<Map<Oid, Vec<Fence>>, CatalogError> {
     if news.has_unnamed_fences {
-        return fence::load(txn).await;
+        return Ok(fence::load(txn).await?.into_iter().collect());
     }
 
     let mut fences = known.clone();
@@ -145,7 +144,7 @@ async fn changed_fences(
     for (table, found) in tables.iter().zip(fence::read(txn, &tables).await?) {
         match found.is_empty() {
             true => drop(fences.remove(table)),
-            false => drop(fences.insert(*table, found)),
+            false => fences.insert(*table, found),
         }
     }
     Ok(fences)

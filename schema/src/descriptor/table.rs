@@ -319,13 +319,13 @@ impl Table {
         self.columns.iter().position(|c| c.id == id)
     }
 
-    /// The declared primary key by which rows are stored. One that is deferrable is an index like
-    /// others.
+    /// The primary key, unless it is deferrable. Rows are stored by [`Table::key`]: after ADD PRIMARY KEY
+    /// USING INDEX that may be the hidden row id, and the primary key a secondary index.
     pub fn primary_key(&self) -> Option<&Index> {
         self.indexes.iter().find(|i| i.is_primary && !i.is_deferrable)
     }
 
-    /// The hidden row id of a table without primary key.
+    /// The hidden row id of a table whose rows are not stored by a primary key.
     pub fn row_id(&self) -> Option<&Column> {
         self.columns.iter().find(|c| c.is_hidden && c.generated.is_none() && !c.is_dropped)
     }

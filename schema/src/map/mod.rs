@@ -5,6 +5,8 @@
 //! to its entry. So a copy costs one counter, and a change costs a few small nodes, however many
 //! entries there are.
 
+mod differences;
+
 use std::cmp::Ordering;
 use std::sync::Arc;
 
@@ -77,6 +79,11 @@ impl<K, V> Map<K, V> {
         self.len == 0
     }
 
+    /// True for a copy that has not changed since. Maps that were made apart are not, whatever they hold.
+    pub fn is_copy_of(&self, other: &Map<K, V>) -> bool {
+        Arc::ptr_eq(&self.root, &other.root)
+    }
+
     /// All entries, in order.
     pub fn iter(&self) -> Iter<'_, K, V> {
         self.from(|_| Ordering::Greater)
@@ -116,6 +123,29 @@ impl<K: Ord + Clone, V: Clone> Map<K, V> {
             self.root = below.first().map_or_else(Arc::default, |(_, only)| only.clone());
         }
         Some(value)
+    }
+}
+
+impl<K: Ord + Clone, V: Clone + PartialEq> PartialEq for Map<K, V> {
+    fn eq(&self, other: &Self) -> bool {
+        self.len == other.len && self.unshared(other).all(|(_, own, other)| own == other)
+    }
+}
+
+impl<K: Ord + Clone, V: Clone> FromIterator<(K, V)> for Map<K, V> {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
+        let mut map = Map::default();
+        entries.into_iter().for_each(|(key, value)| map.insert(key, value));
+        map
+    }
+}
+
+impl<'a, K, V> IntoIterator for &'a Map<K, V> {
+    type Item = &'a (K, V);
+    type IntoIter = Iter<'a, K, V>;
+
+    fn into_iter(self) -> Iter<'a, K, V> {
+        self.iter()
     }
 }
 

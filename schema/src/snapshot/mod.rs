@@ -4,14 +4,13 @@
 
 use crate::descriptor::{
     Cast, Database, DbRoleSetting, Descriptor, EventTrigger, Extension, Function, Index, Object,
-    Oid, Operator, Role, SYSTEM, Schema, Sequence, Table, TableKind, View,
+    Oid, Operator, Role, SYSTEM, Schema, Sequence, Table, TableKind, TypeBody, View,
 };
 use crate::fence::{Fence, FenceOwner, is_in_the_way};
 use crate::map::Map;
 use crate::names::{Name, NameKind};
 use crate::table_lock::TableLock;
 use std::cmp::Ordering as Order;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -37,7 +36,7 @@ pub struct CatalogSnapshot {
     base_id: u64,
     surroundings: u64,
     objects: Map<Oid, Descriptor>,
-    fences: BTreeMap<Oid, Vec<Fence>>,
+    fences: Map<Oid, Vec<Fence>>,
     /// Tables, views, sequences and indexes by schema and name.
     relations: Map<(Oid, Arc<str>), Relation>,
     /// Every other name, with the object that has it.
@@ -48,6 +47,14 @@ pub struct CatalogSnapshot {
     storage: Map<u32, Oid>,
     /// `(object, another one that refers to it)`.
     references: Map<(Oid, Oid), ()>,
+    /// The objects again, by [`Object::CLASS`] and OID.
+    classes: Map<(Oid, Oid), Descriptor>,
+    /// `(name of a constraint, its table or domain)`.
+    constraints: Map<(Arc<str>, Oid), ()>,
+    /// `(type that is not built in, table with a column of it)`.
+    column_types: Map<(Oid, Oid), ()>,
+    /// See [`CatalogSnapshot::unnoted`].
+    unnoted: Map<Oid, ()>,
 }
 
 static NEXT_ID: AtomicU64 = AtomicU64::new(1);
@@ -108,7 +115,7 @@ impl CatalogSnapshot {
     }
 
     /// All fences.
-    pub fn fences(&self) -> &BTreeMap<Oid, Vec<Fence>> {
+    pub fn fences(&self) -> &Map<Oid, Vec<Fence>> {
         &self.fences
     }
 
@@ -134,7 +141,54 @@ impl CatalogSnapshot {
 
     /// All objects of one kind, by OID.
     pub fn all<T: Object + 'static>(&self) -> impl Iterator<Item = &Arc<T>> {
-        self.objects().filter_map(T::of)
+        let entries = self.classes.from(|(class, _)| class.cmp(&T::CLASS));
+        let entries = entries.take_while(|((class, _), _)| *class == T::CLASS);
+        entries.filter_map(|(_, object)| T::of(object))
+    }
+
+    /// Objects of users whose headers do not tell what they need: an older version has made them.
+    pub fn unnoted(&self) -> impl Iterator<Item = &Descriptor> {
+        self.unnoted.iter().filter_map(|(oid, ())| self.object(*oid))
+    }
+
+    /// Objects that an earlier snapshot has not, or has in another version, by OID.
+    pub fn changed_since<'a>(
+        &'a self,
+        earlier: &'a CatalogSnapshot,
+    ) -> impl Iterator<Item = &'a Descriptor> {
+        let is_same =
+            |a: &Descriptor, b: &Descriptor| std::ptr::eq(a.header(), b.header()) || a == b;
+        let unshared = self.objects.unshared(&earlier.objects);
+        unshared.filter_map(move |(_, now, before)| {
+            now.filter(|now| !before.is_some_and(|before| is_same(now, before)))
+        })
+    }
+
+    /// Tables and domains with a constraint of this name, in whatever schema, by OID.
+    pub fn with_constraint<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Descriptor> {
+        let entries = self.constraints.from(|(other, _)| (**other).cmp(name));
+        let entries = entries.take_while(move |((other, _), ())| **other == *name);
+        entries.filter_map(|((_, owner), ())| self.object(*owner))
+    }
+
+    /// Tables with a column whose type is not built in and passes a test, by OID.
+    pub fn tables_with_column(&self, is_meant: impl Fn(Oid) -> bool) -> Vec<&Arc<Table>> {
+        let mut tables = Vec::new();
+
+        // Each type is tested once, however many tables have it.
+        let behind = |last: Oid| self.column_types.from(|(ty, _)| ty.cmp(&last).then(Order::Less));
+        let mut last = 0;
+        while let Some(&((ty, _), ())) = behind(last).next() {
+            if is_meant(ty) {
+                let entries = behind(last).take_while(|((other, _), ())| *other == ty);
+                tables.extend(entries.filter_map(|((_, table), ())| self.table(*table)));
+            }
+            last = ty;
+        }
+
+        tables.sort_unstable_by_key(|table| table.oid);
+        tables.dedup_by_key(|table| table.oid);
+        tables
     }
 
     /// Objects that refer to an object, by OID: views over a table, tables with a foreign key to
@@ -429,8 +483,22 @@ impl CatalogSnapshot {
         next
     }
 
+    /// True when two snapshots are known to differ in their fences at most.
+    pub fn shares_objects(&self, other: &CatalogSnapshot) -> bool {
+        self.objects.is_copy_of(&other.objects)
+    }
+
+    /// A transaction's snapshot on top of another committed one, which [shares the
+    /// objects](CatalogSnapshot::shares_objects) of the one that it stands on.
+    pub fn rebased(&self, committed: &CatalogSnapshot) -> CatalogSnapshot {
+        let fences = committed.fences.clone();
+        let mut next = CatalogSnapshot { base_id: committed.base_id, fences, ..self.clone() };
+        next.renew();
+        next
+    }
+
     /// With the fences that stand.
-    pub fn with_fences(mut self, fences: BTreeMap<Oid, Vec<Fence>>) -> CatalogSnapshot {
+    pub fn with_fences(mut self, fences: Map<Oid, Vec<Fence>>) -> CatalogSnapshot {
         self.fences = fences;
         self
     }
@@ -455,6 +523,15 @@ impl CatalogSnapshot {
         for part in object.parts() {
             self.parts.insert(part, oid);
         }
+        for name in constraint_names(&object) {
+            self.constraints.insert((name.as_str().into(), oid), ());
+        }
+
+        // PostgreSQL's own relations need nothing that users make, and nothing of what they need is
+        // ever dropped.
+        if !object.header().notes_needs && oid > types::BUILT_IN_MAX {
+            self.unnoted.insert(oid, ());
+        }
 
         if let Some(relation) = Relation::of(&object) {
             self.name(relation);
@@ -467,7 +544,9 @@ impl CatalogSnapshot {
             for index in table.all_indexes() {
                 self.name(Relation::Index(table.clone(), index.oid));
             }
+            column_types(table).for_each(|ty| self.column_types.insert((ty, oid), ()));
         }
+        self.classes.insert((object.class(), oid), object.clone());
         self.objects.insert(oid, object);
     }
 
@@ -487,15 +566,45 @@ impl CatalogSnapshot {
         for part in object.parts() {
             self.parts.remove(&part);
         }
+        for name in constraint_names(&object) {
+            self.constraints.remove(&(name.as_str().into(), oid));
+        }
+        self.unnoted.remove(&oid);
+        self.classes.remove(&(object.class(), oid));
 
         if let Descriptor::Table(table) = &object {
             self.storage.remove(&table.storage_id);
+            for ty in column_types(table) {
+                self.column_types.remove(&(ty, oid));
+            }
         }
     }
 
     fn name(&mut self, relation: Relation) {
         self.relations.insert((relation.schema(), relation.name().into()), relation);
     }
+}
+
+fn constraint_names(object: &Descriptor) -> Vec<&String> {
+    match object {
+        Descriptor::Table(table) => {
+            let indexes = table.all_indexes().filter(|index| index.is_constraint);
+            let triggers = table.triggers.iter().filter(|trigger| trigger.constraint != 0);
+
+            let names = indexes.map(|index| &index.name).chain(triggers.map(|t| &t.name));
+            let names = names.chain(table.checks.iter().map(|check| &check.name));
+            names.chain(table.foreign_keys.iter().map(|key| &key.name)).collect()
+        }
+        Descriptor::Type(ty) if let TypeBody::Domain(body) = &ty.body => {
+            body.checks.iter().map(|check| &check.name).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The types of a table's columns that are not built in.
+fn column_types(table: &Table) -> impl Iterator<Item = Oid> {
+    table.stored_columns().map(|column| column.ty.oid).filter(|ty| *ty > types::BUILT_IN_MAX)
 }
 
 /// True for a change that may matter to any statement. A new schema, role or database does not: no

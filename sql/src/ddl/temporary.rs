@@ -8,7 +8,7 @@ use crate::depend::{Address, RELATION};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use catalog::acl::right;
-use catalog::{CatalogSnapshot, OnCommit, Schema, Table};
+use catalog::{CatalogSnapshot, OnCommit, Relation, Schema, Table};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use types::{SqlError, SqlResult};
@@ -55,10 +55,12 @@ pub(crate) async fn end_temporary(
     let view = ddl.view();
     let Some(schema) = view.schema_named(&shared.temp_schema_name()) else { return Ok(()) };
 
-    let emptied: Vec<Arc<Table>> = view
-        .catalog
-        .tables()
-        .filter(|table| table.schema == schema.oid && table.on_commit == OnCommit::DeleteRows)
+    let tables = view.catalog.relations(schema.oid).filter_map(|relation| match relation {
+        Relation::Table(table) => Some(table),
+        _ => None,
+    });
+    let emptied: Vec<Arc<Table>> = tables
+        .filter(|table| table.on_commit == OnCommit::DeleteRows)
         .filter(|table| ddl.is_own(table.oid) || is_written(ddl.tx, &view.catalog, table))
         .cloned()
         .collect();

@@ -10,15 +10,13 @@ use super::{
 use catalog::{CatalogSnapshot, Dependency, DependencyKind, Descriptor, Oid};
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 /// The dependencies of one catalog.
 pub(crate) struct Graph {
     catalog: Arc<CatalogSnapshot>,
     /// The edges of objects that were looked at, by OID.
     known: Mutex<FxHashMap<Oid, Arc<[Edge]>>>,
-    /// Objects of users whose headers do not tell what they need: an older version has made them.
-    unnoted: OnceLock<Vec<Oid>>,
 }
 
 /// Something that a DROP takes along.
@@ -54,13 +52,6 @@ fn edges_of(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Edge> {
     let mut edges = Edges { catalog, out: Vec::new() };
     edges.of(object);
     edges.out
-}
-
-/// True for an object of users whose header does not tell what it needs.
-fn is_unnoted(object: &Descriptor) -> bool {
-    // PostgreSQL's own relations need nothing that users make, and nothing of what they need is
-    // ever dropped.
-    !object.header().notes_needs && object.oid() > types::BUILT_IN_MAX
 }
 
 /// What an object or a part of it needs of others, as its header keeps it: so the others know who refers
@@ -108,7 +99,7 @@ impl Graph {
 
     /// The graph over the objects of a catalog.
     pub(crate) fn new(catalog: &Arc<CatalogSnapshot>) -> Graph {
-        Graph { catalog: catalog.clone(), known: Mutex::default(), unnoted: OnceLock::new() }
+        Graph { catalog: catalog.clone(), known: Mutex::default() }
     }
 
     /// All edges of a database.
@@ -145,13 +136,6 @@ impl Graph {
         self.needs_of(address.oid).into_iter().filter(move |edge| edge.dependent == address)
     }
 
-    fn unnoted(&self) -> &[Oid] {
-        self.unnoted.get_or_init(|| {
-            let objects = self.catalog.objects().filter(|object| is_unnoted(object));
-            objects.map(Descriptor::oid).collect()
-        })
-    }
-
     /// Who needs an object or a part of it, by the OID of either.
     pub(crate) fn dependents(&self, oid: Oid) -> Vec<Edge> {
         let Some(whole) = self.catalog.object_with(oid) else { return Vec::new() };
@@ -159,7 +143,7 @@ impl Graph {
         // Others refer to the whole object or to a part of it.
         let others = self.catalog.referencing(whole.oid());
         let of_part = self.catalog.referencing(oid);
-        let unnoted = self.unnoted().iter().filter_map(|oid| self.catalog.object(*oid));
+        let unnoted = self.catalog.unnoted();
         let mut objects: Vec<&Descriptor> =
             others.chain(of_part).chain(unnoted).chain([whole]).collect();
         objects.sort_unstable_by_key(|object| object.oid());

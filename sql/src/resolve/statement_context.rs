@@ -284,11 +284,15 @@ fn without_young_indexes(
     // Such an index has no entries for older rows.
     let is_young = |index: &Index| {
         index.id != PRIMARY_INDEX
-            && !first.index(index.oid).is_some_and(|(_, known)| known.is_readable())
+            && index.is_readable()
+            && !first
+                .index(index.oid)
+                .is_some_and(|(_, known)| known.is_readable() && known.id == index.id)
     };
 
     let mut changes = BTreeMap::new();
-    for table in catalog.tables().filter(|table| table.indexes.iter().any(is_young)) {
+    let tables = catalog.changed_since(first).filter_map(<Table as catalog::Object>::of);
+    for table in tables.filter(|table| table.indexes.iter().any(is_young)) {
         let mut table = Table::clone(table);
         for index in table.indexes.iter_mut().filter(|index| is_young(index)) {
             index.state = IndexState::WriteOnly;

@@ -1,6 +1,7 @@
 //! The part of the catalog that a session's database shows: its own objects and the built-in ones.
 
 use super::shape::view_of;
+use super::source::ScanRequest;
 use crate::ddl::defining_view;
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::type_names::types_of;
@@ -190,6 +191,38 @@ pub(super) fn named(view: &StatementContext, names: &[&str]) -> Vec<Relation> {
         out.extend(composite_named(view, schema.oid, name).map(Relation::Table));
     }
     out
+}
+
+/// The OIDs of the relations whose names a query gives for one of these columns; `None` if it gives none.
+pub(super) fn relations_in(
+    view: &StatementContext,
+    wanted: &ScanRequest<'_>,
+    columns: &[&str],
+) -> Option<Vec<Oid>> {
+    let names = columns.iter().find_map(|column| wanted.names(column))?;
+    Some(named(view, &names).iter().map(Relation::oid).collect())
+}
+
+/// The OIDs of the tables and domains with a constraint of one of these names.
+pub(super) fn with_constraints(view: &StatementContext, names: &[&str]) -> Vec<Oid> {
+    names.iter().flat_map(|name| view.catalog.with_constraint(name)).map(Descriptor::oid).collect()
+}
+
+/// These tables, and the objects that refer to them.
+pub(super) fn with_referring(view: &StatementContext, parents: &[Oid]) -> Vec<Oid> {
+    // Foreign keys that point to a table are parts of the tables that refer to it.
+    let of_parent = |parent: &Oid| view.catalog.referencing(*parent).map(Descriptor::oid);
+    parents.iter().flat_map(of_parent).chain(parents.iter().copied()).collect()
+}
+
+/// The OIDs of the objects whose type, or the type of whose arrays, may have one of these names.
+pub(super) fn with_type_names(view: &StatementContext, names: &[&str]) -> Vec<Oid> {
+    // The catalog has no names for arrays of the rows of relations: `_t` belongs to `t`.
+    let elements = names.iter().filter_map(|name| name.strip_prefix('_'));
+    let in_schemas = |name| {
+        schemas(view).filter_map(move |schema| view.catalog.named(NameKind::Type, schema.oid, name))
+    };
+    names.iter().copied().chain(elements).flat_map(in_schemas).collect()
 }
 
 fn composite_named(view: &StatementContext, schema: Oid, name: &str) -> Option<Arc<Table>> {

@@ -44,12 +44,22 @@ impl ScanRequest<'_> {
         self.oids(first).or_else(|| self.oids(second))
     }
 
+    /// The same for a column that is 0 where it does not apply: `None` also if such rows are wanted.
+    pub(super) fn nonzero_oids(&self, column: &str) -> Option<Vec<Oid>> {
+        self.oids(column).filter(|oids| !oids.contains(&0))
+    }
+
+    pub(super) fn reads(&self, column: &str) -> bool {
+        self.columns.iter().any(|at| self.table.columns[*at].name == column)
+    }
+
     /// The names that a column may have; `None` for any.
     pub(super) fn names(&self, column: &str) -> Option<Vec<&str>> {
         Some(ascending(self.values(column)?.iter().filter_map(as_text)))
     }
 
-    fn values(&self, column: &str) -> Option<&[Datum]> {
+    /// The values that a column may have; `None` for any.
+    pub(super) fn values(&self, column: &str) -> Option<&[Datum]> {
         let found = self.equal.iter().find(|(at, _)| self.table.columns[*at].name == column);
         found.map(|(_, values)| values.as_slice())
     }
@@ -96,7 +106,7 @@ pub(super) enum Items<I> {
     /// Known to this process.
     Now(fn(&StatementContext, &ScanRequest<'_>) -> Vec<I>),
     /// Asked of the cluster.
-    Later(for<'a> fn(&'a StatementContext) -> BoxFuture<'a, SqlResult<Vec<I>>>),
+    Later(for<'a> fn(&'a StatementContext, &ScanRequest<'_>) -> BoxFuture<'a, SqlResult<Vec<I>>>),
 }
 
 /// How the value of a column follows from what the row is made of.
@@ -169,7 +179,7 @@ impl<I: Send + Sync> Source for Relation<I> {
         match self.items {
             Items::Now(items) => ScanResult::Rows(self.fill(&items(view, wanted), view, wanted)),
             Items::Later(items) => ScanResult::Later(Box::pin(async move {
-                let items = items(view).await?;
+                let items = items(view, wanted).await?;
                 Ok(self.fill(&items, view, wanted))
             })),
         }

@@ -7,11 +7,11 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use binder::BindContext;
 use catalog::descriptor::{ForeignKey, ForeignKeyAction};
-use catalog::{Descriptor, Index, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
+use catalog::{Descriptor, Index, Object, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
 use executor::{Action, Change, Context, Deferred, ExecError};
 use plan::Plan;
 use sqlparser::ast::ObjectName;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -143,17 +143,18 @@ pub(crate) async fn check(
 
 /// What constraints have to say that the transaction has not dropped meanwhile.
 fn still_there(view: &StatementContext, due: &Deferred) -> Deferred {
-    // Plain triggers are no constraints.
-    let mut known = BTreeSet::from([0]);
-    for table in view.catalog.all::<Table>() {
+    let is_there = |constraint: Oid| {
+        let Some(Descriptor::Table(table)) = view.catalog.object_with(constraint) else {
+            return false;
+        };
+
         // A key goes with the table that it references.
-        let keys = table.foreign_keys.iter();
-        let keys = keys.filter(|key| view.catalog.table(key.references).is_some());
-        known.extend(keys.map(|key| key.timing().constraint));
-        known.extend(table.indexes.iter().map(|index| index.timing().constraint));
-        known.extend(table.triggers.iter().map(|trigger| trigger.constraint));
-    }
-    due.of(|timing| known.contains(&timing.constraint))
+        let key = table.foreign_keys.iter().find(|key| key.oid == constraint);
+        key.is_none_or(|key| view.catalog.table(key.references).is_some())
+    };
+
+    // Plain triggers are no constraints.
+    due.of(|timing| timing.constraint == 0 || is_there(timing.constraint))
 }
 
 /// SET CONSTRAINTS. No names mean all constraints. What need not wait any longer is looked at.
@@ -200,7 +201,8 @@ fn find(view: &StatementContext, name: &ObjectName) -> SqlResult<Vec<Oid>> {
 
     // Several tables of a schema may have constraints of the same name.
     for schema in view.schemas_to_search(schema) {
-        let tables = view.catalog.tables().filter(|table| table.schema == schema);
+        let tables = view.catalog.with_constraint(name).filter_map(Table::of);
+        let tables = tables.filter(|table| table.schema == schema);
         let found: Vec<Timing> = tables.flat_map(|table| timings(table, name)).collect();
         if found.iter().any(|timing| !timing.is_deferrable) {
             let message = format!("constraint \"{name}\" is not deferrable");

@@ -175,7 +175,7 @@ impl Ddl<'_> {
     /// Values that tables hold cannot get another form.
     fn check_not_stored(&mut self, ty: &Type) -> SqlResult<()> {
         let view = self.view();
-        for table in view.catalog.tables() {
+        for table in view.catalog.tables_with_column(|column| is_made_of(column, ty.oid)) {
             if let Some(column) =
                 table.stored_columns().find(|column| is_made_of(column.ty.oid, ty.oid))
             {

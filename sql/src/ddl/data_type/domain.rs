@@ -175,7 +175,7 @@ impl Ddl<'_> {
     fn check_not_nested(&mut self, ty: &Type) -> SqlResult<()> {
         let is_nested = |column: SqlType| is_made_of(column.oid, ty.oid) && !is_of(column, ty.oid);
         let view = self.view();
-        for table in view.catalog.tables() {
+        for table in view.catalog.tables_with_column(|column| is_nested(SqlType::new(column))) {
             if let Some(column) = table.visible_columns().find(|column| is_nested(column.ty)) {
                 return Err(type_in_use(&ty.name, &table.name, &column.name));
             }
@@ -186,9 +186,9 @@ impl Ddl<'_> {
     /// Columns of stored tables whose values are of a domain, or of one over it.
     fn columns_of(&mut self, domain: Oid) -> Vec<(Arc<Table>, String)> {
         let view = self.view();
-        let tables =
-            view.catalog.tables().filter(|table| table.kind != catalog::TableKind::Virtual);
+        let tables = view.catalog.tables_with_column(|ty| is_of(SqlType::new(ty), domain));
         tables
+            .into_iter()
             .flat_map(|table| {
                 let columns = table.visible_columns().filter(|column| is_of(column.ty, domain));
                 columns.map(|column| (table.clone(), column.name.clone())).collect::<Vec<_>>()

@@ -1,7 +1,7 @@
 //! Typed tables, which follow the changes of a composite type.
 
 use super::super::Ddl;
-use catalog::{Oid, Table, Type};
+use catalog::{Object, Oid, Table, Type};
 use grammar::utility::TypeChange;
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ColumnDef, DataType, Ident};
 use std::sync::Arc;
@@ -10,7 +10,8 @@ use types::{SqlError, SqlResult, sqlstate};
 impl Ddl<'_> {
     fn typed_tables(&mut self, ty: Oid) -> Vec<Arc<Table>> {
         let view = self.view();
-        view.catalog.tables().filter(|table| table.of_type == ty).cloned().collect()
+        let tables = view.catalog.referencing(ty).filter_map(Table::of);
+        tables.filter(|table| table.of_type == ty).cloned().collect()
     }
 
     /// Typed tables change with their type, if CASCADE says so.

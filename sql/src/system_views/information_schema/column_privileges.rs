@@ -5,7 +5,9 @@ use crate::system_views::cell::text;
 use crate::system_views::source::{Items, source};
 
 source! {
-    "column_privileges", Items::Now(|view, _| of_columns(view, false)), |grant: Grant, view| {
+    "column_privileges",
+    Items::Now(|view, wanted| of_columns(view, wanted, false)),
+    |grant: Grant, view| {
         grantor => grant.grantor(view),
         grantee => grant.grantee(view),
         table_catalog => text(&view.shared.database_name),

@@ -1,11 +1,11 @@
 //! `information_schema.constraint_column_usage`: the columns that constraints rest on. For a foreign
 //! key those are the referenced ones.
 
-use super::parts::{keys, owns};
+use super::parts::{keys, owns, with_wanted_constraints};
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored::columns_in;
 use crate::system_views::cell::text;
-use crate::system_views::own::schema_name;
+use crate::system_views::own::{self, schema_name};
 use crate::system_views::source::{Items, ScanRequest, source};
 use catalog::{ColumnId, Oid, Table};
 use std::sync::Arc;
@@ -31,9 +31,13 @@ source! {
     }
 }
 
-pub(super) fn usages(view: &StatementContext, _wanted: &ScanRequest<'_>) -> Vec<Usage> {
+pub(super) fn usages(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Usage> {
+    let used =
+        || Some(own::with_referring(view, &own::relations_in(view, wanted, &["table_name"])?));
+    let oids = with_wanted_constraints(view, wanted).or_else(used);
+
     let mut out = Vec::new();
-    for table in crate::system_views::own::tables(view, None) {
+    for table in own::tables(view, oids.as_deref()) {
         let schema = table.schema;
         let mut add = |name: &str, of: &Arc<Table>, columns: Vec<ColumnId>| {
             let name: Arc<str> = name.into();

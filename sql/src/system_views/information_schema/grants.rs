@@ -4,6 +4,7 @@ use crate::access::{Granted, acl_of, column_acl, exploded};
 use crate::resolve::statement_context::StatementContext;
 use crate::system_views::cell::{text, yes_no};
 use crate::system_views::own;
+use crate::system_views::source::ScanRequest;
 use catalog::acl::{AclKind, EVERYBODY};
 use catalog::{Descriptor, Oid};
 use types::Datum;
@@ -51,21 +52,11 @@ impl Grant {
     }
 }
 
-/// Privileges for whole objects that pass a test.
-fn of_objects(
-    view: &StatementContext,
-    of_roles: bool,
-    is_meant: impl Fn(&Descriptor) -> bool,
-) -> Vec<Grant> {
-    let shown = |object: &&Descriptor| own::has(view, object) && is_meant(object);
-    let mut out = Vec::new();
-    for object in view.catalog.objects().filter(shown) {
-        let grants = exploded(&acl_of(object)).into_iter();
-        let grants =
-            grants.map(|granted| Grant { object: object.clone(), column: String::new(), granted });
-        out.extend(grants.filter(|grant| grant.is_shown(view, of_roles)));
-    }
-    out
+/// The tables and views that a query asks about.
+fn tables(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Descriptor> {
+    let mut found = own::objects(view, own::relations_in(view, wanted, &["table_name"]).as_deref());
+    found.retain(is_table);
+    found
 }
 
 fn is_table(object: &Descriptor) -> bool {
@@ -75,15 +66,30 @@ fn is_table(object: &Descriptor) -> bool {
     }
 }
 
-pub(super) fn of_tables(view: &StatementContext, of_roles: bool) -> Vec<Grant> {
-    of_objects(view, of_roles, is_table)
+/// Privileges for whole tables and views.
+pub(super) fn of_tables(
+    view: &StatementContext,
+    wanted: &ScanRequest<'_>,
+    of_roles: bool,
+) -> Vec<Grant> {
+    let mut out = Vec::new();
+    for object in &tables(view, wanted) {
+        let grants = exploded(&acl_of(object)).into_iter();
+        let grants =
+            grants.map(|granted| Grant { object: object.clone(), column: String::new(), granted });
+        out.extend(grants.filter(|grant| grant.is_shown(view, of_roles)));
+    }
+    out
 }
 
 /// What may be done with each column: by its own list, and by that of its table.
-pub(super) fn of_columns(view: &StatementContext, of_roles: bool) -> Vec<Grant> {
+pub(super) fn of_columns(
+    view: &StatementContext,
+    wanted: &ScanRequest<'_>,
+    of_roles: bool,
+) -> Vec<Grant> {
     let mut out = Vec::new();
-    let tables = view.catalog.objects().filter(|object| is_table(object));
-    for object in tables.filter(|object| own::has(view, object)) {
+    for object in &tables(view, wanted) {
         let names = column_names(object);
 
         // A privilege for the table holds for each of its columns.

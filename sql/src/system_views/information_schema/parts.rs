@@ -65,12 +65,28 @@ fn all_relations(
         return own::objects(view, Some(&oids));
     }
 
+    if let Some(oids) = with_wanted_constraints(view, wanted) {
+        return own::objects(view, Some(&oids));
+    }
+
     let Some(schemas) = wanted.names(schema) else { return own::objects(view, None) };
     let mut oids = Vec::new();
     for schema in schemas.iter().filter_map(|schema| view.schema_named(schema)) {
         oids.extend(view.catalog.relations(schema.oid).map(Relation::oid));
     }
     own::objects(view, Some(&oids))
+}
+
+/// The tables and domains with the constraints that a query names; `None` for any.
+pub(super) fn with_wanted_constraints(
+    view: &StatementContext,
+    wanted: &ScanRequest<'_>,
+) -> Option<Vec<Oid>> {
+    let names = wanted.names("constraint_name")?;
+
+    // NOT NULL has a name in the information schema alone.
+    let are_known = !names.iter().any(|name| name.ends_with("_not_null"));
+    are_known.then(|| own::with_constraints(view, &names))
 }
 
 /// Stored tables of a schema and name.

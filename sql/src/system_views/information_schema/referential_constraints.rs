@@ -1,6 +1,6 @@
 //! `information_schema.referential_constraints`: foreign keys.
 
-use super::parts::{is_shown, unique_index};
+use super::parts::{is_shown, unique_index, with_wanted_constraints};
 use crate::resolve::statement_context::StatementContext;
 use crate::system_views::cell::text;
 use crate::system_views::constraint_text::action_words;
@@ -33,8 +33,8 @@ source! {
     }
 }
 
-fn references(view: &StatementContext, _wanted: &ScanRequest<'_>) -> Vec<Reference> {
-    let tables = own::tables(view, None);
+fn references(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Reference> {
+    let tables = own::tables(view, with_wanted_constraints(view, wanted).as_deref());
     let shown = tables.iter().filter(|table| is_shown(view, &Descriptor::Table(Arc::clone(table))));
     shown.flat_map(|table| of_table(view, table)).collect()
 }

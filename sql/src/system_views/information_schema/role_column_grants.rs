@@ -5,7 +5,9 @@ use crate::system_views::cell::text;
 use crate::system_views::source::{Items, source};
 
 source! {
-    "role_column_grants", Items::Now(|view, _| of_columns(view, true)), |grant: Grant, view| {
+    "role_column_grants",
+    Items::Now(|view, wanted| of_columns(view, wanted, true)),
+    |grant: Grant, view| {
         grantor => grant.grantor(view),
         grantee => grant.grantee(view),
         table_catalog => text(&view.shared.database_name),

@@ -5,7 +5,9 @@ use crate::system_views::cell::{text, yes_no};
 use crate::system_views::source::{Items, source};
 
 source! {
-    "table_privileges", Items::Now(|view, _| of_tables(view, false)), |grant: Grant, view| {
+    "table_privileges",
+    Items::Now(|view, wanted| of_tables(view, wanted, false)),
+    |grant: Grant, view| {
         grantor => grant.grantor(view),
         grantee => grant.grantee(view),
         table_catalog => text(&view.shared.database_name),

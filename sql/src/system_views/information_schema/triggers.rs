@@ -3,7 +3,7 @@
 use super::parts::is_shown;
 use crate::resolve::statement_context::StatementContext;
 use crate::system_views::cell::{int4, opt_text, text};
-use crate::system_views::own::schema_name;
+use crate::system_views::own::{self, schema_name};
 use crate::system_views::source::{Items, ScanRequest, source};
 use crate::system_views::trigger::{TriggerRow, triggers};
 use catalog::Descriptor;
@@ -17,10 +17,9 @@ pub(in crate::system_views) struct TriggerEventRow {
 }
 
 impl TriggerEventRow {
-    /// True when it runs at the same time as another trigger does for an event.
+    /// True when it runs at the same time as another trigger of its table does for an event.
     fn runs_with(&self, other: &TriggerRow, event: &str) -> bool {
         self.event == event
-            && self.found.table.oid == other.table.oid
             && self.found.trigger.timing == other.trigger.timing
             && self.found.trigger.is_for_rows == other.trigger.is_for_rows
     }
@@ -47,9 +46,10 @@ source! {
     }
 }
 
-fn events(view: &StatementContext, _wanted: &ScanRequest<'_>) -> Vec<TriggerEventRow> {
+fn events(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<TriggerEventRow> {
     let mut out: Vec<TriggerEventRow> = Vec::new();
-    let found = triggers(view, None).into_iter();
+    let tables = own::relations_in(view, wanted, &["event_object_table"]);
+    let found = triggers(view, tables.as_deref()).into_iter();
     for found in found.filter(|found| is_shown(view, &Descriptor::Table(found.table.clone()))) {
         let trigger = &found.trigger;
 
@@ -63,7 +63,9 @@ fn events(view: &StatementContext, _wanted: &ScanRequest<'_>) -> Vec<TriggerEven
         // The standard has a row for each event.
         for (_, event) in events.into_iter().filter(|(applies, _)| *applies) {
             // Triggers are listed in the order in which they run.
-            let place = out.iter().filter(|other| other.runs_with(&found, event)).count() + 1;
+            let of_table =
+                out.iter().rev().take_while(|row| row.found.table.oid == found.table.oid);
+            let place = of_table.filter(|other| other.runs_with(&found, event)).count() + 1;
             out.push(TriggerEventRow { found: found.clone(), event, place });
         }
     }

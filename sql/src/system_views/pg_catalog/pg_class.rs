@@ -129,6 +129,12 @@ fn relations(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Relation>
         return own::named(view, &names);
     }
 
+    if let Some(types) = wanted.nonzero_oids("reltype") {
+        let objects = own::objects(view, Some(&types));
+        let composites = own::composites(view, Some(&types)).into_iter().map(Relation::Table);
+        return composites.chain(objects.iter().filter_map(Relation::of)).collect();
+    }
+
     // PostgreSQL lists composite types as relations, too.
     let composites = own::composites(view, None).into_iter();
     let mut out: Vec<Relation> = composites.map(Relation::Table).collect();

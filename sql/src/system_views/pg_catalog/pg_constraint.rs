@@ -166,25 +166,25 @@ source! {
 
 fn constraints(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Constraint> {
     let oids = wanted.oids_of_either("conrelid", "oid");
-    // All constraints that are no foreign keys point to 0.
-    let parents = || wanted.oids("confrelid").filter(|parents| !parents.contains(&0));
-    let oids = oids.or_else(|| parents().map(|parents| with_referring(view, &parents)));
+    let named = || Some(own::with_constraints(view, &wanted.names("conname")?));
+    let referring = || Some(own::with_referring(view, &wanted.nonzero_oids("confrelid")?));
+    let oids = oids.or_else(referring).or_else(named).or_else(|| wanted.nonzero_oids("contypid"));
 
     let tables = own::tables(view, oids.as_deref());
 
     // Conditions of domains belong to no relation.
     let domains = match wanted.oids_of_either("conrelid", "confrelid") {
         Some(relations) if !relations.contains(&0) => Vec::new(),
-        _ => own::domains(view, wanted.oids_of_either("contypid", "oid").as_deref()),
+        _ => own::domains(
+            view,
+            wanted
+                .nonzero_oids("contypid")
+                .or_else(|| wanted.oids("oid"))
+                .or_else(named)
+                .as_deref(),
+        ),
     };
     tables.into_iter().chain(domains).flat_map(of_table).collect()
-}
-
-/// These tables, and the objects that refer to them.
-fn with_referring(view: &StatementContext, parents: &[Oid]) -> Vec<Oid> {
-    // Foreign keys that point to a table are parts of the tables that refer to it.
-    let of_parent = |parent: &Oid| view.catalog.referencing(*parent).map(|other| other.oid());
-    parents.iter().flat_map(of_parent).chain(parents.iter().copied()).collect()
 }
 
 fn of_table(table: Arc<Table>) -> Vec<Constraint> {

@@ -1,12 +1,13 @@
 //! `pg_depend`: what needs what.
 
-use crate::depend::{Address, Edge, Graph, Kind};
+use crate::depend::{Address, EXTENSION, Edge, Graph, Kind};
 use crate::resolve::statement_context::StatementContext;
 use crate::system_views::cell::{id, int4, letter};
 use crate::system_views::own;
 use crate::system_views::source::{Items, ScanRequest, source};
-use catalog::Descriptor;
+use catalog::{Descriptor, Extension};
 use rustc_hash::FxHashSet;
+use types::Datum;
 
 /// A row: the dependent object, the letter of the dependency, and what it needs.
 pub(in crate::system_views) type Row = (Address, char, Address);
@@ -48,7 +49,15 @@ fn kind_letter(kind: Kind) -> char {
 /// All edges, or those of the objects that the query asks about.
 fn edges(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Edge> {
     let graph = Graph::new(&view.catalog);
-    let mut found: Vec<Edge> = match (wanted.oids("objid"), wanted.oids("refobjid")) {
+
+    // Tools ask for the members of extensions, to leave them out.
+    let is_about_extensions =
+        wanted.oids("refclassid").is_some_and(|classes| classes == [EXTENSION])
+            || matches!(wanted.values("deptype"), Some([Datum::Char(b'e')]));
+    let extensions = || view.catalog.all::<Extension>().map(|extension| extension.oid).collect();
+    let needed = wanted.oids("refobjid").or_else(|| is_about_extensions.then(extensions));
+
+    let mut found: Vec<Edge> = match (wanted.oids("objid"), needed) {
         (Some(dependents), _) => dependents.iter().flat_map(|oid| graph.needs_of(*oid)).collect(),
         (None, Some(needed)) => needed.iter().flat_map(|oid| graph.dependents(*oid)).collect(),
         (None, None) => return graph.all(view.shared.database),

@@ -43,7 +43,7 @@ source! {
         indisclustered => yes(found.index().is_clustered),
         indisreplident => yes(found.index().is_replica_identity),
         indisvalid => yes(found.index().is_readable() && !found.index().lacks_partitions),
-        indisready => yes(true),
+        indisready => yes(found.index().takes_entries()),
         indislive => yes(true),
         indkey => {
             let number = |id| found.table.column(id).map_or(0, |column| column.attnum);
@@ -95,7 +95,11 @@ fn expressions(found: &IndexRow) -> Option<String> {
 }
 
 pub(super) fn indexes(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<IndexRow> {
-    let oids = wanted.oids_of_either("indexrelid", "indrelid");
+    /// Where the views over `pg_index` have the names of indexes and tables.
+    const NAMES: [&str; 4] = ["indexname", "indexrelname", "tablename", "relname"];
+
+    let oids = wanted.oids_of_either("indexrelid", "indrelid").or_else(|| wanted.oids("relid"));
+    let oids = oids.or_else(|| own::relations_in(view, wanted, &NAMES));
     own::tables(view, oids.as_deref()).into_iter().flat_map(of_table).collect()
 }
 

@@ -4,7 +4,7 @@ use crate::access::acl_value;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::system_views::cell::id;
-use crate::system_views::source::{Items, source};
+use crate::system_views::source::{Items, ScanRequest, source};
 use base::BoxFuture;
 use catalog::Oid;
 use catalog::large_objects::{self, LargeObject};
@@ -19,7 +19,10 @@ source! {
     }
 }
 
-fn objects(view: &StatementContext) -> BoxFuture<'_, SqlResult<Vec<(Oid, LargeObject)>>> {
+fn objects<'a>(
+    view: &'a StatementContext,
+    _: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<(Oid, LargeObject)>>> {
     Box::pin(async move {
         let mut txn = view.shared.engine.client().begin(Isolation::ReadCommitted, true);
         txn.begin_statement(true);

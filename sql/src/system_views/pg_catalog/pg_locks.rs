@@ -8,7 +8,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::listed_session::SessionInfo;
 use crate::system_views::cell::{id, int2, int4, opt_text, text, yes};
-use crate::system_views::source::{Items, source};
+use crate::system_views::source::{Items, ScanRequest, source};
 use crate::transaction::info::AwaitedLock;
 use base::{BoxFuture, TxnId};
 use catalog::advisory::AdvisoryKey;
@@ -83,7 +83,10 @@ impl Lock {
     }
 }
 
-fn locks(view: &StatementContext) -> BoxFuture<'_, SqlResult<Vec<Lock>>> {
+fn locks<'a>(
+    view: &'a StatementContext,
+    _: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<Lock>>> {
     Box::pin(async move {
         let mut out = Vec::new();
         for session in view.shared.engine.sessions() {

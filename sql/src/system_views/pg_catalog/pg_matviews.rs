@@ -20,8 +20,9 @@ source! {
     }
 }
 
-fn matviews(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Arc<Table>> {
-    let mut tables = own::tables(view, None);
+fn matviews(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Arc<Table>> {
+    let mut tables =
+        own::tables(view, own::relations_in(view, wanted, &["matviewname"]).as_deref());
     tables.retain(|table| table.materialized.is_some());
     tables
 }

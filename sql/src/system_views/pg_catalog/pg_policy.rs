@@ -28,7 +28,8 @@ source! {
 }
 
 pub(super) fn policies(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<PolicyRow> {
-    let tables = own::tables(view, wanted.oids("polrelid").as_deref());
+    let named = || own::relations_in(view, wanted, &["tablename"]);
+    let tables = own::tables(view, wanted.oids("polrelid").or_else(named).as_deref());
     tables.iter().flat_map(of_table).collect()
 }
 

@@ -4,7 +4,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::routine::functions::sequence::state;
 use crate::system_views::cell::{id, int8, opt_text, text, yes};
 use crate::system_views::own::{self, role_name, schema_name};
-use crate::system_views::source::{Items, source};
+use crate::system_views::source::{Items, ScanRequest, source};
 use base::BoxFuture;
 use catalog::Sequence;
 use std::sync::Arc;
@@ -32,11 +32,19 @@ source! {
     }
 }
 
-fn counted(view: &StatementContext) -> BoxFuture<'_, SqlResult<Vec<SequenceRow>>> {
+fn counted<'a>(
+    view: &'a StatementContext,
+    wanted: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<SequenceRow>>> {
+    let objects = own::objects(view, own::relations_in(view, wanted, &["sequencename"]).as_deref());
+    let reads_last = wanted.reads("last_value");
+
     Box::pin(async move {
         let mut out = Vec::new();
-        for sequence in own::objects(view, None).into_iter().filter_map(own::as_sequence) {
-            let last = match state(view, &sequence).await?.concat().as_slice() {
+        for sequence in objects.into_iter().filter_map(own::as_sequence) {
+            // Each counter is a request to its range.
+            let counter = if reads_last { state(view, &sequence).await? } else { Vec::new() };
+            let last = match counter.concat().as_slice() {
                 // There is no last value before the first `nextval`.
                 [Datum::Int8(last), _, Datum::Bool(true)] => Some(*last),
                 _ => None,

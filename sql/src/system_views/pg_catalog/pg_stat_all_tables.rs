@@ -19,7 +19,8 @@ source! {
 
 /// All tables, those of the system included.
 pub(super) fn tables(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Arc<Table>> {
-    let mut tables = own::tables(view, wanted.oids("relid").as_deref());
+    let oids = wanted.oids("relid").or_else(|| own::relations_in(view, wanted, &["relname"]));
+    let mut tables = own::tables(view, oids.as_deref());
     tables.retain(|table| !is_view(table));
     tables
 }

@@ -17,7 +17,8 @@ source! {
 }
 
 pub(super) fn tables(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Arc<Table>> {
-    let mut tables = own::tables(view, wanted.oids("relid").as_deref());
+    let oids = wanted.oids("relid").or_else(|| own::relations_in(view, wanted, &["relname"]));
+    let mut tables = own::tables(view, oids.as_deref());
     tables.retain(|table| table.kind != TableKind::Virtual);
     tables
 }

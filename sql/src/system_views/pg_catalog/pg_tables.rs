@@ -9,8 +9,9 @@ use std::sync::Arc;
 
 source! {
     "pg_tables",
-    Items::Now(|view, _| {
-        let mut tables = own::tables(view, None);
+    Items::Now(|view, wanted| {
+        let named = own::relations_in(view, wanted, &["tablename"]);
+        let mut tables = own::tables(view, named.as_deref());
         tables.retain(|table| !is_view(table) && table.materialized.is_none());
         tables
     }),

@@ -177,8 +177,13 @@ const ARRAY_ANALYZE: Oid = 3816;
 
 /// The two types of each object that has some.
 fn written(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<TypeRow> {
+    // Each of these is the OID of the object that has the type, or of a part of it.
+    let columns = ["typrelid", "typelem", "typarray"];
+    let oids = wanted.oids("oid").or_else(|| columns.iter().find_map(|c| wanted.nonzero_oids(c)));
+    let oids = oids.or_else(|| Some(own::with_type_names(view, &wanted.names("typname")?)));
+
     let mut out = Vec::new();
-    for object in own::with_types(view, wanted.oids("oid").as_deref()) {
+    for object in own::with_types(view, oids.as_deref()) {
         let Some((ty, array)) = own::type_of(&object) else { continue };
         out.push(TypeRow { object: object.clone(), oid: ty, is_array: false });
         out.push(TypeRow { object, oid: array, is_array: true });

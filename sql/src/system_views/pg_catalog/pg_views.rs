@@ -1,17 +1,22 @@
 //! `pg_views`.
 
+use crate::resolve::statement_context::StatementContext;
 use crate::system_views::cell::{opt_text, text};
 use crate::system_views::own::{self, role_name, schema_name};
-use crate::system_views::source::{Items, source};
+use crate::system_views::source::{Items, ScanRequest, source};
 use crate::system_views::view_text::view_definition;
 use catalog::View;
 use std::sync::Arc;
 
 source! {
-    "pg_views", Items::Now(|view, _| own::views(view, None)), |found: Arc<View>, view| {
+    "pg_views", Items::Now(views), |found: Arc<View>, view| {
         schemaname => text(schema_name(view, found.schema)),
         viewname => text(&found.name),
         viewowner => opt_text(role_name(view, found.owner)),
         definition => text(view_definition(view, found, false, 0)),
     }
+}
+
+fn views(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Arc<View>> {
+    own::views(view, own::relations_in(view, wanted, &["viewname"]).as_deref())
 }

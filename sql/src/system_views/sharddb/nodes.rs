@@ -3,7 +3,7 @@
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::system_views::cell::{int8, text, yes};
-use crate::system_views::source::{Items, source};
+use crate::system_views::source::{Items, ScanRequest, source};
 use base::BoxFuture;
 use base::meta_api::{MetaRequest, MetaResponse, NodeStatus};
 use types::SqlResult;
@@ -23,7 +23,10 @@ source! {
     }
 }
 
-fn nodes(view: &StatementContext) -> BoxFuture<'_, SqlResult<Vec<NodeStatus>>> {
+fn nodes<'a>(
+    view: &'a StatementContext,
+    _: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<NodeStatus>>> {
     Box::pin(async move {
         let answer = view.shared.engine.client().meta(MetaRequest::Nodes).await;
         match answer.map_err(|error| errors::from_kv(error, &view.catalog))? {

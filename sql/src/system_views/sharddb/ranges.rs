@@ -4,7 +4,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::system_views::cell::{array, int8, opt_text, text};
 use crate::system_views::pg_catalog::may_read;
-use crate::system_views::source::{Items, source};
+use crate::system_views::source::{Items, ScanRequest, source};
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{BoxFuture, Key, ReplicaKind, layout};
 use catalog::Table;
@@ -34,7 +34,10 @@ source! {
     }
 }
 
-fn ranges(view: &StatementContext) -> BoxFuture<'_, SqlResult<Vec<RangeStatus>>> {
+fn ranges<'a>(
+    view: &'a StatementContext,
+    _: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<RangeStatus>>> {
     Box::pin(async move {
         let request = MetaRequest::Ranges { from: Key::MIN, limit: 0 };
         let answer = view.shared.engine.client().meta(request).await;

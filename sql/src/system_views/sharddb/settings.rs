@@ -3,7 +3,7 @@
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::system_views::cell::text;
-use crate::system_views::source::{Items, source};
+use crate::system_views::source::{Items, ScanRequest, source};
 use base::BoxFuture;
 use base::meta_api::{CATALOG_VERSION, MetaRequest, MetaResponse};
 use types::SqlResult;
@@ -15,7 +15,10 @@ source! {
     }
 }
 
-fn settings(view: &StatementContext) -> BoxFuture<'_, SqlResult<Vec<(String, String)>>> {
+fn settings<'a>(
+    view: &'a StatementContext,
+    _: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<(String, String)>>> {
     Box::pin(async move {
         let request = MetaRequest::GetSettings { prefix: String::new() };
         let answer = view.shared.engine.client().meta(request).await;
