@@ -8,7 +8,7 @@ use super::inherit::inherited_columns;
 use super::place::unplaced;
 use super::rename::column_exists;
 use super::rewrite::{Changed, RowChange, changed, contains_nulls};
-use super::table_facts::is_computed_from;
+use super::table_facts::{has_no_nulls, is_computed_from, is_in_primary_key};
 use super::type_kinds::default_of_domain;
 use crate::common::names::fold;
 use crate::common::quote;
@@ -98,14 +98,18 @@ impl Ddl<'_> {
         // No session may write a NULL while the rows are read.
         self.fence(oid).await?;
         let old = self.lock_table(oid).await?;
-        let name = old.columns[position].name.clone();
-        let sql = format!(
-            "SELECT 1 FROM ONLY {} WHERE {} IS NULL LIMIT 1",
-            self.view().display_name(oid),
-            quote::identifier(&name)
-        );
-        let (table, schema) = (old.clone(), self.schema_name(&old));
-        self.expect_no_rows(&sql, |_| contains_nulls(&schema, &table, &name)).await?;
+
+        let column = &old.columns[position];
+        if !has_no_nulls(&old, column) {
+            let sql = format!(
+                "SELECT 1 FROM ONLY {} WHERE {} IS NULL LIMIT 1",
+                self.view().display_name(oid),
+                quote::identifier(&column.name)
+            );
+            let schema = self.schema_name(&old);
+            self.expect_no_rows(&sql, |_| contains_nulls(&schema, &old, &column.name)).await?;
+        }
+
         let mut table = (*old).clone();
         table.columns[position].is_not_null = true;
         self.replace_table(&old, table).await.map(|_| ())
@@ -140,7 +144,7 @@ pub(super) fn type_text(ty: SqlType) -> String {
 /// The key of a column that keeps it NOT NULL, as the error names it.
 fn identifying_key(table: &Table, column: ColumnId) -> Option<&'static str> {
     // Such keys identify rows, so none of their columns may be NULL.
-    if table.is_key_column(column) {
+    if is_in_primary_key(table, column) {
         return Some("a primary key");
     }
     let mut indexes = table.indexes.iter().filter(|index| index.has_column(column));
@@ -153,7 +157,7 @@ impl Ddl<'_> {
     /// Other tables may have columns whose values are rows of this one: those would stay as they are.
     pub(super) fn check_rows_not_stored(&mut self, table: &Table) -> SqlResult<()> {
         let view = self.view();
-        for other in view.catalog.tables().filter(|_| table.row_type != 0) {
+        for other in view.catalog.tables_with_column(|ty| is_made_of(ty, table.row_type)) {
             if let Some(column) =
                 other.visible_columns().find(|column| is_made_of(column.ty.oid, table.row_type))
             {

@@ -2,6 +2,7 @@
 //! again from their definitions afterwards, since the expression may mean something else then.
 
 use super::Ddl;
+use super::column_type::NewType;
 use super::place::unplaced;
 use super::table_facts::is_computed_from;
 use crate::common::quote;
@@ -11,17 +12,18 @@ use sqlparser::ast::Statement;
 use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
-    /// Removes the indexes whose expressions read the column; the statements that make them again.
+    /// Removes the indexes whose expressions would change with the column; the statements that make them again.
     pub(super) async fn remove_expression_indexes(
         &mut self,
         oid: Oid,
-        column: ColumnId,
+        new: &NewType<'_>,
     ) -> SqlResult<Vec<String>> {
         let table = self.lock_table(oid).await?;
         // Those of partitions are made by the partitioned table's own.
-        if table.is_partitioned() || table.is_partition() {
+        if table.is_partitioned() || table.is_partition() || self.keeps_expressions(&table, new) {
             return Ok(Vec::new());
         }
+        let column = table.columns[new.position].id;
         let concerned = table.indexes.iter().filter(|index| is_computed_of(&table, index, column));
         let concerned: Vec<Index> = concerned.cloned().collect();
 

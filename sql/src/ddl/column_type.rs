@@ -9,6 +9,7 @@ use super::constraints::check_key_types;
 use super::place::unplaced;
 use super::related::tables_needing;
 use super::rewrite::{CastColumn, Changed, ComputeColumn, RowChange};
+use super::widening::Conversion;
 use super::{Ddl, operator_class_name, typed};
 use crate::common::names::fold;
 use crate::common::quote;
@@ -16,7 +17,7 @@ use crate::depend::{Address, FUNCTION, Graph, POLICY, RELATION, RULE, TRIGGER, d
 use crate::prepare::planning::plan_single;
 use crate::resolve::stored;
 use binder::Stored;
-use catalog::{Column, ColumnId, Oid, Table};
+use catalog::{Column, Oid, Table};
 use executor::{Context, Kv, RowExpr};
 use grammar::node;
 use sqlparser::ast::{
@@ -43,7 +44,7 @@ impl Ddl<'_> {
         is_only: bool,
     ) -> SqlResult<()> {
         let before = self.lock_table(oid).await?;
-        let mut wanted: Vec<(ColumnId, SqlType, Oid, Option<&Expr>)> = Vec::new();
+        let mut types: Vec<NewType<'_>> = Vec::new();
         let (mut usings, mut indexes) = (Vec::new(), Vec::new());
 
         for operation in operations {
@@ -56,7 +57,7 @@ impl Ddl<'_> {
             let column =
                 before.column_named(&name).ok_or_else(|| missing_column(&name, &before.name))?;
             check_alterable(&before, column, op)?;
-            if wanted.iter().any(|(id, ..)| *id == column.id) {
+            if types.iter().any(|new| before.columns[new.position].id == column.id) {
                 let message = format!("cannot alter type of column \"{name}\" twice");
                 return Err(SqlError::not_supported(message));
             }
@@ -65,18 +66,14 @@ impl Ddl<'_> {
             let (ty, collation) = self.wanted_type(&before, column, data_type, collation).await?;
 
             // Indexes on expressions with the column are made again with its new type.
-            indexes.extend(self.remove_expression_indexes(oid, column.id).await?);
+            let position = before.position(column.id).unwrap_or_default();
+            let new = NewType { position, ty, collation, using };
+            indexes.extend(self.remove_expression_indexes(oid, &new).await?);
             check_using(column, using)?;
-            wanted.push((column.id, ty, collation, using));
+            types.push(new);
             usings.extend(using.map(|using| (name, using)));
         }
 
-        let table = self.lock_table(oid).await?;
-        let new_type = |(id, ty, collation, using)| {
-            let position = table.position(id).unwrap_or_default();
-            NewType { position, ty, collation, using }
-        };
-        let types: Vec<NewType<'_>> = wanted.into_iter().map(new_type).collect();
         self.set_types(oid, &types).await?;
         self.restore_indexes(&indexes).await?;
         self.finish_family(before, is_only, &usings).await
@@ -136,6 +133,7 @@ impl Ddl<'_> {
             None => Box::new(CastColumn { position, from, to, settings: self.shared.settings() }),
         };
         self.check_type_readers(old, column)?;
+        check_generated_readers(old, column, self.keeps_expressions(old, new))?;
         Ok(change)
     }
 
@@ -212,22 +210,6 @@ fn is_assignable(from: SqlType, to: SqlType) -> bool {
     from.oid == to.oid || types::cast::context(from.oid, to.oid).is_some_and(|c| c != Explicit)
 }
 
-/// True when values of one type are stored exactly as those of the other.
-fn is_widening(from: SqlType, to: SqlType) -> bool {
-    use types::oid::{TEXT, VARCHAR};
-    let is_text = |ty: SqlType| ty.oid == TEXT || ty.oid == VARCHAR;
-    if from == to {
-        return true;
-    }
-    if is_text(from) && is_text(to) {
-        // Each `varchar(5)` is a valid `varchar(9)` and a valid `text`, but not the other way round.
-        return to.typmod < 0 || (from.typmod >= 0 && from.typmod <= to.typmod);
-    }
-
-    // From `numeric(5,2)` to `numeric`: without a limit every value stays as it is.
-    from.oid == to.oid && to.typmod < 0
-}
-
 // What reads a column has been bound to its type.
 
 impl Ddl<'_> {
@@ -257,7 +239,7 @@ impl Ddl<'_> {
             return Err(SqlError::not_supported(message).with_detail(detail));
         }
 
-        check_generated_readers(table, column)
+        Ok(())
     }
 
     /// What is kept with the table must go together with the column's new type: its default, checks,
@@ -330,9 +312,13 @@ impl Ddl<'_> {
     }
 }
 
-/// Other columns may be computed from this one.
-fn check_generated_readers(table: &Table, column: &Column) -> SqlResult<()> {
-    for other in table.columns.iter().filter(|other| !other.is_dropped) {
+/// Other columns may be computed from this one. `keeps_expressions`: those of indexes stay right.
+fn check_generated_readers(
+    table: &Table,
+    column: &Column,
+    keeps_expressions: bool,
+) -> SqlResult<()> {
+    for other in table.stored_columns().filter(|other| !(other.is_hidden && keeps_expressions)) {
         if let Some(text) = &other.generated
             && stored::columns_in(text, table).contains(&column.id)
         {
@@ -393,26 +379,28 @@ impl Ddl<'_> {
 
         // How the values change, and whether everything that uses the columns agrees.
         let mut changes: Vec<(usize, Box<dyn RowChange>)> = Vec::new();
+        let mut converted = Vec::new();
         for new in types {
             let &NewType { position, ty: to, collation, using } = new;
             let column = &old.columns[position];
             let from = column.ty;
             let change = self.type_change(&old, new)?;
+            let conversion = self.conversion(&old, new);
+            let is_rewritten = conversion == Conversion::Rewritten;
 
             table.columns[position].ty = to;
             set_collation(&mut table, position, collation);
 
             // Rows older than the column do not store it: the value that stands for theirs is cast
-            // instead. With USING, every row is written anew.
+            // instead, unless USING gives each row a value of its own.
             table.columns[position].missing = match &column.missing {
-                Some(text) if using.is_none() => Some(cast_text(text, from, to)?),
+                Some(text) if using.is_none() || !is_rewritten => Some(cast_text(text, from, to)?),
                 _ => None,
             };
 
             // Where both types store the values in the same way, the rows stay as they are.
-            if using.is_some() || !is_widening(from, to) {
-                changes.push((position, change));
-            }
+            changes.extend(is_rewritten.then_some((position, change)));
+            converted.extend((conversion != Conversion::Widened).then_some(column.id));
         }
 
         // Checked when all columns have their new types, since an expression may read several.
@@ -420,17 +408,22 @@ impl Ddl<'_> {
             self.check_with_new_type(&table, new.position).map_err(unplaced)?;
         }
 
-        if changes.is_empty() {
-            return self.replace_table(&old, table).await.map(|_| ());
+        // Other sessions read the old rows until the commit, so the new ones get storage of their own.
+        if !changes.is_empty() {
+            self.move_storage(&mut table).await?;
+        }
+        let new = self.replace_table(&old, table).await?;
+        if !changes.is_empty() {
+            self.rewrite(&old, &new, &mut ColumnChanges(changes)).await?;
         }
 
-        // Other sessions read the old rows until the commit, so the new ones get storage of their own.
-        self.move_storage(&mut table).await?;
-        let new = self.replace_table(&old, table).await?;
-        self.rewrite(&old, &new, &mut ColumnChanges(changes)).await?;
-
         // A check may be false for a value that has changed with its type.
-        self.validate_checks(&new).await
+        for check in new.checks.iter().filter(|check| !check.is_not_valid) {
+            if stored::columns_in(&check.expr, &new).iter().any(|id| converted.contains(id)) {
+                self.validate_check(&new, Some(check)).await?;
+            }
+        }
+        Ok(())
     }
 }
 

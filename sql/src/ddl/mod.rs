@@ -76,6 +76,7 @@ mod using_index;
 mod utility;
 mod view;
 mod view_options;
+mod widening;
 mod write;
 mod writers;
 

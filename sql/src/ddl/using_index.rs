@@ -1,13 +1,14 @@
 //! ALTER TABLE … ADD CONSTRAINT … USING INDEX: an index becomes a constraint.
 
 use super::Ddl;
-use super::constraints::second_key;
+use super::constraints::{IndexPlan, modes, second_key};
 use super::messages::no_object;
+use super::related::tables_needing;
 use super::rewrite::NoChange;
 use super::table_facts::has_primary_key;
 use crate::common::names::fold;
 use base::codec::Direction;
-use catalog::{Index, IndexColumn, Oid, Relation, Table};
+use catalog::{ForeignKey, Index, IndexColumn, Oid, Relation, Table};
 use sqlparser::ast::ConstraintUsingIndex;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -41,18 +42,60 @@ impl Ddl<'_> {
             self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
         }
 
-        let mut table = (*old).clone();
-
-        // A unique index stays as it is, and is the constraint's from now on.
-        if !is_primary {
-            make_unique_constraint(&mut table, &index, &name, self.new_oid().await?);
-            return self.replace_table(&old, table).await.map(|_| ());
+        // A transaction that has written all rows already can afford to put them in the order of their key.
+        let (is_deferrable, initially_deferred) = modes(using.characteristics.as_ref());
+        if is_primary && !is_deferrable && self.tx.new_storages.contains(&old.storage_id) {
+            return self.store_by(&old, (*old).clone(), name, index).await;
         }
 
-        self.store_by(&old, table, name, index).await
+        for key in index.columns.iter().filter(|_| is_primary) {
+            self.set_not_null(oid, old.position(key.column).unwrap_or_default()).await?;
+        }
+
+        // The index keeps its entries and the rows their place.
+        let (constraint_oid, is_constraint) = (self.new_oid().await?, true);
+        let adopted = Index { name, is_primary, is_constraint, constraint_oid, ..index };
+        let old = self.lock_table(oid).await?;
+        if is_deferrable {
+            return self.make_deferrable(&old, adopted, initially_deferred).await;
+        }
+        self.replace_table(&old, with_index((*old).clone(), adopted)).await.map(|_| ())
     }
 
-    /// Rows lie in the order of the primary key: they move.
+    /// The entries of a unique index leave no room for duplicates, so a deferrable key needs others.
+    async fn make_deferrable(
+        &mut self,
+        old: &Arc<Table>,
+        index: Index,
+        initially_deferred: bool,
+    ) -> SqlResult<()> {
+        let view = self.view();
+        let rests_on = |key: &ForeignKey| {
+            let columns = &key.referenced_columns;
+            key.references == old.oid
+                && columns.len() == index.columns.len()
+                && columns.iter().all(|column| index.has_column(*column))
+        };
+        if tables_needing(&view.catalog, old.oid)
+            .any(|child| child.foreign_keys.iter().any(rests_on))
+        {
+            let message = "an index that a foreign key refers to cannot become deferrable";
+            return Err(SqlError::not_supported(message));
+        }
+
+        // Of a new index only its number is needed.
+        let mut table = (**old).clone();
+        let id = self.add_index(&mut table, IndexPlan::default()).await?;
+        table.indexes.pop();
+
+        self.abandon(old, Some(index.id));
+        let index =
+            Index { id, is_unique: false, is_deferrable: true, initially_deferred, ..index };
+        let new = self.replace_table(old, with_index(table, index)).await?;
+        self.build_index(&new, id).await
+    }
+
+    /// Moves the rows into the order of a new primary key.
     async fn store_by(
         &mut self,
         old: &Arc<Table>,
@@ -91,18 +134,23 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         }
 
+        if !index.is_readable() {
+            let message = format!("index \"{name}\" is not valid");
+            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+
         let Some(message) = why_unusable(table, index) else { return Ok(index.clone()) };
         Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
             .with_detail("Cannot create a primary key or unique constraint using such an index."))
     }
 }
 
-fn make_unique_constraint(table: &mut Table, index: &Index, name: &str, constraint_oid: Oid) {
-    for index in table.indexes.iter_mut().filter(|other| other.oid == index.oid) {
-        name.clone_into(&mut index.name);
-        index.is_constraint = true;
-        index.constraint_oid = constraint_oid;
+/// A table with another version of one of its indexes.
+fn with_index(mut table: Table, index: Index) -> Table {
+    if let Some(known) = table.indexes.iter_mut().find(|known| known.oid == index.oid) {
+        *known = index;
     }
+    table
 }
 
 /// What keeps an index from being a constraint.

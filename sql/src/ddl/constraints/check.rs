@@ -69,14 +69,7 @@ pub(in crate::ddl) fn never_inherited(table: &Table) -> SqlError {
 }
 
 impl Ddl<'_> {
-    /// The rows that are there satisfy all checks of the table.
-    pub(in crate::ddl) async fn validate_checks(&mut self, table: &Arc<Table>) -> SqlResult<()> {
-        for check in &table.checks {
-            self.validate_check(table, Some(check)).await?;
-        }
-        Ok(())
-    }
-
+    /// The rows that are there satisfy a check of the table.
     pub(in crate::ddl) async fn validate_check(
         &mut self,
         table: &Arc<Table>,

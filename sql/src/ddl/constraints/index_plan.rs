@@ -50,10 +50,8 @@ impl Ddl<'_> {
         let constraint_oid = self.new_oid().await?;
 
         // A table without a primary key is stored by a hidden row number, which the key replaces.
-        if let Some(hidden) =
-            table.columns.iter_mut().find(|c| c.is_hidden && c.generated.is_none())
-        {
-            hidden.is_dropped = true;
+        if let Some(position) = table.row_id().and_then(|hidden| table.position(hidden.id)) {
+            table.columns[position].is_dropped = true;
         }
 
         // The rows themselves are stored in the order of this key.

@@ -4,6 +4,7 @@ use super::create::in_child;
 use super::errors::check_same_type;
 use crate::ddl::Ddl;
 use crate::ddl::column_type::NewType;
+use crate::ddl::table_facts::is_in_primary_key;
 use catalog::{Column, ColumnId, Oid, Table};
 use sqlparser::ast::Expr;
 use types::{SqlResult, sqlstate};
@@ -68,7 +69,7 @@ impl Ddl<'_> {
         let table = self.lock_table(child).await?;
         let mut new = (*table).clone();
         let position = table.position(own).unwrap_or_default();
-        let is_key = table.is_key_column(own);
+        let is_key = is_in_primary_key(&table, own);
         take_over(&mut new.columns[position], old, column, is_key);
         if new.columns[position] != table.columns[position] {
             self.replace_table(&table, new).await?;
@@ -86,11 +87,6 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        // These indexes are made again afterwards, with the new type.
-        let mut indexes = Vec::new();
-        for (id, ..) in types {
-            indexes.extend(self.remove_expression_indexes(child, *id).await?);
-        }
         let table = self.lock_table(child).await?;
         let types = types.iter().map(|(id, column, using)| NewType {
             position: table.position(*id).unwrap_or_default(),
@@ -98,7 +94,14 @@ impl Ddl<'_> {
             collation: column.collation,
             using: *using,
         });
-        self.set_types(child, &types.collect::<Vec<_>>()).await?;
+        let types: Vec<NewType<'_>> = types.collect();
+
+        // These indexes are made again afterwards, with the new type.
+        let mut indexes = Vec::new();
+        for new in &types {
+            indexes.extend(self.remove_expression_indexes(child, new).await?);
+        }
+        self.set_types(child, &types).await?;
         self.restore_indexes(&indexes).await
     }
 

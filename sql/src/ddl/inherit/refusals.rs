@@ -5,7 +5,7 @@ use crate::common::names::fold;
 use crate::ddl::Ddl;
 use crate::ddl::columns::is_system_column;
 use crate::ddl::related::{children_of, has_children, parents_of};
-use crate::ddl::table_facts::inheritable_checks;
+use crate::ddl::table_facts::{inheritable_checks, is_in_primary_key};
 use catalog::{Check, Column, Table};
 use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ColumnOption, ColumnOptionDef};
 use types::{SqlError, SqlResult, sqlstate};
@@ -61,7 +61,7 @@ impl Ddl<'_> {
         let mut parents = parents_of(&view.catalog, table);
 
         // A primary key comes first, and has an error of its own.
-        let is_key = table.column_named(name).is_some_and(|own| table.is_key_column(own.id));
+        let is_key = table.column_named(name).is_some_and(|own| is_in_primary_key(table, own.id));
 
         // Only a partition has to keep the NOT NULL of its parent.
         let is_kept = table.is_partition()
