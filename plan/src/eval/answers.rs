@@ -30,6 +30,9 @@ pub struct Answers {
 struct AnswerCache {
     /// The answer for the row at hand, or for all rows when it depends on none.
     here: Option<Datum>,
+    /// The only answer so far, if an array is among its arguments. Code asks once in each run, with
+    /// arrays of any length, and should not pay for encoding them.
+    only: Option<(Vec<Datum>, Datum)>,
     /// Answers by their arguments.
     by_args: FxHashMap<Vec<u8>, Datum>,
     bytes: usize,
@@ -63,9 +66,10 @@ impl Answers {
         let known = self.known.get(at).ok_or_else(unknown)?;
 
         // An answer for the row at hand holds whatever the arguments are.
-        let answer = match &known.here {
-            None if !args.is_empty() => known.by_args.get(&encoded(&args)?),
-            here => here.as_ref(),
+        let answer = match (&known.here, &known.only) {
+            (None, Some((asked, answer))) => are_same(asked, &args)?.then_some(answer),
+            (None, None) if !known.by_args.is_empty() => known.by_args.get(&encoded(&args)?),
+            (here, _) => here.as_ref(),
         };
         if let Some(answer) = answer {
             return Ok(answer.clone());
@@ -98,16 +102,17 @@ impl Answers {
             known.here = Some(answer);
             return Ok(());
         }
-        let key = encoded(&question.args)?;
 
-        // It is not known which answers later rows will ask for, so all are forgotten at once.
-        if known.bytes > KEPT_BYTES {
-            known.by_args.clear();
-            known.bytes = 0;
+        if let Some((asked, answer)) = known.only.take() {
+            known.insert(&asked, answer)?;
         }
-        known.bytes += key.len() + ANSWER_BYTES;
-        known.by_args.insert(key, answer);
-        Ok(())
+        if known.by_args.is_empty()
+            && question.args.iter().any(|arg| matches!(arg, Datum::Array(_)))
+        {
+            known.only = Some((question.args, answer));
+            return Ok(());
+        }
+        known.insert(&question.args, answer)
     }
 
     /// The rows that a subquery has had for these values of the rows around it.
@@ -150,6 +155,29 @@ impl Answers {
             }
         }
     }
+}
+
+impl AnswerCache {
+    fn insert(&mut self, args: &[Datum], answer: Datum) -> SqlResult<()> {
+        let key = encoded(args)?;
+
+        // It is not known which answers later rows will ask for, so all are forgotten at once.
+        if self.bytes > KEPT_BYTES {
+            self.by_args.clear();
+            self.bytes = 0;
+        }
+        self.bytes += key.len() + ANSWER_BYTES;
+        self.by_args.insert(key, answer);
+        Ok(())
+    }
+}
+
+/// Compares the arguments of two questions. An array that both share is not read.
+fn are_same(a: &[Datum], b: &[Datum]) -> SqlResult<bool> {
+    let is_shared = |pair: &(&Datum, &Datum)| matches!(pair, (Datum::Array(a), Datum::Array(b)) if Arc::ptr_eq(a, b));
+    let others = a.iter().zip(b).filter(|pair| !is_shared(pair));
+    let (a, b): (Vec<Datum>, Vec<Datum>) = others.map(|(a, b)| (a.clone(), b.clone())).unzip();
+    Ok(encoded(&a)? == encoded(&b)?)
 }
 
 /// Arguments with all their digits and blanks: values that are equal may still look different.

@@ -92,12 +92,16 @@ impl Interpreter<'_> {
     async fn step(&mut self, action: &Action) -> SqlResult<Flow> {
         match action {
             Action::Assign { place, steps, value } => {
-                let (new, from) = match steps.as_slice() {
-                    [] => self.value(value).await?,
+                let (prepared, params, planned) = match steps.as_slice() {
+                    [] => self.prepared_for(value, Some(place))?,
                     // `a[1] := x` sets a part of the variable.
-                    steps => self.part(place, steps, value).await?,
+                    steps => self.prepared_part(place, steps, value)?,
                 };
-                self.assign(place, new, from).map_err(|error| self.in_assignment(error, value))?;
+                let (new, from) = self.value_of(&prepared, params, &planned, &value.text).await?;
+                if let Some(new) = self.change_array(&prepared, new)? {
+                    self.assign(place, new, from)
+                        .map_err(|error| self.in_assignment(error, value))?;
+                }
             }
             Action::If { arms, otherwise } => {
                 for (condition, body) in arms {

@@ -3,6 +3,7 @@
 use super::context::in_sql;
 use super::into::Source;
 use super::run::{StatementResult, statement_line};
+use super::value::Runnable;
 use super::{Interpreter, current_view, null_not_allowed};
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{plan_part, plan_single};
@@ -108,15 +109,15 @@ impl Interpreter<'_> {
         Ok(answer)
     }
 
-    /// The whole value of a variable after `place[1] := value`.
-    pub(super) async fn part(
+    /// The plan for `place[1] := value`.
+    pub(super) fn prepared_part(
         &mut self,
         place: &Place,
         steps: &[ObjectNamePart],
         value: &Sql,
-    ) -> SqlResult<(Datum, SqlType)> {
+    ) -> SqlResult<Runnable> {
         // The plan computes all of the array or row, with the new value in its place.
-        let (prepared, params, planned) = self.prepared_by(value, |interpreter, view| {
+        self.prepared_by(value, Some(place), |interpreter, view| {
             let Parsed::Statement(statement) = &*value.parsed else {
                 return Err(SqlError::internal("a value without a plan"));
             };
@@ -125,8 +126,7 @@ impl Interpreter<'_> {
             let target = in_sight.path_of(place);
             let planned = plan_part(view, (&target, steps), &statement.ast, &in_sight, settings)?;
             Ok((planned, in_sight.used()))
-        })?;
-        self.value_of(&prepared, params, &planned, &value.text).await
+        })
     }
 }
 

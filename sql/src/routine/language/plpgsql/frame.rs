@@ -8,7 +8,7 @@ use functions::{NoEnv, cast_value};
 use grammar::plpgsql::{Code, Place, Target, is_row};
 use std::sync::Arc;
 use types::cast::CastContext;
-use types::{Datum, RowType, Settings, SqlError, SqlResult, SqlType, cast, oid, sqlstate};
+use types::{Array, Datum, RowType, Settings, SqlError, SqlResult, SqlType, cast, oid, sqlstate};
 
 /// A variable's type and value.
 #[derive(Clone)]
@@ -85,6 +85,22 @@ impl Frame {
         })
     }
 
+    /// The array of a variable or field, to be changed; `None` if anything else holds it too.
+    pub(super) fn unshared_array(&mut self, used: &VariableUse) -> Option<&mut Array> {
+        let slot = &mut self.slots[used.variable];
+        let value = match (&used.field, &mut slot.value) {
+            (None, value) => value,
+            // A domain has conditions for the whole row.
+            (Some(field), Datum::Record(record)) if types::domain_of(slot.ty.oid).is_none() => {
+                let at = record.row_type.position(field)?;
+                Arc::get_mut(record)?.values.get_mut(at)?
+            }
+            _ => return None,
+        };
+        let Datum::Array(array) = value else { return None };
+        Arc::get_mut(array)
+    }
+
     /// Gives a variable, or a field of one, a new value.
     pub(super) fn assign(
         &mut self,
@@ -155,6 +171,9 @@ fn assign_field(
     from: SqlType,
     settings: &Settings,
 ) -> SqlResult<()> {
+    // A domain has conditions for the whole row. If it breaks them, a handler finds the old one.
+    let before = types::domain_of(slot.ty.oid).map(|_| slot.value.clone());
+
     // A row without a value is one of NULLs.
     let mut record = match std::mem::replace(&mut slot.value, Datum::Null) {
         Datum::Record(record) => record,
@@ -177,10 +196,9 @@ fn assign_field(
     slot.value = Datum::Record(record);
     result?;
 
-    // A domain has conditions for the whole row.
-    if types::domain_of(slot.ty.oid).is_some() {
-        let whole = slot.value.clone();
-        cast::cast(whole, types::base_type(slot.ty), slot.ty, false, settings)?;
+    if let Some(before) = before {
+        let whole = std::mem::replace(&mut slot.value, before);
+        slot.value = cast::cast(whole, types::base_type(slot.ty), slot.ty, false, settings)?;
     }
     Ok(())
 }

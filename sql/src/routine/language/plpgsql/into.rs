@@ -4,7 +4,9 @@ use super::Interpreter;
 use super::program::VariableUse;
 use super::run::StatementResult;
 use crate::common::quote;
-use grammar::plpgsql::{Into, Sql, Target};
+use crate::common::values::first_value;
+use crate::routine::language::statement::planned_node;
+use grammar::plpgsql::{Into, Place, Sql, Target};
 use types::{Datum, Severity, SqlError, SqlResult, SqlType, sqlstate};
 
 /// What the rows for INTO come from.
@@ -25,6 +27,13 @@ impl Interpreter<'_> {
             None => usize::MAX,
             Some(into) => 1 + usize::from(into.is_strict || checks.too_many_rows.is_some()),
         };
+        if let Some(into) = into
+            && let Target::Places(places) = &into.target
+            && let [place] = places.as_slice()
+            && planned_node(&sql.parsed).is_some()
+        {
+            return self.select_into(sql, limit, into, place).await;
+        }
         let answer = self.run_sql(sql, limit).await?;
 
         // FOUND and ROW_COUNT tell of this statement from now on.
@@ -35,6 +44,34 @@ impl Interpreter<'_> {
         match into {
             Some(into) => self.store(answer, into, &Source::Code(sql)),
             None if answer.columns.is_some() => Err(no_destination(answer.is_select)),
+            None => Ok(()),
+        }
+    }
+
+    /// A planned statement with one place behind INTO, which may be a change of its array: `SELECT a || x INTO a`.
+    async fn select_into(
+        &mut self,
+        sql: &Sql,
+        limit: usize,
+        into: &Into,
+        place: &Place,
+    ) -> SqlResult<()> {
+        let (prepared, params, planned) = self.prepared_for(sql, Some(place))?;
+        let mut answer = self.run_prepared(&prepared, &planned, params, limit).await?;
+        if let Some(count) = answer.count {
+            self.note_count(count);
+        }
+        if prepared.array_change.is_none() || answer.rows.is_empty() {
+            return self.store(answer, into, &Source::Code(sql));
+        }
+
+        // A statement that fails leaves the array as it was.
+        self.check_count(&answer, into, &Source::Code(sql))?;
+        let operands = first_value(std::mem::take(&mut answer.rows));
+        match self.change_array(&prepared, operands)? {
+            Some(new) => {
+                self.put(&into.target, &answer.columns.unwrap_or_default(), Some(vec![new]))
+            }
             None => Ok(()),
         }
     }

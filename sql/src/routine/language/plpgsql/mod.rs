@@ -4,6 +4,7 @@
 //! it walks through the statements of the code with a [`frame`] of variables. Variables are parameters of
 //! the SQL that names them. All of it runs in the transaction of the calling statement, on its node.
 
+mod array_change;
 mod assigning;
 pub(crate) mod built_in;
 mod calls;

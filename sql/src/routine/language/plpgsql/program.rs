@@ -1,5 +1,6 @@
 //! Code that was read, with the plans of its SQL. All sessions of the process share it.
 
+use super::array_change::ArrayChange;
 use super::compile;
 use crate::prepare::planning::PlannedStatement;
 use crate::resolve::plan_dependencies::PlanDependencies;
@@ -45,6 +46,8 @@ pub(crate) struct Prepared {
     pub context: Option<Arc<str>>,
     /// It reads nothing: its value needs no run.
     pub is_simple: bool,
+    /// The plan gives the operands of this change, not the value that is assigned.
+    pub array_change: Option<ArrayChange>,
 }
 
 /// A variable, or a field of one, that SQL names, as it was when that was planned.

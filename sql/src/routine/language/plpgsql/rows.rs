@@ -196,6 +196,7 @@ impl Interpreter<'_> {
             variables: in_sight.used(),
             context: Some(kind_of(sql).into()),
             is_simple: false,
+            array_change: None,
         };
 
         let params = self.parameters(&prepared)?;

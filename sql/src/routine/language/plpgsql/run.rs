@@ -46,14 +46,7 @@ impl Interpreter<'_> {
         match &*sql.parsed {
             Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => {
                 let (prepared, params, planned) = self.prepared(sql)?;
-
-                // `SELECT a + 1` has a value without a run of its plan.
-                if prepared.is_simple {
-                    let row = simple_row(&planned.plan, &params, &self.settings, &*planned.view);
-                    let row = row.map_err(|error| in_prepared(error, &prepared))?;
-                    return Ok(StatementResult::of_query(columns_of(&planned), vec![row]));
-                }
-                self.run_planned(&prepared, &planned, params, limit).await
+                self.run_prepared(&prepared, &planned, params, limit).await
             }
             parsed => {
                 let context = kind_of(sql);
@@ -67,6 +60,23 @@ impl Interpreter<'_> {
                 done.map_err(|error| in_sql(error, &sql.text, &context))
             }
         }
+    }
+
+    /// The same for a statement that is planned.
+    pub(super) async fn run_prepared(
+        &mut self,
+        prepared: &Prepared,
+        planned: &Arc<CachedPlan>,
+        params: Vec<Datum>,
+        limit: usize,
+    ) -> SqlResult<StatementResult> {
+        // `SELECT a + 1` has a value without a run of its plan.
+        if prepared.is_simple {
+            let row = simple_row(&planned.plan, &params, &self.settings, &*planned.view);
+            let row = row.map_err(|error| in_prepared(error, prepared))?;
+            return Ok(StatementResult::of_query(columns_of(planned), vec![row]));
+        }
+        self.run_planned(prepared, planned, params, limit).await
     }
 
     /// Runs a plan of a piece of SQL.

@@ -1,5 +1,6 @@
 //! Values of expressions.
 
+use super::array_change::ArrayChange;
 use super::context::{in_prepared, in_sql};
 use super::frame::converted;
 use super::in_sight::VariableScope;
@@ -11,9 +12,12 @@ use crate::prepare::planning::{CachedPlan, plan_in_code};
 use crate::resolve::statement_context::StatementContext;
 use executor::{is_calculated, is_simple, simple_row};
 use grammar::Parsed;
-use grammar::plpgsql::{Conflict, Sql, SqlKind};
+use grammar::plpgsql::{Conflict, Place, Sql, SqlKind};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, cast, sqlstate};
+
+/// A planned piece of SQL, the values of its parameters, and its plan for this session.
+pub(super) type Runnable = (Arc<Prepared>, Vec<Datum>, Arc<CachedPlan>);
 
 impl Interpreter<'_> {
     /// The value of an expression, and its type.
@@ -83,11 +87,13 @@ impl Interpreter<'_> {
     }
 
     /// The plan of a piece of SQL for the variables as they are, with their values.
-    pub(super) fn prepared(
-        &mut self,
-        sql: &Sql,
-    ) -> SqlResult<(Arc<Prepared>, Vec<Datum>, Arc<CachedPlan>)> {
-        self.prepared_by(sql, |interpreter, view| {
+    pub(super) fn prepared(&mut self, sql: &Sql) -> SqlResult<Runnable> {
+        self.prepared_for(sql, None)
+    }
+
+    /// The same for SQL whose value may be for a place: it has to go through [`Interpreter::change_array`].
+    pub(super) fn prepared_for(&mut self, sql: &Sql, place: Option<&Place>) -> SqlResult<Runnable> {
+        self.prepared_by(sql, place, |interpreter, view| {
             let Parsed::Statement(statement) = &*sql.parsed else {
                 return Err(SqlError::internal("a statement without a plan"));
             };
@@ -108,8 +114,9 @@ impl Interpreter<'_> {
     pub(super) fn prepared_by(
         &mut self,
         sql: &Sql,
+        place: Option<&Place>,
         plan: impl FnOnce(&Self, &Arc<StatementContext>) -> SqlResult<(CachedPlan, Vec<VariableUse>)>,
-    ) -> SqlResult<(Arc<Prepared>, Vec<Datum>, Arc<CachedPlan>)> {
+    ) -> SqlResult<Runnable> {
         let program = self.program.clone();
         let view = current_view(self.shared, self.transaction);
         let known = program.plans[sql.number].lock().clone();
@@ -123,7 +130,9 @@ impl Interpreter<'_> {
             return Ok((known, params, Arc::new(planned)));
         }
 
-        let (planned, variables) = plan(self, &view)?;
+        let (mut planned, variables) = plan(self, &view)?;
+        let array_change =
+            place.and_then(|place| ArrayChange::split_off(&mut planned, &variables, place));
         let is_simple = is_simple(&planned.plan) && !planned.is_write();
         // What has no variables is calculated while it is planned.
         let is_told = sql.kind == SqlKind::Statement
@@ -135,6 +144,7 @@ impl Interpreter<'_> {
             variables,
             context: is_told.then(|| kind_of(sql).into()),
             is_simple,
+            array_change,
         };
 
         let params = self.parameters(&fresh).ok_or_else(|| {
@@ -148,7 +158,12 @@ impl Interpreter<'_> {
     }
 
     pub(super) fn parameters(&self, prepared: &Prepared) -> Option<Vec<Datum>> {
-        prepared.variables.iter().map(|used| self.frame.parameter(used)).collect()
+        // Each expression in each round of a loop comes here, and `collect` into an `Option` is slower.
+        let mut values = Vec::with_capacity(prepared.variables.len());
+        for used in &prepared.variables {
+            values.push(self.frame.parameter(used)?);
+        }
+        Some(values)
     }
 
     /// The variables that a piece of SQL sees.
