@@ -1,6 +1,6 @@
 //! A pinned view of the whole store.
 
-use crate::dead_spans::{AllDeadSpans, Contained, DeadSpans};
+use crate::dead_spans::{AllDeadSpans, Contained, DeadSpans, Kind};
 use crate::memory::MemSnapshot;
 use crate::rocks::RocksSnapshot;
 use crate::{Iter, Keyspace, StorageResult};
@@ -13,7 +13,7 @@ use std::sync::Arc;
 pub struct Snapshot {
     pinned: Pinned,
     dead_spans: Arc<AllDeadSpans>,
-    contained: [Contained; 2],
+    contained: [Contained; 3],
 }
 
 /// The snapshot of one of the engines.
@@ -30,13 +30,13 @@ impl Snapshot {
     }
 
     /// Those of the store, as they are now.
-    pub(crate) fn dead_spans(&self, keyspace: Keyspace) -> &DeadSpans {
-        self.dead_spans.of(keyspace)
+    pub(crate) fn dead_spans(&self, kind: Kind) -> &DeadSpans {
+        self.dead_spans.of(kind)
     }
 
     /// The writes that it contains.
-    pub(crate) fn contained(&self, keyspace: Keyspace) -> Contained {
-        self.contained[AllDeadSpans::place(keyspace)]
+    pub(crate) fn contained(&self, kind: Kind) -> Contained {
+        self.contained[kind as usize]
     }
 
     /// True if a walk through `[lower, upper)` takes so many steps. It takes no more to find out. An error is left

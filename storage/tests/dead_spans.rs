@@ -218,6 +218,31 @@ fn resolved_intents_are_passed_once() {
     }
 }
 
+#[test]
+fn rows_that_intents_delete_stay_out_of_scans_until_a_row_may_come() {
+    let mut table = Table::in_memory();
+    table.put(0..100);
+    table.intents(0..100, true);
+    let rest = |table: &Table, at, reverse| {
+        mvcc::without_deleted(&table.engine.snapshot(), &span(0..100), Timestamp(at), reverse)
+    };
+    let before = table.engine.snapshot();
+    table.put([90]);
+    mvcc::note_deleted(&before, &span(0..100), Timestamp(1), 100);
+    assert_eq!(rest(&table, 0, false), span(0..100));
+
+    // The intents are resolved.
+    table.delete(0..90);
+    table.intents(0..100, false);
+    assert_eq!(rest(&table, 9, false), span(90..100));
+
+    table.intents(40..41, true);
+    assert_eq!(rest(&table, 9, false), span(40..100));
+    table.put([95]);
+    let Span { start, end } = rest(&table, 9, true);
+    assert!(start == key(0) && key(95) < end && end <= key(96));
+}
+
 // The answers of a scan.
 
 fn intents(snapshot: &Snapshot, ids: Range<u32>, mode: ScanMode) -> Vec<u32> {

@@ -12,7 +12,7 @@ const AT_ONCE_MIN: usize = 16;
 /// Gives the rows of a scan to a sink until it breaks or the rows end. What intents write comes at its place and
 /// replaces the stored rows.
 pub(super) fn feed(
-    mut scan: Scan,
+    scan: &mut Scan,
     written: &IntentRows,
     reverse: bool,
     sink: &mut impl RowSink,

@@ -24,6 +24,8 @@ pub(super) struct Overlay {
     pub(super) blocked: Vec<(Key, Intent)>,
     /// Set if there were too many intents: the first one that was not read, in the order of the scan.
     pub(super) rest: Option<Key>,
+    /// Some intents are not committed for the reader: its own, or those that it passes.
+    pub(super) has_uncommitted: bool,
 }
 
 impl Overlay {
@@ -58,7 +60,9 @@ impl Overlay {
 
     /// Adds the effect of one intent.
     fn add(&mut self, read_view: &ReadView<'_>, key: &[u8], intent: RawIntent<'_>) {
-        match read_view.meaning(intent) {
+        let meaning = read_view.meaning(intent);
+        self.has_uncommitted |= !is_committed(read_view, intent, meaning);
+        match meaning {
             IntentVisibility::Ignore => {}
             IntentVisibility::Unknown => self.blocked.push((Key::copy_from(key), intent.to_bare())),
             IntentVisibility::Visible => match intent.op {
@@ -69,6 +73,14 @@ impl Overlay {
             },
         }
     }
+}
+
+fn is_committed(
+    read_view: &ReadView<'_>,
+    intent: RawIntent<'_>,
+    meaning: IntentVisibility,
+) -> bool {
+    meaning == IntentVisibility::Visible && read_view.own != Some(intent.txn)
 }
 
 /// Gathers the intents of a span.
@@ -109,6 +121,7 @@ impl IntentSink for Gather<'_> {
         // What is unreadable is reported when its turn comes.
         let Ok(first) = run.first() else { return 0 };
         let meaning = self.read_view.meaning(first);
+        self.overlay.has_uncommitted |= !is_committed(self.read_view, first, meaning);
 
         // The keys are needed to ask about an unknown transaction.
         run.truncate(self.room());

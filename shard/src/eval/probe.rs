@@ -127,8 +127,8 @@ fn read_merged(
 ) -> KvResult<()> {
     let end = overlay.rest.clone().unwrap_or_else(|| span.end.clone());
     let span = Span::new(span.start.clone(), end);
-    let scan = mvcc::Scan::new(&read_view.view.snapshot, &span, read_view.at, false);
-    merged::feed(scan, &overlay.written, false, rows)?;
+    let mut scan = mvcc::Scan::new(&read_view.view.snapshot, &span, read_view.at, false);
+    merged::feed(&mut scan, &overlay.written, false, rows)?;
 
     // Further intents are read with the next request.
     if rows.resume.is_none() {

@@ -37,6 +37,8 @@ fn evaluate(
     request: &ScanRequest,
     part: &Span,
 ) -> KvResult<Outcome<ScanResponse>> {
+    let (snapshot, at) = (&read_view.view.snapshot, read_view.at);
+    let part = &mvcc::without_deleted(snapshot, part, at, request.reverse);
     let has_many =
         !read_view.view.is_free_of_intents && call.replica.intents.is_large(read_view.view.term);
     let mut span = if has_many { near(read_view, part, request.reverse)? } else { part.clone() };
@@ -52,18 +54,16 @@ fn evaluate(
     }
 
     // If there are many intents, only the first of them were read, and the page ends with them.
-    match (overlay.rest, request.reverse) {
+    match (overlay.rest.clone(), request.reverse) {
         (None, _) => {}
         (Some(rest), false) => span.end = rest,
         (Some(rest), true) => span.start = rest.after(),
     }
 
-    let scan = mvcc::Scan::new(&read_view.view.snapshot, &span, read_view.at, request.reverse);
-    let mut feed = Feed { page: &mut page, last: Ok(None) };
-    merged::feed(scan, &overlay.written, request.reverse, &mut feed)?;
+    let last = fill(read_view, &mut page, &span, &overlay, request.reverse)?;
 
     let wanted = &request.span;
-    let resume = match (feed.last?, request.reverse) {
+    let resume = match (last, request.reverse) {
         (Some(last), reverse) => behind(wanted, reverse, &last),
         (None, false) if span.end < part.end => Some(Span::new(span.end, wanted.end.clone())),
         (None, true) if part.start < span.start => {
@@ -76,12 +76,41 @@ fn evaluate(
     let cuts = match &resume {
         Some(rest) if request.parts > 1 && !request.reverse => {
             let here = rest.intersect(&read_view.view.descriptor.span);
-            mvcc::cuts(&read_view.view.snapshot, &here, request.parts as usize, has_many)?
+            mvcc::cuts(snapshot, &here, request.parts as usize, has_many)?
         }
         _ => Vec::new(),
     };
 
     page.finish(resume, cuts).map(Outcome::Done)
+}
+
+/// Puts the rows of a span on the page. Returns the key with which the page has ended, if it is full.
+fn fill(
+    read_view: &ReadView<'_>,
+    page: &mut Page<'_>,
+    span: &Span,
+    overlay: &Overlay,
+    reverse: bool,
+) -> KvResult<Option<Key>> {
+    let (snapshot, at) = (&read_view.view.snapshot, read_view.at);
+    let deletes = overlay.written.len() - overlay.written.live_len();
+    let is_noted = deletes > 0 && !overlay.has_uncommitted;
+
+    let (mut scan, mut first) = (mvcc::Scan::new(snapshot, span, at, reverse), None);
+    let mut feed = Feed { page, last: Ok(None), first: is_noted.then_some(&mut first) };
+    merged::feed(&mut scan, &overlay.written, reverse, &mut feed)?;
+    let last = feed.last?;
+
+    // The next scan need not read the intents of a large DELETE again. A newer version may be a row for it, though.
+    if is_noted && !scan.has_passed_newer() {
+        let empty = match first {
+            None => span.clone(),
+            Some(first) if reverse => Span::new(first.after(), span.end.clone()),
+            Some(first) => Span::new(span.start.clone(), first),
+        };
+        mvcc::note_deleted(snapshot, &empty, at, deletes);
+    }
+    Ok(last)
 }
 
 /// The part of a span in which one page looks for intents. While those of a large transaction are being resolved,

@@ -24,9 +24,17 @@ pub(super) struct Feed<'p, 'a> {
     pub(super) page: &'p mut Page<'a>,
     /// The key with which the page ended, or why it failed.
     pub(super) last: KvResult<Option<Key>>,
+    /// Takes the key of the first row, if that is wanted.
+    pub(super) first: Option<&'p mut Option<Key>>,
 }
 
 impl Feed<'_, '_> {
+    fn note_first(&mut self, key: &[u8]) {
+        if let Some(first) = self.first.take() {
+            *first = Some(Key::copy_from(key));
+        }
+    }
+
     /// Remembers how the page ended, if it did with the row of this key.
     fn settle(&mut self, flow: KvResult<ControlFlow<()>>, key: &[u8]) -> ControlFlow<()> {
         self.last = match flow {
@@ -40,6 +48,7 @@ impl Feed<'_, '_> {
 
 impl RowSink for Feed<'_, '_> {
     fn row(&mut self, key: &[u8], value: &[u8]) -> ControlFlow<()> {
+        self.note_first(key);
         let flow = self.page.push(key, value);
         self.settle(flow, key)
     }
@@ -47,6 +56,7 @@ impl RowSink for Feed<'_, '_> {
     fn rows(&mut self, rows: StoredRows<'_>) -> (usize, ControlFlow<()>) {
         // Rows that are returned as they are may fill the page at any of them.
         let Some(at_once) = self.page.room_at_once() else { return self.each(&rows) };
+        self.note_first(rows.key(0));
         let (rows, _) = rows.split(at_once);
         let (taken, last) = (rows.len(), rows.key(rows.len() - 1));
         let flow = self.page.push_rows(rows);

@@ -64,8 +64,6 @@ pub(super) async fn run_vacuum(
 /// Scans jump over deleted rows that one of them has passed. VACUUM is that one at both ends of each index, where
 /// queues have them.
 async fn pass_dead_rows(client: &TxnClient, table: &Table) -> base::KvResult<()> {
-    client.wait_for_cleanup(&layout::table_span(table.storage_id)).await;
-
     let mut txn = client.begin(Isolation::ReadCommitted, true);
     txn.begin_statement(false);
     let indexes = table.secondary_indexes().map(|index| index_span(table, index));

@@ -1,4 +1,4 @@
-//! The dead spans of a keyspace as a plain data structure.
+//! The dead spans of one kind as a plain data structure.
 //!
 //! Spans that touch each other form a *chain*, which a reader passes in one jump. They are not merged at once: the
 //! whole would be as young as its youngest part, and of no use to a reader whose snapshot is a moment older. A long

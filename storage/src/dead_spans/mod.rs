@@ -24,16 +24,20 @@
 //! Removals cut nothing. They take all versions of a key at once, or uncover none for a reader at or above the safe
 //! point ([`crate::mvcc::gc`]).
 //!
+//! A third kind of dead span bridges the time in which the intents of a large DELETE are not resolved: [`deleted`].
+//!
 //! All of this lies below ranges and Raft: commands, splits and incoming snapshots are writes like any other, on
 //! leaders and on followers. Nothing is stored, so the first scan after a start takes the long way.
 
+mod deleted;
 mod map;
 mod sweep;
 
 use crate::changes::Changes;
-use crate::mvcc::TIMESTAMP_LEN;
+use crate::mvcc::{self, TIMESTAMP_LEN};
 use crate::{BatchOp, Keyspace, WriteBatch};
 use base::zoo::Bug;
+pub use deleted::{note_deleted, without_deleted};
 use map::{Bound, DeadSpan, SpanMap};
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -55,7 +59,7 @@ pub(crate) struct Limits {
     lock_steps_min: u64,
     /// Most dead spans side by side. More are merged.
     chain_max: usize,
-    /// Most dead spans of a keyspace.
+    /// Most dead spans of a kind.
     spans_max: usize,
 }
 
@@ -70,10 +74,43 @@ impl Limits {
         Limits { steps_min: 2, lock_steps_min: 1, chain_max: 3, spans_max: 64 };
 }
 
-/// The dead spans of a store.
-pub(crate) struct AllDeadSpans([DeadSpans; 2]);
+/// What a kind of dead span is free of.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// Versions that are rows. Its keys are those of [`Keyspace::Data`].
+    Versions,
+    /// Intents. Its keys are those of [`Keyspace::Locks`].
+    Intents,
+    /// Rows, with the committed intents laid over the versions. Its keys are those of rows.
+    Rows,
+}
 
-/// What a snapshot contains of the writes to one keyspace.
+impl Kind {
+    pub(crate) fn of(keyspace: Keyspace) -> Kind {
+        assert!(matches!(keyspace, Keyspace::Data | Keyspace::Locks), "{keyspace:?} has no rows");
+        if keyspace == Keyspace::Data { Kind::Versions } else { Kind::Intents }
+    }
+
+    fn is_touched_by(self, batch: &WriteBatch) -> bool {
+        (self != Kind::Intents && batch.has(Keyspace::Data))
+            || (self != Kind::Versions && batch.has(Keyspace::Locks))
+    }
+
+    /// The key that a write cuts out.
+    fn cut_by<'a>(self, keyspace: Keyspace, op: BatchOp<'a>) -> Option<&'a [u8]> {
+        let BatchOp::Put(key, value) = op else { return None };
+        match (self, keyspace) {
+            (Kind::Versions, Keyspace::Data) | (Kind::Intents, Keyspace::Locks) => Some(key),
+            (Kind::Rows, _) => mvcc::row_made_by(keyspace, key, value),
+            _ => None,
+        }
+    }
+}
+
+/// The dead spans of a store, by their kind.
+pub(crate) struct AllDeadSpans([DeadSpans; 3]);
+
+/// What a snapshot contains of the writes that concern one kind.
 #[derive(Clone, Copy)]
 pub(crate) struct Contained {
     /// All up to this number.
@@ -84,40 +121,35 @@ pub(crate) struct Contained {
 
 impl AllDeadSpans {
     pub(crate) fn new(limits: Limits) -> AllDeadSpans {
-        let of_locks = Limits { steps_min: limits.lock_steps_min, ..limits };
+        let of_intents = Limits { steps_min: limits.lock_steps_min, ..limits };
         AllDeadSpans([
-            DeadSpans::new(Keyspace::Data, limits),
-            DeadSpans::new(Keyspace::Locks, of_locks),
+            DeadSpans::new(Kind::Versions, limits),
+            DeadSpans::new(Kind::Intents, of_intents),
+            DeadSpans::new(Kind::Rows, of_intents),
         ])
     }
 
-    /// The place of a keyspace, here and in the answer of [`AllDeadSpans::pin`].
-    pub(crate) fn place(keyspace: Keyspace) -> usize {
-        assert!(matches!(keyspace, Keyspace::Data | Keyspace::Locks), "{keyspace:?} has no rows");
-        usize::from(keyspace == Keyspace::Locks)
-    }
-
-    pub(crate) fn of(&self, keyspace: Keyspace) -> &DeadSpans {
-        &self.0[AllDeadSpans::place(keyspace)]
+    pub(crate) fn of(&self, kind: Kind) -> &DeadSpans {
+        &self.0[kind as usize]
     }
 
     /// Takes a snapshot, and tells which writes it contains.
-    pub(crate) fn pin<T>(&self, take: impl FnOnce() -> T) -> (T, [Contained; 2]) {
+    pub(crate) fn pin<T>(&self, take: impl FnOnce() -> T) -> (T, [Contained; 3]) {
         let ended = self.0.each_ref().map(|spans| spans.ended.load(Ordering::SeqCst));
         let snapshot = take();
         let begun = self.0.each_ref().map(|spans| spans.begun.load(Ordering::SeqCst));
-        (snapshot, [0, 1].map(|at| Contained { all_to: ended[at], none_behind: begun[at] }))
+        (snapshot, [0, 1, 2].map(|at| Contained { all_to: ended[at], none_behind: begun[at] }))
     }
 
     /// Announces a write, before it reaches the store. It has ended when the answer is dropped.
-    pub(crate) fn begin(&self, batch: &WriteBatch) -> [Option<Writing<'_>>; 2] {
-        self.0.each_ref().map(|spans| batch.has(spans.keyspace).then(|| spans.begin(batch)))
+    pub(crate) fn begin(&self, batch: &WriteBatch) -> [Option<Writing<'_>>; 3] {
+        self.0.each_ref().map(|spans| spans.kind.is_touched_by(batch).then(|| spans.begin(batch)))
     }
 }
 
-/// The dead spans of one keyspace.
+/// The dead spans of one kind.
 pub(crate) struct DeadSpans {
-    keyspace: Keyspace,
+    kind: Kind,
     limits: Limits,
     /// The number of the last write that has begun, and the one up to which all have ended.
     begun: AtomicU64,
@@ -133,10 +165,10 @@ struct State {
 }
 
 impl DeadSpans {
-    fn new(keyspace: Keyspace, limits: Limits) -> DeadSpans {
+    fn new(kind: Kind, limits: Limits) -> DeadSpans {
         let state = State { changes: Changes::new(CHANGES_MAX), spans: SpanMap::new(limits) };
         DeadSpans {
-            keyspace,
+            kind,
             limits,
             begun: AtomicU64::new(0),
             ended: AtomicU64::new(0),
@@ -155,10 +187,7 @@ impl DeadSpans {
 
     /// Rule 1.
     fn begin(&self, batch: &WriteBatch) -> Writing<'_> {
-        let keys = batch.iter().filter_map(|(keyspace, op)| match op {
-            BatchOp::Put(key, _) if keyspace == self.keyspace => Some(key),
-            _ => None,
-        });
+        let keys = batch.iter().filter_map(|(keyspace, op)| self.kind.cut_by(keyspace, op));
         let mut keys = keys.peekable();
         let at_once = if batch.len() < MANY_WRITES { 1 } else { STRETCH };
 
@@ -175,7 +204,7 @@ impl DeadSpans {
                     (last, count) = (key, count + 1);
                     self.cut(spans, key);
                 }
-                changes.note(number, first, (count > 1).then(|| behind(last)).as_deref());
+                changes.note(number, first, (count > 1).then(|| self.behind(last).key).as_deref());
             }
         });
         Writing { spans: self, number }
@@ -200,7 +229,7 @@ impl DeadSpans {
             for (first, upper) in later {
                 // Only the new span is cut: the others were when the write began.
                 let from = self.row(first).max(lower);
-                let upper = upper.map_or_else(|| behind(first), <[u8]>::to_vec);
+                let upper = upper.map_or_else(|| self.behind(first).key, <[u8]>::to_vec);
                 if from < &end[..] && start.key < upper {
                     let to = match upper[..] < end[..] {
                         true => Bound { key: upper, is_in_row: self.has_versions() },
@@ -215,7 +244,7 @@ impl DeadSpans {
     }
 
     fn has_versions(&self) -> bool {
-        self.keyspace == Keyspace::Data
+        self.kind == Kind::Versions
     }
 
     /// The border in front of all entries of this entry's key.
@@ -226,7 +255,8 @@ impl DeadSpans {
 
     /// The bound just behind an entry. Older versions of its key may follow.
     fn behind(&self, entry: &[u8]) -> Bound {
-        Bound { key: behind(entry), is_in_row: self.has_versions() }
+        let key = if self.kind == Kind::Rows { behind_row(entry) } else { [entry, &[0]].concat() };
+        Bound { key, is_in_row: self.has_versions() }
     }
 
     /// The nearest border between two keys at or before a bound.
@@ -244,11 +274,6 @@ impl DeadSpans {
             false => bound.key.clone(),
         }
     }
-}
-
-/// The lowest key behind this one.
-fn behind(key: &[u8]) -> Vec<u8> {
-    [key, &[0]].concat()
 }
 
 /// The border behind the oldest possible version of a key.

@@ -10,7 +10,7 @@
 //! The scan tells the sweep about every key that it meets: **what it passes without a word counts as dead.**
 
 use super::map::{Bound, Chain, DeadSpan, Reader};
-use super::{Contained, DeadSpans, behind_row};
+use super::{Contained, DeadSpans, Kind, behind_row};
 use crate::mvcc::ScanMode;
 use crate::{Iter, Keyspace, Snapshot, StorageResult};
 use base::Timestamp;
@@ -276,11 +276,11 @@ impl Sweep {
 
 impl Route {
     fn spans(&self) -> &DeadSpans {
-        self.snapshot.dead_spans(self.keyspace)
+        self.snapshot.dead_spans(Kind::of(self.keyspace))
     }
 
     fn contained(&self) -> Contained {
-        self.snapshot.contained(self.keyspace)
+        self.snapshot.contained(Kind::of(self.keyspace))
     }
 
     fn is_backward(&self) -> bool {

@@ -1,5 +1,6 @@
 //! The layout of the keys under which versions, intents and records are stored.
 
+use super::version::RawVersion;
 use crate::{Keyspace, StorageError, StorageResult};
 use base::api::TxnAnchor;
 use base::{Key, Span, Timestamp};
@@ -54,6 +55,16 @@ pub(super) fn version_key(out: &mut Vec<u8>, key: &[u8], ts: Timestamp) {
 /// The row's key in the key of a version. It shares the memory.
 pub fn row_of(entry: &Bytes) -> Key {
     Key(entry.slice(..entry.len().saturating_sub(TIMESTAMP_LEN)))
+}
+
+/// The key of the row that a stored entry is or may become: a version other than a tombstone, or any intent.
+pub(crate) fn row_made_by<'a>(keyspace: Keyspace, key: &'a [u8], value: &[u8]) -> Option<&'a [u8]> {
+    let is_tombstone = || RawVersion::parse(value).is_ok_and(|version| version.value.is_none());
+    match keyspace {
+        Keyspace::Data if !is_tombstone() => Some(split_version_key(key).ok()?.0),
+        Keyspace::Locks => key.strip_prefix(&[INTENT]),
+        _ => None,
+    }
 }
 
 /// Splits the key of a version into the row's key and the timestamp.

@@ -7,6 +7,7 @@ use super::point::Reader;
 use super::raw_intent::{Head, RawIntent};
 use super::scan::STEPS_BEFORE_SEEK;
 use super::version::{RawVersion, Version};
+use crate::dead_spans::Kind;
 use crate::{Iter, Keyspace, Snapshot, StorageResult};
 use base::{Key, Span, Timestamp};
 use std::ops::ControlFlow;
@@ -104,7 +105,7 @@ fn groups<'a>(
     mut keys: &'a [&'a Key],
 ) -> impl Iterator<Item = (&'a [&'a Key], Option<Span>)> {
     let is_ascending = keys.is_sorted_by(|a, b| a < b);
-    let dead_spans = snapshot.dead_spans(keyspace);
+    let dead_spans = snapshot.dead_spans(Kind::of(keyspace));
     std::iter::from_fn(move || {
         let first = *keys.first()?;
         if !is_ascending || keys.len() < WALK_KEYS_MIN {

@@ -31,12 +31,13 @@ mod sink;
 mod version;
 mod visit;
 
+pub use crate::dead_spans::{note_deleted, without_deleted};
 #[cfg(feature = "rocksdb")]
 pub(crate) use alike::Alike;
 pub use alike::IntentRun;
 pub use count::count;
 pub use cuts::cuts;
-pub(crate) use layout::TIMESTAMP_LEN;
+pub(crate) use layout::{TIMESTAMP_LEN, row_made_by};
 pub use layout::{range_parts, row_of};
 pub use locks::{
     Intent, TxnRecord, bare_intents, count_intents, intent, intents, put_intent, put_record,

@@ -4,7 +4,6 @@
 mod admin;
 
 use crate::backoff::Backoff;
-use crate::commit::LargeCleanups;
 use crate::config::TxnConfig;
 use crate::ids::{TxnIds, allocate};
 use crate::keeper::Keeper;
@@ -53,7 +52,6 @@ pub(crate) struct Core {
     pub(crate) snapshots: ActiveSnapshots,
     pub(crate) keeper: Keeper,
     pub(crate) lease: Lease,
-    pub(crate) cleanups: LargeCleanups,
     pub(crate) contradicted_commits: AtomicU64,
 }
 
@@ -70,7 +68,6 @@ impl TxnClient {
             snapshots: ActiveSnapshots::default(),
             keeper: Keeper::default(),
             lease: Lease::default(),
-            cleanups: LargeCleanups::default(),
             contradicted_commits: AtomicU64::new(0),
             meta,
             env,

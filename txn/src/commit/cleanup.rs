@@ -11,7 +11,6 @@
 //! Cleanup may fail at any point. Transactions that find the remaining intents do the rest.
 
 use super::job::CommitJob;
-use super::large_cleanups::LargeCleanup;
 use crate::backoff::Backoff;
 use crate::client::{Core, fate};
 use crate::meta_client::mismatch;
@@ -70,9 +69,8 @@ impl CommitJob {
 pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, verdict: Verdict) {
     let (own_core, txn) = (core.clone(), record.anchor.txn);
     let is_long = keys.len() >= MANY_KEYS;
-    let large = (keys.len() > KEYS_AT_ONCE).then(|| core.cleanups.begin(&keys));
     let work = Box::pin(async move {
-        if let Err(error) = finish(&own_core, record, &keys, verdict, large.as_deref()).await {
+        if let Err(error) = finish(&own_core, record, &keys, verdict).await {
             tracing::debug!(%txn, %error, "cleanup is left to others");
             // They meet the locks first, and could only wait for them.
             release::run(&own_core, Release { txn, keys }).await;
@@ -84,13 +82,7 @@ pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, ver
 }
 
 /// Carries out the cleanup; see the module for its order.
-async fn finish(
-    core: &Arc<Core>,
-    record: Record,
-    keys: &[Key],
-    verdict: Verdict,
-    large: Option<&LargeCleanup>,
-) -> KvResult<()> {
+async fn finish(core: &Arc<Core>, record: Record, keys: &[Key], verdict: Verdict) -> KvResult<()> {
     let action = match verdict {
         Verdict::Commit(ts) => Some(commit(core, ts, keys)),
         // The record says this already.
@@ -101,7 +93,7 @@ async fn finish(
     if let Verdict::Commit(ts) = verdict
         && Bug::ResolveBeforeRecord.is_planted()
     {
-        resolve(core, record.anchor.txn, keys, TxnStatus::Committed(ts), large).await?;
+        resolve(core, record.anchor.txn, keys, TxnStatus::Committed(ts)).await?;
     }
 
     let recorded = match action {
@@ -123,7 +115,7 @@ async fn finish(
         }
     };
 
-    resolve(core, record.anchor.txn, keys, status, large).await?;
+    resolve(core, record.anchor.txn, keys, status).await?;
 
     // No intent refers to the record any more.
     end_txn(core, &record, EndTxnAction::Forget).await?;
@@ -131,21 +123,15 @@ async fn finish(
 }
 
 /// Resolves the intents under all keys.
-async fn resolve(
-    core: &Arc<Core>,
-    txn: TxnId,
-    keys: &[Key],
-    status: TxnStatus,
-    large: Option<&LargeCleanup>,
-) -> KvResult<()> {
+async fn resolve(core: &Arc<Core>, txn: TxnId, keys: &[Key], status: TxnStatus) -> KvResult<()> {
     let sending = SendOptions::to_each_range(txn, core.env.config.outage);
     let make = |keys: &[Key], _: Attempt| {
         let (keys, spans) = (keys.to_vec(), Vec::new());
         RangeOp::Resolve(ResolveRequest { txn, status, keys, spans })
     };
     let clock = &core.env.clock;
-    let pauses = || large.is_some_and(|large| !large.is_awaited());
-    if pauses() {
+    let is_load = keys.len() > KEYS_AT_ONCE;
+    if is_load {
         clock.sleep(PAUSE_AFTER_LOAD).await;
     }
 
@@ -153,7 +139,7 @@ async fn resolve(
     for part in keys.chunks(KEYS_AT_ONCE) {
         let begun = clock.now();
         core.scatter(part.to_vec(), sending, &make).await.complete()?;
-        if pauses() {
+        if is_load {
             clock.sleep(clock.now().since(begun)).await;
         }
     }

@@ -17,7 +17,6 @@
 mod cleanup;
 mod heartbeats;
 mod job;
-mod large_cleanups;
 mod load;
 mod one_phase;
 mod spill;
@@ -34,7 +33,6 @@ use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp, TxnId};
 use futures::future::{Either, join, select};
 use job::{CommitJob, Done, Next};
-pub(crate) use large_cleanups::LargeCleanups;
 pub(crate) use spill::Spilled;
 use stage::{OpenOutcome, Stage};
 use std::future::pending;

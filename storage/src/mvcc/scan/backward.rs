@@ -24,6 +24,7 @@ impl Scan {
                 false => self.entry_steps = self.sweep.iter.steps(),
             }
             let has_newer = self.leave_key_backward()?;
+            self.has_passed_newer |= has_newer;
 
             // If the visible version is a tombstone, the key has no row.
             let is_row = is_visible && RawVersion::parse(&self.entry)?.value.is_some();

@@ -33,6 +33,7 @@ pub struct Scan {
     entry_ts: Timestamp,
     /// Backward only: the steps of the iterator when it stood on that version.
     entry_steps: u64,
+    has_passed_newer: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -63,7 +64,13 @@ impl Scan {
             entry: Vec::new(),
             entry_ts: Timestamp::ZERO,
             entry_steps: 0,
+            has_passed_newer: false,
         }
+    }
+
+    /// True if it has passed a version above its timestamp.
+    pub fn has_passed_newer(&self) -> bool {
+        self.has_passed_newer
     }
 
     /// The entries that it has stepped over so far, RocksDB's own tombstones included.
@@ -217,6 +224,7 @@ impl Scan {
 
             // Too new. Usually few versions are: only after some steps does a seek cost less.
             if ts > self.at {
+                self.has_passed_newer = true;
                 steps += 1;
                 let is_far = steps == STEPS_BEFORE_SEEK;
                 if is_far {
