@@ -127,6 +127,7 @@ impl Ddl<'_> {
         if from.oid != to.oid || using.is_some() {
             self.check_rows_not_stored(old)?;
         }
+
         let change: Box<dyn RowChange> = match using {
             Some(expr) => Box::new(self.using(old, position, to, expr)?),
             None if !is_assignable(from, to) => return Err(not_assignable(column, to)),
