@@ -134,7 +134,7 @@ impl Ddl<'_> {
     }
 
     /// Loads the catalog as it is now, and answers that time.
-    async fn catch_up(&self) -> SqlResult<Timestamp> {
+    pub(super) async fn catch_up(&self) -> SqlResult<Timestamp> {
         let engine = &self.shared.engine;
         let now = engine.client().now().await.map_err(|error| self.kv(error))?;
         engine.catalog().adopt(now, None).await.map_err(|error| self.catalog_error(error))?;
@@ -359,12 +359,12 @@ impl<'a> FenceWaiter<'a> {
         }
 
         if self.waits_for != Some(owner) {
-            self.waits_for = Some(owner);
-
-            // That session already waits for this one, or for another that does.
+            // That session already waits for this one, or for another that does. The wait is not noted then, so the
+            // next look has to find that again.
             if engine.fence_waits().begin(self.shared.fence_owner(), owner) {
                 return Err(deadlock(&owner));
             }
+            self.waits_for = Some(owner);
         }
 
         if self.until.is_some_and(|until| engine.clock().now() >= until) {

@@ -63,6 +63,7 @@ impl Ddl<'_> {
                 let tables = view.catalog.tables().filter(|table| table.schema == schema);
                 tables.map(|table| table.oid).collect()
             }
+            // Only tables with an invalid index have work to do.
             ReindexOf::Database => {
                 let (view, database) = (self.view(), self.shared.database);
                 let is_here = |table: &Table| {

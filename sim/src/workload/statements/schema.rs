@@ -20,6 +20,7 @@ pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, 
     let world = connection.world();
     let (row, v) = (world.pick(&[1, 2, 3, 4]), world.pick(&[0, 1]));
     let u = world.pick(&KEYS);
+
     let change = match world.random(|rng| rng.random_range(0..100)) {
         0..28 => {
             let statements =

@@ -118,6 +118,8 @@ impl Ddl<'_> {
         let (mut next, mut rows) = (Some(row_span(table)), BATCH_ROWS_MAX);
         while let Some(span) = next.clone() {
             self.fence_epoch()?;
+
+            // A single row waits for locks as the session would, so its timeout and its deadlock count.
             let is_single = rows == 1;
             match self.fill_batch(table, pass, span, rows).await {
                 Ok(rest) => (next, rows) = (rest, (rows * 2).min(BATCH_ROWS_MAX)),
