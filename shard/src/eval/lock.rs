@@ -124,7 +124,12 @@ async fn claim(
     if taken.lock(call, key, strength, LockWait::Skip).await? {
         return Ok(Claim::Held);
     }
-    if rows_only && is_empty(call, term, key).await? {
+
+    // SKIP LOCKED does not wait for the holder's commit to see whether it leaves a row. The workers of a queue would
+    // follow each other from job to job, one sync of the log at a time.
+    let touch = LatchSpans::keys(std::slice::from_ref(key));
+    let is_passed = wait == LockWait::Skip && call.replica.sequencer.is_being_written(touch);
+    if rows_only && !is_passed && is_empty(call, term, key).await? {
         return Ok(Claim::Empty);
     }
     if wait != LockWait::Block {

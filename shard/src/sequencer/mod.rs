@@ -84,6 +84,11 @@ impl Sequencer {
         }
     }
 
+    /// True while a write to these keys is running, or waits for its latch.
+    pub(crate) fn is_being_written(&self, latch_spans: LatchSpans<'_>) -> bool {
+        self.state.lock().latches.blocks_read(latch_spans, Timestamp::MAX)
+    }
+
     /// Takes a write latch. Waits for all earlier requests that it conflicts with.
     pub(crate) async fn write(
         self: &Arc<Self>,
