@@ -1,9 +1,11 @@
 //! Transaction ids. Meta allocates them in blocks, so that most transactions need no request for
 //! one.
 
+use crate::backoff::Backoff;
+use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse};
-use base::{KvResult, NodeId, TxnId};
+use base::{KvError, KvResult, TxnId};
 use parking_lot::Mutex;
 use std::ops::Range;
 use std::sync::Arc;
@@ -23,18 +25,23 @@ impl TxnIds {
     }
 
     /// Returns an id that no other transaction has.
-    pub(crate) async fn next(&self, coordinator: NodeId) -> KvResult<TxnId> {
+    pub(crate) async fn next(&self, env: &TxnEnv) -> KvResult<TxnId> {
         loop {
             if let Some(unique) = self.block.lock().next() {
-                return Ok(TxnId::new(coordinator, unique));
+                return Ok(TxnId::new(env.transport.local_node(), unique));
             }
 
-            // One caller fetches a block. The others wait for it instead of fetching one each.
+            // One caller fetches a block. The others wait for it instead of fetching one each. That time
+            // counts towards their own limit: otherwise an outage would last for each of them in turn.
+            let mut backoff = Backoff::since(env.clock.now());
             let _refill = self.refill.lock().await;
 
             // Another caller may have fetched a block while this one waited.
             if self.block.lock().is_empty() {
-                let first = allocate(&self.meta, IdKind::Txn, self.block_size).await?;
+                backoff
+                    .wait(env, true, &KvError::Unavailable("meta does not answer".into()))
+                    .await?;
+                let first = allocate(&self.meta, backoff, IdKind::Txn, self.block_size).await?;
                 *self.block.lock() = first..first + self.block_size;
             }
         }
@@ -42,8 +49,13 @@ impl TxnIds {
 }
 
 /// Allocates consecutive ids and returns the first.
-pub(crate) async fn allocate(meta: &MetaClient, kind: IdKind, count: u64) -> KvResult<u64> {
-    match meta.call(MetaRequest::AllocateIds { kind, count }).await? {
+pub(crate) async fn allocate(
+    meta: &MetaClient,
+    backoff: Backoff,
+    kind: IdKind,
+    count: u64,
+) -> KvResult<u64> {
+    match meta.call_with(backoff, MetaRequest::AllocateIds { kind, count }).await? {
         MetaResponse::Ids { first } => Ok(first),
         _ => Err(mismatch("an allocation of ids")),
     }

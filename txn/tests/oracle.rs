@@ -50,8 +50,10 @@ impl Transport for Held {
         request: MetaRequest,
     ) -> BoxFuture<'static, KvResult<MetaResponse>> {
         let (sender, receiver) = oneshot::channel();
-        if let MetaRequest::Timestamps { count } = request {
-            self.0.lock().push((count, sender));
+        match request {
+            MetaRequest::Timestamps { count } => self.0.lock().push((count, sender)),
+            MetaRequest::AllocateIds { .. } => self.0.lock().push((0, sender)),
+            _ => {}
         }
         Box::pin(async move { receiver.await.unwrap_or(Err(KvError::Shutdown)) })
     }
@@ -140,4 +142,20 @@ fn an_outage_ends_each_wait_after_the_same_time() {
     assert!(late.borrow().is_none(), "it has waited for less");
     runner.pass(Duration::from_secs(5));
     assert!(has_failed(&late));
+}
+
+#[test]
+fn waits_for_transaction_ids_do_not_add_up() {
+    let (_held, mut runner, client) = client();
+    let commit = |_| {
+        let mut txn = client.begin(txn::Isolation::ReadCommitted, false);
+        txn.begin_statement(true);
+        txn.insert(base::Key::copy_from(b"k"), bytes::Bytes::new());
+        runner.start(txn.commit())
+    };
+    let commits: Vec<_> = (0..5).map(commit).collect();
+    runner.pass(TxnConfig::default().outage * 3 / 2);
+    for commit in commits {
+        assert!(matches!(*commit.borrow(), Some(Err(KvError::Unavailable(_)))));
+    }
 }

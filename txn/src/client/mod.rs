@@ -115,7 +115,7 @@ impl TxnClient {
 
     /// Allocates `count` consecutive ids and returns the first.
     pub async fn next_ids(&self, kind: IdKind, count: u64) -> KvResult<u64> {
-        allocate(&self.core.meta, kind, count).await
+        allocate(&self.core.meta, Default::default(), kind, count).await
     }
 
     /// Advances or sets a counter, outside of any transaction. If the answer to an advance is lost,

@@ -40,7 +40,7 @@ impl TxnClient {
     /// Commits sorted writes. Once polled, the commit runs to its end even if the future is dropped.
     async fn commit(&self, writes: Vec<Write>) -> KvResult<()> {
         let core = &self.core;
-        let txn = core.ids.next(core.env.transport.local_node()).await?;
+        let txn = core.ids.next(&core.env).await?;
         let job = CommitJob {
             core: core.clone(),
             txn,

@@ -208,7 +208,7 @@ impl Txn {
         if let Some(id) = self.id {
             return Ok(id);
         }
-        let id = self.core.ids.next(self.core.env.transport.local_node()).await?;
+        let id = self.core.ids.next(&self.core.env).await?;
         self.id = Some(id);
 
         // `pg_locks` and `pg_stat_activity` show the id of a transaction once it has one.
