@@ -17,6 +17,17 @@ impl Ddl<'_> {
         self.locked.push(oid);
         let locked = store::lock(&mut self.tx.txn, oid).await;
         let locked = locked.map_err(|error| self.catalog_error(error))?;
+
+        // The statement goes on to plan queries over the object, which must find it as it is now.
+        let known = self.view().catalog.object(oid).map(|known| known.header().version);
+        if locked
+            .as_ref()
+            .is_some_and(|found| known.is_some_and(|known| known < found.header().version))
+        {
+            self.catch_up().await?;
+            self.view_version = u64::MAX;
+        }
+
         match locked {
             // A node with a newer version has made the object.
             Some(Descriptor::Unknown(object)) => Err(unknown_kind(&object.name)),
