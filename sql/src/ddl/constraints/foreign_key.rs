@@ -78,11 +78,18 @@ impl Ddl<'_> {
 
         // A new table is not in the catalog yet: a key to the table itself refers to what is built
         // so far.
-        let is_self = plain == table.name
-            && schema.as_ref().is_none_or(|schema| {
-                self.view().schema_named(schema).is_some_and(|s| s.oid == table.schema)
-            })
-            && self.view().catalog.table(table.oid).is_none();
+        let view = self.view();
+        let is_in_own_schema = match &schema {
+            Some(schema) => view.schema_named(schema).is_some_and(|s| s.oid == table.schema),
+            // A schema that comes earlier in the search path may have a table of this name.
+            None => {
+                let mut earlier = view.path.iter().take_while(|schema| **schema != table.schema);
+                view.is_own_temp_schema(table.schema)
+                    || earlier.all(|schema| view.catalog.relation(*schema, &plain).is_none())
+            }
+        };
+        let is_self =
+            plain == table.name && is_in_own_schema && view.catalog.table(table.oid).is_none();
         let parent = if is_self { table.clone() } else { (*self.find_referenced(name)?).clone() };
         Ok((parent, is_self))
     }
