@@ -46,6 +46,7 @@ impl Scenario {
     /// The moments at which the commits of these workloads are most exposed.
     pub(crate) fn aims(self) -> &'static [Aim] {
         use Moment::{Answered, Delayed, Sending, UnderWay};
+
         match self {
             Scenario::Mixed => {
                 &[(Step::Prewrite, Delayed), (Step::Decision, Sending), (Step::Read, Delayed)]

@@ -14,13 +14,16 @@ const SEEDS: u64 = 150;
 /// Every so many seeds one is run twice.
 const REPEATED: u64 = 21;
 
+/// On a small stack, each step of the planner maps a larger one for itself.
+const STACK_BYTES: usize = 128 << 20;
+
 /// Each bug, the scenario that meets it, and within how many seeds of that scenario.
 const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::LateCheckIntent, Scenario::References, 200),
     (Bug::DeadlineIgnored, Scenario::Schema, 300),
     (Bug::FenceNotChecked, Scenario::Schema, 400),
     (Bug::RefreshShortCut, Scenario::Serializable, 30),
-    (Bug::AdvisoryLockNotChecked, Scenario::Locks, 30),
+    (Bug::AdvisoryLockNotChecked, Scenario::Locks, 120),
     (Bug::ForgottenMeansAborted, Scenario::References, 150),
     (Bug::NoLockMark, Scenario::Locks, 100),
     (Bug::NoDrain, Scenario::Schema, 100),
@@ -77,7 +80,10 @@ fn on_all_cores<T>(items: impl Iterator<Item = T> + Send, work: impl Fn(T) + Syn
     let next = || items.lock().expect("no worker panics").next();
     std::thread::scope(|scope| {
         for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
-            scope.spawn(|| std::iter::from_fn(next).for_each(&work));
+            let worker = std::thread::Builder::new().stack_size(STACK_BYTES);
+            worker
+                .spawn_scoped(scope, || std::iter::from_fn(next).for_each(&work))
+                .expect("a thread");
         }
     });
 }

@@ -92,7 +92,10 @@ impl Node {
 
     /// The next write that has to be durable fails, and the process with it.
     pub(crate) fn fail_next_sync(&self) {
-        self.disk.fail_next_sync();
+        // Only the crash of a running process makes the disk well again.
+        if self.life().is_some() {
+            self.disk.fail_next_sync();
+        }
     }
 
     /// The wall clock jumps.
