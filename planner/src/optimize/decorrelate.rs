@@ -14,7 +14,7 @@ use super::estimate::{estimate, leads_index, table_rows};
 use super::leakproof::leaks;
 use super::unnest::{pull, without_output};
 use plan::expr::{Callee, ColId, Expr, ExprKind, Subquery, SubqueryKind};
-use plan::logical::{AggregateCall, Aggregation, LogicalPlan};
+use plan::logical::{AggregateCall, Aggregation, JoinKind, LogicalPlan};
 use plan::volatility::is_pure;
 use plan::walk::deep;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,14 +27,60 @@ const LOOKUP_GAIN: f64 = 4.0;
 /// order.
 const ROWS_PER_RUN: f64 = 100.0;
 
-/// Decorrelates the subqueries of an expression that is evaluated for so many rows.
-pub(super) fn decorrelate(expr: &mut Expr, rows: f64) {
+/// The rows for which an expression is evaluated.
+#[derive(Clone, Copy)]
+pub(super) enum Askers<'a> {
+    /// So many, before conditions and limits have their places. That may be far too many.
+    Guessed(f64),
+    /// Those of this plan.
+    Known(&'a LogicalPlan),
+}
+
+/// Decorrelates the subqueries that an index serves, in a plan whose conditions have their places.
+pub(super) fn decorrelate_indexed(rel: &mut LogicalPlan) {
+    deep(|| rel.inputs_mut(&mut decorrelate_indexed));
+    let mut has_subquery = false;
+    rel.own_exprs(&mut |expr| has_subquery |= expr.has_subquery());
+    if !has_subquery {
+        return;
+    }
+
+    // Subqueries are asked behind all other conditions.
+    let plain = |all: &Expr| {
+        Expr::and(all.and_parts().iter().filter(|part| !part.waits()).cloned().collect())
+    };
+    let mut askers = LogicalPlan::Unit;
+    match &*rel {
+        LogicalPlan::Filter { input, predicate } => askers = input.clone().filter(plain(predicate)),
+        LogicalPlan::Join { left, right, on, .. } => {
+            askers =
+                LogicalPlan::plain_join(JoinKind::Inner, *left.clone(), *right.clone(), plain(on));
+        }
+        other => other.inputs(&mut |input| askers = input.clone()),
+    }
+    rel.own_exprs_mut(&mut |expr| decorrelate(expr, Askers::Known(&askers)));
+}
+
+/// How often a subquery over these columns runs for the rows of a plan. It runs once for equal values, so no more
+/// often than the side of a join has rows that they come from.
+fn runs(askers: &LogicalPlan, columns: &BTreeSet<ColId>) -> f64 {
+    let mut rows = estimate(askers);
+    if let LogicalPlan::Join { left, right, lateral: false, .. } = askers {
+        for side in [left, right].into_iter().filter(|side| columns.is_subset(&side.column_set())) {
+            rows = rows.min(deep(|| runs(side, columns)));
+        }
+    }
+    rows
+}
+
+/// Decorrelates the subqueries of an expression.
+pub(super) fn decorrelate(expr: &mut Expr, askers: Askers<'_>) {
     deep(|| {
-        expr.children_mut(&mut |child| decorrelate(child, rows));
+        expr.children_mut(&mut |child| decorrelate(child, askers));
         let ExprKind::Subquery(sub) = &expr.kind else { return };
         let freed = match sub.kind {
-            SubqueryKind::Exists => decorrelate_exists(sub, rows),
-            SubqueryKind::Scalar => decorrelate_aggregate(sub, rows, expr.ty),
+            SubqueryKind::Exists => decorrelate_exists(sub, askers),
+            SubqueryKind::Scalar => decorrelate_aggregate(sub, askers, expr.ty),
             _ => None,
         };
         if let Some(freed) = freed {
@@ -45,8 +91,8 @@ pub(super) fn decorrelate(expr: &mut Expr, rows: f64) {
 
 /// `EXISTS (SELECT … FROM x WHERE x.a = t.a AND x.b > 0)` is `t.a IN (SELECT a FROM x WHERE b > 0)`,
 /// and false instead of NULL.
-fn decorrelate_exists(sub: &Subquery, rows: f64) -> Option<Expr> {
-    let (rel, ties) = uncorrelated(without_output(sub.rel.clone()), rows)?;
+fn decorrelate_exists(sub: &Subquery, askers: Askers<'_>) -> Option<Expr> {
+    let (rel, ties) = uncorrelated(without_output(sub.rel.clone()), askers)?;
     let (columns, test) = (rel.columns(), Box::new(Expr::and(ties)));
     let any = Subquery { kind: SubqueryKind::Any(test), rel, columns, text: sub.text.clone() };
     let any = Expr::new(ExprKind::Subquery(Box::new(any)), SqlType::BOOL);
@@ -55,7 +101,7 @@ fn decorrelate_exists(sub: &Subquery, rows: f64) -> Option<Expr> {
 }
 
 /// `(SELECT avg(x.v) FROM x WHERE x.a = t.a)` looks `t.a` up in `SELECT a, avg(v) FROM x GROUP BY a`.
-fn decorrelate_aggregate(sub: &Subquery, rows: f64, ty: SqlType) -> Option<Expr> {
+fn decorrelate_aggregate(sub: &Subquery, askers: Askers<'_>, ty: SqlType) -> Option<Expr> {
     let LogicalPlan::Project { input, exprs } = &sub.rel else { return None };
     let source = input;
     let ([(output, value)], LogicalPlan::Aggregate(whole)) = (exprs.as_slice(), source.as_ref())
@@ -76,12 +122,12 @@ fn decorrelate_aggregate(sub: &Subquery, rows: f64, ty: SqlType) -> Option<Expr>
 
     // `100 / max(v)` is computed above, for the maxima that are asked for.
     if value.any(&may_fail) {
-        return decorrelate_value(sub, source, value, rows);
+        return decorrelate_value(sub, source, value, askers);
     }
 
     // The columns that have to equal an outer value become the groups.
     let outer = sub.rel.free_columns();
-    let (rel, ties) = uncorrelated(input.as_ref().clone(), rows)?;
+    let (rel, ties) = uncorrelated(input.as_ref().clone(), askers)?;
 
     // It runs for values that no row asks for, too, and must not fail there.
     let mut is_safe = true;
@@ -117,14 +163,14 @@ fn decorrelate_value(
     sub: &Subquery,
     source: &LogicalPlan,
     value: &Expr,
-    rows: f64,
+    askers: Askers<'_>,
 ) -> Option<Expr> {
     let [(id, ty)] = value.typed_columns()[..] else { return None };
 
     let mut plain = sub.clone();
     let exprs = vec![(id, Expr::column(id, ty))];
     plain.rel = LogicalPlan::Project { input: Box::new(source.clone()), exprs };
-    let found = decorrelate_aggregate(&plain, rows, ty)?;
+    let found = decorrelate_aggregate(&plain, askers, ty)?;
 
     let mut value = value.clone();
     value.rewrite(&mut |e| {
@@ -148,7 +194,7 @@ fn may_fail(e: &Expr) -> bool {
 
 /// Takes the conditions out of a subquery that tie it to its surroundings. `None` when some remain,
 /// when values cannot be looked up, or when so few rows ask that it does not pay.
-fn uncorrelated(rel: LogicalPlan, rows: f64) -> Option<(LogicalPlan, Vec<Expr>)> {
+fn uncorrelated(rel: LogicalPlan, askers: Askers<'_>) -> Option<(LogicalPlan, Vec<Expr>)> {
     let outer = rel.free_columns();
     // What is volatile runs only for the rows that belong to the outer one.
     if outer.is_empty() || !is_pure(&rel) {
@@ -166,9 +212,10 @@ fn uncorrelated(rel: LogicalPlan, rows: f64) -> Option<(LogicalPlan, Vec<Expr>)>
 
     // With an index, each run of the subquery reads few rows, so a single run pays only for many of
     // them.
-    let pays = match has_index(&rel, &ties) {
-        true => rows * ROWS_PER_RUN > read_rows(&rel),
-        false => rows * LOOKUP_GAIN > estimate(&rel),
+    let pays = match (has_index(&rel, &ties), askers) {
+        (true, Askers::Known(askers)) => runs(askers, &outer) * ROWS_PER_RUN > read_rows(&rel),
+        (false, Askers::Guessed(rows)) => rows * LOOKUP_GAIN > estimate(&rel),
+        _ => false,
     };
     (is_free && pays).then_some((rel, ties))
 }

@@ -21,7 +21,7 @@ use super::leakproof::is_leakproof;
 use super::ors::restriction;
 use super::reduce_outer_joins::{reduce_outer_joins, reduced_kind};
 use plan::expr::parts::{replace, stays_small};
-use plan::expr::{ColId, Expr, ExprKind};
+use plan::expr::{ColId, Expr, ExprKind, SubqueryKind};
 use plan::logical::{Aggregation, Cte, JoinKind, LogicalPlan, SetOp, SetOpKind, WindowCall};
 use plan::walk::deep;
 use std::collections::{BTreeMap, BTreeSet};
@@ -147,14 +147,25 @@ fn uses_only(predicate: &Expr, map: &BTreeMap<ColId, &Expr>) -> bool {
 fn can_substitute(predicate: &Expr, map: &BTreeMap<ColId, &Expr>) -> bool {
     let is_plain = |e: &Expr| !e.has_subquery() && !e.has_volatile();
     let columns = predicate.columns();
-    is_plain(predicate)
+    can_move(predicate, |kind| matches!(kind, SubqueryKind::Scalar | SubqueryKind::Array))
         && columns.iter().all(|c| map.get(c).is_none_or(|e| is_plain(e)))
         && stays_small(predicate, &|id| map.get(&id).copied())
 }
 
+/// It is not volatile, and its subqueries are of these kinds and depend on no row: they are as good as constants.
+fn can_move(predicate: &Expr, is_kind: impl Fn(&SubqueryKind) -> bool) -> bool {
+    let stays = |e: &Expr| match &e.kind {
+        ExprKind::Subquery(sub) => !is_kind(&sub.kind) || !sub.rel.free_columns().is_empty(),
+        _ => false,
+    };
+    !predicate.has_volatile() && !predicate.any(&stays)
+}
+
 fn push_set(mut op: SetOp, predicates: Vec<Expr>) -> LogicalPlan {
     let (down, up) = split(predicates, |p| {
-        let is_plain = !p.has_subquery() && !p.has_volatile() && !p.columns().is_empty();
+        // The copies of a scalar subquery share one run.
+        let is_plain =
+            can_move(p, |kind| matches!(kind, SubqueryKind::Scalar)) && !p.columns().is_empty();
         is_plain && op.kind != SetOpKind::Except
     });
     let side = |columns: &[ColId]| -> Vec<Expr> {

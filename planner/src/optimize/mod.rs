@@ -73,6 +73,7 @@ fn settle(rel: LogicalPlan) -> LogicalPlan {
     let mut rel = join_order::reorder(filters::push(rel, Vec::new()));
     run_condition::limit_windows(&mut rel);
     let mut rel = postpone_projection::postpone(rel);
+    decorrelate::decorrelate_indexed(&mut rel);
     settle_expressions(&mut rel);
     rel
 }

@@ -10,9 +10,8 @@
 //! subquery that still depends on the row around it, as one that counts may do: it would run for each row,
 //! and in its expression it runs once for equal values.
 
-use super::decorrelate::decorrelate;
-use super::estimate::{estimate, expected_rows};
-use plan::expr::parts::read_by;
+use super::decorrelate::{Askers, decorrelate};
+use super::estimate::estimate;
 use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::{JoinKind, LogicalPlan};
 use plan::volatility::is_pure;
@@ -23,17 +22,6 @@ use types::{Datum, SqlType};
 /// Unnests throughout a plan.
 pub(super) fn unnest(mut rel: LogicalPlan) -> LogicalPlan {
     deep(|| {
-        // The select list is computed only for the rows that a LIMIT returns.
-        if let Some((input, exprs, rows)) = limited_projection(&mut rel) {
-            *input = unnest(input.take());
-            let all = estimate(input);
-            for (expr, is_sort_key) in exprs {
-                unnest_inside(expr);
-                decorrelate(expr, if is_sort_key { all } else { all.min(rows) });
-            }
-            return rel;
-        }
-
         rel.inputs_mut(&mut |input| *input = unnest(input.take()));
         rel.own_exprs_mut(&mut unnest_inside);
 
@@ -63,32 +51,11 @@ pub(super) fn unnest(mut rel: LogicalPlan) -> LogicalPlan {
                 // To estimate takes a walk over all that stands below.
                 if has_subquery {
                     let rows = input_rows(&other);
-                    other.own_exprs_mut(&mut |expr| decorrelate(expr, rows));
+                    other.own_exprs_mut(&mut |expr| decorrelate(expr, Askers::Guessed(rows)));
                 }
                 other
             }
         }
-    })
-}
-
-/// The input of a projection with subqueries; its expressions, each with whether rows are sorted by it; and how many
-/// rows are expected of the LIMIT above.
-type LimitedProjection<'a> = (&'a mut LogicalPlan, Vec<(&'a mut Expr, bool)>, f64);
-
-fn limited_projection(rel: &mut LogicalPlan) -> Option<LimitedProjection<'_>> {
-    let LogicalPlan::Limit { input, limit, offset, .. } = rel else { return None };
-    let rows = expected_rows(limit.as_ref(), offset.as_ref())?;
-    let (keys, below) = match &mut **input {
-        LogicalPlan::Sort { input, keys } => {
-            (read_by(keys.iter().map(|key| &key.expr)), &mut **input)
-        }
-        other => (BTreeSet::new(), other),
-    };
-
-    let LogicalPlan::Project { input, exprs } = below else { return None };
-    let has_subquery = exprs.iter().any(|(_, expr)| expr.has_subquery());
-    has_subquery.then(|| {
-        (&mut **input, exprs.iter_mut().map(|(id, expr)| (expr, keys.contains(id))).collect(), rows)
     })
 }
 
@@ -151,7 +118,7 @@ fn unnest_filter(input: LogicalPlan, predicate: Expr) -> LogicalPlan {
     }
     if !waiting.is_empty() {
         let rows = estimate(&rel);
-        waiting.iter_mut().for_each(|part| decorrelate(part, rows));
+        waiting.iter_mut().for_each(|part| decorrelate(part, Askers::Guessed(rows)));
     }
     rel.filter(Expr::and(waiting))
 }

@@ -15,6 +15,8 @@ pub(super) const PAIR_COST: f64 = 0.2;
 /// The columns that a plan reads anywhere, and those that are needed of it.
 pub(super) fn columns_read(rel: &LogicalPlan, needed: &NeededColumns) -> NeededColumns {
     let mut read = needed.clone();
+
+    // An operator is visited before its inputs.
     rel.visit(&mut |rel| match rel {
         LogicalPlan::Project { exprs, .. } | LogicalPlan::Extend { exprs, .. } => {
             let wanted: Vec<&Expr> =

@@ -119,6 +119,7 @@ impl PhysicalPlanner<'_> {
         if let (LogicalPlan::Get(get), filter) = rel.below_filter() {
             return self.pursue_table(rel, get, filter, goal);
         }
+
         deep(|| match rel {
             LogicalPlan::Filter { input, predicate } => {
                 Some(self.pursue(input, goal)?.under(|input| input.filter(predicate.clone())))

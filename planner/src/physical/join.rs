@@ -38,6 +38,7 @@ impl PhysicalPlanner<'_> {
             on.into_conjuncts().into_iter().partition(Expr::waits);
         // What is cheap comes first: it keeps the others from most pairs.
         parts.sort_by_cached_key(Expr::price);
+        let waiting = self.keys_below(kind, [&mut left, &mut right], &mut parts, waiting);
         if !waiting.is_empty() {
             return self.waiting_join(kind, left, right, (parts, waiting), needed, rows);
         }
@@ -86,6 +87,49 @@ impl PhysicalPlanner<'_> {
         let (keys, residual) = sides.split_equalities(parts);
 
         self.join_by((keys, residual), kind, left, right, needed, rows)
+    }
+
+    /// `a.x = (SELECT … b.y)`: a subquery over one side is computed for the rows of that side, if these are fewer than
+    /// the pairs. Its equality then joins `parts`. Answers the conditions that still wait.
+    fn keys_below(
+        &mut self,
+        kind: JoinKind,
+        mut sides: [&mut LogicalPlan; 2],
+        parts: &mut Vec<Expr>,
+        mut waiting: Vec<Expr>,
+    ) -> Vec<Expr> {
+        if waiting.is_empty() || !kind.starts_from_left_rows() {
+            return waiting;
+        }
+        let (left, right) = (LogicalPlan::clone(sides[0]), LogicalPlan::clone(sides[1]));
+        let columns = Sides::new(&left, &right);
+        let pairs = estimate(&LogicalPlan::plain_join(
+            JoinKind::Inner,
+            left,
+            right,
+            Expr::and(parts.clone()),
+        ));
+
+        waiting.retain_mut(|part| {
+            let is_key = columns.is_equality(part) && may_begin_again(part);
+            let ExprKind::Call(_, args) = &mut part.kind else { return true };
+            let Some(at) =
+                args.iter().position(Expr::waits).filter(|at| is_key && !args[1 - at].waits())
+            else {
+                return true;
+            };
+            let side = &mut sides[usize::from(!columns.is_left(&args[at]))];
+            if estimate(side) > pairs {
+                return true;
+            }
+
+            let (column, ty) = (self.new_column("?column?", args[at].ty), args[at].ty);
+            let exprs = vec![(column, std::mem::replace(&mut args[at], Expr::column(column, ty)))];
+            **side = LogicalPlan::Extend { input: Box::new(side.take()), exprs };
+            parts.push(part.clone());
+            false
+        });
+        waiting
     }
 
     /// A semi join with few right rows starts from them: their different keys, and the condition on which the left

@@ -50,6 +50,7 @@ pub fn restrictions<'e>(
     for (part, expr) in parts.into_iter().enumerate() {
         let Some(position) = subject(expr, own).and_then(column_at) else { continue };
         let ty = table.columns[position].ty;
+
         let (tests, is_exact) = match test(expr, own) {
             Some(test) if fits(ty, &test) => (vec![test], true),
             Some(test) => (near_time(ty, test), false),

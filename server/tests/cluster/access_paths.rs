@@ -113,6 +113,7 @@ const LOOSE_JOINS: [&str; 5] = [
 ];
 
 const FORMS: &[&str] = &[
+    "SELECT x.id, y.id FROM t x {join} {table} y ON y.id = (SELECT max(id) FROM u WHERE a = x.a) WHERE x.b = {n} ORDER BY 1",
     "SELECT id, sum(b) OVER (PARTITION BY a), lag(id) OVER (PARTITION BY a, k ORDER BY id) FROM {table} x ORDER BY a {direction}, id {limit}",
     "SELECT x.id, generate_series(1, x.k) FROM {table} x ORDER BY {order}, 2 {limit}",
     "SELECT x.id FROM {table} x WHERE EXISTS (SELECT FROM u y WHERE {on} AND y.b = {n}) ORDER BY 1",

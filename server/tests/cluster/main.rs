@@ -2,6 +2,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "real processes run in real time")]
 
+mod access_paths;
 mod advisory_locks;
 mod atomic_commit;
 mod bad_start;
@@ -10,6 +11,7 @@ mod commands;
 mod common;
 mod compare;
 mod compute;
+mod concurrent_index;
 mod damage;
 mod ddl;
 mod disk_full;
@@ -34,6 +36,8 @@ mod postgres;
 mod process;
 mod protocol;
 mod psql;
+mod rows_read;
+mod sequences;
 mod sessions;
 mod shutdown;
 mod signatures;

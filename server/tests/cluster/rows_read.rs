@@ -53,6 +53,7 @@ const QUERIES: &[&str] = &[
     "SELECT * FROM orders WHERE id < ANY (ARRAY[3, 5])",
     "SELECT * FROM users WHERE email SIMILAR TO 'User00012%'",
     "SELECT * FROM orders WHERE buyer = 77 OR seller = 77",
+    "SELECT * FROM (SELECT id, note || 'x' FROM orders) v WHERE id = (SELECT max(id) FROM users)",
     "SELECT * FROM orders WHERE seller < 5 OR seller IS NULL",
     "DELETE FROM orders WHERE ctid IN (SELECT ctid FROM orders ORDER BY made DESC LIMIT 10)",
     "DELETE FROM orders WHERE ctid = ANY (ARRAY(SELECT ctid FROM orders ORDER BY made DESC LIMIT 10))",
@@ -82,6 +83,8 @@ const QUERIES: &[&str] = &[
     // Keys come from outer rows.
     "SELECT * FROM orders WHERE buyer IN (SELECT id FROM users WHERE org = 7)",
     "SELECT * FROM users u WHERE EXISTS (SELECT FROM orders o WHERE o.buyer = u.id AND o.id < 9 AND o.seller <> u.org)",
+    "SELECT * FROM users u JOIN orders o ON o.id = (SELECT max(id) FROM orders WHERE buyer = u.id) WHERE u.org = 7",
+    "SELECT (SELECT count(*) FROM orders WHERE seller = u.id) FROM users u JOIN orders o ON buyer = u.id WHERE o.id < 5",
     "UPDATE orders SET note = 'x' WHERE id IN (VALUES (1), (38), (75))",
     "SELECT * FROM users u JOIN orders o ON o.id = ANY (ARRAY[u.id, u.org]) WHERE u.org = 7",
     "SELECT * FROM users u JOIN orders o ON o.id BETWEEN u.id AND u.id + 5 WHERE u.org = 7",

@@ -48,6 +48,7 @@ impl SharedStatement {
             }
             Parsed::Utility(utility, text) => (None, Some(utility), Class::Maintenance, text),
         };
+
         let text = sql.get(text).map(|text| sql.slice_ref(text)).unwrap_or_default();
         SharedStatement {
             sql,
