@@ -127,7 +127,13 @@ impl<'g> Conditions<'g> {
                 Some(_) => next.share <= best.share,
                 None => next.score() > best.score(),
             };
-            if is_better && !best.spec.is_point() { next } else { best }
+
+            // The keys of the arms lie within the bound that follows from their OR.
+            let is_within = next.used.last().is_some_and(|or| best.used.contains(or));
+            match (is_better || is_within) && !best.spec.is_point() {
+                true => IndexMatch { share: next.share.min(best.share), ..next },
+                false => best,
+            }
         })
     }
 

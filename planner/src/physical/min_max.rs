@@ -26,6 +26,13 @@ impl PhysicalPlanner<'_> {
         calls: &[(ColId, AggregateCall)],
         needed: &NeededColumns,
     ) -> Option<LogicalPlan> {
+        // The kept rows of a small table have no index.
+        if let (LogicalPlan::Get(get), Some(filter)) = input.below_filter()
+            && self.split_tied(get, filter.and_parts(), needed).is_some()
+        {
+            return None;
+        }
+
         let own = input.column_set();
         let keys =
             calls.iter().map(|(_, call)| self.end_of(call).filter(|key| key.expr.reads_only(&own)));

@@ -52,6 +52,7 @@ const QUERIES: &[&str] = &[
     "SELECT * FROM orders WHERE NOT (id > 10 OR seller IS NULL)",
     "SELECT * FROM orders WHERE id < ANY (ARRAY[3, 5])",
     "SELECT * FROM users WHERE email SIMILAR TO 'User00012%'",
+    "SELECT * FROM orders WHERE (shop, made) > (1, '2023-12-01') ORDER BY shop, made LIMIT 20",
     "SELECT * FROM orders WHERE buyer = 77 OR seller = 77",
     "SELECT * FROM (SELECT id, note || 'x' FROM orders) v WHERE id = (SELECT max(id) FROM users)",
     "SELECT * FROM orders WHERE seller < 5 OR seller IS NULL",
