@@ -89,6 +89,11 @@ impl CommitJob {
         };
 
         match highest {
+            // Intents of an earlier attempt count for the new STAGING record, so others may have committed it
+            // before a slow prewrite arrived.
+            Prewritten::TooLate if is_parallel && may_stand => {
+                self.ask_record(record, keys, ts).await
+            }
             Prewritten::TooLate => Ok(Step::TooLate),
             Prewritten::TooLateOrResolved => self.ask_record(record, keys, ts).await,
             // The STAGING record and all intents exist at its timestamp: that is the commit.

@@ -45,6 +45,8 @@ pub(crate) enum Fault {
     LoseRequest,
     /// It takes effect and its answer is lost. Others commit its transaction, resolve it, and read its keys.
     Recovered,
+    /// Others commit the transaction and resolve its intents before the prewrite arrives.
+    Overtaken,
     /// It arrives when the lease of its node is revoked, and all keys were read since.
     Late,
     /// It is answered like this.
@@ -217,15 +219,12 @@ impl State {
             Some(Fault::Recovered) => {
                 let txn = request.txn.expect("a prewrite");
                 let _ = self.evaluate(node, request);
-                let Some(TxnStatus::Staging(ts)) = self.records.get(&txn).copied() else {
-                    panic!("not staged")
-                };
-                self.records.insert(txn, TxnStatus::Committed(ts));
-                for key in self.intents.keys().cloned().collect::<Vec<_>>() {
-                    self.resolve(&key, txn, TxnStatus::Committed(ts));
-                }
-                self.read_everywhere = self.draw(1);
+                self.recover(txn);
                 Err(KvError::Unreachable { node, maybe_sent: true })
+            }
+            Some(Fault::Overtaken) => {
+                self.recover(request.txn.expect("a prewrite"));
+                self.evaluate(node, request)
             }
             Some(Fault::Late) => {
                 self.next_ts = Timestamp(self.next_ts).plus(2 * LEASE_HORIZON).0;
@@ -237,6 +236,18 @@ impl State {
         };
         self.trace.push(format!("{name} => {}", crate::support::show::result(&result)));
         result
+    }
+
+    /// Commits a staged transaction as others do who find all of its intents.
+    fn recover(&mut self, txn: TxnId) {
+        let Some(TxnStatus::Staging(ts)) = self.records.get(&txn).copied() else {
+            panic!("not staged")
+        };
+        self.records.insert(txn, TxnStatus::Committed(ts));
+        for key in self.intents.keys().cloned().collect::<Vec<_>>() {
+            self.resolve(&key, txn, TxnStatus::Committed(ts));
+        }
+        self.read_everywhere = self.draw(1);
     }
 
     fn evaluate(&mut self, node: NodeId, request: RangeRequest) -> KvResult<RangeResponse> {

@@ -159,6 +159,7 @@ impl Interpreter {
             // By a range where the transaction has ended.
             "cancelled" => Fault::Answer(KvError::Cancelled),
             "recovered" => Fault::Recovered,
+            "overtaken" => Fault::Overtaken,
             "late" => Fault::Late,
             "forgotten" => Fault::Answer(KvError::TxnForgotten { txn: base::TxnId::default() }),
             "no-leader" => {
