@@ -45,6 +45,8 @@ struct Ledger {
     has_new_job: bool,
     /// Since when it is among the largest takers of a process that is over its budget.
     chosen: Option<Instant>,
+    /// The owner was evicted, and is freeing its memory.
+    is_leaving: bool,
     is_closed: bool,
 }
 
@@ -167,7 +169,8 @@ impl Account {
 
     pub(super) fn standing(&self) -> Standing {
         self.change(|ledger| {
-            let is_ending = self.is_busy.load(Relaxed) && self.verdict.load(Relaxed) != 0;
+            let is_refused = self.is_busy.load(Relaxed) && self.verdict.load(Relaxed) != 0;
+            let is_ending = is_refused || ledger.is_leaving;
             let (size, leaving) =
                 if is_ending { (0, ledger.charge()) } else { (ledger.size(), ledger.leftover) };
             Standing { size, leaving, staying: ledger.charge() - leaving }
@@ -215,6 +218,11 @@ impl Account {
 
     pub(super) fn is_evicted(&self) -> bool {
         self.is_evicted.load(SeqCst) && !self.is_busy.load(Relaxed)
+    }
+
+    /// The owner has heard of its eviction. Nobody else is to blame for what it holds until it has ended.
+    pub(super) fn leave(&self) {
+        self.change(|ledger| ledger.is_leaving = true);
     }
 
     /// A session that waits, for a lock or for its client, has to hear a verdict too.
@@ -271,6 +279,7 @@ impl Account {
     pub(super) fn close(&self) {
         self.epoch.fetch_add(1, SeqCst);
         self.change(|ledger| {
+            ledger.is_leaving = false;
             ledger.is_closed = true;
             ledger.leftover = ledger.charge();
         });

@@ -179,6 +179,7 @@ impl Pool {
 
     pub(super) fn note_eviction(&self, account: &Account) -> OutOfMemory {
         let needed = account.size();
+        account.leave();
         self.evictions.fetch_add(1, Relaxed);
         tracing::warn!(needed, used = self.used(), "out of memory: an idle session is ended");
         OutOfMemory { needed, budget: self.limits.budget }
