@@ -72,6 +72,7 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
             // COMMIT need not read these versions again.
             call.replica.locks().note_rows(locked::found(keys, &values), since);
             let since = call.replica.seen().max(call.replica.safe_point());
+            call.replica.locks().date(txn, keys, since);
             return Ok(LockResponse { values, since });
         }
 

@@ -76,9 +76,10 @@ pub(super) fn check<'a>(
             }
         }
 
-        // A mark of that age may have been collected, so only the lock itself can tell.
-        let is_held = || call.txn.is_some_and(|txn| call.replica.locks().holds(&write.key, txn));
-        if since < call.replica.safe_point() && !is_held() {
+        // A mark of that age may have been collected, so only the lock itself can tell. One that was lost and
+        // taken again does not.
+        let has_held = |txn| call.replica.locks().has_held(&write.key, txn, since);
+        if since < call.replica.safe_point() && !call.txn.is_some_and(has_held) {
             return Err(conflict(write, since));
         }
     }

@@ -3,13 +3,13 @@
 use super::lock::Lock;
 use super::{LockTable, Requester};
 use base::api::lock::LockStrength;
-use base::{Key, TxnId};
+use base::{Key, Timestamp, TxnId};
 use smallvec::SmallVec;
 
 impl LockTable {
-    /// True when the transaction holds the key's lock, of any strength.
-    pub(crate) fn holds(&self, key: &Key, txn: TxnId) -> bool {
-        self.locks.get(key).is_some_and(|lock| lock.holds(txn).is_some())
+    /// True when the transaction has held the key's lock, of any strength, without a gap from `since` on.
+    pub(crate) fn has_held(&self, key: &Key, txn: TxnId, since: Timestamp) -> bool {
+        self.txns.get(txn).is_some_and(|locks| locks.has_held(key, since))
     }
 
     /// True when the transaction holds the key's lock exclusively.

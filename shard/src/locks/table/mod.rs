@@ -32,7 +32,7 @@ mod txns;
 
 use crate::replica::recent::RecentTxns;
 use base::api::lock::LockStrength;
-use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, Span, TxnId};
+use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, Span, Timestamp, TxnId};
 use futures::channel::oneshot;
 use lock::{Lock, Waiter};
 use recent::Recent;
@@ -175,6 +175,11 @@ impl LockTable {
     /// Records that the transaction is alive.
     pub(crate) fn touch(&mut self, txn: TxnId, now: MonoTime) {
         self.txns.touch(txn, now);
+    }
+
+    /// Records the timestamp that the transaction is told with its locks on these keys.
+    pub(crate) fn date(&mut self, txn: TxnId, keys: &[Key], since: Timestamp) {
+        self.txns.change(txn, |locks| keys.iter().for_each(|key| locks.date(key, since)));
     }
 
     /// The time of the transaction's last request; `None` if it neither holds a lock nor waits for

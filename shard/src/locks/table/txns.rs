@@ -1,7 +1,7 @@
 //! The locks by transaction: which keys each one holds, and for which it waits.
 
 use super::Ticket;
-use base::{FingerMap, Key, MonoTime, NodeId, Span, TxnId};
+use base::{FingerMap, Key, MonoTime, NodeId, Span, Timestamp, TxnId};
 use smallvec::SmallVec;
 use std::collections::BTreeMap;
 
@@ -24,15 +24,16 @@ pub(super) enum Hold {
     /// These requests have taken the lock and are not complete. If all of them fail, it is
     /// released.
     Claimed(SmallVec<[Ticket; 1]>),
-    /// A request has succeeded: the transaction holds the lock until it releases it.
-    Kept,
+    /// A request has succeeded: the transaction holds the lock until it releases it. No other one has
+    /// passed the lock after this timestamp.
+    Kept(Timestamp),
 }
 
 impl TxnLocks {
     /// Records that a request has taken the lock.
     pub(super) fn claim(&mut self, key: &Key, ticket: Ticket) {
         match self.held.get_mut(key) {
-            Some(Hold::Kept) => {}
+            Some(Hold::Kept(_)) => {}
             Some(Hold::Claimed(requests)) if requests.contains(&ticket) => {}
             Some(Hold::Claimed(requests)) => requests.push(ticket),
             None => {
@@ -43,9 +44,21 @@ impl TxnLocks {
 
     /// Called when a request has succeeded.
     pub(super) fn keep(&mut self, key: &Key) {
-        if let Some(hold) = self.held.get_mut(key) {
-            *hold = Hold::Kept;
+        if let Some(hold @ Hold::Claimed(_)) = self.held.get_mut(key) {
+            *hold = Hold::Kept(Timestamp::MAX);
         }
+    }
+
+    /// Records from when on a kept lock is known to be held.
+    pub(super) fn date(&mut self, key: &Key, since: Timestamp) {
+        if let Some(Hold::Kept(kept)) = self.held.get_mut(key) {
+            *kept = since.min(*kept);
+        }
+    }
+
+    /// True if the lock has been held without a gap from `since` on.
+    pub(super) fn has_held(&self, key: &Key, since: Timestamp) -> bool {
+        matches!(self.held.get(key), Some(Hold::Kept(kept)) if *kept <= since)
     }
 
     /// Called when a request has failed. Returns true if the transaction no longer holds the key.
