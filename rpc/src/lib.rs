@@ -32,6 +32,7 @@
 
 mod client;
 mod config;
+mod credentials;
 mod error;
 pub mod frame;
 mod handler;
@@ -42,6 +43,7 @@ mod server;
 
 pub use client::{OnRefused, Peer, Pool};
 pub use config::RpcConfig;
+pub use credentials::Credentials;
 pub use error::RpcError;
 pub use handler::{Caller, Handler};
 pub use identity::LocalIdentity;

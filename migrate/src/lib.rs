@@ -1,0 +1,1 @@
+//! Reads data directories of format 1.
