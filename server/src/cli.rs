@@ -10,6 +10,9 @@ pub(crate) struct Cli {
     /// The subcommand.
     #[command(subcommand)]
     pub command: Command,
+    /// The folder with ca.crt, node.crt and node.key: turns on TLS.
+    #[arg(long, global = true, value_name = "DIR", env = "SHARDDB_TLS_DIR")]
+    pub tls_dir: Option<PathBuf>,
 }
 
 /// The subcommands of `sharddb`.
@@ -23,8 +26,13 @@ pub(crate) enum Command {
     Status(TargetArgs),
     /// Look at and change the cluster.
     Cluster(ClusterArgs),
+    /// Make certificates for TLS.
+    #[command(subcommand)]
+    Cert(CertAction),
     /// Measure requests per second and latencies.
     Bench(BenchArgs),
+    /// Copy everything from data directories of format 1 into a new one.
+    Migrate(crate::migrate::MigrateArgs),
 }
 
 /// `sharddb start`. Flags win over SHARDDB_* variables, those over the file, that over defaults.
@@ -54,6 +62,9 @@ pub(crate) struct StartArgs {
     /// A TOML file with the same settings, names with underscores [env: SHARDDB_CONFIG].
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
+    /// `--tls-dir`.
+    #[arg(from_global)]
+    pub tls_dir: Option<PathBuf>,
     /// Stop when standard input ends: set by the process that starts a node for itself alone.
     #[arg(long, hide = true)]
     pub with_parent: bool,
@@ -91,6 +102,9 @@ pub(crate) struct TargetArgs {
         env = "SHARDDB_JOIN"
     )]
     pub join: Vec<String>,
+    /// `--tls-dir`.
+    #[arg(from_global)]
+    pub tls_dir: Option<PathBuf>,
 }
 
 /// The arguments of `sharddb cluster`.
@@ -133,10 +147,50 @@ pub(crate) enum ClusterAction {
         /// Node with a replica.
         node: u64,
     },
+    /// Remove a node that holds no replicas. It cannot come back.
+    Remove {
+        /// Node id.
+        node: u64,
+    },
+    /// Raise the cluster's version to the highest that all nodes know. Older programs cannot come back then.
+    Upgrade,
     /// List ranges.
     Ranges,
     /// List nodes.
     Nodes,
+}
+
+/// Operations on certificates.
+#[derive(Clone, Debug, Subcommand)]
+pub(crate) enum CertAction {
+    /// Make a certificate for a node or for SQL users, and an authority if the folder has none.
+    Create(CreateCertArgs),
+}
+
+/// The arguments of `sharddb cert create`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct CreateCertArgs {
+    /// The authority's folder [default: that of --tls-dir].
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+    /// The names and addresses of the node, besides localhost, 127.0.0.1 and ::1.
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',', num_args = 1..)]
+    pub host: Vec<String>,
+    /// A role that gets a client certificate: client.NAME.crt and client.NAME.key.
+    #[arg(long, value_name = "NAME")]
+    pub user: Vec<String>,
+    /// Where the new files go, with a copy of ca.crt [default: the authority's folder].
+    #[arg(long, value_name = "DIR")]
+    pub out: Option<PathBuf>,
+    /// How long the certificate is valid, at most as long as the authority.
+    #[arg(long, default_value_t = 1_825, value_parser = clap::value_parser!(u32).range(1..=36_500))]
+    pub days: u32,
+    /// Replace a certificate and its key. Without --host a node's keeps its names.
+    #[arg(long)]
+    pub renew: bool,
+    /// `--tls-dir`.
+    #[arg(from_global)]
+    pub tls_dir: Option<PathBuf>,
 }
 
 /// The arguments of `sharddb bench`.

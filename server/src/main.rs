@@ -8,12 +8,14 @@
 
 mod admin;
 mod bench;
+mod cert;
 mod cli;
 mod demo;
 mod exit;
 mod http;
 mod memory;
 mod metrics;
+mod migrate;
 mod node;
 mod observe;
 mod open_files;
@@ -23,10 +25,11 @@ mod signals;
 mod start;
 mod time_slices;
 mod timers;
+mod tls;
 
 use clap::Parser;
 use clap::error::ErrorKind;
-use cli::{Cli, Command};
+use cli::{CertAction, Cli, Command};
 use exit::Failure;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -82,7 +85,9 @@ fn run(command: &Command) -> Result<(), Failure> {
         Command::Demo(args) => runtime.block_on(demo::run(args)),
         Command::Status(args) => runtime.block_on(admin::status(args)),
         Command::Cluster(args) => runtime.block_on(admin::cluster(args)),
+        Command::Cert(CertAction::Create(args)) => cert::create(args),
         Command::Bench(args) => runtime.block_on(bench::run(args)),
+        Command::Migrate(args) => runtime.block_on(migrate::run(args)),
     };
 
     // Background tasks use the store. End them first: at the exit of the process RocksDB's own

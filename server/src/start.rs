@@ -11,6 +11,7 @@ use crate::open_files::OpenFiles;
 use crate::pg::{self, PgServer};
 use crate::settings::Settings;
 use crate::signals::{self, StopSignal};
+use crate::tls::Certificates;
 use rustix::fs::Mode;
 use std::io::IsTerminal;
 use std::sync::Arc;
@@ -36,6 +37,7 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
     init_log(&settings)?;
     crate::memory::start(&settings)?;
     settings.warn_of_unknown_variables();
+    let certificates = load_certificates(&settings)?;
 
     // As in PostgreSQL, every file of the process is its owner's alone.
     rustix::process::umask(Mode::RWXG | Mode::RWXO);
@@ -58,8 +60,9 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
     tokio::spawn(http::serve(http, files.http, observed.clone()));
 
     // The start may wait for other nodes for a long time. A signal can end it.
+    let credentials = certificates.clone().map(|c| c as Arc<dyn rpc::Credentials>);
     let node = tokio::select! {
-        node = Node::start(settings.clone(), files, rpc, metrics.clone()) => node?,
+        node = Node::start(settings.clone(), files, rpc, credentials, metrics.clone()) => node?,
         () = stop_signal.received() => return Ok(()),
     };
     let server = node
@@ -107,6 +110,24 @@ fn load_settings(args: &StartArgs) -> Result<Settings, Failure> {
     let environment = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     Settings::load(args, environment).map_err(|e| Failure::new(e.to_string()))
+}
+
+fn load_certificates(settings: &Settings) -> Result<Option<Arc<Certificates>>, Failure> {
+    if settings.tls_dir.as_os_str().is_empty() {
+        return Ok(None);
+    }
+    let certificates = Certificates::load(&settings.tls_dir)?;
+
+    // Other nodes would refuse this one, each with a line in its own log.
+    let host = settings.advertise_rpc.rsplit_once(':').map_or("", |(host, _)| host);
+    let configs = certificates.current();
+    if !settings.join.is_empty() && !configs.is_valid_for(host) {
+        return Err(Failure::new(format!(
+            "other nodes reach this one at {host}, but its certificate is for {}",
+            configs.description.hosts.join(", ")
+        )));
+    }
+    Ok(Some(certificates))
 }
 
 /// Moves the leaders away while the sessions end, and stops replication last. The leaders do not wait

@@ -28,6 +28,8 @@ pub(crate) struct Settings {
     /// The first nodes' advertised addresses; empty for a cluster of one.
     #[serde(deserialize_with = "one_or_many")]
     pub join: Vec<String>,
+    /// The folder with the certificates; empty: no TLS.
+    pub tls_dir: PathBuf,
     /// Log filter, as in `RUST_LOG`.
     pub log: String,
     /// From where SQL clients are let in without a password: `none`, `loopback`, `private` networks too, or
@@ -47,6 +49,10 @@ pub(crate) struct Settings {
     pub reserve_bytes: u64,
     /// Every so many seconds ANALYZE runs for tables that have changed much; 0: never.
     pub analyze_every_s: u64,
+    /// The highest version of the cluster that this node takes part in; 0: the program's own.
+    pub version_max: u8,
+    /// The cluster's version is raised so many seconds after all nodes know a higher one; 0: only by command.
+    pub upgrade_after_s: u64,
     /// Bearer token that opens the debug endpoints to other addresses than those of `sql_trust`; empty: none.
     pub http_token: String,
     /// For tests: the moment of a commit at which the process ends; empty: none.
@@ -198,6 +204,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("advertise_rpc", ""),
     ("roles", "meta,shard,proxy"),
     ("join", ""),
+    ("tls_dir", ""),
     ("log", "warn"),
     ("sql_trust", "loopback"),
     ("sql_auth", "trust"),
@@ -207,6 +214,8 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("scan_cache_bytes", "268435456"),
     ("reserve_bytes", "67108864"),
     ("analyze_every_s", "10"),
+    ("version_max", "0"),
+    ("upgrade_after_s", "86400"),
     ("http_token", ""),
     ("failpoint", ""),
 ];
@@ -243,6 +252,7 @@ fn flags(args: &StartArgs) -> Vec<(&'static str, String)> {
         ("rpc_listen", args.rpc_listen.clone()),
         ("http_listen", args.http_listen.clone()),
         ("advertise_rpc", args.advertise_rpc.clone()),
+        ("tls_dir", args.tls_dir.as_ref().map(|p| p.display().to_string())),
         ("roles", roles),
         ("join", args.join.as_ref().map(|join| join.join(","))),
     ]

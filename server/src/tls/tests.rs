@@ -1,0 +1,1 @@
+//! Folders of certificates, good and bad.
