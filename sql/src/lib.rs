@@ -31,7 +31,8 @@ mod transaction;
 mod utility;
 
 pub use common::api::{
-    BindParams, ConnectParams, PortalDescription, StatementDescription, TxnStatus,
+    BindParams, ClientCertificate, ConnectParams, HbaRule, PortalDescription, StatementDescription,
+    TlsInfo, TxnStatus,
 };
 pub use common::sink::{CopyFormat, CopyInput, Field, Format, RowSink};
 pub use functions::Charset;

@@ -18,6 +18,19 @@ use sha2::{Digest, Sha256};
 
 /// The name of the method.
 pub const MECHANISM: &str = "SCRAM-SHA-256";
+/// The same with channel binding: the proof covers the certificate that the client has seen.
+pub const MECHANISM_PLUS: &str = "SCRAM-SHA-256-PLUS";
+
+const BOUND_HEADER: &str = "p=tls-server-end-point,,";
+
+/// What became of channel binding when the client chose its mechanism.
+#[derive(Clone, Copy, Debug)]
+pub enum Binding<'a> {
+    NotOffered,
+    Declined,
+    /// With the digest of the server's certificate.
+    Chosen(&'a [u8]),
+}
 
 /// One client that proves its password. A role without a password, or one that does not exist, goes
 /// through the same steps and fails at the end, so that no client learns which roles there are.
@@ -27,8 +40,9 @@ pub struct Exchange {
     /// What both sides have said so far, as it is signed.
     signed: String,
     nonce: String,
-    /// The header of the client's first message, which the last one repeats.
+    /// The header of the client's first message and the data of the binding, which the last one repeats.
     header: String,
+    is_bound: bool,
 }
 
 /// Why an exchange ends.
@@ -38,6 +52,10 @@ pub enum Failure {
     Malformed(&'static str),
     /// The proof is wrong.
     WrongPassword,
+    /// The client could bind the channel, but somebody has taken the offer out of the server's message.
+    Downgrade,
+    /// The client has seen another certificate than the server's.
+    WrongBinding,
 }
 
 impl Exchange {
@@ -48,10 +66,11 @@ impl Exchange {
         stored: Option<&str>,
         user: &str,
         first: &[u8],
+        binding: Binding<'_>,
         nonce: &[u8],
         seed: &[u8],
     ) -> Result<(Exchange, String), Failure> {
-        let (header, bare, theirs) = first_message(text(first)?)?;
+        let (header, bare, theirs) = first_message(text(first)?, binding)?;
 
         let known = stored.and_then(Verifier::parse);
         let is_known = known.is_some();
@@ -65,8 +84,12 @@ impl Exchange {
 
         // The proofs sign all messages, so none of them can be changed on the way.
         let signed = format!("{bare},{answer}");
-        let header = STANDARD.encode(header);
-        Ok((Exchange { verifier, is_known, signed, nonce, header }, answer))
+        let (data, is_bound) = match binding {
+            Binding::Chosen(data) => (data, true),
+            Binding::NotOffered | Binding::Declined => (&[][..], false),
+        };
+        let header = STANDARD.encode([header.as_bytes(), data].concat());
+        Ok((Exchange { verifier, is_known, signed, nonce, header, is_bound }, answer))
     }
 
     /// Reads the client's last message; the answer to it if the password is right.
@@ -81,7 +104,10 @@ impl Exchange {
         let header = next_value(&mut fields, "c=");
         let nonce = next_value(&mut fields, "r=");
         if header != Some(&self.header) {
-            return Err(Failure::Malformed("the channel binding has changed"));
+            return Err(match self.is_bound {
+                true => Failure::WrongBinding,
+                false => Failure::Malformed("the channel binding has changed"),
+            });
         }
         if nonce != Some(&self.nonce) {
             return Err(Failure::Malformed("the nonce is not that of this exchange"));
@@ -114,8 +140,11 @@ fn text(message: &[u8]) -> Result<&str, Failure> {
 }
 
 /// The header, the rest, and the client's part of the nonce.
-fn first_message(first: &str) -> Result<(&'static str, &str, &str), Failure> {
-    let (header, bare) = split_header(first)?;
+fn first_message<'m>(
+    first: &'m str,
+    binding: Binding<'_>,
+) -> Result<(&'static str, &'m str, &'m str), Failure> {
+    let (header, bare) = split_header(first, binding)?;
 
     let mut fields = bare.split(',');
     let is_name = fields.next().is_some_and(|field| field.starts_with("n="));
@@ -127,13 +156,25 @@ fn first_message(first: &str) -> Result<(&'static str, &str, &str), Failure> {
 }
 
 /// The header of the client's first message, and the rest.
-fn split_header(first: &str) -> Result<(&'static str, &str), Failure> {
+fn split_header<'m>(
+    first: &'m str,
+    binding: Binding<'_>,
+) -> Result<(&'static str, &'m str), Failure> {
     // `n`: the client has no channel binding. `y`: it has one, and believes that the server has
     // none.
-    match (first.strip_prefix("n,,"), first.strip_prefix("y,,")) {
-        (Some(bare), _) => Ok(("n,,", bare)),
-        (_, Some(bare)) => Ok(("y,,", bare)),
-        _ => Err(Failure::Malformed("channel binding is not supported")),
+    let header = ["n,,", "y,,", BOUND_HEADER].into_iter().find(|header| first.starts_with(header));
+    let Some(header) = header else {
+        return Err(Failure::Malformed(
+            "the header or its type of channel binding is not supported",
+        ));
+    };
+
+    match (header == BOUND_HEADER, binding) {
+        (true, Binding::NotOffered | Binding::Declined) | (false, Binding::Chosen(_)) => {
+            Err(Failure::Malformed("the channel binding does not fit the selected mechanism"))
+        }
+        (false, Binding::Declined) if header == "y,," => Err(Failure::Downgrade),
+        _ => Ok((header, &first[header.len()..])),
     }
 }
 
@@ -255,6 +296,7 @@ mod tests {
                     .into(),
             nonce: "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0".into(),
             header: "biws".into(),
+            is_bound: false,
         };
         let last = "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,\
                     p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=";
@@ -268,7 +310,14 @@ mod tests {
     fn who_has_no_password_gets_as_far_as_who_has_the_wrong_one() {
         let first = b"n,,n=,r=abc";
         for stored in [None, Some(verifier("right", b"salt"))] {
-            let begun = Exchange::begin(stored.as_deref(), "u", first, b"nonce", b"seed");
+            let begun = Exchange::begin(
+                stored.as_deref(),
+                "u",
+                first,
+                Binding::NotOffered,
+                b"nonce",
+                b"seed",
+            );
             let (exchange, answer) = begun.unwrap();
             assert!(answer.starts_with("r=abcbm9uY2U=,s="));
             let proof = STANDARD.encode([7u8; 32]);
@@ -278,8 +327,41 @@ mod tests {
     }
 
     #[test]
+    fn the_header_must_fit_the_offer_and_the_choice() {
+        let outcome = |header: &str, binding| {
+            let first = format!("{header}n=,r=a");
+            match Exchange::begin(None, "u", first.as_bytes(), binding, b"n", b"s") {
+                Ok(_) => "begun",
+                Err(Failure::Downgrade) => "downgrade",
+                Err(_) => "malformed",
+            }
+        };
+        for (binding, expected) in [
+            (Binding::NotOffered, ["begun", "begun", "malformed"]),
+            (Binding::Declined, ["begun", "downgrade", "malformed"]),
+            (Binding::Chosen(b"digest"), ["malformed", "malformed", "begun"]),
+        ] {
+            assert_eq!(["n,,", "y,,", BOUND_HEADER].map(|h| outcome(h, binding)), expected);
+        }
+    }
+
+    #[test]
+    fn a_client_that_has_seen_another_certificate_fails_before_its_proof_counts() {
+        for (seen, expected) in [("own", Failure::WrongPassword), ("other", Failure::WrongBinding)]
+        {
+            let first = format!("{BOUND_HEADER}n=,r=a");
+            let binding = Binding::Chosen(b"own");
+            let begun = Exchange::begin(None, "u", first.as_bytes(), binding, b"", b"s");
+            let bound = STANDARD.encode(format!("{BOUND_HEADER}{seen}"));
+            let last = format!("c={bound},r=a,p={}", STANDARD.encode([7u8; 32]));
+            assert_eq!(begun.unwrap().0.finish(last.as_bytes()), Err(expected));
+        }
+    }
+
+    #[test]
     fn what_is_malformed_is_refused() {
-        let begin = |first: &[u8]| Exchange::begin(None, "u", first, b"n", b"s").err();
+        let begin =
+            |first: &[u8]| Exchange::begin(None, "u", first, Binding::NotOffered, b"n", b"s").err();
         for first in ["", "p=tls-unique,,n=,r=a", "n,,r=a", "n,,n=,r=", "n,,n="] {
             assert!(matches!(begin(first.as_bytes()), Some(Failure::Malformed(_))), "{first}");
         }

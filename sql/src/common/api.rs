@@ -19,6 +19,41 @@ pub struct ConnectParams {
     pub process_id: i32,
     /// The ends of the connection: the client's, and the server's.
     pub connection: Option<[SocketAddr; 2]>,
+    /// `None` for a connection in clear.
+    pub tls: Option<Arc<TlsInfo>>,
+}
+
+/// How a connection is encrypted, in the words of `pg_stat_ssl`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TlsInfo {
+    pub version: &'static str,
+    pub cipher: &'static str,
+    pub bits: u16,
+    pub client: Option<ClientCertificate>,
+}
+
+/// The verified certificate of a client.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClientCertificate {
+    pub common_name: Option<String>,
+    pub subject: String,
+    /// In decimal.
+    pub serial: String,
+    pub issuer: String,
+}
+
+/// A row of `pg_hba_file_rules`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HbaRule {
+    /// `None` for a rule that comes from no file.
+    pub line: Option<usize>,
+    pub kind: &'static str,
+    pub databases: Vec<String>,
+    pub users: Vec<String>,
+    pub address: String,
+    pub netmask: Option<String>,
+    pub method: &'static str,
+    pub options: Vec<&'static str>,
 }
 
 /// What a Bind message says.

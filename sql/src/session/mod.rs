@@ -69,6 +69,7 @@
 mod bind;
 mod blocks;
 mod commands;
+mod first_password;
 pub(crate) mod function_call;
 mod login;
 mod named_statements;

@@ -267,9 +267,11 @@ impl Session {
 
 impl Session {
     /// Tells the session what SHOW says of the server and of the client's socket.
-    pub fn describe_connection(&self, max_connections: u32, system: TcpSettings) {
+    pub fn describe_connection(&self, server: &[(&str, String)], system: TcpSettings) {
         let mut guc = self.shared.guc.lock();
-        guc.store_initial("max_connections".to_owned(), max_connections.to_string());
+        for (name, value) in server {
+            guc.store_initial((*name).to_owned(), value.clone());
+        }
         guc.system_tcp = system;
     }
 

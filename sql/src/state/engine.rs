@@ -5,6 +5,7 @@ use super::errors;
 use super::listed_session::SessionInfo;
 use super::notify::Listeners;
 use super::session_state::EPOCH_MICROS;
+use crate::common::api::HbaRule;
 use crate::locks::advisory;
 use crate::locks::fence::{self, FenceWaits};
 use crate::prepare::statement_cache::StatementCache;
@@ -18,8 +19,8 @@ use executor::spill::TempSpace;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock};
 use txn::TxnClient;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -59,6 +60,7 @@ pub struct Engine {
     pub(super) next_session: AtomicU64,
     pub(crate) started_millis: u64,
     temp: Arc<dyn TempSpace>,
+    pub(crate) hba_rules: OnceLock<Box<dyn Fn() -> Vec<HbaRule> + Send + Sync>>,
 }
 
 impl Engine {
@@ -90,6 +92,7 @@ impl Engine {
             next_session: AtomicU64::new(1),
             started_millis,
             temp: env.temp,
+            hba_rules: OnceLock::new(),
         })
     }
 
@@ -124,6 +127,11 @@ impl Engine {
         let now = self.clock.wall_micros() as i64 - EPOCH_MICROS;
         let is_over = role.valid_until.is_some_and(|until| until <= now);
         role.password.clone().filter(|_| !is_over)
+    }
+
+    /// Names the source of `pg_hba_file_rules`. Only the first call counts.
+    pub fn show_hba_rules(&self, list: impl Fn() -> Vec<HbaRule> + Send + Sync + 'static) {
+        let _ = self.hba_rules.set(Box::new(list));
     }
 
     /// The process's copy of the catalog: the server calls [`Catalog::adopt`] and

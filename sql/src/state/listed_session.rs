@@ -1,7 +1,7 @@
 //! What others can see of a session: `pg_stat_activity` and cancel requests find it here.
 
 use super::engine::Engine;
-use crate::common::api::ConnectParams;
+use crate::common::api::{ConnectParams, TlsInfo};
 use crate::transaction::info::TransactionInfo;
 use bytestring::ByteString;
 use catalog::Oid;
@@ -24,6 +24,7 @@ pub struct SessionInfo {
     pub started_millis: u64,
     /// The ends of its connection: the client's, and the server's.
     pub connection: Option<[SocketAddr; 2]>,
+    pub tls: Option<Arc<TlsInfo>>,
     pub cancel: Arc<super::cancel::CancelToken>,
     pub activity: Mutex<Activity>,
     pub transaction: Arc<TransactionInfo>,
@@ -85,6 +86,7 @@ impl Engine {
             database,
             started_millis: self.clock.wall_millis(),
             connection: params.connection,
+            tls: params.tls.clone(),
             cancel,
             activity: Mutex::new(Activity { state: "idle", ..Activity::default() }),
             transaction: Arc::default(),

@@ -103,7 +103,6 @@ fn is_queried(view: &View) -> bool {
         "pg_backend_memory_contexts",
         "pg_config",
         "pg_file_settings",
-        "pg_hba_file_rules",
         "pg_ident_file_mappings",
         "pg_prepared_xacts",
         "pg_publication_tables",

@@ -22,6 +22,7 @@ mod pg_enum;
 mod pg_event_trigger;
 mod pg_extension;
 mod pg_group;
+mod pg_hba_file_rules;
 mod pg_index;
 mod pg_indexes;
 mod pg_inherits;
@@ -97,6 +98,7 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_enum::SOURCE,
     &pg_extension::SOURCE,
     &pg_group::SOURCE,
+    &pg_hba_file_rules::SOURCE,
     &pg_index::SOURCE,
     &pg_indexes::SOURCE,
     &pg_inherits::SOURCE,
