@@ -1,6 +1,8 @@
 //! The command line. Scripts rely on these names.
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::error::ErrorKind;
+use clap::parser::ValueSource;
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use std::path::PathBuf;
 
 /// A PostgreSQL-compatible distributed SQL database.
@@ -13,6 +15,25 @@ pub(crate) struct Cli {
     /// The folder with ca.crt, node.crt and node.key: turns on TLS.
     #[arg(long, global = true, value_name = "DIR", env = "SHARDDB_TLS_DIR")]
     pub tls_dir: Option<PathBuf>,
+}
+
+impl Cli {
+    /// Parses the command line of the process.
+    pub(crate) fn read() -> Result<Cli, clap::Error> {
+        let matches = Cli::command().try_get_matches()?;
+        let cli = Cli::from_arg_matches(&matches)?;
+
+        // The variable may be meant for other commands, but the flag is not.
+        let has_flag = matches.value_source("tls_dir") == Some(ValueSource::CommandLine);
+        match &cli.command {
+            Command::Cert(CertAction::Create(args)) if has_flag && args.dir.is_some() => {
+                let text =
+                    "cert create takes either --dir or --tls-dir; --out names a node's folder";
+                Err(clap::Error::raw(ErrorKind::ArgumentConflict, text))
+            }
+            _ => Ok(cli),
+        }
+    }
 }
 
 /// The subcommands of `sharddb`.
@@ -88,6 +109,9 @@ pub(crate) struct DemoArgs {
     /// How many nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=9))]
     pub nodes: u16,
+    /// `--tls-dir`.
+    #[arg(from_global)]
+    pub tls_dir: Option<PathBuf>,
 }
 
 /// Which cluster to ask.
@@ -208,6 +232,9 @@ pub(crate) struct BenchArgs {
     /// Seconds.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub duration: u64,
+    /// `--tls-dir`.
+    #[arg(from_global)]
+    pub tls_dir: Option<PathBuf>,
 }
 
 /// Benchmark workloads.

@@ -4,6 +4,7 @@
 use crate::cli::DemoArgs;
 use crate::exit::Failure;
 use crate::signals::{self, StopSignal};
+use crate::tls::Certificates;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -35,6 +36,12 @@ impl Drop for TempDir {
 
 /// Runs the demo until Ctrl-C or until a node exits by itself.
 pub(crate) async fn run(args: &DemoArgs) -> Result<(), Failure> {
+    // Otherwise each node would complain.
+    let tls_dir = args.tls_dir.as_deref();
+    if let Some(dir) = tls_dir {
+        Certificates::load(dir)?.require_host("127.0.0.1")?;
+    }
+
     // A closed terminal must end the demo too, or its nodes would be left behind.
     let mut stop_signal = StopSignal::by_signal_or_hangup()?;
     let dir = TempDir(std::env::temp_dir().join(format!("sharddb-demo-{}", std::process::id())));
@@ -47,15 +54,16 @@ pub(crate) async fn run(args: &DemoArgs) -> Result<(), Failure> {
     let mut children = Vec::new();
     for (i, ports) in ports.iter().enumerate() {
         let join = (args.nodes > 1).then_some(join.as_str());
-        children.push(spawn_node(&dir.0.join(format!("n{}", i + 1)), ports, join)?);
+        children.push(spawn_node(&dir.0.join(format!("n{}", i + 1)), ports, join, tls_dir)?);
     }
 
     // Keep the standard inputs of the nodes open: a node stops when its input ends, and waiting for
     // a child process would close it.
     let inputs: Vec<_> = children.iter_mut().map(|child| child.stdin.take()).collect();
 
+    let scheme = if tls_dir.is_some() { "https" } else { "http" };
     let outcome = tokio::select! {
-        outcome = serve(&mut children, &ports) => outcome,
+        outcome = serve(&mut children, &ports, scheme) => outcome,
         () = stop_signal.received() => Ok(()),
     };
 
@@ -65,7 +73,7 @@ pub(crate) async fn run(args: &DemoArgs) -> Result<(), Failure> {
 }
 
 /// Waits until all nodes are ready, prints their addresses, and then waits until one of them exits.
-async fn serve(children: &mut [Child], ports: &[Ports]) -> Result<(), Failure> {
+async fn serve(children: &mut [Child], ports: &[Ports], scheme: &str) -> Result<(), Failure> {
     for child in children.iter_mut() {
         tokio::time::timeout(READY_TIMEOUT, wait_ready(child))
             .await
@@ -74,7 +82,7 @@ async fn serve(children: &mut [Child], ports: &[Ports]) -> Result<(), Failure> {
 
     for (i, ports) in ports.iter().enumerate() {
         crate::exit::print_line(&format!(
-            "node {}: postgresql://postgres@127.0.0.1:{}/postgres  http://127.0.0.1:{}/metrics",
+            "node {}: postgresql://postgres@127.0.0.1:{}/postgres  {scheme}://127.0.0.1:{}/metrics",
             i + 1,
             ports.sql,
             ports.http
@@ -101,7 +109,12 @@ async fn wait_ready(child: &mut Child) -> Result<(), Failure> {
 }
 
 /// Starts one node as a process of its own.
-fn spawn_node(dir: &Path, ports: &Ports, join: Option<&str>) -> Result<Child, Failure> {
+fn spawn_node(
+    dir: &Path,
+    ports: &Ports,
+    join: Option<&str>,
+    tls_dir: Option<&Path>,
+) -> Result<Child, Failure> {
     let program = std::env::current_exe()
         .map_err(|e| Failure::new(format!("cannot find the own program: {e}")))?;
 
@@ -123,6 +136,9 @@ fn spawn_node(dir: &Path, ports: &Ports, join: Option<&str>) -> Result<Child, Fa
 
     if let Some(join) = join {
         command.args(["--join", join]);
+    }
+    if let Some(dir) = tls_dir {
+        command.arg("--tls-dir").arg(dir);
     }
     command.spawn().map_err(|e| Failure::new(format!("cannot start a node: {e}")))
 }

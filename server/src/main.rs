@@ -20,6 +20,7 @@ mod node;
 mod observe;
 mod open_files;
 mod pg;
+mod security;
 mod settings;
 mod signals;
 mod start;
@@ -27,7 +28,6 @@ mod time_slices;
 mod timers;
 mod tls;
 
-use clap::Parser;
 use clap::error::ErrorKind;
 use cli::{CertAction, Cli, Command};
 use exit::Failure;
@@ -49,7 +49,7 @@ const COMPUTING_MAX: usize = 4_096;
 const STACK: usize = 64 << 20;
 
 fn main() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let cli = match Cli::read() {
         Ok(cli) => cli,
         Err(error) => return misused(&error),
     };

@@ -60,16 +60,9 @@ impl StopSignal {
     }
 }
 
-/// Ignores SIGHUP, which a closed terminal or log rotation sends. PostgreSQL would read its
-/// settings again; a node reads them only when it starts.
-pub(crate) fn survive_hangup() -> Result<(), Failure> {
-    let mut hangups = watch(SignalKind::hangup())?;
-    tokio::spawn(async move {
-        while hangups.recv().await.is_some() {
-            tracing::info!("SIGHUP: settings are read only when the node starts");
-        }
-    });
-    Ok(())
+/// SIGHUP, which from now on no longer ends the process.
+pub(crate) fn hangups() -> Result<Signal, Failure> {
+    watch(SignalKind::hangup())
 }
 
 fn watch(kind: SignalKind) -> Result<Signal, Failure> {

@@ -8,10 +8,11 @@ use crate::metrics::Metrics;
 use crate::node::Node;
 use crate::observe::Observed;
 use crate::open_files::OpenFiles;
-use crate::pg::{self, PgServer};
+use crate::pg::{self, FirstPassword, PgServer};
+use crate::security::Security;
 use crate::settings::Settings;
 use crate::signals::{self, StopSignal};
-use crate::tls::Certificates;
+use crate::tls::ExpiryMetric;
 use rustix::fs::Mode;
 use std::io::IsTerminal;
 use std::sync::Arc;
@@ -32,12 +33,16 @@ const REDIRECT_TIME: Duration = Duration::from_millis(200);
 /// Runs a node until it gets a signal to stop. `sessions` are the threads for SQL sessions.
 pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failure> {
     let mut stop_signal = stop_signal(args)?;
+    let hangups = signals::hangups()?;
 
     let settings = load_settings(args)?;
     init_log(&settings)?;
     crate::memory::start(&settings)?;
     settings.warn_of_unknown_variables();
-    let certificates = load_certificates(&settings)?;
+
+    let security = Security::load(&settings)?;
+    let first_password = FirstPassword::of(&settings)?;
+    tokio::spawn(security.clone().reload_at(hangups));
 
     // As in PostgreSQL, every file of the process is its owner's alone.
     rustix::process::umask(Mode::RWXG | Mode::RWXO);
@@ -55,20 +60,35 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
     let settings = with_real_ports(settings, &rpc, &http, sql.as_ref());
 
     // The HTTP endpoints answer during the start, so that it can be observed.
-    let metrics = Arc::new(Metrics::new());
+    let mut metrics = Metrics::new();
+    if let Some(certificates) = &security.certificates {
+        metrics.show_expiry(ExpiryMetric(certificates.clone()));
+    }
+    let metrics = Arc::new(metrics);
     let observed = Arc::new(Observed::new(metrics.clone(), &settings));
-    tokio::spawn(http::serve(http, files.http, observed.clone()));
+    tokio::spawn(http::serve(http, files.http, security.certificates.clone(), observed.clone()));
 
     // The start may wait for other nodes for a long time. A signal can end it.
-    let credentials = certificates.clone().map(|c| c as Arc<dyn rpc::Credentials>);
+    let credentials = security.certificates.clone().map(|c| c as Arc<dyn rpc::Credentials>);
     let node = tokio::select! {
         node = Node::start(settings.clone(), files, rpc, credentials, metrics.clone()) => node?,
         () = stop_signal.received() => return Ok(()),
     };
+    if let (Some(password), Some(engine)) = (first_password, &node.engine) {
+        let outcome = tokio::select! {
+            outcome = password.apply(engine) => outcome.map_err(Some),
+            () = stop_signal.received() => Err(None),
+        };
+        if let Err(failure) = outcome {
+            leave(node, None).await;
+            return failure.map_or(Ok(()), Err);
+        }
+    }
+
     let server = node
         .engine
         .clone()
-        .map(|engine| Arc::new(PgServer::new(engine, &settings, files, metrics)));
+        .map(|engine| Arc::new(PgServer::new(engine, &settings, security, files, metrics)));
     observed.set_running(&node, server.clone());
 
     let stop = watch::Sender::new(false);
@@ -98,7 +118,6 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
 
 fn stop_signal(args: &StartArgs) -> Result<StopSignal, Failure> {
     let stop_signal = StopSignal::by_signal()?;
-    signals::survive_hangup()?;
     if args.with_parent {
         return stop_signal.or_with_parent();
     }
@@ -110,24 +129,6 @@ fn load_settings(args: &StartArgs) -> Result<Settings, Failure> {
     let environment = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     Settings::load(args, environment).map_err(|e| Failure::new(e.to_string()))
-}
-
-fn load_certificates(settings: &Settings) -> Result<Option<Arc<Certificates>>, Failure> {
-    if settings.tls_dir.as_os_str().is_empty() {
-        return Ok(None);
-    }
-    let certificates = Certificates::load(&settings.tls_dir)?;
-
-    // Other nodes would refuse this one, each with a line in its own log.
-    let host = settings.advertise_rpc.rsplit_once(':').map_or("", |(host, _)| host);
-    let configs = certificates.current();
-    if !settings.join.is_empty() && !configs.is_valid_for(host) {
-        return Err(Failure::new(format!(
-            "other nodes reach this one at {host}, but its certificate is for {}",
-            configs.description.hosts.join(", ")
-        )));
-    }
-    Ok(Some(certificates))
 }
 
 /// Moves the leaders away while the sessions end, and stops replication last. The leaders do not wait

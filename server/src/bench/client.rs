@@ -1,5 +1,6 @@
 //! One connection of the benchmark. It sends requests one after the other.
 
+use super::target::Target;
 use super::workload::{Request, statements};
 use crate::cli::Workload;
 use crate::exit::Failure;
@@ -9,14 +10,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 use tokio_postgres::types::ToSql;
-use tokio_postgres::{Error, NoTls, Statement};
+use tokio_postgres::{Error, Statement};
 
 /// Pause before a connection is tried again.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 
 /// A connection with its workload and its own random numbers.
 pub(super) struct Client {
-    url: Arc<str>,
+    target: Arc<Target>,
     workload: Workload,
     random: StdRng,
     connection: Connected,
@@ -28,17 +29,9 @@ struct Connected {
     statements: Vec<Statement>,
 }
 
-/// Connects; the connection's own work runs in the background until the client is dropped.
-pub(super) async fn connect(url: &str) -> Result<tokio_postgres::Client, Error> {
-    let (client, connection) = tokio_postgres::connect(url, NoTls).await?;
-    // If it fails, the running request gets the error, so the result of the task is not needed.
-    tokio::spawn(connection);
-    Ok(client)
-}
-
 impl Connected {
-    async fn open(url: &str, workload: Workload) -> Result<Connected, Error> {
-        let client = connect(url).await?;
+    async fn open(target: &Target, workload: Workload) -> Result<Connected, Error> {
+        let client = target.connect().await?;
         let mut prepared = Vec::new();
         for sql in statements(workload) {
             prepared.push(client.prepare(sql).await?);
@@ -48,10 +41,13 @@ impl Connected {
 }
 
 impl Client {
-    pub(super) async fn connect(url: &Arc<str>, workload: Workload) -> Result<Client, Failure> {
-        let connection = Connected::open(url, workload).await;
-        let connection = connection.map_err(|error| cannot_connect(url, &error))?;
-        Ok(Client { url: url.clone(), workload, random: StdRng::from_os_rng(), connection })
+    pub(super) async fn connect(
+        target: &Arc<Target>,
+        workload: Workload,
+    ) -> Result<Client, Failure> {
+        let connection = Connected::open(target, workload).await;
+        let connection = connection.map_err(|error| target.cannot_connect(&error))?;
+        Ok(Client { target: target.clone(), workload, random: StdRng::from_os_rng(), connection })
     }
 
     /// Runs one request: a statement, or a transaction of several.
@@ -81,15 +77,11 @@ impl Client {
     pub(super) async fn recover(&mut self, end: Instant) {
         while self.connection.client.is_closed() && Instant::now() < end {
             tokio::time::sleep(RECONNECT_PAUSE).await;
-            if let Ok(connection) = Connected::open(&self.url, self.workload).await {
+            if let Ok(connection) = Connected::open(&self.target, self.workload).await {
                 self.connection = connection;
             }
         }
     }
-}
-
-pub(super) fn cannot_connect(url: &str, error: &Error) -> Failure {
-    Failure::new(format!("{url}: {}", describe(error)))
 }
 
 /// An error in one line: the server's message, or the chain of causes if there is none.

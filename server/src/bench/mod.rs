@@ -4,6 +4,7 @@
 mod client;
 mod report;
 mod tables;
+mod target;
 mod workload;
 
 use crate::cli::{BenchArgs, Workload};
@@ -13,6 +14,7 @@ use report::Report;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
+use target::Target;
 use tokio::time::Instant;
 
 /// Counters of all connections, for the progress lines.
@@ -24,13 +26,13 @@ struct Progress {
 
 /// Runs the benchmark and prints the result.
 pub(crate) async fn run(args: &BenchArgs) -> Result<(), Failure> {
-    let url: Arc<str> = args.url.as_str().into();
-    tables::prepare(&url, args.workload).await?;
+    let target = Arc::new(Target::new(&args.url, args.tls_dir.as_deref())?);
+    tables::prepare(&target, args.workload).await?;
 
     // Open all connections before the measurement starts.
     let mut clients = Vec::new();
     for _ in 0..args.concurrency {
-        clients.push(Client::connect(&url, args.workload).await?);
+        clients.push(Client::connect(&target, args.workload).await?);
     }
 
     print_line(&format!("{} clients, workload {}", args.concurrency, name(args.workload)));

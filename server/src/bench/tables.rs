@@ -1,7 +1,8 @@
 //! The tables of the benchmark. Each is created and filled in one transaction, so that after an
 //! interrupted run it either exists with all rows or not at all.
 
-use super::client::{cannot_connect, connect, describe};
+use super::client::describe;
+use super::target::Target;
 use super::workload::{ACCOUNTS, BRANCHES, ROWS, TELLERS};
 use crate::cli::Workload;
 use crate::exit::{Failure, print_line};
@@ -56,8 +57,8 @@ const BANK: [Table; 4] = [
 ];
 
 /// Creates the tables of the workload that do not exist yet.
-pub(super) async fn prepare(url: &str, workload: Workload) -> Result<(), Failure> {
-    let mut client = connect(url).await.map_err(|error| cannot_connect(url, &error))?;
+pub(super) async fn prepare(target: &Target, workload: Workload) -> Result<(), Failure> {
+    let mut client = target.connect().await.map_err(|error| target.cannot_connect(&error))?;
     let tables = match workload {
         Workload::Read | Workload::Mixed => std::slice::from_ref(&KEY_VALUE),
         Workload::Tpcb => &BANK,

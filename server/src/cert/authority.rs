@@ -30,9 +30,7 @@ impl Holder {
     pub(super) fn paths(&self, dir: &Path) -> (PathBuf, PathBuf) {
         match self {
             Holder::Node { .. } => (dir.join(CERTIFICATE), dir.join(KEY)),
-            Holder::User { name } => {
-                (dir.join(format!("client.{name}.crt")), dir.join(format!("client.{name}.key")))
-            }
+            Holder::User { name } => files::of_user(dir, name),
         }
     }
 

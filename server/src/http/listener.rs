@@ -1,6 +1,8 @@
 //! Accepts HTTP connections, up to the port's share of the open files.
 
+use super::transport::Transport;
 use crate::open_files::{Gate, Place};
+use crate::tls::Certificates;
 use axum::serve::Listener;
 use std::io;
 use std::net::SocketAddr;
@@ -8,11 +10,12 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 
 pub(super) struct BoundedListener {
     pub(super) listener: TcpListener,
     pub(super) gate: Arc<Gate>,
+    pub(super) certificates: Option<Arc<Certificates>>,
 }
 
 impl Listener for BoundedListener {
@@ -21,6 +24,7 @@ impl Listener for BoundedListener {
 
     async fn accept(&mut self) -> (Connection, SocketAddr) {
         let (stream, address) = Listener::accept(&mut self.listener).await;
+        let stream = Transport::new(stream, self.certificates.as_deref());
         (Connection { stream, place: self.gate.enter().await }, address)
     }
 
@@ -31,7 +35,7 @@ impl Listener for BoundedListener {
 
 /// A socket whose reads and writes fail once it is evicted.
 pub(super) struct Connection {
-    stream: TcpStream,
+    stream: Transport,
     place: Place,
 }
 
@@ -39,7 +43,7 @@ impl Connection {
     fn poll<T>(
         &mut self,
         cx: &mut Context<'_>,
-        io: impl FnOnce(Pin<&mut TcpStream>, &mut Context<'_>) -> Poll<io::Result<T>>,
+        io: impl FnOnce(Pin<&mut Transport>, &mut Context<'_>) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
         if self.place.poll_evicted(cx).is_ready() {
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
@@ -71,11 +75,11 @@ impl AsyncWrite for Connection {
         self.get_mut().poll(cx, |stream, cx| stream.poll_write(cx, bytes))
     }
 
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
+    fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().poll(cx, |stream, cx| stream.poll_flush(cx))
     }
 
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(cx)
+    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().poll(cx, |stream, cx| stream.poll_shutdown(cx))
     }
 }

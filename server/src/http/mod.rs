@@ -20,9 +20,11 @@ mod route;
 mod rows;
 #[cfg(test)]
 mod tests;
+mod transport;
 
 use crate::open_files::Gate;
 use crate::pg::Trust;
+use crate::tls::Certificates;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -74,14 +76,16 @@ pub(crate) type Held = Box<dyn std::any::Any + Send + Sync>;
 /// The process as the handlers see it.
 type Node = State<Arc<dyn HttpState>>;
 
-/// Serves the endpoints until the future is dropped.
+/// Serves the endpoints until the future is dropped: by HTTPS if there are certificates.
 pub(crate) async fn serve(
     listener: TcpListener,
     connections_max: usize,
+    certificates: Option<Arc<Certificates>>,
     state: Arc<dyn HttpState>,
 ) -> std::io::Result<()> {
     // axum gives handlers the address from another listener than its own only through `tap_io`.
-    let listener = BoundedListener { listener, gate: Gate::new(connections_max) }.tap_io(|_| {});
+    let gate = Gate::new(connections_max);
+    let listener = BoundedListener { listener, gate, certificates }.tap_io(|_| {});
     let service = router(state).into_make_service_with_connect_info::<SocketAddr>();
     axum::serve(listener, service).await
 }

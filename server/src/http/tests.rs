@@ -69,7 +69,7 @@ async fn serve_fake(fake: Fake) -> (Arc<Fake>, SocketAddr) {
     let fake = Arc::new(fake);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    tokio::spawn(serve(listener, 16, fake.clone()));
+    tokio::spawn(serve(listener, 16, None, fake.clone()));
     (fake, address)
 }
 

@@ -1,6 +1,7 @@
-//! Metrics of SQL statements.
+//! Metrics of SQL statements and logins.
 
-use super::LATENCY_BUCKETS;
+use super::{LATENCY_BUCKETS, Metrics, role};
+use crate::tls::ExpiryMetric;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -29,12 +30,30 @@ struct ErrorLabels {
     class: String,
 }
 
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct LoginLabels {
+    reason: &'static str,
+}
+
+impl Metrics {
+    /// A client was not let in.
+    pub(crate) fn login_failed(&self, reason: &'static str) {
+        self.proxy.login_failures.get_or_create(&LoginLabels { reason }).inc();
+    }
+
+    /// Adds the end of the node's certificate.
+    pub(crate) fn show_expiry(&mut self, expiry: ExpiryMetric) {
+        role(&mut self.registry, "node").register_collector(Box::new(expiry));
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct ProxyMetrics {
     simple: Counter,
     extended: Counter,
     errors: Family<ErrorLabels, Counter>,
     latency: Histogram,
+    login_failures: Family<LoginLabels, Counter>,
 }
 
 impl ProxyMetrics {
@@ -50,6 +69,7 @@ impl ProxyMetrics {
             extended,
             errors: Family::default(),
             latency: Histogram::new(LATENCY_BUCKETS),
+            login_failures: Family::default(),
         };
 
         registry.register("sql_requests", "Statements answered", statements);
@@ -57,6 +77,8 @@ impl ProxyMetrics {
         registry.register("sql_errors", help, metrics.errors.clone());
         let help = "Time to the answer of a statement";
         registry.register("sql_latency_seconds", help, metrics.latency.clone());
+        let help = "Clients that were not let in, by reason";
+        registry.register("sql_login_failures", help, metrics.login_failures.clone());
         metrics
     }
 

@@ -1,4 +1,5 @@
-//! Clients prove that they know the password of their role: by SCRAM-SHA-256, or by MD5 if it was kept so.
+//! Clients prove who they are, in the way that their rule asks for: by a certificate, or by the password of their
+//! role with SCRAM-SHA-256 or MD5.
 //!
 //! ```text
 //! client                                  server
@@ -12,99 +13,188 @@
 //! Every failure ends the connection, and says no more than that it has failed.
 
 use super::client::Client;
+use super::hba::{Applicant, ClientCert, Method};
 use super::listener::PgServer;
+use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
+use catalog::Through;
 use sql::auth::md5;
-use sql::auth::scram::{Exchange, Failure, MECHANISM};
-use wire::{ErrorFields, FrontendEvent, SaslInitial, Severity, Startup};
+use sql::auth::scram::{Binding, Exchange, Failure, MECHANISM, MECHANISM_PLUS};
+use std::net::IpAddr;
+use std::time::Instant;
+use wire::{FrontendEvent, SaslInitial, Startup};
 
 /// SQLSTATE of a wrong password.
 const INVALID_PASSWORD: &str = "28P01";
 /// SQLSTATE of a breach of the protocol.
 const PROTOCOL_VIOLATION: &str = "08P01";
 
-/// Why a client is not let in. `None`: it is gone.
-pub(super) type Refusal = Option<Box<ErrorFields>>;
-
-/// Asks a client for its password. `Ok`: it knows it.
-pub(super) async fn authenticate(
+/// Finds the client's rule, and asks for what that demands. `Ok`: the client is who it says.
+pub(super) async fn admit(
     client: &mut Client,
+    peer: IpAddr,
     server: &PgServer,
     startup: &Startup,
 ) -> Result<(), Refusal> {
-    client.input.ask_password();
-    let stored = server.engine.password_of(&startup.user);
+    let user = startup.user.as_str();
+    let database = if startup.database.is_empty() { user } else { &startup.database };
+    let (method, client_cert) = server.security.hba.decide(&Applicant {
+        peer,
+        user,
+        database,
+        is_encrypted: client.tls().is_some(),
+        is_member_of: &|role| is_member(server, user, role),
+    })?;
 
-    // SCRAM cannot check a password that is stored as an MD5 hash.
-    if let Some(stored) = stored.as_deref().filter(|stored| md5::is_stored(stored)) {
+    let certificate = client_cert.and_then(|_| client.tls()?.client());
+    if client_cert.is_some() && certificate.is_none() {
+        let message = "connection requires a valid client certificate";
+        return Err(Refusal::Certificate(fatal(INVALID_AUTHORIZATION, message)));
+    }
+
+    // Another user's certificate is refused before it can be used to try passwords.
+    let name = certificate.and_then(|certificate| certificate.common_name);
+    if client_cert == Some(ClientCert::VerifyFull) && name.as_deref() != Some(user) {
+        let (code, what) = match method {
+            Method::Trust => (INVALID_AUTHORIZATION, "\"trust\""),
+            Method::Scram | Method::Md5 => (INVALID_PASSWORD, "password"),
+            Method::Cert | Method::Reject => (INVALID_AUTHORIZATION, "certificate"),
+        };
+        return Err(Refusal::Certificate(fatal(code, has_failed(what, user))));
+    }
+
+    match method {
+        Method::Scram | Method::Md5 => Login { server, peer, user }.ask(client, method).await,
+        Method::Trust | Method::Cert => Ok(()),
+        Method::Reject => unreachable!("the rules have refused the client"),
+    }
+}
+
+/// As in PostgreSQL, being a superuser makes no member here.
+fn is_member(server: &PgServer, user: &str, role: &str) -> bool {
+    let catalog = server.engine.catalog().current();
+    let both = catalog.role_named(user).zip(catalog.role_named(role));
+    both.is_some_and(|(user, role)| catalog.roles_of(user.oid, 0, Through::Any).contains(&role.oid))
+}
+
+/// A client that has to know a password.
+struct Login<'a> {
+    server: &'a PgServer,
+    peer: IpAddr,
+    user: &'a str,
+}
+
+impl Login<'_> {
+    async fn ask(&self, client: &mut Client, method: Method) -> Result<(), Refusal> {
+        self.check_rate()?;
+        client.input.ask_password();
+        let stored = self.server.engine.password_of(self.user);
+
+        // SCRAM cannot check a password that is stored as an MD5 hash, and fails as for a role without one.
+        match stored.as_deref() {
+            Some(stored) if method == Method::Md5 && md5::is_stored(stored) => {
+                self.by_md5(client, stored).await
+            }
+            stored => self.by_scram(client, stored).await,
+        }
+    }
+
+    async fn by_md5(&self, client: &mut Client, stored: &str) -> Result<(), Refusal> {
         let salt: [u8; 4] = rand::random();
         let _ = client.out.authentication_md5(salt);
         let answer = answer(client).await?;
-        return match md5::proves(stored, salt, &answer) {
+        self.check_rate()?;
+        match md5::proves(stored, salt, &answer) {
             true => Ok(()),
-            false => Err(refused(Failure::WrongPassword, &startup.user)),
+            false => Err(self.refused(Failure::WrongPassword)),
+        }
+    }
+
+    async fn by_scram(&self, client: &mut Client, stored: Option<&str>) -> Result<(), Refusal> {
+        // Neither the list of methods nor an answer comes near the longest message.
+        let end_point = client.tls().and_then(|tls| tls.end_point()).map(<[u8]>::to_vec);
+        let _ = match end_point {
+            Some(_) => client.out.authentication_sasl(&[MECHANISM_PLUS, MECHANISM]),
+            None => client.out.authentication_sasl(&[MECHANISM]),
         };
+
+        let first = SaslInitial::decode(&answer(client).await?)?;
+        let binding = match (&*first.mechanism, &end_point) {
+            (MECHANISM_PLUS, Some(data)) => Binding::Chosen(data),
+            (MECHANISM, Some(_)) => Binding::Declined,
+            (MECHANISM, None) => Binding::NotOffered,
+            _ => return Err(malformed("client selected an invalid SASL authentication mechanism")),
+        };
+
+        // A role without a password gets the same questions. So a client cannot find out which roles
+        // exist.
+        let (nonce, seed) = (rand::random::<[u8; 18]>(), &self.server.seed);
+        let begun = Exchange::begin(stored, self.user, &first.data, binding, &nonce, seed);
+        let (exchange, question) = begun.map_err(|failure| self.refused(failure))?;
+        let _ = client.out.authentication_continue(&question);
+
+        let last = answer(client).await?;
+        self.check_rate()?;
+        let proof = exchange.finish(&last).map_err(|failure| self.refused(failure))?;
+        let _ = client.out.authentication_final(&proof);
+        Ok(())
     }
 
-    // Neither the list of methods nor an answer comes near the longest message.
-    let _ = client.out.authentication_sasl(&[MECHANISM]);
-
-    let first = answer(client).await?;
-    let first = SaslInitial::decode(&first).map_err(|error| Some(into_fatal(*error.fields)))?;
-    if first.mechanism != MECHANISM {
-        return Err(malformed("client selected an invalid SASL authentication mechanism"));
+    /// Asked again before a proof is looked at: many connections may have begun before the first one failed.
+    fn check_rate(&self) -> Result<(), Refusal> {
+        match self.server.throttle.allows(self.peer, self.user, Instant::now()) {
+            true => Ok(()),
+            false => Err(Refusal::Rate),
+        }
     }
-    let nonce: [u8; 18] = rand::random();
 
-    // A role without a password gets the same questions. So a client cannot find out which roles
-    // exist.
-    let begun =
-        Exchange::begin(stored.as_deref(), &startup.user, &first.data, &nonce, &server.seed);
-    let (exchange, question) = begun.map_err(|failure| refused(failure, &startup.user))?;
-    let _ = client.out.authentication_continue(&question);
+    fn refused(&self, failure: Failure) -> Refusal {
+        let (code, message, detail) = match failure {
+            Failure::WrongPassword => {
+                self.server.throttle.count(self.peer, self.user, Instant::now());
+                return Refusal::Password(fatal(
+                    INVALID_PASSWORD,
+                    has_failed("password", self.user),
+                ));
+            }
+            Failure::Malformed(detail) => {
+                (PROTOCOL_VIOLATION, "malformed SCRAM message", Some(detail))
+            }
+            Failure::Downgrade => (
+                INVALID_AUTHORIZATION,
+                "SCRAM channel binding negotiation error",
+                Some("The client was not told that the server offers channel binding"),
+            ),
+            Failure::WrongBinding => {
+                (INVALID_AUTHORIZATION, "SCRAM channel binding check failed", None)
+            }
+        };
 
-    let last = answer(client).await?;
-    let proof = exchange.finish(&last).map_err(|failure| refused(failure, &startup.user))?;
-    let _ = client.out.authentication_final(&proof);
-    Ok(())
+        let mut fields = fatal(code, message);
+        fields.detail = detail.map(|detail| format!("{detail}."));
+        Refusal::Protocol(fields)
+    }
 }
 
 /// Sends the question, and waits for the answer.
 async fn answer(client: &mut Client) -> Result<bytes::Bytes, Refusal> {
-    client.flush().await.map_err(|_| None)?;
+    client.flush().await?;
     loop {
-        match client.input.next_event() {
-            Ok(Some(FrontendEvent::Password(body))) => return Ok(body),
-            Ok(Some(_)) => return Err(malformed("expected SASL response")),
-            Err(error) => return Err(Some(error.fields)),
-            Ok(None) => {
-                if !client.read().await.map_err(|_| None)? {
-                    return Err(None);
-                }
-            }
+        match client.input.next_event()? {
+            Some(FrontendEvent::Password(body)) => return Ok(body),
+            Some(_) => return Err(malformed("expected SASL response")),
+            None => read_more(client).await?,
         }
     }
 }
 
-fn refused(failure: Failure, user: &str) -> Refusal {
-    match failure {
-        Failure::Malformed(detail) => {
-            let message = "malformed SCRAM message";
-            let mut fields = ErrorFields::new(Severity::Fatal, PROTOCOL_VIOLATION, message);
-            fields.detail = Some(format!("{detail}."));
-            Some(Box::new(fields))
-        }
-        Failure::WrongPassword => {
-            let message = format!("password authentication failed for user \"{user}\"");
-            Some(Box::new(ErrorFields::new(Severity::Fatal, INVALID_PASSWORD, message)))
-        }
-    }
+pub(super) async fn read_more(client: &mut Client) -> Result<(), Refusal> {
+    if client.read().await? { Ok(()) } else { Err(Refusal::Gone) }
+}
+
+fn has_failed(method: &str, user: &str) -> String {
+    format!("{method} authentication failed for user \"{user}\"")
 }
 
 fn malformed(message: &'static str) -> Refusal {
-    Some(Box::new(ErrorFields::new(Severity::Fatal, PROTOCOL_VIOLATION, message)))
-}
-
-/// Before there is a session every error ends the connection.
-fn into_fatal(fields: ErrorFields) -> Box<ErrorFields> {
-    Box::new(ErrorFields { severity: Severity::Fatal, ..fields })
+    Refusal::Protocol(fatal(PROTOCOL_VIOLATION, message))
 }

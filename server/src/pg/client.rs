@@ -2,7 +2,9 @@
 
 use super::keepalive::Keepalive;
 use super::presence::Presence;
+use super::tls::{self, Negotiation, Tls};
 use crate::time_slices::beside_tasks;
+use crate::tls::Certificates;
 use base::memory::OutOfMemory;
 use bytes::BufMut;
 use socket2::SockRef;
@@ -44,13 +46,14 @@ pub(super) struct Client {
     reader: OwnedReadHalf,
     /// Shared with [`Presence`].
     writer: Arc<OwnedWriteHalf>,
+    tls: Option<Box<Tls>>,
     pub(super) keepalive: Keepalive,
     pub(super) input: Connection,
     pub(super) out: Writer,
     /// Bytes sent since the connection began, without those that are still in `out`. `RowSink::mark` counts
     /// from there.
     pub(super) sent: usize,
-    /// How many bytes of `out` have been written to the socket.
+    /// How many bytes of `out` have been written to the socket, or encrypted for it.
     gone: usize,
     pub(super) shape: Option<Shape>,
     /// The client's character set, if it is not UTF-8.
@@ -68,6 +71,7 @@ impl Client {
         Client {
             reader,
             writer: Arc::new(writer),
+            tls: None,
             keepalive,
             input: Connection::new(Limits::default()),
             out: Writer::new(),
@@ -79,6 +83,22 @@ impl Client {
             binary: Vec::new(),
             failure: None,
         }
+    }
+
+    /// Carries out the handshake. What has arrived so far is its beginning, and never a message.
+    pub(super) async fn encrypt(
+        &mut self,
+        certificates: &Certificates,
+        negotiation: Negotiation,
+    ) -> io::Result<()> {
+        let tls = self.tls.insert(Box::new(Tls::new(certificates, self.writer.clone())?));
+        let arrived = self.input.input_mut().split();
+        tls.handshake(&arrived, &mut self.reader, self.input.input_mut(), negotiation).await
+    }
+
+    /// `None` for a connection in clear.
+    pub(super) fn tls(&self) -> Option<&Tls> {
+        self.tls.as_deref()
     }
 
     /// The addresses of the connection: the client's, and the server's. `None` once it is lost.
@@ -93,7 +113,8 @@ impl Client {
 
     /// A handle that checks the socket while the connection uses it.
     pub(super) fn presence(&self) -> Presence {
-        Presence(Arc::clone(&self.writer))
+        let close_notify_bytes = self.tls().map(Tls::alert_bytes);
+        Presence { writer: Arc::clone(&self.writer), close_notify_bytes }
     }
 
     /// Reads from the socket once. Returns false at the end of the stream.
@@ -104,6 +125,14 @@ impl Client {
         let buffer = self.input.input_mut();
         if buffer.capacity() - buffer.len() < missing {
             types::memory::need(missing).map_err(io::Error::other)?;
+        }
+
+        if let Some(tls) = &mut self.tls {
+            // Records are decrypted whole, so the last one may bring more than the message.
+            if missing > READ_BYTES {
+                buffer.reserve(missing + tls::DECRYPTED_BYTES_MAX);
+            }
+            return tls.read(&mut self.reader, buffer).await;
         }
         buffer.reserve(missing.max(READ_BYTES));
         Ok(self.reader.read_buf(&mut buffer.limit(READ_BYTES_MAX)).await? > 0)
@@ -129,6 +158,9 @@ impl Client {
     /// Sends all output. The future may be dropped halfway, when a statement is cancelled while its client
     /// does not read: the next call continues after the last byte that was written.
     pub(super) async fn flush(&mut self) -> io::Result<()> {
+        if let Some(tls) = &mut self.tls {
+            tls.write(self.out.bytes(), &mut self.gone).await?;
+        }
         while self.gone < self.out.len() {
             self.writer.writable().await?;
             match self.writer.try_write(&self.out.bytes()[self.gone..]) {
@@ -138,6 +170,7 @@ impl Client {
                 Err(error) => return Err(error),
             }
         }
+
         self.sent += std::mem::take(&mut self.gone);
         if self.out.buffer_mut().capacity() > KEPT_BYTES_MAX {
             self.out.release();
@@ -164,6 +197,9 @@ impl Client {
     /// error that explains the end.
     pub(super) async fn say_goodbye(&mut self) -> io::Result<()> {
         self.flush().await?;
+        if let Some(tls) = &mut self.tls {
+            tls.close().await?;
+        }
         SockRef::from(self.reader.as_ref()).shutdown(Shutdown::Write)?;
         let mut unread = vec![0; FLUSH_BYTES];
         let hearing_out = async {

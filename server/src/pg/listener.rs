@@ -2,9 +2,10 @@
 
 use super::cancel::CancelRegistry;
 use super::connection;
-use super::trust::{Auth, Trust};
+use super::throttle::Throttle;
 use crate::metrics::Metrics;
 use crate::open_files::{Gate, OpenFiles};
+use crate::security::Security;
 use crate::settings::Settings;
 use sql::Engine;
 use std::sync::Arc;
@@ -22,15 +23,18 @@ pub(crate) struct PgServer {
     pub(super) engine: Arc<Engine>,
     pub(super) cancels: Arc<CancelRegistry>,
     pub(super) metrics: Arc<Metrics>,
-    pub(super) trust: Trust,
-    pub(super) auth: Auth,
+    pub(super) security: Security,
+    pub(super) throttle: Throttle,
+    pub(super) authentication_timeout: Duration,
     /// A secret of the process: see [`sql::auth::scram::Exchange::begin`].
     pub(super) seed: [u8; 32],
-    /// The setting, or less if the process may not open as many files.
-    pub(super) max_connections: u32,
+    /// What SHOW says of the server.
+    pub(super) parameters: [(&'static str, String); 3],
     slots: Arc<Semaphore>,
     /// Bounds all sockets, with or without a session.
     gate: Arc<Gate>,
+    /// Bounds those that have not logged in.
+    pending: Arc<Gate>,
 }
 
 impl PgServer {
@@ -38,19 +42,32 @@ impl PgServer {
     pub(crate) fn new(
         engine: Arc<Engine>,
         settings: &Settings,
+        security: Security,
         files: OpenFiles,
         metrics: Arc<Metrics>,
     ) -> PgServer {
+        let hba = security.hba.clone();
+        engine.show_hba_rules(move || hba.rows());
+
+        let parameters = [
+            // The setting, or less if the process may not open as many files.
+            ("max_connections", files.sessions.to_string()),
+            ("authentication_timeout", settings.authentication_timeout_s.to_string()),
+            ("ssl", if security.certificates.is_some() { "on" } else { "off" }.to_owned()),
+        ];
+
         PgServer {
             engine,
             cancels: Arc::default(),
             metrics,
-            trust: settings.sql_trust,
-            auth: settings.sql_auth,
+            security,
+            throttle: Throttle::new(settings.login_failures_per_minute),
+            authentication_timeout: Duration::from_secs(settings.authentication_timeout_s.into()),
             seed: rand::random(),
-            max_connections: files.sessions as u32,
+            parameters,
             slots: Arc::new(Semaphore::new(files.sessions)),
             gate: Gate::new(files.sessions + files.logins),
+            pending: Gate::new(settings.max_pending_logins as usize),
         }
     }
 
@@ -85,12 +102,15 @@ pub(crate) async fn serve(
                     // Otherwise small answers wait for the client's acknowledgement. If this fails,
                     // the connection is only slower.
                     let _ = stream.set_nodelay(true);
-                    let place = tokio::select! {
-                        place = server.gate.enter() => place,
+                    let entering = async { [server.pending.enter().await, server.gate.enter().await] };
+                    let places = tokio::select! {
+                        places = entering => places,
                         _ = stop.changed() => break,
                     };
                     let (server, stop) = (server.clone(), stop.clone());
-                    connections.spawn(connection::run(stream, place, peer.ip(), server, stop));
+                    // An IPv4 client may appear as `::ffff:10.0.0.1`.
+                    let peer = peer.ip().to_canonical();
+                    connections.spawn(connection::run(stream, places, peer, server, stop));
                 }
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a connection");

@@ -1,6 +1,7 @@
 //! Decides which clients may connect without a password, by their addresses, and what becomes of the
 //! others.
 
+use super::hba::Network;
 use serde::Deserialize;
 use std::net::IpAddr;
 
@@ -31,21 +32,31 @@ pub(crate) enum Trust {
 impl Trust {
     /// True if a client with this address may connect.
     pub(crate) fn admits(self, peer: IpAddr) -> bool {
-        let is_private = |peer: IpAddr| match peer {
-            IpAddr::V4(v4) => v4.is_private() || v4.is_link_local(),
-            IpAddr::V6(v6) => v6.is_unique_local() || v6.is_unicast_link_local(),
-        };
+        self.networks().any(|network| network.contains(peer))
+    }
 
-        // An IPv4 client may appear as `::ffff:10.0.0.1`.
-        let peer = peer.to_canonical();
-        match self {
-            Trust::None => false,
-            Trust::Loopback => peer.is_loopback(),
-            Trust::Private => peer.is_loopback() || is_private(peer),
-            Trust::Any => true,
-        }
+    pub(super) fn networks(self) -> impl Iterator<Item = Network> {
+        let networks = match self {
+            Trust::None => &[][..],
+            Trust::Loopback => &PRIVATE[..2],
+            Trust::Private => &PRIVATE[..],
+            Trust::Any => &["all"][..],
+        };
+        networks.iter().map(|text| Network::parse(text).expect("a network"))
     }
 }
+
+/// Loopback, then the private and the link-local addresses.
+const PRIVATE: [&str; 8] = [
+    "127.0.0.0/8",
+    "::1/128",
+    "10.0.0.0/8",
+    "172.16.0.0/12",
+    "192.168.0.0/16",
+    "fc00::/7",
+    "169.254.0.0/16",
+    "fe80::/10",
+];
 
 #[cfg(test)]
 mod tests {

@@ -37,6 +37,18 @@ pub(crate) struct Settings {
     pub sql_trust: Trust,
     /// What becomes of the others: `trust` refuses them, `scram` asks for their passwords.
     pub sql_auth: Auth,
+    /// A file of rules in the format of `pg_hba.conf`, in place of the two settings above; empty: none.
+    pub hba_file: PathBuf,
+    /// The password that `postgres` gets if it has none; empty: none.
+    pub first_password: Secret,
+    /// A file with that password in its first line.
+    pub first_password_file: PathBuf,
+    /// Time limit for a client's TLS handshake, startup packet and password.
+    pub authentication_timeout_s: u32,
+    /// Most SQL connections at a time that have not logged in.
+    pub max_pending_logins: u32,
+    /// Most wrong passwords in a minute for one role from one address; 0: no limit.
+    pub login_failures_per_minute: u32,
     /// Most SQL connections at a time.
     pub max_connections: u32,
     /// The memory budget of the process; 0: three quarters of what its control group or the machine has.
@@ -62,6 +74,17 @@ pub(crate) struct Settings {
     unknown_variables: Vec<String>,
 }
 
+/// A text that `Debug` does not show.
+#[derive(Clone, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct Secret(pub(crate) String);
+
+impl std::fmt::Debug for Secret {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("…")
+    }
+}
+
 /// The reason why the settings are invalid, in one line.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
@@ -77,9 +100,6 @@ impl Settings {
 
         // Each source overrides the earlier ones.
         let mut builder = config::Config::builder();
-        for (name, value) in DEFAULTS {
-            builder = builder.set_default(*name, *value).map_err(wrong)?;
-        }
 
         // The file is named by a flag or a variable. The variable itself is not a setting.
         let mut environment: HashMap<String, String> = environment.into_iter().collect();
@@ -100,11 +120,27 @@ impl Settings {
             builder = builder.set_override(name, value).map_err(wrong)?;
         }
 
+        // The defaults come last, so that it is known what was given.
+        let given = builder.build_cloned().map_err(wrong)?;
+        for (name, value) in DEFAULTS {
+            builder = builder.set_default(*name, *value).map_err(wrong)?;
+        }
+
         let mut settings: Settings =
             builder.build().and_then(config::Config::try_deserialize).map_err(wrong)?;
         settings.unknown_variables = unknown_variables;
         if settings.advertise_rpc.is_empty() {
             settings.advertise_rpc.clone_from(&settings.rpc_listen);
+        }
+
+        if !settings.hba_file.as_os_str().is_empty() {
+            if let Some(name) =
+                ["sql_trust", "sql_auth"].iter().find(|n| given.get_string(n).is_ok())
+            {
+                return Err(SettingsError(format!("{name} cannot be set together with hba_file")));
+            }
+            // The debug endpoints must not be open to those whom the rules ask for a password.
+            settings.sql_trust = Trust::None;
         }
 
         settings.validate()?;
@@ -139,6 +175,7 @@ impl Settings {
     /// directory is touched.
     fn validate(&self) -> Result<(), SettingsError> {
         self.check_addresses()?;
+        self.check_logins()?;
 
         if !self.failpoint.is_empty() && Failpoint::named(&self.failpoint).is_none() {
             return Err(SettingsError(format!("failpoint: \"{}\" is not known", self.failpoint)));
@@ -170,6 +207,20 @@ impl Settings {
             check_address(name, address)?;
         }
         Ok(())
+    }
+
+    fn check_logins(&self) -> Result<(), SettingsError> {
+        let has_file = !self.first_password_file.as_os_str().is_empty();
+        let wrong = if has_file && !self.first_password.0.is_empty() {
+            "first_password cannot be set together with first_password_file"
+        } else if !(1..=600).contains(&self.authentication_timeout_s) {
+            "authentication_timeout_s must be from 1 to 600"
+        } else if self.max_pending_logins == 0 {
+            "max_pending_logins must be at least 1"
+        } else {
+            return Ok(());
+        };
+        Err(SettingsError(wrong.into()))
     }
 
     fn check_join(&self) -> Result<(), SettingsError> {
@@ -208,6 +259,12 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("log", "warn"),
     ("sql_trust", "loopback"),
     ("sql_auth", "trust"),
+    ("hba_file", ""),
+    ("first_password", ""),
+    ("first_password_file", ""),
+    ("authentication_timeout_s", "60"),
+    ("max_pending_logins", "1000"),
+    ("login_failures_per_minute", "20"),
     ("max_connections", "1000"),
     ("memory_bytes", "0"),
     ("cache_bytes", "134217728"),

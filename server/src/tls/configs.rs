@@ -33,7 +33,7 @@ pub(crate) struct Configs {
     pub(crate) http: Arc<ServerConfig>,
     pub(crate) description: Description,
     /// When the first certificate of the chain up to the authority ends, in seconds since 1970.
-    pub(crate) end: i64,
+    pub(super) end: i64,
 }
 
 impl Configs {
@@ -56,7 +56,7 @@ impl Configs {
     }
 
     /// True if those who connect to this DNS name or IP address accept the certificate.
-    pub(crate) fn is_valid_for(&self, host: &str) -> bool {
+    pub(super) fn is_valid_for(&self, host: &str) -> bool {
         let name = ServerName::try_from(host.trim_start_matches('[').trim_end_matches(']'));
         let parsed = ParsedCertificate::try_from(&self.certificate);
         name.is_ok_and(|name| parsed.is_ok_and(|parsed| verify_server_name(&parsed, &name).is_ok()))

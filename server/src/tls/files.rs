@@ -6,11 +6,16 @@ use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use std::fmt::Display;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 pub(crate) const AUTHORITIES: &str = "ca.crt";
 pub(crate) const CERTIFICATE: &str = "node.crt";
 pub(crate) const KEY: &str = "node.key";
+
+/// The files of a SQL user's certificate and key.
+pub(crate) fn of_user(dir: &Path, user: &str) -> (PathBuf, PathBuf) {
+    (dir.join(format!("client.{user}.crt")), dir.join(format!("client.{user}.key")))
+}
 
 /// What is wrong with a file.
 pub(crate) fn invalid(path: &Path, reason: impl Display) -> Failure {

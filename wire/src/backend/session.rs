@@ -20,6 +20,11 @@ impl Writer {
         self.message(SslResponse::Refuse);
     }
 
+    /// Accepts SSLRequest. The handshake follows.
+    pub fn encryption_accepted(&mut self) {
+        self.message(SslResponse::Accept);
+    }
+
     /// The client is authenticated.
     pub fn authentication_ok(&mut self) {
         self.message(Authentication::Ok);

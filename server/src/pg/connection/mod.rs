@@ -1,7 +1,7 @@
 //! One client connection, from startup to the end.
 //!
 //! ```text
-//!   run ─► log_in    startup packets and password, until it is known who the client is
+//!   run ─► log_in    TLS, startup packets and password, until it is known who the client is
 //!       ─► converse  opens the session and greets the client
 //!       ─► messages  one message after the other ─► measured ─► dispatch
 //! ```
@@ -12,11 +12,12 @@ mod startup;
 use super::client::Client;
 use super::dispatch::{Next, dispatch, status};
 use super::listener::PgServer;
+use super::refusal::Refusal;
 use crate::metrics::{Metrics, Protocol};
 use crate::open_files::Place;
 use client_watch::{Watch, time_slices_of};
 use sql::{Session, TxnStatus};
-use startup::{STARTUP_TIMEOUT, converse, log_in, too_many_clients};
+use startup::{converse, log_in};
 use std::io;
 use std::net::IpAddr;
 use std::pin::{Pin, pin};
@@ -30,29 +31,42 @@ use wire::{ErrorFields, FrontendEvent, Phase, Recovery, Severity, WireError};
 /// server).
 const ADMIN_SHUTDOWN: &str = "57P01";
 
-/// Serves one client until it disconnects, violates the protocol, or the server stops.
+/// Time limit for sending an error to a client that is not let in.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Serves one client until it disconnects, violates the protocol, or the server stops. It has a place among those
+/// who log in, and one among all sockets.
 pub(super) async fn run(
     stream: TcpStream,
-    mut place: Place,
+    [mut pending, mut place]: [Place; 2],
     peer: IpAddr,
     server: Arc<PgServer>,
     stop: watch::Receiver<bool>,
 ) {
     let mut client = Client::new(stream);
     let mut stopping = stop.clone();
-    let login = tokio::time::timeout(STARTUP_TIMEOUT, log_in(&mut client, peer, &server));
+    let limit = server.authentication_timeout;
+    let login = tokio::time::timeout(limit, log_in(&mut client, peer, &server));
     let logged_in = tokio::select! {
-        logged_in = login => logged_in.unwrap_or(Err(None)),
-        () = place.evicted() => Err(Some(Box::new(too_many_clients()))),
+        logged_in = login => logged_in.unwrap_or(Err(Refusal::Timeout)),
+        () = pending.evicted() => Err(Refusal::Evicted),
+        () = place.evicted() => Err(Refusal::Evicted),
         // The client has no session yet, so it gets no message.
         () = stopped(&mut stopping) => return,
     };
+
     let startup = match logged_in {
         Ok(startup) => startup,
-        Err(None) => return,
-        // Sending fails if the client has disconnected already.
-        Err(Some(fields)) => return drop(refuse(&mut client, *fields).await),
+        Err(refusal) => {
+            refusal.note(peer, &server.metrics);
+            if let Some(fields) = refusal.into_fields() {
+                // The message fits into the socket, unless the client is gone or has stopped reading.
+                let _ = tokio::time::timeout(REFUSAL_TIMEOUT, refuse(&mut client, fields)).await;
+            }
+            return;
+        }
     };
+    drop(pending);
     place.keep();
 
     // An I/O error means that the client has disconnected, which ends the session like any other

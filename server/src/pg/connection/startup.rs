@@ -2,21 +2,19 @@
 
 use super::{messages, refuse};
 use crate::memory;
-use crate::pg::auth::{self, Refusal};
+use crate::pg::auth;
 use crate::pg::client::Client;
 use crate::pg::dispatch::status;
 use crate::pg::errors;
 use crate::pg::listener::PgServer;
-use crate::pg::trust::Auth;
+use crate::pg::refusal::{Refusal, too_many_clients};
+use crate::pg::tls::Negotiation;
+use crate::tls::HANDSHAKE_RECORD;
 use sql::{Charset, ConnectParams, Session};
 use std::io;
 use std::net::IpAddr;
-use std::time::Duration;
 use tokio::sync::watch;
-use wire::{CancelKey, ErrorFields, FrontendEvent, Severity, Startup};
-
-/// Time limit for the startup packet and the password. Then the connection is closed.
-pub(super) const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
+use wire::{CancelKey, FrontendEvent, Startup};
 
 /// Finds out who the client is.
 pub(super) async fn log_in(
@@ -24,69 +22,50 @@ pub(super) async fn log_in(
     peer: IpAddr,
     server: &PgServer,
 ) -> Result<Startup, Refusal> {
-    let startup = start(client, server).await.ok_or(None)?;
+    let startup = start(client, server).await?;
 
     // The version decides how all later messages are read, even a refusal.
     if let Some(options) = &startup.negotiate {
         client.out.negotiate_protocol_version(options);
     }
 
-    if !server.trust.admits(peer) {
-        match server.auth {
-            Auth::Trust => return Err(Some(Box::new(not_trusted(peer, &startup)))),
-            Auth::Scram => auth::authenticate(client, server, &startup).await?,
-        }
-    }
+    auth::admit(client, peer, server, &startup).await?;
     Ok(startup)
 }
 
-pub(super) fn too_many_clients() -> ErrorFields {
-    ErrorFields::new(Severity::Fatal, "53300", "sorry, too many clients already")
-}
+/// Handles startup packets until the client asks for a session.
+async fn start(client: &mut Client, server: &PgServer) -> Result<Startup, Refusal> {
+    let mut certificates = server.security.certificates.as_deref();
 
-/// The error of PostgreSQL when no rule in `pg_hba.conf` admits a host.
-fn not_trusted(peer: IpAddr, startup: &Startup) -> ErrorFields {
-    let (user, database) = (&startup.user, &startup.database);
-    let database = if database.is_empty() { user } else { database };
-    let message = format!(
-        "no pg_hba.conf entry for host \"{peer}\", user \"{user}\", database \"{database}\", \
-         no encryption"
-    );
-
-    // There is no such file to look into. A client of a container is the first to meet this.
-    let hint = "The server's settings sql_trust and sql_auth decide who may connect.";
-    ErrorFields {
-        hint: Some(hint.to_owned()),
-        ..ErrorFields::new(Severity::Fatal, "28000", message)
+    // No startup packet is so long that it would begin with this byte.
+    auth::read_more(client).await?;
+    let is_direct = client.input.input_mut().first() == Some(&HANDSHAKE_RECORD);
+    if let Some(certificates) = certificates.take_if(|_| is_direct) {
+        client.encrypt(certificates, Negotiation::Direct).await.map_err(Refusal::Handshake)?;
     }
-}
 
-/// Handles startup packets until the client asks for a session. `None` if it wants none or fails.
-async fn start(client: &mut Client, server: &PgServer) -> Option<Startup> {
     loop {
-        match client.input.next_event() {
-            Ok(Some(FrontendEvent::SslRequest | FrontendEvent::GssRequest)) => {
-                // There is no TLS. The client may go on without encryption.
+        match client.input.next_event()? {
+            Some(FrontendEvent::SslRequest) if certificates.is_some() => {
+                client.out.encryption_accepted();
+                client.flush().await?;
+                let certificates = certificates.take().expect("checked above");
+                let handshake = client.encrypt(certificates, Negotiation::Requested);
+                handshake.await.map_err(Refusal::Handshake)?;
+            }
+            Some(FrontendEvent::SslRequest | FrontendEvent::GssRequest) => {
+                // The client may go on as it is.
                 client.out.encryption_refused();
-                client.flush().await.ok()?;
+                client.flush().await?;
             }
             // A request to cancel is all that its connection is for.
-            Ok(Some(FrontendEvent::Cancel(key))) => {
+            Some(FrontendEvent::Cancel(key)) => {
                 server.cancels.cancel(key);
-                return None;
+                return Err(Refusal::Gone);
             }
-            Ok(Some(FrontendEvent::Startup(startup))) => return Some(startup),
-            Ok(Some(_)) => return None,
-            Ok(None) => {
-                if !client.read().await.ok()? {
-                    return None;
-                }
-            }
-            Err(error) => {
-                client.out.error(&error.fields);
-                client.flush().await.ok()?;
-                return None;
-            }
+            Some(FrontendEvent::Startup(startup)) => return Ok(startup),
+            Some(_) => return Err(Refusal::Gone),
+            None => auth::read_more(client).await?,
         }
     }
 }
@@ -111,6 +90,7 @@ pub(super) async fn converse(
         options: startup.parameters,
         process_id,
         connection: client.ends(),
+        tls: client.tls().map(|tls| tls.info()),
     };
 
     let mut session = match server.engine.connect(params).await {
@@ -118,7 +98,7 @@ pub(super) async fn converse(
         Err(error) => return refuse(client, errors::fatal(&error)).await,
     };
 
-    session.describe_connection(server.max_connections, client.keepalive.system);
+    session.describe_connection(&server.parameters, client.keepalive.system);
     client.set_tcp_options(session.tcp_settings());
 
     let registered = server.cancels.register(process_id, session.cancel_token());

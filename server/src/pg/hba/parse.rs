@@ -1,0 +1,136 @@
+//! Makes rules of the lines of a file. What would not work as in PostgreSQL is an error: a `reject` that never
+//! matches lets clients in.
+
+use super::fields::{self, Word};
+use super::network::{Network, parse_address};
+use super::rule::{ClientCert, Method, Name, Rule, Transport};
+
+/// PostgreSQL's other methods.
+const UNSUPPORTED_METHODS: [&str; 9] =
+    ["password", "gss", "sspi", "ident", "peer", "ldap", "radius", "pam", "bsd"];
+
+/// The fields of a line that have not been read.
+type Fields = std::vec::IntoIter<Vec<Word>>;
+
+/// The rules of a file, or the number of the first wrong line and what is wrong with it.
+pub(super) fn rules(text: &str, has_tls: bool) -> Result<Vec<Rule>, (usize, String)> {
+    let mut rules = Vec::new();
+    for (number, line) in fields::lines(text) {
+        let fields = fields::fields(&line).map_err(|reason| (number, reason))?;
+        if !fields.is_empty() {
+            let rule = rule(number, fields.into_iter(), has_tls);
+            rules.push(rule.map_err(|reason| (number, reason))?);
+        }
+    }
+    Ok(rules)
+}
+
+fn rule(line: usize, mut fields: Fields, has_tls: bool) -> Result<Rule, String> {
+    let transport = transport(&single(&mut fields, "connection type")?, has_tls)?;
+    let databases = list(&mut fields, "database specification")?;
+    let databases = databases.into_iter().map(database).collect::<Result<_, _>>()?;
+    let users = list(&mut fields, "role specification")?;
+    let users = users.into_iter().map(user).collect::<Result<_, _>>()?;
+    let network = network(&mut fields)?;
+    let method = method(&single(&mut fields, "authentication method")?)?;
+
+    let mut client_cert = None;
+    for word in fields.flatten() {
+        client_cert = Some(option(&word.text, transport, method)?);
+    }
+    if method == Method::Cert {
+        if transport != Transport::Tls {
+            return Err("cert authentication is only supported on hostssl connections".into());
+        }
+        client_cert = Some(ClientCert::VerifyFull);
+    }
+    Ok(Rule { line: Some(line), transport, databases, users, network, method, client_cert })
+}
+
+fn list(fields: &mut Fields, what: &str) -> Result<Vec<Word>, String> {
+    fields.next().ok_or_else(|| format!("end-of-line before {what}"))
+}
+
+fn single(fields: &mut Fields, what: &str) -> Result<String, String> {
+    match <[Word; 1]>::try_from(list(fields, what)?) {
+        Ok([word]) => Ok(word.text),
+        Err(_) => Err(format!("multiple values specified for {what}")),
+    }
+}
+
+fn transport(word: &str, has_tls: bool) -> Result<Transport, String> {
+    match (Transport::ALL.into_iter().find(|known| known.keyword() == word), word) {
+        (Some(Transport::Tls), _) if !has_tls => {
+            Err("hostssl record cannot match because SSL is disabled: set tls_dir".into())
+        }
+        (Some(transport), _) => Ok(transport),
+        (None, "local") => Err("local is not supported: there is no Unix-domain socket".into()),
+        (None, "hostgssenc" | "hostnogssenc") => Err(format!("{word} is not supported")),
+        (None, _) => Err(format!("invalid connection type \"{word}\"")),
+    }
+}
+
+fn database(word: Word) -> Result<Name, String> {
+    match (word.text.as_str(), word.is_quoted) {
+        ("sameuser", false) => Ok(Name::SameUser),
+        ("samerole" | "samegroup", false) => Ok(Name::SameRole),
+        ("replication", false) => Err("replication connections are not supported".into()),
+        _ => name(word),
+    }
+}
+
+fn user(word: Word) -> Result<Name, String> {
+    match word.text.strip_prefix('+').filter(|_| !word.is_quoted) {
+        Some(role) => Ok(Name::Members(role.to_owned())),
+        None => name(word),
+    }
+}
+
+fn name(Word { text, is_quoted }: Word) -> Result<Name, String> {
+    // From PostgreSQL 16 on, quotes do not keep a slash from beginning a regular expression.
+    if text.starts_with('/') {
+        return Err(format!("regular expressions are not supported: \"{text}\""));
+    }
+    if text.starts_with('@') && !is_quoted {
+        return Err(format!("files of names are not supported: \"{text}\""));
+    }
+    Ok(if text == "all" && !is_quoted { Name::All } else { Name::Exact(text) })
+}
+
+fn network(fields: &mut Fields) -> Result<Network, String> {
+    let text = single(fields, "IP address specification")?;
+    if text == "all" || text.contains('/') {
+        return Network::parse(&text);
+    }
+    Network::with_mask(parse_address(&text)?, &single(fields, "netmask specification")?)
+}
+
+fn method(word: &str) -> Result<Method, String> {
+    Method::ALL.into_iter().find(|known| known.keyword() == word).ok_or_else(|| {
+        match UNSUPPORTED_METHODS.contains(&word) {
+            true => format!("authentication method \"{word}\" is not supported"),
+            false => format!("invalid authentication method \"{word}\""),
+        }
+    })
+}
+
+fn option(text: &str, transport: Transport, method: Method) -> Result<ClientCert, String> {
+    let Some((name, value)) = text.split_once('=') else {
+        return Err(format!("authentication option not in name=value format: {text}"));
+    };
+    if name != "clientcert" {
+        return Err(format!("authentication option \"{name}\" is not supported"));
+    }
+    if transport != Transport::Tls {
+        return Err("clientcert can only be configured for \"hostssl\" rows".into());
+    }
+
+    match value {
+        "verify-full" => Ok(ClientCert::VerifyFull),
+        "verify-ca" if method == Method::Cert => {
+            Err("clientcert only accepts \"verify-full\" when using \"cert\" authentication".into())
+        }
+        "verify-ca" => Ok(ClientCert::VerifyCa),
+        _ => Err(format!("invalid value for clientcert: \"{value}\"")),
+    }
+}

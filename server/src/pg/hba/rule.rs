@@ -1,0 +1,146 @@
+//! One rule, and the clients that it matches.
+
+use super::Network;
+use sql::HbaRule;
+use std::net::IpAddr;
+
+/// A client that wants a session.
+pub(in crate::pg) struct Applicant<'a> {
+    pub(in crate::pg) peer: IpAddr,
+    pub(in crate::pg) user: &'a str,
+    pub(in crate::pg) database: &'a str,
+    pub(in crate::pg) is_encrypted: bool,
+    /// True for the user's own role, and for those that it is a member of.
+    pub(in crate::pg) is_member_of: &'a dyn Fn(&str) -> bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Rule {
+    pub(super) line: Option<usize>,
+    pub(super) transport: Transport,
+    pub(super) databases: Vec<Name>,
+    pub(super) users: Vec<Name>,
+    pub(super) network: Network,
+    pub(super) method: Method,
+    pub(super) client_cert: Option<ClientCert>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Transport {
+    Any,
+    Tls,
+    Clear,
+}
+
+impl Transport {
+    pub(super) const ALL: [Transport; 3] = [Transport::Any, Transport::Tls, Transport::Clear];
+
+    pub(super) fn keyword(self) -> &'static str {
+        match self {
+            Transport::Any => "host",
+            Transport::Tls => "hostssl",
+            Transport::Clear => "hostnossl",
+        }
+    }
+}
+
+/// An item in the list of databases or users.
+#[derive(Debug)]
+pub(super) enum Name {
+    All,
+    Exact(String),
+    /// The database that is called like the user.
+    SameUser,
+    /// The databases that are called like a role of the user.
+    SameRole,
+    /// The members of a role.
+    Members(String),
+}
+
+impl Name {
+    fn matches(&self, name: &str, applicant: &Applicant<'_>) -> bool {
+        match self {
+            Name::All => true,
+            Name::Exact(exact) => exact == name,
+            Name::SameUser => applicant.user == name,
+            Name::SameRole => (applicant.is_member_of)(name),
+            Name::Members(role) => (applicant.is_member_of)(role),
+        }
+    }
+
+    fn text(&self) -> String {
+        match self {
+            Name::All => "all".into(),
+            Name::Exact(name) => name.clone(),
+            Name::SameUser => "sameuser".into(),
+            Name::SameRole => "samerole".into(),
+            Name::Members(role) => format!("+{role}"),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::pg) enum Method {
+    Trust,
+    Reject,
+    Scram,
+    Md5,
+    /// Its rule has `clientcert=verify-full`, and asks for nothing else.
+    Cert,
+}
+
+impl Method {
+    pub(super) const ALL: [Method; 5] =
+        [Method::Trust, Method::Reject, Method::Scram, Method::Md5, Method::Cert];
+
+    pub(super) fn keyword(self) -> &'static str {
+        match self {
+            Method::Trust => "trust",
+            Method::Reject => "reject",
+            Method::Scram => "scram-sha-256",
+            Method::Md5 => "md5",
+            Method::Cert => "cert",
+        }
+    }
+}
+
+/// The certificate that a client must show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::pg) enum ClientCert {
+    /// Any of a trusted authority.
+    VerifyCa,
+    /// One of those whose common name is the user's.
+    VerifyFull,
+}
+
+impl Rule {
+    pub(super) fn matches(&self, applicant: &Applicant<'_>) -> bool {
+        let excluded = if applicant.is_encrypted { Transport::Clear } else { Transport::Tls };
+        self.transport != excluded
+            && self.network.contains(applicant.peer)
+            && self.databases.iter().any(|name| name.matches(applicant.database, applicant))
+            && self.users.iter().any(|name| name.matches(applicant.user, applicant))
+    }
+
+    pub(super) fn row(&self) -> HbaRule {
+        let (address, netmask) = match self.network {
+            Network::All => ("all".to_owned(), None),
+            Network::Masked { address, mask } => (address.to_string(), Some(mask.to_string())),
+        };
+        let option = self.client_cert.map(|client_cert| match client_cert {
+            ClientCert::VerifyCa => "clientcert=verify-ca",
+            ClientCert::VerifyFull => "clientcert=verify-full",
+        });
+
+        HbaRule {
+            line: self.line,
+            kind: self.transport.keyword(),
+            databases: self.databases.iter().map(Name::text).collect(),
+            users: self.users.iter().map(Name::text).collect(),
+            address,
+            netmask,
+            method: self.method.keyword(),
+            options: option.into_iter().collect(),
+        }
+    }
+}
