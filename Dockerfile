@@ -1,7 +1,8 @@
 # Two stages: build with the compiler and RocksDB's needs, run with neither.
 #
-# Clients of a published port do not come from loopback, so the node has to be told to trust them:
-#   docker run -p 127.0.0.1:5433:5433 -e SHARDDB_SQL_TRUST=private sharddb
+# Clients of a published port do not come from loopback, so they need a password:
+#   docker run -p 127.0.0.1:5433:5433 -e SHARDDB_SQL_AUTH=scram -e SHARDDB_FIRST_PASSWORD=… sharddb
+# For TLS, mount certificates at /tls and set SHARDDB_TLS_DIR=/tls, as docker-compose.yml does.
 FROM rust:1.95-bookworm AS build
 # The compiler is there already: `rust-toolchain.toml` would fetch another one.
 ENV RUSTUP_TOOLCHAIN=$RUST_VERSION
@@ -24,7 +25,7 @@ RUN apt-get update \
  && apt-get install -y --no-install-recommends ca-certificates curl \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --no-create-home --home-dir /data --uid 7433 sharddb \
- && install --directory --owner sharddb --group sharddb /data
+ && install --directory --owner sharddb --group sharddb /data /tls
 COPY --from=build /out/sharddb /usr/local/bin/sharddb
 USER sharddb
 WORKDIR /data
@@ -33,7 +34,9 @@ VOLUME /data
 EXPOSE 5433 7433 8080
 # The time to finish requests and hand leaders over is given by docker stop.
 STOPSIGNAL SIGTERM
+# The port speaks HTTPS if the node has certificates. Its own container need not verify them.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=3 \
-  CMD ["curl", "--fail", "--silent", "--output", "/dev/null", "http://127.0.0.1:8080/ready"]
+  CMD curl --fail --silent http://127.0.0.1:8080/ready \
+   || curl --fail --silent --insecure https://127.0.0.1:8080/ready
 ENTRYPOINT ["sharddb"]
 CMD ["start", "--data-dir", "/data", "--sql-listen", "0.0.0.0:5433", "--rpc-listen", "0.0.0.0:7433", "--http-listen", "0.0.0.0:8080"]

@@ -1,5 +1,6 @@
-# Three nodes with the roles shard and meta, and one proxy for SQL clients:
-#   docker compose up --build
+# Three nodes with the roles shard and meta, and one proxy for SQL clients. All ports have TLS.
+#   docker compose up --build --detach
+#   docker compose exec proxy cat /tls/password
 #   psql -h 127.0.0.1 -p 5433 -U postgres
 name: sharddb
 
@@ -12,20 +13,42 @@ x-node: &node
   stop_grace_period: 30s
   ulimits:
     nofile: 65536
+  environment:
+    SHARDDB_TLS_DIR: /tls
+    SHARDDB_HBA_FILE: /tls/pg_hba.conf
+    SHARDDB_FIRST_PASSWORD_FILE: /tls/password
+  depends_on:
+    setup:
+      condition: service_completed_successfully
   healthcheck:
-    test: ["CMD", "curl", "--fail", "--silent", "--output", "/dev/null", "http://127.0.0.1:8080/ready"]
+    test: ["CMD", "curl", "--fail", "--silent", "--cacert", "/tls/ca.crt", "https://127.0.0.1:8080/ready"]
     interval: 5s
     timeout: 3s
     retries: 3
     start_period: 30s
 
 services:
-  shard1:
-    <<: *node
+  # Makes the certificates, the rules and a random password for postgres, unless they are there.
+  # The authority's key stays on a volume that no node sees.
+  setup:
+    image: sharddb:latest
     build:
       context: .
       target: run
     pull_policy: build
+    entrypoint: ["sh", "-euc"]
+    command:
+      - |
+        umask 077
+        sharddb cert create --dir /data --out /tls --host shard1,shard2,shard3,proxy
+        test -s /tls/pg_hba.conf || echo 'hostssl all all all scram-sha-256' >/tls/pg_hba.conf
+        test -s /tls/password || head -c 18 /dev/urandom | base64 | tr +/ _- >/tls/password
+    volumes:
+      - authority:/data
+      - tls:/tls
+
+  shard1:
+    <<: *node
     command:
       - start
       - --data-dir=/data
@@ -36,6 +59,7 @@ services:
       - --join=shard1:7433,shard2:7433,shard3:7433
     volumes:
       - shard1:/data
+      - tls:/tls:ro
     ports:
       - "127.0.0.1:8081:8080"
 
@@ -51,6 +75,7 @@ services:
       - --join=shard1:7433,shard2:7433,shard3:7433
     volumes:
       - shard2:/data
+      - tls:/tls:ro
     ports:
       - "127.0.0.1:8082:8080"
 
@@ -66,6 +91,7 @@ services:
       - --join=shard1:7433,shard2:7433,shard3:7433
     volumes:
       - shard3:/data
+      - tls:/tls:ro
     ports:
       - "127.0.0.1:8083:8080"
 
@@ -89,15 +115,14 @@ services:
         condition: service_healthy
     volumes:
       - proxy:/data
-    # Clients come through the network of the containers. They are trusted: keep the port on this
-    # machine.
-    environment:
-      SHARDDB_SQL_TRUST: private
+      - tls:/tls:ro
     ports:
       - "127.0.0.1:5433:5433"
       - "127.0.0.1:8080:8080"
 
 volumes:
+  authority:
+  tls:
   shard1:
   shard2:
   shard3:

@@ -3,7 +3,7 @@
 
 use serde_yaml_ng::Value;
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 fn repository(file: &str) -> String {
@@ -21,6 +21,11 @@ fn compose() -> Value {
 fn services(compose: &Value) -> Vec<(String, &Value)> {
     let services = compose["services"].as_mapping().expect("services");
     services.iter().map(|(name, service)| (text(name), service)).collect()
+}
+
+/// The services that run a node.
+fn nodes(compose: &Value) -> Vec<(String, &Value)> {
+    services(compose).into_iter().filter(|(name, _)| name != "setup").collect()
 }
 
 fn text(value: &Value) -> String {
@@ -74,7 +79,7 @@ fn compose_reads_it_without_a_complaint() {
 #[test]
 fn every_command_is_one_that_the_binary_takes() {
     let compose = compose();
-    for (name, service) in services(&compose) {
+    for (name, service) in nodes(&compose) {
         let command = texts(&service["command"]);
         assert_eq!(command[0], "start", "{name}");
         is_accepted(&command).unwrap_or_else(|error| panic!("{name}: {error}"));
@@ -86,7 +91,7 @@ fn every_command_is_one_that_the_binary_takes() {
 #[test]
 fn three_shards_that_are_meta_too_and_one_proxy() {
     let compose = compose();
-    let services = services(&compose);
+    let services = nodes(&compose);
     let roles = |wanted: &str| {
         let has =
             |service: &Value| flag(&texts(&service["command"]), "roles").as_deref() == Some(wanted);
@@ -129,8 +134,8 @@ fn every_service_is_checked_and_keeps_its_data() {
     let compose = compose();
     let declared: BTreeSet<String> =
         compose["volumes"].as_mapping().expect("volumes").keys().map(text).collect();
-    let mut used = BTreeSet::new();
-    for (name, service) in services(&compose) {
+    let mut used = BTreeSet::from(["authority".to_owned(), "tls".to_owned()]);
+    for (name, service) in nodes(&compose) {
         let check = texts(&service["healthcheck"]["test"]).join(" ");
         let port = port(&flag(&texts(&service["command"]), "http-listen").expect("listens"));
         assert!(check.contains(&format!(":{port}/ready")), "{name}: {check}");
@@ -144,11 +149,52 @@ fn every_service_is_checked_and_keeps_its_data() {
     assert_eq!(used, declared);
 }
 
+/// Runs the script of the service `setup`, with its volumes below a folder.
+fn run_setup(compose: &Value, root: &Path) {
+    let setup = &compose["services"]["setup"];
+    let script = texts(&setup["command"]).concat();
+    let script = script.replace("/data", "./data").replace("/tls", "./tls");
+    let script = script.replace("sharddb ", concat!("'", env!("CARGO_BIN_EXE_sharddb"), "' "));
+
+    let shell = texts(&setup["entrypoint"]);
+    let output = Command::new(&shell[0]).args(&shell[1..]).arg(script).current_dir(root).output();
+    let output = output.expect("a shell");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    for (name, _) in nodes(compose) {
+        assert!(
+            String::from_utf8_lossy(&output.stdout).contains(&name),
+            "{name} has a certificate"
+        );
+    }
+}
+
+#[test]
+fn every_node_has_tls_and_a_password_from_a_setup_that_can_run_again() {
+    let (compose, root) = (compose(), tempfile::tempdir().expect("a directory"));
+    let read = |path: &str| std::fs::read_to_string(root.path().join(&path[1..])).expect(path);
+    run_setup(&compose, root.path());
+    let secrets = [read("/tls/node.key"), read("/tls/password")];
+    run_setup(&compose, root.path());
+    assert_eq!([read("/tls/node.key"), read("/tls/password")], secrets);
+    assert!(!root.path().join("tls/ca.key").exists());
+
+    for (name, service) in nodes(&compose) {
+        let setting = |name: &str| text(&service["environment"][name]);
+        assert_eq!(setting("SHARDDB_TLS_DIR"), "/tls", "{name}");
+        assert_eq!(read(&setting("SHARDDB_HBA_FILE")), "hostssl all all all scram-sha-256\n");
+        assert_eq!(read(&setting("SHARDDB_FIRST_PASSWORD_FILE")).trim().len(), 24);
+        assert_eq!(texts(&service["volumes"]), [format!("{name}:/data"), "tls:/tls:ro".into()]);
+        assert!(texts(&service["healthcheck"]["test"]).concat().contains("https://"), "{name}");
+    }
+    let condition = &compose["services"]["shard1"]["depends_on"]["setup"]["condition"];
+    assert_eq!(condition, "service_completed_successfully");
+}
+
 #[test]
 fn published_ports_are_listened_on_and_stay_on_this_machine() {
     let compose = compose();
     let mut published = BTreeSet::new();
-    for (name, service) in services(&compose) {
+    for (name, service) in nodes(&compose) {
         let command = texts(&service["command"]);
         let listened: BTreeSet<String> = ["sql-listen", "rpc-listen", "http-listen"]
             .into_iter()
@@ -158,7 +204,7 @@ fn published_ports_are_listened_on_and_stay_on_this_machine() {
         for mapping in texts(&service["ports"]) {
             let (outside, inside) = mapping.rsplit_once(':').expect("host:port:port");
             assert!(listened.contains(inside), "{name}: no process listens on {inside}");
-            assert!(outside.starts_with("127.0.0.1:"), "{name}: clients are trusted");
+            assert!(outside.starts_with("127.0.0.1:"), "{name}: metrics are open to all");
             assert!(published.insert(outside.to_owned()), "{outside} is published twice");
         }
     }
