@@ -106,3 +106,16 @@ pub struct NodeDescriptor {
     /// True if the node has the role proxy: it serves SQL clients.
     pub is_proxy: bool,
 }
+
+/// The SHA-256 digest of a certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Fingerprint(pub [u8; 32]);
+
+/// A node that may not come back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RemovedNode {
+    /// The id that it had.
+    pub node: NodeId,
+    /// Its certificate, if no other node has used the same. It is refused under any id.
+    pub certificate: Option<Fingerprint>,
+}

@@ -23,10 +23,13 @@ pub mod session_wait;
 mod span;
 mod timestamp;
 mod transport;
+mod version;
 pub mod zoo;
 
 pub use clock::{Clock, MonoTime, yield_if_due};
-pub use descriptor::{NodeDescriptor, RangeDescriptor, ReplicaDescriptor, ReplicaKind};
+pub use descriptor::{
+    Fingerprint, NodeDescriptor, RangeDescriptor, RemovedNode, ReplicaDescriptor, ReplicaKind,
+};
 pub use error::{KvError, KvResult};
 pub use finger_map::FingerMap;
 pub use ids::{ClusterId, NodeId, RangeId, ReplicaId, TxnId};
@@ -36,3 +39,4 @@ pub use rows::{OwnBytes, RowEntries, StoredRows};
 pub use span::Span;
 pub use timestamp::Timestamp;
 pub use transport::{BoxFuture, Transport};
+pub use version::{Version, Versions};

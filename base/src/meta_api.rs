@@ -1,8 +1,10 @@
 //! The request API of the meta group, which knows the nodes, the ranges, the time and the settings
 //! of the cluster.
 
-use crate::codec::Blob;
-use crate::{ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, Timestamp, TxnId};
+use crate::codec::{Blob, Needs, Since};
+use crate::{
+    ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RemovedNode, Timestamp, TxnId, Version,
+};
 use bincode::{Decode, Encode};
 use std::time::Duration;
 
@@ -41,7 +43,8 @@ pub enum MetaRequest {
     Nodes,
     /// Reports a changed range (by its leader, after split, move, election); newer epoch wins.
     ReportRange(RangeReport),
-    /// Reads settings with this prefix. Answers [`MetaResponse::Settings`].
+    /// Reads settings with this prefix; those that begin with a dot only if the prefix does. Answers
+    /// [`MetaResponse::Settings`].
     GetSettings { prefix: String },
     /// Writes one cluster setting; `None` removes it.
     SetSetting { name: String, value: Option<Blob> },
@@ -62,6 +65,9 @@ pub enum MetaRequest {
     RenewLease { node: NodeId },
     /// Ends the epoch of a node's lease, if that has run out. Answers [`MetaResponse::Revoked`].
     RevokeLease { node: NodeId },
+    /// Bars a node without replicas for good. It is listed until its lease has run out. Answers
+    /// [`MetaResponse::Done`].
+    RemoveNode { node: NodeId, needs: Needs<{ Version::REMOVAL.0 }> },
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -90,6 +96,8 @@ pub enum MetaResponse {
         drawn: Timestamp,
         /// How long superseded versions are kept, in milliseconds.
         gc_retention_ms: u64,
+        /// The nodes whose connections are refused.
+        removed: Since<{ Version::REMOVAL.0 }, Vec<RemovedNode>>,
     },
     Ranges(Vec<RangeStatus>),
     Nodes(Vec<NodeStatus>),

@@ -64,6 +64,10 @@ pub enum Bug {
     DeadSpanTooYoung,
     /// Disks say that they have synced, and have not.
     LogNotSynced,
+    /// Meta proposes a command of a version that is not active yet.
+    NewFormTooEarly,
+    /// A version becomes active before all nodes have barred older programs.
+    ActiveBeforeAllAgree,
 }
 
 #[cfg(feature = "zoo")]

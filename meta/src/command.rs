@@ -1,8 +1,8 @@
 //! The commands in the log of the meta group, and the answers that applying them gives.
 
-use base::codec::Blob;
+use base::codec::{Blob, Needs};
 use base::meta_api::{IdKind, LeaseEpoch, RangeReport};
-use base::{ClusterId, NodeDescriptor, NodeId, Timestamp};
+use base::{ClusterId, NodeDescriptor, NodeId, Timestamp, Version};
 use bincode::{Decode, Encode};
 
 /// One entry of the log.
@@ -26,6 +26,10 @@ pub(crate) enum Command {
     ReportSplit { left: Box<RangeReport>, right: Box<RangeReport> },
     /// A node's lease begins this epoch.
     RevokeLease { node: NodeId, epoch: LeaseEpoch },
+    /// Bars a node. It stays in the list, as its lease may still run.
+    RemoveNode { node: NodeId, needs: Needs<{ Version::REMOVAL.0 }> },
+    /// Takes a removed node from the list.
+    ForgetNode { node: NodeId, needs: Needs<{ Version::REMOVAL.0 }> },
 }
 
 /// The answer of applying a command.
@@ -41,4 +45,17 @@ pub(crate) enum Applied {
     Joined(NodeId),
     /// The command asked for something impossible; the state is unchanged.
     Refused(String),
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn kept_bytes_are_read() {
+        testkit::kept_bytes! {
+            "meta_command": super::Command,
+            "meta_range_entry": crate::RangeEntry,
+            "meta_standing": crate::Standing,
+            "meta_removed_node": base::RemovedNode,
+        }
+    }
 }

@@ -25,13 +25,17 @@ mod oracle;
 mod pace;
 mod placement;
 mod range_map;
+mod roster;
 mod service;
 mod state;
+mod upgrade;
 
 pub use config::MetaConfig;
 pub use deadlock::Detector;
 pub use machine::{MetaMachine, MetaView};
 pub use placement::{Repair, choose_nodes};
 pub use range_map::{Changes, RangeEntry, RangeMap};
+pub use roster::{Member, Roster, Standing};
 pub use service::{MetaCounts, MetaService};
 pub use state::MetaState;
+pub use upgrade::{UpgradeHost, Upgrader};

@@ -2,8 +2,8 @@
 
 use crate::command::{Applied, Command};
 use crate::state::MetaState;
-use base::codec::{from_message, to_message};
-use base::{KvError, KvResult};
+use base::codec::{from_message, message_version, to_message};
+use base::{KvError, KvResult, Version};
 use bytes::Bytes;
 use consensus::StateMachine;
 use parking_lot::RwLock;
@@ -42,6 +42,10 @@ impl MetaView {
 
 impl StateMachine for MetaMachine {
     fn apply(&mut self, _index: u64, command: &[u8]) -> (Bytes, Vec<(Bytes, Option<Bytes>)>) {
+        // Newer replicas apply it, so refusing it would make the states differ.
+        let version = message_version(command).unwrap_or(Version::FIRST);
+        assert!(version <= Version::LATEST, "the meta log needs a program of version {version}");
+
         let (applied, changes) = match from_message::<Command>(command) {
             Ok(command) => self.state.write().apply(command),
             // Every replica gets the same bytes and refuses them in the same way, so the states

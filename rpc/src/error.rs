@@ -18,6 +18,10 @@ pub enum RpcError {
     /// The process at the address belongs to another cluster: the request was not sent.
     #[error("{address}: {reason}")]
     OtherCluster { address: String, reason: String },
+    /// The other side does not let this process in: it has no certificate, was removed, or is of a
+    /// version that is too far off. The request was not sent.
+    #[error("{address}: {reason}")]
+    Denied { address: String, reason: String },
     /// Too many requests wait for this connection: this one was not sent.
     #[error("{address}: too many requests are waiting")]
     Full { address: String },
@@ -43,6 +47,7 @@ impl RpcError {
             RpcError::Unreachable { .. }
             | RpcError::ConnectionRefused { .. }
             | RpcError::Refused { .. }
+            | RpcError::Denied { .. }
             | RpcError::OtherCluster { .. } => KvError::Unreachable { node, maybe_sent: false },
             // `Unavailable` makes the caller pause before it tries again, so the queue can empty.
             RpcError::Full { .. } => KvError::Unavailable(self.to_string()),

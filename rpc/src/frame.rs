@@ -13,10 +13,8 @@
 
 use bytes::{Buf, Bytes, BytesMut};
 
-/// Version of the frame layout and of the protocol as a whole. Raise it when the layout of a
-/// frame or of an existing message changes. A new variant at the end of an enum does not need that.
-/// Raise it too when nodes rely on something that older ones do not do, such as a new kind of note in
-/// the catalog's change log.
+/// Version of the frame layout. It stays as it is: programs that differ in it cannot run side by side.
+/// Messages grow by [`base::Version`].
 pub const VERSION: u8 = 9;
 /// Bytes of the length and the checksum, with which a frame begins.
 const PREFIX_BYTES: usize = 8;
@@ -51,6 +49,8 @@ pub enum Kind {
     OtherCluster = 11,
     /// The caller of the request with the same id has stopped waiting.
     Cancel = 12,
+    /// The server's policy refuses the client; the payload is the reason.
+    Denied = 13,
 }
 
 impl Kind {
@@ -69,6 +69,7 @@ impl Kind {
             Pong,
             OtherCluster,
             Cancel,
+            Denied,
         ];
         kinds.into_iter().find(|kind| *kind as u8 == byte)
     }

@@ -1,10 +1,14 @@
 //! The first frames of a connection. Client and server check that they belong together: the same
 //! protocol, the same version, the same cluster, and the node that the client expects.
+//!
+//! Programs of all versions read these frames, so they never change. The sender's [`Versions`] stand in
+//! the place of a request's id.
 
 use crate::frame::VERSION;
 use crate::handler::Caller;
 use crate::identity::LocalIdentity;
-use base::{ClusterId, NodeId};
+use crate::policy::Party;
+use base::{ClusterId, Fingerprint, NodeId, Version, Versions};
 use bincode::{Decode, Encode};
 
 /// Distinguishes this protocol from others that may connect to the port by mistake.
@@ -36,6 +40,9 @@ pub(crate) enum Refusal {
     /// It belongs to another cluster.
     #[error("{0}")]
     OtherCluster(String),
+    /// The policy does not let it in.
+    #[error("{0}")]
+    Denied(String),
     /// Any other reason, for example a different version of the protocol.
     #[error("{0}")]
     Other(String),
@@ -54,6 +61,17 @@ impl Hello {
 
     pub(crate) fn cluster(&self) -> Option<ClusterId> {
         self.cluster
+    }
+
+    /// The client, as the server's policy sees it.
+    pub(crate) fn party(
+        &self,
+        local: &LocalIdentity,
+        versions: Versions,
+        certificate: Option<Fingerprint>,
+    ) -> Party {
+        let is_member = self.cluster.is_some() && self.cluster == local.cluster();
+        Party { node: if is_member { self.from } else { NodeId(0) }, versions, certificate }
     }
 
     /// Decides on the server whether to accept this client.
@@ -94,4 +112,19 @@ impl Welcome {
     pub(crate) fn new(local: &LocalIdentity) -> Welcome {
         Welcome { cluster: local.cluster(), node: local.node() }
     }
+
+    pub(crate) fn node(&self) -> NodeId {
+        self.node
+    }
+}
+
+/// The id of a handshake's frame.
+pub(crate) fn id_of(versions: Versions) -> u64 {
+    u16::from_be_bytes([versions.min.0, versions.max.0]).into()
+}
+
+/// The versions in the id of a handshake's frame.
+pub(crate) fn versions_in(id: u64) -> Versions {
+    let [min, max] = (id as u16).to_be_bytes().map(|byte| Version(byte).max(Version::FIRST));
+    Versions { min, max }
 }

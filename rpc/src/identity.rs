@@ -1,36 +1,46 @@
 //! The identity of this process: its cluster and its node id. Both are unknown at the first start
 //! and set once the process has joined a cluster.
 
+use crate::policy::Policy;
 use base::{ClusterId, NodeId};
 use parking_lot::RwLock;
+use std::sync::Arc;
 
 /// The identity, shared by all servers and clients of a process.
 #[derive(Debug, Default)]
-pub struct LocalIdentity(RwLock<(Option<ClusterId>, NodeId)>);
+pub struct LocalIdentity {
+    ids: RwLock<(Option<ClusterId>, NodeId)>,
+    policy: Arc<Policy>,
+}
 
 impl LocalIdentity {
     /// No identity yet: other processes accept only control requests.
-    pub fn unknown() -> LocalIdentity {
-        LocalIdentity::default()
+    pub fn unknown(policy: Arc<Policy>) -> LocalIdentity {
+        LocalIdentity { ids: RwLock::default(), policy }
     }
 
-    /// A member of a cluster.
+    /// A member of a cluster that has no certificates.
     pub fn member(cluster: ClusterId, node: NodeId) -> LocalIdentity {
-        LocalIdentity(RwLock::new((Some(cluster), node)))
+        LocalIdentity { ids: RwLock::new((Some(cluster), node)), policy: Arc::default() }
+    }
+
+    /// With whom this process talks.
+    pub fn policy(&self) -> &Arc<Policy> {
+        &self.policy
     }
 
     /// Sets the identity. Open connections are replaced when they are next used.
     pub fn set(&self, cluster: ClusterId, node: NodeId) {
-        *self.0.write() = (Some(cluster), node);
+        *self.ids.write() = (Some(cluster), node);
     }
 
     /// The cluster, once known.
     pub fn cluster(&self) -> Option<ClusterId> {
-        self.0.read().0
+        self.ids.read().0
     }
 
     /// The node, 0 while unknown.
     pub fn node(&self) -> NodeId {
-        self.0.read().1
+        self.ids.read().1
     }
 }

@@ -9,8 +9,10 @@
 //!
 //! * **Frames** ([`frame`]): length, CRC-32, version, kind, request id, payload. A frame whose
 //!   checksum is wrong ends its connection: nothing behind it can be trusted.
-//! * **Handshake**: both sides name protocol version, cluster and node. Another cluster is refused
+//! * **Handshake**: both sides name their versions, cluster and node. Another cluster is refused
 //!   with a reason in words; a process without a cluster yet may use control requests only.
+//! * **Who is let in** ([`Policy`]): with certificates, both sides show one before anything else.
+//!   A connection ends as soon as the policy would refuse it.
 //! * **Two connections a peer**: requests on one, Raft traffic on the other, so that a snapshot
 //!   chunk never delays a read.
 //! * **Outcome of a request without an answer**: if its bytes were not handed to the connection
@@ -39,6 +41,7 @@ mod handler;
 mod handshake;
 mod identity;
 mod link;
+mod policy;
 mod server;
 
 pub use client::{OnRefused, Peer, Pool};
@@ -47,4 +50,5 @@ pub use credentials::Credentials;
 pub use error::RpcError;
 pub use handler::{Caller, Handler};
 pub use identity::LocalIdentity;
+pub use policy::{Policy, Terms};
 pub use server::serve;

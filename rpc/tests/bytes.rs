@@ -120,3 +120,21 @@ async fn a_client_that_does_not_read_is_not_read_from() {
     }
     sender.await.unwrap();
 }
+
+/// Programs of all versions have to understand these two frames.
+#[tokio::test]
+async fn the_handshake_never_changes() {
+    let server = Server::start().await;
+    let mut stream = TcpStream::connect(&server.address).await.unwrap();
+    // Node 8 of cluster 7, of versions 3 to 200, looks for node 3.
+    let hello = b"\x01\xfdCPRdrahS\x09\x01\x07\x08\x03";
+    let header = b"\x09\x01\0\0\0\0\0\0\x03\xc8\0\0\0\0";
+    let body = [&header[..], hello].concat();
+    let prefix = [body.len() as u32, crc32fast::hash(&body)].map(u32::to_be_bytes).concat();
+    stream.write_all(&[prefix, body].concat()).await.unwrap();
+
+    let mut welcome = [0; 26];
+    stream.read_exact(&mut welcome).await.unwrap();
+    let latest = base::Version::LATEST.0;
+    assert_eq!(welcome[8..], [9, 2, 0, 0, 0, 0, 0, 0, 3, latest, 0, 0, 0, 0, 1, 1, 7, 3]);
+}

@@ -218,7 +218,7 @@ async fn another_node_at_the_address_is_refused() {
 #[tokio::test]
 async fn a_process_without_a_cluster_has_control_requests_only() {
     let server = Server::start().await;
-    let local = Arc::new(LocalIdentity::unknown());
+    let local = Arc::new(LocalIdentity::default());
     let pool = Pool::new(local.clone(), RpcConfig::default());
     pool.set_address(SERVER, &server.address);
     pool.call_control(SERVER, &command(b'e', 0), LONG).await.expect("control is open");

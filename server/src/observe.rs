@@ -2,8 +2,8 @@
 
 use crate::cli::Role;
 use crate::http::{Held, HttpState};
-use crate::metrics::{MetaSample, Metrics, ProxySample, Sample, ShardSample};
-use crate::node::{MetaContact, Node};
+use crate::metrics::{MetaSample, Metrics, NodeSample, ProxySample, Sample, ShardSample};
+use crate::node::{MetaContact, Node, RosterKeeper};
 use crate::pg::{PgServer, Trust};
 use crate::settings::Settings;
 use base::api::snapshot::{IngestRequest, SnapshotRequest, SnapshotResponse};
@@ -47,6 +47,7 @@ struct Running {
     engine: Option<Arc<SqlEngine>>,
     server: Option<Arc<PgServer>>,
     meta_contact: Arc<MetaContact>,
+    roster: Arc<RosterKeeper>,
 }
 
 impl Observed {
@@ -77,6 +78,7 @@ impl Observed {
             engine: node.engine.clone(),
             server,
             meta_contact: node.meta_contact.clone(),
+            roster: node.roster.clone(),
         };
         // Called once, while the process is put together.
         let _ = self.running.set(running);
@@ -110,7 +112,13 @@ impl Running {
             MetaSample { is_leader: counts.is_leader, nodes: counts.nodes, ranges: counts.ranges }
         });
         let storage_damage_errors = self.disk.damage().map_or(0, |damage| damage.errors);
-        Sample { storage_damage_errors, proxy, shard: is_shard.then(|| self.shard_sample()), meta }
+        let node = NodeSample {
+            is_exposed: self.roster.access.is_exposed(),
+            cluster_version: self.roster.active().0.into(),
+            version_max: self.roster.access.versions().max.0.into(),
+        };
+        let shard = is_shard.then(|| self.shard_sample());
+        Sample { storage_damage_errors, node, proxy, shard, meta }
     }
 
     fn shard_sample(&self) -> ShardSample {

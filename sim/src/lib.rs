@@ -31,6 +31,7 @@ mod scenario;
 mod session;
 mod trace;
 mod trap;
+mod upgrade;
 pub mod workload;
 
 pub use clients::Clients;
@@ -43,5 +44,5 @@ pub use model::{Counter, Fate, Knowledge, Model};
 pub use nemesis::{Fault, Trouble};
 pub use network::{Network, Weather};
 pub use node::{Life, Node};
-pub use run::{Outcome, run};
+pub use run::{Outcome, run, run_upgrade};
 pub use scenario::Scenario;

@@ -8,10 +8,11 @@ use crate::limits::Limits;
 use crate::nemesis::{self, Fault, Trouble};
 use crate::network::Weather;
 use crate::scenario::Scenario;
+use crate::upgrade::Operator;
 use crate::workload::{bank, duty, statements};
 use base::zoo::Bug;
 use base::{KvError, NodeId};
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use parking_lot::Mutex;
 use rand::Rng;
 use rand::seq::IndexedRandom;
@@ -52,6 +53,15 @@ const NODES: (u64, u64) = (4, 3);
 
 /// Runs one seed.
 pub fn run(seed: u64) -> Outcome {
+    run_with(seed, false)
+}
+
+/// Runs one seed, with a rolling upgrade in the midst of its faults.
+pub fn run_upgrade(seed: u64) -> Outcome {
+    run_with(seed, true)
+}
+
+fn run_with(seed: u64, has_upgrade: bool) -> Outcome {
     let (executor, scenario) = (Executor::new(seed), Scenario::of(seed));
     let mut climate = Climate::draw(&executor, scenario);
     // Writes that were never synced are missed only when all replicas lose them at once.
@@ -63,6 +73,9 @@ pub fn run(seed: u64) -> Outcome {
     let cluster = Cluster::start(&executor, NODES, climate.limits.clone(), scenario);
     let clients = Clients::new(cluster.clone());
     if found(&clients) {
+        let arrive = || step(&clients, "the operator's arrival", Operator::arrive(clients.clone()));
+        let operator = has_upgrade.then(arrive).flatten();
+
         // Until now the network was calm, so that the cluster could form and fill its tables.
         cluster.network.set_weather(climate.weather);
         (1..=CLIENTS).for_each(|number| clients.start(number));
@@ -72,9 +85,14 @@ pub fn run(seed: u64) -> Outcome {
         let nemeses =
             (0..trouble.nemeses).map(|_| nemesis::run(clients.clone(), trouble.clone(), end));
         let storm = join_all(nemeses);
-        until_done(&clients, STORM + LAST_FAULT_MAX, async move { drop(storm.await) });
+        let tinkering = join_all(operator.clone().map(|operator| operator.tinker(end)));
+        let storm = async move { drop(join(storm, tinkering).await) };
+        until_done(&clients, STORM + LAST_FAULT_MAX, storm);
 
         cluster.heal();
+        if let Some(operator) = operator {
+            step(&clients, "the upgrade", operator.complete());
+        }
         clients.calm_since.store(executor.now(), Ordering::Relaxed);
         if climate.has_silence {
             silence(&executor, &cluster);
@@ -190,6 +208,19 @@ fn finish(clients: &Clients) {
     if !until_done(clients, CHECKS_MAX, checks::run(clients.clone())) {
         clients.model.violation("the final checks hang".into());
     }
+}
+
+/// Runs the world until a task has its result. It is a violation if that takes longer than any deadline.
+fn step<T: Send + 'static>(
+    clients: &Clients,
+    what: &str,
+    task: impl Future<Output = T> + Send + 'static,
+) -> Option<T> {
+    let (sender, mut result) = futures::channel::oneshot::channel();
+    if !until_done(clients, CLIENTS_MAX, async move { drop(sender.send(task.await)) }) {
+        clients.model.violation(format!("{what} hangs"));
+    }
+    result.try_recv().ok().flatten()
 }
 
 /// Runs the world until a task has ended; false when it takes too long.

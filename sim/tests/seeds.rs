@@ -44,6 +44,12 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::LogNotSynced, Scenario::Mixed, 30),
 ];
 
+/// Seeds with a rolling upgrade in a run that names none.
+const UPGRADE_SEEDS: u64 = 25;
+
+/// The bugs that those seeds find.
+const UPGRADE_ZOO: [Bug; 2] = [Bug::NewFormTooEarly, Bug::ActiveBeforeAllAgree];
+
 /// Bugs that a short run does not find. `BUG` can name them too.
 const ELUSIVE: &[Bug] = &[
     Bug::EarlyRevocation,
@@ -154,4 +160,22 @@ fn every_planted_bug_is_found() {
         }
     });
     assert_eq!(missed.into_inner().expect("done"), []);
+}
+
+#[test]
+fn seeds_with_a_rolling_upgrade() {
+    on_all_cores(testkit::seeds(1..UPGRADE_SEEDS + 1), |seed| {
+        let outcome = sim::run_upgrade(seed);
+        assert_eq!(outcome.violations, [""; 0], "seed {seed}");
+        assert!(outcome.tally.keys().any(|(_, how)| *how == "done"), "seed {seed}");
+    });
+}
+
+#[test]
+fn an_upgrade_that_comes_too_early_is_found() {
+    on_all_cores(UPGRADE_ZOO.into_iter(), |bug| {
+        zoo::plant(Some(bug));
+        let mut found = (1..=UPGRADE_SEEDS).flat_map(|seed| sim::run_upgrade(seed).violations);
+        assert!(found.any(|text| text.contains("can run the old program")), "{bug:?}");
+    });
 }

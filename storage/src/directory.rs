@@ -1,7 +1,7 @@
 //! The data directory: whose it is and in which format.
 //!
 //! ```text
-//! DIR/FORMAT   "sharddb data directory\nformat 2\n"
+//! DIR/FORMAT   "sharddb data directory\nformat 4\n"
 //! DIR/store/   RocksDB
 //! DIR/SYNCED   how far its log was synced
 //! DIR/temp/    temporary files of statements, which the server makes
@@ -10,15 +10,13 @@
 //! Only the owner has access: the files hold all rows, and the verifiers of passwords.
 
 use crate::{StorageError, StorageResult};
+use base::Version;
 use std::fs::{self, File, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// The newest on-disk format that this program reads, and the one it writes.
-pub const FORMAT_VERSION: u32 = 2;
-
-/// The oldest format that it reads. Format 1 was that of development versions.
+/// The oldest format that this program opens. From the next one on, formats are [`Version`]s.
 const OLDEST_FORMAT: u32 = 2;
 
 const MARKER: &str = "FORMAT";
@@ -30,7 +28,7 @@ const TITLE: &str = "sharddb data directory";
 pub(crate) fn prepare(path: &Path) -> StorageResult<PathBuf> {
     fs::create_dir_all(path).map_err(|error| unusable(path, &error))?;
     match fs::read_to_string(path.join(MARKER)) {
-        Ok(marker) => check(path, &marker)?,
+        Ok(marker) => drop(check(path, &marker)?),
         // A new directory, or a foreign one, which `mark` refuses.
         Err(error) if error.kind() == io::ErrorKind::NotFound => mark(path)?,
         Err(error) => return Err(unusable(path, &error)),
@@ -58,7 +56,19 @@ fn make_private(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(mode & !OF_OTHERS))
 }
 
-fn check(path: &Path, marker: &str) -> StorageResult<()> {
+/// Bars programs that know less than `version` from a directory that this process has open. Returns the
+/// format, which may have been higher already.
+pub fn raise_format(path: &Path, version: Version) -> StorageResult<Version> {
+    let marker = fs::read_to_string(path.join(MARKER)).map_err(|error| unusable(path, &error))?;
+    let format = check(path, &marker)?;
+    if format < version {
+        write_marker(path, version)?;
+    }
+    Ok(format.max(version))
+}
+
+fn check(path: &Path, marker: &str) -> StorageResult<Version> {
+    let supported = u32::from(Version::LATEST.0);
     let mut lines = marker.lines();
 
     // The number means something only behind our title.
@@ -69,13 +79,11 @@ fn check(path: &Path, marker: &str) -> StorageResult<()> {
 
     match format {
         // A newer program has used this directory, and this one could misread its data.
-        Some(found) if found > FORMAT_VERSION => {
-            Err(StorageError::NewerFormat { found, supported: FORMAT_VERSION })
-        }
+        Some(found) if found > supported => Err(StorageError::NewerFormat { found, supported }),
         Some(found) if found < OLDEST_FORMAT => {
             Err(StorageError::OlderFormat { found, oldest: OLDEST_FORMAT })
         }
-        Some(_) => Ok(()),
+        Some(found) => Ok(Version(found as u8)),
         None => Err(StorageError::ForeignDirectory(format!(
             "{} has a {MARKER} file that is not ours",
             path.display()
@@ -96,17 +104,21 @@ fn mark(path: &Path) -> StorageResult<()> {
             )));
         }
     }
-    write_marker(path).map_err(|error| match error.kind() {
+    write_marker(path, Version::FIRST)
+}
+
+fn write_marker(path: &Path, format: Version) -> StorageResult<()> {
+    replace_marker(path, format).map_err(|error| match error.kind() {
         io::ErrorKind::StorageFull => StorageError::DiskFull,
         _ => unusable(path, &error),
     })
 }
 
 /// Writes aside, syncs, renames: the marker is there whole or not at all.
-fn write_marker(path: &Path) -> io::Result<()> {
+fn replace_marker(path: &Path, format: Version) -> io::Result<()> {
     let draft = path.join(MARKER_DRAFT);
     let mut file = File::create(&draft)?;
-    file.write_all(format!("{TITLE}\nformat {FORMAT_VERSION}\n").as_bytes())?;
+    file.write_all(format!("{TITLE}\nformat {format}\n").as_bytes())?;
 
     // Without this sync, a crash could leave a marker that has its name but no contents.
     file.sync_all()?;

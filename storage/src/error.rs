@@ -25,8 +25,8 @@ pub enum StorageError {
     },
     /// A version of the program that is too old wrote this directory.
     #[error(
-        "data directory has format {found} of an early development version, this program reads \
-         formats from {oldest} on: load the data into a new directory"
+        "data directory has format {found}, this program opens formats from {oldest} on: \
+         `sharddb migrate` copies its data into a new directory"
     )]
     OlderFormat {
         /// What the directory says.

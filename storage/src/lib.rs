@@ -44,7 +44,7 @@ mod snapshot;
 pub use batch::{BatchOp, WriteBatch};
 pub use damage::Damage;
 #[cfg(feature = "rocksdb")]
-pub use directory::FORMAT_VERSION;
+pub use directory::raise_format;
 pub use engine::Engine;
 pub use error::{StorageError, StorageResult};
 pub use identity::Identity;

@@ -5,8 +5,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use storage::{
-    Durability, Engine, EngineOptions, FORMAT_VERSION, Identity, Keyspace, MemDisk, Room,
-    StorageError, WriteBatch,
+    Durability, Engine, EngineOptions, Identity, Keyspace, MemDisk, Room, StorageError, WriteBatch,
 };
 
 fn open(path: &Path) -> Result<Engine, StorageError> {
@@ -74,13 +73,28 @@ fn a_newer_format_is_refused() {
     drop(open(directory.path()).unwrap());
     let marker = directory.path().join("FORMAT");
     let text = fs::read_to_string(&marker).unwrap();
-    assert_eq!(text, format!("sharddb data directory\nformat {FORMAT_VERSION}\n"));
+    assert_eq!(text, "sharddb data directory\nformat 3\n");
     fs::write(&marker, "sharddb data directory\nformat 999\nwhatever comes then\n").unwrap();
-    let supported = FORMAT_VERSION;
+    let supported = base::Version::LATEST.0.into();
     assert_eq!(
         open(directory.path()).err(),
         Some(StorageError::NewerFormat { found: 999, supported })
     );
+}
+
+#[test]
+fn the_format_only_rises() {
+    let directory = tempfile::tempdir().unwrap();
+    let (path, marker) = (directory.path(), directory.path().join("FORMAT"));
+    fs::write(&marker, "sharddb data directory\nformat 2\n").unwrap();
+    drop(open(path).unwrap());
+    assert!(fs::read_to_string(&marker).unwrap().ends_with("format 3\n"));
+
+    for asked in [4, 3] {
+        assert_eq!(storage::raise_format(path, base::Version(asked)), Ok(base::Version(4)));
+    }
+    drop(open(path).unwrap());
+    assert!(fs::read_to_string(&marker).unwrap().ends_with("format 4\n"));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! What the tests of all crates share: golden scripts and seeds.
+//! What the tests of all crates share: golden scripts, kept bytes and seeds.
 //!
 //! These environment variables serve every test:
 //!
@@ -11,9 +11,11 @@
 //!
 //! The simulator also knows `TRACE=1`, which prints what happens in a run.
 
+mod kept_bytes;
 mod scripts;
 mod seeds;
 
+pub use kept_bytes::{Reader, check_kept_bytes};
 pub use scripts::run_scripts;
 pub use seeds::seeds;
 

@@ -6,11 +6,13 @@
 //! replicated commands, with a version byte in front.
 
 mod blob;
+mod message;
 
 pub use blob::Blob;
 pub(crate) use blob::{decode_bytes, encode_bytes};
-
-use bincode::{Decode, Encode};
+pub use message::{
+    MESSAGE_VERSION, Needs, Since, from_message, message_version, put_message, to_message,
+};
 
 /// Marker of a present value; lower than [`NULL`].
 pub const PRESENT: u8 = 0x01;
@@ -187,41 +189,4 @@ impl<'a> KeyReader<'a> {
 
 fn invert(byte: u8, direction: Direction) -> u8 {
     if direction == Direction::Desc { !byte } else { byte }
-}
-
-/// Version byte in front of every `bincode` message on the wire or in a log.
-pub const MESSAGE_VERSION: u8 = 1;
-
-/// Most bytes that a decoded message may claim: a damaged length never allocates more.
-const MESSAGE_BYTES_MAX: usize = 1 << 30;
-
-/// Encodes a message, version byte first.
-pub fn to_message<T: Encode>(message: &T) -> Vec<u8> {
-    let mut out = Vec::with_capacity(128);
-    put_message(message, &mut out);
-    out
-}
-
-/// Appends a message, version byte first.
-pub fn put_message<T: Encode>(message: &T, out: &mut Vec<u8>) {
-    out.push(MESSAGE_VERSION);
-    // Writing into memory fails only for types that refuse to be encoded, and we have none.
-    bincode::encode_into_std_write(message, out, config()).expect("message encodes");
-}
-
-/// Decodes a message; trailing bytes are an error.
-pub fn from_message<T: Decode<()>>(bytes: &[u8]) -> Result<T, CodecError> {
-    match bytes.split_first() {
-        Some((&MESSAGE_VERSION, body)) => {
-            // Bytes that are left over show that the sender defines this type in another way.
-            let (message, read) = bincode::decode_from_slice(body, config())
-                .map_err(|_| CodecError("message body"))?;
-            if read == body.len() { Ok(message) } else { Err(CodecError("message length")) }
-        }
-        _ => Err(CodecError("message version")),
-    }
-}
-
-fn config() -> impl bincode::config::Config {
-    bincode::config::standard().with_limit::<MESSAGE_BYTES_MAX>()
 }

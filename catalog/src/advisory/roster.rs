@@ -188,3 +188,11 @@ fn database_of(key: &Key) -> Result<Oid, CodecError> {
 fn decode(row: &[u8]) -> Result<Roster, CatalogError> {
     from_message(row).map_err(damaged)
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn kept_bytes_are_read() {
+        testkit::kept_bytes! { "advisory_roster": super::Roster }
+    }
+}

@@ -20,6 +20,8 @@ use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid};
 pub(super) struct MemoryTxn {
     /// What fragments have answered to `few_rows` before each row.
     pub(super) few_rows: parking_lot::Mutex<Vec<Option<usize>>>,
+    /// The last fragment that has run, and its output.
+    pub(super) fragment: parking_lot::Mutex<Option<(Bytes, Bytes)>>,
     pub(super) rows: BTreeMap<Key, Bytes>,
     /// The rows as they were when writes were hidden.
     before: Option<BTreeMap<Key, Bytes>>,
@@ -156,7 +158,9 @@ impl MemoryTxn {
                     }
                 }
                 page.starts.push(request.span.start.clone());
-                page.outputs.push(run.finish()?);
+                let output = run.finish()?;
+                page.outputs.push(output.clone());
+                *self.fragment.lock() = Some((fragment, output));
             }
         }
         Ok(page)

@@ -1,5 +1,6 @@
 //! Statements from text to rows, over a store in memory.
 
+mod kept_fragments;
 mod large_values;
 mod locking;
 mod memory;

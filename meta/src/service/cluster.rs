@@ -3,6 +3,7 @@
 use super::{MetaService, unexpected};
 use crate::command::{Applied, Command};
 use crate::state::MetaState;
+use base::codec::Since;
 use base::meta_api::{
     GC_RETENTION_MS, MetaResponse, NodeHeartbeat, NodeStatus, RangeReport, RangeStatus,
 };
@@ -23,6 +24,8 @@ impl MetaService {
             )));
         }
 
+        self.check_not_removed(node.node)?;
+
         // A restarted node usually reports the same descriptor: that needs no entry in the log.
         let is_known = self.view.read(|state| state.nodes.get(&node.node) == Some(&node));
         let id = if is_known {
@@ -39,20 +42,27 @@ impl MetaService {
     }
 
     /// Records a node's heartbeat and answers with the news for it.
-    pub(super) async fn heartbeat(&self, heartbeat: NodeHeartbeat) -> KvResult<MetaResponse> {
+    pub(super) async fn heartbeat(
+        &self,
+        term: u64,
+        heartbeat: NodeHeartbeat,
+    ) -> KvResult<MetaResponse> {
         let node = heartbeat.node;
+        self.check_not_removed(node)?;
         if !self.view.read(|state| state.nodes.contains_key(&node)) {
             return Err(KvError::Fatal(format!("node {node} has not joined this cluster")));
         }
 
         self.leading.lock().liveness.hear(&heartbeat, self.clock.now());
         self.report(heartbeat.leads).await?;
+        self.forget_removed(term).await?;
 
         let now = self.clock.now();
         let nodes = self.nodes(now);
         let safe_point = self.safe_point(now);
         let (drawn, gc_retention_ms) = (self.oracle.drawn(), self.retention_millis());
-        Ok(MetaResponse::Heartbeat { nodes, safe_point, drawn, gc_retention_ms })
+        let removed = Since(self.view.read(|state| state.removed.values().copied().collect()));
+        Ok(MetaResponse::Heartbeat { nodes, safe_point, drawn, gc_retention_ms, removed })
     }
 
     /// Replicates the reports that change the RangeMap. Most repeat what is known.

@@ -11,10 +11,12 @@ impl MetaService {
     pub(super) async fn renew_lease(&self, term: u64, node: NodeId) -> KvResult<MetaResponse> {
         let deadline = self.timestamps(1).await?.plus(LEASE_HORIZON);
         let before = self.in_term(term, |leading| {
+            // Under the lock that a revocation takes: none of a removed node is followed by a grant.
+            self.check_not_removed(node)?;
             let now = self.clock.now();
             leading.liveness.hear_of(node, now);
-            leading.leases.renew(node, deadline, now)
-        })?;
+            Ok(leading.leases.renew(node, deadline, now))
+        })??;
 
         // The version is read last: whoever announces a later one finds the node alive.
         Ok(MetaResponse::Lease(self.view.read(|state| LeaseGrant {

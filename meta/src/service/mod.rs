@@ -7,6 +7,7 @@
 mod cluster;
 mod counts;
 mod leases;
+mod removal;
 mod term;
 mod timestamps;
 
@@ -20,9 +21,11 @@ use crate::liveness::Liveness;
 use crate::machine::MetaView;
 use crate::oracle::Oracle;
 use crate::placement::{Repair, repair};
+use crate::roster::{self, HIDDEN};
 use crate::service::term::Leading;
-use base::codec::{Blob, from_message, to_message};
+use base::codec::{Blob, from_message, message_version, to_message};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse, WaitEdge};
+use base::zoo::Bug;
 use base::{BoxFuture, Clock, ClusterId, Key, KvError, KvResult};
 use consensus::MetaGroup;
 use futures::future::Shared;
@@ -116,7 +119,7 @@ impl MetaService {
         match request {
             MetaRequest::AllocateIds { kind, count } => self.allocate(kind, count).await,
             MetaRequest::Join { node, cluster } => self.join(node, cluster).await,
-            MetaRequest::Heartbeat(heartbeat) => self.heartbeat(heartbeat).await,
+            MetaRequest::Heartbeat(heartbeat) => self.heartbeat(term, heartbeat).await,
             MetaRequest::Lookup { key } => self.lookup(&key),
             MetaRequest::Ranges { from, limit } => Ok(self.ranges(&from, limit)),
             MetaRequest::Nodes => Ok(MetaResponse::Nodes(self.nodes(self.clock.now()))),
@@ -143,6 +146,10 @@ impl MetaService {
             }
             MetaRequest::RenewLease { node } => self.renew_lease(term, node).await,
             MetaRequest::RevokeLease { node } => self.revoke_lease(term, node).await,
+            MetaRequest::RemoveNode { node, needs } => {
+                self.propose(Command::RemoveNode { node, needs }).await?;
+                Ok(MetaResponse::Done)
+            }
             // `execute` answers these two itself.
             MetaRequest::Timestamps { .. } | MetaRequest::Leader => {
                 Err(KvError::Fatal("answered before".into()))
@@ -158,7 +165,20 @@ impl MetaService {
 
     /// Replicates a command and returns the answer of applying it.
     async fn propose(&self, command: Command) -> KvResult<Applied> {
-        let answer = self.group.propose(to_message(&command).into()).await?;
+        let command = to_message(&command);
+
+        // Every replica applies it, so the version in the log decides, not that of this program.
+        let active = self.view.read(|state| roster::active_version(&state.settings));
+        if let Some(needed) = message_version(&command).filter(|needed| *needed > active)
+            && !Bug::NewFormTooEarly.is_planted()
+        {
+            return Err(KvError::Fatal(format!(
+                "this needs cluster version {needed}, and the cluster is at {active}: \
+                 see `sharddb cluster upgrade`"
+            )));
+        }
+
+        let answer = self.group.propose(command.into()).await?;
         let applied = from_message(&answer)
             .map_err(|error| KvError::Fatal(format!("answer of the meta machine: {error}")))?;
         match applied {
@@ -181,6 +201,7 @@ impl MetaService {
             let settings = state.settings.range(prefix.to_string()..);
             settings
                 .take_while(|(name, _)| name.starts_with(prefix))
+                .filter(|(name, _)| name.starts_with(HIDDEN) == prefix.starts_with(HIDDEN))
                 .map(|(name, value)| (name.clone(), value.clone()))
                 .collect()
         }))

@@ -4,13 +4,14 @@
 //! clock or draws a random number.
 
 mod pairs;
+mod removal;
 
 use crate::command::{Applied, Command};
 use crate::range_map::RangeMap;
 use crate::state::pairs::{Change, id_key, lease_epoch_pair, node_key, put, tag, tagged};
 use base::codec::Blob;
 use base::meta_api::{CATALOG_VERSION, IdKind, LeaseEpoch};
-use base::{ClusterId, NodeDescriptor, NodeId, Timestamp, layout};
+use base::{ClusterId, NodeDescriptor, NodeId, RemovedNode, Timestamp, layout};
 use std::collections::BTreeMap;
 
 /// Longest name and value of a setting.
@@ -23,8 +24,10 @@ pub struct MetaState {
     pub cluster: Option<ClusterId>,
     /// No leader has given out a timestamp at or above this.
     pub timestamp_end: Timestamp,
-    /// All nodes that have ever joined.
+    /// The nodes that have joined, but for those that were removed and hold nothing any more.
     pub nodes: BTreeMap<NodeId, NodeDescriptor>,
+    /// The nodes that may not come back.
+    pub removed: BTreeMap<NodeId, RemovedNode>,
     /// Which range holds which key.
     pub ranges: RangeMap,
     /// The settings of the cluster, by name.
@@ -68,6 +71,8 @@ impl MetaState {
                 self.lease_epochs.insert(node, epoch);
                 (Applied::Done, vec![lease_epoch_pair(node, epoch)])
             }
+            Command::RemoveNode { node, .. } => self.remove(node),
+            Command::ForgetNode { node, .. } => self.forget(node),
         }
     }
 
@@ -118,6 +123,10 @@ impl MetaState {
             // already.
             let known = self.nodes.values().find(|known| known.instance == node.instance);
             node.node = known.map_or(NodeId(next), |known| known.node);
+        }
+
+        if let Err(reason) = self.check_not_removed(node.node) {
+            return (Applied::Refused(reason), Vec::new());
         }
 
         let mut changes = vec![put(node_key(node.node), &node)];

@@ -4,7 +4,7 @@ use crate::range_map::{RangeEntry, RangeMap};
 use crate::state::MetaState;
 use base::codec::{Blob, CodecError, from_message, to_message};
 use base::meta_api::{IdKind, LeaseEpoch};
-use base::{Key, NodeDescriptor, NodeId};
+use base::{Key, NodeDescriptor, NodeId, RemovedNode};
 use bytes::Bytes;
 
 /// First bytes of the persisted keys.
@@ -16,6 +16,7 @@ pub(super) mod tag {
     pub(in crate::state) const RANGE: u8 = b'r';
     pub(in crate::state) const SETTING: u8 = b's';
     pub(in crate::state) const LEASE_EPOCH: u8 = b'l';
+    pub(in crate::state) const REMOVED: u8 = b'x';
 }
 
 /// A change of the persisted pairs; `None` removes.
@@ -37,6 +38,7 @@ impl MetaState {
         }));
         changes
             .extend(self.lease_epochs.iter().map(|(node, epoch)| lease_epoch_pair(*node, *epoch)));
+        changes.extend(self.removed.values().map(removed_pair));
         changes.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
     }
 
@@ -66,6 +68,10 @@ impl MetaState {
                 tag::LEASE_EPOCH => {
                     let (node, epoch) = from_message(&value)?;
                     state.lease_epochs.insert(node, epoch);
+                }
+                tag::REMOVED => {
+                    let removed: RemovedNode = from_message(&value)?;
+                    state.removed.insert(removed.node, removed);
                 }
                 _ => return Err(CodecError("meta key")),
             }
@@ -104,6 +110,10 @@ pub(super) fn node_key(node: NodeId) -> Vec<u8> {
 
 pub(super) fn lease_epoch_pair(node: NodeId, epoch: LeaseEpoch) -> Change {
     put(tagged(tag::LEASE_EPOCH, &node.0.to_be_bytes()), &(node, epoch))
+}
+
+pub(super) fn removed_pair(removed: &RemovedNode) -> Change {
+    put(tagged(tag::REMOVED, &removed.node.0.to_be_bytes()), removed)
 }
 
 pub(super) fn id_key(kind: IdKind) -> Vec<u8> {

@@ -13,7 +13,6 @@ use super::session::Session;
 use super::watch::Watch;
 use crate::config::RpcConfig;
 use crate::error::RpcError;
-use crate::handshake::Hello;
 use crate::identity::LocalIdentity;
 use base::NodeId;
 use parking_lot::Mutex;
@@ -152,8 +151,7 @@ impl Channel {
 
     /// Connects, records the result and sends it to all waiting callers.
     async fn open(self: Arc<Self>) {
-        let hello = Hello::new(&self.local, self.node);
-        let opened = Session::open(&self.address, hello, &self.config).await;
+        let opened = Session::open(&self.address, self.node, &self.local, &self.config).await;
 
         let waiting = {
             let mut state = self.state.lock();

@@ -7,9 +7,13 @@
 
 #![expect(clippy::disallowed_methods, reason = "how long a peer is silent is the real time")]
 
+mod tls;
 mod write;
 
+pub(crate) use tls::Tls;
+
 use crate::frame::{self, Frame, FrameError, Kind};
+use base::Fingerprint;
 use bytes::BytesMut;
 use parking_lot::Mutex;
 use std::io;
@@ -27,6 +31,7 @@ const READ_BYTES: usize = 64 << 10;
 #[derive(Debug)]
 pub(crate) struct Link {
     stream: TcpStream,
+    tls: Option<Tls>,
     outgoing: Mutex<Outgoing>,
     /// The socket accepts no more bytes: the connection's task must write the rest.
     blocked: Notify,
@@ -70,12 +75,17 @@ pub(crate) enum ReadError {
 }
 
 impl Link {
-    pub(crate) fn new(stream: TcpStream, queue_bytes_max: usize) -> Link {
-        // Otherwise small frames wait for the acknowledgement of earlier ones. A socket that
-        // refuses the option is broken, and the next read will say so.
-        let _ = stream.set_nodelay(true);
-        Link {
+    /// Returns the link and the buffer for its input.
+    pub(crate) fn new(
+        stream: TcpStream,
+        tls: Option<Tls>,
+        queue_bytes_max: usize,
+    ) -> (Link, BytesMut) {
+        let mut input = BytesMut::new();
+        tls.iter().for_each(|tls| tls.take_early(&mut input));
+        let link = Link {
             stream,
+            tls,
             outgoing: Mutex::default(),
             blocked: Notify::new(),
             drained: Notify::new(),
@@ -83,7 +93,13 @@ impl Link {
             queue_bytes_max,
             opened: Instant::now(),
             heard: AtomicU64::new(0),
-        }
+        };
+        (link, input)
+    }
+
+    /// The other side's certificate; `None` in clear.
+    pub(crate) fn certificate(&self) -> Option<Fingerprint> {
+        self.tls.as_ref()?.certificate()
     }
 
     /// Queues a frame that has no deadline and, usually, writes it at once.
@@ -149,7 +165,11 @@ impl Link {
     async fn read_more(&self, input: &mut BytesMut) -> Result<(), ReadError> {
         input.reserve(READ_BYTES);
         loop {
-            match self.stream.try_read_buf(input) {
+            let read = match &self.tls {
+                Some(tls) => tls.try_read(&self.stream, input),
+                None => self.stream.try_read_buf(input),
+            };
+            match read {
                 // The other side has closed the connection.
                 Ok(0) => return Err(ReadError::Closed),
                 Ok(_) => {
@@ -203,4 +223,10 @@ impl Link {
     pub(crate) fn is_closed(&self) -> bool {
         self.closed.is_cancelled()
     }
+}
+
+/// Lets small frames leave without waiting for the acknowledgement of earlier ones.
+pub(crate) fn send_at_once(stream: &TcpStream) {
+    // A socket that refuses the option is broken, and the next read will say so.
+    let _ = stream.set_nodelay(true);
 }

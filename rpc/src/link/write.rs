@@ -48,7 +48,19 @@ impl Link {
 
         // Swap the full buffer for an empty one, so that others can go on appending.
         let spare = std::mem::take(&mut outgoing.spare);
-        Some((std::mem::replace(&mut outgoing.buffer, spare), 0))
+        let chunk = std::mem::replace(&mut outgoing.buffer, spare);
+        drop(outgoing);
+        Some((self.encrypted(chunk), 0))
+    }
+
+    /// The bytes for the socket. Only the writer calls this, so TLS records leave in their order.
+    fn encrypted(&self, chunk: Vec<u8>) -> Vec<u8> {
+        let Some(tls) = &self.tls else { return chunk };
+        let mut records = Vec::with_capacity(chunk.len() + chunk.len() / 512 + 64);
+        if tls.encrypt(&chunk, &mut records).is_err() {
+            self.close();
+        }
+        records
     }
 
     /// Keeps a written buffer for the next swap, unless a large frame has grown it too much.

@@ -1,12 +1,12 @@
 //! One accepted connection. When it ends, the server stops all requests that came on it, as their
 //! answers have no receiver.
 
+use super::greeting::Greeted;
 use crate::config::RpcConfig;
 use crate::frame::{Frame, Kind};
 use crate::handler::{Caller, Handler};
-use crate::handshake::{self, Hello, Refusal, Welcome};
-use crate::identity::LocalIdentity;
 use crate::link::{Link, ReadError};
+use crate::policy::Policy;
 use base::codec::{from_message, to_message};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvError, KvResult};
@@ -19,86 +19,32 @@ use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::net::TcpStream;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
-
-/// How long to wait until a refusal has been sent.
-const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Clients ping long before `silence_max`. A connection that is silent for this many times as long
 /// has no client any more.
 const SILENCE_FACTOR: u32 = 4;
 
-/// Performs the handshake, then serves requests until the connection ends.
+/// Serves requests until the connection ends, or the policy no longer lets its client in.
 pub(super) async fn serve(
-    stream: TcpStream,
+    greeted: Greeted,
     address: SocketAddr,
-    local: Arc<LocalIdentity>,
+    policy: &Policy,
     handler: Arc<dyn Handler>,
     config: Arc<RpcConfig>,
 ) {
-    let link = Arc::new(Link::new(stream, usize::MAX));
-
-    // Close the link however this task ends, even if it is aborted: the writer task ends with it.
-    let _close = CloseOnDrop(link.clone());
-    let writer = link.clone();
-    tokio::spawn(async move { writer.write_rest().await });
-
-    let mut input = BytesMut::new();
-    let shaken = shake_hands(&link, &mut input, &local);
-    let caller = match timeout(config.connect_timeout, shaken).await {
-        Ok(Ok(caller)) => caller,
-        Ok(Err(refusal)) => return refuse(&link, address, &refusal).await,
-        Err(_) => return tracing::debug!(%address, "no handshake in time"),
-    };
-
+    let Greeted { open, input, caller, party } = greeted;
+    let link = open.link.clone();
     let connection = Connection { link, handler, config, caller, running: Arc::default() };
-    let error = connection.run(input).await;
+    let error = tokio::select! {
+        error = connection.run(input) => error,
+        reason = policy.refuses(&party) => {
+            return tracing::info!(target: "audit", %address, %reason, "connection closed");
+        }
+    };
     if !matches!(error, ReadError::Closed) {
         tracing::info!(%address, node = %caller.node, %error, "connection ended");
-    }
-}
-
-/// Reads the client's introduction and accepts or refuses it.
-async fn shake_hands(
-    link: &Link,
-    input: &mut BytesMut,
-    local: &LocalIdentity,
-) -> Result<Caller, Refusal> {
-    let frame = link.read_frame(input, handshake::PAYLOAD_BYTES_MAX).await;
-    let frame = frame.map_err(|error| error.to_string())?;
-    if frame.kind != Kind::Hello {
-        return Err("the first frame is not a handshake".to_owned().into());
-    }
-
-    let hello: Hello = from_message(&frame.payload).map_err(|error| error.to_string())?;
-    let caller = hello.check(local)?;
-
-    link.send(Kind::Welcome, 0, &to_message(&Welcome::new(local)))
-        .map_err(|_| "the connection was lost".to_owned())?;
-    Ok(caller)
-}
-
-/// Sends the reason for a refusal and waits until it is written, as the connection closes
-/// afterwards.
-async fn refuse(link: &Link, address: SocketAddr, refusal: &Refusal) {
-    tracing::info!(%address, %refusal, "connection refused");
-    let kind = match refusal {
-        Refusal::OtherCluster(_) => Kind::OtherCluster,
-        Refusal::Other(_) => Kind::Refused,
-    };
-    if link.send(kind, 0, refusal.to_string().as_bytes()).is_ok() {
-        let _ = timeout(REFUSAL_TIMEOUT, link.wait_queue_below(0)).await;
-    }
-}
-
-/// Closes the link when it is dropped.
-struct CloseOnDrop(Arc<Link>);
-
-impl Drop for CloseOnDrop {
-    fn drop(&mut self) {
-        self.0.close();
     }
 }
 
@@ -165,6 +111,7 @@ impl Connection {
             | Kind::Welcome
             | Kind::Refused
             | Kind::OtherCluster
+            | Kind::Denied
             | Kind::Answer
             | Kind::Pong => {}
         }

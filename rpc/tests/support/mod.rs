@@ -140,10 +140,14 @@ impl Server {
     }
 
     pub(crate) async fn start_with(config: RpcConfig) -> Server {
+        Server::start_as(LocalIdentity::member(CLUSTER, SERVER), config).await
+    }
+
+    pub(crate) async fn start_as(local: LocalIdentity, config: RpcConfig) -> Server {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let commands = Arc::new(Commands::default());
-        let task = spawn(listener, &commands, config);
+        let task = spawn(listener, local, &commands, config);
         Server { address, commands, task }
     }
 
@@ -156,13 +160,18 @@ impl Server {
     /// Starts it again where it was.
     pub(crate) async fn restart(&mut self) {
         let listener = TcpListener::bind(&self.address).await.unwrap();
-        self.task = spawn(listener, &self.commands, RpcConfig::default());
+        let local = LocalIdentity::member(CLUSTER, SERVER);
+        self.task = spawn(listener, local, &self.commands, RpcConfig::default());
     }
 }
 
-fn spawn(listener: TcpListener, commands: &Arc<Commands>, config: RpcConfig) -> JoinHandle<()> {
-    let local = Arc::new(LocalIdentity::member(CLUSTER, SERVER));
-    tokio::spawn(serve(listener, local, Arc::new(Obey(commands.clone())), config))
+fn spawn(
+    listener: TcpListener,
+    local: LocalIdentity,
+    commands: &Arc<Commands>,
+    config: RpcConfig,
+) -> JoinHandle<()> {
+    tokio::spawn(serve(listener, Arc::new(local), Arc::new(Obey(commands.clone())), config))
 }
 
 pub(crate) fn client(server: &Server, config: RpcConfig) -> Peer {

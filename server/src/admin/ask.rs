@@ -1,10 +1,12 @@
 //! The connection of the command line to one node of a cluster.
 
+use crate::cli::TargetArgs;
 use crate::exit::Failure;
 use crate::node::control::{ControlRequest, ControlResponse};
+use crate::tls::Certificates;
 use base::NodeId;
 use base::codec::{from_message, to_message};
-use rpc::{LocalIdentity, Peer, RpcConfig};
+use rpc::{Credentials, LocalIdentity, Peer, Policy, RpcConfig};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,10 +23,13 @@ pub(super) struct Cluster {
 impl Cluster {
     /// Connects to the first of these nodes that is running and belongs to a cluster. Nodes answer
     /// other questions only to callers that name the cluster, so this asks for its id first.
-    pub(super) async fn at(addresses: &[String]) -> Result<Cluster, Failure> {
+    pub(super) async fn at(target: &TargetArgs) -> Result<Cluster, Failure> {
+        let certificates = target.tls_dir.as_deref().map(Certificates::load).transpose()?;
+        let policy = Arc::new(Policy::new(certificates.map(|own| own as Arc<dyn Credentials>)));
+
         let mut reasons = Vec::new();
-        for address in addresses {
-            let local = Arc::new(LocalIdentity::unknown());
+        for address in &target.join {
+            let local = Arc::new(LocalIdentity::unknown(policy.clone()));
             let peer = Peer::any_node(address, local.clone(), Arc::new(RpcConfig::default()));
             match ask(&peer, ControlRequest::Hello, HELLO_TIMEOUT).await {
                 Ok(ControlResponse::Hello { cluster: Some(cluster), .. }) => {

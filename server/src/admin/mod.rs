@@ -2,6 +2,7 @@
 //! nodes.
 
 mod ask;
+mod membership;
 mod show;
 
 use crate::cli::{ClusterAction, ClusterArgs, TargetArgs};
@@ -11,22 +12,29 @@ use ask::Cluster;
 use base::api::RangeOp;
 use base::api::admin::TransferLeaderRequest;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
-use base::{Key, NodeId, RangeId};
+use base::{Key, KvError, NodeId, RangeId};
+use meta::Roster;
 
 /// Shows nodes, ranges and leaders.
 pub(crate) async fn status(args: &TargetArgs) -> Result<(), Failure> {
-    let cluster = Cluster::at(&args.join).await?;
-    print_line(&show::nodes(&cluster.nodes().await?));
+    let cluster = Cluster::at(args).await?;
+    let roster = cluster.roster().await?;
+    print_line(&show::nodes(&roster));
     print_line("");
     print_line(&show::ranges(&cluster.ranges().await?));
+    for remark in show::remarks(&roster) {
+        print_line(&format!("\n{remark}"));
+    }
     Ok(())
 }
 
 /// Carries out one cluster operation.
 pub(crate) async fn cluster(args: &ClusterArgs) -> Result<(), Failure> {
-    let cluster = Cluster::at(&args.target.join).await?;
+    let cluster = Cluster::at(&args.target).await?;
     match &args.action {
-        ClusterAction::Nodes => print_line(&show::nodes(&cluster.nodes().await?)),
+        ClusterAction::Nodes => print_line(&show::nodes(&cluster.roster().await?)),
+        ClusterAction::Remove { node } => membership::remove(&cluster, NodeId(*node)).await?,
+        ClusterAction::Upgrade => membership::upgrade(&cluster).await?,
         ClusterAction::Ranges => print_line(&show::ranges(&cluster.ranges().await?)),
         // Without the values of a primary key, the first argument is a key in hex.
         ClusterAction::Split { key_or_table, at } if at.is_empty() => {
@@ -94,12 +102,12 @@ fn hex(text: &str) -> Option<Key> {
 }
 
 impl Cluster {
-    /// All nodes of the cluster.
-    async fn nodes(&self) -> Result<Vec<base::meta_api::NodeStatus>, Failure> {
-        match self.meta(MetaRequest::Nodes).await? {
-            MetaResponse::Nodes(nodes) => Ok(nodes),
-            _ => Err(unexpected()),
-        }
+    /// All nodes of the cluster, and its version.
+    async fn roster(&self) -> Result<Roster, Failure> {
+        let call = |request| async {
+            self.meta(request).await.map_err(|failure| KvError::Fatal(failure.to_string()))
+        };
+        Roster::read(call).await.map_err(|error| Failure::new(error.to_string()))
     }
 
     /// All ranges of the cluster.

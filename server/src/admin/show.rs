@@ -1,11 +1,44 @@
 //! Formats nodes and ranges as tables for the terminal.
 
-use base::meta_api::{NodeStatus, RangeStatus};
+use base::NodeId;
+use base::meta_api::RangeStatus;
+use meta::{Member, Roster};
 
 /// A table with one line for each node.
-pub(super) fn nodes(nodes: &[NodeStatus]) -> String {
-    let header = ["node", "state", "rpc", "sql", "http", "roles", "replicas", "leaders", "MiB"];
-    table(&header, nodes.iter().map(node))
+pub(super) fn nodes(roster: &Roster) -> String {
+    let header = "node state rpc sql http roles replicas leaders MiB versions tls";
+    table(&header.split(' ').collect::<Vec<_>>(), roster.members.iter().map(node))
+}
+
+/// What an operator should know: an upgrade that is not complete, and ports that let anyone in.
+pub(super) fn remarks(roster: &Roster) -> Vec<String> {
+    let (active, target, known) = (roster.active, roster.target(), roster.known_to_all());
+    let mut remarks = Vec::new();
+    if target > active {
+        remarks.push(format!("the cluster's version is being raised from {active} to {target}"));
+    } else if known > active {
+        remarks.push(format!(
+            "the cluster is at version {active}, and all nodes know {known}: \
+             see `sharddb cluster upgrade`"
+        ));
+    }
+
+    let exposed = roster.members.iter().filter(|m| m.standing.is_some_and(|own| own.is_exposed));
+    let exposed: Vec<NodeId> = exposed.map(|member| member.status.descriptor.node).collect();
+    if !exposed.is_empty() {
+        remarks.push(format!(
+            "warning: the RPC port of {} is open beyond loopback without certificates: \
+             whoever reaches it is superuser",
+            node_list(&exposed)
+        ));
+    }
+    remarks
+}
+
+/// `node 2`, or `nodes 2, 3`.
+pub(super) fn node_list(nodes: &[NodeId]) -> String {
+    let ids: Vec<String> = nodes.iter().map(|node| node.0.to_string()).collect();
+    format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, ids.join(", "))
 }
 
 /// A table with one line for each range.
@@ -14,7 +47,7 @@ pub(super) fn ranges(ranges: &[RangeStatus]) -> String {
     table(&header, ranges.iter().map(range))
 }
 
-fn node(status: &NodeStatus) -> Vec<String> {
+fn node(Member { status, standing }: &Member) -> Vec<String> {
     let node = &status.descriptor;
     let roles = [
         // The star marks the leader of the meta group.
@@ -34,6 +67,8 @@ fn node(status: &NodeStatus) -> Vec<String> {
         status.replicas.to_string(),
         status.leaders.to_string(),
         mebibytes(status.bytes),
+        standing.map_or("-".into(), |own| own.versions.to_string()),
+        standing.map_or("-", |own| if own.certificate.is_some() { "yes" } else { "no" }).into(),
     ]
 }
 
@@ -73,6 +108,27 @@ fn table(header: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_exposed_node_is_named() {
+        use base::meta_api::{MetaRequest, MetaResponse, NodeStatus};
+        let descriptor = base::NodeDescriptor { node: NodeId(2), ..Default::default() };
+        let (replicas, leaders, bytes) = (0, 0, 0);
+        let status =
+            NodeStatus { descriptor, is_live: true, replicas, leaders, bytes, leads_meta: true };
+        let meta = async |request| match request {
+            MetaRequest::Nodes => Ok(MetaResponse::Nodes(vec![status.clone()])),
+            _ => Ok(MetaResponse::Settings(Vec::new())),
+        };
+        let mut roster =
+            futures::executor::block_on(Roster::read(&meta)).unwrap();
+        assert!(remarks(&roster).is_empty());
+
+        let versions = base::Versions::ALL;
+        let standing = meta::Standing { life: 0, versions, certificate: None, is_exposed: true };
+        roster.members[0].standing = Some(standing);
+        assert!(remarks(&roster)[1].starts_with("warning: the RPC port of node 2 is open"));
+    }
 
     #[test]
     fn columns_are_aligned() {

@@ -51,6 +51,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::SafePoint => "safe_point",
         MetaRequest::RenewLease { .. } => "renew_lease",
         MetaRequest::RevokeLease { .. } => "revoke_lease",
+        MetaRequest::RemoveNode { .. } => "remove_node",
         MetaRequest::Wait(_) => "wait",
         MetaRequest::WaitDone(_) => "wait_done",
         MetaRequest::Leader => "leader",

@@ -13,9 +13,21 @@ use std::sync::atomic::Ordering;
 pub(crate) struct Sample {
     /// Reads and compactions that have met damage. A process of any role has a store.
     pub(crate) storage_damage_errors: u64,
+    pub(crate) node: NodeSample,
     pub(crate) proxy: Option<ProxySample>,
     pub(crate) shard: Option<ShardSample>,
     pub(crate) meta: Option<MetaSample>,
+}
+
+/// Numbers of a process of any role.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct NodeSample {
+    /// Its RPC port is open beyond loopback without certificates.
+    pub(crate) is_exposed: bool,
+    /// The cluster's active version.
+    pub(crate) cluster_version: u64,
+    /// The highest version that it knows.
+    pub(crate) version_max: u64,
 }
 
 /// Numbers of the role proxy.
@@ -66,6 +78,7 @@ pub(crate) struct MetaSample {
 /// The registered metrics that show a sample, by role.
 #[derive(Debug)]
 pub(super) struct SampleMetrics {
+    node: NodeMetrics,
     proxy: ProxyMetrics,
     shard: ShardMetrics,
     meta: MetaMetrics,
@@ -74,6 +87,7 @@ pub(super) struct SampleMetrics {
 impl SampleMetrics {
     pub(super) fn register(registry: &mut Registry) -> SampleMetrics {
         SampleMetrics {
+            node: NodeMetrics::register(role(registry, "node")),
             proxy: ProxyMetrics::register(role(registry, "proxy")),
             shard: ShardMetrics::register(role(registry, "shard")),
             meta: MetaMetrics::register(role(registry, "meta")),
@@ -82,9 +96,34 @@ impl SampleMetrics {
 
     pub(super) fn update(&self, sample: &Sample) {
         count(&self.shard.storage_damage_errors, sample.storage_damage_errors);
+        self.node.update(&sample.node);
         sample.proxy.iter().for_each(|sample| self.proxy.update(sample));
         sample.shard.iter().for_each(|sample| self.shard.update(sample));
         sample.meta.iter().for_each(|sample| self.meta.update(sample));
+    }
+}
+
+#[derive(Debug)]
+struct NodeMetrics {
+    rpc_insecure: Gauge,
+    cluster_version: Gauge,
+    version_max: Gauge,
+}
+
+impl NodeMetrics {
+    fn register(to: &mut Registry) -> NodeMetrics {
+        let help = "1 if the RPC port is open beyond loopback without certificates";
+        NodeMetrics {
+            rpc_insecure: gauge(to, "rpc_insecure", help),
+            cluster_version: gauge(to, "cluster_version", "The cluster's active version"),
+            version_max: gauge(to, "version_max", "The highest version that this node knows"),
+        }
+    }
+
+    fn update(&self, sample: &NodeSample) {
+        set(&self.rpc_insecure, sample.is_exposed.into());
+        set(&self.cluster_version, sample.cluster_version);
+        set(&self.version_max, sample.version_max);
     }
 }
 

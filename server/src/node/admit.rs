@@ -67,7 +67,10 @@ impl Admission {
 
         let _one = self.claiming.lock();
         match self.local.claim(address, instance) {
-            Ok(true) => ControlResponse::Claimed(Identity { node: place.node, ..identity.clone() }),
+            Ok(true) => {
+                tracing::info!(target: "audit", ?address, "node {} has joined", place.node.0);
+                ControlResponse::Claimed(Identity { node: place.node, ..identity.clone() })
+            }
             Ok(false) => ControlResponse::Taken,
             Err(error) => ControlResponse::Failed(error.to_string()),
         }

@@ -8,6 +8,7 @@ use super::handler::Services;
 use super::heartbeat::HeartbeatSender;
 use super::peers::Peers;
 use super::replication::{self, Replication};
+use super::roster::RosterKeeper;
 use super::statistics;
 use super::transport::NodeTransport;
 use super::{Foundation, Node, RETRY, plugs};
@@ -57,7 +58,10 @@ impl Foundation {
             engine: engine.clone(),
             peers: peers.clone(),
         });
-        self.register(&client, &identity, &peers).await?;
+        let life = self.register(&client, &identity, &peers).await?;
+        let delay =
+            Some(Duration::from_secs(self.settings.upgrade_after_s)).filter(|d| !d.is_zero());
+        let roster = RosterKeeper::start(self.access.clone(), client.clone(), life, delay).await;
 
         let node = Node {
             id,
@@ -68,6 +72,7 @@ impl Foundation {
             clock: self.clock.clone(),
             replication,
             meta_contact: Arc::default(),
+            roster,
         };
 
         // The heartbeats must run before the catalog is opened: they tell meta which ranges hold
@@ -180,6 +185,7 @@ impl Foundation {
             raft: node.replication.handle.clone(),
             disk: self.disk.clone(),
             peers,
+            access: self.access.clone(),
             clock: self.clock.clone(),
             watermark: watermark.clone(),
             meta_contact: node.meta_contact.clone(),

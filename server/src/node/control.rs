@@ -128,3 +128,24 @@ impl Identity {
         self.members.iter().map(|m| m.node).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::{KvError, api, meta_api, peer_api};
+
+    #[test]
+    fn kept_bytes_are_read() {
+        testkit::kept_bytes! {
+            "control_request": ControlRequest,
+            "control_response": ControlResponse,
+            "members": Vec<Member>,
+            "range_request": api::RangeRequest,
+            "range_response": api::RangeResponse,
+            "meta_request": meta_api::MetaRequest,
+            "meta_response": meta_api::MetaResponse,
+            "peer_message": peer_api::PeerMessage,
+            "error": KvError,
+        }
+    }
+}

@@ -23,12 +23,25 @@ use std::time::Duration;
 
 /// Sends control requests to a process by address.
 pub(super) trait Ask {
-    /// Sends a request. The error is one line.
+    /// Sends a request.
     fn ask(
         &self,
         address: &str,
         request: ControlRequest,
-    ) -> impl Future<Output = Result<ControlResponse, String>> + Send;
+    ) -> impl Future<Output = Result<ControlResponse, NoAnswer>> + Send;
+}
+
+/// Why a process has not answered, in one line.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum NoAnswer {
+    /// It may answer later.
+    #[error("{0}")]
+    Unreachable(String),
+    /// It does not let this process in, and will not.
+    #[error("{0}")]
+    Denied(String),
+    #[error("it belongs to another cluster")]
+    OtherCluster,
 }
 
 /// A process that looks for its cluster.
@@ -105,6 +118,7 @@ async fn look_around(
                 return join(newcomer, ask, address).await;
             }
             Ok(_) => {}
+            Err(NoAnswer::Denied(reason)) => return Err(reason),
             Err(error) => missing.push(format!("{address} ({error})")),
         }
     }
@@ -152,7 +166,7 @@ async fn join(newcomer: &Newcomer<'_>, ask: &impl Ask, address: &str) -> Result<
     // Only the initial members vote in the meta group.
     let node = NodeDescriptor { is_meta: false, ..newcomer.descriptor.clone() };
     let request = ControlRequest::Join { node };
-    match ask.ask(address, request).await {
+    match ask.ask(address, request).await.map_err(|error| error.to_string()) {
         Ok(ControlResponse::Joined { node, cluster, .. }) => {
             Ok(Next::Found(Identity { cluster, node, members: Vec::new() }))
         }

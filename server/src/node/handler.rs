@@ -187,8 +187,10 @@ impl Services {
 
     /// Lets a new node join, through meta.
     async fn join(&self, node: NodeDescriptor) -> KvResult<ControlResponse> {
+        let address = node.rpc_addr.clone();
         match self.client.meta(MetaRequest::Join { node, cluster: None }).await? {
             MetaResponse::Joined { node, cluster, nodes } => {
+                tracing::info!(target: "audit", ?address, "node {} has joined", node.0);
                 Ok(ControlResponse::Joined { node, cluster, nodes })
             }
             other => Err(KvError::Fatal(format!("unexpected answer {other:?}"))),

@@ -1,6 +1,7 @@
 //! Heartbeats to meta. The answers bring news for this node: the other nodes and their restarts,
 //! and the limits of garbage collection.
 
+use super::access::Access;
 use super::gc::GcWatermark;
 use super::peers::Peers;
 use base::meta_api::{
@@ -40,6 +41,7 @@ pub(crate) struct HeartbeatSender {
     pub(crate) raft: RaftHandle,
     pub(crate) disk: Disk,
     pub(crate) peers: Arc<Peers>,
+    pub(crate) access: Arc<Access>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) watermark: Arc<GcWatermark>,
     pub(crate) meta_contact: Arc<MetaContact>,
@@ -115,10 +117,14 @@ impl HeartbeatSender {
         let sent = self.clock.now();
         let heartbeat = self.measure(memory);
         match self.client.meta(MetaRequest::Heartbeat(heartbeat)).await {
-            Ok(MetaResponse::Heartbeat { nodes, safe_point, drawn, gc_retention_ms }) => {
+            Ok(MetaResponse::Heartbeat { nodes, safe_point, drawn, gc_retention_ms, removed }) => {
                 // Count from the time of sending: the answer may have been on its way for long.
                 self.meta_contact.record(sent);
-                self.peers.update(nodes.iter().map(|n| &n.descriptor));
+                let is_member = |id: NodeId| removed.0.iter().all(|removed| removed.node != id);
+                self.peers
+                    .update(nodes.iter().map(|n| &n.descriptor).filter(|n| is_member(n.node)));
+                self.peers.forget(&removed.0);
+                self.access.refuse(&removed.0);
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
             }

@@ -3,12 +3,16 @@
 //! The data directory holds the answer, except at the first start. Then the process asks the nodes
 //! of its `--join` list; see `discovery`.
 
-use super::control::{ControlRequest, ControlResponse, Identity};
-use super::discovery::{self, Ask, Newcomer};
-use super::{Foundation, RETRY, found};
+use super::control::{ControlRequest, ControlResponse, Identity, Member};
+use super::discovery::{self, Ask, Newcomer, NoAnswer};
+use super::found::AskByAddress;
+use super::{Foundation, RETRY};
 use crate::exit::{Failure, print_error};
 use base::{ClusterId, NodeId};
 use std::collections::BTreeMap;
+
+/// The first members of the cluster, and the addresses of all nodes, as another node knows them.
+type Known = (Vec<Member>, Vec<(NodeId, String)>);
 
 impl Foundation {
     /// Returns the identity of this process. At the first start it waits until there is one.
@@ -20,6 +24,11 @@ impl Foundation {
                 // Save the identity before using it: after a crash the process must be the same
                 // node.
                 let identity = self.find_identity().await?;
+
+                // A new cluster has no older program to go back to. The others follow its founder.
+                if identity.members.first().is_some_and(|founder| founder.node == identity.node) {
+                    self.access.raise_min(self.access.versions().max)?;
+                }
                 self.local.set_identity(&identity)?;
                 identity
             }
@@ -42,8 +51,8 @@ impl Foundation {
 
         let newcomer = Newcomer { descriptor: self.descriptor()?, join, seed: rand::random() };
         let report = |reason: &str| print_error(reason);
-        let found = discovery::find_identity(&newcomer, &found::AskByAddress, report);
-        found.await.map_err(Failure::new)
+        let ask = AskByAddress::anonymous(self.access.policy());
+        discovery::find_identity(&newcomer, &ask, report).await.map_err(Failure::new)
     }
 
     /// Refuses to start if the data directory belongs to another cluster than the `--join` list.
@@ -64,14 +73,7 @@ impl Foundation {
         loop {
             let mut has_answer = false;
             for address in &others {
-                let answer = found::AskByAddress.ask(address, ControlRequest::Hello).await;
-                let Ok(ControlResponse::Hello { cluster: Some(cluster), .. }) = answer else {
-                    continue;
-                };
-                if cluster != identity.cluster {
-                    return Err(self.other_cluster(address));
-                }
-                has_answer = true;
+                has_answer |= self.greet(address, identity.cluster).await?.is_some();
             }
 
             if has_answer || !must_ask {
@@ -83,6 +85,20 @@ impl Foundation {
                 print_error("waiting for a node of the --join list");
             }
             self.clock.sleep(RETRY).await;
+        }
+    }
+
+    /// Asks the process at an address what it knows of the cluster; `None` if it does not say. Fails
+    /// if it belongs to another one, or does not let this node in.
+    async fn greet(&self, address: &str, own: ClusterId) -> Result<Option<Known>, Failure> {
+        let ask = AskByAddress(self.rpc_identity.clone());
+        match ask.ask(address, ControlRequest::Hello).await {
+            Ok(ControlResponse::Hello { cluster, members, nodes }) if cluster == Some(own) => {
+                Ok(Some((members, nodes)))
+            }
+            Ok(_) | Err(NoAnswer::Unreachable(_)) => Ok(None),
+            Err(NoAnswer::OtherCluster) => Err(self.other_cluster(address)),
+            Err(NoAnswer::Denied(reason)) => Err(Failure::new(reason)),
         }
     }
 
@@ -102,14 +118,7 @@ impl Foundation {
     ) -> Result<Vec<NodeId>, Failure> {
         loop {
             for address in &self.settings.join {
-                let Ok(ControlResponse::Hello { cluster: Some(cluster), members, nodes }) =
-                    found::AskByAddress.ask(address, ControlRequest::Hello).await
-                else {
-                    continue;
-                };
-                if cluster != own {
-                    return Err(self.other_cluster(address));
-                }
+                let Some((members, nodes)) = self.greet(address, own).await? else { continue };
 
                 // The addresses help even if this node does not know the members either.
                 addresses.extend(nodes);

@@ -1,11 +1,11 @@
 //! The data that a process keeps about itself and its neighbours in its own store: its identity,
-//! the number of its data directory, the ids that it has given to others, and the addresses of the
-//! other nodes.
+//! the number of its data directory, the ids that it has given to others, the addresses of the
+//! other nodes, and whom it refuses.
 
 use super::control::{Identity, Member};
 use crate::exit::Failure;
-use base::NodeId;
 use base::codec::{from_message, to_message};
+use base::{NodeId, RemovedNode};
 use bincode::{Decode, Encode};
 use std::collections::BTreeMap;
 use storage::{Durability, Engine, Keyspace, StorageError, WriteBatch};
@@ -14,6 +14,8 @@ const INSTANCE: &[u8] = b"\x00instance";
 const MEMBERS: &[u8] = b"\x00members";
 const CLAIMS: &[u8] = b"\x00claims";
 const ADDRESSES: &[u8] = b"\x00addresses";
+const ENCRYPTED: &[u8] = b"\x00encrypted";
+const REMOVED: &[u8] = b"\x00removed";
 
 /// Reads and writes the process's own data in `Keyspace::Local`.
 #[derive(Clone)]
@@ -73,6 +75,36 @@ impl LocalState {
     /// Saves the addresses of the other nodes.
     pub(crate) fn set_addresses(&self, book: &BTreeMap<NodeId, String>) -> Result<(), Failure> {
         self.save(ADDRESSES, book)
+    }
+
+    /// True if this node belongs to a cluster of more than itself.
+    pub(crate) fn knows_others(&self) -> Result<bool, Failure> {
+        let Some(identity) = self.identity()? else { return Ok(false) };
+        Ok(identity.member_ids() != [identity.node] || self.addresses()?.len() > 1)
+    }
+
+    /// True if all nodes had certificates in the last run.
+    pub(crate) fn is_encrypted(&self) -> Result<bool, Failure> {
+        Ok(self.read(ENCRYPTED)?.unwrap_or_default())
+    }
+
+    /// Saves whether all nodes have certificates.
+    pub(crate) fn set_encrypted(&self, is_encrypted: bool) -> Result<(), Failure> {
+        if self.is_encrypted()? == is_encrypted {
+            Ok(())
+        } else {
+            self.save(ENCRYPTED, &is_encrypted)
+        }
+    }
+
+    /// The nodes that were removed from the cluster.
+    pub(crate) fn removed(&self) -> Result<Vec<RemovedNode>, Failure> {
+        Ok(self.read(REMOVED)?.unwrap_or_default())
+    }
+
+    /// Saves the nodes that were removed.
+    pub(crate) fn set_removed(&self, removed: &[RemovedNode]) -> Result<(), Failure> {
+        self.save(REMOVED, &removed)
     }
 
     fn read<T: Decode<()>>(&self, key: &[u8]) -> Result<Option<T>, Failure> {

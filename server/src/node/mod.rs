@@ -9,6 +9,7 @@
 //!
 //! The crates below do not know each other. This module connects them, and no other one does.
 
+mod access;
 mod admit;
 mod applier;
 mod assemble;
@@ -29,6 +30,7 @@ mod peers;
 mod plugs;
 mod register;
 mod replication;
+mod roster;
 mod statistics;
 mod temp;
 mod threads;
@@ -39,15 +41,18 @@ use crate::exit::Failure;
 use crate::metrics::Metrics;
 use crate::open_files::OpenFiles;
 use crate::settings::Settings;
+use access::Access;
 use admit::Admission;
 use base::{Clock, NodeDescriptor, NodeId};
 use clock::RealClock;
 use handler::NodeHandler;
 pub(crate) use heartbeat::MetaContact;
 use local_state::{LocalState, failure};
-use rpc::{LocalIdentity, RpcConfig};
+pub(crate) use roster::RosterKeeper;
+use rpc::{Credentials, LocalIdentity, RpcConfig};
 use shard::Store;
 use sql::Engine as SqlEngine;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use storage::{Engine, EngineOptions};
@@ -76,6 +81,8 @@ pub(crate) struct Node {
     pub(crate) replication: replication::Replication,
     /// The time of the last contact with meta.
     pub(crate) meta_contact: Arc<MetaContact>,
+    /// Its versions and its certificate.
+    pub(crate) roster: Arc<RosterKeeper>,
 }
 
 /// The parts of a node that exist before it knows its id.
@@ -84,6 +91,7 @@ struct Foundation {
     clock: Arc<dyn Clock>,
     disk: Engine,
     local: LocalState,
+    access: Arc<Access>,
     rpc_identity: Arc<LocalIdentity>,
     admission: Arc<Admission>,
     handler: Arc<NodeHandler>,
@@ -97,9 +105,11 @@ impl Node {
         settings: Settings,
         files: OpenFiles,
         rpc: TcpListener,
+        credentials: Option<Arc<dyn Credentials>>,
         metrics: Arc<Metrics>,
     ) -> Result<Node, Failure> {
-        let foundation = Foundation::open(settings, files, metrics)?;
+        let address = rpc.local_addr().map_err(|e| Failure::new(format!("cannot listen: {e}")))?;
+        let foundation = Foundation::open(settings, files, address, credentials, metrics)?;
 
         // Serve other processes before this one has an identity: the first nodes of a new cluster
         // have to find each other.
@@ -124,8 +134,13 @@ impl Foundation {
     fn open(
         settings: Settings,
         files: OpenFiles,
+        rpc_address: SocketAddr,
+        credentials: Option<Arc<dyn Credentials>>,
         metrics: Arc<Metrics>,
     ) -> Result<Foundation, Failure> {
+        // A wrong setting leaves the directory untouched.
+        Access::version_max(&settings)?;
+
         let defaults = EngineOptions::default();
         let options = EngineOptions {
             cache_bytes: settings.cache_bytes as usize,
@@ -136,6 +151,7 @@ impl Foundation {
         };
         let disk = Engine::open(&settings.data_dir, &options).map_err(failure)?;
         let local = LocalState::new(disk.clone());
+        let access = Arc::new(Access::open(&settings, local.clone(), credentials, rpc_address)?);
 
         // Only now is it known that no other process uses the directory.
         let runtime = tokio::runtime::Handle::current();
@@ -154,12 +170,13 @@ impl Foundation {
         let clock = Arc::new(RealClock::new(runtime));
 
         // Set when the process has found its cluster. Until then other nodes answer only few requests.
-        let rpc_identity = Arc::new(LocalIdentity::unknown());
+        let rpc_identity = Arc::new(LocalIdentity::unknown(access.policy().clone()));
         Ok(Foundation {
             settings,
             clock,
             disk,
             local,
+            access,
             rpc_identity,
             admission,
             handler,

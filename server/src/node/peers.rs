@@ -6,7 +6,7 @@ use base::api::{RangeRequest, RangeResponse};
 use base::codec::to_message;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
-use base::{BoxFuture, KvError, KvResult, NodeDescriptor, NodeId};
+use base::{BoxFuture, KvError, KvResult, NodeDescriptor, NodeId, RemovedNode};
 use parking_lot::RwLock;
 use rpc::{Pool, RpcError};
 use std::collections::BTreeMap;
@@ -67,7 +67,13 @@ impl Peers {
             }
         }
 
-        if is_new && let Err(error) = self.local.set_addresses(&book.addresses) {
+        if is_new {
+            self.save(&book);
+        }
+    }
+
+    fn save(&self, book: &Book) {
+        if let Err(error) = self.local.set_addresses(&book.addresses) {
             // The addresses are missing at the next start only, and meta will tell them again.
             tracing::warn!(%error, "cannot remember addresses");
         }
@@ -119,17 +125,31 @@ impl Peers {
         self.pool.call_control(node, payload, timeout).await.map_err(|e| e.to_string())
     }
 
-    /// Returns an address if another cluster answers at all addresses of the other meta nodes.
-    pub(crate) async fn refused_by_other_cluster(&self) -> Option<String> {
+    /// Returns a refusal if all other meta nodes refuse this one for good, or another cluster answers
+    /// at their addresses.
+    pub(crate) async fn refused_by_all(&self) -> Option<RpcError> {
         let hello = to_message(&ControlRequest::Hello);
-        let mut other_cluster = None;
+        let mut refusal = None;
         for node in self.meta_nodes().into_iter().filter(|node| *node != self.node) {
             match self.pool.call_control(node, &hello, META_TIMEOUT).await {
-                Err(RpcError::OtherCluster { address, .. }) => other_cluster = Some(address),
+                Err(error @ (RpcError::OtherCluster { .. } | RpcError::Denied { .. })) => {
+                    refusal = Some(error);
+                }
                 _ => return None,
             }
         }
-        other_cluster
+        refusal
+    }
+
+    /// Gives up the connections to removed nodes, and their addresses.
+    pub(crate) fn forget(&self, removed: &[RemovedNode]) {
+        let mut book = self.book.write();
+        let known = book.addresses.len();
+        book.addresses.retain(|node, _| removed.iter().all(|removed| removed.node != *node));
+        if book.addresses.len() < known {
+            self.pool.retain(|node| book.addresses.contains_key(&node));
+            self.save(&book);
+        }
     }
 
     /// Sets the callback for a node whose process has exited.

@@ -6,21 +6,22 @@ use super::{Foundation, RETRY};
 use crate::exit::Failure;
 use base::meta_api::{IdKind, MetaRequest, MetaResponse};
 use base::{ClusterId, KvError, KvResult, NodeDescriptor};
+use rpc::RpcError;
 use std::time::Duration;
 use txn::TxnClient;
 
-/// Pause between two checks whether another cluster answers at the known addresses.
+/// Pause between two checks whether the other nodes refuse this one.
 const REFUSAL_CHECK: Duration = Duration::from_millis(500);
 
 impl Foundation {
     /// Tells meta the node's addresses and that it has started anew. Waits until meta answers,
-    /// which can take long: a majority of the meta group must be up.
+    /// which can take long: a majority of the meta group must be up. Returns the number of this start.
     pub(super) async fn register(
         &self,
         client: &TxnClient,
         identity: &Identity,
         peers: &Peers,
-    ) -> Result<(), Failure> {
+    ) -> Result<u64, Failure> {
         let mut node = self.descriptor()?;
         node.node = identity.node;
         // Only the first nodes of a cluster vote in the meta group. Later ones do not, even if they
@@ -32,7 +33,7 @@ impl Foundation {
                 match self.try_register(client, &mut node, identity.cluster).await {
                     Ok(nodes) => {
                         peers.update(nodes.iter());
-                        return Ok(());
+                        return Ok(node.life);
                     }
                     Err(KvError::Fatal(reason)) => return Err(Failure::new(reason)),
                     Err(error) => tracing::info!(%error, "waiting for meta"),
@@ -41,19 +42,24 @@ impl Foundation {
             }
         };
 
-        // If another cluster has taken over the known addresses, waiting would never end.
+        // If another cluster has taken over the known addresses, or this one does not let the node in,
+        // waiting would never end.
         tokio::select! {
             registered = registered => registered,
-            address = self.refused_by_other_cluster(peers) => Err(self.other_cluster(&address)),
+            refusal = self.refused(peers) => Err(refusal),
         }
     }
 
-    /// Completes when another cluster answers at all known addresses of the meta group.
-    async fn refused_by_other_cluster(&self, peers: &Peers) -> String {
+    /// Completes when the node is refused at all known addresses of the meta group.
+    async fn refused(&self, peers: &Peers) -> Failure {
         loop {
             self.clock.sleep(REFUSAL_CHECK).await;
-            if let Some(address) = peers.refused_by_other_cluster().await {
-                return address;
+            match peers.refused_by_all().await {
+                Some(RpcError::OtherCluster { address, .. }) => {
+                    return self.other_cluster(&address);
+                }
+                Some(refusal) => return Failure::new(format!("refused by {refusal}")),
+                None => {}
             }
         }
     }

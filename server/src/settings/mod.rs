@@ -256,7 +256,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("roles", "meta,shard,proxy"),
     ("join", ""),
     ("tls_dir", ""),
-    ("log", "warn"),
+    ("log", "warn,audit=info"),
     ("sql_trust", "loopback"),
     ("sql_auth", "trust"),
     ("hba_file", ""),

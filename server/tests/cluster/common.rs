@@ -64,14 +64,31 @@ impl Cluster {
 
     /// Starts one more node that joins through the others.
     pub(crate) async fn add(&mut self, roles: Option<&'static str>) -> usize {
-        let join = self.nodes.iter().map(|n| format!("127.0.0.1:{}", n.rpc)).collect();
-        let dir = self.dir.path().join(format!("n{}", self.nodes.len() + 1));
-        let mut node = Node::new(dir, free_ports(), join, roles);
-        node.spawn();
-        self.nodes.push(node);
-        let index = self.nodes.len() - 1;
+        let index = self.plan_another(roles);
+        self.restart(index);
         self.client(index).await;
         index
+    }
+
+    /// One more node, which joins through the others once it is started.
+    pub(crate) fn plan_another(&mut self, roles: Option<&'static str>) -> usize {
+        let join = self.nodes.iter().map(|n| format!("127.0.0.1:{}", n.rpc)).collect();
+        let dir = self.dir.path().join(format!("n{}", self.nodes.len() + 1));
+        self.nodes.push(Node::new(dir, free_ports(), join, roles));
+        self.nodes.len() - 1
+    }
+
+    /// Stops a node in order, starts it with these variables, and waits until it answers.
+    pub(crate) async fn roll(&mut self, i: usize, env: &[(&str, &str)]) {
+        self.signal(i, Signal::TERM);
+        assert!(self.ended(i).await.success());
+        self.restart_with(i, env);
+        self.client(i).await;
+    }
+
+    /// The RPC address of node `i`.
+    pub(crate) fn rpc_address(&self, i: usize) -> String {
+        format!("127.0.0.1:{}", self.nodes[i].rpc)
     }
 
     /// A client of node `i`; waits until the node answers a statement.

@@ -86,11 +86,14 @@ impl<'a> Page<'a> {
     pub(super) fn start(call: &'a Call, request: &ScanRequest) -> KvResult<Page<'a>> {
         let unlimited = |limit: u64| if limit == 0 { u64::MAX } else { limit };
         let mut rows_max = unlimited(request.limit_rows);
-        let sink = match &request.fragment {
-            Some(fragment) => {
+
+        // A newer node may send what this one cannot run. It gets the rows, and runs it itself.
+        let pushdown = &call.replica.env.pushdown;
+        let sink = match request.fragment.as_ref().and_then(|bytes| pushdown.start(bytes).ok()) {
+            Some(run) => {
                 // A fragment with a strict WHERE may read many rows before it returns one.
                 rows_max = rows_max.min(call.config().fragment_rows_max);
-                Sink::Fragment(call.replica.env.pushdown.start(fragment)?)
+                Sink::Fragment(run)
             }
             None => Sink::Rows(Vec::new()),
         };

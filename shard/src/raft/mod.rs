@@ -60,3 +60,23 @@ pub use outbox::{Job, Outbox, RaftNotify};
 pub use raft_loop::{Poll, RaftLoop};
 pub use start::open;
 pub use stats::{GroupView, RaftStats};
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kept_bytes_are_read() {
+        testkit::kept_bytes! {
+            "range_command": crate::command::Command,
+            "membership_command": group::committed::MembershipCommand,
+            "replica_state": local::ReplicaState,
+            "replica_tombstone": local::Tombstone,
+            "snapshot_install": events::InstallSnapshot,
+            "snapshot_tail": snapshot::pinned::SnapshotTail,
+            "intent": storage::mvcc::Intent,
+            "txn_record": storage::mvcc::TxnRecord,
+            "store_identity": storage::Identity,
+        }
+    }
+}

@@ -10,8 +10,8 @@ use futures::future::select;
 use shard::Store;
 use std::collections::BTreeMap;
 use std::pin::pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use storage::Engine;
 use txn::TxnClient;
@@ -34,6 +34,8 @@ pub struct Life {
     pub(super) sql: Option<Arc<sql::Engine>>,
     /// Its catalog is loaded.
     pub(super) is_open: Arc<AtomicBool>,
+    /// Its number, once meta knows it.
+    pub(crate) number: Arc<OnceLock<u64>>,
 }
 
 impl Life {
@@ -127,6 +129,7 @@ pub(super) async fn beat(id: NodeId, life: Life, site: Site) {
     while life.client.meta(join.clone()).await.is_err() {
         executor.sleep(HEARTBEAT).await;
     }
+    life.number.get_or_init(|| number);
 
     if let Some(sql) = &life.sql {
         executor.spawn(life.owner, Box::pin(sql.clone().keep_lease()));

@@ -147,7 +147,8 @@ impl Node {
         let sql = site.scenario.has_sql().then(|| self.new_sql_engine(site, &client));
         let catalog = sql.as_ref().map(|sql| sql.catalog().clone());
         site.network.plug(self.id, Endpoint { owner, store: store.clone(), meta, raft, catalog });
-        let life = Life { owner, client, engine, store, sql, is_open: Arc::default() };
+        let (is_open, number) = (Arc::default(), Arc::default());
+        let life = Life { owner, client, engine, store, sql, is_open, number };
         self.spawn_loops(site, &life, raft_loop, applier, (raft_bell, apply_bell), clock);
         self.life = Some(life);
     }

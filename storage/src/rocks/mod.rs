@@ -53,6 +53,9 @@ impl RocksEngine {
         let (synced, listener) = (Synced::read(path)?, Arc::default());
         let db = Recovery { path, store: &store, options, listener: &listener, synced }.run()?;
 
+        // The program of format 2 would misread what this one writes.
+        directory::raise_format(path, base::Version::FIRST)?;
+
         let sync_mark = SyncMark::open(path, synced, &db)?;
         Ok(RocksEngine {
             db: Arc::new(Database::new(db, listener)),

@@ -83,8 +83,9 @@ impl Scanner<'_> {
     ) -> KvResult<Part> {
         let mut part = Part::of(sent, response);
 
-        // The range has run the fragment already.
-        if !is_merged {
+        // A range that does not know the fragment's functions has sent rows instead of its output.
+        let is_refused = request.fragment.is_some() && part.output.is_none();
+        if !is_merged && !is_refused {
             return Ok(part);
         }
 

@@ -3,22 +3,50 @@
 use crate::error::RpcError;
 use crate::frame::Kind;
 use crate::handshake::{self, Hello, Welcome};
-use crate::link::{Link, ReadError};
+use crate::link::{self, Link, ReadError, Tls};
+use crate::policy::{Party, Policy};
 use base::codec::{from_message, to_message};
 use bytes::BytesMut;
+use std::io;
+use tokio::net::TcpStream;
 
-/// Introduces this process and waits until the server accepts it.
+/// Connects, with TLS if this process has a certificate.
+pub(super) async fn connect(
+    address: &str,
+    policy: &Policy,
+) -> Result<(TcpStream, Option<Tls>), RpcError> {
+    let stream = dial(address).await?;
+    let Some(credentials) = policy.credentials() else { return Ok((stream, None)) };
+
+    match Tls::connect(stream, address, credentials).await {
+        Ok((stream, tls)) => Ok((stream, Some(tls))),
+        Err(error) if !Tls::is_unspoken(&error) => Err(unreachable(address, &error)),
+        Err(_) if policy.allows_clear() => Ok((dial(address).await?, None)),
+        Err(_) => Err(unreachable(address, &"it runs without certificates")),
+    }
+}
+
+async fn dial(address: &str) -> Result<TcpStream, RpcError> {
+    let stream = TcpStream::connect(address).await.map_err(|error| match error.kind() {
+        // No process listens there. Other errors do not tell whether the node still runs.
+        io::ErrorKind::ConnectionRefused => RpcError::ConnectionRefused { address: address.into() },
+        _ => unreachable(address, &error),
+    })?;
+    link::send_at_once(&stream);
+    Ok(stream)
+}
+
+/// Introduces this process and waits until the server accepts it. Returns who the server is.
 pub(super) async fn shake_hands(
     address: &str,
     link: &Link,
     input: &mut BytesMut,
     hello: &Hello,
-) -> Result<(), RpcError> {
-    let unreachable = |reason: &dyn ToString| RpcError::Unreachable {
-        address: address.into(),
-        reason: reason.to_string(),
-    };
-    link.send(Kind::Hello, 0, &to_message(hello)).map_err(|_| unreachable(&"closed"))?;
+    policy: &Policy,
+) -> Result<Party, RpcError> {
+    let versions = handshake::id_of(policy.terms().versions);
+    let sent = link.send(Kind::Hello, versions, &to_message(hello));
+    sent.map_err(|_| unreachable(address, &"closed"))?;
 
     // The session's writer task does not run yet, so write here while waiting for the answer.
     let frame = tokio::select! {
@@ -26,18 +54,27 @@ pub(super) async fn shake_hands(
         () = link.write_rest() => Err(ReadError::Closed),
     };
 
-    let frame = frame.map_err(|error| unreachable(&error))?;
+    let frame = frame.map_err(|error| unreachable(address, &error))?;
 
     let refused = |reason: String| RpcError::Refused { address: address.into(), reason };
     let reason = || String::from_utf8_lossy(&frame.payload).into_owned();
     match frame.kind {
-        Kind::Welcome => from_message::<Welcome>(&frame.payload)
-            .map(|_| ())
-            .map_err(|error| refused(error.to_string())),
+        Kind::Welcome => {
+            let welcome: Welcome =
+                from_message(&frame.payload).map_err(|error| refused(error.to_string()))?;
+            let versions = handshake::versions_in(frame.id);
+            let server = Party { node: welcome.node(), versions, certificate: link.certificate() };
+            policy.check(&server).map(|()| server).map_err(refused)
+        }
         Kind::Refused => Err(refused(reason())),
+        Kind::Denied => Err(RpcError::Denied { address: address.into(), reason: reason() }),
         Kind::OtherCluster => {
             Err(RpcError::OtherCluster { address: address.into(), reason: reason() })
         }
         other => Err(refused(format!("answered the handshake with {other:?}"))),
     }
+}
+
+fn unreachable(address: &str, reason: &dyn ToString) -> RpcError {
+    RpcError::Unreachable { address: address.into(), reason: reason.to_string() }
 }

@@ -8,18 +8,19 @@ use crate::config::RpcConfig;
 use crate::error::RpcError;
 use crate::frame::Kind;
 use crate::handshake::Hello;
+use crate::identity::LocalIdentity;
 use crate::link::{Link, ReadError, SendError};
+use crate::policy::{Party, Policy};
 use awaited::{Awaited, Pending};
-use base::{ClusterId, NodeId};
+use base::codec::message_version;
+use base::{ClusterId, NodeId, Version};
 use bytes::{Bytes, BytesMut};
-use greeting::shake_hands;
+use greeting::{connect, shake_hands};
 use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -29,6 +30,7 @@ pub(crate) struct Session {
     address: String,
     /// The cluster that this process named in the handshake.
     cluster: Option<ClusterId>,
+    server: Party,
     link: Link,
     pending: Pending,
     next_id: AtomicU64,
@@ -40,45 +42,39 @@ impl Session {
     /// Connects and performs the handshake.
     pub(crate) async fn open(
         address: &str,
-        hello: Hello,
+        node: NodeId,
+        local: &LocalIdentity,
         config: &RpcConfig,
     ) -> Result<Arc<Session>, RpcError> {
-        let unreachable =
-            |reason: String| RpcError::Unreachable { address: address.into(), reason };
+        let (hello, policy) = (Hello::new(local, node), local.policy());
 
         // One time limit covers both steps: a process may accept the connection and never answer.
         let opening = async {
-            let stream = TcpStream::connect(address).await.map_err(|error| match error.kind() {
-                // No process listens there. Other errors do not tell whether the node still runs.
-                io::ErrorKind::ConnectionRefused => {
-                    RpcError::ConnectionRefused { address: address.into() }
-                }
-                _ => unreachable(error.to_string()),
-            })?;
-
-            let link = Link::new(stream, config.queue_bytes_max);
-            let mut input = BytesMut::new();
-            shake_hands(address, &link, &mut input, &hello).await?;
-            Ok((link, input))
+            let (stream, tls) = connect(address, policy).await?;
+            let (link, mut input) = Link::new(stream, tls, config.queue_bytes_max);
+            let server = shake_hands(address, &link, &mut input, &hello, policy).await?;
+            Ok((link, input, server))
         };
 
-        let (link, input) = match timeout(config.connect_timeout, opening).await {
-            Ok(result) => result?,
-            Err(_) => return Err(unreachable("no connection in time".into())),
+        let Ok(opened) = timeout(config.connect_timeout, opening).await else {
+            let reason = "no connection in time".into();
+            return Err(RpcError::Unreachable { address: address.into(), reason });
         };
+        let (link, input, server) = opened?;
 
         let session = Arc::new(Session {
             address: address.into(),
             // When this process joins a cluster later, the channel sees the difference and opens
             // a new session.
             cluster: hello.cluster(),
+            server,
             link,
             pending: Mutex::new(Some(HashMap::new())),
             next_id: AtomicU64::new(1),
             slots: Semaphore::new(config.in_flight_max),
             payload_bytes_max: config.payload_bytes_max,
         });
-        session.clone().start(input, config);
+        session.clone().start(input, policy.clone(), config);
         Ok(session)
     }
 
@@ -107,6 +103,7 @@ impl Session {
         deadline: Instant,
     ) -> Result<Bytes, RpcError> {
         self.check_size(payload)?;
+        self.check_version(payload)?;
         let _slot = self.slot(deadline).await?;
 
         // Register before sending: the answer may arrive before this thread runs again.
@@ -141,6 +138,18 @@ impl Session {
         if bytes > limit { Err(RpcError::TooLarge { bytes, limit }) } else { Ok(()) }
     }
 
+    /// Refuses a message that the other side could not read.
+    fn check_version(&self, payload: &[u8]) -> Result<(), RpcError> {
+        let known = self.server.versions.max;
+        match message_version(payload) {
+            Some(needed) if known < needed && needed <= Version::LATEST => {
+                let reason = format!("the request needs version {needed}, it knows up to {known}");
+                Err(RpcError::Refused { address: self.address.clone(), reason })
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Limits the number of requests in flight; waits while there are too many.
     async fn slot(&self, deadline: Instant) -> Result<tokio::sync::SemaphorePermit<'_>, RpcError> {
         if let Ok(slot) = self.slots.try_acquire() {
@@ -167,7 +176,7 @@ impl Session {
 
     /// Starts the task that writes what callers could not, and the task that reads answers. Both
     /// end when the link closes.
-    fn start(self: Arc<Self>, input: BytesMut, config: &RpcConfig) {
+    fn start(self: Arc<Self>, input: BytesMut, policy: Arc<Policy>, config: &RpcConfig) {
         let writer = self.clone();
         tokio::spawn(async move { writer.link.write_rest().await });
 
@@ -176,6 +185,7 @@ impl Session {
             let ended = tokio::select! {
                 error = self.read_answers(input) => error.to_string(),
                 reason = self.listen(ping, silence) => reason,
+                reason = policy.refuses(&self.server) => reason,
             };
             self.link.close();
             self.slots.close();

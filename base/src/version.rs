@@ -1,0 +1,51 @@
+//! Versions of everything that is stored and sent (`docs/decisions/0033-cluster-version.md`).
+
+use bincode::{Decode, Encode};
+use std::fmt;
+
+/// A set of stored and sent forms. It is also the format of a data directory that may hold them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct Version(pub u8);
+
+impl Version {
+    /// The first version whose nodes run beside those of the next.
+    pub const FIRST: Version = Version(3);
+    /// Nodes can be removed.
+    pub const REMOVAL: Version = Version(4);
+    /// The highest version that this program knows.
+    pub const LATEST: Version = Version::REMOVAL;
+}
+
+impl fmt::Display for Version {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// The versions at which a process takes part in a cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Versions {
+    /// The format of its data directory. It works with no program that knows less.
+    pub min: Version,
+    /// The highest that it knows.
+    pub max: Version,
+}
+
+impl Versions {
+    /// All that this program knows.
+    pub const ALL: Versions = Versions { min: Version::FIRST, max: Version::LATEST };
+
+    /// True if both can work at one version.
+    pub fn overlap(self, other: Versions) -> bool {
+        self.min <= other.max && other.min <= self.max
+    }
+}
+
+impl fmt::Display for Versions {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.min == self.max {
+            true => self.min.fmt(f),
+            false => write!(f, "{}-{}", self.min, self.max),
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Rolling upgrades. With `version_max` a node takes part as the program of that version does.
+
+use crate::bank::Bank;
+use crate::common::{Cluster, eventually, fails, http, one_line, rows, succeeds};
+
+const OLD: &[(&str, &str)] = &[("SHARDDB_VERSION_MAX", "3")];
+
+fn format(cluster: &Cluster, i: usize) -> String {
+    let marker = std::fs::read_to_string(cluster.nodes[i].dir.join("FORMAT")).expect("a marker");
+    marker.lines().nth(1).expect("a format").to_owned()
+}
+
+async fn wait_for_version(cluster: &Cluster, version: u8) {
+    let line = format!("sharddb_cluster_version{{role=\"node\"}} {version}");
+    for (i, node) in cluster.nodes.iter().enumerate() {
+        let has_line = |(_, text): (u16, String)| text.contains(&line);
+        eventually(&line, async || http(node.http, "GET /metrics", "").is_ok_and(has_line)).await;
+        assert_eq!(format(cluster, i), format!("format {version}"));
+    }
+}
+
+async fn old_cluster(count: usize) -> Cluster {
+    let mut cluster = Cluster::plan(&vec![None; count]);
+    (0..count).for_each(|i| cluster.restart_with(i, OLD));
+    for i in 0..count {
+        cluster.client(i).await;
+    }
+    cluster
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn three_nodes_go_forth_back_and_forth_under_load() {
+    let mut cluster = old_cluster(3).await;
+    let fourth = cluster.add(Some("proxy")).await;
+    let bank = Bank::open(&cluster, fourth).await;
+    let address = cluster.rpc_address(fourth);
+    let command = |action: &[&'static str]| [&["cluster", "--join", &address], action].concat();
+
+    for program in [&[], OLD, &[]] {
+        for i in 0..3 {
+            if program.is_empty() {
+                one_line(&fails(&command(&["upgrade"])).1, "stays at version 3 because of node");
+            }
+            cluster.roll(i, program).await;
+            bank.goes_on().await;
+        }
+        wait_for_version(&cluster, 3).await;
+    }
+    one_line(&fails(&command(&["remove", "4"])).1, "needs cluster version 4");
+    assert!(succeeds(&["status", "--join", &address]).contains("all nodes know 4"));
+
+    one_line(&succeeds(&command(&["upgrade"])), "at version 4");
+    one_line(&succeeds(&command(&["upgrade"])), "at version 4 already");
+    wait_for_version(&cluster, 4).await;
+    bank.goes_on().await;
+    assert_eq!(bank.close().await, [""; 0]);
+
+    // The way back is closed, for a directory and for a newcomer.
+    cluster.kill(0);
+    let newcomer = cluster.plan_another(Some("proxy"));
+    for (i, reason) in [(0, "has format 4"), (newcomer, "version 4 is needed")] {
+        cluster.restart_with(i, OLD);
+        assert!(!cluster.ended(i).await.success());
+        assert!(cluster.nodes[i].log().contains(reason));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_version_rises_by_itself_after_the_delay() {
+    let mut cluster = old_cluster(3).await;
+    for i in 0..3 {
+        wait_for_version(&cluster, 3).await;
+        cluster.roll(i, &[("SHARDDB_UPGRADE_AFTER_S", "1")]).await;
+    }
+    wait_for_version(&cluster, 4).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_cluster_has_the_latest_version() {
+    let cluster = Cluster::start(3).await;
+    wait_for_version(&cluster, base::Version::LATEST.0).await;
+
+    let sql = "SELECT name FROM sharddb.settings WHERE name LIKE '.%'";
+    assert!(rows(&cluster.client(0).await, sql).await.is_empty());
+}

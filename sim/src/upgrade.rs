@@ -1,0 +1,206 @@
+//! A rolling upgrade: an operator exchanges the nodes' programs, back and forth, and asks for what only
+//! the new version can do.
+//!
+//! * Nothing of the new version happens while a node could still go back.
+//! * Until the operator asks for the upgrade, every node can go back.
+//! * Once all nodes have the new program and it was asked for, the new version becomes active.
+
+use crate::clients::Clients;
+use crate::executor::Owner;
+use crate::node::Life;
+use base::codec::Needs;
+use base::meta_api::{MetaRequest, MetaResponse};
+use base::{BoxFuture, KvResult, NodeDescriptor, NodeId, Version, Versions};
+use meta::{Roster, Standing, UpgradeHost, Upgrader};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+const OLD: Version = Version::FIRST;
+const NEW: Version = Version::LATEST;
+
+/// A node that has joined and was never seen again. Only the new version can remove it.
+const LOST: NodeId = NodeId(9);
+
+/// Time between two rounds of a node's upgrader.
+const ROUND: Duration = Duration::from_secs(1);
+/// Time between two looks of the operator.
+const LOOK: Duration = Duration::from_millis(100);
+
+/// Who upgrades the cluster.
+#[derive(Clone)]
+pub(crate) struct Operator {
+    clients: Clients,
+    /// For each node the format of its directory, and the version of its program.
+    installed: Arc<Mutex<BTreeMap<NodeId, Versions>>>,
+    has_asked: Arc<AtomicBool>,
+}
+
+impl Operator {
+    /// Gives all nodes the old program, and waits until meta knows that.
+    pub(crate) async fn arrive(clients: Clients) -> Operator {
+        let (ids, world) = (clients.cluster.ids(), clients.cluster.executor.clone());
+        let installed = ids.iter().map(|id| (*id, Versions { min: OLD, max: OLD })).collect();
+        let operator = Operator {
+            clients,
+            installed: Arc::new(Mutex::new(installed)),
+            has_asked: Arc::default(),
+        };
+        for id in &ids {
+            world.spawn(Owner::OUTSIDE, Box::pin(operator.clone().supervise(*id)));
+        }
+
+        let node = NodeDescriptor { node: LOST, instance: 9, ..NodeDescriptor::default() };
+        let is_known = |roster: Roster| {
+            roster.members.iter().filter(|member| member.standing.is_some()).count() == ids.len()
+        };
+        while !(operator.ask(MetaRequest::Join { node: node.clone(), cluster: None }).await
+            && operator.roster().await.is_some_and(is_known))
+        {
+            world.sleep(LOOK).await;
+        }
+        operator
+    }
+
+    /// Gives each life of a node its upgrader.
+    async fn supervise(self, id: NodeId) {
+        let (cluster, mut last) = (&self.clients.cluster, None);
+        loop {
+            if let Some(life) = cluster.life(id).filter(|life| life.number.get().is_some())
+                && last.replace(life.owner) != Some(life.owner)
+            {
+                let (owner, host) = (life.owner, Host { id, life, operator: self.clone() });
+                cluster.executor.spawn(owner, Box::pin(host.run()));
+            }
+            cluster.executor.sleep(LOOK).await;
+        }
+    }
+
+    /// Works at random until then.
+    pub(crate) async fn tinker(self, end: u64) {
+        let (cluster, world) = (&self.clients.cluster, &self.clients.cluster.executor);
+        while world.now() < end {
+            world.sleep(world.between(Duration::ZERO, ROUND)).await;
+            let ids = cluster.ids();
+            let old = ids.iter().find(|id| self.installed.lock()[id].max == OLD);
+            match (world.pick(&[0, 1, 2, 2, 2, 2]), old) {
+                (0, _) => self.install(world.pick(&ids), OLD).await,
+                (1, _) => drop(self.remove().await),
+                (_, Some(id)) => self.install(*id, NEW).await,
+                (_, None) => drop(self.upgrade().await),
+            }
+        }
+    }
+
+    /// Completes the upgrade in a calm cluster.
+    pub(crate) async fn complete(self) {
+        let (cluster, world) = (&self.clients.cluster, &self.clients.cluster.executor);
+        for id in cluster.ids() {
+            self.install(id, NEW).await;
+        }
+        while !(self.upgrade().await && self.remove().await) {
+            world.sleep(LOOK).await;
+        }
+
+        let is_gone = |roster: Roster| roster.members.len() == cluster.ids().len();
+        while !self.roster().await.is_some_and(is_gone) {
+            world.sleep(LOOK).await;
+        }
+    }
+
+    /// Restarts a node with another program, unless its directory refuses that.
+    async fn install(&self, id: NodeId, program: Version) {
+        let (cluster, world) = (&self.clients.cluster, &self.clients.cluster.executor);
+        let Versions { min, max } = self.installed.lock()[&id];
+        if program < min && !self.has_asked.load(Ordering::Relaxed) {
+            self.clients.violation(format!("{id} cannot go back, and nobody has asked for that"));
+        }
+        if program < min || program == max {
+            return;
+        }
+
+        world.note(|| format!("{id} gets the program of version {program}"));
+        cluster.crash(id);
+        self.installed.lock().insert(id, Versions { min, max: program });
+        world.sleep(world.between(Duration::ZERO, ROUND)).await;
+        cluster.restart(id);
+    }
+
+    /// `sharddb cluster upgrade`. True if the new version is active.
+    async fn upgrade(&self) -> bool {
+        let Some(roster) = self.roster().await else { return false };
+        if let Some(request) = roster.upgrade() {
+            self.has_asked.store(true, Ordering::Relaxed);
+            self.ask(request).await;
+        }
+        roster.active == NEW
+    }
+
+    /// Tries a command of the new version. True if it was carried out.
+    async fn remove(&self) -> bool {
+        let is_done = self.ask(MetaRequest::RemoveNode { node: LOST, needs: Needs }).await;
+        if is_done {
+            self.check_none_can_go_back("a command of the new version is in the log");
+        }
+        is_done
+    }
+
+    fn check_none_can_go_back(&self, what: &str) {
+        if let Some((id, _)) = self.installed.lock().iter().find(|(_, versions)| versions.min < NEW)
+        {
+            self.clients.violation(format!("{what}, and {id} can run the old program"));
+        }
+    }
+
+    async fn ask(&self, request: MetaRequest) -> bool {
+        let run = self
+            .clients
+            .through_some_node(|client| Box::pin(async move { client.meta(request).await }));
+        matches!(run.await, Some(Ok(_)))
+    }
+
+    async fn roster(&self) -> Option<Roster> {
+        let run = self.clients.through_some_node(|client| {
+            Box::pin(async move { Roster::read(|request| client.meta(request)).await })
+        });
+        run.await?.ok()
+    }
+}
+
+/// One life of a node, for its upgrader.
+struct Host {
+    id: NodeId,
+    life: Life,
+    operator: Operator,
+}
+
+impl Host {
+    async fn run(self) {
+        let (mut upgrader, clock) = (Upgrader::new(self.id, None), self.life.client.clock());
+        loop {
+            if upgrader.round(&self, clock.now()).await.is_ok_and(|roster| roster.active == NEW) {
+                self.operator.check_none_can_go_back("the new version is active");
+            }
+            clock.sleep(ROUND).await;
+        }
+    }
+}
+
+impl UpgradeHost for Host {
+    fn meta(&self, request: MetaRequest) -> BoxFuture<'_, KvResult<MetaResponse>> {
+        Box::pin(self.life.client.meta(request))
+    }
+
+    fn standing(&self) -> Standing {
+        let life = self.life.number.get().copied().unwrap_or_default();
+        let versions = self.operator.installed.lock()[&self.id];
+        Standing { life, versions, certificate: None, is_exposed: false }
+    }
+
+    fn raise_min(&self, version: Version) -> KvResult<()> {
+        self.operator.installed.lock().entry(self.id).and_modify(|own| own.min = version);
+        Ok(())
+    }
+}
