@@ -101,7 +101,7 @@ pub struct NodeDescriptor {
     pub http_addr: String,
     /// True if the node has the role shard: it holds replicas of ranges.
     pub is_shard: bool,
-    /// True if the node has the role meta: it votes in the meta group.
+    /// True if the node has the role meta. In the answers of meta: if it votes in the meta group.
     pub is_meta: bool,
     /// True if the node has the role proxy: it serves SQL clients.
     pub is_proxy: bool,

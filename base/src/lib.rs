@@ -17,6 +17,7 @@ pub mod limits;
 pub mod memory;
 pub mod meta_api;
 pub mod peer_api;
+pub mod placement;
 mod pushdown;
 mod rows;
 pub mod session_wait;

@@ -67,7 +67,9 @@ pub enum MetaRequest {
     RevokeLease { node: NodeId },
     /// Bars a node without replicas for good. It is listed until its lease has run out. Answers
     /// [`MetaResponse::Done`].
-    RemoveNode { node: NodeId, needs: Needs<{ Version::REMOVAL.0 }> },
+    RemoveNode { node: NodeId, needs: Needs<{ Version::REPAIR.0 }> },
+    /// Begins or cancels the move of all replicas away from a node. Answers [`MetaResponse::Held`].
+    DrainNode { node: NodeId, is_draining: bool, needs: Needs<{ Version::REPAIR.0 }> },
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -97,7 +99,7 @@ pub enum MetaResponse {
         /// How long superseded versions are kept, in milliseconds.
         gc_retention_ms: u64,
         /// The nodes whose connections are refused.
-        removed: Since<{ Version::REMOVAL.0 }, Vec<RemovedNode>>,
+        removed: Since<{ Version::REPAIR.0 }, Vec<RemovedNode>>,
     },
     Ranges(Vec<RangeStatus>),
     Nodes(Vec<NodeStatus>),
@@ -115,6 +117,8 @@ pub enum MetaResponse {
     /// True: whatever the node held before the request is void, and all that it has committed or will
     /// still commit under it lies below every later draw. False: its lease has not run out.
     Revoked(bool),
+    /// How many groups have a replica on the node, meta included.
+    Held(u64, Needs<{ Version::REPAIR.0 }>),
 }
 
 /// The time between two revocations of a node's lease. What the node's sessions hold (pins, fences,
@@ -165,6 +169,17 @@ pub struct NodeHeartbeat {
     pub leads: Vec<RangeReport>,
     /// How many ranges it leads.
     pub leaders: u64,
+    /// A node that has not told it gets no replicas.
+    pub condition: Since<{ Version::REPAIR.0 }, Option<NodeCondition>>,
+}
+
+/// What the placement of replicas has to know of a node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct NodeCondition {
+    /// Nodes of one zone may fail together. Empty: it shares its zone with no other.
+    pub zone: String,
+    /// It has found damage in its files.
+    pub is_damaged: bool,
 }
 
 /// A leader's report about its range.
@@ -206,6 +221,10 @@ pub struct NodeStatus {
     pub bytes: u64,
     /// True for the node that leads the meta group.
     pub leads_meta: bool,
+    /// As it has told the present leader.
+    pub condition: Since<{ Version::REPAIR.0 }, NodeCondition>,
+    /// True if its replicas are to move away.
+    pub is_draining: Since<{ Version::REPAIR.0 }, bool>,
 }
 
 /// A transaction waits for others.

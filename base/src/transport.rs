@@ -2,7 +2,7 @@
 
 use crate::api::{RangeRequest, RangeResponse};
 use crate::meta_api::{MetaRequest, MetaResponse};
-use crate::{KvResult, NodeId};
+use crate::{KvResult, NodeId, Version};
 use std::pin::Pin;
 
 /// A boxed future that can move between threads.
@@ -34,4 +34,8 @@ pub trait Transport: Send + Sync {
     ) -> BoxFuture<'static, KvResult<MetaResponse>>;
     /// Nodes that may hold meta replicas, best guess first.
     fn meta_nodes(&self) -> Vec<NodeId>;
+    /// The highest version whose forms may be sent and stored, as far as this node knows.
+    fn active_version(&self) -> Version {
+        Version::LATEST
+    }
 }

@@ -68,6 +68,10 @@ pub enum Bug {
     NewFormTooEarly,
     /// A version becomes active before all nodes have barred older programs.
     ActiveBeforeAllAgree,
+    /// A replica that is to be replaced is removed before another one is added.
+    ReplicaRemovedFirst,
+    /// A node that leaves the meta group deletes the rows of its ranges, too.
+    MetaRemovalClearsRows,
 }
 
 #[cfg(feature = "zoo")]

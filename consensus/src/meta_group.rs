@@ -1,7 +1,8 @@
 //! The interface through which the meta service uses its replicated state machine.
 
-use base::{BoxFuture, KvResult, MonoTime, NodeId};
+use base::{BoxFuture, KvResult, MonoTime, NodeId, RangeDescriptor};
 use bytes::Bytes;
+use std::sync::Arc;
 
 /// One replica of a group that runs a [`crate::StateMachine`].
 pub trait MetaGroup: Send + Sync {
@@ -18,4 +19,12 @@ pub trait MetaGroup: Send + Sync {
     fn read_index(&self) -> BoxFuture<'static, KvResult<u64>>;
     /// The node believed to lead.
     fn leader(&self) -> Option<NodeId>;
+    /// The members as applied here; `None` on a node without a replica.
+    fn descriptor(&self) -> Option<Arc<RangeDescriptor>>;
+    /// Changes the members, as for a range. Completes when the change is.
+    fn change_replicas(
+        &self,
+        add: Vec<NodeId>,
+        remove: Vec<NodeId>,
+    ) -> BoxFuture<'static, KvResult<RangeDescriptor>>;
 }

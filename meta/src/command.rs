@@ -27,9 +27,9 @@ pub(crate) enum Command {
     /// A node's lease begins this epoch.
     RevokeLease { node: NodeId, epoch: LeaseEpoch },
     /// Bars a node. It stays in the list, as its lease may still run.
-    RemoveNode { node: NodeId, needs: Needs<{ Version::REMOVAL.0 }> },
+    RemoveNode { node: NodeId, needs: Needs<{ Version::REPAIR.0 }> },
     /// Takes a removed node from the list.
-    ForgetNode { node: NodeId, needs: Needs<{ Version::REMOVAL.0 }> },
+    ForgetNode { node: NodeId, needs: Needs<{ Version::REPAIR.0 }> },
 }
 
 /// The answer of applying a command.
@@ -54,6 +54,7 @@ mod tests {
         testkit::kept_bytes! {
             "meta_command": super::Command,
             "meta_range_entry": crate::RangeEntry,
+            "meta_event": base::placement::Event,
             "meta_standing": crate::Standing,
             "meta_removed_node": base::RemovedNode,
         }

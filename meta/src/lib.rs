@@ -5,6 +5,7 @@
 //!     ├─ Oracle         timestamps, from a window whose end is replicated
 //!     ├─ Liveness       who is alive, who still reads what        leader's memory
 //!     ├─ Detector       who waits for whom                        leader's memory
+//!     ├─ placement      what to repair, split and move next       a pure function
 //!     └─ MetaGroup ───► MetaMachine ───► MetaState                replicated
 //!                                         nodes, RangeMap, ids, settings, end of the window
 //! ```
@@ -23,7 +24,7 @@ mod liveness;
 mod machine;
 mod oracle;
 mod pace;
-mod placement;
+pub mod placement;
 mod range_map;
 mod roster;
 mod service;
@@ -33,7 +34,6 @@ mod upgrade;
 pub use config::MetaConfig;
 pub use deadlock::Detector;
 pub use machine::{MetaMachine, MetaView};
-pub use placement::{Repair, choose_nodes};
 pub use range_map::{Changes, RangeEntry, RangeMap};
 pub use roster::{Member, Roster, Standing};
 pub use service::{MetaCounts, MetaService};

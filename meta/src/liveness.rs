@@ -8,6 +8,9 @@ use base::{MonoTime, NodeId, RangeId, Timestamp};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+/// A gap of this length between two heartbeats is a silence, though not yet a death.
+const SILENCE: Duration = Duration::from_secs(3);
+
 /// The heartbeats that the leader of one term has received.
 #[derive(Debug, Default)]
 pub(crate) struct Liveness {
@@ -15,6 +18,8 @@ pub(crate) struct Liveness {
     /// When each node has last sent a heartbeat or renewed its lease.
     heard: BTreeMap<NodeId, MonoTime>,
     heartbeats: BTreeMap<NodeId, NodeHeartbeat>,
+    /// When each node was first heard after a silence.
+    returned: BTreeMap<NodeId, MonoTime>,
     /// The last reported size of each range. Sizes change all the time, so they are not replicated.
     bytes: BTreeMap<RangeId, u64>,
     /// The highest safe point announced; it never goes back.
@@ -42,7 +47,25 @@ impl Liveness {
 
     /// Records that the node is alive.
     pub(crate) fn hear_of(&mut self, node: NodeId, now: MonoTime) {
-        self.heard.insert(node, now);
+        if self.heard.insert(node, now).is_none_or(|before| now.since(before) >= SILENCE) {
+            self.returned.insert(node, now);
+        }
+    }
+
+    /// For how long the node has been heard without a silence; `None` if it is not heard now.
+    pub(crate) fn up_for(
+        &self,
+        node: NodeId,
+        now: MonoTime,
+        timeout: Duration,
+    ) -> Option<Duration> {
+        let is_heard = now.since(*self.heard.get(&node)?) < timeout.min(SILENCE);
+        self.returned.get(&node).filter(|_| is_heard).map(|returned| now.since(*returned))
+    }
+
+    /// The node has started anew.
+    pub(crate) fn hear_start(&mut self, node: NodeId, now: MonoTime) {
+        self.returned.insert(node, now);
     }
 
     /// A range's size as last reported in this term.

@@ -3,9 +3,9 @@
 //! All of it is kept in settings, which meta replicas of every version store without reading them:
 //!
 //! ```text
-//!   .node.3      the standing of node 3, written by that node
-//!   .asked.4     an operator has asked for version 4
-//!   .version.4   version 4 is active; never removed, so that no late write can lower it
+//!   .roster.node.3      the standing of node 3, written by that node
+//!   .roster.asked.4     an operator has asked for version 4
+//!   .roster.version.4   version 4 is active; never removed, so that no late write can lower it
 //! ```
 
 use base::codec::{Blob, from_message, to_message};
@@ -16,8 +16,9 @@ use std::collections::BTreeMap;
 
 /// Settings that begin with this are the cluster's own, and not listed for users.
 pub(crate) const HIDDEN: &str = ".";
-const ASKED: &str = ".asked.";
-const ACTIVE: &str = ".version.";
+const ROSTER: &str = ".roster.";
+const ASKED: &str = ".roster.asked.";
+const ACTIVE: &str = ".roster.version.";
 
 /// What a node says of itself. Programs of all versions read it, so it never changes its form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -34,7 +35,7 @@ pub struct Standing {
 
 impl Standing {
     pub(crate) fn setting(node: NodeId) -> String {
-        format!(".node.{}", node.0)
+        format!(".roster.node.{}", node.0)
     }
 
     pub(crate) fn decode(value: &Blob) -> Option<Standing> {
@@ -46,11 +47,6 @@ impl Standing {
         let value = Some(to_message(self).into());
         MetaRequest::SetSetting { name: Standing::setting(node), value }
     }
-}
-
-/// The request that makes a version active.
-pub(crate) fn activate(version: Version) -> MetaRequest {
-    mark(ACTIVE, version)
 }
 
 /// The highest version that was made active.
@@ -93,7 +89,7 @@ impl Roster {
         call: impl Fn(MetaRequest) -> F,
     ) -> KvResult<Roster> {
         // The nodes are read last: one that joins or restarts in between has no standing.
-        let settings = call(MetaRequest::GetSettings { prefix: HIDDEN.into() }).await?;
+        let settings = call(MetaRequest::GetSettings { prefix: ROSTER.into() }).await?;
         match (settings, call(MetaRequest::Nodes).await?) {
             (MetaResponse::Settings(settings), MetaResponse::Nodes(nodes)) => {
                 Ok(Roster::of(&settings.into_iter().collect(), nodes))
@@ -116,6 +112,11 @@ impl Roster {
     pub fn upgrade(&self) -> Option<MetaRequest> {
         let known = self.known_to_all();
         (known > self.active).then(|| mark(ASKED, known))
+    }
+
+    /// The request that makes a version active.
+    pub fn activate(version: Version) -> MetaRequest {
+        mark(ACTIVE, version)
     }
 
     /// The members that have a say. A dead one without a standing has not run since format 2, or not

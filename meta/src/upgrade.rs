@@ -9,7 +9,7 @@
 //! older programs, and so does its handshake. Until the first node has taken that step, any of them
 //! can go back.
 
-use crate::roster::{self, Roster, Standing};
+use crate::roster::{Roster, Standing};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::zoo::Bug;
 use base::{BoxFuture, KvResult, MonoTime, NodeId, Version};
@@ -63,7 +63,7 @@ impl Upgrader {
             false => roster.agreed(),
         };
         if agreed > roster.active {
-            host.meta(roster::activate(agreed)).await?;
+            host.meta(Roster::activate(agreed)).await?;
             roster.active = agreed;
         }
         Ok(roster)

@@ -74,6 +74,9 @@ pub(crate) struct StartArgs {
     /// Address under which other nodes reach this one [default: the one it listens on].
     #[arg(long, value_name = "H:P")]
     pub advertise_rpc: Option<String>,
+    /// Nodes of one zone may fail together, so replicas are kept in different ones.
+    #[arg(long, value_name = "NAME")]
+    pub zone: Option<String>,
     /// The roles of this process: meta, shard, proxy [default: all three].
     #[arg(long, value_name = "ROLES", value_delimiter = ',')]
     pub roles: Option<Vec<Role>>,
@@ -171,7 +174,15 @@ pub(crate) enum ClusterAction {
         /// Node with a replica.
         node: u64,
     },
-    /// Remove a node that holds no replicas. It cannot come back.
+    /// Move all replicas away from a node, and give it no more.
+    Drain {
+        /// Node id.
+        node: u64,
+        /// Let the node take replicas again.
+        #[arg(long)]
+        cancel: bool,
+    },
+    /// Drain a node and remove it. It cannot come back.
     Remove {
         /// Node id.
         node: u64,

@@ -2,8 +2,8 @@
 
 use crate::cli::Role;
 use crate::http::{Held, HttpState};
-use crate::metrics::{MetaSample, Metrics, NodeSample, ProxySample, Sample, ShardSample};
-use crate::node::{MetaContact, Node, RosterKeeper};
+use crate::metrics::{Metrics, NodeSample, ProxySample, Sample, ShardSample};
+use crate::node::{Access, MetaContact, Node};
 use crate::pg::{PgServer, Trust};
 use crate::settings::Settings;
 use base::api::snapshot::{IngestRequest, SnapshotRequest, SnapshotResponse};
@@ -47,7 +47,7 @@ struct Running {
     engine: Option<Arc<SqlEngine>>,
     server: Option<Arc<PgServer>>,
     meta_contact: Arc<MetaContact>,
-    roster: Arc<RosterKeeper>,
+    access: Arc<Access>,
 }
 
 impl Observed {
@@ -78,7 +78,7 @@ impl Observed {
             engine: node.engine.clone(),
             server,
             meta_contact: node.meta_contact.clone(),
-            roster: node.roster.clone(),
+            access: node.access.clone(),
         };
         // Called once, while the process is put together.
         let _ = self.running.set(running);
@@ -107,15 +107,12 @@ impl Running {
             connections: server.sessions() as u64,
             contradicted_commits: self.client.contradicted_commits(),
         });
-        let meta = self.meta.as_ref().map(|meta| {
-            let counts = meta.counts();
-            MetaSample { is_leader: counts.is_leader, nodes: counts.nodes, ranges: counts.ranges }
-        });
+        let meta = self.meta.as_ref().map(|meta| meta.counts());
         let storage_damage_errors = self.disk.damage().map_or(0, |damage| damage.errors);
         let node = NodeSample {
-            is_exposed: self.roster.access.is_exposed(),
-            cluster_version: self.roster.active().0.into(),
-            version_max: self.roster.access.versions().max.0.into(),
+            is_exposed: self.access.is_exposed(),
+            cluster_version: self.access.active().0.into(),
+            version_max: self.access.versions().max.0.into(),
         };
         let shard = is_shard.then(|| self.shard_sample());
         Sample { storage_damage_errors, node, proxy, shard, meta }
@@ -184,8 +181,7 @@ impl HttpState for Observed {
     }
 
     fn is_meta(&self) -> bool {
-        // A node that has joined later does not vote in the meta group, even if it was given the role.
-        self.running.get().map_or(self.is_meta, |running| running.meta.is_some())
+        self.is_meta
     }
 
     fn is_shard(&self) -> bool {

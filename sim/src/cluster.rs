@@ -4,7 +4,7 @@ use crate::executor::Executor;
 use crate::limits::Limits;
 use crate::network::{Network, Weather};
 use crate::node::{Life, Node, Site};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Theme};
 use base::NodeId;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ impl Cluster {
         executor: &Executor,
         (count, founders): (u64, u64),
         limits: Limits,
-        scenario: Scenario,
+        (scenario, theme): (Scenario, Theme),
     ) -> Cluster {
         let members: Vec<NodeId> = (1..=founders).map(NodeId).collect();
         let network = Network::new(executor.clone(), limits.frame_bytes_max());
@@ -41,6 +41,7 @@ impl Cluster {
             members,
             limits,
             scenario,
+            theme,
             on_failure: Arc::new(|_, _| {}),
         };
 
@@ -104,6 +105,12 @@ impl Cluster {
         if let Some(node) = self.nodes.lock().get_mut(&id) {
             node.crash(&self.site);
         }
+    }
+
+    /// Kills a node for good.
+    pub(crate) fn lose(&self, id: NodeId) {
+        self.crash(id);
+        self.nodes.lock().remove(&id);
     }
 
     /// Ends the world and frees its memory, which its parts would keep for each other.

@@ -12,6 +12,7 @@ use executor::spill::{TempFile, TempSpace};
 use meta::MetaService;
 use shard::raft::Outbox;
 use shard::{Coordinator, Lookup, Oracle, Route, Store};
+use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 use txn::TxnClient;
@@ -30,6 +31,8 @@ const CLAIMS_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct SimTransport {
     pub(crate) node: NodeId,
     pub(crate) members: Vec<NodeId>,
+    /// The version that it has seen active.
+    pub(crate) active: Arc<AtomicU8>,
     pub(crate) network: Network,
     /// The store has this transport: the way back does not keep it alive.
     pub(crate) store: OnceLock<Weak<Store>>,
@@ -37,6 +40,10 @@ pub(crate) struct SimTransport {
 }
 
 impl Transport for SimTransport {
+    fn active_version(&self) -> base::Version {
+        base::Version(self.active.load(Ordering::Relaxed))
+    }
+
     fn local_node(&self) -> NodeId {
         self.node
     }

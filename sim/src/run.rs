@@ -7,12 +7,13 @@ use crate::executor::{Executor, Owner};
 use crate::limits::Limits;
 use crate::nemesis::{self, Fault, Trouble};
 use crate::network::Weather;
-use crate::scenario::Scenario;
+use crate::placement;
+use crate::scenario::{Scenario, Theme};
 use crate::upgrade::Operator;
 use crate::workload::{bank, duty, statements};
 use base::zoo::Bug;
 use base::{KvError, NodeId};
-use futures::future::{join, join_all};
+use futures::future::{join_all, join3};
 use parking_lot::Mutex;
 use rand::Rng;
 use rand::seq::IndexedRandom;
@@ -52,29 +53,31 @@ pub struct Outcome {
 const NODES: (u64, u64) = (4, 3);
 
 /// Runs one seed.
-pub fn run(seed: u64) -> Outcome {
-    run_with(seed, false)
-}
-
-/// Runs one seed, with a rolling upgrade in the midst of its faults.
-pub fn run_upgrade(seed: u64) -> Outcome {
-    run_with(seed, true)
-}
-
-fn run_with(seed: u64, has_upgrade: bool) -> Outcome {
+pub fn run(seed: u64, theme: Theme) -> Outcome {
     let (executor, scenario) = (Executor::new(seed), Scenario::of(seed));
     let mut climate = Climate::draw(&executor, scenario);
     // Writes that were never synced are missed only when all replicas lose them at once.
     if Bug::LogNotSynced.is_planted() {
         climate.trouble.kinds = vec![Fault::PowerFailure];
     }
+
+    let is_placed = theme == Theme::Placement;
+    let nodes = if is_placed { (placement::NODES, executor.pick(&[1, 3, 3])) } else { NODES };
+    if is_placed {
+        // The nemeses' moves take voters away, and two silent nodes may be a minority here.
+        climate.trouble.kinds.retain(|kind| *kind != Fault::Move);
+        climate.has_silence = false;
+    }
     executor.note(|| format!("seed {seed}: {scenario:?} {climate:?}"));
 
-    let cluster = Cluster::start(&executor, NODES, climate.limits.clone(), scenario);
+    let cluster = Cluster::start(&executor, nodes, climate.limits.clone(), (scenario, theme));
     let clients = Clients::new(cluster.clone());
     if found(&clients) {
         let arrive = || step(&clients, "the operator's arrival", Operator::arrive(clients.clone()));
-        let operator = has_upgrade.then(arrive).flatten();
+        let operator = (theme == Theme::Upgrade).then(arrive).flatten();
+        if is_placed {
+            step(&clients, "the start of placement", placement::switch_on(clients.clone()));
+        }
 
         // Until now the network was calm, so that the cluster could form and fill its tables.
         cluster.network.set_weather(climate.weather);
@@ -86,7 +89,9 @@ fn run_with(seed: u64, has_upgrade: bool) -> Outcome {
             (0..trouble.nemeses).map(|_| nemesis::run(clients.clone(), trouble.clone(), end));
         let storm = join_all(nemeses);
         let tinkering = join_all(operator.clone().map(|operator| operator.tinker(end)));
-        let storm = async move { drop(join(storm, tinkering).await) };
+        let losses =
+            join_all(is_placed.then(|| placement::disturb(clients.clone(), nodes.1 > 1, end)));
+        let storm = async move { drop(join3(storm, tinkering, losses).await) };
         until_done(&clients, STORM + LAST_FAULT_MAX, storm);
 
         cluster.heal();
@@ -98,7 +103,7 @@ fn run_with(seed: u64, has_upgrade: bool) -> Outcome {
             silence(&executor, &cluster);
         }
         clients.is_over.store(true, Ordering::Relaxed);
-        finish(&clients);
+        finish(&clients, theme);
     }
 
     if cluster.contradicted_commits() > 0 {
@@ -193,7 +198,7 @@ async fn fill(clients: &Clients) -> bool {
 }
 
 /// Lets the clients come to an end, then checks.
-fn finish(clients: &Clients) {
+fn finish(clients: &Clients, theme: Theme) {
     let waiting = clients.clone();
     let all_ended = until_done(clients, CLIENTS_MAX, async move {
         while waiting.running.load(Ordering::Relaxed) > 0 {
@@ -205,6 +210,11 @@ fn finish(clients: &Clients) {
         clients.model.violation(format!("{hanging} clients hang"));
     }
 
+    if theme == Theme::Placement
+        && !until_done(clients, CHECKS_MAX, placement::come_to_rest(clients.clone()))
+    {
+        clients.model.violation("the cluster does not come to rest".into());
+    }
     if !until_done(clients, CHECKS_MAX, checks::run(clients.clone())) {
         clients.model.violation("the final checks hang".into());
     }

@@ -23,6 +23,17 @@ pub enum Scenario {
     Locks,
 }
 
+/// What happens to the cluster besides faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Theme {
+    /// Nothing: it keeps its programs, and only the nemeses move replicas.
+    Plain,
+    /// A rolling upgrade.
+    Upgrade,
+    /// It places its replicas by itself, and nodes are drained or lost.
+    Placement,
+}
+
 impl Scenario {
     /// All of them.
     pub const ALL: [Scenario; 5] = [

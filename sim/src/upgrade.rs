@@ -181,6 +181,7 @@ impl Host {
         let (mut upgrader, clock) = (Upgrader::new(self.id, None), self.life.client.clock());
         loop {
             if upgrader.round(&self, clock.now()).await.is_ok_and(|roster| roster.active == NEW) {
+                self.life.active.store(NEW.0, Ordering::Relaxed);
                 self.operator.check_none_can_go_back("the new version is active");
             }
             clock.sleep(ROUND).await;

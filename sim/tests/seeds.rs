@@ -4,7 +4,7 @@
 //! `the_same_seed_makes_the_same_run` too, and limits the zoo to it.
 
 use base::zoo::{self, Bug};
-use sim::{Outcome, Scenario};
+use sim::{Outcome, Scenario, Theme};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
@@ -44,11 +44,16 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::LogNotSynced, Scenario::Mixed, 30),
 ];
 
-/// Seeds with a rolling upgrade in a run that names none.
-const UPGRADE_SEEDS: u64 = 25;
+/// Seeds of each other theme in a run that names none.
+const THEME_SEEDS: u64 = 25;
 
 /// The bugs that those seeds find.
-const UPGRADE_ZOO: [Bug; 2] = [Bug::NewFormTooEarly, Bug::ActiveBeforeAllAgree];
+const THEME_ZOO: [(Bug, Theme); 4] = [
+    (Bug::NewFormTooEarly, Theme::Upgrade),
+    (Bug::ActiveBeforeAllAgree, Theme::Upgrade),
+    (Bug::ReplicaRemovedFirst, Theme::Placement),
+    (Bug::MetaRemovalClearsRows, Theme::Placement),
+];
 
 /// Bugs that a short run does not find. `BUG` can name them too.
 const ELUSIVE: &[Bug] = &[
@@ -66,10 +71,14 @@ fn named_bug() -> Option<Bug> {
     Some(bugs.find(|bug| format!("{bug:?}") == name).expect("BUG names a bug of the zoo"))
 }
 
-/// Runs a seed. A panic, as of an assertion in the code, counts as a violation.
 fn run(seed: u64, bug: Option<Bug>) -> Outcome {
+    run_with(seed, Theme::Plain, bug)
+}
+
+/// Runs a seed. A panic, as of an assertion in the code, counts as a violation.
+fn run_with(seed: u64, theme: Theme, bug: Option<Bug>) -> Outcome {
     zoo::plant(bug);
-    std::panic::catch_unwind(|| sim::run(seed)).unwrap_or_else(|panic| {
+    std::panic::catch_unwind(|| sim::run(seed, theme)).unwrap_or_else(|panic| {
         let said = panic.downcast_ref::<&str>().map(|text| text.to_string());
         let said = said.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_default();
         Outcome {
@@ -162,20 +171,33 @@ fn every_planted_bug_is_found() {
     assert_eq!(missed.into_inner().expect("done"), []);
 }
 
-#[test]
-fn seeds_with_a_rolling_upgrade() {
-    on_all_cores(testkit::seeds(1..UPGRADE_SEEDS + 1), |seed| {
-        let outcome = sim::run_upgrade(seed);
-        assert_eq!(outcome.violations, [""; 0], "seed {seed}");
-        assert!(outcome.tally.keys().any(|(_, how)| *how == "done"), "seed {seed}");
+fn run_theme(theme: Theme) {
+    let failed = Mutex::new(Vec::new());
+    on_all_cores(testkit::seeds(1..THEME_SEEDS + 1), |seed| {
+        let outcome = run_with(seed, theme, None);
+        let has_worked = outcome.tally.keys().any(|(_, how)| *how == "done");
+        if !outcome.violations.is_empty() || !has_worked {
+            eprintln!("seed {seed} ({:?}): {:?}", Scenario::of(seed), outcome.violations.first());
+            failed.lock().expect("no worker panics").push(seed);
+        }
     });
+    assert_eq!(failed.into_inner().expect("done"), [0_u64; 0], "to be replayed with SEED");
 }
 
 #[test]
-fn an_upgrade_that_comes_too_early_is_found() {
-    on_all_cores(UPGRADE_ZOO.into_iter(), |bug| {
-        zoo::plant(Some(bug));
-        let mut found = (1..=UPGRADE_SEEDS).flat_map(|seed| sim::run_upgrade(seed).violations);
-        assert!(found.any(|text| text.contains("can run the old program")), "{bug:?}");
+fn seeds_with_a_rolling_upgrade() {
+    run_theme(Theme::Upgrade);
+}
+
+#[test]
+fn seeds_with_placement() {
+    run_theme(Theme::Placement);
+}
+
+#[test]
+fn the_bugs_of_upgrades_and_placement_are_found() {
+    on_all_cores(THEME_ZOO.into_iter(), |(bug, theme)| {
+        let is_found = |seed| !run_with(seed, theme, Some(bug)).violations.is_empty();
+        assert!((1..=THEME_SEEDS).any(is_found), "{bug:?}");
     });
 }

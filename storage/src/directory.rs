@@ -56,11 +56,16 @@ fn make_private(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(mode & !OF_OTHERS))
 }
 
-/// Bars programs that know less than `version` from a directory that this process has open. Returns the
-/// format, which may have been higher already.
-pub fn raise_format(path: &Path, version: Version) -> StorageResult<Version> {
+/// The format of a directory that this process has open.
+pub fn format_of(path: &Path) -> StorageResult<Version> {
     let marker = fs::read_to_string(path.join(MARKER)).map_err(|error| unusable(path, &error))?;
-    let format = check(path, &marker)?;
+    check(path, &marker)
+}
+
+/// Bars programs that know less than `version` from it. Returns the format, which may have been higher
+/// already.
+pub fn raise_format(path: &Path, version: Version) -> StorageResult<Version> {
+    let format = format_of(path)?;
     if format < version {
         write_marker(path, version)?;
     }

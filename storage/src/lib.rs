@@ -44,7 +44,7 @@ mod snapshot;
 pub use batch::{BatchOp, WriteBatch};
 pub use damage::Damage;
 #[cfg(feature = "rocksdb")]
-pub use directory::raise_format;
+pub use directory::{format_of, raise_format};
 pub use engine::Engine;
 pub use error::{StorageError, StorageResult};
 pub use identity::Identity;

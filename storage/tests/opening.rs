@@ -88,7 +88,7 @@ fn the_format_only_rises() {
     let (path, marker) = (directory.path(), directory.path().join("FORMAT"));
     fs::write(&marker, "sharddb data directory\nformat 2\n").unwrap();
     drop(open(path).unwrap());
-    assert!(fs::read_to_string(&marker).unwrap().ends_with("format 3\n"));
+    assert_eq!(storage::format_of(path), Ok(base::Version(2)));
 
     for asked in [4, 3] {
         assert_eq!(storage::raise_format(path, base::Version(asked)), Ok(base::Version(4)));

@@ -47,6 +47,7 @@ mod scatter;
 mod sender;
 mod snapshots;
 mod spawned;
+mod steps;
 mod stretches;
 mod txn;
 mod view;

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// Time limit for a move. In practice it ends earlier: the range gives up a move that makes no
 /// progress, and after a lost connection the next leader is asked to continue it.
-const MOVE_WAIT: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const MOVE_WAIT: Duration = Duration::from_secs(24 * 3600);
 
 /// The reason why a replica was not moved.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -140,6 +140,8 @@ mod tests {
             leaders: 0,
             bytes: 0,
             leads_meta: false,
+            condition: Default::default(),
+            is_draining: Default::default(),
         };
         (1..=5).map(node).collect()
     }

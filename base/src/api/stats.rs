@@ -2,7 +2,8 @@
 //! answers it, not only the leader.
 
 use super::*;
-use crate::ReplicaDescriptor;
+use crate::codec::Since;
+use crate::{ReplicaDescriptor, Version};
 
 /// Asks a replica for its state.
 #[derive(Clone, Debug, Default, Encode, Decode)]
@@ -10,6 +11,8 @@ pub struct StatsRequest {
     /// Also count versions and intents, estimate the size and look for a key for splitting. This reads
     /// the whole range.
     pub count: bool,
+    /// Estimate the size and look for a key for splitting, without counting.
+    pub hint: Since<{ Version::REPAIR.0 }, bool>,
 }
 
 /// A range as one of its replicas sees it.

@@ -1,6 +1,6 @@
 //! Requests about nodes and ranges, and the reports that keep the answers up to date.
 
-use super::{MetaService, unexpected};
+use super::{MetaService, drain_setting, unexpected};
 use crate::command::{Applied, Command};
 use crate::state::MetaState;
 use base::codec::Since;
@@ -37,7 +37,8 @@ impl MetaService {
             }
         };
 
-        let nodes = self.view.read(|state| state.nodes.values().cloned().collect());
+        self.leading.lock().liveness.hear_start(id, self.clock.now());
+        let nodes = self.descriptors();
         Ok(MetaResponse::Joined { node: id, cluster: own, nodes })
     }
 
@@ -115,11 +116,20 @@ impl MetaService {
         status
     }
 
+    /// All nodes. Of those with the role meta, only the members of the group keep that mark.
+    fn descriptors(&self) -> Vec<NodeDescriptor> {
+        let mut nodes: Vec<NodeDescriptor> =
+            self.view.read(|state| state.nodes.values().cloned().collect());
+        if let Some(group) = self.group.descriptor() {
+            nodes.iter_mut().for_each(|node| node.is_meta = group.replica_on(node.node).is_some());
+        }
+        nodes
+    }
+
     /// All nodes with the state that their heartbeats have reported.
     pub(super) fn nodes(&self, now: MonoTime) -> Vec<NodeStatus> {
         let leader = self.group.leader();
-        let descriptors: Vec<NodeDescriptor> =
-            self.view.read(|state| state.nodes.values().cloned().collect());
+        let descriptors = self.descriptors();
 
         let leading = self.leading.lock();
         let timeout = self.config.heartbeat_timeout;
@@ -134,6 +144,10 @@ impl MetaService {
                 leaders: last.map_or(0, |heartbeat| heartbeat.leaders),
                 bytes: last.map_or(0, |heartbeat| heartbeat.bytes),
                 leads_meta: leader == Some(id),
+                condition: Since(
+                    last.and_then(|last| last.condition.0.clone()).unwrap_or_default(),
+                ),
+                is_draining: Since(self.setting(&drain_setting(id)).is_some()),
                 descriptor,
             }
         };

@@ -4,14 +4,17 @@
 //! Only the leader's memory knows which nodes are alive and which transactions wait. A leader
 //! therefore checks with every request that its term is the one for which this memory was prepared.
 
+mod balancer;
 mod cluster;
 mod counts;
+mod layout;
 mod leases;
 mod removal;
 mod term;
 mod timestamps;
 
 pub use counts::MetaCounts;
+pub(crate) use layout::drain_setting;
 
 use crate::command::{Applied, Command};
 use crate::config::MetaConfig;
@@ -20,13 +23,12 @@ use crate::leases::Leases;
 use crate::liveness::Liveness;
 use crate::machine::MetaView;
 use crate::oracle::Oracle;
-use crate::placement::{Repair, repair};
 use crate::roster::{self, HIDDEN};
 use crate::service::term::Leading;
 use base::codec::{Blob, from_message, message_version, to_message};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse, WaitEdge};
 use base::zoo::Bug;
-use base::{BoxFuture, Clock, ClusterId, Key, KvError, KvResult};
+use base::{BoxFuture, Clock, ClusterId, KvError, KvResult};
 use consensus::MetaGroup;
 use futures::future::Shared;
 use parking_lot::Mutex;
@@ -59,6 +61,7 @@ impl MetaService {
         let detector = Detector::new(config.wait_expiry);
         let leading =
             Leading { term: 0, liveness: Liveness::default(), leases: Leases::default(), detector };
+
         Arc::new_cyclic(|this| MetaService {
             group,
             view,
@@ -96,24 +99,6 @@ impl MetaService {
         self.view.read(|state| state.settings.get(name).cloned())
     }
 
-    /// The changes that bring every range to `wanted` live replicas. Only the leader can answer, as
-    /// only it knows which nodes are alive.
-    pub fn repairs(&self, wanted: usize) -> KvResult<Vec<Repair>> {
-        let now = self.clock.now();
-        let term = self.group.lead(now)?;
-        if self.leading.lock().term != term {
-            // No request of this term has come yet, so no heartbeat either.
-            return Ok(Vec::new());
-        }
-
-        let nodes = self.nodes(now);
-        Ok(self.view.read(|state| {
-            let from = Key::MIN;
-            let ranges = state.ranges.current(&from);
-            ranges.filter_map(|piece| repair(&nodes, &piece.descriptor, wanted)).collect()
-        }))
-    }
-
     /// Answers a request as the leader of `term`.
     async fn execute_leading(&self, term: u64, request: MetaRequest) -> KvResult<MetaResponse> {
         match request {
@@ -146,10 +131,8 @@ impl MetaService {
             }
             MetaRequest::RenewLease { node } => self.renew_lease(term, node).await,
             MetaRequest::RevokeLease { node } => self.revoke_lease(term, node).await,
-            MetaRequest::RemoveNode { node, needs } => {
-                self.propose(Command::RemoveNode { node, needs }).await?;
-                Ok(MetaResponse::Done)
-            }
+            MetaRequest::RemoveNode { node, .. } => self.remove(node).await,
+            MetaRequest::DrainNode { node, is_draining, .. } => self.drain(node, is_draining).await,
             // `execute` answers these two itself.
             MetaRequest::Timestamps { .. } | MetaRequest::Leader => {
                 Err(KvError::Fatal("answered before".into()))

@@ -10,6 +10,15 @@ use base::meta_api::MetaResponse;
 use base::{KvError, KvResult, NodeId};
 
 impl MetaService {
+    /// Bars a node, unless it is a member of a group.
+    pub(super) async fn remove(&self, node: NodeId) -> KvResult<MetaResponse> {
+        if self.group.descriptor().is_some_and(|own| own.replica_on(node).is_some()) {
+            return Err(KvError::Fatal(format!("node {} votes in the meta group", node.0)));
+        }
+        self.propose(Command::RemoveNode { node, needs: Needs }).await?;
+        Ok(MetaResponse::Done)
+    }
+
     /// Fails for a removed node.
     pub(super) fn check_not_removed(&self, node: NodeId) -> KvResult<()> {
         self.view.read(|state| state.check_not_removed(node)).map_err(KvError::Fatal)

@@ -4,6 +4,7 @@ use super::MetaState;
 use super::pairs::{Change, node_key, removed_pair};
 use crate::command::Applied;
 use crate::roster::Standing;
+use crate::service::drain_setting;
 use base::{Fingerprint, Key, NodeId, RemovedNode};
 
 impl MetaState {
@@ -28,11 +29,8 @@ impl MetaState {
     }
 
     fn check_removable(&self, node: NodeId) -> Result<(), String> {
-        let Some(descriptor) = self.nodes.get(&node) else {
+        if !self.nodes.contains_key(&node) {
             return Err(format!("there is no node {}", node.0));
-        };
-        if descriptor.is_meta {
-            return Err(format!("node {} votes in the meta group", node.0));
         }
 
         let from = Key::MIN;
@@ -53,6 +51,7 @@ impl MetaState {
     pub(super) fn forget(&mut self, node: NodeId) -> (Applied, Vec<Change>) {
         self.nodes.remove(&node);
         let (applied, mut changes) = self.set(Standing::setting(node), None);
+        changes.extend(self.set(drain_setting(node), None).1);
         changes.push((node_key(node).into(), None));
         (applied, changes)
     }

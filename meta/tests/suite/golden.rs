@@ -5,6 +5,7 @@ use base::meta_api::{
     IdKind, MetaRequest, MetaResponse, NodeHeartbeat, RangeStatus, WaitEdge, WaitEnd,
 };
 use base::{BoxFuture, ClusterId, Key, NodeId, Timestamp, TxnId};
+use meta::placement::NodeView;
 use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
@@ -33,7 +34,7 @@ fn run(cluster: &mut Cluster, words: &[&str]) -> String {
         ["advance", millis] => cluster.clock.advance(Duration::from_millis(number(millis))),
         ["wall", millis] => cluster.clock.set_wall(number(millis)),
         ["agree"] => cluster.check_agreement(),
-        ["repairs", wanted] => return repairs(cluster, number(wanted) as usize),
+        ["health"] => return health(cluster),
         // `@2 request` asks node 2, otherwise the leader is asked.
         [at, rest @ ..] if at.starts_with('@') => {
             return ask(cluster, number(&at[1..]) as usize - 1, request(rest));
@@ -112,6 +113,7 @@ fn heartbeat(id: u64, facts: &[&str]) -> MetaRequest {
         min_snapshot: Timestamp::MAX,
         leads: Vec::new(),
         leaders: 0,
+        condition: Default::default(),
     };
     for fact in facts {
         match fact.split_once('=').expect("fact=value") {
@@ -215,6 +217,7 @@ fn show(response: MetaResponse) -> String {
             "epoch {} until {}, earlier until {}; catalog {}",
             grant.epoch.0, grant.deadline, grant.earlier_deadline, grant.catalog_version.0
         ),
+        MetaResponse::Held(groups, _) => format!("in {groups} groups"),
         MetaResponse::Revoked(is_revoked) => format!("revoked: {is_revoked}"),
     }
 }
@@ -236,10 +239,10 @@ fn show_range(status: &RangeStatus) -> String {
     )
 }
 
-fn repairs(cluster: &Cluster, wanted: usize) -> String {
-    let leader = cluster.leader().unwrap_or(0);
-    match cluster.services[leader].repairs(wanted) {
-        Ok(repairs) => format!("{repairs:?}"),
+fn health(cluster: &Cluster) -> String {
+    let show = |node: &NodeView| format!("{} {:?}", node.id, node.health);
+    match cluster.services[cluster.leader().unwrap_or(0)].layout() {
+        Ok(layout) => layout.nodes.iter().map(show).collect::<Vec<_>>().join(", "),
         Err(error) => format!("error: {error}"),
     }
 }

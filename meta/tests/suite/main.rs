@@ -1,6 +1,7 @@
-//! Tests of the meta group: oracle, RangeMap, and golden scripts of everything else.
+//! Tests of the meta group: oracle, RangeMap, placement, and golden scripts of everything else.
 
 mod golden;
 mod oracle;
+mod placement;
 mod range_map;
 mod support;

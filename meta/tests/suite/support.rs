@@ -187,6 +187,18 @@ impl TestGroup {
 }
 
 impl MetaGroup for TestGroup {
+    fn descriptor(&self) -> Option<Arc<base::RangeDescriptor>> {
+        None
+    }
+
+    fn change_replicas(
+        &self,
+        _: Vec<NodeId>,
+        _: Vec<NodeId>,
+    ) -> BoxFuture<'static, KvResult<base::RangeDescriptor>> {
+        Box::pin(std::future::ready(Err(self.not_leader())))
+    }
+
     fn propose(&self, command: Bytes) -> BoxFuture<'static, KvResult<Bytes>> {
         if self.state.lock().leader != Some(self.node) {
             return Box::pin(std::future::ready(Err(self.not_leader())));

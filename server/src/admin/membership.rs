@@ -1,10 +1,10 @@
-//! `sharddb cluster upgrade` and `sharddb cluster remove`.
+//! `sharddb cluster upgrade`, `drain` and `remove`.
 
 use super::ask::Cluster;
 use super::show;
 use crate::exit::{Failure, print_line};
 use base::codec::Needs;
-use base::meta_api::MetaRequest;
+use base::meta_api::{MetaRequest, MetaResponse};
 use base::{NodeId, Version};
 use meta::Roster;
 use std::time::Duration;
@@ -15,6 +15,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Pause between two looks at whether they have.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+/// The same for a drain, where each look goes through all ranges.
+const DRAIN_LOOK_EVERY: Duration = Duration::from_millis(500);
+/// A drain tells of its progress at most this often.
+const REPORT_EVERY: Duration = Duration::from_secs(5);
 
 /// Raises the cluster's version, and waits until the new one is active.
 pub(super) async fn upgrade(cluster: &Cluster) -> Result<(), Failure> {
@@ -44,17 +49,55 @@ fn no_upgrade(roster: &Roster) -> Result<(), Failure> {
     Err(Failure::new(format!("the cluster stays at version {active} because of {old}")))
 }
 
-/// Removes a node, and waits until it has left the list.
-pub(super) async fn remove(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
-    // An older node could not even read the request.
-    let (active, needed) = (cluster.roster().await?.active, Version::REMOVAL);
+/// Waits until a node holds no replicas. The drain goes on if the command is interrupted.
+pub(super) async fn drain(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
+    check_version(cluster).await?;
+    let (mut told, mut next_report) = (0, Instant::now());
+    loop {
+        let held = set_draining(cluster, node, true).await?;
+        if held == 0 {
+            print_line(&format!("node {} is drained", node.0));
+            return Ok(());
+        }
+        if held != told && Instant::now() >= next_report {
+            print_line(&format!("node {}: replicas left: {held}", node.0));
+            (told, next_report) = (held, Instant::now() + REPORT_EVERY);
+        }
+        tokio::time::sleep(DRAIN_LOOK_EVERY).await;
+    }
+}
+
+/// Lets a node take replicas again.
+pub(super) async fn cancel_drain(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
+    check_version(cluster).await?;
+    set_draining(cluster, node, false).await?;
+    print_line(&format!("node {} takes replicas again", node.0));
+    Ok(())
+}
+
+/// Returns the number of the node's replicas.
+async fn set_draining(cluster: &Cluster, node: NodeId, is_draining: bool) -> Result<u64, Failure> {
+    match cluster.meta(MetaRequest::DrainNode { node, is_draining, needs: Needs }).await? {
+        MetaResponse::Held(replicas, _) => Ok(replicas),
+        _ => Err(super::unexpected()),
+    }
+}
+
+/// An older node could not even read the requests.
+async fn check_version(cluster: &Cluster) -> Result<(), Failure> {
+    let (active, needed) = (cluster.roster().await?.active, Version::REPAIR);
     if active < needed {
         return Err(Failure::new(format!(
             "this needs cluster version {needed}, and the cluster is at {active}: \
              see `sharddb cluster upgrade`"
         )));
     }
+    Ok(())
+}
 
+/// Drains a node, removes it, and waits until it has left the list.
+pub(super) async fn remove(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
+    drain(cluster, node).await?;
     cluster.meta(MetaRequest::RemoveNode { node, needs: Needs }).await?;
     let is_gone = |roster: &Roster| roster.members.iter().all(|m| m.status.descriptor.node != node);
     wait_until(cluster, is_gone).await?;

@@ -33,6 +33,12 @@ pub(crate) async fn cluster(args: &ClusterArgs) -> Result<(), Failure> {
     let cluster = Cluster::at(&args.target).await?;
     match &args.action {
         ClusterAction::Nodes => print_line(&show::nodes(&cluster.roster().await?)),
+        ClusterAction::Drain { node, cancel: false } => {
+            membership::drain(&cluster, NodeId(*node)).await?
+        }
+        ClusterAction::Drain { node, cancel: true } => {
+            membership::cancel_drain(&cluster, NodeId(*node)).await?
+        }
         ClusterAction::Remove { node } => membership::remove(&cluster, NodeId(*node)).await?,
         ClusterAction::Upgrade => membership::upgrade(&cluster).await?,
         ClusterAction::Ranges => print_line(&show::ranges(&cluster.ranges().await?)),

@@ -1,12 +1,12 @@
 //! Formats nodes and ranges as tables for the terminal.
 
 use base::NodeId;
-use base::meta_api::RangeStatus;
+use base::meta_api::{NodeStatus, RangeStatus};
 use meta::{Member, Roster};
 
 /// A table with one line for each node.
 pub(super) fn nodes(roster: &Roster) -> String {
-    let header = "node state rpc sql http roles replicas leaders MiB versions tls";
+    let header = "node state rpc sql http roles replicas leaders MiB versions tls zone";
     table(&header.split(' ').collect::<Vec<_>>(), roster.members.iter().map(node))
 }
 
@@ -59,7 +59,7 @@ fn node(Member { status, standing }: &Member) -> Vec<String> {
     let roles: Vec<&str> = roles.iter().filter(|(has, _)| *has).map(|(_, name)| *name).collect();
     vec![
         node.node.0.to_string(),
-        if status.is_live { "live" } else { "dead" }.to_owned(),
+        state(status).to_owned(),
         node.rpc_addr.clone(),
         node.sql_addr.clone(),
         node.http_addr.clone(),
@@ -69,7 +69,17 @@ fn node(Member { status, standing }: &Member) -> Vec<String> {
         mebibytes(status.bytes),
         standing.map_or("-".into(), |own| own.versions.to_string()),
         standing.map_or("-", |own| if own.certificate.is_some() { "yes" } else { "no" }).into(),
+        if status.condition.0.zone.is_empty() { "-" } else { &status.condition.0.zone }.into(),
     ]
+}
+
+fn state(status: &NodeStatus) -> &'static str {
+    let states = [
+        (!status.is_live, "dead"),
+        (status.condition.0.is_damaged, "damaged"),
+        (status.is_draining.0, "draining"),
+    ];
+    states.iter().find(|(holds, _)| *holds).map_or("live", |(_, name)| name)
 }
 
 fn range(status: &RangeStatus) -> Vec<String> {
@@ -111,17 +121,24 @@ mod tests {
 
     #[test]
     fn an_exposed_node_is_named() {
-        use base::meta_api::{MetaRequest, MetaResponse, NodeStatus};
+        use base::meta_api::{MetaRequest, MetaResponse};
         let descriptor = base::NodeDescriptor { node: NodeId(2), ..Default::default() };
         let (replicas, leaders, bytes) = (0, 0, 0);
-        let status =
-            NodeStatus { descriptor, is_live: true, replicas, leaders, bytes, leads_meta: true };
+        let status = NodeStatus {
+            descriptor,
+            is_live: true,
+            replicas,
+            leaders,
+            bytes,
+            leads_meta: true,
+            condition: Default::default(),
+            is_draining: Default::default(),
+        };
         let meta = async |request| match request {
             MetaRequest::Nodes => Ok(MetaResponse::Nodes(vec![status.clone()])),
             _ => Ok(MetaResponse::Settings(Vec::new())),
         };
-        let mut roster =
-            futures::executor::block_on(Roster::read(&meta)).unwrap();
+        let mut roster = futures::executor::block_on(Roster::read(&meta)).unwrap();
         assert!(remarks(&roster).is_empty());
 
         let versions = base::Versions::ALL;

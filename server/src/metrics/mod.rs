@@ -17,7 +17,7 @@ mod sample;
 
 pub(crate) use operation::{meta_operation, range_operation};
 pub(crate) use proxy::Protocol;
-pub(crate) use sample::{MetaSample, NodeSample, ProxySample, Sample, ShardSample};
+pub(crate) use sample::{NodeSample, ProxySample, Sample, ShardSample};
 
 use prometheus_client::registry::Registry;
 use proxy::ProxyMetrics;

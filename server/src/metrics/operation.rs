@@ -52,6 +52,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::RenewLease { .. } => "renew_lease",
         MetaRequest::RevokeLease { .. } => "revoke_lease",
         MetaRequest::RemoveNode { .. } => "remove_node",
+        MetaRequest::DrainNode { .. } => "drain_node",
         MetaRequest::Wait(_) => "wait",
         MetaRequest::WaitDone(_) => "wait_done",
         MetaRequest::Leader => "leader",

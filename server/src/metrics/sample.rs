@@ -2,6 +2,7 @@
 
 use super::histogram::SampledHistogram;
 use super::role;
+use meta::MetaCounts;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
@@ -16,7 +17,7 @@ pub(crate) struct Sample {
     pub(crate) node: NodeSample,
     pub(crate) proxy: Option<ProxySample>,
     pub(crate) shard: Option<ShardSample>,
-    pub(crate) meta: Option<MetaSample>,
+    pub(crate) meta: Option<MetaCounts>,
 }
 
 /// Numbers of a process of any role.
@@ -62,17 +63,6 @@ pub(crate) struct ShardSample {
     pub(crate) lock_waiting: u64,
     /// Durations of all lock waits.
     pub(crate) lock_waits: LockWaits,
-}
-
-/// Numbers of the role meta.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct MetaSample {
-    /// This process leads the meta group.
-    pub(crate) is_leader: bool,
-    /// Number of nodes that have registered.
-    pub(crate) nodes: u64,
-    /// Ranges in the RangeMap.
-    pub(crate) ranges: u64,
 }
 
 /// The registered metrics that show a sample, by role.
@@ -209,6 +199,8 @@ struct MetaMetrics {
     is_leader: Gauge,
     nodes: Gauge,
     ranges: Gauge,
+    under_replicated: Gauge,
+    unavailable: Gauge,
 }
 
 impl MetaMetrics {
@@ -217,12 +209,16 @@ impl MetaMetrics {
             is_leader: gauge(to, "meta_is_leader", "1 on the meta group's leader"),
             nodes: gauge(to, "meta_nodes", "Nodes registered"),
             ranges: gauge(to, "meta_ranges", "Ranges in the RangeMap"),
+            under_replicated: gauge(to, "ranges_under_replicated", "Groups that lack live voters"),
+            unavailable: gauge(to, "ranges_unavailable", "Groups without a live majority"),
         }
     }
 
-    fn update(&self, sample: &MetaSample) {
+    fn update(&self, sample: &MetaCounts) {
         set(&self.is_leader, sample.is_leader.into());
         set(&self.nodes, sample.nodes);
+        set(&self.under_replicated, sample.under_replicated);
+        set(&self.unavailable, sample.unavailable);
         set(&self.ranges, sample.ranges);
     }
 }

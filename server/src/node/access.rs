@@ -9,6 +9,7 @@ use rpc::{Credentials, Policy};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
 
 /// The node's [`Policy`]. What must hold after a restart is saved before the policy changes.
 pub(crate) struct Access {
@@ -17,6 +18,8 @@ pub(crate) struct Access {
     data_dir: PathBuf,
     /// Where the RPC port listens.
     address: SocketAddr,
+    /// The highest version that was seen active.
+    active: AtomicU8,
 }
 
 impl Access {
@@ -39,9 +42,15 @@ impl Access {
         address: SocketAddr,
     ) -> Result<Access, Failure> {
         let data_dir = settings.data_dir.clone();
-        let min = storage::raise_format(&data_dir, Version::FIRST).map_err(failure)?;
-        let versions = Versions { min, max: Access::version_max(settings)? };
-        if versions.max < min {
+        let (mut min, max) =
+            (storage::format_of(&data_dir).map_err(failure)?, Access::version_max(settings)?);
+
+        // The program of format 2 would misread what this one writes, so there is no way back to keep open.
+        if min < Version::FIRST {
+            min = storage::raise_format(&data_dir, max).map_err(failure)?;
+        }
+        let versions = Versions { min, max };
+        if max < min {
             let reason = format!("data directory has format {min}, above version_max");
             return Err(Failure::new(reason));
         }
@@ -53,7 +62,8 @@ impl Access {
 
         let (policy, removed) = (Arc::new(Policy::new(credentials)), local.removed()?);
         policy.change(|terms| *terms = rpc::Terms { versions, is_changing_over, removed });
-        let access = Access { policy, local, data_dir, address };
+        let access =
+            Access { policy, local, data_dir, address, active: AtomicU8::new(Version::FIRST.0) };
         access.warn_if_open();
         Ok(access)
     }
@@ -82,6 +92,16 @@ impl Access {
     /// The versions at which the node takes part.
     pub(crate) fn versions(&self) -> Versions {
         self.policy.terms().versions
+    }
+
+    /// The cluster's active version as last seen.
+    pub(crate) fn active(&self) -> Version {
+        Version(self.active.load(Ordering::Relaxed))
+    }
+
+    /// Notes that a version is active.
+    pub(super) fn see_active(&self, version: Version) {
+        self.active.fetch_max(version.0, Ordering::Relaxed);
     }
 
     /// What the node says of itself in this life.

@@ -38,7 +38,8 @@ impl Foundation {
 
         // All services send through the transport, and it needs the local ones in turn: so it is
         // created first, and they are added to it afterwards.
-        let transport = Arc::new(NodeTransport::new(id, peers.clone(), self.metrics.clone()));
+        let (access, metrics) = (self.access.clone(), self.metrics.clone());
+        let transport = Arc::new(NodeTransport::new(id, peers.clone(), access, metrics));
         let client = self.coordinator(&transport);
         let store = self.store(id, &client, &transport);
         transport.set_store(store.clone());
@@ -61,7 +62,7 @@ impl Foundation {
         let life = self.register(&client, &identity, &peers).await?;
         let delay =
             Some(Duration::from_secs(self.settings.upgrade_after_s)).filter(|d| !d.is_zero());
-        let roster = RosterKeeper::start(self.access.clone(), client.clone(), life, delay).await;
+        RosterKeeper::start(self.access.clone(), client.clone(), life, delay).await;
 
         let node = Node {
             id,
@@ -72,7 +73,7 @@ impl Foundation {
             clock: self.clock.clone(),
             replication,
             meta_contact: Arc::default(),
-            roster,
+            access: self.access.clone(),
         };
 
         // The heartbeats must run before the catalog is opened: they tell meta which ranges hold
@@ -103,14 +104,15 @@ impl Foundation {
     /// The addresses of the other nodes, as far as they are known at the start.
     async fn peers(&self, identity: &Identity) -> Result<Peers, Failure> {
         let mut addresses: BTreeMap<NodeId, String> = self.local.addresses()?;
-        for member in &identity.members {
+        let removed = self.local.removed()?;
+        for member in identity.members.iter().filter(|m| removed.iter().all(|r| r.node != m.node)) {
             addresses.entry(member.node).or_insert_with(|| member.address.clone());
         }
 
         // This node may have got another address since its last start.
         addresses.insert(identity.node, self.settings.advertise_rpc.clone());
 
-        let mut meta = identity.member_ids();
+        let mut meta = self.local.meta_nodes()?.unwrap_or_else(|| identity.member_ids());
         if meta.is_empty() {
             meta = self.learn_members(identity.cluster, &mut addresses).await?;
         }
@@ -174,7 +176,7 @@ impl Foundation {
         Some(engine)
     }
 
-    /// Starts the heartbeats, the lease, the garbage collection and the care for statistics.
+    /// Starts the heartbeats, the lease, placement, the garbage collection and the care for statistics.
     fn spawn_background(self, node: &Node, peers: Arc<Peers>) {
         // The heartbeats bring the limits of garbage collection from meta.
         let watermark = Arc::new(GcWatermark::default());
@@ -186,6 +188,7 @@ impl Foundation {
             disk: self.disk.clone(),
             peers,
             access: self.access.clone(),
+            zone: self.settings.zone.clone(),
             clock: self.clock.clone(),
             watermark: watermark.clone(),
             meta_contact: node.meta_contact.clone(),
@@ -193,6 +196,15 @@ impl Foundation {
         tokio::spawn(heartbeats.run());
         if let Some(engine) = &node.engine {
             tokio::spawn(engine.clone().keep_lease());
+        }
+
+        let every = Duration::from_millis(self.settings.placement_every_ms);
+        if let Some(meta) = node.replication.meta.clone().filter(|_| !every.is_zero()) {
+            let client = node.client.clone();
+            tokio::spawn(meta.keep_placement(every, move |step| {
+                let client = client.clone();
+                Box::pin(async move { client.carry_out(step).await })
+            }));
         }
 
         // Garbage collection and statistics may compute for long, so they run in time slices.

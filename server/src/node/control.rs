@@ -113,16 +113,11 @@ pub(crate) struct Identity {
     pub cluster: ClusterId,
     /// Its id in it.
     pub node: NodeId,
-    /// The members with which the cluster began: voters of the meta group.
+    /// The members with which the cluster began: the first voters of the meta group.
     pub members: Vec<Member>,
 }
 
 impl Identity {
-    /// True if this node is one of the initial members.
-    pub(crate) fn is_initial(&self) -> bool {
-        self.members.iter().any(|m| m.node == self.node)
-    }
-
     /// The ids of the initial members.
     pub(crate) fn member_ids(&self) -> Vec<NodeId> {
         self.members.iter().map(|m| m.node).collect()

@@ -65,6 +65,10 @@ enum Next {
 /// Pause between two rounds of questions.
 const RETRY: Duration = Duration::from_millis(100);
 
+/// A first member waits for the founder for so many rounds. Then it joins as a new node: the founder
+/// may be gone for good.
+const ROUNDS_FOR_FOUNDER: u64 = 100;
+
 /// Asks the other processes until this one has an identity. Calls `report` with the reason for
 /// waiting whenever it changes.
 pub(super) async fn find_identity(
@@ -80,9 +84,9 @@ pub(super) async fn find_identity(
         return Err("a node of the --join list needs the roles meta and shard".into());
     }
 
-    let mut last = String::new();
+    let (mut last, mut vain_claims) = (String::new(), 0);
     loop {
-        match look_around(newcomer, ask, is_member).await? {
+        match look_around(newcomer, ask, is_member, &mut vain_claims).await? {
             Next::Found(identity) => return Ok(identity),
             Next::Wait(reason) => {
                 // Report each reason once, and not with every round.
@@ -101,6 +105,7 @@ async fn look_around(
     newcomer: &Newcomer<'_>,
     ask: &impl Ask,
     is_member: bool,
+    vain_claims: &mut u64,
 ) -> Result<Next, String> {
     let me = &newcomer.descriptor.rpc_addr;
     let mut missing = Vec::new();
@@ -112,7 +117,8 @@ async fn look_around(
                 // lost.
                 let place = members.iter().any(|m| m.address == *me);
                 let founder = members.first().map(|m| m.address.clone());
-                if place && founder.as_ref() != Some(me) {
+                if place && founder.as_ref() != Some(me) && *vain_claims < ROUNDS_FOR_FOUNDER {
+                    *vain_claims += 1;
                     return claim(newcomer, ask, &founder.unwrap_or_default()).await;
                 }
                 return join(newcomer, ask, address).await;
@@ -163,9 +169,7 @@ async fn claim(newcomer: &Newcomer<'_>, ask: &impl Ask, founder: &str) -> Result
 
 /// Joins an existing cluster as a new node.
 async fn join(newcomer: &Newcomer<'_>, ask: &impl Ask, address: &str) -> Result<Next, String> {
-    // Only the initial members vote in the meta group.
-    let node = NodeDescriptor { is_meta: false, ..newcomer.descriptor.clone() };
-    let request = ControlRequest::Join { node };
+    let request = ControlRequest::Join { node: newcomer.descriptor.clone() };
     match ask.ask(address, request).await.map_err(|error| error.to_string()) {
         Ok(ControlResponse::Joined { node, cluster, .. }) => {
             Ok(Next::Found(Identity { cluster, node, members: Vec::new() }))

@@ -84,6 +84,10 @@ impl Transport for FailingTransport {
         self.inner.send_meta(node, request)
     }
 
+    fn active_version(&self) -> base::Version {
+        self.inner.active_version()
+    }
+
     fn meta_nodes(&self) -> Vec<NodeId> {
         self.inner.meta_nodes()
     }

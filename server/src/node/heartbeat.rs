@@ -4,10 +4,12 @@
 use super::access::Access;
 use super::gc::GcWatermark;
 use super::peers::Peers;
+use base::codec::Since;
 use base::meta_api::{
-    LEASE_DURATION, MetaRequest, MetaResponse, NodeHeartbeat, NodeStatus, RangeReport,
+    LEASE_DURATION, MetaRequest, MetaResponse, NodeCondition, NodeHeartbeat, NodeStatus,
+    RangeReport,
 };
-use base::{Clock, MonoTime, NodeId, RangeId};
+use base::{Clock, MonoTime, NodeId, RangeId, Version};
 use shard::Store;
 use shard::raft::RaftHandle;
 use std::collections::BTreeMap;
@@ -42,6 +44,7 @@ pub(crate) struct HeartbeatSender {
     pub(crate) disk: Disk,
     pub(crate) peers: Arc<Peers>,
     pub(crate) access: Arc<Access>,
+    pub(crate) zone: String,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) watermark: Arc<GcWatermark>,
     pub(crate) meta_contact: Arc<MetaContact>,
@@ -50,8 +53,8 @@ pub(crate) struct HeartbeatSender {
 /// Knowledge that is kept from one heartbeat to the next.
 #[derive(Default)]
 struct Memory {
-    /// The last reported epoch and term of each range that this node leads.
-    reported: BTreeMap<RangeId, (u64, u64)>,
+    /// The last reported epoch, term and size of each range that this node leads.
+    reported: BTreeMap<RangeId, (u64, u64, u64)>,
     /// The last known start of each node.
     lives: BTreeMap<NodeId, u64>,
 }
@@ -164,9 +167,17 @@ impl HeartbeatSender {
             }
             leaders += 1;
 
-            // Report a range only when its bounds, replicas or leader have changed.
-            let seen = (range.descriptor.epoch, range.term);
-            if reported.insert(range.descriptor.range, seen) != Some(seen) {
+            // Report a range only when its bounds, replicas or leader have changed, or its size by much.
+            let is_known =
+                reported.get(&range.descriptor.range).is_some_and(|(epoch, term, bytes)| {
+                    (*epoch, *term) == (range.descriptor.epoch, range.term)
+                        && bytes.abs_diff(range.bytes) <= bytes / 16
+                });
+            if !is_known {
+                reported.insert(
+                    range.descriptor.range,
+                    (range.descriptor.epoch, range.term, range.bytes),
+                );
                 leads.push(RangeReport {
                     descriptor: range.descriptor.clone(),
                     leader: self.node,
@@ -176,8 +187,11 @@ impl HeartbeatSender {
             }
         }
 
+        let condition =
+            NodeCondition { zone: self.zone.clone(), is_damaged: self.disk.is_damaged() };
         NodeHeartbeat {
             node: self.node,
+            condition: Since((self.access.active() >= Version::REPAIR).then_some(condition)),
             replicas: stats.len() as u64,
             bytes: usage.used_bytes,
             free_bytes: usage.free_bytes,

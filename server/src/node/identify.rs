@@ -108,9 +108,9 @@ impl Foundation {
         Failure::new(format!("data directory {dir} belongs to another cluster than {address}"))
     }
 
-    /// Returns the nodes of the meta group. A node that joined an existing cluster does not know
-    /// them, so it asks the nodes of its `--join` list until one answers. Adds the addresses that
-    /// it learns.
+    /// A node that has just joined knows no others, so it asks those of its `--join` list until one
+    /// answers. Adds the addresses that it learns. Returns the first members of the meta group, if that
+    /// node knows them.
     pub(super) async fn learn_members(
         &self,
         own: ClusterId,
@@ -120,10 +120,10 @@ impl Foundation {
             for address in &self.settings.join {
                 let Some((members, nodes)) = self.greet(address, own).await? else { continue };
 
-                // The addresses help even if this node does not know the members either.
+                // The addresses of the first members may be old, so newer ones stay.
+                let is_running = !nodes.is_empty();
                 addresses.extend(nodes);
-                if !members.is_empty() {
-                    // The addresses of the first members may be old, so newer ones stay.
+                if is_running || !members.is_empty() {
                     for member in &members {
                         addresses.entry(member.node).or_insert(member.address.clone());
                     }

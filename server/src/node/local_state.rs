@@ -14,6 +14,7 @@ const INSTANCE: &[u8] = b"\x00instance";
 const MEMBERS: &[u8] = b"\x00members";
 const CLAIMS: &[u8] = b"\x00claims";
 const ADDRESSES: &[u8] = b"\x00addresses";
+const META_NODES: &[u8] = b"\x00meta";
 const ENCRYPTED: &[u8] = b"\x00encrypted";
 const REMOVED: &[u8] = b"\x00removed";
 
@@ -75,6 +76,16 @@ impl LocalState {
     /// Saves the addresses of the other nodes.
     pub(crate) fn set_addresses(&self, book: &BTreeMap<NodeId, String>) -> Result<(), Failure> {
         self.save(ADDRESSES, book)
+    }
+
+    /// The last known members of the meta group.
+    pub(crate) fn meta_nodes(&self) -> Result<Option<Vec<NodeId>>, Failure> {
+        self.read(META_NODES)
+    }
+
+    /// Saves the members of the meta group.
+    pub(crate) fn set_meta_nodes(&self, nodes: &[NodeId]) -> Result<(), Failure> {
+        self.save(META_NODES, &nodes)
     }
 
     /// True if this node belongs to a cluster of more than itself.

@@ -41,14 +41,13 @@ use crate::exit::Failure;
 use crate::metrics::Metrics;
 use crate::open_files::OpenFiles;
 use crate::settings::Settings;
-use access::Access;
+pub(crate) use access::Access;
 use admit::Admission;
 use base::{Clock, NodeDescriptor, NodeId};
 use clock::RealClock;
 use handler::NodeHandler;
 pub(crate) use heartbeat::MetaContact;
 use local_state::{LocalState, failure};
-pub(crate) use roster::RosterKeeper;
 use rpc::{Credentials, LocalIdentity, RpcConfig};
 use shard::Store;
 use sql::Engine as SqlEngine;
@@ -82,7 +81,7 @@ pub(crate) struct Node {
     /// The time of the last contact with meta.
     pub(crate) meta_contact: Arc<MetaContact>,
     /// Its versions and its certificate.
-    pub(crate) roster: Arc<RosterKeeper>,
+    pub(crate) access: Arc<Access>,
 }
 
 /// The parts of a node that exist before it knows its id.

@@ -51,7 +51,7 @@ impl Peers {
     /// Updates the addresses from meta's list of nodes. Saves changes for the next start.
     pub(crate) fn update<'a>(&self, nodes: impl Iterator<Item = &'a NodeDescriptor>) {
         let mut book = self.book.write();
-        let mut is_new = false;
+        let (mut is_new, mut meta) = (false, Vec::new());
         for node in nodes {
             if book.addresses.get(&node.node) != Some(&node.rpc_addr) {
                 book.addresses.insert(node.node, node.rpc_addr.clone());
@@ -62,18 +62,20 @@ impl Peers {
                     self.pool.set_address(node.node, &node.rpc_addr);
                 }
             }
-            if node.is_meta && !book.meta.contains(&node.node) {
-                book.meta.push(node.node);
-            }
+            meta.extend(node.is_meta.then_some(node.node));
         }
 
+        if !meta.is_empty() && meta != book.meta {
+            (book.meta, is_new) = (meta, true);
+        }
         if is_new {
             self.save(&book);
         }
     }
 
     fn save(&self, book: &Book) {
-        if let Err(error) = self.local.set_addresses(&book.addresses) {
+        let saved = self.local.set_addresses(&book.addresses);
+        if let Err(error) = saved.and_then(|()| self.local.set_meta_nodes(&book.meta)) {
             // The addresses are missing at the next start only, and meta will tell them again.
             tracing::warn!(%error, "cannot remember addresses");
         }
@@ -84,10 +86,13 @@ impl Peers {
         self.book.read().addresses.iter().map(|(node, address)| (*node, address.clone())).collect()
     }
 
-    /// Nodes that may hold meta replicas, the own one first.
+    /// Nodes that may hold meta replicas: the last known members, the own node first. All others follow,
+    /// as the members may have changed while this node was away.
     pub(crate) fn meta_nodes(&self) -> Vec<NodeId> {
-        let mut nodes = self.book.read().meta.clone();
+        let book = self.book.read();
+        let mut nodes = book.meta.clone();
         nodes.sort_by_key(|node| *node != self.node);
+        nodes.extend(book.addresses.keys().filter(|node| !book.meta.contains(node)));
         nodes
     }
 
@@ -130,7 +135,8 @@ impl Peers {
     pub(crate) async fn refused_by_all(&self) -> Option<RpcError> {
         let hello = to_message(&ControlRequest::Hello);
         let mut refusal = None;
-        for node in self.meta_nodes().into_iter().filter(|node| *node != self.node) {
+        let members = self.book.read().meta.clone();
+        for node in members.into_iter().filter(|node| *node != self.node) {
             match self.pool.call_control(node, &hello, META_TIMEOUT).await {
                 Err(error @ (RpcError::OtherCluster { .. } | RpcError::Denied { .. })) => {
                     refusal = Some(error);

@@ -24,9 +24,6 @@ impl Foundation {
     ) -> Result<u64, Failure> {
         let mut node = self.descriptor()?;
         node.node = identity.node;
-        // Only the first nodes of a cluster vote in the meta group. Later ones do not, even if they
-        // were given the role.
-        node.is_meta &= identity.is_initial();
 
         let registered = async {
             loop {

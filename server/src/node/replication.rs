@@ -7,6 +7,7 @@ use super::outbox::PeerOutbox;
 use super::peers::Peers;
 use super::threads::{Notify, Poller, Round};
 use crate::exit::Failure;
+use base::placement::REPLICATION_FACTOR;
 use base::{Clock, RangeDescriptor, RangeId};
 use meta::{MetaConfig, MetaMachine, MetaService};
 use shard::Store;
@@ -14,9 +15,6 @@ use shard::raft::{RaftHandle, RaftLoop, RaftNotify, RaftStoreConfig};
 use std::sync::Arc;
 use std::time::Duration;
 use storage::Engine;
-
-/// Number of replicas of a range, if there are as many nodes.
-const REPLICATION_FACTOR: usize = 3;
 
 /// Time limit for a stopping node to transfer its leaders.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -35,7 +33,7 @@ pub(super) struct Parts<'a> {
 pub(crate) struct Replication {
     /// The interface of the Raft loop.
     pub(crate) handle: RaftHandle,
-    /// The meta replica, if this node has one.
+    /// The meta service, if this node has that role. It may be no member of the group yet.
     pub(crate) meta: Option<Arc<MetaService>>,
     threads: Vec<Poller>,
 }
@@ -62,8 +60,7 @@ impl Replication {
         let raft = handle.clone();
         parts.peers.on_refused(Arc::new(move |node| raft.node_exited(node)));
 
-        let is_voter = is_meta_voter(parts.identity, parts.is_meta);
-        let meta = is_voter.then(|| start_meta(&handle, parts.identity, parts.clock.clone()));
+        let meta = parts.is_meta.then(|| start_meta(&handle, parts.identity, parts.clock.clone()));
 
         // Does nothing if the range exists already, as after every restart.
         let first = first_range(parts.identity);
@@ -91,13 +88,8 @@ impl Replication {
 /// The first range of a new cluster, with replicas on its first members.
 fn first_range(identity: &Identity) -> RangeDescriptor {
     let mut nodes = identity.member_ids();
-    nodes.truncate(REPLICATION_FACTOR);
+    nodes.truncate(REPLICATION_FACTOR.default as usize);
     RangeDescriptor::first(&nodes)
-}
-
-/// True if this node votes in the meta group: only initial members do.
-fn is_meta_voter(identity: &Identity, is_meta: bool) -> bool {
-    is_meta && identity.is_initial()
 }
 
 /// The functions with which the Raft loop and the applier notify each other, and use other threads.

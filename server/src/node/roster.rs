@@ -5,7 +5,6 @@ use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, Version};
 use meta::{Standing, UpgradeHost, Upgrader};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 use txn::TxnClient;
 
@@ -13,11 +12,10 @@ use txn::TxnClient;
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The node, as the roster sees it.
-pub(crate) struct RosterKeeper {
-    pub(crate) access: Arc<Access>,
+pub(super) struct RosterKeeper {
+    access: Arc<Access>,
     client: TxnClient,
     life: u64,
-    active: AtomicU8,
 }
 
 impl RosterKeeper {
@@ -27,24 +25,24 @@ impl RosterKeeper {
         client: TxnClient,
         life: u64,
         delay: Option<Duration>,
-    ) -> Arc<RosterKeeper> {
+    ) {
         let mut upgrader = Upgrader::new(client.node(), delay);
-        let keeper = Arc::new(RosterKeeper { access, client, life, active: AtomicU8::new(0) });
+        let keeper = RosterKeeper { access, client, life };
         keeper.round(&mut upgrader).await;
 
-        let running = keeper.clone();
         tokio::spawn(async move {
             loop {
-                running.client.clock().sleep(INTERVAL).await;
-                running.round(&mut upgrader).await;
+                // While an upgrade is under way, the last node's step should be seen soon.
+                let is_rising = keeper.access.active() < keeper.access.versions().min;
+                keeper.client.clock().sleep(if is_rising { INTERVAL / 10 } else { INTERVAL }).await;
+
+                let before = keeper.access.active();
+                keeper.round(&mut upgrader).await;
+                if keeper.access.active() > before {
+                    tracing::info!("the cluster is at version {}", keeper.access.active());
+                }
             }
         });
-        keeper
-    }
-
-    /// The cluster's active version as last seen; 0 before meta has answered.
-    pub(crate) fn active(&self) -> Version {
-        Version(self.active.load(Ordering::Relaxed))
     }
 
     async fn round(&self, upgrader: &mut Upgrader) {
@@ -53,10 +51,7 @@ impl RosterKeeper {
             Err(error) => return tracing::debug!(%error, "cannot read the roster"),
         };
 
-        let before = self.active.fetch_max(roster.active.0, Ordering::Relaxed);
-        if before != 0 && before < roster.active.0 {
-            tracing::info!(target: "audit", "the cluster is at version {}", roster.active);
-        }
+        self.access.see_active(roster.active);
         if roster.is_encrypted()
             && let Err(error) = self.access.require_certificates()
         {

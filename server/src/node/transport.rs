@@ -1,11 +1,12 @@
 //! Delivers requests to ranges and to meta: by a function call if they are in this process, through
 //! `rpc` otherwise.
 
+use super::access::Access;
 use super::peers::Peers;
 use crate::metrics::{Metrics, meta_operation, range_operation};
 use base::api::{RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{BoxFuture, KvError, KvResult, NodeId, Transport};
+use base::{BoxFuture, KvError, KvResult, NodeId, Transport, Version};
 use meta::MetaService;
 use shard::Store;
 use std::sync::{Arc, OnceLock};
@@ -16,14 +17,27 @@ use std::time::Instant;
 pub(crate) struct NodeTransport {
     node: NodeId,
     peers: Arc<Peers>,
+    access: Arc<Access>,
     store: OnceLock<Arc<Store>>,
     meta: OnceLock<Arc<MetaService>>,
     metrics: Arc<Metrics>,
 }
 
 impl NodeTransport {
-    pub(crate) fn new(node: NodeId, peers: Arc<Peers>, metrics: Arc<Metrics>) -> NodeTransport {
-        NodeTransport { node, peers, store: OnceLock::new(), meta: OnceLock::new(), metrics }
+    pub(crate) fn new(
+        node: NodeId,
+        peers: Arc<Peers>,
+        access: Arc<Access>,
+        metrics: Arc<Metrics>,
+    ) -> NodeTransport {
+        NodeTransport {
+            node,
+            peers,
+            access,
+            store: OnceLock::new(),
+            meta: OnceLock::new(),
+            metrics,
+        }
     }
 
     /// Adds the ranges of this process.
@@ -116,5 +130,9 @@ impl Transport for NodeTransport {
 
     fn meta_nodes(&self) -> Vec<NodeId> {
         self.peers.meta_nodes()
+    }
+
+    fn active_version(&self) -> Version {
+        self.access.active()
     }
 }

@@ -22,6 +22,10 @@ pub(crate) struct Settings {
     pub http_listen: String,
     /// Address under which other nodes reach this one; empty is `rpc_listen`.
     pub advertise_rpc: String,
+    /// Nodes of one zone may fail together; empty: it shares its zone with no other.
+    pub zone: String,
+    /// As the leader of meta, it looks for ranges to repair, split and move this often; 0: never.
+    pub placement_every_ms: u64,
     /// The roles of this process.
     #[serde(deserialize_with = "one_or_many")]
     pub roles: Vec<Role>,
@@ -181,6 +185,11 @@ impl Settings {
             return Err(SettingsError(format!("failpoint: \"{}\" is not known", self.failpoint)));
         }
 
+        if self.zone.len() > 63 || self.zone.contains(|c: char| c.is_whitespace() || c.is_control())
+        {
+            return Err(SettingsError("zone must be one word of at most 63 bytes".into()));
+        }
+
         if self.roles.is_empty() {
             return Err(SettingsError("roles must name at least one of meta, shard, proxy".into()));
         }
@@ -253,6 +262,8 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("rpc_listen", "127.0.0.1:7433"),
     ("http_listen", "127.0.0.1:8080"),
     ("advertise_rpc", ""),
+    ("zone", ""),
+    ("placement_every_ms", "1000"),
     ("roles", "meta,shard,proxy"),
     ("join", ""),
     ("tls_dir", ""),
@@ -310,6 +321,7 @@ fn flags(args: &StartArgs) -> Vec<(&'static str, String)> {
         ("http_listen", args.http_listen.clone()),
         ("advertise_rpc", args.advertise_rpc.clone()),
         ("tls_dir", args.tls_dir.as_ref().map(|p| p.display().to_string())),
+        ("zone", args.zone.clone()),
         ("roles", roles),
         ("join", args.join.as_ref().map(|join| join.join(","))),
     ]

@@ -163,6 +163,8 @@ impl Node {
             .arg("start")
             // Plans must not change because a test is slow.
             .env("SHARDDB_ANALYZE_EVERY_S", "0")
+            // Nor must replicas move, unless a test asks for that.
+            .env("SHARDDB_PLACEMENT_EVERY_MS", "0")
             .envs(env.iter().copied())
             .args(["--data-dir".as_ref(), self.dir.as_os_str()])
             .args(["--sql-listen", &format!("127.0.0.1:{}", self.sql)])

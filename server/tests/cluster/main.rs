@@ -35,6 +35,7 @@ mod outage;
 mod passwords;
 mod pauses;
 mod pgbench;
+mod placement;
 mod portals;
 mod postgres;
 mod process;

@@ -54,7 +54,7 @@ async fn without_a_certificate_nobody_gets_in_and_a_removed_node_stays_out() {
     let command = ["cluster", "--join", &address, "--tls-dir", &shared];
     let remove = |node| [&command[..], &["remove", node]].concat();
     succeeds(&[&command[..], &["upgrade"]].concat());
-    one_line(&fails(&remove("2")).1, "votes in the meta group");
+    one_line(&fails(&remove("2")).1, "needs 3 other nodes with the role meta");
     one_line(&fails(&remove("17")).1, "there is no node 17");
     succeeds(&remove("4"));
     succeeds(&remove("5"));

@@ -8,8 +8,6 @@ use base::{Key, KvResult, Span};
 use std::sync::atomic::Ordering;
 use storage::{Engine, Keyspace, mvcc};
 
-/// Smallest range for which a split key is suggested.
-const SPLIT_BYTES_MIN: u64 = 4 << 20;
 /// Most steps of the search for a key in the middle.
 const BISECTIONS: usize = 40;
 /// The search ends when the key is closer to the middle than this fraction of the bytes.
@@ -27,7 +25,7 @@ pub(crate) enum Detail {
 }
 
 pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse> {
-    let detail = if request.count { Detail::All } else { Detail::Progress };
+    let detail = if request.count || request.hint.0 { Detail::All } else { Detail::Progress };
     let mut answer = stats(&call.replica, detail);
 
     if request.count {
@@ -48,9 +46,7 @@ pub(crate) fn stats(replica: &Replica, detail: Detail) -> StatsResponse {
         Detail::Size | Detail::All => bytes_of(engine, &descriptor.span),
     };
 
-    // The search takes time, and small ranges are not split.
-    let is_worth_it = detail == Detail::All && bytes >= SPLIT_BYTES_MIN;
-    let split_hint = if is_worth_it { middle(engine, &descriptor.span) } else { None };
+    let split_hint = if detail == Detail::All { middle(engine, &descriptor.span) } else { None };
 
     StatsResponse {
         leader: replica.replication.leader(),

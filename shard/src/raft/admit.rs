@@ -49,7 +49,8 @@ impl RaftLoop {
     /// only it knows whether a split is about to create the same replica. The message is lost, but
     /// Raft sends it again.
     fn create_empty(&mut self, range: RangeId, replica: ReplicaId) {
-        if range != RangeId::META && self.absent.creating.insert(range) {
+        let can_hold = range != RangeId::META || self.absent.has_machine;
+        if can_hold && self.absent.creating.insert(range) {
             self.tasks.push(ApplyTask::Create { range, replica });
         }
     }

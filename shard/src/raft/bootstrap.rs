@@ -1,7 +1,8 @@
 //! Starts groups for the first time: the first range of a cluster, and groups with a state machine.
 
+use crate::raft::apply::machine::Machine;
 use crate::raft::error::RaftError;
-use crate::raft::events::MachineSlot;
+use crate::raft::events::{ApplyTask, MachineSlot};
 use crate::raft::local::{self, AppliedState, KnownState, ReplicaState};
 use crate::raft::raft_loop::RaftLoop;
 use base::{MonoTime, RangeDescriptor, ReplicaId, ReplicaKind};
@@ -23,13 +24,14 @@ impl RaftLoop {
         }
 
         if self.write_first(&descriptor)? {
-            self.start_from_disk(range, None, now)?;
+            self.start_from_disk(range, now)?;
             self.be_eager(&descriptor, now);
         }
         Ok(())
     }
 
-    /// Starts a group with a state machine, from disk or for the first time.
+    /// Starts a group with a state machine, from disk or for the first time. A node that is no member waits
+    /// until a leader adds it.
     pub(crate) fn add_machine(
         &mut self,
         descriptor: RangeDescriptor,
@@ -37,17 +39,11 @@ impl RaftLoop {
         slot: MachineSlot,
         now: MonoTime,
     ) -> Result<(), RaftError> {
-        let range = descriptor.range;
-        let is_first = local::replica(&self.engine.snapshot(), range)?.is_none();
-        if is_first && !self.write_first(&descriptor)? {
-            tracing::error!(%range, "this node is no member of the group");
-            return Ok(());
-        }
+        self.absent.has_machine = true;
+        self.tasks.push(ApplyTask::Machine(Machine::new(machine, slot)));
 
-        if self.start_from_disk(range, Some(machine), now)? {
-            // Other threads reach the group through this slot.
-            *slot.write() = self.groups.get(range).map(|slot| slot.shared.clone());
-        }
+        let is_first = self.write_first(&descriptor)?;
+        self.start_from_disk(descriptor.range, now)?;
 
         // A new cluster need not wait for an election timeout.
         if is_first {

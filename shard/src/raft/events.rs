@@ -1,6 +1,7 @@
 //! The inputs of the Raft loop and of the applier. Both are closed sets, so that one place handles
 //! all of them.
 
+use crate::raft::apply::machine::Machine;
 use crate::raft::group::committed::Committed;
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::group::waiter::{ProposalWaiter, Reply};
@@ -61,11 +62,13 @@ pub(crate) enum LoopInput {
     Done(ApplyEvent),
 }
 
-/// Holds the state of a group with a state machine, once the Raft loop has started it.
+/// Holds the state of a group with a state machine, while this node has a replica of it.
 pub(crate) type MachineSlot = Arc<parking_lot::RwLock<Option<Arc<ReplicaShared>>>>;
 
 /// A task for the applier. Tasks of one range are carried out in order.
 pub(crate) enum ApplyTask {
+    /// Keep the state machine for a replica of meta.
+    Machine(Machine),
     /// Start a replica.
     Open(OpenReplica),
     /// Apply committed entries, in log order.
@@ -90,6 +93,7 @@ impl ApplyTask {
     /// The range of the task.
     pub(crate) fn range(&self) -> RangeId {
         match self {
+            ApplyTask::Machine(_) => RangeId::META,
             ApplyTask::Open(open) => open.shared.range,
             ApplyTask::Install(install) => install.range,
             ApplyTask::Entries { range, .. }
@@ -111,7 +115,8 @@ impl ApplyTask {
             | ApplyTask::Pin { .. }
             | ApplyTask::Install(_)
             | ApplyTask::Create { .. } => true,
-            ApplyTask::Open(_)
+            ApplyTask::Machine(_)
+            | ApplyTask::Open(_)
             | ApplyTask::Entries { .. }
             | ApplyTask::Read { .. }
             // These only add to the batch, or are answered after it is written.
@@ -125,8 +130,6 @@ pub(crate) struct OpenReplica {
     pub(crate) shared: Arc<ReplicaShared>,
     pub(crate) known: KnownState,
     pub(crate) applied: AppliedState,
-    /// Set for groups with a state machine.
-    pub(crate) machine: Option<Box<dyn StateMachine>>,
 }
 
 /// A snapshot whose parts are stored in the engine.

@@ -98,6 +98,8 @@ pub(crate) struct Absent {
     pub(crate) destroying: BTreeMap<RangeId, ReplicaId>,
     /// The replica with this id is damaged and takes no part any more.
     pub(crate) damaged: BTreeMap<RangeId, ReplicaId>,
+    /// This node was given meta's state machine, so a leader may add it to that group.
+    pub(crate) has_machine: bool,
 }
 
 impl Absent {

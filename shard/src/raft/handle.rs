@@ -69,7 +69,7 @@ impl RaftHandle {
     }
 
     /// Starts a group that replicates a state machine. At the first start it has the given members;
-    /// later it continues from the data on disk.
+    /// later it continues from the data on disk. On any other node it waits to become a member.
     pub fn add_state_machine(
         &self,
         range: RangeId,

@@ -77,7 +77,7 @@ impl Applier {
         let applied = put_initial(&mut self.batch, own.replica, known.clone(), floor);
 
         let shared = ReplicaShared::new(self.node, own.replica, right, &applied);
-        let open = OpenReplica { shared: shared.clone(), known, applied, machine: None };
+        let open = OpenReplica { shared: shared.clone(), known, applied };
         self.after_write.push(AfterWrite::Open(Box::new(open)));
 
         let event = ApplyEvent::Split { left, right: Some(shared), campaign };

@@ -17,7 +17,7 @@ use crate::raft::snapshot::exchange::finish_exchanges;
 use crate::raft::stored::{Stored, load};
 use crate::replication::ReplicaHost;
 use base::{MonoTime, RangeDescriptor, RangeId, ReplicaId, Span};
-use consensus::{Group, GroupState, StateMachine};
+use consensus::{Group, GroupState};
 use std::sync::Arc;
 use storage::{Durability, Engine, WriteBatch};
 
@@ -48,7 +48,7 @@ pub fn open(
     for range in local::ranges(&engine)? {
         // A group with a state machine starts once it is given one.
         if range != RangeId::META {
-            raft_loop.start_from_disk(range, None, now)?;
+            raft_loop.start_from_disk(range, now)?;
         }
     }
 
@@ -58,14 +58,13 @@ pub fn open(
 }
 
 impl RaftLoop {
-    /// Starts a replica from disk. Returns false if there is none.
+    /// Starts a replica from disk, if there is one.
     pub(super) fn start_from_disk(
         &mut self,
         range: RangeId,
-        machine: Option<Box<dyn StateMachine>>,
         now: MonoTime,
-    ) -> Result<bool, RaftError> {
-        let Some(stored) = load(&self.engine, range)? else { return Ok(false) };
+    ) -> Result<(), RaftError> {
+        let Some(stored) = load(&self.engine, range)? else { return Ok(()) };
         let descriptor =
             stored.known.as_ref().map_or_else(|| unknown(range), |k| k.descriptor.clone());
         let shared =
@@ -74,10 +73,9 @@ impl RaftLoop {
         // Without data the replica cannot serve requests. It waits for a snapshot.
         if let Some(known) = stored.known.clone() {
             let (shared, applied) = (shared.clone(), stored.applied);
-            self.tasks.push(ApplyTask::Open(OpenReplica { shared, known, applied, machine }));
+            self.tasks.push(ApplyTask::Open(OpenReplica { shared, known, applied }));
         }
-        self.insert_slot(stored, shared, now)?;
-        Ok(true)
+        self.insert_slot(stored, shared, now)
     }
 
     /// Creates the group again from the data on disk, because the applier has replaced its state.

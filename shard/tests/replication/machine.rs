@@ -134,3 +134,32 @@ fn a_node_outside_the_group_never_leads_it() {
     assert!(member.group.lead(cluster.now).is_err());
     assert_eq!(member.group.leader(), None);
 }
+
+#[test]
+fn a_node_joins_the_group_leaves_it_and_joins_again() {
+    let mut cluster = Cluster::new(4, 57);
+    let mut members = BTreeMap::new();
+    for id in [1, 2, 3, 4].map(NodeId) {
+        cluster.boot(id);
+        members.insert(id, join(&cluster, id));
+    }
+
+    for (add, remove) in [(4, 1), (1, 4), (4, 2)].map(|(add, remove)| (NodeId(add), NodeId(remove)))
+    {
+        propose(&mut cluster, &members, &format!("before {add}"));
+        let leader = members.values().find(|member| member.group.lead(cluster.now).is_ok());
+        let change = leader.expect("a leader").group.change_replicas(vec![add], vec![remove]);
+        cluster.wait(change).expect("the change completes");
+        let count = propose(&mut cluster, &members, &format!("after {add}"));
+
+        let has_all = || members[&add].mirror.lock().len().to_string() == count;
+        cluster.until("the new member has all commands", |_| has_all());
+        cluster.until("the old one has left", |_| members[&remove].group.descriptor().is_none());
+        assert!(members[&remove].mirror.lock().is_empty());
+
+        cluster.crash(add);
+        cluster.boot(add);
+        members.insert(add, join(&cluster, add));
+        cluster.until("it is a member still", |_| members[&add].group.descriptor().is_some());
+    }
+}

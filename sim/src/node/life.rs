@@ -3,14 +3,17 @@
 use super::Site;
 use crate::bell::Bell;
 use crate::executor::{Executor, Owner};
+use crate::placement;
+use crate::scenario::Theme;
 use base::api::stats::StatsResponse;
+use base::codec::Since;
 use base::meta_api::{IdKind, MetaRequest, MetaResponse, NodeHeartbeat, RangeReport};
 use base::{Clock, MonoTime, NodeDescriptor, NodeId, Timestamp};
 use futures::future::select;
 use shard::Store;
 use std::collections::BTreeMap;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use storage::Engine;
@@ -36,6 +39,8 @@ pub struct Life {
     pub(super) is_open: Arc<AtomicBool>,
     /// Its number, once meta knows it.
     pub(crate) number: Arc<OnceLock<u64>>,
+    /// The version that it has seen active.
+    pub(crate) active: Arc<AtomicU8>,
 }
 
 impl Life {
@@ -45,7 +50,7 @@ impl Life {
     }
 
     /// `drawn`: no later snapshot lies below it.
-    fn heartbeat(&self, id: NodeId, drawn: Timestamp) -> NodeHeartbeat {
+    fn heartbeat(&self, id: NodeId, drawn: Timestamp, site: &Site) -> NodeHeartbeat {
         let ranges = self.store.ranges();
         let (replicas, leads) = (ranges.len() as u64, reports(ranges, id));
         NodeHeartbeat {
@@ -57,6 +62,7 @@ impl Life {
             min_snapshot: self.client.oldest_snapshot().min(drawn),
             leaders: leads.len() as u64,
             leads,
+            condition: Since((site.theme == Theme::Placement).then(|| placement::condition(id))),
         }
     }
 
@@ -143,7 +149,8 @@ pub(super) async fn beat(id: NodeId, life: Life, site: Site) {
             format!("{id}: {groups:?}")
         });
         // A heartbeat that is lost is followed by another one.
-        let answer = life.client.meta(MetaRequest::Heartbeat(life.heartbeat(id, last_drawn))).await;
+        let answer =
+            life.client.meta(MetaRequest::Heartbeat(life.heartbeat(id, last_drawn, &site))).await;
         if let Ok(MetaResponse::Heartbeat { nodes, drawn, .. }) = answer {
             last_drawn = drawn;
 
@@ -176,7 +183,7 @@ fn descriptor(id: NodeId, life: u64, site: &Site) -> NodeDescriptor {
         sql_addr: String::new(),
         http_addr: String::new(),
         is_shard: true,
-        is_meta: site.members.contains(&id),
+        is_meta: site.theme == Theme::Placement || site.members.contains(&id),
         is_proxy: true,
     }
 }

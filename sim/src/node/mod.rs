@@ -9,17 +9,18 @@ use crate::clock::SimClock;
 use crate::executor::{Executor, Owner};
 use crate::limits::Limits;
 use crate::network::{Endpoint, Network};
+use crate::placement;
 use crate::plugs::{FromTxn, NoTempSpace, SimBroadcast, SimOutbox, SimTransport};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Theme};
 use base::zoo::Bug;
-use base::{Clock, ClusterId, NodeId, RangeDescriptor, RangeId};
+use base::{Clock, ClusterId, NodeId, RangeDescriptor, RangeId, Version};
 use executor::pushdown::FragmentHost;
 use life::{beat, collect, drive};
 use meta::{MetaConfig, MetaMachine, MetaService};
 use rand::Rng;
 use shard::raft::{Applier, RaftHandle, RaftLoop, RaftNotify};
 use shard::{Store, StoreEnv};
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU8, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use storage::{Engine, MemDisk};
@@ -47,6 +48,7 @@ pub(crate) struct Site {
     pub(crate) members: Vec<NodeId>,
     pub(crate) limits: Limits,
     pub(crate) scenario: Scenario,
+    pub(crate) theme: Theme,
     /// Told when a life ends by itself: its disk failed.
     pub(crate) on_failure: Arc<dyn Fn(NodeId, Owner) + Send + Sync>,
 }
@@ -143,12 +145,25 @@ impl Node {
         let _ = transport.store.set(Arc::downgrade(&store));
         let _ = transport.meta.set(meta.clone());
 
+        if site.theme == Theme::Placement {
+            site.executor.spawn(owner, placement::balance(meta.clone(), client.clone()));
+        }
+
         // From here on other nodes reach it.
         let sql = site.scenario.has_sql().then(|| self.new_sql_engine(site, &client));
         let catalog = sql.as_ref().map(|sql| sql.catalog().clone());
         site.network.plug(self.id, Endpoint { owner, store: store.clone(), meta, raft, catalog });
         let (is_open, number) = (Arc::default(), Arc::default());
-        let life = Life { owner, client, engine, store, sql, is_open, number };
+        let life = Life {
+            owner,
+            client,
+            engine,
+            store,
+            sql,
+            is_open,
+            number,
+            active: transport.active.clone(),
+        };
         self.spawn_loops(site, &life, raft_loop, applier, (raft_bell, apply_bell), clock);
         self.life = Some(life);
     }
@@ -179,7 +194,14 @@ impl Node {
     fn new_transport(&self, site: &Site) -> Arc<SimTransport> {
         Arc::new(SimTransport {
             node: self.id,
-            members: site.members.clone(),
+            members: match site.theme {
+                Theme::Placement => (1..=placement::NODES).map(NodeId).collect(),
+                _ => site.members.clone(),
+            },
+            active: Arc::new(AtomicU8::new(match site.theme {
+                Theme::Upgrade => Version::FIRST.0,
+                _ => Version::LATEST.0,
+            })),
             network: site.network.clone(),
             // The store and the meta service need the transport themselves, so they come later.
             store: OnceLock::new(),

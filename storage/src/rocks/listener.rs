@@ -103,7 +103,7 @@ unsafe extern "C" fn on_background_error(
 /// # Safety
 ///
 /// `call` must leave its argument null, or store a string there that RocksDB has allocated.
-unsafe fn error_of(call: impl FnOnce(*mut *mut c_char)) -> Option<String> {
+pub(super) unsafe fn error_of(call: impl FnOnce(*mut *mut c_char)) -> Option<String> {
     let mut error = std::ptr::null_mut();
     call(&raw mut error);
     if error.is_null() {

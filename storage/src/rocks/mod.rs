@@ -12,6 +12,7 @@ mod pages;
 mod pinned;
 mod recovery;
 mod setup;
+mod sizes;
 mod sync_mark;
 mod wal;
 
@@ -26,7 +27,7 @@ pub(crate) use pages::{Page, PageReader};
 pub(crate) use pinned::{RocksIter, RocksSnapshot, tombstones_passed};
 use recovery::Recovery;
 use rocksdb::properties::NUM_IMMUTABLE_MEM_TABLE;
-use rocksdb::{ColumnFamily, DB, Range};
+use rocksdb::{ColumnFamily, DB};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -52,9 +53,6 @@ impl RocksEngine {
         let store = directory::prepare(path)?;
         let (synced, listener) = (Synced::read(path)?, Arc::default());
         let db = Recovery { path, store: &store, options, listener: &listener, synced }.run()?;
-
-        // The program of format 2 would misread what this one writes.
-        directory::raise_format(path, base::Version::FIRST)?;
 
         let sync_mark = SyncMark::open(path, synced, &db)?;
         Ok(RocksEngine {
@@ -150,8 +148,7 @@ impl RocksEngine {
     }
 
     pub(crate) fn approximate_bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {
-        let range = Range::new(lower, upper);
-        self.db.get_approximate_sizes_cf(column(&self.db, keyspace), &[range])[0]
+        sizes::approximate_bytes(&self.db, column(&self.db, keyspace), lower, upper)
     }
 
     pub(crate) fn compact(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) {

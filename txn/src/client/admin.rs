@@ -156,7 +156,7 @@ impl TxnClient {
 
     /// Records changed descriptors and reports them to meta, so that the next lookup by any node
     /// finds them. The leaders report them too, but only with their next heartbeat.
-    async fn note_change(&self, response: &RangeResponse, leader: NodeId) {
+    pub(crate) async fn note_change(&self, response: &RangeResponse, leader: NodeId) {
         let report = |descriptor: &RangeDescriptor| {
             self.core.router.insert(descriptor.clone(), Some(leader));
             RangeReport { descriptor: descriptor.clone(), leader, term: 0, bytes: 0 }

@@ -96,6 +96,10 @@ impl Applier {
             AfterWrite::Destroyed { state } => {
                 if let Some(state) = state {
                     state.retire();
+                    if let Service::Machine(mut machine) = state.service {
+                        machine.stop(state.shared.range)?;
+                        self.idle_machine = Some(machine);
+                    }
                 }
             }
         }

@@ -1,28 +1,44 @@
 //! A replicated state machine: its state is in memory, and its key/value pairs are in the engine.
 
 use crate::raft::error::RaftError;
+use crate::raft::events::MachineSlot;
+use crate::raft::group::shared::ReplicaShared;
 use crate::raft::local;
 use base::RangeId;
 use bytes::Bytes;
 use consensus::{Entry, StateMachine};
+use std::sync::Arc;
 use storage::{Engine, WriteBatch};
 
 /// The state machine of one group.
 pub(crate) struct Machine {
     machine: Box<dyn StateMachine>,
     leads: bool,
+    /// Other threads reach the group through it.
+    slot: MachineSlot,
 }
 
 impl Machine {
-    /// Loads the state from disk.
+    pub(crate) fn new(machine: Box<dyn StateMachine>, slot: MachineSlot) -> Machine {
+        Machine { machine, leads: false, slot }
+    }
+
+    /// Loads the state of a replica from disk.
     pub(crate) fn start(
+        &mut self,
         engine: &Engine,
-        range: RangeId,
-        machine: Box<dyn StateMachine>,
-    ) -> Result<Machine, RaftError> {
-        let mut machine = Machine { machine, leads: false };
-        machine.restore(range, local::pairs(engine, range)?)?;
-        Ok(machine)
+        shared: &Arc<ReplicaShared>,
+    ) -> Result<(), RaftError> {
+        self.restore(shared.range, local::pairs(engine, shared.range)?)?;
+        *self.slot.write() = Some(shared.clone());
+        Ok(())
+    }
+
+    /// Forgets the state of a replica that was removed.
+    pub(crate) fn stop(&mut self, range: RangeId) -> Result<(), RaftError> {
+        *self.slot.write() = None;
+        self.on_follow();
+        self.restore(range, Vec::new())
     }
 
     /// Replaces the whole state.

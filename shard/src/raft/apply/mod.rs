@@ -48,6 +48,8 @@ pub struct Applier {
     pub(crate) exchanges: BTreeMap<RangeId, Exchange>,
     /// When their next batch may be written.
     pub(crate) pace: InstallPace,
+    /// Meta's state machine, while this node has no replica of that group.
+    pub(crate) idle_machine: Option<Machine>,
     host: Arc<dyn ReplicaHost>,
     core: Arc<HandleCore>,
     pub(crate) tasks: Inbox<ApplyTask>,
@@ -78,6 +80,7 @@ impl Applier {
             pace: InstallPace::new(config.install_pace),
 
             states: BTreeMap::new(),
+            idle_machine: None,
             batch: WriteBatch::new(),
             after_write: Vec::new(),
             notifications: Vec::new(),
@@ -167,6 +170,7 @@ impl Applier {
     /// Carries out one task.
     fn carry_out(&mut self, task: ApplyTask) -> Result<(), RaftError> {
         match task {
+            ApplyTask::Machine(machine) => self.idle_machine = Some(machine),
             ApplyTask::Open(open) => self.open(open)?,
             ApplyTask::Entries { range, entries } => self.apply_entries(range, entries)?,
             ApplyTask::Lead { range, term } => self.on_lead(range, term),
@@ -224,11 +228,14 @@ impl Applier {
 
     /// Starts a replica and connects it with its user.
     pub(crate) fn open(&mut self, open: OpenReplica) -> Result<(), RaftError> {
-        let OpenReplica { shared, known, applied, machine } = open;
+        let OpenReplica { shared, known, applied } = open;
         let range = shared.range;
-        let service = match machine {
+        let service = match self.idle_machine.take_if(|_| range == RangeId::META) {
             // Only the meta group has a state machine. All other groups hold rows.
-            Some(machine) => Service::Machine(Machine::start(&self.engine, range, machine)?),
+            Some(mut machine) => {
+                machine.start(&self.engine, &shared)?;
+                Service::Machine(machine)
+            }
             None => {
                 let replica = RangeReplica { core: self.core.clone(), shared: shared.clone() };
                 Service::Range(self.host.add_replica(range, Arc::new(replica)))

@@ -50,14 +50,7 @@ impl Replication for RangeReplica {
         add: Vec<NodeId>,
         remove: Vec<NodeId>,
     ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
-        let (reply, future) = reply();
-        self.core.inbox.push(LoopInput::ChangeReplicas {
-            range: self.shared.range,
-            add,
-            remove,
-            reply,
-        });
-        future
+        self.core.change_replicas(self.shared.range, add, remove)
     }
 
     fn transfer_leader(&self, target: NodeId) -> BoxFuture<'static, KvResult<()>> {
@@ -127,6 +120,17 @@ impl HandleCore {
         Ok(())
     }
 
+    fn change_replicas(
+        &self,
+        range: RangeId,
+        add: Vec<NodeId>,
+        remove: Vec<NodeId>,
+    ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
+        let (reply, future) = reply();
+        self.inbox.push(LoopInput::ChangeReplicas { range, add, remove, reply });
+        future
+    }
+
     fn read_index(&self, shared: &Arc<ReplicaShared>) -> BoxFuture<'static, KvResult<u64>> {
         if shared.lead_term() == 0 {
             return failed(shared.not_leader());
@@ -137,7 +141,7 @@ impl HandleCore {
     }
 }
 
-/// The replica of a group with a state machine. Requests fail until the Raft loop has started it.
+/// The replica of a group with a state machine. Requests fail while this node has none.
 pub(crate) struct MachineReplica {
     pub(crate) core: Arc<HandleCore>,
     pub(crate) slot: MachineSlot,
@@ -173,5 +177,20 @@ impl MetaGroup for MachineReplica {
 
     fn leader(&self) -> Option<NodeId> {
         self.slot.read().as_ref()?.leader().map(|replica| replica.node)
+    }
+
+    fn descriptor(&self) -> Option<Arc<RangeDescriptor>> {
+        Some(self.slot.read().as_ref()?.descriptor())
+    }
+
+    fn change_replicas(
+        &self,
+        add: Vec<NodeId>,
+        remove: Vec<NodeId>,
+    ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
+        match self.shared() {
+            Ok(shared) => self.core.change_replicas(shared.range, add, remove),
+            Err(not_open) => failed(not_open),
+        }
     }
 }

@@ -12,6 +12,7 @@ use crate::raft::events::{ApplyEvent, ApplyTask};
 use crate::raft::local::{self, Tombstone};
 use crate::raft::members::job::end_job;
 use crate::raft::raft_loop::RaftLoop;
+use base::zoo::Bug;
 use base::{KvError, NodeId, RangeId, ReplicaId};
 use consensus::{Envelope, Message, Payload};
 use storage::{mvcc, raft_log};
@@ -89,7 +90,10 @@ impl Applier {
         tombstone: Tombstone,
     ) -> Result<(), RaftError> {
         let state = self.states.remove(&range);
-        if let Some(state) = &state {
+
+        // The descriptor of meta has all keys as its span, and none of them is its own.
+        let has_rows = range != RangeId::META || Bug::MetaRemovalClearsRows.is_planted();
+        if let Some(state) = state.as_ref().filter(|_| has_rows) {
             mvcc::clear(&mut self.batch, &state.known.descriptor.span);
         }
 

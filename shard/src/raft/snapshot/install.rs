@@ -126,7 +126,6 @@ impl Applier {
     /// Replaces the pairs of a state machine, with one batch.
     fn exchange_pairs(&mut self, install: &InstallSnapshot) -> Result<(), RaftError> {
         let range = install.range;
-        let Some(state) = self.states.get_mut(&range) else { return Ok(()) };
 
         // Pairs that the snapshot does not have must not survive.
         local::clear_pairs(&mut self.batch, range);
@@ -143,8 +142,9 @@ impl Applier {
             local::put_pair(&mut self.batch, range, name, Some(value));
         }
 
-        // The state machine in memory must hold the same pairs as the disk.
-        if let Service::Machine(machine) = &mut state.service {
+        // The state machine in memory must hold the same pairs as the disk. That of a new replica loads them.
+        let service = self.states.get_mut(&range).map(|state| &mut state.service);
+        if let Some(Service::Machine(machine)) = service {
             machine.restore(range, all)?;
         }
 
@@ -169,7 +169,7 @@ impl Applier {
 
         let descriptor = known.descriptor.clone();
         let shared = ReplicaShared::new(self.node, install.replica, descriptor, &applied);
-        let open = OpenReplica { shared: shared.clone(), known, applied, machine: None };
+        let open = OpenReplica { shared: shared.clone(), known, applied };
         self.after_write.push(AfterWrite::Open(Box::new(open)));
         Some(shared)
     }

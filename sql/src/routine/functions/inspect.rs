@@ -17,7 +17,7 @@ pub(super) async fn count(
     let (range, node) = (RangeId(id_arg(args, 0)?), NodeId(id_arg(args, 1)?));
 
     // The node reads all data of the range for this, so it has to be asked for.
-    let request = StatsRequest { count: true };
+    let request = StatsRequest { count: true, ..StatsRequest::default() };
     let stats = view.shared.engine.client().stats(node, range, request).await;
     let counts = stats.and_then(|stats| {
         stats.counts.ok_or_else(|| KvError::Fatal("statistics without counts".into()))

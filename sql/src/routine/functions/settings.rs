@@ -5,6 +5,10 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use base::codec::Blob;
 use base::meta_api::{GC_RETENTION_MS, MetaRequest};
+use base::placement::{
+    NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES, REPAIR_AFTER_MS,
+    REPLICATION_FACTOR,
+};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// The longest time that versions may be kept, in milliseconds: a year.
@@ -17,7 +21,13 @@ struct Setting {
     check: fn(&str) -> Result<(), String>,
 }
 
-const SETTINGS: &[Setting] = &[Setting { name: GC_RETENTION_MS, check: retention }];
+const SETTINGS: &[Setting] = &[
+    Setting { name: GC_RETENTION_MS, check: retention },
+    Setting { name: PLACEMENT_MODE, check: placement_mode },
+    Setting { name: RANGE_MAX_BYTES.name, check: |value| number(&RANGE_MAX_BYTES, value) },
+    Setting { name: REPAIR_AFTER_MS.name, check: |value| number(&REPAIR_AFTER_MS, value) },
+    Setting { name: REPLICATION_FACTOR.name, check: replication_factor },
+];
 
 /// `sharddb.set_setting(name, value)`, for superusers; the value `default` removes the setting.
 pub(super) async fn set(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
@@ -54,4 +64,22 @@ fn retention(value: &str) -> Result<(), String> {
         Ok(ms) if ms <= RETENTION_MS_MAX => Ok(()),
         _ => Err(format!("Milliseconds from 0 to {RETENTION_MS_MAX}.")),
     }
+}
+
+fn placement_mode(value: &str) -> Result<(), String> {
+    let mode = PlacementMode::parse(value.as_bytes());
+    mode.map(drop).ok_or_else(|| "Available values: balance, repair, off.".into())
+}
+
+fn number(setting: &NumberSetting, value: &str) -> Result<(), String> {
+    let (min, max) = (setting.allowed.start(), setting.allowed.end());
+    setting
+        .parse(value.as_bytes())
+        .map(drop)
+        .ok_or_else(|| format!("A number from {min} to {max}."))
+}
+
+fn replication_factor(value: &str) -> Result<(), String> {
+    let factor = REPLICATION_FACTOR.parse(value.as_bytes()).filter(|factor| factor % 2 == 1);
+    factor.map(drop).ok_or_else(|| "Available values: 3, 5, 7.".into())
 }

@@ -1,5 +1,6 @@
-//! The cluster's own relations: ranges, nodes, settings.
+//! The cluster's own relations: ranges, nodes, settings, events.
 
+mod events;
 mod nodes;
 mod ranges;
 mod settings;
@@ -9,10 +10,12 @@ use super::source::Source;
 /// Their shapes: see [`super::shape`].
 pub(super) const SHAPES: &str = "\
 sharddb nodes 13101 v 0 0 node_id:20 rpc_address:25 sql_address:25 http_address:25 roles:25 is_live:16 \
-replicas:20 leaders:20 bytes:20 leads_meta:16
+replicas:20 leaders:20 bytes:20 leads_meta:16 zone:25 is_draining:16 is_damaged:16
 sharddb ranges 13102 v 0 0 range_id:20 start_key:25 end_key:25 database_name:25 table_name:25 \
 index_name:25 leader:20 replicas:1016 learners:1016 epoch:20 bytes:20
-sharddb settings 13103 v 0 0 name:25 value:25";
+sharddb settings 13103 v 0 0 name:25 value:25
+sharddb events 13104 v 0 0 event_id:20 time:1184 range_id:20 action:25 reason:25 error:25";
 
 /// The relations that have rows.
-pub(super) const SOURCES: &[&dyn Source] = &[&nodes::SOURCE, &ranges::SOURCE, &settings::SOURCE];
+pub(super) const SOURCES: &[&dyn Source] =
+    &[&events::SOURCE, &nodes::SOURCE, &ranges::SOURCE, &settings::SOURCE];

@@ -20,6 +20,9 @@ source! {
         leaders => int8(found.leaders),
         bytes => int8(found.bytes),
         leads_meta => yes(found.leads_meta),
+        zone => text(&found.condition.0.zone),
+        is_draining => yes(found.is_draining.0),
+        is_damaged => yes(found.condition.0.is_damaged),
     }
 }
 

@@ -1,0 +1,115 @@
+//! What the cluster does to its ranges by itself: its settings, its steps, and their record.
+
+use crate::{NodeId, RangeId};
+use bincode::{Decode, Encode};
+use std::fmt;
+use std::ops::RangeInclusive;
+
+/// A cluster setting that holds a number in decimal digits.
+#[derive(Clone, Debug)]
+pub struct NumberSetting {
+    pub name: &'static str,
+    pub default: u64,
+    pub allowed: RangeInclusive<u64>,
+}
+
+impl NumberSetting {
+    /// The number in a text, if it is allowed.
+    pub fn parse(&self, text: &[u8]) -> Option<u64> {
+        std::str::from_utf8(text).ok()?.parse().ok().filter(|number| self.allowed.contains(number))
+    }
+}
+
+/// How many voters each range and the meta group should have. It is odd.
+pub const REPLICATION_FACTOR: NumberSetting =
+    NumberSetting { name: "replication.factor", default: 3, allowed: 3..=7 };
+
+/// For how many milliseconds a node may be away before its replicas are replaced.
+pub const REPAIR_AFTER_MS: NumberSetting =
+    NumberSetting { name: "repair.after_ms", default: 300_000, allowed: 5_000..=u32::MAX as u64 };
+
+/// A larger range is split.
+pub const RANGE_MAX_BYTES: NumberSetting =
+    NumberSetting { name: "range.max_bytes", default: 256 << 20, allowed: 1 << 10..=1 << 40 };
+
+/// The cluster setting that holds a [`PlacementMode`].
+pub const PLACEMENT_MODE: &str = "placement.mode";
+
+/// How much the cluster does by itself.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PlacementMode {
+    Off,
+    /// It keeps the number of replicas, and drains nodes.
+    Repair,
+    /// It also splits ranges, and spreads replicas and leaders.
+    #[default]
+    Balance,
+}
+
+impl PlacementMode {
+    /// The mode with this name.
+    pub fn parse(text: &[u8]) -> Option<PlacementMode> {
+        match text {
+            b"off" => Some(PlacementMode::Off),
+            b"repair" => Some(PlacementMode::Repair),
+            b"balance" => Some(PlacementMode::Balance),
+            _ => None,
+        }
+    }
+}
+
+/// One change of one range. It is refused if the range is no longer as it was seen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Step {
+    pub range: RangeId,
+    pub epoch: u64,
+    pub leader: NodeId,
+    pub action: Action,
+}
+
+/// What a step does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// Changes the voters. The new ones are up to date before the old ones go.
+    Change { add: Vec<NodeId>, remove: Vec<NodeId> },
+    /// Makes this node the leader.
+    Transfer(NodeId),
+    /// Splits the range in its middle, if it has more bytes than this.
+    Split { above: u64 },
+}
+
+impl fmt::Display for Action {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ids = |nodes: &[NodeId]| {
+            nodes.iter().map(|node| node.0.to_string()).collect::<Vec<_>>().join(", ")
+        };
+        match self {
+            Action::Change { add, remove } if remove.is_empty() => write!(f, "add on {}", ids(add)),
+            Action::Change { add, remove } if add.is_empty() => {
+                write!(f, "remove from {}", ids(remove))
+            }
+            Action::Change { add, remove } => {
+                write!(f, "move from {} to {}", ids(remove), ids(add))
+            }
+            Action::Transfer(node) => write!(f, "lead on {}", node.0),
+            Action::Split { .. } => f.write_str("split"),
+        }
+    }
+}
+
+/// The settings of meta whose names begin so hold an [`Event`] each.
+pub const EVENTS: &str = ".event.";
+
+/// A step that has ended.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Event {
+    /// Counts the events of the cluster.
+    pub id: u64,
+    /// The wall time of meta's leader, in milliseconds since 1970.
+    pub at_millis: u64,
+    pub range: RangeId,
+    pub action: String,
+    pub reason: String,
+    /// Why it has failed, if it has.
+    pub error: Option<String>,
+}

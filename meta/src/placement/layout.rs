@@ -1,0 +1,146 @@
+//! What placement knows of the cluster, what it aims at, and the reasons that it gives.
+
+use base::placement::PlacementMode;
+use base::{NodeId, RangeDescriptor, RangeId, ReplicaKind};
+use std::fmt;
+
+/// The cluster as the leader of meta sees it.
+#[derive(Clone, Debug, Default)]
+pub struct Layout {
+    /// Every node that has joined or holds a replica.
+    pub nodes: Vec<NodeView>,
+    /// The meta group and all ranges.
+    pub ranges: Vec<RangeView>,
+}
+
+/// A node.
+#[derive(Clone, Debug)]
+pub struct NodeView {
+    pub id: NodeId,
+    /// Empty: it shares its zone with no other.
+    pub zone: String,
+    pub health: Health,
+    pub is_draining: bool,
+    pub is_damaged: bool,
+    /// It has the role shard.
+    pub holds_ranges: bool,
+    /// It has the role meta.
+    pub holds_meta: bool,
+    pub free_bytes: u64,
+}
+
+/// Whether a node is heard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Health {
+    Live,
+    /// Heard for a few seconds only. It may be catching up, in the midst of a rolling restart.
+    Starting,
+    /// Not heard, but expected back.
+    Silent,
+    /// Away for too long, or another node has taken its address.
+    Dead,
+}
+
+impl NodeView {
+    pub(crate) fn is_up(&self) -> bool {
+        matches!(self.health, Health::Live | Health::Starting)
+    }
+
+    /// Why its replicas have to go, if they have to.
+    pub(super) fn departure(&self) -> Option<Reason> {
+        let reasons = [
+            (self.health == Health::Dead, Reason::Dead(self.id)),
+            (self.is_damaged, Reason::Damaged(self.id)),
+            (self.is_draining, Reason::Draining(self.id)),
+        ];
+        reasons.into_iter().find_map(|(holds, reason)| holds.then_some(reason))
+    }
+
+    /// True if it has the role for a replica of this group, and is not leaving.
+    pub(crate) fn may_hold(&self, range: RangeId) -> bool {
+        let has_role = if range == RangeId::META { self.holds_meta } else { self.holds_ranges };
+        has_role && self.departure().is_none()
+    }
+}
+
+/// A range, or the meta group.
+#[derive(Clone, Debug)]
+pub struct RangeView {
+    pub range: RangeId,
+    pub epoch: u64,
+    pub voters: Vec<NodeId>,
+    pub has_learners: bool,
+    /// 0 if it is not known.
+    pub leader: NodeId,
+    pub bytes: u64,
+}
+
+impl RangeView {
+    pub(crate) fn of(
+        descriptor: &RangeDescriptor,
+        leader: Option<NodeId>,
+        bytes: u64,
+    ) -> RangeView {
+        let voters =
+            descriptor.replicas.iter().filter(|replica| replica.kind == ReplicaKind::Voter);
+        let voters: Vec<NodeId> = voters.map(|replica| replica.node).collect();
+        RangeView {
+            range: descriptor.range,
+            epoch: descriptor.epoch,
+            has_learners: voters.len() < descriptor.replicas.len(),
+            voters,
+            leader: leader.unwrap_or_default(),
+            bytes,
+        }
+    }
+}
+
+/// What the settings ask for.
+#[derive(Clone, Debug)]
+pub struct Goal {
+    pub mode: PlacementMode,
+    /// Voters of each group.
+    pub factor: usize,
+    pub range_bytes_max: u64,
+}
+
+/// Why a step is taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reason {
+    Dead(NodeId),
+    Damaged(NodeId),
+    Draining(NodeId),
+    TooFew {
+        has: usize,
+        wanted: usize,
+    },
+    TooMany {
+        has: usize,
+        wanted: usize,
+    },
+    Large(u64),
+    SameZone(NodeId),
+    /// The numbers of replicas on the node that gives and on the one that takes.
+    Replicas(usize, usize),
+    /// The same for leaders.
+    Leaders(usize, usize),
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Reason::Dead(node) => write!(f, "node {} is dead", node.0),
+            Reason::Damaged(node) => write!(f, "node {} is damaged", node.0),
+            Reason::Draining(node) => write!(f, "node {} is draining", node.0),
+            Reason::TooFew { has, wanted } | Reason::TooMany { has, wanted } => {
+                write!(f, "{has} of {wanted} replicas")
+            }
+            Reason::Large(bytes) => write!(f, "{bytes} bytes"),
+            Reason::SameZone(node) => {
+                write!(f, "node {} shares its zone with another replica", node.0)
+            }
+            Reason::Replicas(more, fewer) => write!(f, "{more} replicas against {fewer}"),
+            Reason::Leaders(more, fewer) => write!(f, "{more} leaders against {fewer}"),
+        }
+    }
+}

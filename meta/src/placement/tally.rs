@@ -1,0 +1,123 @@
+//! What each node holds once the steps that are under way have ended.
+
+use super::layout::{Layout, NodeView, RangeView};
+use base::placement::{Action, Step};
+use base::{NodeId, RangeId};
+use std::collections::BTreeMap;
+
+/// Space that a node keeps free beside a new replica and its snapshot.
+const SPARE_BYTES: u64 = 128 << 20;
+
+/// One node with its numbers. Replicas of meta do not count.
+pub(super) struct Holder<'a> {
+    pub(super) view: &'a NodeView,
+    /// The same number for nodes of one zone.
+    pub(super) zone: usize,
+    pub(super) replicas: usize,
+    pub(super) leaders: usize,
+    /// Snapshots on their way to it.
+    pub(super) incoming: usize,
+}
+
+/// The numbers of all nodes, and of the running steps.
+pub(super) struct Tally<'a> {
+    nodes: BTreeMap<NodeId, Holder<'a>>,
+    /// The nodes that are up and stay, those with the fewest replicas first.
+    takers: Vec<NodeId>,
+    pub(super) changes: usize,
+    pub(super) transfers: usize,
+    pub(super) splits: usize,
+}
+
+impl<'a> Tally<'a> {
+    pub(super) fn of(layout: &'a Layout) -> Tally<'a> {
+        let (mut zones, mut nodes) = (BTreeMap::new(), BTreeMap::new());
+        for (at, view) in layout.nodes.iter().enumerate() {
+            let zone =
+                if view.zone.is_empty() { at } else { *zones.entry(&view.zone).or_insert(at) };
+            nodes.insert(view.id, Holder { view, zone, replicas: 0, leaders: 0, incoming: 0 });
+        }
+
+        let takers = layout.nodes.iter().filter(|node| node.is_up() && node.departure().is_none());
+        let takers = takers.map(|node| node.id).collect();
+        let mut tally = Tally { nodes, takers, changes: 0, transfers: 0, splits: 0 };
+        for range in layout.ranges.iter().filter(|range| range.range != RangeId::META) {
+            range.voters.iter().for_each(|node| tally.change(*node, |own| own.replicas += 1));
+            tally.change(range.leader, |own| own.leaders += 1);
+        }
+        tally.sort();
+        tally
+    }
+
+    /// Counts what a step does, as far as the range does not show it already.
+    pub(super) fn count(&mut self, step: &Step, range: Option<&RangeView>, is_running: bool) {
+        let running = usize::from(is_running);
+        let range = range.filter(|range| range.range != RangeId::META);
+        let is_voter = |node: &NodeId| range.map(|range| range.voters.contains(node));
+        match &step.action {
+            Action::Change { add, remove } => {
+                self.changes += running;
+                for node in add {
+                    self.change(*node, |own| own.incoming += running);
+                    self.change(*node, |own| {
+                        own.replicas += usize::from(is_voter(node) == Some(false))
+                    });
+                }
+                for node in remove.iter().filter(|node| is_voter(node) == Some(true)) {
+                    self.change(*node, |own| own.replicas = own.replicas.saturating_sub(1));
+                }
+                self.sort();
+            }
+            Action::Transfer(to) => {
+                self.transfers += running;
+                if let Some(range) = range {
+                    self.change(range.leader, |own| own.leaders = own.leaders.saturating_sub(1));
+                    self.change(*to, |own| own.leaders += 1);
+                }
+            }
+            Action::Split { .. } => self.splits += running,
+        }
+    }
+
+    fn change(&mut self, node: NodeId, change: impl FnOnce(&mut Holder<'a>)) {
+        self.nodes.get_mut(&node).map(change);
+    }
+
+    fn sort(&mut self) {
+        self.takers.sort_by_key(|node| (self.nodes[node].replicas, *node));
+    }
+
+    /// A node of the layout.
+    pub(super) fn node(&self, node: NodeId) -> &Holder<'a> {
+        &self.nodes[&node]
+    }
+
+    pub(super) fn is_up(&self, node: NodeId) -> bool {
+        self.nodes.get(&node).is_some_and(|holder| holder.view.is_up())
+    }
+
+    /// How many of these nodes are up.
+    pub(super) fn up(&self, nodes: &[NodeId]) -> usize {
+        nodes.iter().filter(|node| self.is_up(**node)).count()
+    }
+
+    /// How many of these nodes are in the zone of another one, itself not counted.
+    pub(super) fn beside(&self, holder: &Holder<'_>, nodes: &[NodeId]) -> usize {
+        let others = nodes.iter().filter(|node| **node != holder.view.id);
+        others.filter(|node| self.node(**node).zone == holder.zone).count()
+    }
+
+    /// The nodes that are up and stay, those with the fewest replicas first.
+    pub(super) fn takers(&self) -> impl Iterator<Item = &Holder<'a>> {
+        self.takers.iter().map(|node| self.node(*node))
+    }
+}
+
+impl Holder<'_> {
+    /// True if it could get a replica of the range.
+    pub(super) fn suits(&self, range: &RangeView) -> bool {
+        self.view.may_hold(range.range)
+            && !range.voters.contains(&self.view.id)
+            && self.view.free_bytes >= range.bytes.saturating_mul(2).saturating_add(SPARE_BYTES)
+    }
+}

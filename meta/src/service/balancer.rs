@@ -1,0 +1,135 @@
+//! The loop that carries out what placement decides, on the leader of meta, and records it.
+
+use super::MetaService;
+use crate::command::Command;
+use crate::placement::{Pending, Reason, plan};
+use crate::roster;
+use base::codec::{from_message, to_message};
+use base::placement::{Action, EVENTS, Event, Step};
+use base::{BoxFuture, KvError, KvResult, MonoTime, RangeId, Version};
+use futures::StreamExt;
+use futures::future::{Either, select};
+use futures::stream::FuturesUnordered;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A step that has ended makes room for another: the next round comes this soon.
+const HASTE: Duration = Duration::from_millis(100);
+/// After a step, its range rests until its leader's report has surely arrived.
+const REST: Duration = Duration::from_secs(2);
+/// After one that was in vain, it rests longer.
+const REST_AFTER_FAILURE: Duration = Duration::from_secs(5);
+
+/// How many events are kept.
+const EVENTS_MAX: u64 = 1_000;
+
+/// What has become of the latest step of a range.
+enum Stage {
+    Running,
+    Done { until: MonoTime },
+    Failed { until: MonoTime },
+}
+
+impl MetaService {
+    /// Repairs, splits and balances whenever this process leads, in a round `every` so often. `carry_out`
+    /// takes a step of a range, and answers false if there was nothing to do.
+    pub async fn keep_placement(
+        self: Arc<Self>,
+        every: Duration,
+        carry_out: impl Fn(Step) -> BoxFuture<'static, KvResult<bool>>,
+    ) {
+        let mut steps: BTreeMap<RangeId, (Step, Stage)> = BTreeMap::new();
+        let mut running = FuturesUnordered::new();
+        loop {
+            for (step, reason) in self.next_steps(&mut steps) {
+                let work = match step.range {
+                    RangeId::META => self.change_members(&step),
+                    _ => carry_out(step.clone()),
+                };
+                steps.insert(step.range, (step.clone(), Stage::Running));
+                running.push(async move { (work.await, step, reason) });
+            }
+
+            let mut next = self.clock.now() + every;
+            while self.clock.now() < next {
+                let pause = self.clock.sleep(next.since(self.clock.now()));
+                if running.is_empty() {
+                    pause.await;
+                    break;
+                }
+                let Either::Left((Some((outcome, step, reason)), _)) =
+                    select(running.next(), pause).await
+                else {
+                    break;
+                };
+
+                let stage = match outcome {
+                    Ok(true) => Stage::Done { until: self.clock.now() + REST },
+                    _ => Stage::Failed { until: self.clock.now() + REST_AFTER_FAILURE },
+                };
+                self.record(&step, reason, outcome).await;
+                steps.insert(step.range, (step, stage));
+                next = next.min(self.clock.now() + HASTE);
+            }
+        }
+    }
+
+    /// Forgets the steps whose rest is over, and plans.
+    fn next_steps(&self, steps: &mut BTreeMap<RangeId, (Step, Stage)>) -> Vec<(Step, Reason)> {
+        let (now, mut pending) = (self.clock.now(), Pending::default());
+        steps.retain(|range, (step, stage)| {
+            match stage {
+                Stage::Done { until } | Stage::Failed { until } if *until <= now => return false,
+                Stage::Running => pending.running.push(step.clone()),
+                Stage::Done { .. } => pending.done.push(step.clone()),
+                Stage::Failed { .. } => drop(pending.failed.insert(*range)),
+            }
+            true
+        });
+
+        // Older programs cannot become members of the meta group.
+        let active = self.view.read(|state| roster::active_version(&state.settings));
+        match self.layout() {
+            Ok(layout) if active >= Version::REPAIR => plan(&layout, &self.goal(), &pending),
+            _ => Vec::new(),
+        }
+    }
+
+    fn change_members(&self, step: &Step) -> BoxFuture<'static, KvResult<bool>> {
+        let Action::Change { add, remove } = step.action.clone() else {
+            return Box::pin(std::future::ready(Ok(false)));
+        };
+        let change = self.group.change_replicas(add, remove);
+        Box::pin(async move { change.await.map(|_| true) })
+    }
+
+    /// Records a step, unless it has found its range in another state than expected and done nothing.
+    async fn record(&self, step: &Step, reason: Reason, outcome: KvResult<bool>) {
+        let error = match outcome {
+            Ok(true) => None,
+            Ok(false) | Err(KvError::StaleEpoch { .. } | KvError::NotLeader { .. }) => return,
+            Err(error) => Some(error.to_string()),
+        };
+
+        let id = 1 + self.view.read(|state| {
+            let later = state.settings.range(EVENTS.to_owned()..);
+            let events = later.take_while(|(name, _)| name.starts_with(EVENTS));
+            let events = events.filter_map(|(_, value)| from_message::<Event>(value).ok());
+            events.map(|event| event.id).max().unwrap_or(0)
+        });
+        let (action, reason) = (step.action.to_string(), reason.to_string());
+        let event = Event {
+            id,
+            at_millis: self.clock.wall_millis(),
+            range: step.range,
+            action,
+            reason,
+            error,
+        };
+
+        // If this process leads no more, the step goes unrecorded.
+        let (name, value) = (format!("{EVENTS}{}", id % EVENTS_MAX), to_message(&event));
+        let _ = self.propose(Command::SetSetting { name, value: Some(value.into()) }).await;
+    }
+}

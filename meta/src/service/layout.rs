@@ -1,0 +1,158 @@
+//! The layout that placement works on, from the replicated state and the leader's memory, and the nodes
+//! that an operator has asked to drain.
+
+use super::MetaService;
+use crate::command::Command;
+use crate::liveness::Liveness;
+use crate::placement::{Goal, Health, Layout, NodeView, RangeView};
+use crate::roster;
+use crate::state::MetaState;
+use base::codec::{Blob, Needs};
+use base::meta_api::MetaResponse;
+use base::placement::{
+    NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES, REPAIR_AFTER_MS,
+    REPLICATION_FACTOR,
+};
+use base::{Key, KvError, KvResult, MonoTime, NodeDescriptor, NodeId, RangeId, Version};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// For this long after its return a node counts as starting.
+const SETTLING: Duration = Duration::from_secs(5);
+
+/// The setting that is there while a node drains.
+pub(crate) fn drain_setting(node: NodeId) -> String {
+    format!(".drain.{}", node.0)
+}
+
+impl MetaService {
+    /// What the settings ask for.
+    pub(super) fn goal(&self) -> Goal {
+        let mode = self.setting(PLACEMENT_MODE).and_then(|text| PlacementMode::parse(&text));
+        Goal {
+            mode: mode.unwrap_or_default(),
+            factor: self.number(&REPLICATION_FACTOR) as usize,
+            range_bytes_max: self.number(&RANGE_MAX_BYTES),
+        }
+    }
+
+    fn number(&self, setting: &NumberSetting) -> u64 {
+        self.setting(setting.name).and_then(|text| setting.parse(&text)).unwrap_or(setting.default)
+    }
+
+    /// The cluster as it is now. Only the leader knows it, once a request of its term has come.
+    pub fn layout(&self) -> KvResult<Layout> {
+        let now = self.clock.now();
+        let term = self.group.lead(now)?;
+        let meta = self.group.descriptor().map(|own| RangeView::of(&own, self.group.leader(), 0));
+        let patience = Duration::from_millis(self.number(&REPAIR_AFTER_MS));
+
+        // Timestamps and leases wait for the leader's memory, so the ranges are copied without it.
+        let mut ranges: Vec<RangeView> = meta.into_iter().collect();
+        self.view.read(|state| {
+            let from = Key::MIN;
+            let all = state.ranges.current(&from).map(|piece| piece.status());
+            ranges.extend(
+                all.map(|range| RangeView::of(&range.descriptor, range.leader, range.bytes)),
+            );
+        });
+        let holders: BTreeSet<NodeId> =
+            ranges.iter().flat_map(|range| &range.voters).copied().collect();
+
+        self.in_term(term, |leading| {
+            for range in &mut ranges {
+                range.bytes = leading.liveness.bytes(range.range).unwrap_or(range.bytes);
+            }
+            let nodes = self.view.read(|state| {
+                // A first member may hold replicas and never have started.
+                let ids: BTreeSet<NodeId> = state.nodes.keys().copied().chain(holders).collect();
+                let view = |id| self.node_view(id, state, &leading.liveness, now, patience);
+                ids.into_iter().map(view).collect()
+            });
+            Layout { nodes, ranges }
+        })
+    }
+
+    fn node_view(
+        &self,
+        id: NodeId,
+        state: &MetaState,
+        liveness: &Liveness,
+        now: MonoTime,
+        patience: Duration,
+    ) -> NodeView {
+        let timeout = self.config.heartbeat_timeout;
+        let heartbeat = liveness.last(id);
+        let condition = heartbeat.and_then(|last| last.condition.0.as_ref());
+        let descriptor = state.nodes.get(&id);
+
+        // It has come back without its data.
+        let is_replaced = |own: &NodeDescriptor| {
+            state.nodes.range(id..).skip(1).any(|(later, node)| {
+                node.rpc_addr == own.rpc_addr && liveness.up_for(*later, now, timeout).is_some()
+            })
+        };
+        // Once nodes tell their zones, one that has not must get no replicas.
+        let is_known =
+            condition.is_some() || roster::active_version(&state.settings) < Version::REPAIR;
+        let health = match liveness.up_for(id, now, timeout).filter(|_| is_known) {
+            Some(time) if time < SETTLING => Health::Starting,
+            Some(_) => Health::Live,
+            None if liveness.is_live(id, now, timeout) => Health::Silent,
+            None if !liveness.is_live(id, now, patience) || descriptor.is_some_and(is_replaced) => {
+                Health::Dead
+            }
+            None => Health::Silent,
+        };
+
+        NodeView {
+            id,
+            zone: condition.map(|own| own.zone.clone()).unwrap_or_default(),
+            health: if state.removed.contains_key(&id) { Health::Dead } else { health },
+            is_draining: state.settings.contains_key(&drain_setting(id)),
+            is_damaged: condition.is_some_and(|own| own.is_damaged),
+            holds_ranges: descriptor.is_some_and(|own| own.is_shard),
+            holds_meta: descriptor.is_some_and(|own| own.is_meta),
+            free_bytes: heartbeat.map_or(0, |last| last.free_bytes),
+        }
+    }
+
+    /// Begins or cancels a drain, and says how many groups the node is still in.
+    pub(super) async fn drain(&self, node: NodeId, is_draining: bool) -> KvResult<MetaResponse> {
+        let layout = self.layout()?;
+        let Some(view) = layout.nodes.iter().find(|view| view.id == node) else {
+            return Err(KvError::Fatal(format!("there is no node {}", node.0)));
+        };
+
+        let held: Vec<&RangeView> =
+            layout.ranges.iter().filter(|r| r.voters.contains(&node)).collect();
+        if is_draining {
+            held.iter().try_for_each(|range| self.check_replaceable(&layout, range, node))?;
+        }
+        if view.is_draining != is_draining {
+            let value = is_draining.then(Blob::default);
+            self.propose(Command::SetSetting { name: drain_setting(node), value }).await?;
+        }
+        Ok(MetaResponse::Held(held.len() as u64, Needs))
+    }
+
+    /// Refuses a drain that could never end.
+    fn check_replaceable(&self, layout: &Layout, range: &RangeView, node: NodeId) -> KvResult<()> {
+        let goal = self.goal();
+        if goal.mode == PlacementMode::Off {
+            return Err(KvError::Fatal(format!("nothing moves while {PLACEMENT_MODE} is off")));
+        }
+
+        let needed = range.voters.len().min(goal.factor);
+        let others =
+            layout.nodes.iter().filter(|other| other.id != node && other.may_hold(range.range));
+        if others.take(needed).count() < needed {
+            let role = if range.range == RangeId::META { "meta" } else { "shard" };
+            let reason = format!(
+                "the cluster needs {needed} other nodes with the role {role}: add one first"
+            );
+            return Err(KvError::Fatal(reason));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,153 @@
+//! A cluster that nobody touches: it grows, repairs, splits and spreads by itself.
+
+use crate::bank::Bank;
+use crate::common::{Cluster, eventually, fails, http, one_line, rows, succeeds, value};
+use tokio_postgres::Client;
+
+const PLACES: (&str, &str) = ("SHARDDB_PLACEMENT_EVERY_MS", "100");
+
+/// Starts a planned node.
+async fn start(cluster: &mut Cluster, i: usize, zone: &str) -> Client {
+    cluster.restart_with(i, &[PLACES, ("SHARDDB_ZONE", zone)]);
+    cluster.client(i).await
+}
+
+async fn three(zones: [&str; 3]) -> Cluster {
+    let mut cluster = Cluster::plan(&[None; 3]);
+    (0..3).for_each(|i| cluster.restart_with(i, &[PLACES, ("SHARDDB_ZONE", zones[i])]));
+    for i in 0..3 {
+        cluster.client(i).await;
+    }
+    cluster
+}
+
+async fn wait_for(client: &Client, condition: &str) {
+    let sql = format!("SELECT {condition}");
+    let holds = async || client.query_one(&sql, &[]).await.is_ok_and(|row| row.get(0));
+    eventually(condition, holds).await;
+}
+
+/// Waits until meta and all ranges have their voters on exactly these nodes.
+async fn wait_for_voters(client: &Client, nodes: &str) {
+    let ranges =
+        format!("bool_and(replicas @> '{nodes}' AND replicas <@ '{nodes}') FROM sharddb.ranges");
+    let meta = "array_agg(node_id ORDER BY node_id) FROM sharddb.nodes WHERE roles LIKE 'meta%'";
+    wait_for(client, &format!("(SELECT {ranges}) AND (SELECT {meta}) = '{nodes}'")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_node_grows_to_three_and_each_loses_its_disk() {
+    let mut cluster = Cluster::plan(&[None]);
+    start(&mut cluster, 0, "").await;
+    let proxy = cluster.add(Some("proxy")).await;
+    let (bank, client) = (Bank::open(&cluster, proxy).await, cluster.client(proxy).await);
+    for _ in 0..2 {
+        let i = cluster.plan_another(None);
+        start(&mut cluster, i, "").await;
+    }
+    wait_for_voters(&client, "{1,3,4}").await;
+
+    let join: Vec<String> = [0, 2, 3].map(|i| cluster.rpc_address(i)).into();
+    for (i, voters) in [(0, "{3,4,5}"), (2, "{4,5,6}"), (3, "{5,6,7}")] {
+        cluster.kill(i);
+        std::fs::remove_dir_all(&cluster.nodes[i].dir).expect("removes");
+        cluster.nodes[i].set_join(join.clone());
+        start(&mut cluster, i, "").await;
+        wait_for_voters(&client, voters).await;
+        bank.goes_on().await;
+    }
+    bank.close().await;
+
+    let sql =
+        "SELECT DISTINCT action, reason FROM sharddb.events WHERE range_id = 0 AND error IS NULL";
+    let events = rows(&client, sql).await;
+    assert!(
+        events.contains(&vec!["move from 1 to 5".into(), "node 1 is dead".into()]),
+        "{events:?}"
+    );
+
+    // None of the first nodes is left, and the cluster still starts, and takes a node.
+    (0..4).for_each(|i| cluster.kill(i));
+    [0, 2, 3].into_iter().for_each(|i| cluster.restart(i));
+    cluster.restart(proxy);
+    let another = cluster.add(Some("proxy")).await;
+    for i in [proxy, another] {
+        assert_eq!(
+            value(&cluster.client(i).await, "SELECT sum(balance) FROM accounts").await,
+            "9000"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ranges_split_and_spread_over_zones_and_outlive_one() {
+    let mut cluster = three(["a", "a", "b"]).await;
+    let proxy = cluster.add(Some("proxy")).await;
+    let (bank, client) = (Bank::open(&cluster, proxy).await, cluster.client(proxy).await);
+    let load = "SELECT sharddb.set_setting('range.max_bytes', '1000000');
+        SELECT sharddb.set_setting('repair.after_ms', '5000');
+        CREATE TABLE wide (id int PRIMARY KEY, body text);
+        INSERT INTO wide SELECT i, repeat(md5(i::text), 20) FROM generate_series(1, 8000) i";
+    client.batch_execute(load).await.expect("loads");
+    for zone in ["b", "c"] {
+        let i = cluster.plan_another(None);
+        start(&mut cluster, i, zone).await;
+    }
+
+    let zones = "SELECT count(DISTINCT zone) FROM sharddb.nodes WHERE node_id = ANY (r.replicas)";
+    wait_for(&client, &format!("count(*) > 6 AND bool_and(({zones}) = 3) FROM sharddb.ranges r"))
+        .await;
+    wait_for(&client, "count(DISTINCT zone) = 3 FROM sharddb.nodes WHERE roles LIKE 'meta%'").await;
+    wait_for(&client, "min(replicas) > 0 AND min(leaders) > 0 FROM sharddb.nodes WHERE zone <> ''")
+        .await;
+
+    (0..2).for_each(|i| cluster.kill(i));
+    bank.goes_on().await;
+    wait_for_voters(&client, "{3,5,6}").await;
+    bank.close().await;
+    let sql = "SELECT count(*) FROM wide WHERE body = repeat(md5(id::text), 20)";
+    assert_eq!(value(&client, sql).await, "8000");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_is_drained_and_removed() {
+    let mut cluster = three([""; 3]).await;
+    let proxy = cluster.add(Some("proxy")).await;
+    let (bank, client) = (Bank::open(&cluster, proxy).await, cluster.client(proxy).await);
+    let address = cluster.rpc_address(1);
+    let command = |action: &[&'static str]| [&["cluster", "--join", &address], action].concat();
+    succeeds(&command(&["upgrade"]));
+    one_line(&fails(&command(&["drain", "1"])).1, "add one first");
+
+    let spare = cluster.plan_another(None);
+    start(&mut cluster, spare, "").await;
+    assert!(succeeds(&command(&["drain", "1"])).ends_with("node 1 is drained\n"));
+    assert!(succeeds(&command(&["nodes"])).contains("draining"));
+    succeeds(&command(&["remove", "1"]));
+    wait_for_voters(&client, "{2,3,5}").await;
+    bank.goes_on().await;
+    bank.close().await;
+
+    // The gauge is the leader's. It counts meta and the three ranges.
+    cluster.kill(spare);
+    let counts = |i: usize| {
+        let metrics = http(cluster.nodes[i].http, "GET /metrics", "").expect("answers").1;
+        metrics.contains("sharddb_ranges_under_replicated{role=\"meta\"} 4")
+    };
+    eventually("the gauge", async || counts(1) || counts(2)).await;
+}
+
+#[tokio::test]
+async fn wrong_settings_are_refused() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    for setting in [
+        "'replication.factor', '4'",
+        "'placement.mode', 'on'",
+        "'range.max_bytes', '1GB'",
+        "'repair.after_ms', '1'",
+    ] {
+        let refused = client.batch_execute(&format!("SELECT sharddb.set_setting({setting})")).await;
+        assert_eq!(refused.expect_err(setting).code().map(|code| code.code()), Some("22023"));
+    }
+}
