@@ -1,20 +1,18 @@
-//! A data directory of the first build with the present format opens with this one.
-//!
-//! `testdata/directory/format-2.tar.gz` is such a directory, made once and never again: a node was
-//! started on an empty one, `make.sql` beside it was run, and the node was stopped, started and stopped
-//! once more.
+//! Data directories of format 2 open in place. `testdata/directory/README.md` tells how they were made.
+
+pub(crate) mod fixture;
+// Other systems have one loopback address only.
+#[cfg(target_os = "linux")]
+mod killed_cluster;
 
 use crate::common::{Cluster, rows, value};
-use std::process::Command;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_older_directory_opens() {
     let mut cluster = Cluster::plan(&[None]);
     let dir = cluster.nodes[0].dir.clone();
     std::fs::create_dir_all(&dir).expect("node directory");
-    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/directory/format-2.tar.gz");
-    let unpacked = Command::new("tar").args(["xzf", archive, "-C"]).arg(&dir).status();
-    assert!(unpacked.expect("tar runs").success());
+    fixture::unpack_into("format-2", &dir);
     cluster.restart(0);
     let client = cluster.client(0).await;
 

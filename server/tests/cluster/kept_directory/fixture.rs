@@ -1,0 +1,49 @@
+//! The directories in `testdata/directory`, and what the binaries that wrote them answered.
+
+use crate::common::connect_to;
+use futures::TryStreamExt;
+use std::path::Path;
+use std::process::Command;
+use tempfile::TempDir;
+use tokio_postgres::Client;
+
+const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/directory");
+
+/// A folder with the directories `n1`, `n2`, … of a fixture.
+pub(crate) fn unpack(name: &str) -> TempDir {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    unpack_into(name, folder.path());
+    folder
+}
+
+pub(crate) fn unpack_into(name: &str, folder: &Path) {
+    let archive = format!("{FOLDER}/{name}.tar.gz");
+    let unpacked = Command::new("tar").args(["xzf", &archive, "-C"]).arg(folder).status();
+    assert!(unpacked.expect("tar runs").success());
+}
+
+/// Asks the node at `address` every recorded query, in order, and expects the recorded rows.
+pub(crate) async fn expect_answers(name: &str, address: &str) {
+    let answers = std::fs::read_to_string(format!("{FOLDER}/{name}.answers")).expect("answers");
+    let mut lines = answers.lines().peekable();
+    assert!(lines.peek().is_some(), "{name} has no answers");
+    while let Some(line) = lines.next() {
+        let asked = line.strip_prefix("> ").and_then(|rest| rest.split_once(": "));
+        let (database, query) = asked.expect("a database and a query");
+        let rows = std::iter::from_fn(|| lines.next_if(|line| !line.starts_with("> ")));
+        let expected: Vec<&str> = rows.collect();
+
+        let url = format!("postgresql://postgres@{address}/{database}");
+        let answer = copy_out(&connect_to(&url).await.expect("connects"), query).await;
+        assert_eq!(answer.lines().collect::<Vec<_>>(), expected, "{query}");
+    }
+}
+
+async fn copy_out(client: &Client, query: &str) -> String {
+    let chunks = async {
+        let stream = client.copy_out(&format!("COPY ({query}) TO STDOUT")).await?;
+        stream.try_collect::<Vec<_>>().await
+    };
+    let chunks = chunks.await.unwrap_or_else(|error| panic!("{query}: {error:?}"));
+    String::from_utf8(chunks.concat()).expect("UTF-8")
+}

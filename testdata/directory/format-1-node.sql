@@ -1,0 +1,158 @@
+-- One of everything that format 1 could store.
+
+CREATE ROLE app LOGIN PASSWORD 'it''s \ secret';
+CREATE ROLE "the ""boss""" SUPERUSER CREATEDB CREATEROLE NOINHERIT LOGIN;
+CREATE ROLE nobody;
+ALTER ROLE postgres PASSWORD 'first';
+SELECT sharddb.set_setting('gc.retention_ms', '123456');
+
+-- Every type, at its edges.
+CREATE TABLE numbers (
+    id int PRIMARY KEY, b bool, i2 int2, i4 int4, i8 int8, f4 float4, f8 float8, n numeric, price numeric(10, 2),
+    rounded numeric(5, -2), o oid, x xid, x8 xid8
+);
+INSERT INTO numbers VALUES
+    (1, true, -32768, -2147483648, -9223372036854775808, '3.4028235e38', '1.7976931348623157e308',
+     -123456789012345678901234567890123456789012345678901234567890.0123456789, 10.5, 12345, 4294967295, '7', '8'),
+    (2, false, 32767, 2147483647, 9223372036854775807, '1e-45', '5e-324', 0.000000000000000000001000, -0.01, -50, 0, '0', '0');
+INSERT INTO numbers (id, f4, f8, n) VALUES
+    (3, 'NaN', 'NaN', 'NaN'), (4, 'Infinity', 'Infinity', 'Infinity'), (5, '-Infinity', '-Infinity', '-Infinity'),
+    (6, '-0', '-0', 0.00), (7, 0.1, 0.1, 1e100), (8, NULL, NULL, -128), (9, 1, 1, 128), (10, 1.5, 2.5, 0);
+
+CREATE TABLE texts (id int PRIMARY KEY, t text, v varchar(5), c char(4), one "char", n name, b bytea, u uuid, lsn pg_lsn);
+INSERT INTO texts VALUES
+    (1, E'tab\there\nline\rreturn \\ \\N ''single'' "double" \x01', 'äöü€😀', 'ab', 'x', 'a name', '\x00ff5c0a',
+     'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', '16/B374D848'),
+    (2, '', '', '', '', '', '', '00000000-0000-0000-0000-000000000000', NULL),
+    (3, '\.', '\N', ' a', '\377', 'NULL', NULL, NULL, NULL),
+    (4, repeat('long ', 400), NULL, NULL, '\', NULL, NULL, NULL, NULL);
+
+CREATE TABLE times (
+    id int PRIMARY KEY, d date, t time, ts timestamp, tz timestamptz, i interval, t0 time(0), tz2 timestamptz(2),
+    months interval year to month
+);
+INSERT INTO times VALUES
+    (1, '2024-02-29', '23:59:59.999999', '1999-12-31 23:59:59.999999', '2024-06-01 12:00:00.5+02',
+     '1 year -2 days 03:04:05.000006', '01:02:03.6', '2000-01-01 00:00:00.126+00', '1 year 2 months'),
+    (2, '4714-11-24 BC', '24:00:00', '4714-11-24 00:00:00 BC', '0001-12-31 23:59:59+00 BC', '-1 mons +25:00:00', NULL, NULL, NULL),
+    (3, '5874897-12-31', '00:00:00', '294276-12-31 23:59:59.999999', '294276-12-31 23:59:59.999999+00',
+     '2147483647 months 2147483647 days 9223372036854775807 microseconds', NULL, NULL, NULL),
+    (4, 'infinity', NULL, 'infinity', 'infinity', '-2147483648 months -2147483648 days -9223372036854775807 microseconds', NULL, NULL, NULL),
+    (5, '-infinity', NULL, '-infinity', '-infinity', '0', NULL, NULL, NULL),
+    (6, '0001-01-01', NULL, '1900-03-01', '0099-01-31 00:00:00+00', '-0.000001 seconds', NULL, NULL, NULL);
+CREATE TABLE days AS SELECT date '2000-02-28' + i * i * 37 * (1 - i % 2 * 2) AS d FROM generate_series(0, 200) i;
+
+CREATE TABLE nested (
+    id int PRIMARY KEY, j json, jb jsonb, ints int[], words varchar(8)[], bytes bytea[], docs jsonb[], moments timestamptz[],
+    iv int2vector, ov oidvector
+);
+INSERT INTO nested VALUES
+    (1, '{"a" :  1, "a": 2.50}', '{"b": [1.50, -1e30, null, true, false, {}], "": "q\"\\\n\u00e9\u0001", "aa": {"x": []}}',
+     '{{1,2,3},{4,NULL,6}}', ARRAY['a,b', 'NULL', NULL, '', '"\{}', ' x '], ARRAY['\x005c'::bytea],
+     ARRAY['{"k": "v\""}'::jsonb, 'null'], ARRAY['0044-03-15 12:00+00 BC'::timestamptz], '1 2 3', '23 25'),
+    (2, 'null', '"text"', '[-1:0][5:5][2:3]={{{1,2}},{{3,4}}}', '{}', NULL, NULL, NULL, '', NULL);
+
+-- Constraints, indexes, defaults and sequences.
+CREATE SCHEMA "Odd ""schema""";
+CREATE SEQUENCE "Odd ""schema""".tickets AS int INCREMENT BY -3 MINVALUE -1000 MAXVALUE 500 START WITH 400 CACHE 50 CYCLE;
+CREATE SEQUENCE unused START WITH 5;
+CREATE SEQUENCE restarted;
+SELECT nextval('restarted');
+ALTER SEQUENCE restarted RESTART WITH 77;
+CREATE SEQUENCE capped;
+SELECT nextval('capped');
+ALTER SEQUENCE capped MAXVALUE 10 CYCLE;
+
+CREATE TABLE people (
+    id serial PRIMARY KEY,
+    name text NOT NULL UNIQUE,
+    pay numeric(8, 2) DEFAULT 10 CONSTRAINT fair CHECK (pay >= 0),
+    yearly numeric GENERATED ALWAYS AS (pay * 12) STORED,
+    badge int8 GENERATED ALWAYS AS IDENTITY (INCREMENT BY 10 START WITH 100),
+    ticket int DEFAULT nextval('"Odd ""schema""".tickets'),
+    boss int REFERENCES people DEFERRABLE INITIALLY DEFERRED
+) WITH (fillfactor = 90);
+INSERT INTO people (name, pay, boss) VALUES ('Ada', 10.5, 3), ('Grace', 20, 1), ('Edsger', NULL, NULL), ('Gone', 1, NULL);
+UPDATE people SET pay = pay + 1 WHERE name = 'Grace';
+DELETE FROM people WHERE name = 'Gone';
+ALTER SEQUENCE people_id_seq RENAME TO "people's ids";
+ALTER TABLE people RENAME COLUMN pay TO "Pay";
+CREATE INDEX well_paid ON people ("Pay" DESC, name) INCLUDE (boss) WHERE "Pay" > 15;
+CREATE UNIQUE INDEX one_ticket ON people (ticket) NULLS NOT DISTINCT;
+
+CREATE TABLE "Odd ""schema"""."x; DROP TABLE people; --" (
+    "a ""b" int, "select" text DEFAULT 'it''s \', person int, code int GENERATED BY DEFAULT AS IDENTITY,
+    PRIMARY KEY ("select", "a ""b"), UNIQUE (person, code),
+    CONSTRAINT "of ""person" FOREIGN KEY (person) REFERENCES people MATCH FULL ON DELETE RESTRICT
+);
+INSERT INTO "Odd ""schema"""."x; DROP TABLE people; --" ("a ""b", person) VALUES (1, 1), (2, 2);
+
+CREATE TABLE lax (id int PRIMARY KEY, person int, amount int);
+INSERT INTO lax VALUES (1, 99, -1), (2, 1, 1);
+ALTER TABLE lax ADD CONSTRAINT positive CHECK (amount > 0) NOT VALID;
+ALTER TABLE lax ADD CONSTRAINT known FOREIGN KEY (person) REFERENCES people NOT VALID;
+CREATE SEQUENCE lax_amounts OWNED BY lax.amount;
+
+-- Rows of several ages, and data that nothing names any more.
+CREATE TABLE altered (a int, b text, c int, d int, e int, f int, g int, h int, i int, j int, k int);
+INSERT INTO altered (a, b, k) VALUES (3, 'three', 3), (1, 'one', 1), (1, 'one', 1);
+ALTER TABLE altered ADD COLUMN note text NOT NULL DEFAULT E'old\trow';
+ALTER TABLE altered ADD COLUMN later int;
+ALTER TABLE altered ALTER COLUMN note SET DEFAULT 'new row';
+ALTER TABLE altered DROP COLUMN c, DROP COLUMN d, DROP COLUMN e, DROP COLUMN f, DROP COLUMN g, DROP COLUMN h, DROP COLUMN i;
+INSERT INTO altered (a, later) VALUES (2, 2);
+ALTER TABLE altered DROP COLUMN b;
+CREATE TABLE rewritten (id int, v int);
+INSERT INTO rewritten SELECT i, i FROM generate_series(1, 5) i;
+TRUNCATE rewritten;
+INSERT INTO rewritten SELECT i, i FROM generate_series(4, 8) i;
+ALTER TABLE rewritten ALTER COLUMN v TYPE text USING 'v' || v;
+ALTER TABLE rewritten ADD PRIMARY KEY (id);
+CREATE TABLE dropped (id int);
+INSERT INTO dropped VALUES (1);
+DROP TABLE dropped;
+CREATE TABLE empty (id int PRIMARY KEY);
+CREATE TABLE no_columns (a int);
+INSERT INTO no_columns VALUES (1), (2);
+ALTER TABLE no_columns DROP COLUMN a;
+CREATE TABLE only_generated (a int GENERATED ALWAYS AS (7) STORED);
+INSERT INTO only_generated DEFAULT VALUES;
+
+-- Views: an older one that reads a newer one, and one with a search path of its own.
+CREATE VIEW rich (who) AS SELECT name FROM people;
+CREATE VIEW paid AS SELECT name, "Pay" FROM people WHERE "Pay" IS NOT NULL;
+CREATE OR REPLACE VIEW rich (who) AS SELECT name FROM paid WHERE "Pay" > 15;
+CREATE SCHEMA other;
+CREATE TABLE other.people (name text);
+INSERT INTO other.people VALUES ('Other');
+SET search_path = other, public;
+CREATE VIEW public.others AS SELECT name FROM people;
+RESET search_path;
+
+-- Values that stand for objects.
+CREATE TABLE pointers (id int PRIMARY KEY, rel regclass, rels regclass[], ty regtype, ns regnamespace, who regrole);
+INSERT INTO pointers VALUES
+    (1, 'people', ARRAY['rich'::regclass, 'well_paid', 'unused'], 'int4', '"Odd ""schema"""', 'app'),
+    (2, 'pg_class', NULL, NULL, 'pg_catalog', 'postgres');
+ALTER TABLE pointers ADD COLUMN added regclass DEFAULT 'lax'::regclass;
+ALTER TABLE pointers ADD COLUMN more regclass[] DEFAULT ARRAY['lax'::regclass, 'paid'::regclass];
+
+COMMENT ON TABLE people IS 'who''s here \';
+COMMENT ON COLUMN people.name IS 'a column';
+COMMENT ON INDEX well_paid IS 'an index';
+COMMENT ON INDEX people_pkey IS 'a key';
+COMMENT ON VIEW rich IS 'a view';
+COMMENT ON SEQUENCE unused IS 'a sequence';
+COMMENT ON SCHEMA "Odd ""schema""" IS 'a schema';
+
+CREATE DATABASE shop;
+COMMENT ON DATABASE shop IS 'a database';
+\connect shop
+CREATE SCHEMA sales;
+DROP SCHEMA public;
+SET search_path = sales;
+CREATE SEQUENCE numbers;
+CREATE TABLE orders (id int8 PRIMARY KEY DEFAULT nextval('numbers'), item text);
+INSERT INTO orders (item) SELECT 'item ' || i FROM generate_series(1, 100) i;
+SELECT sharddb.split_table('orders', 50);
+DELETE FROM orders WHERE id % 7 = 0;

@@ -1,0 +1,171 @@
+#!/usr/bin/env python3
+"""Makes a fixture with an old binary, and records that binary's answers: make.py FIXTURE BINARY."""
+
+import os
+import signal
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+# Node N has the address HOST.N. Directories remember it, and server/tests/cluster/kept_directory.rs knows it.
+HOST = "127.83.2"
+RPC, SQL, HTTP = 9433, 9434, 9435
+PSQL = ["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-p", str(SQL), "-U", "postgres"]
+
+
+class Cluster:
+    """Processes of the old binary on directories n1, n2, … of a folder."""
+
+    def __init__(self, binary, folder, size):
+        self.binary, self.folder, self.nodes, self.sessions = binary, Path(folder), {}, []
+        self.join = ",".join(f"{HOST}.{n}:{RPC}" for n in range(1, size + 1)) if size > 1 else None
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.kill(*self.nodes)
+        for session in self.sessions:
+            session.kill()
+
+    def start(self, *nodes, roles=None, failpoint=""):
+        for n in nodes:
+            command = [self.binary, "start", "--data-dir", f"n{n}"]
+            for name, port in [("rpc", RPC), ("sql", SQL), ("http", HTTP)]:
+                command += [f"--{name}-listen", f"{HOST}.{n}:{port}"]
+            command += ["--join", self.join] if self.join else []
+            command += ["--roles", roles] if roles else []
+            env = {**os.environ, "SHARDDB_FAILPOINT": failpoint, "SHARDDB_LOG": "error"}
+            self.nodes[n] = subprocess.Popen(command, cwd=self.folder, env=env, stdout=subprocess.PIPE)
+        for n in nodes:
+            assert self.nodes[n].stdout.readline().startswith(b"ready:")
+
+    def kill(self, *nodes, how=signal.SIGKILL):
+        for n in nodes:
+            self.nodes[n].send_signal(how)
+        for n in nodes:
+            self.nodes.pop(n).wait()
+
+    def run(self, sql, node=1, database="postgres", check=True):
+        command = PSQL + ["-h", f"{HOST}.{node}", "-d", database]
+        return subprocess.run(command, input=sql.encode(), stdout=subprocess.PIPE, check=check).stdout.decode()
+
+    def session(self, sql):
+        """Runs statements in a session of node 1 that stays open."""
+        command = PSQL + ["-h", f"{HOST}.1"]
+        session = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        self.sessions.append(session)
+        session.stdin.write(f"{sql};\n\\echo done\n".encode())
+        assert b"done\n" in iter(session.stdout.readline, b"")
+        return session
+
+    def lead_all_on_node_1(self):
+        for range_id in self.run("SELECT range_id FROM sharddb.ranges").split():
+            self.run(f"SELECT sharddb.transfer_leader({range_id}, 1)")
+
+
+def node(cluster):
+    """Some data is in table files and some in the log alone. The node is killed in the middle of DDL."""
+    cluster.start(1)
+    cluster.run((HERE / "format-1-node.sql").read_text())
+    cluster.kill(1, how=signal.SIGTERM)
+    cluster.start(1)
+    cluster.run("UPDATE rewritten SET v = 'late' WHERE id = 5; DELETE FROM rewritten WHERE id = 6")
+    cluster.session("CREATE TEMP TABLE scratch (id serial); INSERT INTO scratch DEFAULT VALUES")
+    cluster.session("BEGIN; CREATE INDEX half ON lax (amount); CREATE TABLE uncommitted (id int)")
+    cluster.session("BEGIN; ALTER TABLE rewritten ALTER COLUMN v TYPE int USING 0")
+    cluster.session("BEGIN; DELETE FROM numbers; INSERT INTO empty VALUES (1)")
+
+
+def refused(cluster):
+    """The node is stopped in order."""
+    cluster.start(1)
+    cluster.run((HERE / "format-1-refused.sql").read_text())
+    cluster.kill(1, how=signal.SIGTERM)
+
+
+def transfer(source, target):
+    return (
+        f"BEGIN; UPDATE accounts SET balance = balance - 7 WHERE id = {source};"
+        f"UPDATE accounts SET balance = balance + 7 WHERE id = {target};"
+    )
+
+
+def killed_cluster(cluster, moves):
+    cluster.start(1, 2, 3)
+    last = cluster.run((HERE / "cluster.sql").read_text()).split()[-1]
+    cluster.lead_all_on_node_1()
+    if moves:
+        cluster.start(4)
+
+    # Node 3 misses all that follows: writes, a split, and that its replica of the last range is moved to node 4.
+    cluster.kill(3)
+    cluster.run("SELECT sharddb.split_table('accounts', 200)")
+    cluster.run("".join(transfer(i, 300 - i) + "COMMIT;" for i in range(1, 20)))
+    if moves:
+        cluster.run(f"SELECT sharddb.move_range({last}, 3, 4)")
+    cluster.run("DELETE FROM events WHERE id % 30 = 0; UPDATE events SET what = 'late' WHERE id % 20 = 0")
+    cluster.lead_all_on_node_1()
+
+    # Proxies die in the middle of commits, and leave intents. Only the last transaction has committed.
+    for n, moment in [(5, "staging-only"), (6, "intents-only"), (7, "before-decision")]:
+        cluster.start(n, roles="proxy", failpoint=f"commit-{moment}")
+        writes = f"DELETE FROM events WHERE id = {n * 10 + 200}; INSERT INTO events VALUES ({n}, 0, '{moment}');"
+        cluster.run(transfer(50 + n, 150 + n) + writes + "COMMIT", node=n, check=False)
+        assert cluster.nodes.pop(n).wait() == -signal.SIGABRT
+    cluster.session(transfer(60, 160) + "INSERT INTO events VALUES (8, 0, 'open')")
+
+    # Node 2 sleeps while node 1 appends these commits, and stores them when node 1 is dead. So they are in
+    # the logs of a majority, and no node knows that or has applied them.
+    writes = [transfer(70, 71), transfer(170, 171), transfer(72, 272), "BEGIN; DELETE FROM events WHERE id = 10"]
+    sessions = [cluster.session(sql) for sql in writes]
+    cluster.nodes[2].send_signal(signal.SIGSTOP)
+    for session in sessions:
+        session.stdin.write(b"COMMIT;\n")
+    time.sleep(0.5)
+    cluster.kill(1)
+    cluster.nodes[2].send_signal(signal.SIGCONT)
+    time.sleep(0.5)
+
+
+# What makes each, the size of its --join list, the nodes that are kept, and its queries.
+FIXTURES = {
+    "format-1-node": (node, 1, [1], "format-1-node"),
+    "format-1-refused": (refused, 1, [1], "format-1-refused"),
+    "format-1-cluster": (lambda cluster: killed_cluster(cluster, True), 3, [1, 2, 3, 4], "cluster"),
+    "format-2-cluster": (lambda cluster: killed_cluster(cluster, False), 3, [1, 2, 3], "cluster"),
+}
+
+
+def anonymous(entry):
+    """RocksDB's own log and its options name the machine. Nothing reads them."""
+    if Path(entry.name).name.startswith(("LOG", "OPTIONS")):
+        return None
+    entry.uid, entry.gid, entry.uname, entry.gname, entry.mtime = 0, 0, "", "", 0
+    return entry
+
+
+def main(name, binary):
+    make, size, kept, queries = FIXTURES[name]
+    with tempfile.TemporaryDirectory() as folder:
+        with Cluster(binary, folder, size) as cluster:
+            make(cluster)
+        with tarfile.open(HERE / f"{name}.tar.gz", "w:gz") as archive:
+            for n in kept:
+                archive.add(Path(folder) / f"n{n}", f"n{n}", filter=anonymous)
+
+        with Cluster(binary, folder, size) as cluster, open(HERE / f"{name}.answers", "w") as answers:
+            cluster.start(*kept)
+            for line in (HERE / f"{queries}.queries").read_text().splitlines():
+                database, query = line.split(": ", 1)
+                answers.write(f"> {line}\n" + cluster.run(f"COPY ({query}) TO STDOUT", database=database))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3 or sys.argv[1] not in FIXTURES:
+        sys.exit(f"usage: make.py {'|'.join(FIXTURES)} BINARY")
+    main(sys.argv[1], os.path.abspath(sys.argv[2]))
