@@ -30,13 +30,14 @@ test: deps rocksdb fmt clippy edges deny tests
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml
 
-# All crates but `server`, which alone turns RocksDB on. All of their tests are compiled before the first one runs.
-LIGHT := base types wire rpc consensus meta txn schema catalog grammar functions plan binder planner executor sql storage shard sim testkit
+# All crates but `server`. Without default features none of them needs RocksDB. All of their tests are compiled before
+# the first one runs.
+LIGHT := base types wire rpc consensus meta txn schema catalog grammar functions plan binder planner executor sql storage shard migrate sim testkit
 
 # `base` first: cargo runs no test before it has compiled all of them, and these are there within a minute.
 check: deps fmt
 	cargo test $(QUICKER) --release --locked --package sharddb-base
-	cargo test $(QUICKER) --release --locked $(LIGHT:%=--package sharddb-%)
+	cargo test $(QUICKER) --release --locked --no-default-features $(LIGHT:%=--package sharddb-%)
 
 fmt:
 	cargo fmt --all --check

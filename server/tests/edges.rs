@@ -11,6 +11,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("types", &["base"]),
     ("wire", &[]),
     ("testkit", &[]),
+    ("migrate", &[]),
     ("rpc", &["base"]),
     ("storage", &["base"]),
     ("consensus", &["base"]),
@@ -60,6 +61,7 @@ const EDGES: &[(&str, &[&str])] = &[
             "planner",
             "executor",
             "sql",
+            "migrate",
         ],
     ),
     (
