@@ -228,15 +228,18 @@ impl Pool {
         if judged.is_some_and(|judged| judged.elapsed() < pause) {
             return;
         }
+        let accounts: Vec<_> = self.accounts.lock().iter().filter_map(Weak::upgrade).collect();
+
+        // An account may free the last of its memory during the measurement, which then still counts the pages.
+        let was_leaving: usize = accounts.iter().map(|one| one.standing().leaving).sum();
         let allocated = self.measure(Purge::Above(self.limits.slack() / 4));
 
-        let accounts: Vec<_> = self.accounts.lock().iter().filter_map(Weak::upgrade).collect();
         let mut takers: Vec<_> = accounts.iter().map(|one| (one.standing(), one)).collect();
         takers.sort_by_key(|(standing, _)| Reverse(standing.size));
 
         // Pages stay resident until the last block in them is freed. Nobody else is to blame for them meanwhile.
         let leaving: usize = takers.iter().map(|(standing, _)| standing.leaving).sum();
-        let rest = if leaving < SMALL_BYTES { self.rest.load(Relaxed) } else { allocated };
+        let rest = if leaving.max(was_leaving) < SMALL_BYTES { self.rest.load(Relaxed) } else { allocated };
         let all: usize = takers.iter().map(|(standing, _)| standing.staying).sum();
         let mut excess = all.saturating_sub(self.limits.allowance(rest));
 

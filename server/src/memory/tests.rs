@@ -160,3 +160,23 @@ fn the_lowest_limit_of_the_control_groups_counts() {
 
     assert_eq!(limit_by(&|_| String::new()), None);
 }
+
+#[test]
+fn pages_that_are_freed_during_a_measurement_are_nobody_elses_fault() {
+    static LEAVING: parking_lot::Mutex<Option<Vec<u8>>> = parking_lot::Mutex::new(None);
+    let usage = |_| {
+        LEAVING.lock().take();
+        Usage { resident: 120 * MB, allocated: 40 * MB }
+    };
+    let pool: &Pool = Box::leak(Box::new(Pool::new(Limits::new(100 << 20, None), usage)));
+
+    let (evicted, other) = (holding(pool, 0), holding(pool, 40 * MB));
+    {
+        let _outer = evicted.enter();
+        *LEAVING.lock() = Some(black_box(vec![1; 5 * MB]));
+    }
+    evicted.account.leave();
+    other.account.begin_message();
+    pool.judge(Duration::ZERO);
+    assert_eq!(other.account.verdict(None), None);
+}
