@@ -52,6 +52,8 @@ pub(crate) enum Command {
     Cert(CertAction),
     /// Measure requests per second and latencies.
     Bench(BenchArgs),
+    /// The last resort when a majority is lost: make one stopped node a cluster of its own.
+    Recover(RecoverArgs),
     /// Copy everything from data directories of format 1 into a new one.
     Migrate(crate::migrate::MigrateArgs),
 }
@@ -115,6 +117,17 @@ pub(crate) struct DemoArgs {
     /// `--tls-dir`.
     #[arg(from_global)]
     pub tls_dir: Option<PathBuf>,
+}
+
+/// The arguments of `sharddb recover`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct RecoverArgs {
+    /// The node's data directory. Copy it first.
+    #[arg(long, value_name = "DIR")]
+    pub data_dir: PathBuf,
+    /// Do it. Without this the command only says what may be lost.
+    #[arg(long)]
+    pub accept_loss: bool,
 }
 
 /// Which cluster to ask.

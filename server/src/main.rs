@@ -87,6 +87,7 @@ fn run(command: &Command) -> Result<(), Failure> {
         Command::Cluster(args) => runtime.block_on(admin::cluster(args)),
         Command::Cert(CertAction::Create(args)) => cert::create(args),
         Command::Bench(args) => runtime.block_on(bench::run(args)),
+        Command::Recover(args) => node::recover::run(args),
         Command::Migrate(args) => runtime.block_on(migrate::run(args)),
     };
 

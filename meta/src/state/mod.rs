@@ -4,6 +4,7 @@
 //! clock or draws a random number.
 
 mod pairs;
+mod recovery;
 mod removal;
 
 use crate::command::{Applied, Command};

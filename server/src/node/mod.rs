@@ -28,6 +28,7 @@ mod outbox;
 mod own_session;
 mod peers;
 mod plugs;
+pub(crate) mod recover;
 mod register;
 mod replication;
 mod roster;

@@ -151,3 +151,46 @@ async fn wrong_settings_are_refused() {
         assert_eq!(refused.expect_err(setting).code().map(|code| code.code()), Some("22023"));
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_node_of_three_is_recovered_and_grows_again() {
+    let mut cluster = three([""; 3]).await;
+    let bank = Bank::open(&cluster, 0).await;
+    bank.goes_on().await;
+    bank.close().await;
+
+    // With only one other node, every commit reaches the survivor. It may not know that the last is one.
+    let client = cluster.client(0).await;
+    cluster.kill(1);
+    let moves = value(&client, "SELECT sum(moves) FROM accounts").await;
+    value(&client, "SELECT sharddb.split_table('accounts', 75)").await;
+    client.batch_execute("UPDATE accounts SET balance = balance + 1").await.expect("commits");
+    [0, 2].into_iter().for_each(|i| cluster.kill(i));
+
+    let dir = cluster.nodes[2].dir.display().to_string();
+    one_line(&fails(&["recover", "--data-dir", &dir]).1, "--accept-loss");
+    for _ in 0..2 {
+        assert!(
+            succeeds(&["recover", "--data-dir", &dir, "--accept-loss"]).contains("in 4 ranges")
+        );
+    }
+    cluster.nodes[2].set_join(Vec::new());
+    let client = start(&mut cluster, 2, "").await;
+    let sums = rows(&client, "SELECT sum(balance), sum(moves) FROM accounts").await;
+    assert_eq!(sums, [["9090", &moves]]);
+    client.batch_execute("CREATE INDEX ON accounts (balance)").await.expect("DDL runs");
+
+    // The old nodes belong to another cluster now, until they are empty.
+    for i in 0..2 {
+        cluster.restart(i);
+        assert!(!cluster.ended(i).await.success());
+        std::fs::remove_dir_all(&cluster.nodes[i].dir).expect("removes");
+        start(&mut cluster, i, "").await;
+    }
+    wait_for_voters(
+        &client,
+        &value(&client, "SELECT array_agg(node_id ORDER BY node_id) FROM sharddb.nodes").await,
+    )
+    .await;
+    assert_eq!(value(&client, "SELECT count(*) FROM sharddb.nodes").await, "3");
+}

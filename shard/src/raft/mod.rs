@@ -45,6 +45,7 @@ mod outbox;
 mod peer;
 mod raft_loop;
 mod ready;
+pub mod recover;
 mod snapshot;
 mod split;
 mod start;
