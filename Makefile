@@ -2,6 +2,7 @@
 # make test      format, lints, import edges, all tests
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make simulate  the simulator's long run (docs/reliability.md)
+# make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
 
 SHELL := /bin/bash
@@ -11,7 +12,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: run build test check simulate fmt clippy edges deny tests deps rocksdb
+.PHONY: run build test check simulate placement fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -58,3 +59,7 @@ tests:
 
 simulate: deps rocksdb
 	SEEDS=$(or $(SEEDS),5000) cargo test $(QUICKER) --release --locked --workspace --test seeds -- --exact seeds
+	SEEDS=500 cargo test $(QUICKER) --release --locked --workspace --test seeds -- seeds_with
+
+placement: deps rocksdb
+	cargo test $(QUICKER) --release --locked --workspace --test suite -- --ignored --nocapture a_large_cluster

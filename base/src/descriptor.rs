@@ -1,6 +1,8 @@
 //! Descriptors of ranges, replicas and nodes: where data lies and how to reach it.
 
-use crate::{Key, NodeId, RangeId, ReplicaId, Span};
+use crate::codec::Since;
+
+use crate::{Key, NodeId, RangeId, ReplicaId, Span, Version};
 use bincode::{Decode, Encode};
 
 /// The role of a replica in its Raft group.
@@ -37,6 +39,27 @@ pub struct RangeDescriptor {
     pub epoch: u64,
     /// The id that the next new replica will get.
     pub next_replica: ReplicaId,
+    /// Its part in merges.
+    pub merging: Since<{ Version::REPAIR.0 }, Merging>,
+}
+
+/// A range's part in merges (`docs/decisions/0036-merges.md`).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Merging {
+    /// The cluster has chosen the range's start, and may merge it into its left neighbour. An operator's split stays.
+    pub is_allowed: bool,
+    pub phase: MergePhase,
+}
+
+/// How far a merge has come. During one, neither range changes its bounds or its members.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub enum MergePhase {
+    #[default]
+    Idle,
+    /// The range is about to take the keys of its right neighbour, which had this epoch before it froze.
+    Absorbing { right: RangeId, epoch: u64 },
+    /// The range serves nothing, until its left neighbour absorbs or thaws it.
+    Frozen { left: RangeId },
 }
 
 impl RangeDescriptor {
@@ -59,6 +82,7 @@ impl RangeDescriptor {
             replicas: nodes.iter().enumerate().map(voter).collect(),
             epoch: 1,
             next_replica: ReplicaId(nodes.len() as u64 + 1),
+            merging: Since::default(),
         }
     }
 
@@ -75,6 +99,22 @@ impl RangeDescriptor {
     /// True when the key belongs to this range.
     pub fn contains(&self, key: &[u8]) -> bool {
         self.span.contains(key)
+    }
+
+    /// How far a merge has come.
+    pub fn merge_phase(&self) -> MergePhase {
+        self.merging.0.phase
+    }
+
+    /// True while the range serves nothing, because it is being merged away.
+    pub fn is_frozen(&self) -> bool {
+        matches!(self.merge_phase(), MergePhase::Frozen { .. })
+    }
+
+    /// The nodes of the voters.
+    pub fn voters(&self) -> impl Iterator<Item = NodeId> {
+        let voters = self.replicas.iter().filter(|replica| replica.kind == ReplicaKind::Voter);
+        voters.map(|replica| replica.node)
     }
 
     /// Where the range begins.

@@ -15,7 +15,7 @@ pub enum KvError {
     NotLeader { range: RangeId, leader: Option<ReplicaDescriptor> },
     /// Reroute: the request was routed by an old descriptor. Nothing was done.
     #[error("range descriptor is stale, current epoch is {}", current.epoch)]
-    StaleEpoch { current: RangeDescriptor },
+    StaleEpoch { current: Box<RangeDescriptor> },
     /// Reroute: the node holds no replica of this range. Nothing was done.
     #[error("range {0} is not on this node")]
     RangeNotFound(RangeId),

@@ -29,7 +29,8 @@ pub mod zoo;
 
 pub use clock::{Clock, MonoTime, yield_if_due};
 pub use descriptor::{
-    Fingerprint, NodeDescriptor, RangeDescriptor, RemovedNode, ReplicaDescriptor, ReplicaKind,
+    Fingerprint, MergePhase, Merging, NodeDescriptor, RangeDescriptor, RemovedNode,
+    ReplicaDescriptor, ReplicaKind,
 };
 pub use error::{KvError, KvResult};
 pub use finger_map::FingerMap;

@@ -3,7 +3,8 @@
 
 use crate::codec::{Blob, Needs, Since};
 use crate::{
-    ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RemovedNode, Timestamp, TxnId, Version,
+    ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Timestamp,
+    TxnId, Version,
 };
 use bincode::{Decode, Encode};
 use std::time::Duration;
@@ -171,6 +172,26 @@ pub struct NodeHeartbeat {
     pub leaders: u64,
     /// A node that has not told it gets no replicas.
     pub condition: Since<{ Version::REPAIR.0 }, Option<NodeCondition>>,
+    /// What has happened since the last heartbeat.
+    pub traffic: Since<{ Version::REPAIR.0 }, Traffic>,
+}
+
+/// The use of ranges, as one node has seen it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Traffic {
+    /// The ranges that it leads and that were used.
+    pub requests: Vec<RangeTraffic>,
+    /// Of a sample of its commits, how many have written to both of two ranges, the lower one first. A range is
+    /// paired with itself, too.
+    pub commits: Vec<((RangeId, RangeId), u64)>,
+}
+
+/// How many requests a range has served.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RangeTraffic {
+    pub range: RangeId,
+    pub epoch: u64,
+    pub requests: u64,
 }
 
 /// What the placement of replicas has to know of a node.

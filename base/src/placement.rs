@@ -32,6 +32,14 @@ pub const REPAIR_AFTER_MS: NumberSetting =
 pub const RANGE_MAX_BYTES: NumberSetting =
     NumberSetting { name: "range.max_bytes", default: 256 << 20, allowed: 1 << 10..=1 << 40 };
 
+/// A range with more requests a second is split, if that spreads them.
+pub const RANGE_MAX_LOAD: NumberSetting =
+    NumberSetting { name: "range.max_load", default: 20_000, allowed: 10..=u32::MAX as u64 };
+
+/// For how many milliseconds a load has to last before it counts.
+pub const LOAD_WINDOW_MS: NumberSetting =
+    NumberSetting { name: "placement.window_ms", default: 30_000, allowed: 500..=86_400_000 };
+
 /// The cluster setting that holds a [`PlacementMode`].
 pub const PLACEMENT_MODE: &str = "placement.mode";
 
@@ -41,7 +49,7 @@ pub enum PlacementMode {
     Off,
     /// It keeps the number of replicas, and drains nodes.
     Repair,
-    /// It also splits ranges, and spreads replicas and leaders.
+    /// It also splits and merges ranges, and spreads replicas and leaders.
     #[default]
     Balance,
 }
@@ -76,6 +84,10 @@ pub enum Action {
     Transfer(NodeId),
     /// Splits the range in its middle, if it has more bytes than this.
     Split { above: u64 },
+    /// Splits the range so that its requests are divided.
+    SplitByLoad,
+    /// Takes the keys of the right neighbour, which has this epoch.
+    Merge { right: RangeId, epoch: u64 },
 }
 
 impl fmt::Display for Action {
@@ -92,7 +104,8 @@ impl fmt::Display for Action {
                 write!(f, "move from {} to {}", ids(remove), ids(add))
             }
             Action::Transfer(node) => write!(f, "lead on {}", node.0),
-            Action::Split { .. } => f.write_str("split"),
+            Action::Split { .. } | Action::SplitByLoad => f.write_str("split"),
+            Action::Merge { right, .. } => write!(f, "merge with range {}", right.0),
         }
     }
 }

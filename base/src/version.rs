@@ -10,7 +10,7 @@ pub struct Version(pub u8);
 impl Version {
     /// The first version whose nodes run beside those of the next.
     pub const FIRST: Version = Version(3);
-    /// The cluster repairs and balances itself, and nodes can be removed.
+    /// The cluster repairs, splits, merges and balances by itself, and nodes can be removed.
     pub const REPAIR: Version = Version(4);
     /// The highest version that this program knows.
     pub const LATEST: Version = Version::REPAIR;

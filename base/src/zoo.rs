@@ -72,6 +72,14 @@ pub enum Bug {
     ReplicaRemovedFirst,
     /// A node that leaves the meta group deletes the rows of its ranges, too.
     MetaRemovalClearsRows,
+    /// A merged range forgets what was read in its right half.
+    MergeForgetsReads,
+    /// A merge does not wait until all replicas of the right range are frozen.
+    MergeDoesNotWait,
+    /// A range that is being merged away goes on serving.
+    FrozenRangeServes,
+    /// A new leader takes over row locks although there were commits since they were handed on.
+    StaleLocksInherited,
 }
 
 #[cfg(feature = "zoo")]

@@ -6,6 +6,8 @@
 use crate::garbage::{self, Garbage};
 use crate::{Catalog, CatalogError};
 use base::Key;
+use base::meta_api::{MetaRequest, MetaResponse};
+use base::{Span, Timestamp, Version};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -22,6 +24,9 @@ const NOTES_BATCH: usize = 100;
 const DELETE_DELAY: Duration = Duration::from_secs(10);
 /// Pause between batches: clearing away is in no hurry.
 const DELETE_PAUSE: Duration = Duration::from_millis(20);
+
+/// Pause between two looks whether the safe point has passed the garbage.
+const SAFE_POINT_POLL: Duration = Duration::from_secs(1);
 
 /// One per process.
 pub struct Sweeper {
@@ -68,10 +73,15 @@ impl Sweeper {
 
         // A process whose catalog is current and leased may rely on its storage.
         catalog.publish_all().await?;
+        let dead_since = self.client.now().await?;
         self.client.clock().sleep(DELETE_DELAY).await;
         for some in found.chunks(NOTES_BATCH) {
+            let mut large = Vec::new();
             for garbage in some {
-                self.delete(garbage).await?;
+                large.extend(self.delete(garbage).await?);
+            }
+            for span in large {
+                self.client.clear(span, self.safe_point_above(dead_since).await?).await?;
             }
 
             // The notes go last: if the process ends before, a later sweep finds the keys that are left.
@@ -82,8 +92,19 @@ impl Sweeper {
         Ok(())
     }
 
-    /// Deletes every key of a piece of garbage.
-    async fn delete(&self, garbage: &Garbage) -> Result<(), CatalogError> {
+    /// Waits until no snapshot is as old as this any more.
+    async fn safe_point_above(&self, ts: Timestamp) -> Result<Timestamp, CatalogError> {
+        loop {
+            match self.client.meta(MetaRequest::SafePoint).await? {
+                MetaResponse::SafePoint(safe_point) if safe_point > ts => return Ok(safe_point),
+                _ => self.client.clock().sleep(SAFE_POINT_POLL).await,
+            }
+        }
+    }
+
+    /// Deletes the keys of a small piece of garbage. Returns the span of a large one, which ranges clear as a whole:
+    /// that would slow down their reads if it were done for every table.
+    async fn delete(&self, garbage: &Garbage) -> Result<Option<Span>, CatalogError> {
         let mut next = Some(garbage.span());
         while let Some(span) = next {
             let mut txn = self.client.begin(Isolation::ReadCommitted, false);
@@ -95,10 +116,14 @@ impl Sweeper {
                 continue;
             }
 
+            if next.is_some() && self.client.active_version() >= Version::REPAIR {
+                return Ok(Some(garbage.span()));
+            }
+
             keys.into_iter().for_each(|key| txn.delete_unconditional(key));
             txn.commit().await?;
             self.client.clock().sleep(DELETE_PAUSE).await;
         }
-        Ok(())
+        Ok(None)
     }
 }

@@ -4,6 +4,7 @@
 //!   MetaService     requests in, answers out; only the leader answers
 //!     ├─ Oracle         timestamps, from a window whose end is replicated
 //!     ├─ Liveness       who is alive, who still reads what        leader's memory
+//!     ├─ Usage          which ranges are busy, and together       leader's memory
 //!     ├─ Detector       who waits for whom                        leader's memory
 //!     ├─ placement      what to repair, split and move next       a pure function
 //!     └─ MetaGroup ───► MetaMachine ───► MetaState                replicated
@@ -30,6 +31,7 @@ mod roster;
 mod service;
 mod state;
 mod upgrade;
+mod usage;
 
 pub use config::MetaConfig;
 pub use deadlock::Detector;

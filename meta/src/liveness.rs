@@ -40,7 +40,7 @@ impl Liveness {
 
         // The reports go into the RangeMap; keeping them here as well would only take memory.
         let mut heartbeat = heartbeat.clone();
-        heartbeat.leads = Vec::new();
+        (heartbeat.leads, heartbeat.traffic) = Default::default();
         self.hear_of(heartbeat.node, now);
         self.heartbeats.insert(heartbeat.node, heartbeat);
     }

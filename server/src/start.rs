@@ -22,7 +22,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// Time limit for running statements when the node stops. Then they are interrupted.
+/// Time limit for open transactions when the node stops. Then they are interrupted.
 const STATEMENTS: Duration = Duration::from_secs(10);
 /// Time limit for interrupted statements to end.
 const INTERRUPTED: Duration = Duration::from_secs(2);

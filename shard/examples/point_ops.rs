@@ -137,7 +137,7 @@ impl Replication for Here {
     ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
         no_node()
     }
-    fn transfer_leader(&self, _target: NodeId) -> BoxFuture<'static, KvResult<()>> {
+    fn transfer_leader(&self, _target: Option<NodeId>) -> BoxFuture<'static, KvResult<()>> {
         no_node()
     }
     fn progress(&self) -> (u64, u64) {

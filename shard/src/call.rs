@@ -18,6 +18,8 @@ pub(crate) struct Call {
     pub(crate) txn: Option<TxnId>,
     /// All waits of the request end at this time.
     pub(crate) deadline: MonoTime,
+    /// It is a step of a merge, for which a frozen range still answers.
+    pub(crate) is_merging: bool,
 }
 
 /// A pinned state of the range's data. On a leader it was the newest one when it was pinned.
@@ -33,6 +35,17 @@ pub(crate) struct View {
 }
 
 impl Call {
+    /// For work of the replica itself, under its present descriptor.
+    pub(crate) fn own(replica: &Arc<Replica>) -> Call {
+        let epoch = replica.replication.descriptor().epoch;
+        Call::new(Arc::clone(replica), epoch, None)
+    }
+
+    /// A request without a deadline.
+    pub(crate) fn new(replica: Arc<Replica>, epoch: u64, txn: Option<TxnId>) -> Call {
+        Call { replica, epoch, txn, deadline: MonoTime(u64::MAX), is_merging: false }
+    }
+
     /// The settings of the store.
     pub(crate) fn config(&self) -> &StoreConfig {
         &self.replica.env.config
@@ -133,7 +146,10 @@ impl Call {
     pub(crate) fn descriptor(&self) -> KvResult<Arc<RangeDescriptor>> {
         let descriptor = self.replica.replication.descriptor();
         if descriptor.epoch != self.epoch {
-            return Err(KvError::StaleEpoch { current: (*descriptor).clone() });
+            return Err(KvError::StaleEpoch { current: Box::new((*descriptor).clone()) });
+        }
+        if descriptor.is_frozen() && !self.is_merging && !Bug::FrozenRangeServes.is_planted() {
+            return Err(KvError::Unavailable(format!("{} is being merged", descriptor.range)));
         }
         Ok(descriptor)
     }
@@ -181,14 +197,14 @@ pub(crate) fn check_keys<'a>(
     if keys.into_iter().all(|key| descriptor.contains(key)) {
         return Ok(());
     }
-    Err(KvError::StaleEpoch { current: descriptor.clone() })
+    Err(KvError::StaleEpoch { current: Box::new(descriptor.clone()) })
 }
 
 /// The part of a span that the range holds. An error if there is none.
 pub(crate) fn cut(descriptor: &RangeDescriptor, span: &Span) -> KvResult<Span> {
     let part = span.intersect(&descriptor.span);
     if part.is_empty() && !span.is_empty() {
-        return Err(KvError::StaleEpoch { current: descriptor.clone() });
+        return Err(KvError::StaleEpoch { current: Box::new(descriptor.clone()) });
     }
     Ok(part)
 }

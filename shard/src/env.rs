@@ -75,6 +75,8 @@ pub struct StoreEnv {
 pub struct StoreConfig {
     /// Bytes for each of the two generations of a range's timestamp cache.
     pub ts_cache_bytes: usize,
+    /// Bytes for the timestamp caches of all ranges together.
+    pub ts_caches_bytes: usize,
     /// A wait that has made no progress for this long is reported to the deadlock detector.
     pub report_wait_after: Duration,
     /// A wait that goes on is reported again after this long, and the nodes of the holders are
@@ -106,6 +108,7 @@ impl Default for StoreConfig {
     fn default() -> Self {
         StoreConfig {
             ts_cache_bytes: 2 << 20,
+            ts_caches_bytes: 64 << 20,
             report_wait_after: Duration::from_millis(100),
             report_wait_again: Duration::from_secs(1),
             lock_expiry: Duration::from_secs(60),

@@ -24,7 +24,9 @@ mod replica;
 pub mod replication;
 pub mod sequencer;
 mod store;
+mod survey;
 
 pub use env::{Coordinator, Lookup, Oracle, Route, StoreConfig, StoreEnv, WaitReporter};
 pub use locks::counts::LockWaits;
-pub use store::Store;
+pub use store::{Collection, Store};
+pub use survey::{Findings, Survey};

@@ -36,8 +36,9 @@ pub trait Replication: Send + Sync {
         add: Vec<NodeId>,
         remove: Vec<NodeId>,
     ) -> BoxFuture<'static, KvResult<RangeDescriptor>>;
-    /// Transfers leadership to the voter on `target`. Completes when that has succeeded or failed.
-    fn transfer_leader(&self, target: NodeId) -> BoxFuture<'static, KvResult<()>>;
+    /// Transfers leadership to the voter on `target`, or to the one with the most entries. Completes when that has
+    /// succeeded or failed.
+    fn transfer_leader(&self, target: Option<NodeId>) -> BoxFuture<'static, KvResult<()>>;
     /// The Raft term and the last applied index.
     fn progress(&self) -> (u64, u64);
     /// The highest applied [`crate::command::Trigger::SafePoint`]; `Timestamp::ZERO` at first. It
@@ -56,7 +57,7 @@ pub trait ReplicaObserver: Send + Sync {
     fn on_follow(&self, leader: Option<ReplicaDescriptor>);
     /// A command has been applied (on leaders and followers).
     fn on_apply(&self, command: &Command);
-    /// The descriptor has changed (split, membership).
+    /// The descriptor has changed (split, merge, membership), or has come with a snapshot.
     fn on_descriptor(&self, descriptor: &Arc<RangeDescriptor>);
     /// The replica is being destroyed.
     fn on_destroy(&self);

@@ -27,6 +27,7 @@ use crate::conflict::commits::Commits;
 use crate::env::StoreEnv;
 use crate::eval;
 use crate::eval::stats::Detail;
+use crate::eval::transfer_leader::hand_over;
 use crate::locks::counts::{LockWaits, WaitCounts};
 use crate::locks::reporter::MetaWaits;
 use crate::replica::observer::Observer;
@@ -34,13 +35,27 @@ use crate::replica::{Env, Replica};
 use crate::replication::{ReplicaHost, ReplicaObserver, Replication};
 use base::api::stats::StatsResponse;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::{BoxFuture, KvError, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId, ReplicaKind};
+use base::{BoxFuture, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind};
+use base::{Key, Span, Timestamp};
+use futures::StreamExt;
 use futures::TryFutureExt;
 use parking_lot::{Mutex, RwLock};
 use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use storage::StorageError;
+
+/// Most ranges that are handed over at a time. Each stops its writes meanwhile.
+const HANDOVERS_MAX: usize = 64;
+
+/// What garbage collection has to do in a range.
+#[derive(Debug)]
+pub struct Collection {
+    pub range: RangeId,
+    /// Where there are enough old versions. Abandoned transactions are looked after in any case.
+    pub spans: Vec<Span>,
+}
 
 /// The ranges of one node.
 pub struct Store {
@@ -51,6 +66,8 @@ pub struct Store {
 pub(crate) struct ReplicaSet {
     pub(crate) env: Arc<Env>,
     replicas: RwLock<FxHashMap<RangeId, Arc<Replica>>>,
+    /// The start of a range never changes.
+    by_start: RwLock<BTreeMap<Key, RangeId>>,
 }
 
 impl Store {
@@ -65,7 +82,8 @@ impl Store {
             commits: Commits::default(),
             admission: Admission::default(),
         });
-        Arc::new(Store { ranges: Arc::new(ReplicaSet { env, replicas: RwLock::default() }) })
+        let ranges = ReplicaSet { env, replicas: RwLock::default(), by_start: RwLock::default() };
+        Arc::new(Store { ranges: Arc::new(ranges) })
     }
 
     /// Evaluates a request in the caller's task. A read without conflicts is answered before this
@@ -93,6 +111,50 @@ impl Store {
         self.ranges.all().iter().map(|replica| eval::stats::stats(replica, Detail::Size)).collect()
     }
 
+    pub(crate) fn replicas(&self) -> Vec<Arc<Replica>> {
+        self.ranges.all()
+    }
+
+    /// Transfers the leadership of all ranges with their row locks, as far as other nodes accept it.
+    pub async fn hand_over_all(&self) {
+        let mut calls: Vec<Call> = self.ranges.all().iter().map(Call::own).collect();
+        calls.retain(|call| {
+            call.replica.leadership.serving().is_some()
+                && call.descriptor().is_ok_and(|own| own.voters().count() > 1)
+        });
+        let handovers =
+            futures::stream::iter(calls).for_each_concurrent(HANDOVERS_MAX, |call| async move {
+                if let Err(error) = hand_over(&call, None).await {
+                    tracing::debug!(range = %call.replica.range, %error, "not handed over");
+                }
+            });
+        handovers.await;
+    }
+
+    /// Begins a round of garbage collection in the ranges that this node leads. An idle range is collected once
+    /// more after its last write. Then it is left alone, so that it can hibernate.
+    pub fn take_garbage(&self, safe_point: Timestamp) -> Vec<Collection> {
+        let env = &self.ranges.env;
+        let of = |replica: Arc<Replica>| {
+            let (term, own) = (replica.leadership.serving()?, replica.safe_point());
+            let bytes_of = |span: &Span| eval::stats::bytes_of(&env.engine, span);
+            let range = &replica.replication.descriptor().span;
+            let spans = replica.garbage.take_due(range, safe_point, env.clock.now(), bytes_of);
+
+            let has_records = safe_point > own && replica.seen() >= own;
+            let is_due = has_records || !spans.is_empty() || !replica.intents.is_zero(term);
+            is_due.then_some(Collection { range: replica.range, spans })
+        };
+        self.ranges.all().into_iter().filter_map(of).collect()
+    }
+
+    /// A collection has failed: a later round repeats it.
+    pub fn return_garbage(&self, range: RangeId) {
+        if let Some(replica) = self.ranges.replica(range) {
+            replica.garbage.suspect_all(Timestamp::ZERO);
+        }
+    }
+
     /// Locked keys and waiting requests, over all ranges: for metrics.
     pub fn lock_counts(&self) -> (usize, usize) {
         let replicas = self.ranges.replicas.read();
@@ -117,6 +179,10 @@ impl ReplicaHost for Store {
         let ranges = Arc::downgrade(&self.ranges);
         let replica = Replica::new(range, Arc::clone(&self.ranges.env), ranges, replication);
         let observer = Observer(Arc::downgrade(&replica));
+        self.ranges
+            .by_start
+            .write()
+            .insert(replica.replication.descriptor().start().clone(), range);
         self.ranges.replicas.write().insert(range, replica);
         Arc::new(observer)
     }
@@ -150,7 +216,10 @@ impl ReplicaSet {
         }
 
         let RangeRequest { epoch, txn, timeout_ms, body, .. } = request;
-        let mut call = Call { replica: replica.clone(), epoch, txn, deadline: MonoTime(u64::MAX) };
+        if !matches!(body, RangeOp::Get(_)) {
+            replica.load.note(&body);
+        }
+        let mut call = Call::new(replica.clone(), epoch, txn);
 
         // Without a time limit the request may wait for as long as it takes.
         if timeout_ms > 0 {
@@ -163,12 +232,13 @@ impl ReplicaSet {
         let RangeOp::Get(get) = &request.body else { return None };
         let replica = self.replica(request.range)?;
         let RangeRequest { epoch, txn, .. } = *request;
-        let call = Call { replica, epoch, txn, deadline: MonoTime(u64::MAX) };
+        replica.load.note(&request.body);
+        let call = Call::new(replica, epoch, txn);
         let result = eval::get::try_now(&call, get)?;
         Some(result.map(RangeResponse::Get).map_err(|error| retry_if_damaged(&call.replica, error)))
     }
 
-    fn replica(&self, range: RangeId) -> Option<Arc<Replica>> {
+    pub(crate) fn replica(&self, range: RangeId) -> Option<Arc<Replica>> {
         self.replicas.read().get(&range).map(Arc::clone)
     }
 
@@ -181,13 +251,12 @@ impl ReplicaSet {
     }
 
     /// The replica on this node that serves a key, with its descriptor.
-    pub(crate) fn serving(&self, key: &[u8]) -> Option<(RangeId, Arc<RangeDescriptor>)> {
-        let replicas = self.replicas.read();
-        replicas.values().find_map(|replica| {
-            replica.leadership.serving()?;
-            let descriptor = replica.replication.descriptor();
-            descriptor.contains(key).then_some((replica.range, descriptor))
-        })
+    pub(crate) fn serving(&self, key: &Key) -> Option<(RangeId, Arc<RangeDescriptor>)> {
+        let range = *self.by_start.read().range(..=key).next_back()?.1;
+        let replica = self.replica(range)?;
+        replica.leadership.serving()?;
+        let descriptor = replica.replication.descriptor();
+        descriptor.contains(key).then_some((range, descriptor))
     }
 
     pub(crate) fn remove(&self, gone: &Arc<Replica>) {
@@ -195,6 +264,11 @@ impl ReplicaSet {
         // A new replica of the same range may have been added already.
         if replicas.get(&gone.range).is_some_and(|known| Arc::ptr_eq(known, gone)) {
             replicas.remove(&gone.range);
+            drop(replicas);
+            let (descriptor, mut by_start) = (gone.replication.descriptor(), self.by_start.write());
+            if by_start.get(descriptor.start()) == Some(&gone.range) {
+                by_start.remove(descriptor.start());
+            }
         }
     }
 }

@@ -178,6 +178,10 @@ async fn check_replicas(cluster: &Cluster, clients: &Clients) {
 fn differing(cluster: &Cluster) -> Vec<String> {
     let mut differences = Vec::new();
     for range in ranges(cluster) {
+        if range.merge_phase() != base::MergePhase::Idle {
+            differences.push(format!("{} stays {:?}", range.range, range.merge_phase()));
+        }
+
         // The first replica that can be read: the others are compared with it.
         let mut first: Option<(base::NodeId, Vec<(Vec<u8>, Vec<u8>)>)> = None;
         for replica in &range.replicas {

@@ -61,6 +61,7 @@ impl Limits {
         let is_small = self.shrink > 1;
         StoreConfig {
             ts_cache_bytes: if is_small { 2 << 10 } else { usual.ts_cache_bytes },
+            ts_caches_bytes: usual.ts_caches_bytes / self.shrink,
             gc_versions_max: if is_small { 256 } else { usual.gc_versions_max },
             lock_expiry: self.lock_expiry,
             page_bytes_max: usual.page_bytes_max / self.shrink,

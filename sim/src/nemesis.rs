@@ -6,8 +6,11 @@ use crate::cluster::Cluster;
 use crate::executor::Executor;
 use crate::network::within;
 use crate::trap::{Aim, Catch, Moment, Step};
+use base::Version;
 use base::api::RangeOp;
 use base::api::admin::{ChangeReplicasRequest, TransferLeaderRequest};
+use base::api::admin::{MergeRequest, MergeStep};
+use base::codec::Needs;
 use base::layout::FIRST_USER_OID;
 use base::{Key, NodeId, RangeDescriptor};
 use rand::Rng;
@@ -46,6 +49,8 @@ pub enum Fault {
     ClockJump,
     /// A range is split.
     Split,
+    /// Two ranges are merged, and split again a little later.
+    Merge,
     /// A leader is moved.
     Transfer,
     /// A replica is exchanged for one on another node, added, or removed.
@@ -56,7 +61,7 @@ pub enum Fault {
 
 impl Fault {
     /// The kinds that strike at a random moment.
-    pub const UNAIMED: [Fault; 9] = [
+    pub const UNAIMED: [Fault; 10] = [
         Fault::Crash,
         Fault::PowerFailure,
         Fault::BadDisk,
@@ -64,6 +69,7 @@ impl Fault {
         Fault::Pause,
         Fault::ClockJump,
         Fault::Split,
+        Fault::Merge,
         Fault::Transfer,
         Fault::Move,
     ];
@@ -95,6 +101,7 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
                 cluster.jump_clock(node, millis);
             }
             Fault::Split => split(&clients, random_key(&cluster)).await,
+            Fault::Merge => merge(&clients, random_key(&cluster)).await,
             Fault::Transfer => transfer(&clients, random_key(&cluster), node).await,
             Fault::Move => move_replica(&clients, node).await,
             Fault::Ambush => ambush(&cluster, trouble.aim).await,
@@ -230,6 +237,38 @@ async fn split(clients: &Clients, key: Key) {
         Some(Err(error)) => format!("no split: {error}"),
         None => "no split: node died".into(),
     });
+}
+
+async fn merge(clients: &Clients, key: Key) {
+    let world = &clients.cluster.executor;
+    let Some(left) = descriptor_at(clients, key).await.filter(|left| left.span.end < Key::max())
+    else {
+        return;
+    };
+    let Some(right) = descriptor_at(clients, left.span.end.clone()).await else { return };
+
+    let request = MergeRequest {
+        step: MergeStep::Absorb,
+        right: right.range,
+        epoch: right.epoch,
+        needs: Needs,
+    };
+    let run = clients.through_some_node(|client| {
+        Box::pin(async move {
+            match client.active_version() >= Version::REPAIR {
+                true => client.admin(left.range, RangeOp::Merge(request)).await.map(|_| true),
+                false => Ok(false),
+            }
+        })
+    });
+    let result = run.await;
+    world.note(|| format!("merge of {} and {}: {result:?}", left.range, right.range));
+
+    // The workloads need their many ranges.
+    if result == Some(Ok(true)) {
+        world.sleep(world.between(Duration::ZERO, Duration::from_secs(1))).await;
+        split(clients, left.span.end).await;
+    }
 }
 
 async fn transfer(clients: &Clients, key: Key, target: NodeId) {

@@ -6,7 +6,9 @@
 use crate::clients::Clients;
 use base::codec::Needs;
 use base::meta_api::{MetaRequest, NodeCondition};
-use base::placement::{NumberSetting, RANGE_MAX_BYTES, REPAIR_AFTER_MS};
+use base::placement::{
+    LOAD_WINDOW_MS, NumberSetting, RANGE_MAX_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS,
+};
 use base::{BoxFuture, NodeId, RangeId, Version};
 use meta::placement::{Health, Layout};
 use meta::{MetaService, Roster};
@@ -46,6 +48,8 @@ pub(crate) async fn switch_on(clients: Clients) {
     for request in [
         set(&REPAIR_AFTER_MS, 6_000),
         set(&RANGE_MAX_BYTES, bytes),
+        set(&RANGE_MAX_LOAD, world.pick(&[100, 10_000, 1_000_000])),
+        set(&LOAD_WINDOW_MS, world.pick(&[500, 2_000])),
         Roster::activate(Version::LATEST),
     ] {
         while !ask(&clients, request.clone()).await {
@@ -89,7 +93,9 @@ pub(crate) async fn disturb(clients: Clients, can_lose: bool, end: u64) {
             if range.epoch > *epoch && range.voters.len() < *before {
                 clients.violation(format!("{} has lost a voter: {:?}", range.range, range.voters));
             }
-            (*epoch, *before) = (range.epoch.max(*epoch), range.voters.len().clamp(*before, 3));
+            // A single replica has a second one beside it while it moves.
+            let voters = if range.voters.len() < 3 { 1 } else { 3 };
+            (*epoch, *before) = (range.epoch.max(*epoch), voters.max(*before));
         }
     }
 }
@@ -115,7 +121,7 @@ fn is_sound(layout: &Layout) -> bool {
     let zones: BTreeMap<NodeId, &str> = staying.map(|node| (node.id, node.zone.as_str())).collect();
     layout.ranges.iter().all(|range| {
         let own: BTreeSet<&&str> = range.voters.iter().filter_map(|node| zones.get(node)).collect();
-        range.voters.len() == 3 && own.len() == 3 && !range.has_learners
+        range.voters.len() == 3 && own.len() == 3 && !range.is_changing
     })
 }
 

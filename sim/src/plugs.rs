@@ -227,7 +227,7 @@ impl Lookup for FromTxn {
         let clock = client.clock().clone();
         clock.spawn(Box::pin(async move {
             match error {
-                KvError::StaleEpoch { current } => client.router().insert(current, None),
+                KvError::StaleEpoch { current } => client.router().insert(*current, None),
                 // Asked again it will be refused again.
                 _ => drop(client.router().refresh(&start).await),
             }

@@ -67,7 +67,8 @@ impl Step {
             RangeOp::EndTxn(end) if matches!(end.action, EndTxnAction::Commit { .. }) => {
                 Step::Decision
             }
-            RangeOp::Resolve(_) => Step::Resolve,
+            RangeOp::Cleanup(batch) if batch.has_commit() => Step::Decision,
+            RangeOp::Resolve(_) | RangeOp::Cleanup(_) => Step::Resolve,
             RangeOp::QueryIntent(_) | RangeOp::Recover(_) => Step::Recovery,
             _ => return None,
         })

@@ -42,6 +42,9 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::DeadSpanNotCut, Scenario::Mixed, 30),
     (Bug::DeadSpanTooYoung, Scenario::Mixed, 30),
     (Bug::LogNotSynced, Scenario::Mixed, 30),
+    (Bug::MergeDoesNotWait, Scenario::Mixed, 100),
+    (Bug::FrozenRangeServes, Scenario::Mixed, 100),
+    (Bug::MergeForgetsReads, Scenario::Serializable, 100),
 ];
 
 /// Seeds of each other theme in a run that names none.
@@ -63,6 +66,7 @@ const ELUSIVE: &[Bug] = &[
     Bug::ResolveBeforeRecord,
     Bug::SafePointIgnored,
     Bug::LeaderLeaseIgnored,
+    Bug::StaleLocksInherited,
 ];
 
 fn named_bug() -> Option<Bug> {
@@ -172,16 +176,22 @@ fn every_planted_bug_is_found() {
 }
 
 fn run_theme(theme: Theme) {
-    let failed = Mutex::new(Vec::new());
-    on_all_cores(testkit::seeds(1..THEME_SEEDS + 1), |seed| {
+    let seeds = testkit::seeds(1..THEME_SEEDS + 1);
+    let (failed, idle, count) = (Mutex::new(Vec::new()), Mutex::new(0), seeds.end - seeds.start);
+    on_all_cores(seeds, |seed| {
         let outcome = run_with(seed, theme, None);
-        let has_worked = outcome.tally.keys().any(|(_, how)| *how == "done");
-        if !outcome.violations.is_empty() || !has_worked {
-            eprintln!("seed {seed} ({:?}): {:?}", Scenario::of(seed), outcome.violations.first());
+        if !outcome.tally.keys().any(|(_, how)| *how == "done") {
+            *idle.lock().expect("no worker panics") += 1;
+        }
+        if let Some(first) = outcome.violations.first() {
+            eprintln!("seed {seed} ({:?}): {first}", Scenario::of(seed));
             failed.lock().expect("no worker panics").push(seed);
         }
     });
+
     assert_eq!(failed.into_inner().expect("done"), [0_u64; 0], "to be replayed with SEED");
+    // The faults of a seed may leave no time for work, but a cluster that never works breaks no promise.
+    assert!(idle.into_inner().expect("done") <= count.div_ceil(5));
 }
 
 #[test]

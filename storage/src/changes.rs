@@ -50,9 +50,14 @@ impl Changes {
         if self.latest.len() == self.capacity
             && let Some(oldest) = self.latest.pop_front()
         {
-            self.forgotten = oldest.number;
+            self.forget(oldest.number);
         }
         self.latest.push_back(Change { number, lower: lower.into(), upper: upper.map(Into::into) });
+    }
+
+    /// It is not known any more what the writes up to this number have touched.
+    pub(crate) fn forget(&mut self, number: u64) {
+        self.forgotten = self.forgotten.max(number);
     }
 
     /// What the writes behind this number have noted; `None` if some of it is forgotten.

@@ -5,8 +5,10 @@ use crate::dead_spans::{AllDeadSpans, Limits};
 use crate::memory::{MemDisk, MemEngine};
 use crate::rocks::RocksEngine;
 use crate::snapshot::Pinned;
+use crate::sorted_files::{Entries, SortedFiles};
 use crate::{DiskUsage, Durability, EngineOptions, Iter, Keyspace, Room, Snapshot};
 use crate::{StorageError, StorageResult, WriteBatch};
+use base::Span;
 use bytes::Bytes;
 use std::path::Path;
 use std::sync::Arc;
@@ -86,6 +88,34 @@ impl Engine {
         }
     }
 
+    /// Begins files with the versions of a span. `None` if it has versions already.
+    pub fn sorted_files(&self, span: &Span) -> StorageResult<Option<SortedFiles>> {
+        if self.iter(Keyspace::Data, &span.start, &span.end).seek_to_first()? {
+            return Ok(None);
+        }
+        let entries = match &self.inner {
+            Inner::Rocks(engine) => Entries::Rocks(engine.table_files()?),
+            Inner::Memory(_) => Entries::Memory(WriteBatch::new()),
+        };
+        Ok(Some(SortedFiles { span: span.clone(), entries }))
+    }
+
+    /// Makes the files' entries visible and durable, all or none. Older snapshots may see them too. It fails where
+    /// the store still remembers deleted entries: then they have to be written as batches.
+    pub fn ingest(&self, files: SortedFiles) -> StorageResult<()> {
+        let SortedFiles { span, entries } = files;
+        let _writing = self.dead_spans.begin_span(&span);
+        match (entries, &self.inner) {
+            (Entries::Rocks(files), Inner::Rocks(engine)) => {
+                engine.ingest(files, &span.start, &span.end)
+            }
+            (Entries::Memory(batch), Inner::Memory(engine)) => {
+                engine.write(&batch, Durability::Synced)
+            }
+            _ => unreachable!("files go into the store that has begun them"),
+        }
+    }
+
     /// Makes all earlier writes durable.
     pub fn sync(&self) -> StorageResult<()> {
         match &self.inner {
@@ -151,6 +181,22 @@ impl Engine {
         match &self.inner {
             Inner::Rocks(engine) => engine.approximate_bytes(keyspace, lower, upper),
             Inner::Memory(engine) => engine.approximate_bytes(keyspace, lower, upper),
+        }
+    }
+
+    /// The same without the write buffers. Their share is only a guess: a count of entries, dead ones too, by the
+    /// average size of all.
+    pub fn bytes_in_files(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {
+        match &self.inner {
+            Inner::Rocks(engine) => engine.bytes_in_files(keyspace, lower, upper),
+            Inner::Memory(engine) => engine.approximate_bytes(keyspace, lower, upper),
+        }
+    }
+
+    /// Begins to write the keyspace's write buffer to a file.
+    pub fn start_flush(&self, keyspace: Keyspace) {
+        if let Inner::Rocks(engine) = &self.inner {
+            engine.start_flush(keyspace);
         }
     }
 

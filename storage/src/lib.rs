@@ -40,6 +40,7 @@ pub mod raft_log;
 #[cfg_attr(not(feature = "rocksdb"), path = "no_rocks.rs")]
 mod rocks;
 mod snapshot;
+mod sorted_files;
 
 pub use batch::{BatchOp, WriteBatch};
 pub use damage::Damage;
@@ -53,3 +54,4 @@ pub use keyspace::Keyspace;
 pub use memory::MemDisk;
 pub use options::{DiskUsage, Durability, EngineOptions, Room};
 pub use snapshot::Snapshot;
+pub use sorted_files::SortedFiles;

@@ -39,14 +39,22 @@ uninhabited!(RocksEngine {
     fn get(self: &Self, Keyspace, &[u8]) -> StorageResult<Option<Bytes>>;
     fn iter(self: &Self, Keyspace, &[u8], &[u8]) -> RocksIter;
     fn write(self: &Self, &WriteBatch, Durability) -> StorageResult<()>;
+    fn table_files(self: &Self) -> StorageResult<TableFiles>;
+    fn ingest(self: &Self, TableFiles, &[u8], &[u8]) -> StorageResult<()>;
     fn sync(self: &Self) -> StorageResult<()>;
     fn damage_log(self: &Self) -> &DamageLog;
     fn is_behind(self: &Self) -> bool;
     fn disk(self: &Self) -> DiskUsage;
     fn has_room(self: &Self, Room) -> bool;
     fn approximate_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
+    fn bytes_in_files(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
+    fn start_flush(self: &Self, Keyspace) -> ();
     fn compact(self: &Self, Keyspace, &[u8], &[u8]) -> ();
     fn property(self: &Self, &str) -> Option<u64>;
+});
+
+uninhabited!(TableFiles {
+    fn put(self: &mut Self, &[u8], &[u8]) -> StorageResult<()>;
 });
 
 uninhabited!(RocksSnapshot {

@@ -1,6 +1,6 @@
 //! What happens when a directory is opened, and when the disk fails.
 
-use base::{ClusterId, NodeId};
+use base::{ClusterId, NodeId, Span};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -625,4 +625,43 @@ fn a_simulated_disk_does_not_grow_with_every_write() {
         assert_eq!(engine.get(Keyspace::Local, &key.to_be_bytes()).unwrap().unwrap(), value);
     }
     assert_eq!(engine.get(Keyspace::Local, b"lost").unwrap(), None);
+}
+
+fn ingest(engine: &Engine, prefix: u8) -> Result<(), StorageError> {
+    let span = Span::new(vec![prefix].into(), vec![prefix + 1].into());
+    let mut files = engine.sorted_files(&span)?.expect("the span is empty");
+    (0..100).try_for_each(|n| files.put(&[prefix, n], b"ingested"))?;
+    assert_eq!(engine.get(Keyspace::Data, &[prefix, 7]).unwrap(), None);
+    engine.ingest(files)
+}
+
+#[test]
+fn ingested_files_are_kept_and_leave_no_hole_in_the_log() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = open(directory.path()).unwrap();
+    engine.write(put(b"before"), Durability::Synced).unwrap();
+    ingest(&engine, 5).unwrap();
+    engine.write(put(b"after"), Durability::Synced).unwrap();
+    drop(engine);
+
+    let engine = open(directory.path()).unwrap();
+    assert!(engine.get(Keyspace::Data, &[5, 7]).unwrap().is_some_and(|read| read == "ingested"));
+    assert!(engine.get(Keyspace::Local, b"after").unwrap().is_some());
+    assert!(engine.sorted_files(&Span::new(vec![5].into(), vec![6].into())).unwrap().is_none());
+}
+
+#[test]
+fn files_are_not_ingested_under_deletions() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = open(directory.path()).unwrap();
+    let (mut point, mut range) = (WriteBatch::new(), WriteBatch::new());
+    point.delete(Keyspace::Data, &[5, 7]);
+    range.delete_range(Keyspace::Data, &[6], &[7]);
+
+    for (prefix, batch) in [(5, point), (6, range)] {
+        engine.write(batch, Durability::Synced).unwrap();
+        assert!(ingest(&engine, prefix).is_err());
+        assert_eq!(engine.get(Keyspace::Data, &[prefix, 8]).unwrap(), None);
+    }
+    engine.write(put(b"after"), Durability::Synced).unwrap();
 }

@@ -4,9 +4,10 @@
 
 use crate::client::Core;
 use crate::sender::{Attempt, SendOptions};
+use base::Span;
 use base::api::RangeOp;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
-use base::{Key, MonoTime, RangeId, TxnId};
+use base::{Key, MonoTime, TxnId};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -29,15 +30,15 @@ struct State {
 
 struct Held {
     since: MonoTime,
-    /// One locked key in each range: it leads the heartbeat to the range.
-    ranges: BTreeMap<RangeId, Key>,
+    /// The spans of the ranges in which it has taken locks. They may have been split since.
+    spans: Vec<Span>,
 }
 
 /// The entry of one transaction. Dropping it ends the heartbeats.
 pub(crate) struct KeptLocks {
     core: Weak<Core>,
     txn: TxnId,
-    ranges: Vec<RangeId>,
+    spans: Vec<Span>,
 }
 
 impl KeptLocks {
@@ -45,18 +46,18 @@ impl KeptLocks {
     /// counts as running.
     pub(crate) fn new(core: &Arc<Core>, txn: TxnId) -> KeptLocks {
         let since = core.env.clock.now();
-        core.keeper.state.lock().txns.insert(txn, Held { since, ranges: BTreeMap::new() });
-        KeptLocks { core: Arc::downgrade(core), txn, ranges: Vec::new() }
+        core.keeper.state.lock().txns.insert(txn, Held { since, spans: Vec::new() });
+        KeptLocks { core: Arc::downgrade(core), txn, spans: Vec::new() }
     }
 
-    /// Records that the transaction has locked a key of a range.
-    pub(crate) fn note(&mut self, range: RangeId, key: &Key) {
-        if self.ranges.contains(&range) {
+    /// Records that the transaction has locked a key of the range with this span.
+    pub(crate) fn note(&mut self, span: &Span) {
+        if self.spans.iter().any(|known| known.covers(span)) {
             return;
         }
-        self.ranges.push(range);
+        self.spans.push(span.clone());
         if let Some(core) = self.core.upgrade() {
-            core.keeper.add(&core, self.txn, range, key.clone());
+            core.keeper.add(&core, self.txn, span.clone());
         }
     }
 }
@@ -76,12 +77,12 @@ impl Keeper {
     }
 
     /// Adds a range to a transaction's entry, and starts the task if it is not running.
-    fn add(&self, core: &Arc<Core>, txn: TxnId, range: RangeId, key: Key) {
+    fn add(&self, core: &Arc<Core>, txn: TxnId, span: Span) {
         let since = core.env.clock.now();
         let must_start = {
             let mut state = self.state.lock();
-            let fresh = || Held { since, ranges: BTreeMap::new() };
-            state.txns.entry(txn).or_insert_with(fresh).ranges.insert(range, key);
+            let fresh = || Held { since, spans: Vec::new() };
+            state.txns.entry(txn).or_insert_with(fresh).spans.push(span);
             !std::mem::replace(&mut state.is_running, true)
         };
         if must_start {
@@ -91,13 +92,13 @@ impl Keeper {
 
     /// Returns the transactions that have held locks for at least one interval. `None` if no
     /// transaction holds locks: then the task must end.
-    fn due(&self, now: MonoTime) -> Option<Vec<(TxnId, Vec<Key>)>> {
+    fn due(&self, now: MonoTime) -> Option<Vec<(TxnId, Vec<Span>)>> {
         let mut state = self.state.lock();
         state.is_running = !state.txns.is_empty();
         let is_due = |held: &Held| now.since(held.since) >= INTERVAL;
         let due = state.txns.iter().filter(|(_, held)| is_due(held));
-        let keys = |held: &Held| held.ranges.values().cloned().collect();
-        let due = due.map(|(txn, held)| (*txn, keys(held))).collect();
+
+        let due = due.map(|(txn, held)| (*txn, held.spans.clone())).collect();
         state.is_running.then_some(due)
     }
 }
@@ -110,8 +111,16 @@ async fn run(core: Weak<Core>) {
         let Some(core) = core.upgrade() else { return };
         let Some(due) = core.keeper.due(clock.now()) else { return };
 
-        for (txn, mut keys) in due {
+        for (txn, spans) in due {
+            // One key in each range leads the heartbeat there.
+            let mut keys = Vec::new();
+            for span in &spans {
+                let routes = core.router.ranges(span).await.unwrap_or_default();
+                keys.extend(routes.iter().map(|route| route.descriptor.start().clone()));
+            }
             keys.sort();
+            keys.dedup();
+
             let sending = SendOptions::to_each_range(txn, core.env.config.meta_attempt);
             let make = |_: &[Key], _: Attempt| {
                 RangeOp::Lock(LockRequest {
@@ -121,9 +130,7 @@ async fn run(core: Weak<Core>) {
                     rows_only: false,
                 })
             };
-            // If a range cannot be reached, the next heartbeat may reach it. If its leader has
-            // changed, the locks are lost
-            // anyway, and COMMIT will find out.
+            // If a range cannot be reached, the next heartbeat may reach it.
             let _ = core.scatter(keys, sending, make).await.error;
         }
     }

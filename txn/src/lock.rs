@@ -247,7 +247,7 @@ impl Txn {
         let scattered = self.core.scatter(keys, sending, make).await;
 
         for (part, sent) in scattered.parts {
-            self.note_range(id, &part, &sent);
+            self.note_range(id, &sent);
             let RangeResponse::Lock(response) = sent.response else {
                 return Err(mismatch("a locking read"));
             };
@@ -274,14 +274,9 @@ impl Txn {
     }
 
     /// Remembers where locks may be.
-    fn note_range(&mut self, id: TxnId, keys: &[Key], sent: &Sent) {
+    fn note_range(&mut self, id: TxnId, sent: &Sent) {
         self.touched.add(sent.range, sent.node);
-
-        // Heartbeats find the range by one of its keys.
-        if let Some(key) = keys.first() {
-            let kept = self.kept.get_or_insert_with(|| KeptLocks::new(&self.core, id));
-            kept.note(sent.range, key);
-        }
+        self.kept.get_or_insert_with(|| KeptLocks::new(&self.core, id)).note(&sent.span);
     }
 
     /// Records what a range has answered for a key.

@@ -4,10 +4,14 @@ use crate::client::TxnClient;
 use crate::moves::MOVE_WAIT;
 use base::KvResult;
 use base::api::admin::{ChangeReplicasRequest, TransferLeaderRequest};
+use base::api::admin::{MergeRequest, MergeStep};
+use base::api::stats::SplitBy;
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest};
+use base::codec::Needs;
 use base::codec::Since;
 use base::placement::{Action, Step};
+use base::{NodeId, RangeId};
 
 impl TxnClient {
     /// Takes a step. False if there was nothing to do.
@@ -24,14 +28,14 @@ impl TxnClient {
                 RangeOp::TransferLeader(TransferLeaderRequest { target }),
                 self.core.env.config.outage,
             ),
-            Action::Split { above } => {
-                let request = StatsRequest { count: false, hint: Since(true) };
-                let stats = self.stats(leader, range, request).await?;
-                return match stats.split_hint.filter(|_| stats.bytes > above) {
-                    Some(key) => Ok(self.split(&key).await?.is_some()),
-                    None => Ok(false),
-                };
+            Action::Merge { right, epoch } => {
+                let request = MergeRequest { step: MergeStep::Absorb, right, epoch, needs: Needs };
+                (RangeOp::Merge(request), MOVE_WAIT)
             }
+            Action::Split { above } => {
+                return self.split_by(SplitBy::Size, leader, range, above + 1).await;
+            }
+            Action::SplitByLoad => return self.split_by(SplitBy::Load, leader, range, 0).await,
         };
 
         let request =
@@ -39,5 +43,21 @@ impl TxnClient {
         let response = self.core.env.transport.send_range(leader, request).await?;
         self.note_change(&response, leader).await;
         Ok(true)
+    }
+
+    /// Splits a range with at least so many bytes where its leader proposes it.
+    async fn split_by(
+        &self,
+        by: SplitBy,
+        leader: NodeId,
+        range: RangeId,
+        bytes_min: u64,
+    ) -> KvResult<bool> {
+        let stats =
+            self.stats(leader, range, StatsRequest { count: false, hint: Since(Some(by)) }).await?;
+        match stats.split_hint.filter(|_| stats.bytes >= bytes_min) {
+            Some(key) => Ok(self.split_as(&key, true).await?.is_some()),
+            None => Ok(false),
+        }
     }
 }

@@ -86,26 +86,19 @@ fn slow_range(runner: &Runner, broken: Option<u8>) -> (Slow, TxnClient) {
 }
 
 #[test]
-fn a_long_round_ends_and_goes_on_where_it_failed() {
+fn a_long_round_ends_only_at_an_error() {
     let mut runner = Runner::new(TestClock::default());
     let (slow, client) = slow_range(&runner, Some(40));
-    let collect = |mut resume: Option<Key>| {
-        let client = client.clone();
-        async move {
-            let result = client.collect_garbage(RangeId(1), Timestamp(9), &mut resume).await;
-            (result, resume)
-        }
-    };
+    let spans = [Span::new(Key::copy_from(&[5]), Key::max())];
 
     let begun = runner.clock.now();
-    let first = runner.start(collect(None));
-    let (result, resume) = runner.finish(&first).expect("it ends");
-    assert_eq!(result, Err(KvError::DiskFull));
-    assert!(runner.clock.now().since(begun) > 3 * TxnConfig::default().outage);
+    let round =
+        runner.start(async move { client.collect_spans(RangeId(1), &spans, Timestamp(9)).await });
+    assert_eq!(runner.finish(&round), Some(Err(KvError::DiskFull)));
+    assert!(runner.clock.now().since(begun) > 2 * TxnConfig::default().outage);
 
-    let second = runner.start(collect(resume));
-    assert_eq!(runner.finish(&second), Some((Ok(()), None)));
-    let expected: Vec<u8> = (0..=40).chain(40..PAGES).collect();
+    // The first page looks after abandoned transactions.
+    let expected: Vec<u8> = [0].into_iter().chain(5..=40).collect();
     assert_eq!(*slow.asked.lock(), expected);
 }
 

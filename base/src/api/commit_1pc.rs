@@ -33,3 +33,14 @@ pub enum Commit1PcResponse {
     /// draws a higher timestamp itself), or garbage collection has passed `commit_ts`.
     TooLate(Timestamp),
 }
+
+/// Asks whether a commit has happened, after its answer was lost and its range has changed its bounds. No copy of it
+/// can be applied any more, so the answer is final.
+#[derive(Clone, Debug, Encode, Decode)]
+pub struct QueryCommitRequest {
+    /// A key to which it has given a version.
+    pub key: Key,
+    /// The timestamp that it has asked for.
+    pub commit_ts: Timestamp,
+    pub needs: Needs<{ Version::REPAIR.0 }>,
+}

@@ -1,6 +1,7 @@
 //! Garbage collection: removes versions that no snapshot needs.
 
 use super::*;
+use crate::Span;
 
 /// Raises the range's safe point (replicated) and removes, below it, all but the newest version of
 /// every key, and that too if it is a tombstone. Snapshots below the safe point are refused from
@@ -11,6 +12,15 @@ pub struct GcRequest {
     pub safe_point: Timestamp,
     /// The `next` of the previous answer; `None` starts a round.
     pub resume: Option<Key>,
+}
+
+/// Raises the safe point too, and removes all versions in the range's part of a span, without a write for each.
+#[derive(Clone, Debug, Encode, Decode)]
+pub struct ClearRequest {
+    /// Keys that no snapshot at or above the safe point reads, and that are never written again.
+    pub span: Span,
+    pub safe_point: Timestamp,
+    pub needs: Needs<{ Version::REPAIR.0 }>,
 }
 
 /// The progress of the round.

@@ -93,6 +93,16 @@ pub struct UnlockRequest {
     pub keep: Option<LockStrength>,
 }
 
+/// A granted lock, on its way to the next leader of its key.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct GrantedLock {
+    pub txn: TxnId,
+    pub key: Key,
+    pub strength: LockStrength,
+    /// It has been held without a gap from here on.
+    pub since: Timestamp,
+}
+
 /// Asks for whom a transaction waits in a range, for `pg_blocking_pids` and `pg_locks`.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct BlockersRequest {

@@ -36,6 +36,7 @@
 //! ```
 
 pub mod admin;
+pub mod cleanup;
 pub mod commit_1pc;
 pub mod end_txn;
 pub mod gc;
@@ -54,7 +55,8 @@ pub mod snapshot;
 pub mod stats;
 mod write;
 
-use crate::{Key, RangeDescriptor, RangeId, Timestamp, TxnId};
+use crate::codec::Needs;
+use crate::{Key, RangeDescriptor, RangeId, Timestamp, TxnId, Version};
 use bincode::{Decode, Encode};
 
 pub use write::{Write, WriteCondition, WriteOp};
@@ -100,6 +102,10 @@ pub enum RangeOp {
     Blockers(lock::BlockersRequest),
     Running(lock::RunningRequest),
     Probe(probe::ProbeRequest),
+    Cleanup(cleanup::CleanupRequest),
+    QueryCommit(commit_1pc::QueryCommitRequest),
+    Clear(gc::ClearRequest),
+    Merge(admin::MergeRequest),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -117,7 +123,7 @@ pub enum RangeResponse {
     Increment(increment::IncrementResponse),
     Gc(gc::GcResponse),
     Split(admin::SplitResponse),
-    /// The descriptor after a change of replicas.
+    /// The descriptor after a change of replicas, or a merge.
     Descriptor(RangeDescriptor),
     Snapshot(snapshot::SnapshotResponse),
     Stats(stats::StatsResponse),
@@ -127,6 +133,11 @@ pub enum RangeResponse {
     /// False: the transaction has ended, and holds nothing any more.
     Running(bool),
     Probe(probe::ProbeResponse),
+    Cleanup(cleanup::CleanupResponse),
+    /// The timestamp of the commit, if it has happened.
+    QueryCommit(Option<Timestamp>, Needs<{ Version::REPAIR.0 }>),
+    /// The row locks of a range that has frozen.
+    Frozen(Vec<lock::GrantedLock>, Needs<{ Version::REPAIR.0 }>),
 }
 
 /// The timestamp of a read.

@@ -11,8 +11,16 @@ pub struct StatsRequest {
     /// Also count versions and intents, estimate the size and look for a key for splitting. This reads
     /// the whole range.
     pub count: bool,
-    /// Estimate the size and look for a key for splitting, without counting.
-    pub hint: Since<{ Version::REPAIR.0 }, bool>,
+    /// Estimate the size and look for such a key, without counting.
+    pub hint: Since<{ Version::REPAIR.0 }, Option<SplitBy>>,
+}
+
+/// What a split divides evenly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum SplitBy {
+    Size,
+    /// The latest requests. There is no key where a split would not divide the coming ones.
+    Load,
 }
 
 /// A range as one of its replicas sees it.
@@ -39,7 +47,7 @@ pub struct StatsResponse {
     pub has_intents: bool,
     /// Snapshots below this are refused.
     pub safe_point: Timestamp,
-    /// A key near the middle of the data, for splitting; `None` when the range is nearly empty.
+    /// A key for splitting, if one was asked for and there is one.
     pub split_hint: Option<Key>,
     /// Numbers of versions and intents, if the request asked for them.
     pub counts: Option<StoredCounts>,

@@ -67,6 +67,11 @@ impl Group {
         out
     }
 
+    /// Changes how many bytes of applied entries stay in memory.
+    pub fn limit_cache(&mut self, bytes_max: usize) {
+        self.config.cache_bytes_max = bytes_max;
+    }
+
     /// Confirms that the state machine has applied everything up to this entry. The owner must have
     /// passed the membership changes among these entries to [`Group::apply_change`] before.
     pub fn applied(&mut self, index: u64) {

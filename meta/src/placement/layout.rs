@@ -1,7 +1,7 @@
 //! What placement knows of the cluster, what it aims at, and the reasons that it gives.
 
 use base::placement::PlacementMode;
-use base::{NodeId, RangeDescriptor, RangeId, ReplicaKind};
+use base::{MergePhase, NodeId, RangeDescriptor, RangeId};
 use std::fmt;
 
 /// The cluster as the leader of meta sees it.
@@ -9,7 +9,7 @@ use std::fmt;
 pub struct Layout {
     /// Every node that has joined or holds a replica.
     pub nodes: Vec<NodeView>,
-    /// The meta group and all ranges.
+    /// The meta group, and all ranges in the order of their keys.
     pub ranges: Vec<RangeView>,
 }
 
@@ -69,10 +69,19 @@ pub struct RangeView {
     pub range: RangeId,
     pub epoch: u64,
     pub voters: Vec<NodeId>,
-    pub has_learners: bool,
+    /// It has a learner, or takes part in a merge.
+    pub is_changing: bool,
     /// 0 if it is not known.
     pub leader: NodeId,
     pub bytes: u64,
+    /// Requests a second that have lasted.
+    pub load: u64,
+    /// It has had next to none for long.
+    pub is_quiet: bool,
+    /// It may be merged into the range before it.
+    pub may_merge: bool,
+    /// The first of the ranges with which it mostly commits, which may be itself.
+    pub partner: Option<RangeId>,
 }
 
 impl RangeView {
@@ -81,13 +90,16 @@ impl RangeView {
         leader: Option<NodeId>,
         bytes: u64,
     ) -> RangeView {
-        let voters =
-            descriptor.replicas.iter().filter(|replica| replica.kind == ReplicaKind::Voter);
-        let voters: Vec<NodeId> = voters.map(|replica| replica.node).collect();
+        let voters: Vec<NodeId> = descriptor.voters().collect();
         RangeView {
             range: descriptor.range,
             epoch: descriptor.epoch,
-            has_learners: voters.len() < descriptor.replicas.len(),
+            is_changing: voters.len() < descriptor.replicas.len()
+                || descriptor.merge_phase() != MergePhase::Idle,
+            load: 0,
+            is_quiet: false,
+            may_merge: descriptor.merging.0.is_allowed,
+            partner: None,
             voters,
             leader: leader.unwrap_or_default(),
             bytes,
@@ -102,6 +114,15 @@ pub struct Goal {
     /// Voters of each group.
     pub factor: usize,
     pub range_bytes_max: u64,
+    /// Requests a second.
+    pub range_load_max: u64,
+}
+
+impl Goal {
+    /// What a replica counts for: 1 if it is nearly empty, and 5 if it is full.
+    pub(super) fn weight(&self, range: &RangeView) -> usize {
+        1 + (4 * range.bytes / self.range_bytes_max).min(8) as usize
+    }
 }
 
 /// Why a step is taken.
@@ -119,10 +140,16 @@ pub enum Reason {
         wanted: usize,
     },
     Large(u64),
+    Busy(u64),
+    /// The bytes of two neighbours.
+    Small(u64),
+    Partner(RangeId),
+    /// The requests a second on the node that gives and on the one that takes.
+    Load(u64, u64),
     SameZone(NodeId),
-    /// The numbers of replicas on the node that gives and on the one that takes.
+    /// The same for the weights of their replicas.
     Replicas(usize, usize),
-    /// The same for leaders.
+    /// The same for the numbers of leaders.
     Leaders(usize, usize),
 }
 
@@ -136,10 +163,14 @@ impl fmt::Display for Reason {
                 write!(f, "{has} of {wanted} replicas")
             }
             Reason::Large(bytes) => write!(f, "{bytes} bytes"),
+            Reason::Busy(load) => write!(f, "{load} requests a second"),
+            Reason::Small(bytes) => write!(f, "{bytes} bytes with its quiet neighbour"),
+            Reason::Partner(range) => write!(f, "commits with range {}", range.0),
+            Reason::Load(more, fewer) => write!(f, "{more} requests a second against {fewer}"),
             Reason::SameZone(node) => {
                 write!(f, "node {} shares its zone with another replica", node.0)
             }
-            Reason::Replicas(more, fewer) => write!(f, "{more} replicas against {fewer}"),
+            Reason::Replicas(more, fewer) => write!(f, "replicas of weight {more} against {fewer}"),
             Reason::Leaders(more, fewer) => write!(f, "{more} leaders against {fewer}"),
         }
     }

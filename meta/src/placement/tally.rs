@@ -1,5 +1,6 @@
 //! What each node holds once the steps that are under way have ended.
 
+use super::Goal;
 use super::layout::{Layout, NodeView, RangeView};
 use base::placement::{Action, Step};
 use base::{NodeId, RangeId};
@@ -13,37 +14,48 @@ pub(super) struct Holder<'a> {
     pub(super) view: &'a NodeView,
     /// The same number for nodes of one zone.
     pub(super) zone: usize,
+    /// The sum of their weights.
     pub(super) replicas: usize,
     pub(super) leaders: usize,
+    /// That of the ranges which it leads.
+    pub(super) load: u64,
     /// Snapshots on their way to it.
     pub(super) incoming: usize,
 }
 
 /// The numbers of all nodes, and of the running steps.
 pub(super) struct Tally<'a> {
+    goal: &'a Goal,
     nodes: BTreeMap<NodeId, Holder<'a>>,
     /// The nodes that are up and stay, those with the fewest replicas first.
     takers: Vec<NodeId>,
     pub(super) changes: usize,
     pub(super) transfers: usize,
+    /// Merges count too.
     pub(super) splits: usize,
 }
 
 impl<'a> Tally<'a> {
-    pub(super) fn of(layout: &'a Layout) -> Tally<'a> {
+    pub(super) fn of(layout: &'a Layout, goal: &'a Goal) -> Tally<'a> {
         let (mut zones, mut nodes) = (BTreeMap::new(), BTreeMap::new());
         for (at, view) in layout.nodes.iter().enumerate() {
             let zone =
                 if view.zone.is_empty() { at } else { *zones.entry(&view.zone).or_insert(at) };
-            nodes.insert(view.id, Holder { view, zone, replicas: 0, leaders: 0, incoming: 0 });
+            nodes.insert(
+                view.id,
+                Holder { view, zone, replicas: 0, leaders: 0, load: 0, incoming: 0 },
+            );
         }
 
         let takers = layout.nodes.iter().filter(|node| node.is_up() && node.departure().is_none());
         let takers = takers.map(|node| node.id).collect();
-        let mut tally = Tally { nodes, takers, changes: 0, transfers: 0, splits: 0 };
+        let mut tally = Tally { goal, nodes, takers, changes: 0, transfers: 0, splits: 0 };
         for range in layout.ranges.iter().filter(|range| range.range != RangeId::META) {
-            range.voters.iter().for_each(|node| tally.change(*node, |own| own.replicas += 1));
-            tally.change(range.leader, |own| own.leaders += 1);
+            range
+                .voters
+                .iter()
+                .for_each(|node| tally.change(*node, |own| own.replicas += goal.weight(range)));
+            tally.change(range.leader, |own| own.lead(range));
         }
         tally.sort();
         tally
@@ -54,28 +66,31 @@ impl<'a> Tally<'a> {
         let running = usize::from(is_running);
         let range = range.filter(|range| range.range != RangeId::META);
         let is_voter = |node: &NodeId| range.map(|range| range.voters.contains(node));
+        let weight = range.map_or(0, |range| self.goal.weight(range));
         match &step.action {
             Action::Change { add, remove } => {
                 self.changes += running;
                 for node in add {
                     self.change(*node, |own| own.incoming += running);
                     self.change(*node, |own| {
-                        own.replicas += usize::from(is_voter(node) == Some(false))
+                        own.replicas += weight * usize::from(is_voter(node) == Some(false))
                     });
                 }
                 for node in remove.iter().filter(|node| is_voter(node) == Some(true)) {
-                    self.change(*node, |own| own.replicas = own.replicas.saturating_sub(1));
+                    self.change(*node, |own| own.replicas = own.replicas.saturating_sub(weight));
                 }
                 self.sort();
             }
             Action::Transfer(to) => {
                 self.transfers += running;
                 if let Some(range) = range {
-                    self.change(range.leader, |own| own.leaders = own.leaders.saturating_sub(1));
-                    self.change(*to, |own| own.leaders += 1);
+                    self.change(range.leader, |own| own.resign(range));
+                    self.change(*to, |own| own.lead(range));
                 }
             }
-            Action::Split { .. } => self.splits += running,
+            Action::Split { .. } | Action::SplitByLoad | Action::Merge { .. } => {
+                self.splits += running
+            }
         }
     }
 
@@ -114,6 +129,16 @@ impl<'a> Tally<'a> {
 }
 
 impl Holder<'_> {
+    fn lead(&mut self, range: &RangeView) {
+        self.leaders += 1;
+        self.load += range.load;
+    }
+
+    fn resign(&mut self, range: &RangeView) {
+        self.leaders = self.leaders.saturating_sub(1);
+        self.load = self.load.saturating_sub(range.load);
+    }
+
     /// True if it could get a replica of the range.
     pub(super) fn suits(&self, range: &RangeView) -> bool {
         self.view.may_hold(range.range)

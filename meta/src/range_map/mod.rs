@@ -29,10 +29,9 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RangeMap {
     pieces: BTreeMap<Key, RangeEntry>,
-    /// For every range the newest epoch among its pieces, and the start of the first piece with it.
-    /// This is derived from the pieces alone, so a map that was saved and loaded behaves like the
-    /// original.
-    newest: BTreeMap<RangeId, (u64, Key)>,
+    /// The epoch and the start of each piece, by range. This is derived from the pieces alone, so a map that was
+    /// saved and loaded behaves like the original.
+    by_range: BTreeMap<RangeId, BTreeSet<(u64, Key)>>,
 }
 
 /// The start keys of all pieces that an update wrote or removed. The caller persists these pieces.
@@ -41,9 +40,8 @@ pub type Changes = BTreeSet<Key>;
 impl RangeMap {
     /// Builds a map from its pieces, as they were persisted.
     pub fn from_pieces(pieces: impl IntoIterator<Item = RangeEntry>) -> RangeMap {
-        let pieces = pieces.into_iter().map(|piece| (piece.span().start.clone(), piece));
-        let mut map = RangeMap { pieces: pieces.collect(), ..RangeMap::default() };
-        map.forget_lost_epochs();
+        let mut map = RangeMap::default();
+        pieces.into_iter().for_each(|piece| map.insert(piece));
         map
     }
 
@@ -65,16 +63,12 @@ impl RangeMap {
 
     /// The pieces without outdated ones, in key order, from a key on.
     pub fn current<'a>(&'a self, from: &'a Key) -> impl Iterator<Item = &'a RangeEntry> {
-        self.pieces.values().filter(|piece| piece.span().end > *from && !self.is_outdated(piece))
+        self.pieces_from(from).filter(|piece| !self.is_outdated(piece))
     }
 
     /// The current piece of a range.
     pub fn find(&self, range: RangeId) -> Option<&RangeEntry> {
-        let (_, start) = self.newest.get(&range)?;
-        let is_it =
-            |piece: &&RangeEntry| piece.descriptor.range == range && !self.is_outdated(piece);
-        // The start of the range may have been claimed by another one since.
-        self.get(start).filter(is_it).or_else(|| self.pieces.values().find(is_it))
+        self.pieces.get(self.current_starts(range).next()?)
     }
 
     /// True when the report would change more than the size of the range.
@@ -112,8 +106,6 @@ impl RangeMap {
             return self.replace_leader(&entry);
         }
 
-        let start = report.descriptor.span.start.clone();
-        self.newest.insert(range, (report.descriptor.epoch, start));
         self.claim(&entry)
     }
 
@@ -125,26 +117,6 @@ impl RangeMap {
         changes
     }
 
-    /// Applies a merge: the range `merged` takes all keys of `absorbed`, even if that had a higher
-    /// epoch.
-    pub fn merge(&mut self, merged: &RangeReport, absorbed: RangeId) -> Changes {
-        if !self.is_news(merged) {
-            return Changes::new();
-        }
-
-        let span = &merged.descriptor.span;
-        for piece in self.pieces.values_mut() {
-            if piece.descriptor.range == absorbed && piece.span().overlaps(span) {
-                // Epoch 0 loses against every claim. The caller persists the part beyond the span,
-                // as `update` cuts and returns it.
-                piece.descriptor.epoch = 0;
-            }
-        }
-
-        self.forget_lost_epochs();
-        self.update(merged)
-    }
-
     /// True for a piece whose range has reported newer bounds without it. It stays in the map until
     /// another range claims its keys.
     fn is_outdated(&self, piece: &RangeEntry) -> bool {
@@ -153,33 +125,49 @@ impl RangeMap {
 
     /// The newest epoch that a range has reported.
     fn epoch(&self, range: RangeId) -> Option<u64> {
-        self.newest.get(&range).map(|(epoch, _)| *epoch)
+        self.by_range.get(&range)?.last().map(|(epoch, _)| *epoch)
+    }
+
+    /// The starts of a range's pieces with its newest epoch, in order.
+    fn current_starts(&self, range: RangeId) -> impl Iterator<Item = &Key> {
+        let own = self.by_range.get(&range).zip(self.epoch(range));
+        own.into_iter()
+            .flat_map(|(pieces, epoch)| pieces.range((epoch, Key::MIN)..))
+            .map(|(_, start)| start)
+    }
+
+    /// The pieces that end behind a key, in order.
+    fn pieces_from(&self, from: &Key) -> impl Iterator<Item = &RangeEntry> {
+        let first = self.get(from).map_or(from, |piece| &piece.span().start);
+        self.pieces.range::<Key, _>(first..).map(|(_, piece)| piece)
     }
 
     /// Records a new leader in all pieces of the range with the reported epoch.
     fn replace_leader(&mut self, entry: &RangeEntry) -> Changes {
-        let mut changes = Changes::new();
-        for (start, piece) in &mut self.pieces {
-            let of = &piece.descriptor;
-            if of.range == entry.descriptor.range && of.epoch == entry.descriptor.epoch {
-                piece.leader = entry.leader;
-                piece.term = entry.term;
-                piece.bytes = entry.bytes;
-                changes.insert(start.clone());
+        let changes: Changes = self.current_starts(entry.descriptor.range).cloned().collect();
+        for start in &changes {
+            if let Some(piece) = self.pieces.get_mut(start) {
+                (piece.leader, piece.term, piece.bytes) = (entry.leader, entry.term, entry.bytes);
             }
         }
         changes
     }
 
-    /// Recomputes the newest epochs from the pieces. A range that has lost all its keys is
-    /// forgotten and may report again with any epoch.
-    fn forget_lost_epochs(&mut self) {
-        self.newest.clear();
-        for (start, piece) in &self.pieces {
-            let newest = self.newest.entry(piece.descriptor.range).or_default();
-            if piece.descriptor.epoch > newest.0 {
-                *newest = (piece.descriptor.epoch, start.clone());
-            }
+    /// Adds a piece where there is none.
+    fn insert(&mut self, piece: RangeEntry) {
+        let (own, start) = (&piece.descriptor, piece.span().start.clone());
+        self.by_range.entry(own.range).or_default().insert((own.epoch, start.clone()));
+        self.pieces.insert(start, piece);
+    }
+
+    /// Removes a piece. A range that has lost all its keys is forgotten, and may report again with any epoch.
+    fn remove(&mut self, piece: &RangeEntry) {
+        let (own, start) = (&piece.descriptor, piece.span().start.clone());
+        self.pieces.remove(&start);
+        let pieces = self.by_range.entry(own.range).or_default();
+        pieces.remove(&(own.epoch, start));
+        if pieces.is_empty() {
+            self.by_range.remove(&own.range);
         }
     }
 }

@@ -21,6 +21,10 @@ const REST: Duration = Duration::from_secs(2);
 /// After one that was in vain, it rests longer.
 const REST_AFTER_FAILURE: Duration = Duration::from_secs(5);
 
+/// A cluster at rest waits so many times as long as it takes to plan a round.
+const IDLE_SHARE: u32 = 500;
+const IDLE_MAX: Duration = Duration::from_secs(10);
+
 /// How many events are kept.
 const EVENTS_MAX: u64 = 1_000;
 
@@ -42,7 +46,14 @@ impl MetaService {
         let mut steps: BTreeMap<RangeId, (Step, Stage)> = BTreeMap::new();
         let mut running = FuturesUnordered::new();
         loop {
-            for (step, reason) in self.next_steps(&mut steps) {
+            let begun = self.clock.now();
+            let planned = self.next_steps(&mut steps);
+            let idle = if steps.is_empty() && planned.is_empty() {
+                self.clock.now().since(begun) * IDLE_SHARE
+            } else {
+                every
+            };
+            for (step, reason) in planned {
                 let work = match step.range {
                     RangeId::META => self.change_members(&step),
                     _ => carry_out(step.clone()),
@@ -51,7 +62,7 @@ impl MetaService {
                 running.push(async move { (work.await, step, reason) });
             }
 
-            let mut next = self.clock.now() + every;
+            let mut next = self.clock.now() + idle.min(IDLE_MAX).max(every);
             while self.clock.now() < next {
                 let pause = self.clock.sleep(next.since(self.clock.now()));
                 if running.is_empty() {

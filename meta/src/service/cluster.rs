@@ -54,7 +54,12 @@ impl MetaService {
             return Err(KvError::Fatal(format!("node {node} has not joined this cluster")));
         }
 
-        self.leading.lock().liveness.hear(&heartbeat, self.clock.now());
+        let (window, load_max) = (self.load_window(), self.goal().range_load_max);
+        self.in_term(term, |leading| {
+            leading.liveness.hear(&heartbeat, self.clock.now());
+            leading.usage.hear(&heartbeat.traffic.0, self.clock.now(), window, load_max);
+        })?;
+
         self.report(heartbeat.leads).await?;
         self.forget_removed(term).await?;
 

@@ -10,8 +10,8 @@ use crate::state::MetaState;
 use base::codec::{Blob, Needs};
 use base::meta_api::MetaResponse;
 use base::placement::{
-    NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES, REPAIR_AFTER_MS,
-    REPLICATION_FACTOR,
+    LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES, RANGE_MAX_LOAD,
+    REPAIR_AFTER_MS, REPLICATION_FACTOR,
 };
 use base::{Key, KvError, KvResult, MonoTime, NodeDescriptor, NodeId, RangeId, Version};
 use std::collections::BTreeSet;
@@ -33,7 +33,13 @@ impl MetaService {
             mode: mode.unwrap_or_default(),
             factor: self.number(&REPLICATION_FACTOR) as usize,
             range_bytes_max: self.number(&RANGE_MAX_BYTES),
+            range_load_max: self.number(&RANGE_MAX_LOAD),
         }
+    }
+
+    /// For how long a load has to last.
+    pub(super) fn load_window(&self) -> Duration {
+        Duration::from_millis(self.number(&LOAD_WINDOW_MS))
     }
 
     fn number(&self, setting: &NumberSetting) -> u64 {
@@ -46,12 +52,13 @@ impl MetaService {
         let term = self.group.lead(now)?;
         let meta = self.group.descriptor().map(|own| RangeView::of(&own, self.group.leader(), 0));
         let patience = Duration::from_millis(self.number(&REPAIR_AFTER_MS));
+        let window = self.load_window();
 
         // Timestamps and leases wait for the leader's memory, so the ranges are copied without it.
         let mut ranges: Vec<RangeView> = meta.into_iter().collect();
         self.view.read(|state| {
             let from = Key::MIN;
-            let all = state.ranges.current(&from).map(|piece| piece.status());
+            let all = state.ranges.current(&from);
             ranges.extend(
                 all.map(|range| RangeView::of(&range.descriptor, range.leader, range.bytes)),
             );
@@ -62,6 +69,9 @@ impl MetaService {
         self.in_term(term, |leading| {
             for range in &mut ranges {
                 range.bytes = leading.liveness.bytes(range.range).unwrap_or(range.bytes);
+                range.load = leading.usage.load(range.range, range.epoch);
+                range.is_quiet = leading.usage.is_quiet(range.range, now, window);
+                range.partner = leading.usage.partner(range.range);
             }
             let nodes = self.view.read(|state| {
                 // A first member may hold replicas and never have started.

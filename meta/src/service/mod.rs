@@ -59,8 +59,13 @@ impl MetaService {
         config: MetaConfig,
     ) -> Arc<MetaService> {
         let detector = Detector::new(config.wait_expiry);
-        let leading =
-            Leading { term: 0, liveness: Liveness::default(), leases: Leases::default(), detector };
+        let leading = Leading {
+            term: 0,
+            liveness: Liveness::default(),
+            leases: Leases::default(),
+            usage: Default::default(),
+            detector,
+        };
 
         Arc::new_cyclic(|this| MetaService {
             group,

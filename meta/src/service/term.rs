@@ -5,6 +5,7 @@ use crate::deadlock::Detector;
 use crate::leases::Leases;
 use crate::liveness::Liveness;
 use crate::service::MetaService;
+use crate::usage::Usage;
 use base::{KvError, KvResult};
 
 /// Knowledge that a leader collects during its term. It is not replicated.
@@ -12,6 +13,7 @@ pub(super) struct Leading {
     pub(super) term: u64,
     pub(super) liveness: Liveness,
     pub(super) leases: Leases,
+    pub(super) usage: Usage,
     pub(super) detector: Detector,
 }
 
@@ -48,6 +50,7 @@ impl MetaService {
         if leading.term < term {
             leading.term = term;
             leading.liveness = Liveness::start(now);
+            leading.usage = Usage::start(now);
             leading.detector = Detector::new(self.config.wait_expiry);
 
             // All entries of earlier terms are applied here, so no leader gave out a timestamp at

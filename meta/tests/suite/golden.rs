@@ -114,6 +114,7 @@ fn heartbeat(id: u64, facts: &[&str]) -> MetaRequest {
         leads: Vec::new(),
         leaders: 0,
         condition: Default::default(),
+        traffic: Default::default(),
     };
     for fact in facts {
         match fact.split_once('=').expect("fact=value") {

@@ -11,12 +11,18 @@ use std::path::Path;
 struct Model {
     layout: Layout,
     goal: Goal,
+    next_range: u64,
 }
 
 impl Model {
     fn new() -> Model {
-        let goal = Goal { mode: PlacementMode::Balance, factor: 3, range_bytes_max: 1000 };
-        Model { layout: Layout::default(), goal }
+        let goal = Goal {
+            mode: PlacementMode::Balance,
+            factor: 3,
+            range_bytes_max: 1000,
+            range_load_max: 1000,
+        };
+        Model { layout: Layout::default(), goal, next_range: 0 }
     }
 
     /// Adds the next node.
@@ -39,15 +45,30 @@ impl Model {
 
     /// Adds the next group, led by its first voter. The first one is meta.
     fn add_range(&mut self, voters: Vec<NodeId>, bytes: u64) {
-        let (range, leader) = (RangeId(self.layout.ranges.len() as u64), voters[0]);
+        let (range, leader) = (self.new_id(), voters[0]);
         self.layout.ranges.push(RangeView {
             range,
             epoch: 1,
             voters,
-            has_learners: false,
+            is_changing: false,
+            load: 0,
+            is_quiet: false,
+            may_merge: false,
+            partner: None,
             leader,
             bytes,
         });
+    }
+
+    fn new_id(&mut self) -> RangeId {
+        self.next_range += 1;
+        RangeId(self.next_range - 1)
+    }
+
+    fn place(&self, range: RangeId) -> usize {
+        let (ranges, usual) = (&self.layout.ranges, range.0 as usize);
+        let is_at = |place: &usize| ranges.get(*place).is_some_and(|own| own.range == range);
+        std::iter::once(usual).chain(0..ranges.len()).find(is_at).expect("the range exists")
     }
 
     /// Plans, takes the steps, and returns them as text.
@@ -69,7 +90,8 @@ impl Model {
     }
 
     fn take(&mut self, step: &Step) {
-        let range = &mut self.layout.ranges[step.range.0 as usize];
+        let place = self.place(step.range);
+        let range = &mut self.layout.ranges[place];
         assert_eq!((range.epoch, range.leader), (step.epoch, step.leader), "one step a range");
         match &step.action {
             Action::Change { add, remove } => {
@@ -84,12 +106,20 @@ impl Model {
                 }
             }
             Action::Transfer(node) => range.leader = *node,
-            Action::Split { .. } => {
-                range.bytes /= 2;
-                let right = range.clone();
-                self.layout
-                    .ranges
-                    .push(RangeView { range: RangeId(self.layout.ranges.len() as u64), ..right });
+            Action::Split { .. } | Action::SplitByLoad => {
+                (range.bytes, range.load) = (range.bytes / 2, range.load / 2);
+                let right = RangeView { may_merge: true, ..range.clone() };
+                let range = self.new_id();
+                self.layout.ranges.insert(place + 1, RangeView { range, ..right });
+            }
+            Action::Merge { right, .. } => {
+                let (gone, left) =
+                    (self.layout.ranges.remove(place + 1), &mut self.layout.ranges[place]);
+                assert!(
+                    gone.range == *right
+                        && gone.voters.iter().all(|node| left.voters.contains(node))
+                );
+                left.bytes += gone.bytes;
             }
         }
     }
@@ -145,6 +175,20 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                 other => panic!("unknown state {other}"),
             }
         }
+        ["range", list, facts @ ..] => {
+            for id in list.split(',') {
+                let place = model.place(RangeId(number(id)));
+                let range = &mut model.layout.ranges[place];
+                match facts {
+                    ["load", load] => range.load = number(load),
+                    ["quiet"] => range.is_quiet = true,
+                    ["automatic"] => range.may_merge = true,
+                    ["partner", first] => range.partner = Some(RangeId(number(first))),
+                    ["leader", node] => range.leader = NodeId(number(node)),
+                    other => panic!("unknown facts {other:?}"),
+                }
+            }
+        }
         ["factor", factor] => model.goal.factor = number(factor) as usize,
         ["mode", mode] => model.goal.mode = PlacementMode::parse(mode.as_bytes()).expect("a mode"),
         ["round"] => {
@@ -175,12 +219,17 @@ proptest! {
         zones in prop::collection::vec("[a-d]?", 4..9),
         ranges in prop::collection::vec((0..9_usize, prop::sample::select(&[1_usize, 3][..]), 0..3000_u64), 1..40),
         leaving in 0..9_usize,
+uses in prop::collection::vec((any::<bool>(), 0..3000_u64), 40),
     ) {
         let mut model = Model::new();
         zones.iter().for_each(|zone| model.add_node(zone));
         for (first, count, bytes) in ranges {
             let voters = (first..first + count).map(|at| NodeId((at % zones.len()) as u64 + 1));
             model.add_range(voters.collect(), if model.layout.ranges.is_empty() { 0 } else { bytes });
+        }
+        for (range, (is_quiet, load)) in model.layout.ranges.iter_mut().skip(1).zip(uses) {
+            (range.is_quiet, range.may_merge, range.load) = (is_quiet, true, if is_quiet { 0 } else { load });
+            range.bytes /= if is_quiet { 20 } else { 1 };
         }
         let leaving = NodeId((leaving % zones.len()) as u64 + 1);
         model.node(leaving.0).is_draining = true;

@@ -336,6 +336,7 @@ pub(crate) fn report(
             replicas: Vec::new(),
             epoch,
             next_replica: ReplicaId(1),
+            merging: Default::default(),
         },
         leader: NodeId(leader),
         term,

@@ -239,7 +239,11 @@ impl Pool {
 
         // Pages stay resident until the last block in them is freed. Nobody else is to blame for them meanwhile.
         let leaving: usize = takers.iter().map(|(standing, _)| standing.leaving).sum();
-        let rest = if leaving.max(was_leaving) < SMALL_BYTES { self.rest.load(Relaxed) } else { allocated };
+        let rest = if leaving.max(was_leaving) < SMALL_BYTES {
+            self.rest.load(Relaxed)
+        } else {
+            allocated
+        };
         let all: usize = takers.iter().map(|(standing, _)| standing.staying).sum();
         let mut excess = all.saturating_sub(self.limits.allowance(rest));
 

@@ -30,6 +30,10 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Blockers(_) => "blockers",
         RangeOp::Running(_) => "running",
         RangeOp::Probe(_) => "probe",
+        RangeOp::Cleanup(_) => "cleanup",
+        RangeOp::QueryCommit(_) => "query_commit",
+        RangeOp::Clear(_) => "clear",
+        RangeOp::Merge(_) => "merge",
     }
 }
 

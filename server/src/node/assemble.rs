@@ -209,7 +209,6 @@ impl Foundation {
 
         // Garbage collection and statistics may compute for long, so they run in time slices.
         tokio::spawn(in_time_slices(gc::collect(
-            node.id,
             node.store.clone(),
             node.client.clone(),
             self.clock.clone(),

@@ -49,6 +49,11 @@ impl Transport for FailingTransport {
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
         let is_staged = match &request.body {
             RangeOp::Prewrite(prewrite) => prewrite.staging.is_some(),
+            RangeOp::Cleanup(batch)
+                if self.at == Failpoint::BeforeDecision && batch.has_commit() =>
+            {
+                std::process::abort()
+            }
             RangeOp::EndTxn(end) if self.at == Failpoint::BeforeDecision => match end.action {
                 EndTxnAction::Commit { .. } => std::process::abort(),
                 _ => return self.inner.send_range(node, request),

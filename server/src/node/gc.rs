@@ -1,10 +1,9 @@
 //! Garbage collection: removes versions that no snapshot needs, range by range. Each node does this
 //! for the ranges that it leads.
 
-use base::api::stats::StatsResponse;
-use base::{Clock, Key, NodeId, RangeId, Timestamp};
+use base::{Clock, Timestamp};
+use shard::Collection;
 use shard::Store;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -52,36 +51,20 @@ impl GcWatermark {
 
 /// Runs garbage collection until the process ends.
 pub(crate) async fn collect(
-    node: NodeId,
     store: Arc<Store>,
     client: TxnClient,
     clock: Arc<dyn Clock>,
     watermark: Arc<GcWatermark>,
 ) {
-    // Interrupted rounds, by range: the safe point of the round and the key from which to go on.
-    let mut unfinished: BTreeMap<RangeId, (Timestamp, Option<Key>)> = BTreeMap::new();
     loop {
         pause(&*clock, &watermark).await;
-
         let safe_point = watermark.safe_point();
-        for range in store.ranges() {
-            let is_led_here = range.leader.is_some_and(|leader| leader.node == node);
-            let id = range.descriptor.range;
-            if !is_led_here || !(unfinished.contains_key(&id) || is_due(&range, safe_point)) {
-                continue;
-            }
-
-            // An interrupted round goes on with the safe point with which it began.
-            let (below, mut resume) = unfinished.remove(&id).unwrap_or((safe_point, None));
-            if let Err(error) = client.collect_garbage(id, below, &mut resume).await {
-                tracing::debug!(%error, range = %id, "garbage collection");
-                unfinished.insert(id, (below, resume));
+        for Collection { range, spans } in store.take_garbage(safe_point) {
+            if let Err(error) = client.collect_spans(range, &spans, safe_point).await {
+                tracing::debug!(%error, %range, "garbage collection");
+                store.return_garbage(range);
             }
         }
-
-        // Forget the rounds of ranges that have moved away.
-        let held: BTreeSet<RangeId> = store.ranges().iter().map(|r| r.descriptor.range).collect();
-        unfinished.retain(|range, _| held.contains(range));
     }
 }
 
@@ -94,45 +77,9 @@ async fn pause(clock: &dyn Clock, watermark: &GcWatermark) {
     }
 }
 
-/// True when there may be versions to remove, because there were writes since the last collection,
-/// or when there are intents, which may be abandoned. An idle range is collected once more after its
-/// last write. Then it is left alone, so that it can hibernate.
-fn is_due(range: &StatsResponse, safe_point: Timestamp) -> bool {
-    let has_old_versions = safe_point > range.safe_point && range.written >= range.safe_point;
-    has_old_versions || range.has_intents
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::RangeDescriptor;
-
-    fn range(written: u64, safe_point: u64, has_intents: bool) -> StatsResponse {
-        StatsResponse {
-            descriptor: RangeDescriptor::first(&[NodeId(1)]),
-            leader: None,
-            term: 1,
-            applied: 1,
-            bytes: 0,
-            reads: 0,
-            writes: 0,
-            written: Timestamp(written),
-            has_intents,
-            safe_point: Timestamp(safe_point),
-            split_hint: None,
-            counts: None,
-        }
-    }
-
-    #[test]
-    fn a_range_is_collected_once_after_its_last_write() {
-        assert!(is_due(&range(50, 0, false), Timestamp(40)), "written since");
-        assert!(is_due(&range(50, 40, false), Timestamp(60)), "written since, seen only now");
-        assert!(!is_due(&range(50, 60, false), Timestamp(70)), "nothing since");
-        assert!(is_due(&range(50, 60, true), Timestamp(70)), "intents may be abandoned");
-        assert!(is_due(&range(50, 40, true), Timestamp(40)), "even if the safe point stands still");
-        assert!(!is_due(&range(50, 40, false), Timestamp(40)), "the safe point stands still");
-    }
 
     #[test]
     fn rounds_follow_the_retention() {

@@ -5,12 +5,13 @@ use super::access::Access;
 use super::gc::GcWatermark;
 use super::peers::Peers;
 use base::codec::Since;
+use base::meta_api::Traffic;
 use base::meta_api::{
     LEASE_DURATION, MetaRequest, MetaResponse, NodeCondition, NodeHeartbeat, NodeStatus,
-    RangeReport,
 };
-use base::{Clock, MonoTime, NodeId, RangeId, Version};
+use base::{Clock, MonoTime, NodeId, Version};
 use shard::Store;
+use shard::Survey;
 use shard::raft::RaftHandle;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +23,7 @@ use txn::TxnClient;
 /// Time between two heartbeats.
 const INTERVAL: Duration = Duration::from_millis(1000);
 
-/// Interval of the checks whether this node has started or stopped leading a range.
+/// Interval of the checks whether this node has started to lead a range.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// Time between two heartbeats just after the start, when other nodes wait to hear which ranges
@@ -31,9 +32,6 @@ const INTERVAL_AT_START: Duration = Duration::from_millis(20);
 
 /// Number of heartbeats at that interval.
 const ROUNDS_AT_START: u64 = 100;
-
-/// Unchanged reports are repeated after this many heartbeats, in case meta has lost them.
-const REPEAT_EVERY: u64 = 30;
 
 /// Sends the heartbeats of this node.
 pub(crate) struct HeartbeatSender {
@@ -53,8 +51,9 @@ pub(crate) struct HeartbeatSender {
 /// Knowledge that is kept from one heartbeat to the next.
 #[derive(Default)]
 struct Memory {
-    /// The last reported epoch, term and size of each range that this node leads.
-    reported: BTreeMap<RangeId, (u64, u64, u64)>,
+    survey: Survey,
+    /// The leader of meta that has the reports so far.
+    meta_leader: Option<NodeId>,
     /// The last known start of each node.
     lives: BTreeMap<NodeId, u64>,
 }
@@ -81,10 +80,6 @@ impl HeartbeatSender {
     pub(crate) async fn run(self) {
         let mut memory = Memory::default();
         for round in 0u64.. {
-            if round.is_multiple_of(REPEAT_EVERY) {
-                memory.reported.clear();
-            }
-
             let begun = self.clock.now();
             self.send(&mut memory).await;
 
@@ -97,22 +92,16 @@ impl HeartbeatSender {
         }
     }
 
-    /// Waits until the next heartbeat is due. It is due early when this node has started or stopped
-    /// leading a range, as other nodes may be looking for the leader.
+    /// Waits until the next heartbeat is due. It is due early when this node has started to
+    /// lead a range, as other nodes may be looking for the leader.
     async fn pause(&self) {
-        let before = self.led();
+        let before = self.raft.elections_won();
         for _ in 0..INTERVAL.as_millis() / LOOK_EVERY.as_millis() {
             self.clock.sleep(LOOK_EVERY).await;
-            if self.led() != before {
+            if self.raft.elections_won() != before {
                 return;
             }
         }
-    }
-
-    /// The ranges that this node leads.
-    fn led(&self) -> Vec<RangeId> {
-        let groups = self.raft.groups();
-        groups.iter().filter(|group| group.is_leader).map(|group| group.range).collect()
     }
 
     /// Sends one heartbeat and processes the answer.
@@ -130,11 +119,18 @@ impl HeartbeatSender {
                 self.access.refuse(&removed.0);
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
+
+                // Sizes are in the memory of meta's leader alone.
+                let leader =
+                    nodes.iter().find(|node| node.leads_meta).map(|node| node.descriptor.node);
+                if std::mem::replace(&mut memory.meta_leader, leader) != leader {
+                    memory.survey.forget_reports();
+                }
             }
             Ok(_) => tracing::error!("meta gave an unexpected answer to a heartbeat"),
             Err(error) => {
                 // Meta may not have received the reports: send all of them again.
-                memory.reported.clear();
+                memory.survey.forget_reports();
                 tracing::debug!(%error, "heartbeat failed");
             }
         }
@@ -153,53 +149,25 @@ impl HeartbeatSender {
 
     /// Collects the numbers for a heartbeat, and reports of the ranges that have changed.
     fn measure(&self, memory: &mut Memory) -> NodeHeartbeat {
-        let reported = &mut memory.reported;
-        let usage = self.disk.disk();
-        let stats = self.store.ranges();
-
-        let mut leads = Vec::new();
-        let mut leaders = 0;
-        for range in &stats {
-            if range.leader.is_none_or(|leader| leader.node != self.node) {
-                // If this node leads the range again later, meta must hear of it again.
-                reported.remove(&range.descriptor.range);
-                continue;
-            }
-            leaders += 1;
-
-            // Report a range only when its bounds, replicas or leader have changed, or its size by much.
-            let is_known =
-                reported.get(&range.descriptor.range).is_some_and(|(epoch, term, bytes)| {
-                    (*epoch, *term) == (range.descriptor.epoch, range.term)
-                        && bytes.abs_diff(range.bytes) <= bytes / 16
-                });
-            if !is_known {
-                reported.insert(
-                    range.descriptor.range,
-                    (range.descriptor.epoch, range.term, range.bytes),
-                );
-                leads.push(RangeReport {
-                    descriptor: range.descriptor.clone(),
-                    leader: self.node,
-                    term: range.term,
-                    bytes: range.bytes,
-                });
-            }
-        }
-
+        let (usage, found) = (self.disk.disk(), memory.survey.round(&self.store));
         let condition =
             NodeCondition { zone: self.zone.clone(), is_damaged: self.disk.is_damaged() };
+        let traffic =
+            Traffic { requests: found.traffic, commits: self.client.take_commit_counts() };
+
+        let is_known = self.access.active() >= Version::REPAIR;
         NodeHeartbeat {
             node: self.node,
-            condition: Since((self.access.active() >= Version::REPAIR).then_some(condition)),
-            replicas: stats.len() as u64,
+            condition: Since(is_known.then_some(condition)),
+            traffic: Since(if is_known { traffic } else { Traffic::default() }),
+            replicas: found.replicas,
             bytes: usage.used_bytes,
             free_bytes: usage.free_bytes,
             // A statement that starts later reads at a newer timestamp than the last answer has
             // named.
             min_snapshot: self.client.oldest_snapshot().min(self.watermark.drawn()),
-            leads,
-            leaders,
+            leads: found.reports,
+            leaders: found.leaders,
         }
     }
 }

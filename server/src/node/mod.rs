@@ -120,7 +120,7 @@ impl Node {
 
     /// Transfers the leadership of all ranges to other nodes.
     pub(crate) async fn drain(&self) {
-        self.replication.drain().await;
+        self.replication.drain(&self.store).await;
     }
 
     /// Stops the replication threads.

@@ -42,7 +42,7 @@ impl Lookup for FromTxn {
         let clock = client.clock().clone();
         clock.spawn(Box::pin(async move {
             match error {
-                KvError::StaleEpoch { current } => client.router().insert(current, None),
+                KvError::StaleEpoch { current } => client.router().insert(*current, None),
                 // If meta cannot be reached, the router keeps the old route. The next request will
                 // be refused again and come back here.
                 _ => drop(client.router().refresh(&start).await),

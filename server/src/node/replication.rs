@@ -74,8 +74,11 @@ impl Replication {
     }
 
     /// Transfers leadership to other nodes, as far as they accept it.
-    pub(super) async fn drain(&self) {
+    pub(super) async fn drain(&self, store: &Store) {
         // Without other running nodes there is no successor: stop after the time limit.
+        let _ = tokio::time::timeout(DRAIN_TIMEOUT, store.hand_over_all()).await;
+
+        // Meta, and what is left or is won later, goes without row locks.
         let _ = tokio::time::timeout(DRAIN_TIMEOUT, self.handle.drain()).await;
     }
 

@@ -20,6 +20,7 @@ mod follower_reads;
 mod foreign_keys;
 mod gc;
 mod gin;
+mod handover;
 mod hba;
 mod http;
 mod interleaved;

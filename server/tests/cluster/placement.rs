@@ -1,10 +1,17 @@
 //! A cluster that nobody touches: it grows, repairs, splits and spreads by itself.
 
 use crate::bank::Bank;
-use crate::common::{Cluster, eventually, fails, http, one_line, rows, succeeds, value};
+use crate::common::{Cluster, PATIENCE, eventually, fails, http, one_line, rows, succeeds, value};
+use std::time::{Duration, Instant};
 use tokio_postgres::Client;
 
 const PLACES: (&str, &str) = ("SHARDDB_PLACEMENT_EVERY_MS", "100");
+
+/// Five megabytes that do not compress well.
+const WIDE: &str = "CREATE FUNCTION noise(int) RETURNS text LANGUAGE sql
+        RETURN (SELECT string_agg(md5($1 || '.' || n), '') FROM generate_series(1, 20) n);
+    CREATE TABLE wide (id int PRIMARY KEY, body text);
+    INSERT INTO wide SELECT i, noise(i) FROM generate_series(1, 8000) i";
 
 /// Starts a planned node.
 async fn start(cluster: &mut Cluster, i: usize, zone: &str) -> Client {
@@ -23,8 +30,22 @@ async fn three(zones: [&str; 3]) -> Cluster {
 
 async fn wait_for(client: &Client, condition: &str) {
     let sql = format!("SELECT {condition}");
-    let holds = async || client.query_one(&sql, &[]).await.is_ok_and(|row| row.get(0));
-    eventually(condition, holds).await;
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let answer = client.query_one(&sql, &[]).await.map(|row| row.get::<_, Option<bool>>(0));
+        if matches!(answer, Ok(Some(true))) {
+            return;
+        }
+        if Instant::now() > deadline {
+            let mut state = String::new();
+            for view in ["nodes", "ranges", "events"] {
+                let rows = rows(client, &format!("SELECT v::text FROM sharddb.{view} v")).await;
+                state.extend(rows.iter().map(|row| format!("\n{}", row[0])));
+            }
+            panic!("never {condition}: {answer:?}{state}");
+        }
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
 }
 
 /// Waits until meta and all ranges have their voters on exactly these nodes.
@@ -84,11 +105,10 @@ async fn ranges_split_and_spread_over_zones_and_outlive_one() {
     let mut cluster = three(["a", "a", "b"]).await;
     let proxy = cluster.add(Some("proxy")).await;
     let (bank, client) = (Bank::open(&cluster, proxy).await, cluster.client(proxy).await);
-    let load = "SELECT sharddb.set_setting('range.max_bytes', '1000000');
-        SELECT sharddb.set_setting('repair.after_ms', '5000');
-        CREATE TABLE wide (id int PRIMARY KEY, body text);
-        INSERT INTO wide SELECT i, repeat(md5(i::text), 20) FROM generate_series(1, 8000) i";
-    client.batch_execute(load).await.expect("loads");
+    let settings = "SELECT sharddb.set_setting('range.max_bytes', '1000000');
+        SELECT sharddb.set_setting('repair.after_ms', '5000')";
+    client.batch_execute(settings).await.expect("sets");
+    client.batch_execute(WIDE).await.expect("loads");
     for zone in ["b", "c"] {
         let i = cluster.plan_another(None);
         start(&mut cluster, i, zone).await;
@@ -105,7 +125,7 @@ async fn ranges_split_and_spread_over_zones_and_outlive_one() {
     bank.goes_on().await;
     wait_for_voters(&client, "{3,5,6}").await;
     bank.close().await;
-    let sql = "SELECT count(*) FROM wide WHERE body = repeat(md5(id::text), 20)";
+    let sql = "SELECT count(*) FROM wide WHERE body = noise(id)";
     assert_eq!(value(&client, sql).await, "8000");
 }
 
@@ -193,4 +213,24 @@ async fn one_node_of_three_is_recovered_and_grows_again() {
     )
     .await;
     assert_eq!(value(&client, "SELECT count(*) FROM sharddb.nodes").await, "3");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_dropped_table_leaves_neither_versions_nor_ranges() {
+    let cluster = three([""; 3]).await;
+    let client = cluster.client(0).await;
+    let settings = "SELECT sharddb.set_setting('range.max_bytes', '1000000'),
+        sharddb.set_setting('placement.window_ms', '500'), sharddb.set_setting('gc.retention_ms', '1000')";
+    client.batch_execute(settings).await.expect("sets");
+    client.batch_execute(WIDE).await.expect("loads");
+    let kept = "CREATE TABLE kept AS SELECT i FROM generate_series(1, 10) i";
+    client.batch_execute(kept).await.expect("creates");
+    wait_for(&client, "count(*) > 4 FROM sharddb.ranges").await;
+
+    client.batch_execute("DROP TABLE wide").await.expect("drops");
+    let versions =
+        "sharddb.count_versions(range_id, node) FROM sharddb.ranges, unnest(replicas) node";
+    wait_for(&client, &format!("sum(n) < 3000 FROM (SELECT {versions}) v (n)")).await;
+    wait_for(&client, "count(*) <= 2 FROM sharddb.ranges").await;
+    assert_eq!(value(&client, "SELECT sum(i) FROM kept").await, "55");
 }

@@ -95,7 +95,7 @@ async fn statements_end_and_idle_sessions_are_told() {
     let (idle, connection) =
         tokio_postgres::connect(&cluster.url(0), NoTls).await.expect("connects");
     let told = tokio::spawn(connection);
-    idle.simple_query("BEGIN").await.expect("begins");
+    idle.simple_query("SELECT 1").await.expect("runs");
     let busy = cluster.client(0).await;
     let endless = cluster.client(0).await;
     let begun = cluster.client(0).await;

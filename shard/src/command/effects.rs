@@ -52,6 +52,14 @@ impl Effects {
         self.list.len()
     }
 
+    /// The size of the keys and values.
+    pub(crate) fn bytes(&self) -> usize {
+        let of = |effect: &Effect| {
+            effect.key.len() + effect.value.as_ref().map_or(0, |value| value.len())
+        };
+        self.list.iter().map(of).sum()
+    }
+
     /// Writes a version. Without a value it is a tombstone. `requested_ts` is the timestamp that
     /// the writer had asked for, if it got another one.
     pub(crate) fn put_version(

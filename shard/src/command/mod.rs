@@ -8,8 +8,11 @@
 pub(crate) mod effects;
 pub(crate) mod proposal;
 
+use base::api::lock::GrantedLock;
+use base::codec::Needs;
 use base::codec::{Blob, from_message, to_message};
 use base::{Key, RangeDescriptor, Timestamp};
+use base::{RangeId, Version};
 use bincode::{Decode, Encode};
 
 /// One command, the content of one log entry.
@@ -51,8 +54,14 @@ pub enum Trigger {
     SafePoint(Timestamp),
     /// The log up to and including this index may be dropped.
     TruncateLog { index: u64 },
-    /// The span below is merged away or moved (reserved for the self-healing work).
+    /// Removes all versions of these keys. Intents and records stay: those of other keys may depend on them.
     Clear { start: Key, end: Key },
+    /// Row locks for the next leader ([`crate::replica::handover`]). Many take several commands.
+    Locks { locks: Vec<GrantedLock>, is_first: bool, needs: Needs<{ Version::REPAIR.0 }> },
+    /// The range's descriptor gets another phase of a merge, and the next epoch.
+    MergePhase { descriptor: RangeDescriptor, needs: Needs<{ Version::REPAIR.0 }> },
+    /// The range becomes `merged`, and the frozen replica of `right` on each of its nodes ends.
+    Merge { merged: RangeDescriptor, right: RangeId, needs: Needs<{ Version::REPAIR.0 }> },
 }
 
 impl Command {

@@ -33,6 +33,13 @@ pub(crate) struct Plan {
     pub(crate) shrunk_to: Option<Span>,
 }
 
+impl Plan {
+    /// A command that changes nothing but the range itself.
+    pub(crate) fn of(trigger: Trigger) -> Plan {
+        Plan { trigger: Some(trigger), ..Plan::default() }
+    }
+}
+
 /// The row locks that are released when a command is applied.
 #[derive(Default)]
 pub(crate) enum Unlock {
@@ -40,8 +47,8 @@ pub(crate) enum Unlock {
     Nothing,
     /// All locks of the transaction in this range.
     All(TxnId),
-    /// The transaction's locks on these keys. Their intents are resolved.
-    Keys(TxnId, Vec<Key>),
+    /// The locks of these transactions on these keys. Their intents are resolved.
+    Keys(Vec<(TxnId, Vec<Key>)>),
 }
 
 /// Proposes a command and waits until it is applied. Holds `latches` until then.
@@ -54,6 +61,8 @@ pub(crate) async fn replicate<L: Send + 'static>(
     tracing::trace!(target: "statement", "proposal::replicate");
     // The table of locks knows the newest versions of some rows. It must forget them before these become visible.
     let fresh = replica.locks().announce(&plan.effects, Reign::of(view));
+
+    replica.garbage.note(&plan.effects, plan.max_ts);
 
     let (term, added) = (view.term, plan.intents_added);
     let command = Command {
@@ -111,9 +120,11 @@ fn finish(replica: &Replica, unlock: Unlock) {
     match unlock {
         Unlock::Nothing => {}
         Unlock::All(txn) => replica.end_locks(txn, None),
-        Unlock::Keys(txn, keys) => {
-            replica.end_locks(txn, Some(&keys));
-            replica.resolved(txn);
+        Unlock::Keys(resolved) => {
+            for (txn, keys) in resolved {
+                replica.end_locks(txn, Some(&keys));
+                replica.resolved(txn);
+            }
         }
     }
 }

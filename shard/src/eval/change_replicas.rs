@@ -1,11 +1,51 @@
 //! Changes the replicas of a range. The range's Raft group carries it out. Touches no keys.
+//!
+//! A leader that is to go hands over first: if the group chose the moment, the row locks would be lost.
 
+use super::transfer_leader::hand_over;
 use crate::call::Call;
+use crate::conflict::dispatch::Dispatch;
 use base::api::admin::ChangeReplicasRequest;
-use base::{KvResult, RangeDescriptor};
+use base::api::{RangeOp, RangeResponse};
+use base::{KvError, KvResult, NodeId, RangeDescriptor};
 
 pub(super) async fn run(call: &Call, request: ChangeReplicasRequest) -> KvResult<RangeDescriptor> {
     call.leading().await?;
-    call.descriptor()?;
-    call.replica.replication.change_replicas(request.add, request.remove).await
+    let descriptor = call.descriptor()?;
+    let ChangeReplicasRequest { add, remove } = request;
+
+    if remove.contains(&call.replica.env.node) {
+        match descriptor.voters().find(|voter| !remove.contains(voter)) {
+            // The sender asks the new leader. If there is none, the change goes on without the locks.
+            Some(staying)
+                if hand_over(call, (remove.len() > 1).then_some(staying)).await.is_ok() =>
+            {
+                return Err(call.replica.not_leader());
+            }
+            None if !add.is_empty() => return replace_all(call, add, remove).await,
+            _ => {}
+        }
+    }
+    call.replica.replication.change_replicas(add, remove).await
+}
+
+/// No voter stays, so the new ones come first, and one of them removes the old ones.
+async fn replace_all(
+    call: &Call,
+    add: Vec<NodeId>,
+    remove: Vec<NodeId>,
+) -> KvResult<RangeDescriptor> {
+    let successor = add[0];
+    let grown = call.replica.replication.change_replicas(add, Vec::new()).await?;
+
+    // If this fails, the removal tries it again.
+    let _ = hand_over(&Call::own(&call.replica), Some(successor)).await;
+    let removal = RangeOp::ChangeReplicas(ChangeReplicasRequest { add: Vec::new(), remove });
+    match Dispatch::of(call).send(grown.start(), removal).await {
+        Ok(RangeResponse::Descriptor(descriptor)) => Ok(descriptor),
+        other => Err(KvError::Ambiguous(format!(
+            "the old replicas of {} may stay: {other:?}",
+            grown.range
+        ))),
+    }
 }

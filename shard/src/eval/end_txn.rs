@@ -18,7 +18,7 @@ use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use storage::mvcc::{self, TxnRecord};
 
 /// Most intents that are resolved together with the decision. Cleanup resolves the rest.
-const RESOLVED_MAX: usize = 256;
+pub(super) const RESOLVED_MAX: usize = 256;
 
 pub(super) async fn run(call: &Call, request: EndTxnRequest) -> KvResult<EndTxnResponse> {
     // It counts from now on, also if the record has to wait.
@@ -27,9 +27,8 @@ pub(super) async fn run(call: &Call, request: EndTxnRequest) -> KvResult<EndTxnR
     }
 
     let beside = keys_beside(call, &request)?;
-    let slot = record_slot(&request.anchor);
     let mut touched = beside.clone();
-    touched.push(slot.clone());
+    touched.push(record_slot(&request.anchor));
 
     let term = call.leading().await?;
     let latch = call.replica.sequencer.write(LatchSpans::keys(&touched), Timestamp::MAX).await;
@@ -37,8 +36,27 @@ pub(super) async fn run(call: &Call, request: EndTxnRequest) -> KvResult<EndTxnR
     view.check_keys([&request.anchor.anchor])?;
 
     let mut plan = Plan::default();
-    let status = match decide(call, &view, &request, &slot)? {
-        Step::Stay(status) => return Ok(EndTxnResponse { status }),
+    let (status, resolved) = add(call, &view, &mut plan, &request, &beside)?;
+    if plan.effects.len() > 0 {
+        if resolved > 0 {
+            plan.unlock = Unlock::Keys(vec![(request.anchor.txn, beside[..resolved].to_vec())]);
+        }
+        replicate(&call.replica, &view, latch, plan).await?;
+    }
+    Ok(EndTxnResponse { status })
+}
+
+/// Adds the change of the record to a command. Returns the status afterwards, and under how many of the keys
+/// `beside` the command resolves the intents.
+pub(super) fn add(
+    call: &Call,
+    view: &View,
+    plan: &mut Plan,
+    request: &EndTxnRequest,
+    beside: &[Key],
+) -> KvResult<(TxnStatus, usize)> {
+    let status = match decide(call, view, request, &record_slot(&request.anchor))? {
+        Step::Stay(status) => return Ok((status, 0)),
         Step::Write(record) => {
             plan.effects.put_record(&request.anchor, &record);
             record.status
@@ -51,13 +69,9 @@ pub(super) async fn run(call: &Call, request: EndTxnRequest) -> KvResult<EndTxnR
 
     // The transaction is committed: resolve its intents in this range with the same command.
     if matches!(status, TxnStatus::Committed(_)) && !beside.is_empty() {
-        let txn = request.anchor.txn;
-        let seen = resolve::add(call, &view, &mut plan, txn, status, &beside)?;
-        plan.unlock = Unlock::Keys(txn, beside[..seen].to_vec());
+        return Ok((status, resolve::add(call, view, plan, request.anchor.txn, status, beside)?));
     }
-
-    replicate(&call.replica, &view, latch, plan).await?;
-    Ok(EndTxnResponse { status })
+    Ok((status, 0))
 }
 
 /// Decides the change of the record.
@@ -102,7 +116,7 @@ pub(super) fn check_not_forgotten(
 
 /// The written keys in the record's own range. Their intents are resolved by the command that
 /// commits, which saves another command.
-fn keys_beside(call: &Call, request: &EndTxnRequest) -> KvResult<Vec<Key>> {
+pub(super) fn keys_beside(call: &Call, request: &EndTxnRequest) -> KvResult<Vec<Key>> {
     let EndTxnAction::Commit { keys, .. } = &request.action else { return Ok(Vec::new()) };
     let descriptor = call.descriptor()?;
 

@@ -36,13 +36,13 @@ pub(super) async fn run(call: &Call, request: GcRequest) -> KvResult<GcResponse>
     Ok(GcResponse { next })
 }
 
-async fn raise_safe_point(call: &Call, safe_point: Timestamp) -> KvResult<()> {
+pub(super) async fn raise_safe_point(call: &Call, safe_point: Timestamp) -> KvResult<()> {
     let term = call.leading().await?;
     let view = call.pin(term).await?;
     if safe_point <= call.replica.safe_point() {
         return Ok(());
     }
-    let plan = Plan { trigger: Some(Trigger::SafePoint(safe_point)), ..Plan::default() };
+    let plan = Plan::of(Trigger::SafePoint(safe_point));
     replicate(&call.replica, &view, (), plan).await
 }
 

@@ -65,15 +65,20 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
                 continue;
             }
 
-            let values =
-                if request.rows_only { leave_empty(&mut taken, keys, values) } else { values };
-            taken.keep();
+            let values = if request.rows_only {
+                leave_empty(&mut taken, keys, &mut claims, values)
+            } else {
+                values
+            };
+            let held_since = call.replica.seen().max(call.replica.safe_point());
+            // The next round waits for the latch of whoever has frozen the table.
+            if !taken.try_keep(held_since, since) {
+                continue;
+            }
 
             // COMMIT need not read these versions again.
             call.replica.locks().note_rows(locked::found(keys, &values), since);
-            let since = call.replica.seen().max(call.replica.safe_point());
-            call.replica.locks().date(txn, keys, since);
-            return Ok(LockResponse { values, since });
+            return Ok(LockResponse { values, since: held_since });
         }
 
         drop(view);
@@ -189,15 +194,21 @@ fn come(values: &[LockedValue], claims: &[Claim]) -> Option<usize> {
 }
 
 /// Releases the keys under which there is no row, so that others can insert there.
-fn leave_empty(taken: &mut Taken, keys: &[Key], values: Vec<LockedValue>) -> Vec<LockedValue> {
-    let answer = |(key, value)| match value {
+fn leave_empty(
+    taken: &mut Taken,
+    keys: &[Key],
+    claims: &mut [Claim],
+    values: Vec<LockedValue>,
+) -> Vec<LockedValue> {
+    let answer = |((key, claim), value): ((&Key, &mut Claim), LockedValue)| match value {
         LockedValue::Held { value: None, observed } => {
             taken.give_back(key);
+            *claim = Claim::Empty;
             LockedValue::Empty { observed }
         }
         other => other,
     };
-    keys.iter().zip(values).map(answer).collect()
+    keys.iter().zip(claims).zip(values).map(answer).collect()
 }
 
 /// A wait for an intent that takes too long is reported as a lock timeout.

@@ -15,6 +15,8 @@
 
 mod blockers;
 mod change_replicas;
+mod cleanup;
+mod clear;
 mod commit_1pc;
 mod end_txn;
 mod follower;
@@ -28,11 +30,13 @@ mod latched;
 mod lock;
 mod lock_marks;
 mod locked;
+pub(crate) mod merge;
 mod merged;
 mod overlay;
 mod prewrite;
 mod probe;
 mod push;
+mod query_commit;
 mod query_intent;
 mod read;
 mod recover;
@@ -43,12 +47,13 @@ mod scan_page;
 mod snapshot;
 mod split;
 pub(crate) mod stats;
-mod transfer_leader;
+pub(crate) mod transfer_leader;
 mod unlock;
 mod write;
 
 use crate::call::Call;
 use base::api::{RangeOp, RangeResponse as Answer};
+use base::codec::Needs;
 use base::{BoxFuture, KvResult};
 
 /// Evaluates a request. Each command is boxed by itself, so that a small one does not need the
@@ -82,6 +87,12 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::TransferLeader(request) => boxed!(transfer_leader(request) => done),
         RangeOp::Snapshot(request) => boxed!(snapshot(request) => Answer::Snapshot),
         RangeOp::Ingest(request) => boxed!(ingest(request) => done),
+        RangeOp::Cleanup(request) => boxed!(cleanup(request) => Answer::Cleanup),
+        RangeOp::QueryCommit(request) => {
+            boxed!(query_commit(request) => |ts| Answer::QueryCommit(ts, Needs))
+        }
+        RangeOp::Clear(request) => boxed!(clear(request) => Answer::Gc),
+        RangeOp::Merge(request) => Box::pin(merge::run(call, request)),
         // The store answers it: no range does.
         RangeOp::Running(_) => Box::pin(std::future::ready(Ok(Answer::Running(true)))),
         RangeOp::Stats(request) => {

@@ -102,7 +102,7 @@ async fn first_of(call: &Call, txn: TxnId, status: TxnStatus, keys: &[Key]) -> K
         return Ok(seen);
     }
 
-    plan.unlock = Unlock::Keys(txn, keys);
+    plan.unlock = Unlock::Keys(vec![(txn, keys)]);
     replicate(&call.replica, &view, latch, plan).await?;
     Ok(seen)
 }

@@ -7,13 +7,17 @@
 //!
 //! The new range must respect the reads that were served before the split. Its first leader starts
 //! its timestamp cache with a draw from the oracle, which is made after the last of these reads.
+//! It gets the row locks through the log ([`crate::replica::handover`]).
 
 use crate::call::Call;
 use crate::command::Trigger;
 use crate::command::proposal::{Plan, replicate};
+use crate::replica::handover::{FrozenLocks, bequeath};
 use crate::sequencer::latches::LatchSpans;
 use base::api::admin::{SplitRequest, SplitResponse};
+use base::codec::Since;
 use base::{KvError, KvResult, RangeDescriptor, RangeId, Span, Timestamp};
+use base::{MergePhase, Merging};
 
 pub(super) async fn run(call: &Call, request: SplitRequest) -> KvResult<SplitResponse> {
     let before = call.descriptor()?;
@@ -31,6 +35,9 @@ pub(super) async fn run(call: &Call, request: SplitRequest) -> KvResult<SplitRes
     // The range may have changed while the request waited for the latches.
     check(&view.descriptor, &request)?;
 
+    let (frozen, locks) = FrozenLocks::new(call, vec![latches.0, latches.1], &right[0]);
+    bequeath(call, &view, locks).await?;
+
     let (left, right) = halves(&view.descriptor, &request);
     let trigger = Trigger::Split { left: left.clone(), right: right.clone() };
 
@@ -38,7 +45,7 @@ pub(super) async fn run(call: &Call, request: SplitRequest) -> KvResult<SplitRes
     let shrunk_to = Some(left.span.clone());
     let plan = Plan { trigger: Some(trigger), shrunk_to, ..Plan::default() };
 
-    replicate(&call.replica, &view, latches, plan).await?;
+    replicate(&call.replica, &view, frozen, plan).await?;
     Ok(SplitResponse { left, right })
 }
 
@@ -73,6 +80,7 @@ fn halves(
     let right = RangeDescriptor {
         range: request.new_range,
         span: Span::new(request.key.clone(), end),
+        merging: Since(Merging { is_allowed: request.is_automatic.0, phase: MergePhase::Idle }),
         epoch,
         ..descriptor.clone()
     };

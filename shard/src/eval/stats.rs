@@ -3,10 +3,12 @@
 
 use crate::call::Call;
 use crate::replica::Replica;
+use base::api::stats::SplitBy;
 use base::api::stats::{StatsRequest, StatsResponse};
+use base::layout::{FIRST_USER_OID, table_span};
 use base::{Key, KvResult, Span};
 use std::sync::atomic::Ordering;
-use storage::{Engine, Keyspace, mvcc};
+use storage::{Engine, mvcc};
 
 /// Most steps of the search for a key in the middle.
 const BISECTIONS: usize = 40;
@@ -25,8 +27,26 @@ pub(crate) enum Detail {
 }
 
 pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse> {
-    let detail = if request.count || request.hint.0 { Detail::All } else { Detail::Progress };
+    let detail = match request.hint.0 {
+        Some(SplitBy::Load) => Detail::Size,
+        None if !request.count => Detail::Progress,
+        _ => Detail::All,
+    };
     let mut answer = stats(&call.replica, detail);
+    if request.hint.0 == Some(SplitBy::Load) {
+        let span = &answer.descriptor.span;
+        // A sample may be a bound of a scan, and a range has to begin with a row.
+        let from =
+            call.replica.load.split_key().filter(|key| *key > span.start && span.contains(key));
+        let row = |from| {
+            Part::Versions.edge(&call.replica.env.engine, &Span::new(from, span.end.clone()), false)
+        };
+        answer.split_hint = from.and_then(row);
+    }
+
+    if request.hint.0 == Some(SplitBy::Size) {
+        answer.bytes = bytes_for_split(&call.replica.env.engine, &answer.descriptor.span);
+    }
 
     if request.count {
         let snapshot = call.replica.env.engine.snapshot();
@@ -46,7 +66,7 @@ pub(crate) fn stats(replica: &Replica, detail: Detail) -> StatsResponse {
         Detail::Size | Detail::All => bytes_of(engine, &descriptor.span),
     };
 
-    let split_hint = if detail == Detail::All { middle(engine, &descriptor.span) } else { None };
+    let split_hint = if detail == Detail::All { split_key(engine, &descriptor.span) } else { None };
 
     StatsResponse {
         leader: replica.replication.leader(),
@@ -69,19 +89,75 @@ pub(crate) fn stats(replica: &Replica, detail: Detail) -> StatsResponse {
 }
 
 /// Estimates the size of everything that is stored for a span.
-fn bytes_of(engine: &Engine, span: &Span) -> u64 {
+pub(crate) fn bytes_of(engine: &Engine, span: &Span) -> u64 {
     let parts = mvcc::range_parts(span);
     parts.iter().map(|(ks, lower, upper)| engine.approximate_bytes(*ks, lower, upper)).sum()
 }
 
+/// A split does not rest on the guess for the write buffers, which can be several times too high. Where they count,
+/// they are flushed for the next attempt.
+fn bytes_for_split(engine: &Engine, span: &Span) -> u64 {
+    let mut bytes = 0;
+    for (keyspace, lower, upper) in &mvcc::range_parts(span) {
+        let filed = engine.bytes_in_files(*keyspace, lower, upper);
+        if engine.approximate_bytes(*keyspace, lower, upper) > filed + filed / TOLERANCE {
+            engine.start_flush(*keyspace);
+        }
+        bytes += filed;
+    }
+    bytes
+}
+
+/// The entries by which a range is split. A load that has not committed yet has only intents.
+#[derive(Clone, Copy)]
+enum Part {
+    Versions,
+    Intents,
+}
+
+impl Part {
+    fn bytes(self, engine: &Engine, lower: &Key, upper: &Key) -> u64 {
+        let parts = mvcc::range_parts(&Span::new(lower.clone(), upper.clone()));
+        let (keyspace, lower, upper) = &parts[self as usize];
+        engine.approximate_bytes(*keyspace, lower, upper)
+    }
+
+    /// The key of the first or last row in a span. Deleted ones count: they take space too.
+    fn edge(self, engine: &Engine, span: &Span, is_last: bool) -> Option<Key> {
+        let (keyspace, lower, upper) = &mvcc::range_parts(span)[self as usize];
+        let mut iter = engine.iter(*keyspace, lower, upper);
+        let found = if is_last { iter.seek_to_last() } else { iter.seek_to_first() };
+        found.ok()?.then(|| match self {
+            Part::Versions => mvcc::row_of(&bytes::Bytes::copy_from_slice(iter.key())),
+            Part::Intents => Key::copy_from(&iter.key()[1..]),
+        })
+    }
+}
+
+/// A key for a split by size.
+fn split_key(engine: &Engine, span: &Span) -> Option<Key> {
+    // Every statement may need the system tables, so they get a range of their own first.
+    let users = table_span(FIRST_USER_OID).start;
+    if span.start < users && span.contains(&users) {
+        let system = Span::new(span.start.clone(), users.clone());
+        if 2 * bytes_of(engine, &system) < bytes_of(engine, span) {
+            return Some(users);
+        }
+    }
+
+    let mut parts = [Part::Intents, Part::Versions];
+    parts.sort_by_key(|part| part.bytes(engine, &span.start, &span.end));
+    parts.into_iter().rev().find_map(|part| middle(engine, span, part))
+}
+
 /// Finds a key in the middle of the data, with about as many bytes before it as after it. Searches
 /// by bisection between the first key and the last.
-fn middle(engine: &Engine, span: &Span) -> Option<Key> {
-    let first = edge_key(engine, span, false)?;
-    let bytes = |lower: &Key, upper: &Key| engine.approximate_bytes(Keyspace::Data, lower, upper);
+fn middle(engine: &Engine, span: &Span, part: Part) -> Option<Key> {
+    let first = part.edge(engine, span, false)?;
+    let bytes = |lower: &Key, upper: &Key| part.bytes(engine, lower, upper);
     let total = bytes(&span.start, &span.end);
 
-    let (mut low, mut high) = (first.clone(), edge_key(engine, span, true)?);
+    let (mut low, mut high) = (first.clone(), part.edge(engine, span, true)?);
 
     for _ in 0..BISECTIONS {
         // Each step halves the distance between the two keys. Two that are very close have no key
@@ -104,7 +180,7 @@ fn middle(engine: &Engine, span: &Span) -> Option<Key> {
 
     // The new range must begin with a row that exists. It cannot be the first one, because then
     // the left half would be empty.
-    edge_key(engine, &Span::new(high, span.end.clone()), false).filter(|key| *key > first)
+    part.edge(engine, &Span::new(high, span.end.clone()), false).filter(|key| *key > first)
 }
 
 /// A byte string about halfway between two others. It need not be a valid key.
@@ -123,13 +199,6 @@ fn midpoint(low: &[u8], high: &[u8]) -> Key {
     let mut key = low[..shared].to_vec();
     key.extend_from_slice(&between.to_be_bytes());
     key.into()
-}
-
-/// The key of the first or last row in a span.
-fn edge_key(engine: &Engine, span: &Span, is_last: bool) -> Option<Key> {
-    let snapshot = engine.snapshot();
-    let mut scan = mvcc::Scan::new(&snapshot, span, base::Timestamp::MAX, is_last);
-    scan.next().ok().flatten().map(|(key, _)| key)
 }
 
 #[cfg(test)]
@@ -152,10 +221,10 @@ mod tests {
         }
         engine.write(batch, Durability::Synced).expect("write");
         for span in [Span::all(), base::layout::table_span(20_000)] {
-            let hint = middle(&engine, &span).expect("a hint");
+            let hint = middle(&engine, &span, Part::Versions).expect("a hint");
             assert!(hint > key(600) && hint < key(1_400), "{hint}");
         }
         // A single row cannot be split.
-        assert_eq!(middle(&engine, &Span::point(key(3))), None);
+        assert_eq!(middle(&engine, &Span::point(key(3)), Part::Versions), None);
     }
 }

@@ -6,12 +6,14 @@
 //! answer comes from a replica that has certainly led while it released them.
 
 use crate::call::{Call, check_keys};
+use base::KvError;
 use base::KvResult;
 use base::api::lock::UnlockRequest;
 
 pub(super) async fn run(call: &Call, request: UnlockRequest) -> KvResult<()> {
     let txn = call.require_txn()?;
     let term = call.leading().await?;
+    let begun = call.replica.locks().moment();
     check_keys(&*call.descriptor()?, &request.keys)?;
 
     // Release first: others wait for the locks, and a quorum may be slow to confirm the leader.
@@ -28,5 +30,14 @@ pub(super) async fn run(call: &Call, request: UnlockRequest) -> KvResult<()> {
         };
         ((), wakers)
     });
-    call.pin(term).await.map(drop)
+    call.pin(term).await?;
+
+    // The next leader may have got the locks.
+    if call.replica.locks().was_frozen(begun) {
+        return Err(KvError::Unavailable(format!(
+            "{} is handing its locks on",
+            call.replica.range
+        )));
+    }
+    Ok(())
 }

@@ -2,9 +2,11 @@
 
 use crate::call::Call;
 use crate::locks::probe;
+use crate::locks::table::Moment;
 use crate::locks::table::{Requested, Requester};
 use crate::locks::watch::WaitWatch;
 use crate::replica::Replica;
+use base::Timestamp;
 use base::api::lock::{LockStrength, LockWait};
 use base::{Key, KvError, KvResult, MonoTime, TxnId};
 use futures::channel::oneshot;
@@ -88,7 +90,18 @@ impl Taken {
     /// Called when the request has succeeded: the transaction keeps the locks.
     pub(crate) fn keep(mut self) {
         let keys = std::mem::take(&mut self.keys);
-        self.replica.locks().keep(self.asker, &keys);
+        self.replica.locks().keep(self.asker, &keys, Timestamp::MAX);
+    }
+
+    /// The same for locks of which the transaction is told that it holds them from `since` on. False if the table has
+    /// been handed on since the moment: then it must not be told.
+    pub(crate) fn try_keep(&mut self, since: Timestamp, moment: Moment) -> bool {
+        let mut locks = self.replica.locks();
+        let may_keep = self.keys.is_empty() || !locks.was_frozen(moment);
+        if may_keep {
+            locks.keep(self.asker, &std::mem::take(&mut self.keys), since);
+        }
+        may_keep
     }
 }
 

@@ -30,12 +30,16 @@ pub struct RaftStoreConfig {
     pub log_entries_max: u64,
     /// The log is shortened when it has more bytes than this.
     pub log_bytes_max: u64,
+    /// The same for the logs of all groups together.
+    pub logs_bytes_max: u64,
+    /// Bytes of applied entries that all groups together keep in memory.
+    pub log_caches_bytes: usize,
     /// Number of applied entries that stay in the log, for followers that lag a little.
     pub log_entries_kept: u64,
     /// Approximate size of one part of a snapshot. The Raft loop of the receiver writes the parts,
     /// so a large one would delay all groups.
     pub snapshot_chunk_bytes: usize,
-    /// Time between two parts of one snapshot.
+    /// Time between two parts of the large snapshots that the node sends.
     pub snapshot_pace: Duration,
     /// A snapshot larger than this is installed in several batches of about this size. Other ranges
     /// wait for one of them at most.
@@ -69,8 +73,10 @@ impl RaftStoreConfig {
 
             log_entries_max: 16_384,
             log_bytes_max: 16 << 20,
+            logs_bytes_max: 2 << 30,
+            log_caches_bytes: 64 << 20,
             log_entries_kept: 1_024,
-            // Together these two limit a snapshot to 32 MiB a second.
+            // Together these two limit the snapshots of a node to 32 MiB a second.
             snapshot_chunk_bytes: 256 << 10,
             snapshot_pace: Duration::from_millis(8),
             // And these two limit its installation to the same.

@@ -50,6 +50,7 @@ impl RaftLoop {
             ApplyEvent::Split { left, right, campaign } => {
                 self.on_split(left, right, campaign, now)?
             }
+            ApplyEvent::Absorbed { range } => self.on_absorbed(range),
             ApplyEvent::Truncate { range, index } => self.cut_log_to(range, index)?,
             ApplyEvent::Pinned { range, to, state } => self.on_pinned(range, to, *state),
             // The sender must hear that the receiver still works, or it would send the snapshot again.

@@ -51,7 +51,7 @@ pub(crate) enum LoopInput {
     },
     Transfer {
         range: RangeId,
-        target: NodeId,
+        target: Option<NodeId>,
         reply: Reply<()>,
     },
     /// Transfer the leadership of all groups.
@@ -157,6 +157,8 @@ pub(crate) enum ApplyEvent {
     /// The range was split. With `campaign` this node should also lead the new range. `right` is
     /// `None` if this node has no replica of the new range any more.
     Split { left: RangeId, right: Option<Arc<ReplicaShared>>, campaign: bool },
+    /// The replica has become a part of its left neighbour.
+    Absorbed { range: RangeId },
     /// The log may be shortened up to this entry.
     Truncate { range: RangeId, index: u64 },
     /// The state for a snapshot is pinned.

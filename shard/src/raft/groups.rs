@@ -26,6 +26,10 @@ impl Groups {
         self.slots.get_mut(&range)
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.slots.len()
+    }
+
     pub(crate) fn contains(&self, range: RangeId) -> bool {
         self.slots.contains_key(&range)
     }

@@ -97,6 +97,11 @@ impl RaftHandle {
         self.core.stats.counters()
     }
 
+    /// How many elections this node has won. Unlike the above, it costs nothing.
+    pub fn elections_won(&self) -> u64 {
+        self.core.stats.elections_won.load(std::sync::atomic::Ordering::Relaxed)
+    }
+
     /// The state of all groups of this node, at most a second old.
     pub fn groups(&self) -> Vec<GroupView> {
         self.core.stats.groups()

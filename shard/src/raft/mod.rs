@@ -41,6 +41,7 @@ mod inbox;
 mod local;
 mod mail;
 mod members;
+mod merge;
 mod outbox;
 mod peer;
 mod raft_loop;

@@ -108,6 +108,10 @@ impl RaftLoop {
         message: &Envelope,
     ) -> Result<(), RaftError> {
         let tombstone = local::tombstone(&self.engine, range)?;
+        if tombstone.is_absorbed() {
+            self.tell_removed(range, from, to);
+            return Ok(());
+        }
 
         // The stamp counts how often the question was forwarded, so that it cannot circulate for
         // ever.

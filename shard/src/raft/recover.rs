@@ -90,6 +90,7 @@ pub fn stand_alone(
 
         descriptor.replicas = vec![ReplicaDescriptor { node, replica, kind: ReplicaKind::Voter }];
         descriptor.epoch += 1;
+        descriptor.merging.0.phase = Default::default();
         let known = KnownState { descriptor, membership: Membership::of_voters([replica.0]) };
         local::put_replica(batch, range, &ReplicaState { replica, known: Some(known) });
     }

@@ -16,6 +16,7 @@ use crate::raft::events::{ApplyEvent, OpenReplica};
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::local::{self, AppliedState, KnownState};
 use crate::raft::raft_loop::RaftLoop;
+use base::MergePhase;
 use base::{KvError, KvResult, MonoTime, RangeDescriptor, RangeId};
 use std::sync::Arc;
 use storage::mvcc;
@@ -45,8 +46,8 @@ impl Applier {
         }
 
         // The new range takes its members from the descriptor, which does not show a joint state.
-        if known.membership.is_joint() {
-            return Err(KvError::Unavailable(format!("members of {} are changing", old.range)));
+        if known.membership.is_joint() || old.merge_phase() != MergePhase::Idle {
+            return Err(KvError::Unavailable(format!("{} is being changed", old.range)));
         }
         Ok(())
     }

@@ -42,7 +42,7 @@ pub fn open(
     local::clear_all_staged(&mut batch);
     engine.write(batch, Durability::Buffered)?;
 
-    let applier = Applier::new(engine.clone(), host, core.clone(), tasks.clone(), &config);
+    let applier = Applier::new(engine.clone(), host, core.clone(), tasks.clone(), &config, &notify);
     let mut raft_loop = RaftLoop::new(engine.clone(), config, core.clone(), outbox, tasks, notify);
 
     for range in local::ranges(&engine)? {
@@ -64,6 +64,12 @@ impl RaftLoop {
         range: RangeId,
         now: MonoTime,
     ) -> Result<(), RaftError> {
+        // The process has ended between a merge and the removal of the right range's log.
+        if local::tombstone(&self.engine, range)?.is_absorbed() {
+            self.on_absorbed(range);
+            return Ok(());
+        }
+
         let Some(stored) = load(&self.engine, range)? else { return Ok(()) };
         let descriptor =
             stored.known.as_ref().map_or_else(|| unknown(range), |k| k.descriptor.clone());
@@ -154,6 +160,7 @@ fn unknown(range: RangeId) -> RangeDescriptor {
         replicas: Vec::new(),
         epoch: 0,
         next_replica: ReplicaId(0),
+        merging: Default::default(),
     }
 }
 

@@ -9,6 +9,9 @@ use std::time::Duration;
 /// Longest age of the published list of groups.
 const VIEWS_AGE_MAX: Duration = Duration::from_secs(1);
 
+/// For so many groups the list may be a millisecond late.
+const GROUPS_PER_MILLI: u64 = 100;
+
 /// Counters since the start, and the present number of groups.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RaftStats {
@@ -64,17 +67,21 @@ pub(crate) struct GroupViews {
     /// True if the published list is outdated.
     pub(crate) is_stale: bool,
     due: MonoTime,
+    /// Not even an outdated list is replaced before this.
+    rests_until: MonoTime,
 }
 
 impl Default for GroupViews {
     fn default() -> GroupViews {
-        GroupViews { is_stale: true, due: MonoTime(0) }
+        GroupViews { is_stale: true, due: MonoTime(0), rests_until: MonoTime(0) }
     }
 }
 
 impl GroupViews {
     pub(crate) fn publish(&mut self, groups: &Groups, board: &StatsBoard, now: MonoTime) {
-        if self.is_stale || now >= self.due {
+        if (self.is_stale && now >= self.rests_until) || now >= self.due {
+            // When thousands of groups elect leaders, a list for each would take all the time.
+            self.rests_until = now + Duration::from_millis(groups.len() as u64 / GROUPS_PER_MILLI);
             self.is_stale = false;
             self.due = now + VIEWS_AGE_MAX;
             board.set_groups(groups.iter().map(|(_, slot)| slot.view()).collect());

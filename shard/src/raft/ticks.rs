@@ -75,6 +75,7 @@ impl RaftLoop {
         }
 
         self.groups.look_at(range);
+        self.watch_followers(range);
         self.retry_reads(range, now);
         self.expire_proposals(range);
         self.drive_change(range, now);

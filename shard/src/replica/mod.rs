@@ -1,9 +1,12 @@
 //! A replica for the evaluation of requests: the data that a range's leader keeps in memory.
 //! [`crate::raft`] holds the other half, the replicated log.
 
+pub(crate) mod garbage;
+pub(crate) mod handover;
 pub(crate) mod heartbeats;
 pub(crate) mod intent_count;
 pub(crate) mod leadership;
+pub(crate) mod load;
 pub(crate) mod observer;
 mod prepare;
 pub(crate) mod recent;
@@ -65,6 +68,9 @@ pub(crate) struct Replica {
     /// When coordinators were last heard of.
     pub(crate) heartbeats: Heartbeats,
     locks: Mutex<LockTable>,
+    inheritance: Mutex<Option<handover::Inheritance>>,
+    pub(crate) garbage: garbage::Garbage,
+    pub(crate) load: load::Load,
     /// Requests that wait until a transaction's intents are resolved here.
     resolved: Mutex<BTreeMap<TxnId, Vec<oneshot::Sender<()>>>>,
     /// Requests that wait until this replica has applied more of the log.
@@ -102,6 +108,9 @@ impl Replica {
             finished: RecentTxns::default(),
             heartbeats: Heartbeats::default(),
             locks: Mutex::default(),
+            inheritance: Mutex::default(),
+            garbage: garbage::Garbage::default(),
+            load: load::Load::default(),
             resolved: Mutex::default(),
             applied: Mutex::default(),
             seen: AtomicU64::new(0),

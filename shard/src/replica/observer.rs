@@ -1,6 +1,7 @@
 //! Receives the events of replication for a replica.
 
 use crate::command::Command;
+use crate::eval::merge;
 use crate::replica::Replica;
 use crate::replica::waits::wake;
 use crate::replication::ReplicaObserver;
@@ -17,6 +18,10 @@ impl ReplicaObserver for Observer {
 
         // Locks from an earlier term are outdated: another replica may have led since.
         replica.drop_locks(&replica.not_leader());
+        replica.inherit_locks();
+
+        // Every earlier entry is applied, so a merge that is not complete now never will be.
+        merge::give_up_later(&replica, term);
         let clock = Arc::clone(&replica.env.clock);
         clock.spawn(Box::pin(replica.prepare(term)));
     }
@@ -30,16 +35,18 @@ impl ReplicaObserver for Observer {
     fn on_apply(&self, command: &Command) {
         let Some(replica) = self.0.upgrade() else { return };
         replica.saw(command.max_ts);
+        replica.follow_inheritance(command);
         let waiters = std::mem::take(&mut *replica.applied.lock());
         wake(waiters);
     }
 
     fn on_descriptor(&self, descriptor: &Arc<RangeDescriptor>) {
         let Some(replica) = self.0.upgrade() else { return };
+        replica.check_inheritance(descriptor);
         let is_new = std::mem::replace(&mut *replica.span.lock(), descriptor.span.clone())
             != descriptor.span;
         if is_new {
-            let error = KvError::StaleEpoch { current: (**descriptor).clone() };
+            let error = KvError::StaleEpoch { current: Box::new((**descriptor).clone()) };
             replica.locks.lock().retain(&descriptor.span, &error);
         }
     }

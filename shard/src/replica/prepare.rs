@@ -38,6 +38,7 @@ impl Replica {
             self.note_lock_mark(low_water);
             self.saw(low_water);
             self.intents.set(term, intents);
+            self.garbage.suspect_all(low_water);
         });
     }
 

@@ -46,6 +46,16 @@ impl Sequencer {
         self.state.lock().ts_cache.reset(low_water);
     }
 
+    /// The approximate size of the timestamp cache.
+    pub(crate) fn cache_bytes(&self) -> usize {
+        self.state.lock().ts_cache.bytes()
+    }
+
+    /// Forgets the older reads. Writes have to lie above all of them then.
+    pub(crate) fn trim_cache(&self) {
+        self.state.lock().ts_cache.rotate();
+    }
+
     /// Admits and records a read if it need not wait. Returns false otherwise.
     pub(crate) fn try_read(
         &self,

@@ -113,9 +113,18 @@ impl TsCache {
 
     /// Starts a new generation if the young one is full.
     fn rotate_if_full(&mut self) {
-        if self.young.weight <= self.weight_max {
-            return;
+        if self.young.weight > self.weight_max {
+            self.rotate();
         }
+    }
+
+    /// The approximate size of both generations.
+    pub(super) fn bytes(&self) -> usize {
+        self.young.weight + self.old.weight
+    }
+
+    /// Starts a new generation, and replaces the old one by its highest timestamp.
+    pub(super) fn rotate(&mut self) {
         let young = std::mem::take(&mut self.young);
         let old = std::mem::replace(&mut self.old, young);
         self.low_water = self.low_water.max(old.max);

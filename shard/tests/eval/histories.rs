@@ -487,7 +487,11 @@ fn split(world: &Arc<World>) {
         epoch: descriptor.epoch,
         txn: None,
         timeout_ms: 1_000,
-        body: RangeOp::Split(SplitRequest { key: Key::copy_from(b"m"), new_range: RangeId(2) }),
+        body: RangeOp::Split(SplitRequest {
+            key: Key::copy_from(b"m"),
+            new_range: RangeId(2),
+            is_automatic: Default::default(),
+        }),
     };
     let future = world.store(leader).execute(request);
     world.executor.start(Box::pin(async move {

@@ -63,7 +63,7 @@ fn disturb(cluster: &mut Cluster, next_range: &mut u64) {
         7 => {
             let range = cluster.some_range();
             if let Some(leader) = cluster.leader(range) {
-                drop(cluster.replica(leader, range).unwrap().transfer_leader(id));
+                drop(cluster.replica(leader, range).unwrap().transfer_leader(Some(id)));
             }
         }
         8 | 9 => {

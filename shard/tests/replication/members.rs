@@ -3,6 +3,7 @@
 use crate::cluster::{Cluster, key};
 use base::peer_api::{PeerMessage, RaftEnvelope};
 use base::{KvError, NodeId, RangeId};
+use futures::FutureExt;
 use shard::raft::RaftStoreConfig;
 use std::time::Duration;
 use storage::Keyspace;
@@ -430,7 +431,7 @@ fn leadership_is_handed_over_without_losing_a_write() {
         for n in 0..20 {
             cluster.write(key(1, 100 + round * 100 + n), b"value");
         }
-        let future = cluster.replica(leader, R1).unwrap().transfer_leader(target);
+        let future = cluster.replica(leader, R1).unwrap().transfer_leader(Some(target));
         let asked_at = cluster.now;
         cluster.wait(future).unwrap();
         cluster.until("it serves there", |c| c.leader(R1) == Some(target));
@@ -464,5 +465,53 @@ fn a_lagging_follower_is_caught_up_by_a_snapshot() {
     cluster.check_ledger();
     cluster.crash(lagging);
     cluster.boot(lagging);
+    cluster.check_ledger();
+}
+
+/// While the snapshot is on its way, the range writes many times what its log may hold.
+#[test]
+fn a_busy_range_moves_with_one_snapshot() {
+    let mut config = RaftStoreConfig::new(NodeId(0), 55);
+    (config.log_entries_max, config.log_entries_kept) = (50, 10);
+    (config.snapshot_chunk_bytes, config.install_batch_bytes) = (2_000, 4_000);
+    let mut cluster = Cluster::start_with(config, 4, &[1, 2, 3], 1);
+    fill(&mut cluster, 0, 1_000);
+    let leader = cluster.leader(R1).unwrap();
+    let replica = cluster.replica(leader, R1).unwrap();
+    let mut change = replica.change_replicas(vec![NodeId(4)], Vec::new());
+
+    let mut written = 0;
+    cluster.until("the move ends", |c| {
+        written += 1;
+        c.write(key(1, 10_000 + written), b"value");
+        (&mut change).now_or_never().map(Result::unwrap).is_some()
+    });
+    assert!(written > 500, "{written}");
+    assert_eq!(cluster.nodes[&NodeId(4)].handle.stats().snapshots_installed, 1);
+    cluster.until("all is acknowledged", |c| c.waiting() == 0);
+    cluster.check_ledger();
+}
+
+#[test]
+fn a_node_receives_one_large_snapshot_at_a_time() {
+    let mut config = RaftStoreConfig::new(NodeId(0), 57);
+    (config.snapshot_chunk_bytes, config.install_batch_bytes) = (2_000, 4_000);
+    let mut cluster = Cluster::start_with(config, 4, &[1, 2, 3], 5);
+    for (n, range) in (0..100).flat_map(|n| (1..=5).map(move |range| (n, range))) {
+        cluster.write_acked(key(range, n), &[7; 500]);
+    }
+    let add = |range| {
+        let replica = cluster.replica(cluster.leader(range).unwrap(), range).unwrap();
+        replica.change_replicas(vec![NodeId(4)], Vec::new())
+    };
+    let mut changes = futures::future::try_join_all((1..=5).map(RangeId).map(add));
+
+    // One snapshot has 25 parts or a few more.
+    let mut most = 0;
+    cluster.until("the moves end", |c| {
+        most = most.max(staged_parts(c, NodeId(4)));
+        (&mut changes).now_or_never().map(Result::unwrap).is_some()
+    });
+    assert!((10..40).contains(&most), "{most}");
     cluster.check_ledger();
 }

@@ -7,10 +7,12 @@ use crate::placement;
 use crate::scenario::Theme;
 use base::api::stats::StatsResponse;
 use base::codec::Since;
+use base::meta_api::Traffic;
 use base::meta_api::{IdKind, MetaRequest, MetaResponse, NodeHeartbeat, RangeReport};
 use base::{Clock, MonoTime, NodeDescriptor, NodeId, Timestamp};
 use futures::future::select;
 use shard::Store;
+use shard::{Collection, Survey};
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
@@ -50,19 +52,30 @@ impl Life {
     }
 
     /// `drawn`: no later snapshot lies below it.
-    fn heartbeat(&self, id: NodeId, drawn: Timestamp, site: &Site) -> NodeHeartbeat {
-        let ranges = self.store.ranges();
-        let (replicas, leads) = (ranges.len() as u64, reports(ranges, id));
+    fn heartbeat(
+        &self,
+        id: NodeId,
+        drawn: Timestamp,
+        site: &Site,
+        survey: &mut Survey,
+    ) -> NodeHeartbeat {
+        // Any heartbeat may be lost.
+        survey.forget_reports();
+        let (found, is_placed) = (survey.round(&self.store), site.theme == Theme::Placement);
+        let traffic =
+            Traffic { requests: found.traffic, commits: self.client.take_commit_counts() };
+
         NodeHeartbeat {
             node: id,
-            replicas,
+            replicas: found.replicas,
             // All nodes report the same, so meta places replicas by their number alone.
             bytes: 0,
             free_bytes: 1 << 40,
             min_snapshot: self.client.oldest_snapshot().min(drawn),
-            leaders: leads.len() as u64,
-            leads,
-            condition: Since((site.theme == Theme::Placement).then(|| placement::condition(id))),
+            leaders: found.leaders,
+            leads: found.reports,
+            condition: Since(is_placed.then(|| placement::condition(id))),
+            traffic: Since(if is_placed { traffic } else { Traffic::default() }),
         }
     }
 
@@ -142,15 +155,16 @@ pub(super) async fn beat(id: NodeId, life: Life, site: Site) {
         executor.spawn(life.owner, Box::pin(open(sql.clone(), life.is_open.clone())));
     }
 
-    let (mut lives, mut last_drawn) = (BTreeMap::new(), Timestamp::ZERO);
+    let (mut lives, mut last_drawn, mut survey) =
+        (BTreeMap::new(), Timestamp::ZERO, Survey::default());
     loop {
         executor.detail(|| {
             let groups = site.network.endpoint(id).map(|endpoint| endpoint.raft.groups());
             format!("{id}: {groups:?}")
         });
         // A heartbeat that is lost is followed by another one.
-        let answer =
-            life.client.meta(MetaRequest::Heartbeat(life.heartbeat(id, last_drawn, &site))).await;
+        let heartbeat = life.heartbeat(id, last_drawn, &site, &mut survey);
+        let answer = life.client.meta(MetaRequest::Heartbeat(heartbeat)).await;
         if let Ok(MetaResponse::Heartbeat { nodes, drawn, .. }) = answer {
             last_drawn = drawn;
 
@@ -200,9 +214,9 @@ pub(super) async fn collect(life: Life, id: NodeId, executor: Executor) {
             continue;
         };
 
-        for range in life.led_by(id) {
-            let range = range.descriptor.range;
-            if let Err(error) = life.client.collect_garbage(range, safe_point, &mut None).await {
+        for Collection { range, spans } in life.store.take_garbage(safe_point) {
+            if let Err(error) = life.client.collect_spans(range, &spans, safe_point).await {
+                life.store.return_garbage(range);
                 executor.note(|| format!("{id} cannot collect: {error}"));
             }
         }

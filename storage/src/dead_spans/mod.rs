@@ -36,6 +36,7 @@ mod sweep;
 use crate::changes::Changes;
 use crate::mvcc::{self, TIMESTAMP_LEN};
 use crate::{BatchOp, Keyspace, WriteBatch};
+use base::Span;
 use base::zoo::Bug;
 pub use deleted::{note_deleted, without_deleted};
 use map::{Bound, DeadSpan, SpanMap};
@@ -145,6 +146,11 @@ impl AllDeadSpans {
     pub(crate) fn begin(&self, batch: &WriteBatch) -> [Option<Writing<'_>>; 3] {
         self.0.each_ref().map(|spans| spans.kind.is_touched_by(batch).then(|| spans.begin(batch)))
     }
+
+    /// The same for a write of any versions in a span.
+    pub(crate) fn begin_span(&self, span: &Span) -> [Writing<'_>; 2] {
+        [Kind::Versions, Kind::Rows].map(|kind| self.of(kind).begin_span(span))
+    }
 }
 
 /// The dead spans of one kind.
@@ -207,6 +213,16 @@ impl DeadSpans {
                 changes.note(number, first, (count > 1).then(|| self.behind(last).key).as_deref());
             }
         });
+        Writing { spans: self, number }
+    }
+
+    /// Rule 1 for a write whose keys are not known. No scan that has missed it leaves a dead span.
+    fn begin_span(&self, span: &Span) -> Writing<'_> {
+        let State { changes, spans } = &mut *self.state.lock();
+        let number = changes.begin();
+        self.begun.store(number, Ordering::SeqCst);
+        changes.forget(number);
+        spans.cut(&span.start, &Bound::border(&span.end));
         Writing { spans: self, number }
     }
 

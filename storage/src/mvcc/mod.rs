@@ -54,8 +54,15 @@ pub use sink::{RowSink, Visitor};
 pub use version::{Entry, Version, put_version, remove_version, version_in};
 pub use visit::{IntentSink, ScanMode, feed_intents, visit_intents};
 
+use crate::Keyspace;
 use crate::WriteBatch;
 use base::Span;
+
+/// Removes the intents and records of a span.
+pub fn clear_locks(batch: &mut WriteBatch, span: &Span) {
+    let parts = range_parts(span).into_iter().filter(|(keyspace, ..)| *keyspace == Keyspace::Locks);
+    parts.for_each(|(keyspace, lower, upper)| batch.delete_range(keyspace, &lower, &upper));
+}
 
 /// Removes everything of a span: versions, intents, records. For replicas that are destroyed or
 /// about to be replaced by a snapshot.

@@ -14,6 +14,7 @@ mod recovery;
 mod setup;
 mod sizes;
 mod sync_mark;
+mod table_files;
 mod wal;
 
 use crate::damage::DamageLog;
@@ -32,9 +33,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use sync_mark::{SyncMark, Synced};
+pub(crate) use table_files::TableFiles;
 
 /// Bytes that are written between two checks of the free space.
 const SPACE_CHECK_BYTES: u64 = 1 << 20;
+
+/// The folder of the data directory in which table files wait for their ingestion.
+const INCOMING: &str = "incoming";
 
 /// An open RocksDB.
 pub(crate) struct RocksEngine {
@@ -46,6 +51,8 @@ pub(crate) struct RocksEngine {
     /// Bytes that may be written before the free space is checked again. 0 while less than the
     /// reserve is free, so that freed space is noticed at once.
     unchecked_bytes: AtomicU64,
+    /// Numbers the folders of table files.
+    last_incoming: AtomicU64,
 }
 
 impl RocksEngine {
@@ -55,6 +62,9 @@ impl RocksEngine {
         let db = Recovery { path, store: &store, options, listener: &listener, synced }.run()?;
 
         let sync_mark = SyncMark::open(path, synced, &db)?;
+
+        // Mostly there is no such folder.
+        let _ = std::fs::remove_dir_all(path.join(INCOMING));
         Ok(RocksEngine {
             db: Arc::new(Database::new(db, listener)),
             pages: AllPages::new(options.scan_cache_bytes, options.scan_page_bytes),
@@ -62,6 +72,7 @@ impl RocksEngine {
             path: path.to_path_buf(),
             reserve_bytes: options.reserve_bytes,
             unchecked_bytes: AtomicU64::new(0),
+            last_incoming: AtomicU64::new(0),
         })
     }
 
@@ -106,6 +117,26 @@ impl RocksEngine {
         Ok(())
     }
 
+    pub(crate) fn table_files(&self) -> StorageResult<TableFiles> {
+        let number = self.last_incoming.fetch_add(1, Ordering::Relaxed);
+        TableFiles::create(self.path.join(INCOMING).join(number.to_string()))
+    }
+
+    pub(crate) fn ingest(
+        &self,
+        files: TableFiles,
+        lower: &[u8],
+        upper: &[u8],
+    ) -> StorageResult<()> {
+        // For the pages it is a write to all these keys.
+        let mut touched = WriteBatch::new();
+        touched.delete_range(Keyspace::Data, lower, upper);
+        let _writing = self.pages.begin(&touched);
+
+        self.unchecked_bytes.store(0, Ordering::Relaxed);
+        files.ingest(&self.db, column(&self.db, Keyspace::Data))
+    }
+
     pub(crate) fn sync(&self) -> StorageResult<()> {
         self.write(&WriteBatch::new(), Durability::Synced)
     }
@@ -148,7 +179,24 @@ impl RocksEngine {
     }
 
     pub(crate) fn approximate_bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {
-        sizes::approximate_bytes(&self.db, column(&self.db, keyspace), lower, upper)
+        sizes::approximate_bytes(
+            &self.db,
+            column(&self.db, keyspace),
+            lower,
+            upper,
+            sizes::EVERYWHERE,
+        )
+    }
+
+    pub(crate) fn bytes_in_files(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {
+        sizes::approximate_bytes(&self.db, column(&self.db, keyspace), lower, upper, sizes::FILES)
+    }
+
+    pub(crate) fn start_flush(&self, keyspace: Keyspace) {
+        let mut options = rocksdb::FlushOptions::default();
+        options.set_wait(false);
+        // A flush that fails is reported by the listener, like those that RocksDB begins.
+        let _ = self.db.flush_cf_opt(column(&self.db, keyspace), &options);
     }
 
     pub(crate) fn compact(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) {

@@ -8,6 +8,7 @@ use rocksdb::{
 };
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::OnceLock;
 
 /// Bytes of the timestamp behind every key of [`Keyspace::Data`].
 const TIMESTAMP_LEN: usize = 8;
@@ -112,6 +113,13 @@ fn process_options(options: &EngineOptions, bad_record: BadRecord) -> Options {
     db.set_keep_log_file_num(2);
     db.set_max_log_file_size(4 << 20);
     db
+}
+
+/// For files of [`Keyspace::Data`] that are written outside of the store.
+pub(super) fn data_file_options() -> &'static Options {
+    static OPTIONS: OnceLock<Options> = OnceLock::new();
+    let unused = || Cache::new_lru_cache(0);
+    OPTIONS.get_or_init(|| keyspace_options(Keyspace::Data, &EngineOptions::default(), &unused()))
 }
 
 fn keyspace_options(keyspace: Keyspace, options: &EngineOptions, cache: &Cache) -> Options {

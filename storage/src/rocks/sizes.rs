@@ -7,12 +7,19 @@ use super::listener::error_of;
 use librocksdb_sys as ffi;
 use rocksdb::{AsColumnFamilyRef, AsRawPtr, ColumnFamily, DB};
 
-const EVERYWHERE: u8 = (ffi::rocksdb_size_approximation_flags_include_memtable
-    | ffi::rocksdb_size_approximation_flags_include_files
+pub(super) const FILES: u8 = (ffi::rocksdb_size_approximation_flags_include_files
     | ffi::rocksdb_size_approximation_flags_include_blob_files) as u8;
+pub(super) const EVERYWHERE: u8 =
+    FILES | ffi::rocksdb_size_approximation_flags_include_memtable as u8;
 
 /// Bytes from `lower` up to `upper`; 0 if RocksDB cannot tell.
-pub(super) fn approximate_bytes(db: &DB, column: &ColumnFamily, lower: &[u8], upper: &[u8]) -> u64 {
+pub(super) fn approximate_bytes(
+    db: &DB,
+    column: &ColumnFamily,
+    lower: &[u8],
+    upper: &[u8],
+    places: u8,
+) -> u64 {
     let mut bytes = 0;
     // SAFETY: each pointer is to one value that outlives the call, and RocksDB keeps none of them.
     let error = unsafe {
@@ -25,7 +32,7 @@ pub(super) fn approximate_bytes(db: &DB, column: &ColumnFamily, lower: &[u8], up
                 &lower.len(),
                 &upper.as_ptr().cast(),
                 &upper.len(),
-                EVERYWHERE,
+                places,
                 &raw mut bytes,
                 error,
             );

@@ -5,9 +5,11 @@ use crate::backoff::Backoff;
 use crate::meta_client::mismatch;
 use crate::sender::{Failed, SendOptions};
 use base::api::admin::{SplitRequest, SplitResponse};
+use base::api::gc::ClearRequest;
 use base::api::gc::{GcRequest, GcResponse};
 use base::api::stats::{StatsRequest, StatsResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
+use base::codec::{Needs, Since};
 use base::meta_api::{IdKind, MetaRequest, RangeReport};
 use base::{Key, KvResult, NodeId, RangeDescriptor, RangeId, Span, Timestamp};
 use std::time::Duration;
@@ -44,17 +46,6 @@ impl TxnClient {
         }
     }
 
-    /// Removes versions below the safe point from a range, page by page. `resume` says where to
-    /// begin, and after an error where to go on.
-    pub async fn collect_garbage(
-        &self,
-        range: RangeId,
-        safe_point: Timestamp,
-        resume: &mut Option<Key>,
-    ) -> KvResult<()> {
-        self.collect_pages(range, safe_point, resume, None).await
-    }
-
     /// Removes the versions of a table that are below the safe point. It leaves other tables alone,
     /// which may lie in the same ranges and be much larger.
     pub async fn collect_garbage_of(&self, span: &Span, safe_point: Timestamp) -> KvResult<()> {
@@ -65,6 +56,35 @@ impl TxnClient {
             self.collect_pages(descriptor.range, safe_point, &mut resume, Some(&span.end)).await?;
         }
         Ok(())
+    }
+
+    /// Looks after the abandoned transactions of a range, and removes the old versions in some of its spans.
+    pub async fn collect_spans(
+        &self,
+        range: RangeId,
+        spans: &[Span],
+        safe_point: Timestamp,
+    ) -> KvResult<()> {
+        let mut next = None;
+        self.collect_pages(range, safe_point, &mut next, Some(&Key::MIN)).await?;
+        // That page may have been the whole range.
+        let Some(next) = next else { return Ok(()) };
+        for span in spans.iter().filter(|span| span.end > next) {
+            self.collect_garbage_of(span, safe_point).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes all versions in a span: see [`ClearRequest`].
+    pub async fn clear(&self, mut span: Span, safe_point: Timestamp) -> KvResult<()> {
+        loop {
+            let request = ClearRequest { span: span.clone(), safe_point, needs: Needs };
+            match self.admin_at(&span.start, RangeOp::Clear(request)).await? {
+                RangeResponse::Gc(GcResponse { next: Some(next) }) => span.start = next,
+                RangeResponse::Gc(GcResponse { next: None }) => return Ok(()),
+                _ => return Err(mismatch("the clearing of a span")),
+            }
+        }
     }
 
     /// Sends one request a page, until the range or what lies below `end` is done.
@@ -102,6 +122,15 @@ impl TxnClient {
     /// Splits the range that holds a key, at this key. Returns `None` if a range starts there
     /// already.
     pub async fn split(&self, key: &Key) -> KvResult<Option<SplitResponse>> {
+        self.split_as(key, false).await
+    }
+
+    /// The same. The cluster may undo a split that is automatic.
+    pub(crate) async fn split_as(
+        &self,
+        key: &Key,
+        is_automatic: bool,
+    ) -> KvResult<Option<SplitResponse>> {
         let new_range = RangeId(self.next_ids(IdKind::Range, 1).await?);
         let mut backoff = Backoff::default();
         loop {
@@ -112,7 +141,11 @@ impl TxnClient {
                 return Ok(None);
             }
 
-            let op = RangeOp::Split(SplitRequest { key: key.clone(), new_range });
+            let op = RangeOp::Split(SplitRequest {
+                key: key.clone(),
+                new_range,
+                is_automatic: Since(is_automatic),
+            });
             match self.core.send(route, self.patient(), |_| op.clone()).await {
                 Ok(sent) => {
                     self.note_change(&sent.response, sent.node).await;

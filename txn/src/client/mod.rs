@@ -4,6 +4,7 @@
 mod admin;
 
 use crate::backoff::Backoff;
+use crate::commit::{Batches, Together};
 use crate::config::TxnConfig;
 use crate::ids::{TxnIds, allocate};
 use crate::keeper::Keeper;
@@ -14,6 +15,7 @@ use crate::router::Router;
 use crate::sender::{Failed, SendOptions};
 use crate::snapshots::{ActiveSnapshots, PinnedSnapshot};
 use crate::txn::{Isolation, Txn};
+use base::Version;
 use base::api::get::GetRequest;
 use base::api::increment::{IncrementOp, IncrementRequest, IncrementResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse, ReadAt};
@@ -52,6 +54,8 @@ pub(crate) struct Core {
     pub(crate) snapshots: ActiveSnapshots,
     pub(crate) keeper: Keeper,
     pub(crate) lease: Lease,
+    pub(crate) batches: Batches,
+    pub(crate) together: Together,
     pub(crate) contradicted_commits: AtomicU64,
 }
 
@@ -68,6 +72,8 @@ impl TxnClient {
             snapshots: ActiveSnapshots::default(),
             keeper: Keeper::default(),
             lease: Lease::default(),
+            batches: Batches::default(),
+            together: Together::default(),
             contradicted_commits: AtomicU64::new(0),
             meta,
             env,
@@ -153,6 +159,11 @@ impl TxnClient {
     /// is a broken promise.
     pub fn contradicted_commits(&self) -> u64 {
         self.core.contradicted_commits.load(Ordering::Relaxed)
+    }
+
+    /// The highest version whose forms may be sent and stored.
+    pub fn active_version(&self) -> Version {
+        self.core.env.transport.active_version()
     }
 
     /// The clock of the process.

@@ -8,19 +8,25 @@
 //! transaction would find them missing and could conclude that the transaction was never complete.
 //! And the record must exist as long as any intent refers to it.
 //!
+//! Small transactions share their commands ([`super::batches`]).
+//!
 //! Cleanup may fail at any point. Transactions that find the remaining intents do the rest.
 
+use super::batches;
 use super::job::CommitJob;
 use crate::backoff::Backoff;
 use crate::client::{Core, fate};
 use crate::meta_client::mismatch;
 use crate::release::{self, Release};
 use crate::sender::{Attempt, Failed, SendOptions};
+use base::Version;
+use base::api::cleanup::CleanupStep;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::resolve::ResolveRequest;
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp, TxnId};
+use futures::future::join_all;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -36,6 +42,9 @@ const PAUSE_AFTER_LOAD: Duration = Duration::from_millis(500);
 
 /// With so many keys the cleanup computes for long.
 const MANY_KEYS: usize = 4_096;
+
+/// A transaction with no more keys is cleaned up together with others.
+const FEW_KEYS: usize = 64;
 
 /// The decision about a transaction.
 #[derive(Clone, Copy, Debug)]
@@ -70,6 +79,9 @@ pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, ver
     let (own_core, txn) = (core.clone(), record.anchor.txn);
     let is_long = keys.len() >= MANY_KEYS;
     let work = Box::pin(async move {
+        if finish_in_batches(&own_core, &record, &keys, verdict).await.is_some() {
+            return;
+        }
         if let Err(error) = finish(&own_core, record, &keys, verdict).await {
             tracing::debug!(%txn, %error, "cleanup is left to others");
             // They meet the locks first, and could only wait for them.
@@ -79,6 +91,38 @@ pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, ver
 
     // Ranges of this node resolve the intents in this task.
     if is_long { core.env.clock.spawn_long(work) } else { core.env.clock.spawn(work) }
+}
+
+/// The short way for a small transaction that has committed. `None` if a step is left: all can be repeated.
+async fn finish_in_batches(
+    core: &Arc<Core>,
+    record: &Record,
+    keys: &[Key],
+    verdict: Verdict,
+) -> Option<()> {
+    let (Verdict::Commit(ts) | Verdict::Committed(ts)) = verdict else { return None };
+    let is_known = core.env.transport.active_version() >= Version::REPAIR;
+    if keys.len() > FEW_KEYS || !is_known || Bug::ResolveBeforeRecord.is_planted() {
+        return None;
+    }
+    let (Record { anchor, begun }, status) = (record, TxnStatus::Committed(ts));
+    let end = |action| {
+        CleanupStep::EndTxn(EndTxnRequest { anchor: anchor.clone(), begun: *begun, action })
+    };
+
+    let (route, mut rest) = (core.router.cached(&anchor.anchor)?, keys.to_vec());
+    if matches!(verdict, Verdict::Commit(_)) {
+        let decision = batches::send(core, route.clone(), end(commit(core, ts, keys)));
+        let (_, span) = decision.await.ok().filter(|(recorded, _)| *recorded == status)?;
+        rest.retain(|key| !span.contains(key));
+    }
+
+    let resolves = core.cut(rest).await.ok()?.into_iter().map(|(route, keys)| {
+        let request = ResolveRequest { txn: anchor.txn, status, keys, spans: Vec::new() };
+        batches::send(core, route, CleanupStep::Resolve(request))
+    });
+    let is_resolved = join_all(resolves).await.iter().all(Result::is_ok);
+    is_resolved.then(|| batches::send_later(core, route, end(EndTxnAction::Forget)))
 }
 
 /// Carries out the cleanup; see the module for its order.

@@ -14,6 +14,7 @@
 //! because ranges may have taken the writes already. A caller that leaves early learns what is
 //! known: either nothing was sent and nothing will be, or the outcome is unknown ([`stage`]).
 
+mod batches;
 mod cleanup;
 mod heartbeats;
 mod job;
@@ -21,6 +22,7 @@ mod load;
 mod one_phase;
 mod spill;
 mod stage;
+mod together;
 mod two_phase;
 
 use crate::locks::LockSet;
@@ -31,6 +33,7 @@ use crate::txn::{Isolation, Txn};
 use base::api::lock::{LockStrength, LockWait};
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp, TxnId};
+pub(crate) use batches::Batches;
 use futures::future::{Either, join, select};
 use job::{CommitJob, Done, Next};
 pub(crate) use spill::Spilled;
@@ -39,6 +42,7 @@ use std::future::pending;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
+pub(crate) use together::Together;
 
 /// How long a commit itself waits for another transaction's lock. After that it returns to its
 /// caller and waits there, where the wait can be cancelled.

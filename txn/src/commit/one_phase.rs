@@ -2,14 +2,28 @@
 
 use super::COMMIT_LOCK_WAIT;
 use super::job::{CommitJob, Step};
+use crate::backoff::Backoff;
 use crate::client::fate;
 use crate::meta_client::mismatch;
 use crate::router::Route;
 use crate::sender::{Attempt, Failed, SendOptions, Sent};
+use base::Version;
+use base::api::Write;
+use base::api::WriteOp;
+use base::api::commit_1pc::QueryCommitRequest;
 use base::api::commit_1pc::{Commit1PcRequest, Commit1PcResponse};
 use base::api::{RangeOp, RangeResponse};
+use base::codec::Needs;
 use base::{KvError, KvResult, Timestamp};
 use std::sync::Arc;
+
+/// What is found out about a commit whose answer was lost.
+enum Outcome {
+    /// `None`: it has not happened, and never will.
+    Known(Option<Step>),
+    /// This range holds all its keys, and can be asked again.
+    Retry(Arc<Route>),
+}
 
 impl CommitJob {
     /// Sends all writes to the range that holds them. `None` if the range no longer holds all keys
@@ -25,7 +39,7 @@ impl CommitJob {
         tracing::trace!(target: "statement", "CommitJob::one_phase");
         self.begin_sending()?;
         let begun = self.core.env.clock.now();
-        let mut is_retry = false;
+        let (mut is_retry, mut backoff) = (false, Backoff::default());
         loop {
             let sending = SendOptions::new(Some(self.txn), self.wait.min(COMMIT_LOCK_WAIT));
             let make = |attempt| {
@@ -42,10 +56,18 @@ impl CommitJob {
                 Ok(sent) => return self.one_phase_answer(&sent, ts).map(Some),
                 // Certainly nothing was written, so the commit may take another way.
                 Err(Failed::Recut { maybe_done }) if !is_retry && !maybe_done => return Ok(None),
-                Err(Failed::Recut { .. }) => {
-                    let why = "the range was split while the answer to COMMIT was lost";
-                    return Err(KvError::Ambiguous(why.into()));
-                }
+                Err(Failed::Recut { .. }) => match self.ask_outcome(ts, &mut backoff).await {
+                    Ok(Outcome::Known(step)) => return Ok(step),
+                    Ok(Outcome::Retry(whole)) => {
+                        (route, is_retry) = (whole, true);
+                        continue;
+                    }
+                    Err(error) => {
+                        return Err(KvError::Ambiguous(format!(
+                            "the answer to COMMIT was lost: {error}"
+                        )));
+                    }
+                },
                 Err(Failed::Error { error, maybe_done }) => (error, maybe_done || is_retry),
             };
 
@@ -58,7 +80,51 @@ impl CommitJob {
             // The first attempt may have committed and released its locks, so that another
             // transaction has the lock now. Only the same request can find out.
             is_retry = true;
-            route = self.core.router.lookup(&self.writes[0].key).await?;
+            route = self
+                .core
+                .router
+                .lookup(&self.writes[0].key)
+                .await
+                .map_err(|error| fate(error, true))?;
+        }
+    }
+
+    /// Finds out what has become of a commit whose answer was lost, when its range seems to have other bounds.
+    async fn ask_outcome(&mut self, ts: Timestamp, backoff: &mut Backoff) -> KvResult<Outcome> {
+        let written = self.writes.iter().find(|write| write.op != WriteOp::Check);
+        let is_known = self.core.env.transport.active_version() >= Version::REPAIR;
+        let Some(Write { key, .. }) = written.filter(|_| is_known) else {
+            return Err(KvError::Unavailable("the range has changed".into()));
+        };
+
+        loop {
+            backoff.recut(&self.core.env).await?;
+            let route = self.core.router.lookup(key).await?;
+            if self.writes.iter().all(|write| route.descriptor.contains(&write.key)) {
+                return Ok(Outcome::Retry(route));
+            }
+
+            // A range that answers under these bounds applies no copy that was sent under the old ones.
+            let make = |_| {
+                RangeOp::QueryCommit(QueryCommitRequest {
+                    key: key.clone(),
+                    commit_ts: ts,
+                    needs: Needs,
+                })
+            };
+            let sending = SendOptions::new(Some(self.txn), self.core.env.config.outage);
+            match self.core.send(route, sending, make).await.map(|sent| sent.response) {
+                Ok(RangeResponse::QueryCommit(committed, _)) => {
+                    // The other half has got its locks, and has not heard of the commit.
+                    if committed.is_some() {
+                        self.release_in_background(self.locks.keys());
+                    }
+                    return Ok(Outcome::Known(committed.map(Step::Committed)));
+                }
+                Ok(_) => return Err(mismatch("a query of a commit")),
+                Err(Failed::Recut { .. }) => {}
+                Err(Failed::Error { error, .. }) => return Err(error),
+            }
         }
     }
 
@@ -68,6 +134,8 @@ impl CommitJob {
             RangeResponse::Commit1Pc(Commit1PcResponse::Committed(ts)) => {
                 // A commit below the drawn timestamp could lie below a snapshot that missed it.
                 assert!(*ts >= drawn, "committed at {ts}, below the drawn timestamp {drawn}");
+
+                self.core.together.note(self.txn, [sent.range].into_iter());
 
                 // The range has released the locks on its own keys.
                 let elsewhere = |key: &base::Key| !sent.span.contains(key);

@@ -1,7 +1,7 @@
 //! The locks that a transaction holds, and the versions that it saw when it took them.
 //!
 //! **Locks live in the memory of range leaders and can get lost**, for example when the leader
-//! changes. So every lock turns into a condition at COMMIT: the version that was seen under it is
+//! crashes. So every lock turns into a condition at COMMIT: the version that was seen under it is
 //! still the newest one, and no other transaction has locked the row and committed since.
 
 use base::api::lock::LockStrength;

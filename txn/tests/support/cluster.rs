@@ -3,6 +3,7 @@
 //! waits: what would wait is refused.
 
 use super::clock::TestClock;
+use base::api::cleanup::{CleanupResponse, CleanupStep};
 use base::api::commit_1pc::Commit1PcResponse;
 use base::api::end_txn::{EndTxnAction, EndTxnResponse};
 use base::api::get::GetResponse;
@@ -13,6 +14,7 @@ use base::api::scan::{ScanRequest, ScanResponse};
 use base::api::{
     RangeOp, RangeRequest, RangeResponse, ReadAt, TxnStatus, Write, WriteCondition, WriteOp,
 };
+use base::codec::Needs;
 use base::meta_api::{
     LEASE_HORIZON, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse, RangeStatus,
 };
@@ -261,7 +263,7 @@ impl State {
             return Err(KvError::NotLeader { range: request.range, leader });
         }
         if range.descriptor.epoch != request.epoch {
-            return Err(KvError::StaleEpoch { current: range.descriptor });
+            return Err(KvError::StaleEpoch { current: Box::new(range.descriptor) });
         }
         let txn = request.txn;
         match request.body {
@@ -283,6 +285,18 @@ impl State {
                     self.resolve(&key, resolve.txn, resolve.status);
                 }
                 Ok(RangeResponse::Done)
+            }
+            RangeOp::Cleanup(cleanup) => {
+                let steps = cleanup.steps.into_iter();
+                let statuses =
+                    steps.map(|step| self.clean_up(step, &range.descriptor.span)).collect();
+                Ok(RangeResponse::Cleanup(CleanupResponse { statuses, needs: Needs }))
+            }
+            RangeOp::QueryCommit(query) => {
+                let versions = self.versions.get(&query.key);
+                let is_there =
+                    versions.is_some_and(|versions| versions.contains_key(&query.commit_ts));
+                Ok(RangeResponse::QueryCommit(is_there.then_some(query.commit_ts), Needs))
             }
             RangeOp::Refresh(refresh) => self.refresh(&refresh.spans, refresh.from, refresh.to),
             _ => Err(KvError::Fatal("not in the fake".into())),
@@ -473,6 +487,24 @@ impl State {
             self.records.insert(txn, TxnStatus::Staging(staging.ts));
         }
         Ok(RangeResponse::Prewrite(PrewriteResponse::Written(ts)))
+    }
+
+    fn clean_up(&mut self, step: CleanupStep, span: &Span) -> Option<TxnStatus> {
+        let (txn, status, keys) = match step {
+            CleanupStep::Resolve(resolve) => (resolve.txn, resolve.status, resolve.keys),
+            CleanupStep::EndTxn(end) => {
+                let keys = match &end.action {
+                    EndTxnAction::Commit { keys, .. } => keys.clone(),
+                    _ => Vec::new(),
+                };
+                let RangeResponse::EndTxn(ended) = self.end_txn(end.anchor.txn, end.action) else {
+                    return None;
+                };
+                (end.anchor.txn, ended.status, keys)
+            }
+        };
+        keys.iter().filter(|key| span.contains(key)).for_each(|key| self.resolve(key, txn, status));
+        Some(status)
     }
 
     fn end_txn(&mut self, txn: TxnId, action: EndTxnAction) -> RangeResponse {

@@ -1,5 +1,6 @@
 //! Requests and answers in one line each.
 
+use base::api::cleanup::CleanupStep;
 use base::api::commit_1pc::Commit1PcResponse;
 use base::api::end_txn::EndTxnAction;
 use base::api::lock::LockedValue;
@@ -22,7 +23,21 @@ pub(crate) fn span(span: &Span) -> String {
 }
 
 pub(crate) fn request(node: NodeId, request: &RangeRequest) -> String {
-    let body = match &request.body {
+    format!("{node} {}/{} {}", request.range, request.epoch, operation(&request.body))
+}
+
+fn operation(body: &RangeOp) -> String {
+    match body {
+        RangeOp::Cleanup(cleanup) => {
+            let step = |step: &CleanupStep| match step.clone() {
+                CleanupStep::EndTxn(end) => operation(&RangeOp::EndTxn(end)),
+                CleanupStep::Resolve(resolve) => operation(&RangeOp::Resolve(resolve)),
+            };
+            format!("batch({})", cleanup.steps.iter().map(step).collect::<Vec<_>>().join("; "))
+        }
+        RangeOp::QueryCommit(query) => {
+            format!("query commit {} @{}", key(&query.key), query.commit_ts.0)
+        }
         RangeOp::Get(get) => format!("get {}{}", keys(&get.keys), at(get.at)),
         RangeOp::Scan(scan) => {
             let limit = if scan.limit_rows == 0 {
@@ -78,8 +93,7 @@ pub(crate) fn request(node: NodeId, request: &RangeRequest) -> String {
             format!("refresh {} {}..{}", spans.join(" "), refresh.from.0, refresh.to.0)
         }
         _ => "other".into(),
-    };
-    format!("{node} {}/{} {body}", request.range, request.epoch)
+    }
 }
 
 fn at(at: ReadAt) -> String {

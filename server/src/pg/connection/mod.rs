@@ -135,9 +135,9 @@ async fn pause(
 
     let idle = session.idle_timeout();
     tokio::select! {
-        // Check for a stop first, even if the client sends without a pause.
+        // Check for a stop first, even if the client sends without a pause. An open transaction may end before.
         biased;
-        () = stopping => shut_down(client).await?,
+        () = stopping, if session.status() == TxnStatus::Idle => shut_down(client).await?,
         // At the end of the stream the client has gone without a Terminate message.
         more = client.read() => return more,
         () = watch.token.terminated() => shut_down(client).await?,

@@ -11,7 +11,7 @@
 //! t3, there could be deadlocks that applications do not expect. A holder that asks for a stronger
 //! lock goes to the front of the queue.
 //!
-//! A lock that gets lost, for example with its leader, costs a retry but never a wrong result:
+//! A lock that gets lost, for example in a crash of its leader, costs a retry but never a wrong result:
 //! every write is checked again at COMMIT.
 //!
 //! **A transaction that has ended leaves nothing here**, neither locks nor places in queues. Late
@@ -24,6 +24,7 @@
 //! This module is a plain data structure; [`crate::locks::wait`] does the waiting.
 
 mod blockers;
+mod handover;
 mod lock;
 mod recent;
 mod release;
@@ -32,7 +33,7 @@ mod txns;
 
 use crate::replica::recent::RecentTxns;
 use base::api::lock::LockStrength;
-use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, Span, Timestamp, TxnId};
+use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, Span, TxnId};
 use futures::channel::oneshot;
 use lock::{Lock, Waiter};
 use recent::Recent;
@@ -74,6 +75,7 @@ pub(crate) struct LockTable {
     txns: Txns,
     ended: RecentTxns,
     recent: Recent,
+    freeze: handover::Freeze,
 }
 
 impl LockTable {
@@ -175,11 +177,6 @@ impl LockTable {
     /// Records that the transaction is alive.
     pub(crate) fn touch(&mut self, txn: TxnId, now: MonoTime) {
         self.txns.touch(txn, now);
-    }
-
-    /// Records the timestamp that the transaction is told with its locks on these keys.
-    pub(crate) fn date(&mut self, txn: TxnId, keys: &[Key], since: Timestamp) {
-        self.txns.change(txn, |locks| keys.iter().for_each(|key| locks.date(key, since)));
     }
 
     /// The time of the transaction's last request; `None` if it neither holds a lock nor waits for

@@ -2,6 +2,7 @@
 
 use super::lock::Waiter;
 use super::{LockTable, Requester, Waker};
+use base::Timestamp;
 use base::api::lock::LockStrength;
 use base::{Key, KvError, TxnId};
 use std::collections::VecDeque;
@@ -9,8 +10,8 @@ use std::collections::VecDeque;
 impl LockTable {
     /// Called when a request has succeeded: its transaction keeps these locks, even if another
     /// request that has also found them held fails.
-    pub(crate) fn keep(&mut self, asker: Requester, keys: &[Key]) {
-        self.txns.change(asker.txn, |txn| keys.iter().for_each(|key| txn.keep(key)));
+    pub(crate) fn keep(&mut self, asker: Requester, keys: &[Key], since: Timestamp) {
+        self.txns.change(asker.txn, |txn| keys.iter().for_each(|key| txn.keep(key, since)));
     }
 
     /// Called when a request has failed: releases one of its locks, unless another request of the

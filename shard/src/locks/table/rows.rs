@@ -14,11 +14,12 @@
 //! latches. So a write that it has missed was noted after that moment, and the table refuses what the reader has found.
 
 use super::{LockTable, Ticket};
+use base::Span;
 use base::{Key, Timestamp};
 
 /// A point in the order of events in the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Moment(Ticket);
+pub(crate) struct Moment(pub(super) Ticket);
 
 /// The newest version under a locked key.
 pub(super) struct Row {
@@ -71,6 +72,12 @@ impl LockTable {
             }
         }
         now
+    }
+
+    /// Called before all versions in a span are removed.
+    pub(crate) fn forget_rows(&mut self, span: &Span) {
+        self.wrote(self.locks.keys().filter(|key| span.contains(key)).cloned().collect::<Vec<_>>());
+        self.recent = Default::default();
     }
 
     /// The time of the newest version under a locked key, if there is a row and the table knows it.

@@ -42,17 +42,12 @@ impl TxnLocks {
         }
     }
 
-    /// Called when a request has succeeded.
-    pub(super) fn keep(&mut self, key: &Key) {
-        if let Some(hold @ Hold::Claimed(_)) = self.held.get_mut(key) {
-            *hold = Hold::Kept(Timestamp::MAX);
-        }
-    }
-
-    /// Records from when on a kept lock is known to be held.
-    pub(super) fn date(&mut self, key: &Key, since: Timestamp) {
-        if let Some(Hold::Kept(kept)) = self.held.get_mut(key) {
-            *kept = since.min(*kept);
+    /// Called when a request has succeeded. The lock is known to be held from `since` on.
+    pub(super) fn keep(&mut self, key: &Key, since: Timestamp) {
+        match self.held.get_mut(key) {
+            Some(Hold::Kept(kept)) => *kept = since.min(*kept),
+            Some(claimed) => *claimed = Hold::Kept(since),
+            None => {}
         }
     }
 
@@ -92,6 +87,10 @@ impl Txns {
 
     pub(super) fn get(&self, txn: TxnId) -> Option<&TxnLocks> {
         self.0.get(&txn)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (TxnId, &TxnLocks)> {
+        self.0.iter().map(|(txn, locks)| (*txn, locks))
     }
 
     /// Changes an entry, and removes it if it is empty afterwards.

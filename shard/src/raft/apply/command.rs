@@ -14,7 +14,7 @@ use base::{KvError, KvResult, RangeDescriptor, RangeId, Span};
 use bytes::Bytes;
 use consensus::{Entry, EntryKind};
 use std::sync::Arc;
-use storage::{Keyspace, WriteBatch, mvcc};
+use storage::{Keyspace, WriteBatch};
 
 impl Applier {
     /// Adds the effects of one entry to the batch. Skips entries that the state already contains
@@ -137,9 +137,23 @@ impl Applier {
             Trigger::Clear { start, end } => {
                 let span = Span::new(start, end).intersect(&state.known.descriptor.span);
                 if !span.is_empty() {
-                    mvcc::clear(&mut self.batch, &span);
+                    // A range that is left empty has to be seen as empty, or it does not merge.
+                    if span == state.known.descriptor.span {
+                        self.after_write.push(AfterWrite::Compact(span.clone()));
+                    } else {
+                        self.compact_later(&span);
+                    }
+                    self.batch.delete_range(Keyspace::Data, &span.start, &span.end);
                 }
             }
+            // The observer keeps them.
+            Trigger::Locks { .. } => {}
+            Trigger::MergePhase { descriptor, .. } => {
+                // The merge rests on every replica having this phase, also after a crash.
+                self.must_sync = true;
+                self.set_descriptor(range, descriptor);
+            }
+            Trigger::Merge { merged, right, .. } => self.merge(merged, right)?,
         }
         Ok(())
     }
@@ -174,6 +188,9 @@ fn check(state: &ApplyState, entry: &Entry, command: &Command) -> KvResult<()> {
     }
     match &command.trigger {
         Some(Trigger::Split { left, right }) => Applier::check_split(&state.known, left, right),
+        Some(Trigger::MergePhase { descriptor, .. }) => {
+            Applier::check_merge_phase(&state.known, descriptor)
+        }
         _ => Ok(()),
     }
 }

@@ -10,11 +10,16 @@ use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, LoopInput, OpenReplica};
 use crate::raft::group::waiter::ProposalWaiter;
 use crate::raft::local::{self, AppliedState};
+use base::Span;
 use base::{KvResult, RangeDescriptor, RangeId};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use storage::Keyspace;
 use storage::{Durability, WriteBatch};
+
+/// Fewer bytes than these are left to the store's own compactions.
+const COMPACTED_BYTES_MIN: u64 = 4 << 20;
 
 /// An action for the time after a batch is written.
 pub(crate) enum AfterWrite {
@@ -24,6 +29,8 @@ pub(crate) enum AfterWrite {
     Descriptor { range: RangeId, descriptor: Arc<RangeDescriptor> },
     /// Start a new replica.
     Open(Box<OpenReplica>),
+    /// Free the space of these removed versions.
+    Compact(Span),
     /// Inform the Raft loop.
     Tell(ApplyEvent),
     /// All data of a replica is removed.
@@ -61,13 +68,17 @@ impl Applier {
 
     /// Writes a batch. If the disk is full, keeps it for later.
     pub(super) fn write(&mut self, batch: WriteBatch) -> Result<(), RaftError> {
-        if !batch.is_empty() && !self.engine.write_if_room(&batch, Durability::Buffered)? {
+        let durability = if self.must_sync { Durability::Synced } else { Durability::Buffered };
+        if (self.must_sync || !batch.is_empty())
+            && !self.engine.write_if_room(&batch, durability)?
+        {
             // Answers and events wait as well: the changes that they report are not visible yet.
             self.stalled = Some(batch);
             self.set_out_of_space(true);
             return Ok(());
         }
 
+        self.must_sync = false;
         for after in std::mem::take(&mut self.after_write) {
             self.follow_up(after)?;
         }
@@ -92,6 +103,15 @@ impl Applier {
             }
 
             AfterWrite::Open(open) => self.open(*open)?,
+            AfterWrite::Compact(span) => {
+                let engine = self.engine.clone();
+                (self.background)(Box::new(move || {
+                    // Resolved intents take space too.
+                    for (keyspace, lower, upper) in storage::mvcc::range_parts(&span) {
+                        engine.compact(keyspace, &lower, &upper);
+                    }
+                }));
+            }
             AfterWrite::Tell(event) => self.events.push(LoopInput::Done(event)),
             AfterWrite::Destroyed { state } => {
                 if let Some(state) = state {
@@ -104,6 +124,16 @@ impl Applier {
             }
         }
         Ok(())
+    }
+
+    /// Called before the versions of a span are removed. Nothing is written there any more, so the store might keep
+    /// their files for ever.
+    pub(crate) fn compact_later(&mut self, span: &Span) {
+        if self.engine.approximate_bytes(Keyspace::Data, &span.start, &span.end)
+            >= COMPACTED_BYTES_MIN
+        {
+            self.after_write.push(AfterWrite::Compact(span.clone()));
+        }
     }
 
     /// Sends one notification.

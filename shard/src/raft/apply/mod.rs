@@ -24,6 +24,7 @@ use crate::raft::inbox::Inbox;
 use crate::raft::snapshot::exchange::Exchange;
 use crate::raft::snapshot::pace::InstallPace;
 use crate::raft::stats::StatsBoard;
+use crate::raft::{Job, RaftNotify};
 use crate::replication::ReplicaHost;
 use base::{MonoTime, NodeId, RangeId, ReplicaDescriptor};
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,6 +43,9 @@ pub struct Applier {
     pub(crate) notifications: Vec<Notification>,
     /// Groups whose applied state the batch must carry.
     pub(crate) dirty: BTreeSet<RangeId>,
+    /// The batch has to be durable before anything is told of it.
+    pub(crate) must_sync: bool,
+    background: Arc<dyn Fn(Job) + Send + Sync>,
     /// A snapshot larger than this is installed in several batches.
     pub(crate) install_batch_bytes: u64,
     /// Large snapshots that are being installed.
@@ -71,6 +75,7 @@ impl Applier {
         core: Arc<HandleCore>,
         tasks: Inbox<ApplyTask>,
         config: &RaftStoreConfig,
+        notify: &RaftNotify,
     ) -> Applier {
         Applier {
             engine,
@@ -85,6 +90,8 @@ impl Applier {
             after_write: Vec::new(),
             notifications: Vec::new(),
             dirty: BTreeSet::new(),
+            must_sync: false,
+            background: Arc::clone(&notify.background),
 
             host,
             core,

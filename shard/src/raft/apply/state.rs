@@ -38,6 +38,6 @@ impl ApplyState {
 
     /// The error for a command that was evaluated with another descriptor.
     pub(crate) fn stale(&self) -> KvError {
-        KvError::StaleEpoch { current: self.known.descriptor.clone() }
+        KvError::StaleEpoch { current: Box::new(self.known.descriptor.clone()) }
     }
 }

@@ -1,5 +1,6 @@
 //! A Raft group in the Raft loop: the group itself and everything that waits for it.
 
+pub(crate) mod catch_up;
 pub(crate) mod committed;
 pub(crate) mod hibernate;
 pub(crate) mod lease;
@@ -44,6 +45,12 @@ pub(crate) struct Slot {
     pub(crate) succession: Succession,
     /// Snapshots that this replica is sending.
     pub(crate) sends: BTreeMap<ReplicaId, SnapshotSend>,
+    /// How often one has had to wait for a place.
+    pub(crate) snapshot_waits: u64,
+    /// The followers that lag.
+    pub(crate) catch_ups: BTreeMap<u64, catch_up::CatchUp>,
+    /// Commands that it may still take in this tick, if a follower sets a limit.
+    pub(crate) quota: Option<usize>,
     /// The nodes of replicas. This includes some that the descriptor does not name, known from
     /// their messages.
     pub(crate) addresses: BTreeMap<u64, NodeId>,
@@ -56,7 +63,7 @@ pub(crate) struct Slot {
     pub(crate) announced: u64,
     /// Last entry on disk.
     pub(crate) last_written: u64,
-    /// Bytes of entries written since the log was last shortened.
+    /// About how many bytes the log has got in this run, and still holds.
     pub(crate) log_bytes: u64,
     /// Number of idle ticks.
     pub(crate) idle_ticks: u64,
@@ -88,6 +95,9 @@ impl Slot {
             transfer: None,
             succession: Succession::default(),
             sends: BTreeMap::new(),
+            snapshot_waits: 0,
+            catch_ups: BTreeMap::new(),
+            quota: None,
             addresses: BTreeMap::new(),
             open_changes: BTreeSet::new(),
             begun: 0,
@@ -162,6 +172,8 @@ impl Slot {
             && self.transfer.is_none()
             && self.sends.is_empty()
             && self.eager_ticks == 0
+// If its merge has happened without it, it has to ask.
+&& !self.shared.descriptor().is_frozen()
     }
 
     /// The state of the group for views and metrics.

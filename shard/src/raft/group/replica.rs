@@ -53,7 +53,7 @@ impl Replication for RangeReplica {
         self.core.change_replicas(self.shared.range, add, remove)
     }
 
-    fn transfer_leader(&self, target: NodeId) -> BoxFuture<'static, KvResult<()>> {
+    fn transfer_leader(&self, target: Option<NodeId>) -> BoxFuture<'static, KvResult<()>> {
         let (reply, future) = reply();
         self.core.inbox.push(LoopInput::Transfer { range: self.shared.range, target, reply });
         future

@@ -1,16 +1,21 @@
 //! Shortens logs. Every replica shortens its own log, up to the last applied entry.
 //!
-//! A leader keeps the entries that live followers and outgoing snapshots still need, up to a limit.
+//! A leader keeps the entries that outgoing snapshots and live followers still need ([`super::catch_up`]).
 //! A follower that needs older ones gets a snapshot.
 
+use super::catch_up::CatchUp;
 use crate::raft::error::RaftError;
 use crate::raft::raft_loop::RaftLoop;
 use base::RangeId;
 use consensus::ConsensusError;
+use consensus::PeerProgress;
 use storage::raft_log;
 
 /// The log of a leader without followers has this part of the usual size.
 const ALONE: u64 = 8;
+
+/// Bytes of applied entries that one group keeps in memory, at most.
+const CACHE_BYTES_MAX: usize = 4 << 20;
 
 /// For a slow follower the log may grow to this many times its usual size.
 const PATIENCE: u64 = 4;
@@ -18,11 +23,19 @@ const PATIENCE: u64 = 4;
 impl RaftLoop {
     /// Shortens the log if it has grown too long.
     pub(crate) fn cut_log(&mut self, range: RangeId) -> Result<(), RaftError> {
+        // The groups share the budgets of the node. Those that hibernate keep nothing in memory.
+        let bytes_max = self
+            .config
+            .log_bytes_max
+            .min(self.config.logs_bytes_max / self.groups.len().max(1) as u64);
+        let cache_bytes = self.config.log_caches_bytes / self.groups.awake().len().max(1);
         let Some(slot) = self.groups.get_mut(range) else { return Ok(()) };
+        slot.group.limit_cache(cache_bytes.min(CACHE_BYTES_MAX));
+
         let status = slot.group.status();
         let entries = status.applied.saturating_sub(status.first);
         let is_long = entries > self.config.log_entries_max;
-        let mut is_large = slot.log_bytes > self.config.log_bytes_max && entries > 0;
+        let mut is_large = slot.log_bytes > bytes_max && entries > 0;
 
         // Without followers no replica will ask for entries. Those that are dropped soon are not written to a file.
         if !is_large && slot.log_bytes > self.config.log_bytes_max / ALONE && entries > 0 {
@@ -45,12 +58,21 @@ impl RaftLoop {
         let mut cut = wanted.min(needed.unwrap_or(u64::MAX));
 
         // A follower that lags only a little should not need a whole snapshot.
-        if slot.group.is_leader() && is_patient {
-            let lags =
-                slot.group.progress().into_iter().filter(|p| p.is_active && !p.is_in_snapshot);
-            cut = lags.map(|p| p.matched).fold(cut, u64::min);
+        if slot.group.is_leader() {
+            let holds = |p: &PeerProgress| {
+                let is_catching_up = slot.catch_ups.get(&p.replica).is_some_and(CatchUp::holds_log);
+                !p.is_in_snapshot
+                    && p.matched + 1 >= status.first
+                    && (is_catching_up || is_patient && p.is_active)
+            };
+            cut = slot
+                .group
+                .progress()
+                .into_iter()
+                .filter(holds)
+                .map(|p| p.matched)
+                .fold(cut, u64::min);
         }
-
         if cut <= status.first {
             return Ok(());
         }
@@ -61,7 +83,7 @@ impl RaftLoop {
     pub(crate) fn cut_log_to(&mut self, range: RangeId, index: u64) -> Result<(), RaftError> {
         let Some(slot) = self.groups.get_mut(range) else { return Ok(()) };
         slot.sync_applied();
-        let first = slot.group.status().first;
+        let (first, last) = (slot.group.status().first, slot.group.status().last);
         let (index, term) = match slot.group.compact(index) {
             // The entry is applied, so the replica does not need it. A later cut drops it.
             Err(ConsensusError::Corrupt(why)) => {
@@ -74,7 +96,7 @@ impl RaftLoop {
         // Nothing is dropped if the log begins behind this entry already.
         if index >= first {
             raft_log::truncate(&mut self.batch, range, first, index, term);
-            slot.log_bytes = 0;
+            slot.log_bytes = slot.log_bytes / (last + 1 - first) * (last - index);
         }
         Ok(())
     }

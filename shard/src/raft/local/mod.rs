@@ -142,6 +142,17 @@ pub(crate) struct Tombstone {
     pub(crate) members: Vec<(NodeId, ReplicaId)>,
 }
 
+impl Tombstone {
+    /// That of a range that was merged away. It has no members any more, and gets none.
+    pub(crate) fn absorbed() -> Tombstone {
+        Tombstone { replica: ReplicaId(u64::MAX), members: Vec::new() }
+    }
+
+    pub(crate) fn is_absorbed(&self) -> bool {
+        *self == Tombstone::absorbed()
+    }
+}
+
 pub(crate) fn put_tombstone(batch: &mut WriteBatch, range: RangeId, tombstone: &Tombstone) {
     batch.put(Keyspace::Local, &key(TOMBSTONE, range, &[]), &to_message(tombstone));
 }

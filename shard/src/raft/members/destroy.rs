@@ -12,6 +12,7 @@ use crate::raft::events::{ApplyEvent, ApplyTask};
 use crate::raft::local::{self, Tombstone};
 use crate::raft::members::job::end_job;
 use crate::raft::raft_loop::RaftLoop;
+use base::MergePhase;
 use base::zoo::Bug;
 use base::{KvError, NodeId, RangeId, ReplicaId};
 use consensus::{Envelope, Message, Payload};
@@ -24,6 +25,15 @@ const SILENCE_MAX: u64 = 5;
 impl RaftLoop {
     /// Removes a replica that is no longer a member. `teller` has said so.
     pub(crate) fn destroy(&mut self, range: RangeId, teller: (NodeId, ReplicaId)) {
+        let Some(shared) = self.groups.get(range).map(|slot| slot.shared.clone()) else { return };
+        if !self.awaits_merge(&shared.descriptor()) {
+            self.end_group(range);
+            self.begin_destroy(range, Tombstone { replica: shared.replica, members: vec![teller] });
+        }
+    }
+
+    /// Removes a group, and answers all that waits for it.
+    pub(crate) fn end_group(&mut self, range: RangeId) {
         let Some(mut slot) = self.groups.remove(range) else { return };
         let replica = slot.shared.replica;
         let mut descriptor = (*slot.shared.descriptor()).clone();
@@ -36,24 +46,29 @@ impl RaftLoop {
         // succeeded. Its answer carries the epoch that this replica knew. A guessed, higher epoch
         // would make routers ignore the real descriptor for ever.
         descriptor.replicas.retain(|r| r.replica != replica);
-        let members = vec![teller];
+
         end_job(&mut slot, Ok(descriptor));
 
         self.drop_incoming(range);
         self.peers.is_stale = true;
         self.views.is_stale = true;
-        self.begin_destroy(range, Tombstone { replica, members });
     }
 
     /// Removes a damaged replica that is no longer a member.
     pub(crate) fn destroy_damaged(&mut self, range: RangeId, teller: (NodeId, ReplicaId)) {
+        // Its left neighbour may need its rows. It is not known here whether it is frozen.
+        let absorbs =
+            |phase| matches!(phase, MergePhase::Absorbing { right, .. } if right == range);
+        if self.groups.iter().any(|(_, slot)| absorbs(slot.shared.descriptor().merge_phase())) {
+            return;
+        }
         if let Some(replica) = self.absent.damaged.remove(&range) {
             self.begin_destroy(range, Tombstone { replica, members: vec![teller] });
         }
     }
 
     /// Lets the applier remove the data. Until then messages for the range are ignored.
-    fn begin_destroy(&mut self, range: RangeId, tombstone: Tombstone) {
+    pub(crate) fn begin_destroy(&mut self, range: RangeId, tombstone: Tombstone) {
         self.absent.destroying.insert(range, tombstone.replica);
         self.tasks.push(ApplyTask::Destroy { range, tombstone });
     }
@@ -94,6 +109,7 @@ impl Applier {
         // The descriptor of meta has all keys as its span, and none of them is its own.
         let has_rows = range != RangeId::META || Bug::MetaRemovalClearsRows.is_planted();
         if let Some(state) = state.as_ref().filter(|_| has_rows) {
+            self.compact_later(&state.known.descriptor.span);
             mvcc::clear(&mut self.batch, &state.known.descriptor.span);
         }
 

@@ -3,7 +3,11 @@
 use crate::raft::group::Slot;
 use crate::raft::group::waiter::Reply;
 use crate::raft::snapshot::send::SnapshotSend;
+use base::ReplicaId;
 use base::{KvError, NodeId, RangeDescriptor, ReplicaKind};
+
+/// A change is given up when a new replica needs more snapshots than these.
+const SNAPSHOTS_MAX: u32 = 2;
 
 /// A running change of members.
 pub(crate) struct ChangeJob {
@@ -51,7 +55,16 @@ pub(super) fn finish_job(slot: &mut Slot, ticks: u64, patience: u64) -> bool {
     if job.headway.0 != headway {
         job.headway = (headway, ticks);
     }
-    if ticks >= job.headway.1 + patience {
+
+    let is_in_vain = |(replica, send): (&ReplicaId, &SnapshotSend)| {
+        let is_new = slot.group.membership().learners.contains(&replica.0);
+        is_new
+            && send.is_streaming()
+            && slot.catch_ups.get(&replica.0).is_some_and(|own| own.snapshots >= SNAPSHOTS_MAX)
+    };
+    if ticks >= job.headway.1 + patience
+        || (!job.add.is_empty() && slot.sends.iter().any(is_in_vain))
+    {
         give_up(slot, ticks);
     }
     false
@@ -62,7 +75,7 @@ fn headway(slot: &Slot) -> ChangeProgress {
     let learners = &slot.group.membership().learners;
     let progress = slot.group.progress();
     let held = progress.iter().filter(|p| learners.contains(&p.replica)).map(|p| p.matched).sum();
-    let parts = slot.sends.values().map(SnapshotSend::headway).sum();
+    let parts = slot.snapshot_waits + slot.sends.values().map(SnapshotSend::headway).sum::<u64>();
     (slot.shared.descriptor().epoch, parts, held)
 }
 

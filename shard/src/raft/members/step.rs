@@ -1,9 +1,11 @@
 //! Decides the next step of a change from the present members.
 
 use crate::raft::group::Slot;
+use crate::raft::group::catch_up::LAG_MAX;
 use crate::raft::group::committed::MembershipCommand;
 use crate::raft::members::commands::{add_learner, leave, remove_learner, replace};
 use crate::raft::members::job::ChangeJob;
+use base::MergePhase;
 use base::{KvError, NodeId, ReplicaKind};
 
 /// The next step of a change.
@@ -15,9 +17,6 @@ pub(super) enum Step {
     /// Nothing can be done now.
     Wait,
 }
-
-/// A learner that lacks at most this many entries counts as up to date.
-const LAG_MAX: u64 = 64;
 
 /// Decides the next step from the present members.
 pub(super) fn next_step(slot: &Slot) -> Result<Step, KvError> {
@@ -41,6 +40,10 @@ pub(super) fn next_step(slot: &Slot) -> Result<Step, KvError> {
 /// Decides the next step towards the wanted members, outside a joint state.
 fn next_replacement(slot: &Slot, job: &ChangeJob) -> Result<Step, KvError> {
     let descriptor = slot.shared.descriptor();
+
+    if descriptor.merge_phase() != MergePhase::Idle {
+        return Err(KvError::Unavailable(format!("{} is being merged", descriptor.range)));
+    }
 
     // First add the new replicas as learners, one after the other.
     if let Some(node) = job.add.iter().find(|node| descriptor.replica_on(**node).is_none()) {
@@ -73,8 +76,8 @@ fn next_replacement(slot: &Slot, job: &ChangeJob) -> Result<Step, KvError> {
 
 /// True if a new replica is nearly up to date.
 fn is_caught_up(slot: &Slot, replica: u64) -> bool {
-    let last = slot.group.status().last;
+    let commit = slot.group.status().commit;
     let progress = slot.group.progress();
     let peer = progress.iter().find(|p| p.replica == replica);
-    peer.is_some_and(|p| !p.is_in_snapshot && p.matched > 0 && p.matched + LAG_MAX >= last)
+    peer.is_some_and(|p| !p.is_in_snapshot && p.matched > 0 && p.matched + LAG_MAX >= commit)
 }

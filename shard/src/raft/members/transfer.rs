@@ -2,6 +2,7 @@
 //! process ends.
 
 use crate::raft::group::Slot;
+use crate::raft::group::hibernate::Peers;
 use crate::raft::group::waiter::Reply;
 use crate::raft::raft_loop::RaftLoop;
 use base::{KvError, MonoTime, NodeId, RangeId, ReplicaKind};
@@ -28,7 +29,7 @@ impl RaftLoop {
     pub(crate) fn start_transfer(
         &mut self,
         range: RangeId,
-        target: NodeId,
+        target: Option<NodeId>,
         reply: Reply<()>,
         now: MonoTime,
     ) {
@@ -39,6 +40,10 @@ impl RaftLoop {
             return;
         };
 
+        let Some(target) = target.or_else(|| best_follower(slot, &self.peers)) else {
+            let _ = reply.send(Err(KvError::Unavailable(format!("no node can take over {range}"))));
+            return;
+        };
         if let Some(refusal) = refusal(slot, target) {
             let _ = reply.send(refusal);
             return;
@@ -125,6 +130,20 @@ impl RaftLoop {
             let _ = reply.send(if is_done { Ok(()) } else { Err(left()) });
         }
     }
+}
+
+/// The voter with the most entries among those whose nodes are heard.
+fn best_follower(slot: &Slot, peers: &Peers) -> Option<NodeId> {
+    let voters = slot
+        .group
+        .progress()
+        .into_iter()
+        .filter(|p| slot.group.membership().voters.contains(&p.replica));
+    let nodes = voters.filter_map(|p| Some((p.matched, slot.node_of(p.replica)?)));
+    // Among equals, the ranges of a node go to different ones.
+    let spread = |node: NodeId| (node.0 + slot.shared.range.0) % 2;
+    let heard = nodes.filter(|(_, node)| !peers.is_lost(*node));
+    heard.max_by_key(|(matched, node)| (*matched, spread(*node))).map(|(_, node)| node)
 }
 
 /// The answer to a request that needs no transfer, because it is impossible or the target leads

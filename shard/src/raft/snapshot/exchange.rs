@@ -4,6 +4,9 @@
 //! continues with all other ranges; only tasks for this range wait. A record on disk says that the
 //! replacement is running. After a crash it is repeated from the stored parts, before anything else
 //! happens.
+//!
+//! A new replica gets its versions as files, which the store takes as they are. Where the store refuses them, because it
+//! still remembers keys of the range, the replacement begins again with batches.
 
 use crate::raft::apply::Applier;
 use crate::raft::error::RaftError;
@@ -11,6 +14,8 @@ use crate::raft::events::{ApplyEvent, ApplyTask, InstallSnapshot, LoopInput};
 use crate::raft::local::{self, ReplicaState};
 use crate::raft::snapshot::install::read_part;
 use base::{MonoTime, RangeId, Span};
+use storage::StorageError;
+use storage::{BatchOp, Keyspace, SortedFiles, StorageResult};
 use storage::{Durability, Engine, WriteBatch, chunks, mvcc};
 
 /// The replacement of one range's data, while it is running.
@@ -21,6 +26,8 @@ pub(crate) struct Exchange {
     pub(crate) spans: Vec<Span>,
     /// The next part to write.
     part: u64,
+    /// Takes the versions, unless they go into the batches.
+    files: Option<SortedFiles>,
     /// Tasks that have arrived for the range meanwhile, in order.
     pub(crate) waiting: Vec<ApplyTask>,
 }
@@ -32,7 +39,7 @@ impl Exchange {
         if let Some(ReplicaState { known: Some(old), .. }) = old {
             spans.push(old.descriptor.span);
         }
-        Ok(Exchange { install, spans, part: 0, waiting: Vec::new() })
+        Ok(Exchange { install, spans, part: 0, files: None, waiting: Vec::new() })
     }
 
     /// Adds the next parts to a batch, until it has `bytes_max` bytes. Returns true if this batch
@@ -45,64 +52,97 @@ impl Exchange {
     ) -> Result<bool, RaftError> {
         // Keys that the snapshot does not have must not survive.
         if self.part == 0 {
-            self.spans.iter().for_each(|span| mvcc::clear(batch, span));
+            let clear = if self.files.is_some() { mvcc::clear_locks } else { mvcc::clear };
+            self.spans.iter().for_each(|span| clear(batch, span));
         }
 
+        let mut written = 0;
         while self.part < self.install.parts {
             let bytes = read_part(engine, &self.install, self.part)?;
             self.part += 1;
+            written += bytes.len() as u64;
 
             // The last part has no data: it only ends the snapshot.
+            let mut pairs = WriteBatch::new();
             if !bytes.is_empty() {
-                chunks::ingest(batch, &self.install.known.descriptor.span, &bytes)?;
+                chunks::ingest(&mut pairs, &self.install.known.descriptor.span, &bytes)?;
             }
-            if batch.bytes() as u64 > bytes_max {
+            if let Err(error) = self.add(&pairs, batch) {
+                return Ok(self.begin_again(&error));
+            }
+            if written > bytes_max {
                 return Ok(false);
             }
+        }
+        if let Some(Err(error)) = self.files.take().map(|files| engine.ingest(files)) {
+            return Ok(self.begin_again(&error));
         }
 
         // The same batch ends the replacement, so a crash after it does not repeat anything.
         put_records(batch, &self.install);
         Ok(true)
     }
+
+    /// Adds pairs to the files or to the batch.
+    fn add(&mut self, pairs: &WriteBatch, batch: &mut WriteBatch) -> StorageResult<()> {
+        let Some(files) = &mut self.files else {
+            batch.append(pairs);
+            return Ok(());
+        };
+        for (keyspace, op) in pairs.iter() {
+            match (keyspace, op) {
+                (Keyspace::Data, BatchOp::Put(key, value)) => files.put(key, value)?,
+                (_, BatchOp::Put(key, value)) => batch.put(keyspace, key, value),
+                _ => unreachable!("a snapshot deletes nothing"),
+            }
+        }
+        Ok(())
+    }
+
+    /// Goes back to the first part, without files. Returns false: the replacement is not complete.
+    fn begin_again(&mut self, why: &StorageError) -> bool {
+        tracing::debug!(range = %self.install.range, %why, "a snapshot is written as batches");
+        (self.part, self.files) = (0, None);
+        false
+    }
 }
 
 impl Applier {
     /// Starts a replacement with several batches. The replica serves no requests until it is done.
-    pub(crate) fn begin_exchange(&mut self, exchange: Exchange) -> Result<(), RaftError> {
-        let mut batch = WriteBatch::new();
-
-        // After a crash, this record makes the next start repeat the replacement.
-        local::put_installing(&mut batch, &exchange.install);
-
-        if !self.engine.write_if_room(&batch, Durability::Synced)? {
-            // The disk is full. The old data is still complete, so refusing the snapshot does no harm.
-            return self.leave_installed(exchange.install, true);
+    pub(crate) fn begin_exchange(&mut self, mut exchange: Exchange) -> Result<(), RaftError> {
+        let range = exchange.install.range;
+        if !self.states.contains_key(&range) {
+            // Without files it only takes longer.
+            exchange.files = self.engine.sorted_files(&exchange.spans[0]).ok().flatten();
         }
 
-        let range = exchange.install.range;
+        // After a crash, this record makes the next start repeat the replacement. An absorbed replica ends in the same
+        // batch: with the old state it would be needed, and with the new one it would be in the way.
+        local::put_installing(&mut self.batch, &exchange.install);
+        self.absorb_for(&exchange.install);
+        self.must_sync = true;
 
         // Until the end, the disk holds a mixture of old and new data that no request may see.
         if let Some(state) = self.states.remove(&range) {
             state.retire();
         }
         self.exchanges.insert(range, exchange);
-        Ok(())
+        self.flush()
     }
 
     /// Writes one batch of a running replacement, if one is due. Returns true if something was
     /// written.
     pub(crate) fn go_on_exchanging(&mut self, now: MonoTime) -> Result<bool, RaftError> {
         let Some((range, mut exchange)) = self.next_exchange(now) else { return Ok(false) };
-        let begun = exchange.part;
+        let (begun, had_files) = (exchange.part, exchange.files.is_some());
         let mut batch = WriteBatch::new();
         let is_last = exchange.fill(&self.engine, &mut batch, self.install_batch_bytes)?;
 
         let is_written = self.engine.write_if_room(&batch, Durability::Buffered)?;
         self.set_out_of_space(!is_written);
         if !is_written {
-            // The disk is full. The next turn tries the same parts again.
-            exchange.part = begun;
+            // The disk is full. The next turn tries the same parts again; files cannot take them twice.
+            (exchange.part, exchange.files) = (if had_files { 0 } else { begun }, None);
             self.exchanges.insert(range, exchange);
             return Ok(false);
         }

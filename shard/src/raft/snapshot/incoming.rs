@@ -27,6 +27,10 @@ pub(super) struct IncomingSnapshot {
     /// The content of the last part and the number of all parts, once the last one is there.
     pub(super) end: Option<(SnapshotTail, u64)>,
     pub(super) phase: Phase,
+    /// It takes one of the node's places.
+    pub(super) is_large: bool,
+    /// The tick of its last part.
+    pub(super) heard_at: u64,
 }
 
 /// The phase of an incoming snapshot.

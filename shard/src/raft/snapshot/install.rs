@@ -10,10 +10,13 @@ use crate::raft::group::shared::ReplicaShared;
 use crate::raft::local::{self, ReplicaState};
 use crate::raft::snapshot::exchange::{Exchange, put_records};
 use crate::raft::snapshot::pinned::{PinnedData, PinnedState};
+use base::MergePhase;
+use base::RangeDescriptor;
 use base::codec::{Blob, from_message};
 use base::{RangeId, ReplicaId};
 use bytes::Bytes;
 use std::sync::Arc;
+use storage::mvcc;
 use storage::{Engine, Room};
 
 impl Applier {
@@ -66,10 +69,18 @@ impl Applier {
             return self.end_exchange(install);
         }
 
+        // The rows of a frozen range are the same at any index, and a merge may need them at any moment.
+        let own = self.states.get(&range).map(|state| &state.known.descriptor);
+        if own.is_some_and(|own| own.is_frozen() && *own == install.known.descriptor) {
+            put_records(&mut self.batch, &install);
+            return self.end_exchange(install);
+        }
+
         let mut exchange = Exchange::new(&self.engine, install.clone())?;
         if install.bytes > self.install_batch_bytes {
             return self.begin_exchange(exchange);
         }
+        self.absorb_for(&install);
         exchange.fill(&self.engine, &mut self.batch, u64::MAX)?;
         self.end_exchange(install)
     }
@@ -89,6 +100,7 @@ impl Applier {
 
     /// Completes the installation. The new data is written or in the batch.
     pub(crate) fn end_exchange(&mut self, install: InstallSnapshot) -> Result<(), RaftError> {
+        self.must_sync |= install.known.descriptor.merge_phase() != MergePhase::Idle;
         let shared = self.put_state(&install);
         let install = Box::new(install);
         let event = ApplyEvent::Installed { install, is_refused: false, shared };
@@ -100,9 +112,10 @@ impl Applier {
     /// given it up, if it does not name this replica, or if another replica on this node still
     /// holds some of its keys.
     fn may_install(&self, install: &InstallSnapshot) -> Result<bool, RaftError> {
-        let descriptor = &install.known.descriptor;
+        let (descriptor, absorbed) = (&install.known.descriptor, self.absorbed_by(install));
         let overlaps = |(id, other): (&RangeId, &crate::raft::apply::state::ApplyState)| {
             *id != install.range
+                && Some(*id) != absorbed
                 && matches!(other.service, Service::Range(_))
                 && other.known.descriptor.span.overlaps(&descriptor.span)
         };
@@ -121,6 +134,18 @@ impl Applier {
             && install.known.membership.contains(install.replica.0)
             && !(is_range && self.states.iter().any(overlaps))
             && !exchanged.any(|span| span.overlaps(&descriptor.span)))
+    }
+
+    /// Ends the replica that the snapshot's range has absorbed, if there is one. Its rows go too: the range may have
+    /// split again, and others bring them.
+    pub(super) fn absorb_for(&mut self, install: &InstallSnapshot) {
+        let Some(state) = self.absorbed_by(install).and_then(|right| self.states.get(&right))
+        else {
+            return;
+        };
+        let RangeDescriptor { range, span, .. } = &state.known.descriptor;
+        mvcc::clear(&mut self.batch, span);
+        self.absorb(*range);
     }
 
     /// Replaces the pairs of a state machine, with one batch.

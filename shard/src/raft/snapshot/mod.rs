@@ -11,6 +11,7 @@ pub(crate) mod incoming;
 pub(crate) mod install;
 pub(crate) mod pace;
 pub(crate) mod pinned;
+mod places;
 mod pump;
 mod reader;
 pub(crate) mod receive;

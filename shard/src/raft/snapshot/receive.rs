@@ -10,14 +10,16 @@ use crate::raft::events::{ApplyTask, InstallSnapshot};
 use crate::raft::group::Slot;
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::local;
+use crate::raft::merge::absorbed_in;
 use crate::raft::raft_loop::RaftLoop;
 use crate::raft::snapshot::arrived::Arrived;
 use crate::raft::snapshot::incoming::{IncomingSnapshot, Phase};
 use crate::raft::snapshot::pinned::SnapshotTail;
 use crate::raft::stats::StatsBoard;
+use base::RangeDescriptor;
 use base::codec::from_message;
 use base::peer_api::SnapshotChunk;
-use base::{MonoTime, NodeId, RangeId, ReplicaId, Span};
+use base::{MonoTime, NodeId, RangeId, ReplicaId};
 use consensus::{Envelope, Payload};
 use std::sync::Arc;
 
@@ -33,7 +35,14 @@ impl RaftLoop {
             return;
         }
 
+        let has_room = self.has_room_for(range);
         let Some(incoming) = self.incoming.by_range.get_mut(&range) else { return };
+        if incoming.phase == Phase::Receiving && !has_room {
+            self.drop_incoming(range);
+            return self.refuse(range, sender, chunk.to);
+        }
+
+        incoming.heard_at = self.ticks;
         if incoming.phase == Phase::Receiving && incoming.arrived.add(chunk.sequence) {
             let place = (incoming.stage, chunk.sequence);
             local::put_staged(&mut self.batch, range, place, &chunk.data);
@@ -91,8 +100,17 @@ impl RaftLoop {
         // This part begins a snapshot here, but the sender has answers for earlier parts. So they
         // came before a restart.
         let has_forgotten = chunk.acknowledged > 0;
-        if has_forgotten || self.is_occupied(range, &chunk.descriptor.span) {
+        if has_forgotten || self.is_occupied(&chunk.descriptor) {
             self.refuse(range, (chunk.from_node, chunk.from), chunk.to);
+            return false;
+        }
+
+        // Only the last part with data is short. "No part has arrived" tells the sender to wait.
+        let is_large =
+            range != RangeId::META && chunk.data.len() >= self.config.snapshot_chunk_bytes;
+        if is_large && !self.may_receive(&chunk.descriptor, chunk.to) {
+            let busy = Payload::PartsReceived { stream: chunk.stream, parts: 0 };
+            self.answer_snapshot(range, (chunk.from_node, chunk.from), chunk.to, busy);
             return false;
         }
 
@@ -110,6 +128,8 @@ impl RaftLoop {
             bytes: 0,
             end: None,
             phase: Phase::Receiving,
+            is_large,
+            heard_at: self.ticks,
         };
 
         self.incoming.by_range.insert(range, incoming);
@@ -117,14 +137,28 @@ impl RaftLoop {
     }
 
     /// True if another replica on this node holds some of these keys.
-    fn is_occupied(&self, range: RangeId, span: &Span) -> bool {
-        let overlaps = |(id, slot): (RangeId, &Slot)| {
-            id != range
-                && id != RangeId::META
+    fn is_occupied(&mut self, descriptor: &RangeDescriptor) -> bool {
+        let range = descriptor.range;
+        let absorbed = self
+            .groups
+            .get(range)
+            .and_then(|own| absorbed_in(&own.shared.descriptor(), descriptor));
+        let overlaps = |(id, slot): &(RangeId, &Slot)| {
+            ![Some(range), Some(RangeId::META), absorbed].contains(&Some(*id))
                 && slot.is_known
-                && slot.shared.descriptor().span.overlaps(span)
+                && slot.shared.descriptor().span.overlaps(&descriptor.span)
         };
-        range != RangeId::META && self.groups.iter().any(overlaps)
+        let Some((other, _)) = self.groups.iter().find(overlaps).filter(|_| range != RangeId::META)
+        else {
+            return false;
+        };
+
+        // It may have slept through its removal, and asks about that only while it is awake.
+        if let Some(slot) = self.groups.get_mut(other) {
+            slot.group.wake(MonoTime::default());
+            self.groups.touch(other);
+        }
+        true
     }
 
     /// Called while the applier installs a large snapshot. Informs the sender, which would

@@ -28,6 +28,7 @@ pub(crate) struct SnapshotSend {
     pub(super) tick: u64,
     /// The index of the pinned state. The log must keep all entries after it.
     pub(crate) index: Option<u64>,
+    pub(super) is_large: bool,
 }
 
 /// The snapshots that this node sends. Each belongs to the [`Slot`] of its group.
@@ -64,10 +65,16 @@ impl SnapshotSend {
         }
     }
 
+    /// True while its parts are on their way.
+    pub(crate) fn is_streaming(&self) -> bool {
+        matches!(self.phase, Phase::Streaming(_))
+    }
+
     /// The snapshot was refused or lost: the next attempt needs some time.
     pub(super) fn rest(&mut self, ticks: u64) {
         self.phase = Phase::Resting;
         self.tick = ticks;
+        self.index = None;
     }
 }
 
@@ -111,19 +118,34 @@ impl RaftLoop {
     pub(crate) fn request_snapshots(&mut self, range: RangeId) {
         let Some(slot) = self.groups.get_mut(range) else { return };
         for to in slot.group.take_snapshots_wanted() {
-            let is_away = slot.node_of(to).is_none_or(|node| self.peers.is_lost(node));
-            let to = ReplicaId(to);
-
-            // After a split, a follower may still create its replica by applying the split itself.
-            if is_away || self.ticks < slot.young_until || slot.sends.contains_key(&to) {
-                continue;
-            }
-
-            let send = SnapshotSend { phase: Phase::Wanted, tick: self.ticks, index: None };
-            slot.sends.insert(to, send);
-            self.outgoing.ranges.insert(range);
-            self.tasks.push(ApplyTask::Pin { range, to });
+            self.request_snapshot(range, ReplicaId(to));
         }
+    }
+
+    /// Does nothing if it is not the time for it: the `raft` crate asks again.
+    fn request_snapshot(&mut self, range: RangeId, to: ReplicaId) {
+        let Some(slot) = self.groups.get(range) else { return };
+        let is_away = slot.node_of(to.0).is_none_or(|node| self.peers.is_lost(node));
+        // After a split, a follower may still create its replica by applying the split itself.
+        if is_away || self.ticks < slot.young_until || slot.sends.contains_key(&to) {
+            return;
+        }
+
+        let descriptor = slot.shared.descriptor();
+        let is_large = self.is_large(&descriptor);
+        let has_place = range == RangeId::META || self.may_send(&descriptor, to, is_large);
+        let Some(slot) = self.groups.get_mut(range) else { return };
+        if !has_place {
+            slot.snapshot_waits += 1;
+            return;
+        }
+
+        slot.sends.insert(
+            to,
+            SnapshotSend { phase: Phase::Wanted, tick: self.ticks, index: None, is_large },
+        );
+        self.outgoing.ranges.insert(range);
+        self.tasks.push(ApplyTask::Pin { range, to });
     }
 
     /// Called when the state is pinned. Lets the `raft` crate announce the snapshot.
@@ -167,6 +189,13 @@ impl RaftLoop {
                 *signs += 1;
                 send.tick = ticks;
             }
+            // The receiver has no place for it.
+            Phase::Streaming(sent)
+                if sent.id == stream && parts == 0 && sent.acknowledged() == 0 =>
+            {
+                send.rest(ticks);
+                slot.snapshot_waits += 1;
+            }
             Phase::Streaming(sent) if sent.id == stream => {
                 // An old report says nothing new.
                 if !sent.acknowledge(parts) {
@@ -175,6 +204,7 @@ impl RaftLoop {
                 send.tick = ticks;
                 if sent.is_done() {
                     send.phase = Phase::Sent { stream, signs: 0 };
+                    slot.catch_ups.entry(by.0).or_default().snapshots += 1;
                     StatsBoard::add(&self.core.stats.snapshots_sent, 1);
                 }
             }

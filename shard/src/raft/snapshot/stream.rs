@@ -86,7 +86,9 @@ impl Stream {
     pub(crate) fn may_send(&self) -> bool {
         let known = (self.next - self.acknowledged) as usize;
         let is_ready = || self.reader.as_ref().is_some_and(Reader::is_ready);
-        known < self.window.len() || (known < WINDOW && is_ready())
+        // The first part asks the receiver for a place.
+        let window = if self.acknowledged == 0 { 1 } else { WINDOW };
+        known < self.window.len() || (known < window && is_ready())
     }
 
     /// True if the receiver has all parts so far, and the next one is not read yet.

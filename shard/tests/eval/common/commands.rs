@@ -349,7 +349,14 @@ fn admin(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
         "split" => {
             let at = args.keys().remove(0);
             let new_range = args.number("range").map_or(RangeId(2), RangeId);
-            (at.clone(), RangeOp::Split(SplitRequest { key: at, new_range }))
+            (
+                at.clone(),
+                RangeOp::Split(SplitRequest {
+                    key: at,
+                    new_range,
+                    is_automatic: Default::default(),
+                }),
+            )
         }
         "export" => {
             let span = span(args);
@@ -364,6 +371,10 @@ fn admin(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
             };
             let rows: Vec<_> = args.writes().into_iter().map(pair).collect();
             (rows[0].0.clone(), RangeOp::Ingest(IngestRequest { rows, ts: args.ts("ts") }))
+        }
+        "transfer" => {
+            let target = NodeId(args.number("to").expect("a node"));
+            (Key::MIN, RangeOp::TransferLeader(base::api::admin::TransferLeaderRequest { target }))
         }
         "stats" => (Key::MIN, RangeOp::Stats(StatsRequest::default())),
         other => panic!("unknown command {other}"),

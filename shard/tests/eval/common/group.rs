@@ -185,7 +185,7 @@ impl Group {
             }
             if is_stale {
                 drop(state);
-                return Err(KvError::StaleEpoch { current: self.descriptor() });
+                return Err(KvError::StaleEpoch { current: Box::new(self.descriptor()) });
             }
             state.log.push(command);
         }
@@ -309,8 +309,8 @@ impl Replication for Replica {
         Box::pin(std::future::ready(Ok(self.group.descriptor())))
     }
 
-    fn transfer_leader(&self, target: NodeId) -> BoxFuture<'static, KvResult<()>> {
-        self.group.elect(Some(target));
+    fn transfer_leader(&self, target: Option<NodeId>) -> BoxFuture<'static, KvResult<()>> {
+        self.group.elect(target);
         Box::pin(std::future::ready(Ok(())))
     }
 

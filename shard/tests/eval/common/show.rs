@@ -54,6 +54,9 @@ fn show(names: &Names, response: &RangeResponse) -> String {
             out.extend(page.done.then(|| "done".to_string()));
             format!("{} (read {})", out.join(" "), page.rows_read)
         }
+        RangeResponse::Cleanup(_) | RangeResponse::QueryCommit(..) | RangeResponse::Frozen(..) => {
+            format!("{response:?}")
+        }
         RangeResponse::Probe(found) => {
             let mut out: Vec<String> =
                 found.rows.iter().map(|(k, v)| format!("{}={}", key(k), value(Some(v)))).collect();

@@ -1,0 +1,244 @@
+//! Merge: a range takes the keys of its right neighbour (`docs/decisions/0036-merges.md`).
+//!
+//! ```text
+//!   left     Absorbing ──────────► all replicas of both have it on disk ──► merged
+//!   right               Frozen ──►                                          gone
+//! ```
+//!
+//! **Only the task that has begun a merge completes it, and only in its term.** So a later leader that finds its
+//! range absorbing knows that the merge has failed, and thaws the right range. That one never thaws by itself.
+
+use crate::call::Call;
+use crate::command::Trigger;
+use crate::command::proposal::{Plan, replicate};
+use crate::conflict::dispatch::Dispatch;
+use crate::replica::Replica;
+use crate::replica::handover::{self, FrozenLocks};
+use crate::sequencer::latches::LatchSpans;
+use base::api::admin::{MergeRequest, MergeStep};
+use base::api::lock::GrantedLock;
+use base::api::stats::StatsRequest;
+use base::api::{RangeOp, RangeRequest, RangeResponse};
+use base::codec::Needs;
+use base::zoo::Bug;
+use base::{KvError, KvResult, MergePhase, RangeDescriptor, RangeId, Span, Timestamp};
+use futures::channel::oneshot;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long the replicas may take to apply a phase. Requests to the frozen range wait meanwhile.
+const REPLICAS_WAIT: Duration = Duration::from_secs(2);
+
+/// Pause between two questions to a replica, and between two attempts to thaw.
+const ASK_AGAIN: Duration = Duration::from_millis(10);
+const THAW_AGAIN: Duration = Duration::from_millis(200);
+
+/// The number of intents of a range that has too many to count them.
+const COUNTLESS: usize = u32::MAX as usize;
+
+pub(super) async fn run(call: Call, request: MergeRequest) -> KvResult<RangeResponse> {
+    match request.step {
+        MergeStep::Absorb => {
+            // It goes on if the caller leaves: nobody else would thaw the right range.
+            let (sender, answer) = oneshot::channel();
+            let clock = Arc::clone(&call.replica.env.clock);
+            clock.spawn(Box::pin(async move { drop(sender.send(absorb(&call, request).await)) }));
+            answer.await.unwrap_or(Err(KvError::Shutdown)).map(RangeResponse::Descriptor)
+        }
+        MergeStep::Freeze { left } => {
+            let locks = freeze(&Call { is_merging: true, ..call }, request, left).await?;
+            Ok(RangeResponse::Frozen(locks, Needs))
+        }
+        MergeStep::Thaw => {
+            thaw(&Call { is_merging: true, ..call }, request).await.map(|()| RangeResponse::Done)
+        }
+    }
+}
+
+async fn absorb(call: &Call, request: MergeRequest) -> KvResult<RangeDescriptor> {
+    let term = call.leading().await?;
+    let (left, right) = (call.descriptor()?, neighbour(call, request)?);
+    // With a replica away, the right range would be frozen in vain.
+    await_replicas(call, [(left.range, left.epoch), (right.range, right.epoch)]).await?;
+
+    let phase = MergePhase::Absorbing { right: right.range, epoch: right.epoch };
+    let absorbing = set_phase(call, term, phase).await?;
+    let call = Call::new(Arc::clone(&call.replica), absorbing.epoch, None);
+    let result = complete(&call, term, &right, request).await;
+
+    // If the outcome is unknown, this replica leads no more, and the merge may still happen.
+    if result.as_ref().is_err_and(|error| !error.is_ambiguous()) {
+        give_up(call, term, request).await;
+    }
+    result
+}
+
+/// The descriptor of the right range, if the two can be merged.
+fn neighbour(call: &Call, request: MergeRequest) -> KvResult<Arc<RangeDescriptor>> {
+    let (left, store) = (call.descriptor()?, call.replica.store.upgrade());
+    let right = store.and_then(|store| store.replica(request.right));
+    let fits = |right: &Arc<RangeDescriptor>| {
+        right.epoch == request.epoch
+            && right.span.start == left.span.end
+            && [&left, right].iter().all(|range| range.merge_phase() == MergePhase::Idle)
+            && [&left, right].iter().all(|range| range.replicas.len() == left.voters().count())
+            && right.voters().count() == left.replicas.len()
+            && right.voters().all(|node| left.replica_on(node).is_some())
+    };
+    right.map(|right| right.replication.descriptor()).filter(fits).ok_or_else(|| {
+        KvError::Fatal(format!(
+            "{} is no idle neighbour of {} on the same nodes",
+            request.right, left.range
+        ))
+    })
+}
+
+/// Freezes the right range and takes its keys.
+async fn complete(
+    call: &Call,
+    term: u64,
+    right: &RangeDescriptor,
+    request: MergeRequest,
+) -> KvResult<RangeDescriptor> {
+    let (replica, left) = (&call.replica, call.descriptor()?);
+    let (locks, drawn) = prepare(call, right, request).await.map_err(|error| {
+        // Whatever has happened to the right range, the merge has not.
+        KvError::Unavailable(format!("{} is not merged: {error}", right.range))
+    })?;
+
+    let latch = replica.sequencer.write(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
+    let view = call.pin(term).await?;
+    if !Bug::MergeForgetsReads.is_planted() {
+        replica.sequencer.reset(drawn);
+    }
+    replica.saw(drawn);
+    replica.note_lock_mark(drawn);
+    replica.garbage.suspect_all(drawn);
+    if !replica.inherit_in_term(term, locks) {
+        return Err(replica.not_leader());
+    }
+
+    let (span, epoch) = (
+        Span::new(left.start().clone(), right.span.end.clone()),
+        left.epoch.max(right.epoch + 1) + 1,
+    );
+    let mut merged = RangeDescriptor { span, epoch, ..(*left).clone() };
+    merged.merging.0.phase = MergePhase::Idle;
+    let intents_added =
+        replica.count_intents(&right.span).map_or(COUNTLESS, |count| count as usize);
+    let trigger = Trigger::Merge { merged: merged.clone(), right: right.range, needs: Needs };
+    replicate(replica, &view, latch, Plan { intents_added, ..Plan::of(trigger) }).await?;
+    Ok(merged)
+}
+
+/// Returns the locks of the right range, and a timestamp above all that it has ever read or written.
+async fn prepare(
+    call: &Call,
+    right: &RangeDescriptor,
+    request: MergeRequest,
+) -> KvResult<(Vec<GrantedLock>, Timestamp)> {
+    let left = call.replica.range;
+    let freeze = RangeOp::Merge(MergeRequest { step: MergeStep::Freeze { left }, ..request });
+    let RangeResponse::Frozen(locks, _) = Dispatch::of(call).send(right.start(), freeze).await?
+    else {
+        return Err(KvError::Fatal("unexpected answer to a freeze".into()));
+    };
+
+    // Afterwards the right range's group is gone: a replica that lagged could never catch up.
+    if !Bug::MergeDoesNotWait.is_planted() {
+        await_replicas(call, [(left, call.epoch), (right.range, right.epoch + 1)]).await?;
+    }
+    Ok((locks, call.replica.env.oracle.now().await?))
+}
+
+/// Waits until the replicas of these ranges on all nodes have these epochs.
+async fn await_replicas(call: &Call, ranges: [(RangeId, u64); 2]) -> KvResult<()> {
+    let (env, end) = (&call.replica.env, call.now() + REPLICAS_WAIT);
+    let nodes: Vec<_> = call.descriptor()?.voters().collect();
+    for (node, (range, epoch)) in
+        nodes.into_iter().flat_map(|node| ranges.map(|range| (node, range)))
+    {
+        loop {
+            let (timeout_ms, body) =
+                (REPLICAS_WAIT.as_millis() as u64, RangeOp::Stats(StatsRequest::default()));
+            let asking = env
+                .peers
+                .send_range(node, RangeRequest { range, epoch, txn: None, timeout_ms, body });
+
+            match call.within(end.since(call.now()), asking).await {
+                Some(Ok(RangeResponse::Stats(stats))) if stats.descriptor.epoch == epoch => break,
+                Some(Ok(_)) if call.now() < end => env.clock.sleep(ASK_AGAIN).await,
+                _ => return Err(KvError::Unavailable(format!("{range} is behind on {node}"))),
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Replicates another phase of the range. Returns the new descriptor.
+async fn set_phase(call: &Call, term: u64, phase: MergePhase) -> KvResult<RangeDescriptor> {
+    let view = call.pin(term).await?;
+    let mut descriptor = RangeDescriptor { epoch: call.epoch + 1, ..(*view.descriptor).clone() };
+    descriptor.merging.0.phase = phase;
+    let plan = Plan::of(Trigger::MergePhase { descriptor: descriptor.clone(), needs: Needs });
+    replicate(&call.replica, &view, (), plan).await?;
+    Ok(descriptor)
+}
+
+async fn freeze(call: &Call, request: MergeRequest, left: RangeId) -> KvResult<Vec<GrantedLock>> {
+    let (_frozen, view, locks) = FrozenLocks::of_all(call).await?;
+    let (own, phase) = (&view.descriptor, MergePhase::Frozen { left });
+    let is_repeated = own.epoch == request.epoch + 1 && own.merge_phase() == phase;
+    if own.range != request.right || (own.epoch != request.epoch && !is_repeated) {
+        return Err(KvError::Fatal(format!("{} has changed", request.right)));
+    }
+    if locks.iter().map(handover::bytes_of).sum::<usize>() > call.config().command_bytes_max {
+        return Err(KvError::Fatal(format!("{} holds many row locks", own.range)));
+    }
+
+    if !is_repeated {
+        set_phase(call, view.term, phase).await?;
+    }
+    Ok(locks)
+}
+
+async fn thaw(call: &Call, request: MergeRequest) -> KvResult<()> {
+    let term = call.leading().await?;
+    let own = call.pin(term).await?.descriptor;
+
+    // A range that has not frozen gets the next epoch too: the request to freeze may still be on its way.
+    if own.range == request.right && own.epoch == request.epoch + u64::from(own.is_frozen()) {
+        set_phase(call, term, MergePhase::Idle).await?;
+    }
+    Ok(())
+}
+
+/// Called when a replica begins to lead: gives up the merge of an earlier leader.
+pub(crate) fn give_up_later(replica: &Arc<Replica>, term: u64) {
+    if let MergePhase::Absorbing { right, epoch } = replica.replication.descriptor().merge_phase() {
+        let request = MergeRequest { step: MergeStep::Thaw, right, epoch, needs: Needs };
+        replica.env.clock.spawn(Box::pin(give_up(Call::own(replica), term, request)));
+    }
+}
+
+/// Thaws the right range, and only then forgets the merge. It tries for as long as the term lasts.
+async fn give_up(call: Call, term: u64, request: MergeRequest) {
+    let replica = &call.replica;
+    let thaw = RangeOp::Merge(MergeRequest { step: MergeStep::Thaw, ..request });
+    while replica.leadership.is_leading(term) {
+        let Ok(own) = call.descriptor() else { return };
+        let attempt = async {
+            replica
+                .locks()
+                .retain(&own.span, &KvError::StaleEpoch { current: Box::new((*own).clone()) });
+            Dispatch::of(&call).send(&own.span.end, thaw.clone()).await?;
+            set_phase(&call, term, MergePhase::Idle).await
+        };
+
+        match attempt.await {
+            Ok(_) => return,
+            Err(error) => tracing::debug!(range = %own.range, %error, "a merge is not undone yet"),
+        }
+        replica.env.clock.sleep(THAW_AGAIN).await;
+    }
+}

@@ -1,0 +1,56 @@
+//! Copies the locks for another table. From then on this one is frozen: the copy would miss a change.
+
+use super::lock::Lock;
+use super::rows::Row;
+use super::txns::Hold;
+use super::{LockTable, Moment, Ticket};
+use base::api::lock::GrantedLock;
+use base::{MonoTime, Span};
+
+/// Whether a table is frozen.
+#[derive(Default)]
+pub(super) struct Freeze {
+    is_on: bool,
+    /// When it was last.
+    ended: Ticket,
+}
+
+impl LockTable {
+    /// Freezes the table, and returns the locks in a span that their transactions have been told of.
+    pub(crate) fn freeze(&mut self, span: &Span) -> Vec<GrantedLock> {
+        self.freeze.is_on = true;
+        let mut granted = Vec::new();
+        for (txn, locks) in self.txns.iter() {
+            for (key, hold) in locks.held.iter().filter(|(key, _)| span.contains(key)) {
+                let strength = self.locks.get(key).and_then(|lock| lock.holds(txn));
+                if let (Hold::Kept(since), Some(strength)) = (hold, strength) {
+                    granted.push(GrantedLock { txn, key: key.clone(), strength, since: *since });
+                }
+            }
+        }
+        granted
+    }
+
+    pub(crate) fn thaw(&mut self) {
+        self.next += 1;
+        self.freeze = Freeze { is_on: false, ended: self.next };
+    }
+
+    /// True if the table was frozen at any time from this moment on.
+    pub(crate) fn was_frozen(&self, since: Moment) -> bool {
+        self.freeze.is_on || since.0 < self.freeze.ended
+    }
+
+    /// Takes over locks on keys that have none here.
+    pub(crate) fn inherit(
+        &mut self,
+        granted: impl IntoIterator<Item = GrantedLock>,
+        now: MonoTime,
+    ) {
+        for GrantedLock { txn, key, strength, since } in granted {
+            let fresh = || Lock::new(Row::unknown(self.next));
+            self.locks.get_or_insert_with(&key, fresh).hold(txn, strength);
+            self.txns.note(txn, now).held.insert(key, Hold::Kept(since));
+        }
+    }
+}

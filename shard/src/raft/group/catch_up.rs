@@ -1,0 +1,82 @@
+//! Followers that lag far behind their leader.
+//!
+//! **The log stays for a follower that gains on it.** One that has got a snapshot keeps it in any case: otherwise a busy
+//! range would send one after the other. If that one does not gain, the range takes fewer commands until it has caught
+//! up.
+
+use crate::raft::RaftLoop;
+use base::{RangeId, ReplicaId};
+use consensus::PeerProgress;
+
+/// A replica that lacks at most this many committed entries counts as up to date.
+pub(crate) const LAG_MAX: u64 = 64;
+
+/// A follower that has taken no entry for so many election timeouts holds nothing back.
+const STALL_MAX: u64 = 5;
+
+/// One such follower, as its leader has sampled it once in each election timeout.
+#[derive(Default)]
+pub(crate) struct CatchUp {
+    /// How many it has got since it was up to date.
+    pub(crate) snapshots: u32,
+    /// The last entry that it had, and how many it lacked.
+    sample: Option<(u64, u64)>,
+    /// Samples for which it may go on without a new entry.
+    credit: u64,
+    is_gaining: bool,
+    /// Commands that the range may take until the next sample.
+    allowance: Option<u64>,
+}
+
+impl CatchUp {
+    /// True if the entries that it lacks must stay.
+    pub(crate) fn holds_log(&self) -> bool {
+        self.credit > 0 && (self.snapshots > 0 || self.is_gaining)
+    }
+
+    fn take_sample(&mut self, matched: u64, lag: u64) {
+        let Some((matched_before, lag_before)) = self.sample.replace((matched, lag)) else {
+            return;
+        };
+        let taken = matched.saturating_sub(matched_before);
+        self.credit = if taken > 0 { STALL_MAX } else { self.credit.saturating_sub(1) };
+        self.is_gaining = lag < lag_before - lag_before / 16;
+
+        let is_slowed =
+            self.snapshots > 0 && taken > 0 && (self.allowance.is_some() || !self.is_gaining);
+        self.allowance = is_slowed.then_some(taken.div_ceil(2));
+    }
+}
+
+impl RaftLoop {
+    /// Looks at the followers of a leader, and says how many commands it takes until the next tick.
+    pub(crate) fn watch_followers(&mut self, range: RangeId) {
+        let (ticks, period) = (self.ticks, self.config.election_ticks as u64);
+        let Some(slot) = self.groups.get_mut(range) else { return };
+        let followers = if slot.group.is_leader() { slot.group.progress() } else { Vec::new() };
+        let (commit, mut before) =
+            (slot.group.status().commit, std::mem::take(&mut slot.catch_ups));
+
+        for PeerProgress { replica, matched, is_in_snapshot, .. } in followers {
+            let (mut own, lag) =
+                (before.remove(&replica).unwrap_or_default(), commit.saturating_sub(matched));
+            if is_in_snapshot || slot.sends.contains_key(&ReplicaId(replica)) {
+                own = CatchUp { snapshots: own.snapshots, credit: STALL_MAX, ..CatchUp::default() };
+            } else if lag <= LAG_MAX {
+                continue;
+            } else if ticks.is_multiple_of(period) {
+                own.take_sample(matched, lag);
+            }
+            slot.catch_ups.insert(replica, own);
+        }
+
+        // The allowance is spread over the ticks.
+        let (allowance, tick) =
+            (slot.catch_ups.values().filter_map(|own| own.allowance).min(), ticks % period);
+        slot.quota =
+            allowance.map(|all| (all * (tick + 1) / period - all * tick / period) as usize);
+        if !slot.inbound.is_empty() {
+            self.groups.ask(range);
+        }
+    }
+}

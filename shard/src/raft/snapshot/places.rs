@@ -1,0 +1,85 @@
+//! How many snapshots a node sends and receives at a time.
+//!
+//! The first part asks the receiver for a place. Until it is acknowledged no other follows. If the receiver says
+//! that it is busy, the sender lets go of the pinned state and the log, and asks again later.
+
+use super::incoming::Phase as Receipt;
+use super::send::Phase;
+use crate::raft::RaftLoop;
+use base::{RangeDescriptor, RangeId, ReplicaId, ReplicaKind};
+use storage::{Room, mvcc};
+
+/// Large snapshots at a time, and as many again when they restore a replica that is missed.
+const LARGE_MAX: usize = 1;
+
+/// Small ones that are sent at a time. They need no place at the receiver.
+const SMALL_MAX: usize = 32;
+
+/// A sender that has been silent for so many election timeouts has lost its place.
+const SILENCE_MAX: u64 = 3;
+
+impl RaftLoop {
+    /// True if the range's snapshot has more than a few parts.
+    pub(super) fn is_large(&self, descriptor: &RangeDescriptor) -> bool {
+        let parts = mvcc::range_parts(&descriptor.span);
+        let sizes = parts
+            .iter()
+            .map(|(keyspace, lower, upper)| self.engine.approximate_bytes(*keyspace, lower, upper));
+        descriptor.range != RangeId::META
+            && sizes.sum::<u64>() > 2 * self.config.snapshot_chunk_bytes as u64
+    }
+
+    /// The number of large or of small snapshots that are on their way from this node.
+    pub(super) fn sending(&self, is_large: bool) -> usize {
+        let sends = self
+            .outgoing
+            .ranges
+            .iter()
+            .filter_map(|range| self.groups.get(*range))
+            .flat_map(|slot| slot.sends.values());
+        let running =
+            sends.filter(|send| !matches!(send.phase, Phase::Sent { .. } | Phase::Resting));
+        running.filter(|send| send.is_large == is_large).count()
+    }
+
+    pub(super) fn may_send(
+        &self,
+        descriptor: &RangeDescriptor,
+        to: ReplicaId,
+        is_large: bool,
+    ) -> bool {
+        self.sending(is_large) < if is_large { self.places(descriptor, to) } else { SMALL_MAX }
+    }
+
+    /// True if a large snapshot may begin to arrive.
+    pub(super) fn may_receive(&self, descriptor: &RangeDescriptor, to: ReplicaId) -> bool {
+        let patience = SILENCE_MAX * self.config.election_ticks as u64;
+        let others = self
+            .incoming
+            .by_range
+            .iter()
+            .filter(|(range, other)| **range != descriptor.range && other.is_large);
+        let running = others.filter(|(_, other)| match other.phase {
+            Receipt::Receiving => self.ticks < other.heard_at + patience,
+            Receipt::Installing => true,
+            Receipt::Over => false,
+        });
+        running.count() < self.places(descriptor, to)
+    }
+
+    /// True if the disk has room for further parts.
+    pub(super) fn has_room_for(&self, range: RangeId) -> bool {
+        range == RangeId::META || self.engine.check_room(Room::Growth).is_ok()
+    }
+
+    /// A repair does not wait for a move that only spreads replicas.
+    fn places(&self, descriptor: &RangeDescriptor, to: ReplicaId) -> usize {
+        let is_voter = descriptor
+            .replicas
+            .iter()
+            .any(|own| own.replica == to && own.kind == ReplicaKind::Voter);
+        let heard = descriptor.voters().filter(|node| !self.peers.is_lost(*node)).count();
+        let is_repair = is_voter || heard < descriptor.voters().count().max(3);
+        LARGE_MAX * (1 + usize::from(is_repair))
+    }
+}

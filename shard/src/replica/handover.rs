@@ -1,0 +1,155 @@
+//! Row locks on their way to the next leader of their keys (`docs/decisions/0035-locks-are-handed-on.md`).
+//!
+//! ```text
+//!   leader      waits for running writes ─► freezes its table ─► proposes the locks ─► transfers, or splits
+//!   replicas                                                      keep them ─────────► the new leader takes them
+//! ```
+//!
+//! **Locks are inherited only if nothing was committed in the range since they were copied.** Otherwise another
+//! transaction may have passed one of them, and its holder would commit as if it had never lost it.
+
+use super::Replica;
+use crate::call::{Call, View};
+use crate::command::proposal::{Plan, replicate};
+use crate::command::{Command, Trigger};
+use crate::sequencer::LatchGuard;
+use crate::sequencer::latches::LatchSpans;
+use base::api::lock::GrantedLock;
+use base::codec::Needs;
+use base::zoo::Bug;
+use base::{KvResult, MonoTime, RangeDescriptor, Span, Timestamp, Version};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Older locks are not inherited: the handover has failed, and most of them are released by now.
+const AGE_MAX: Duration = Duration::from_secs(10);
+
+/// Bytes of a lock in a command, besides its key.
+const LOCK_BYTES: usize = 32;
+
+/// The locks that a replica takes if it becomes the leader.
+pub(crate) struct Inheritance {
+    epoch: u64,
+    received: MonoTime,
+    locks: Vec<GrantedLock>,
+}
+
+/// While this lives, the range commits nothing, and grants and releases no lock.
+pub(crate) struct FrozenLocks {
+    replica: Arc<Replica>,
+    _latches: Vec<LatchGuard>,
+}
+
+impl Drop for FrozenLocks {
+    fn drop(&mut self) {
+        self.replica.locks().thaw();
+    }
+}
+
+impl FrozenLocks {
+    /// Freezes the table of a range whose keys are all latched. Also returns the locks in `span`.
+    pub(crate) fn new(
+        call: &Call,
+        latches: Vec<LatchGuard>,
+        span: &Span,
+    ) -> (FrozenLocks, Vec<GrantedLock>) {
+        let locks = call.replica.locks().freeze(span);
+        (FrozenLocks { replica: Arc::clone(&call.replica), _latches: latches }, locks)
+    }
+
+    /// Waits for the running writes, and freezes the table. Also returns all locks.
+    pub(crate) async fn of_all(call: &Call) -> KvResult<(FrozenLocks, View, Vec<GrantedLock>)> {
+        let term = call.leading().await?;
+        let latch =
+            call.replica.sequencer.write(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
+        let view = call.pin(term).await?;
+        let (frozen, locks) = FrozenLocks::new(call, vec![latch], &view.descriptor.span);
+        Ok((frozen, view, locks))
+    }
+}
+
+/// The size of a lock in a message.
+pub(crate) fn bytes_of(lock: &GrantedLock) -> usize {
+    lock.key.len() + LOCK_BYTES
+}
+
+/// Gives the locks of a frozen table to all replicas.
+pub(crate) async fn bequeath(call: &Call, view: &View, locks: Vec<GrantedLock>) -> KvResult<()> {
+    if call.replica.env.peers.active_version() < Version::REPAIR {
+        return Ok(());
+    }
+
+    let (mut rest, mut is_first) = (locks.into_iter().peekable(), true);
+    while rest.peek().is_some() {
+        let (mut locks, mut bytes) = (Vec::new(), 0);
+        while let Some(lock) = rest.next_if(|_| bytes < call.config().command_bytes_max) {
+            bytes += bytes_of(&lock);
+            locks.push(lock);
+        }
+        let plan = Plan::of(Trigger::Locks { locks, is_first, needs: Needs });
+        replicate(&call.replica, view, (), plan).await?;
+        is_first = false;
+    }
+    Ok(())
+}
+
+impl Replica {
+    /// Called for each applied command.
+    pub(super) fn follow_inheritance(&self, command: &Command) {
+        let mut inheritance = self.inheritance.lock();
+        match &command.trigger {
+            Some(Trigger::Locks { locks, is_first, .. }) => {
+                let earlier = inheritance
+                    .take()
+                    .filter(|earlier| !is_first && earlier.epoch == command.epoch);
+                let mut all = earlier.map_or_else(Vec::new, |earlier| earlier.locks);
+                all.extend_from_slice(locks);
+                let received = self.env.clock.now();
+                *inheritance = Some(Inheritance { epoch: command.epoch, received, locks: all });
+            }
+            Some(Trigger::Split { right, .. }) => {
+                let passed = inheritance.take().filter(|own| own.epoch == command.epoch);
+                drop(inheritance);
+                if let Some(heir) =
+                    self.store.upgrade().and_then(|store| store.replica(right.range))
+                {
+                    *heir.inheritance.lock() =
+                        passed.map(|own| Inheritance { epoch: right.epoch, ..own });
+                }
+            }
+            // Only a command with a timestamp commits something.
+            _ if command.max_ts > Timestamp::ZERO && !Bug::StaleLocksInherited.is_planted() => {
+                *inheritance = None
+            }
+            _ => {}
+        }
+    }
+
+    /// Called with each new descriptor. One with the same epoch comes with a snapshot, which may hold any commit.
+    pub(super) fn check_inheritance(&self, descriptor: &RangeDescriptor) {
+        self.inheritance.lock().take_if(|own| own.epoch == descriptor.epoch);
+    }
+
+    /// Takes over the locks of a range that is being absorbed. False if the term is over.
+    pub(crate) fn inherit_in_term(&self, term: u64, granted: Vec<GrantedLock>) -> bool {
+        // The end of a term empties the table afterwards, so none of these stays for the next.
+        let mut locks = self.locks();
+        let leads = self.leadership.serving() == Some(term);
+        if leads {
+            locks.inherit(granted, self.env.clock.now());
+        }
+        leads
+    }
+
+    /// Called when this replica begins to lead.
+    pub(super) fn inherit_locks(&self) {
+        let (descriptor, now) = (self.replication.descriptor(), self.env.clock.now());
+        let is_valid =
+            |own: &Inheritance| own.epoch == descriptor.epoch && now.since(own.received) < AGE_MAX;
+        let inheritance = self.inheritance.lock().take();
+        if let Some(Inheritance { locks, .. }) = inheritance.filter(is_valid) {
+            self.locks()
+                .inherit(locks.into_iter().filter(|lock| descriptor.contains(&lock.key)), now);
+        }
+    }
+}

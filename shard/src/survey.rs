@@ -1,0 +1,122 @@
+//! What a node tells meta of its ranges. A range that nobody uses costs a look at its counters.
+
+use crate::Store;
+use crate::eval::stats::bytes_of;
+use crate::replica::Replica;
+use base::RangeId;
+use base::meta_api::{RangeReport, RangeTraffic};
+use rustc_hash::FxHashMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// A range without writes is measured and reported again after at least so many rounds: compactions change its size,
+/// and meta may have lost the report.
+const REPEAT_ROUNDS_MIN: u64 = 10;
+
+/// About so many are in each round at most.
+const REPEATED_MAX: u64 = 100;
+
+/// What has changed since the last round.
+#[derive(Debug, Default)]
+pub struct Findings {
+    /// The replicas of the node.
+    pub replicas: u64,
+    /// Those that lead.
+    pub leaders: u64,
+    pub reports: Vec<RangeReport>,
+    pub traffic: Vec<RangeTraffic>,
+}
+
+/// The memory from round to round.
+#[derive(Default)]
+pub struct Survey {
+    round: u64,
+    led: FxHashMap<RangeId, Known>,
+}
+
+#[derive(Default)]
+struct Known {
+    /// The epoch, the term and the size in the last report.
+    reported: Option<(u64, u64, u64)>,
+    writes: u64,
+    requests: u64,
+}
+
+impl Survey {
+    /// Meta may not know the earlier reports: the next round repeats all.
+    pub fn forget_reports(&mut self) {
+        self.led.values_mut().for_each(|known| known.reported = None);
+    }
+
+    /// Looks at all ranges, and keeps their timestamp caches within the node's budget.
+    pub fn round(&mut self, store: &Store) -> Findings {
+        let replicas = store.replicas();
+        let leads = |replica: &&Arc<Replica>| {
+            replica.replication.leader().is_some_and(|leader| leader.node == replica.env.node)
+        };
+        let led: Vec<&Arc<Replica>> = replicas.iter().filter(leads).collect();
+        self.round += 1;
+        let period = REPEAT_ROUNDS_MIN.max(led.len() as u64 / REPEATED_MAX);
+
+        let mut found = Findings {
+            replicas: replicas.len() as u64,
+            leaders: led.len() as u64,
+            ..Findings::default()
+        };
+        let mut before = std::mem::take(&mut self.led);
+        self.led.reserve(led.len());
+        for replica in led {
+            let mut known = before.remove(&replica.range).unwrap_or_else(|| Known::at(replica));
+            if replica.range.0.wrapping_add(self.round).is_multiple_of(period) {
+                known.reported = None;
+            }
+            known.look(replica, &mut found);
+            self.led.insert(replica.range, known);
+        }
+        trim_caches(&replicas);
+        found
+    }
+}
+
+impl Known {
+    /// Earlier requests do not count.
+    fn at(replica: &Replica) -> Known {
+        let mut known = Known::default();
+        replica.load.take_count(&mut known.requests);
+        known
+    }
+
+    fn look(&mut self, replica: &Replica, found: &mut Findings) {
+        let (descriptor, (term, _)) =
+            (replica.replication.descriptor(), replica.replication.progress());
+        let (range, epoch) = (descriptor.range, descriptor.epoch);
+        let requests = replica.load.take_count(&mut self.requests);
+        found.traffic.extend((requests > 0).then_some(RangeTraffic { range, epoch, requests }));
+
+        let writes = replica.writes.load(Ordering::Relaxed);
+        let is_written = std::mem::replace(&mut self.writes, writes) != writes;
+        let reported = self.reported.filter(|known| (known.0, known.1) == (epoch, term));
+        if reported.is_some() && !is_written {
+            return;
+        }
+
+        let bytes = bytes_of(&replica.env.engine, &descriptor.span);
+        if reported.is_none_or(|(_, _, known)| known.abs_diff(bytes) > known / 16) {
+            self.reported = Some((epoch, term, bytes));
+            let (descriptor, leader) = ((*descriptor).clone(), replica.env.node);
+            found.reports.push(RangeReport { descriptor, leader, term, bytes });
+        }
+    }
+}
+
+/// If the timestamp caches together are too large, those above the average forget their older half.
+fn trim_caches(replicas: &[Arc<Replica>]) {
+    let sizes: Vec<usize> =
+        replicas.iter().map(|replica| replica.sequencer.cache_bytes()).collect();
+    let (all, used) = (sizes.iter().sum::<usize>(), sizes.iter().filter(|size| **size > 0).count());
+    for (replica, size) in replicas.iter().zip(sizes) {
+        if all > replica.env.config.ts_caches_bytes && size >= all / used {
+            replica.sequencer.trim_cache();
+        }
+    }
+}
