@@ -107,9 +107,9 @@ fn cluster_settings_are_listed() {
     let list = declared("sql/src", "const SETTINGS: &[Setting] =", "];");
     let names = list.split("name:").skip(1).flat_map(|rest| {
         let name = rest.split(',').next().expect("a name").trim();
-        match name.starts_with('"') {
-            true => literals(name),
-            false => literals(&declared("base/src", &format!("const {name}: &str ="), ";")),
+        match name.trim_end_matches(".name") {
+            name if name.starts_with('"') => literals(name),
+            name => literals(&declared("base/src", &format!("const {name}: "), ";")),
         }
     });
     assert_eq!(documented_names("Cluster settings"), names.collect());

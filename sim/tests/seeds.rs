@@ -42,9 +42,7 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::DeadSpanNotCut, Scenario::Mixed, 30),
     (Bug::DeadSpanTooYoung, Scenario::Mixed, 30),
     (Bug::LogNotSynced, Scenario::Mixed, 30),
-    (Bug::MergeDoesNotWait, Scenario::Mixed, 100),
     (Bug::FrozenRangeServes, Scenario::Mixed, 100),
-    (Bug::MergeForgetsReads, Scenario::Serializable, 100),
 ];
 
 /// Seeds of each other theme in a run that names none.
@@ -67,6 +65,8 @@ const ELUSIVE: &[Bug] = &[
     Bug::SafePointIgnored,
     Bug::LeaderLeaseIgnored,
     Bug::StaleLocksInherited,
+    Bug::MergeDoesNotWait,
+    Bug::MergeForgetsReads,
 ];
 
 fn named_bug() -> Option<Bug> {

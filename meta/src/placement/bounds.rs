@@ -31,6 +31,7 @@ impl Round<'_> {
     }
 
     pub(super) fn merge(&mut self, layout: &Layout) {
+        let mut waiting = Vec::new();
         for pair in layout.ranges.windows(2) {
             let [left, right] = pair else { continue };
             let bytes = left.bytes + right.bytes;
@@ -42,10 +43,14 @@ impl Round<'_> {
 
             if is_due && self.is_sound(left) && self.is_sound(right) {
                 self.join(left, right, Reason::Small(bytes));
-                // Nothing moves them apart meanwhile.
                 self.busy.extend([left.range, right.range]);
+            } else if is_due {
+                waiting.extend([left.range, right.range]);
             }
         }
+
+        // While one of two rests, balancing must not move the other one away from it.
+        self.busy.extend(waiting);
     }
 
     /// Merges two ranges, or first brings the right one to the nodes of the left one.

@@ -91,6 +91,7 @@ impl RangeView {
         bytes: u64,
     ) -> RangeView {
         let voters: Vec<NodeId> = descriptor.voters().collect();
+
         RangeView {
             range: descriptor.range,
             epoch: descriptor.epoch,

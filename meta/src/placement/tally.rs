@@ -67,6 +67,7 @@ impl<'a> Tally<'a> {
         let range = range.filter(|range| range.range != RangeId::META);
         let is_voter = |node: &NodeId| range.map(|range| range.voters.contains(node));
         let weight = range.map_or(0, |range| self.goal.weight(range));
+
         match &step.action {
             Action::Change { add, remove } => {
                 self.changes += running;

@@ -83,6 +83,7 @@ impl Link {
     ) -> (Link, BytesMut) {
         let mut input = BytesMut::new();
         tls.iter().for_each(|tls| tls.take_early(&mut input));
+
         let link = Link {
             stream,
             tls,

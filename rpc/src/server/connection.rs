@@ -37,6 +37,7 @@ pub(super) async fn serve(
     let Greeted { open, input, caller, party } = greeted;
     let link = open.link.clone();
     let connection = Connection { link, handler, config, caller, running: Arc::default() };
+
     let error = tokio::select! {
         error = connection.run(input) => error,
         reason = policy.refuses(&party) => {

@@ -110,7 +110,7 @@ async fn a_new_replica_gets_its_snapshot_from_a_good_copy() {
     let mut cluster = with_damaged_leader().await;
     let new = cluster.add(None).await;
     let client = cluster.client(new).await;
-    let moving = format!("SELECT sharddb.move_range(1, {}, {})", DAMAGED + 1, new + 1);
+    let moving = format!("SELECT sharddb.move_range(1, {}, {})", DAMAGED + 2, new + 1);
     let transfer = format!("SELECT sharddb.transfer_leader(1, {})", new + 1);
     eventually("the new replica leads", async || {
         // The change of leader may end the first attempt.

@@ -32,6 +32,7 @@ async fn keys(cluster: &Cluster, client: &Client, table: &str) -> usize {
 async fn what_is_dropped_or_rolled_back_is_deleted_even_after_a_crash() {
     let mut cluster = Cluster::start(1).await;
     let client = cluster.client(0).await;
+    run(&client, "SELECT sharddb.set_setting('gc.retention_ms', '1000')").await;
     run(&client, "CREATE TABLE t (id int PRIMARY KEY, a int, b int)").await;
     // Fewer entries would go with the transaction, and its rollback would leave none of them.
     run(&client, "INSERT INTO t SELECT g, g, g FROM generate_series(1, 5000) g").await;

@@ -145,9 +145,12 @@ fn split_key(engine: &Engine, span: &Span) -> Option<Key> {
         }
     }
 
-    let mut parts = [Part::Intents, Part::Versions];
-    parts.sort_by_key(|part| part.bytes(engine, &span.start, &span.end));
-    parts.into_iter().rev().find_map(|part| middle(engine, span, part))
+    // Resolved intents take space, and the few open ones among them may lie anywhere.
+    let half = bytes_of(engine, span) / 2;
+    let imbalance =
+        |key: &Key| bytes_of(engine, &Span::new(span.start.clone(), key.clone())).abs_diff(half);
+    let parts = [Part::Versions, Part::Intents].into_iter();
+    parts.filter_map(|part| middle(engine, span, part)).min_by_key(imbalance)
 }
 
 /// Finds a key in the middle of the data, with about as many bytes before it as after it. Searches
@@ -168,19 +171,22 @@ fn middle(engine: &Engine, span: &Span, part: Part) -> Option<Key> {
         }
 
         let left = bytes(&first, &between);
-        let is_near = left.abs_diff(total / 2) <= total / TOLERANCE;
-        match left < total / 2 && !is_near {
-            true => low = between,
-            false => high = between,
-        }
-        if is_near {
+        if left.abs_diff(total / 2) <= total / TOLERANCE {
+            high = between;
             break;
+        }
+
+        // The bounds move on to rows: the gap between two tables is far too wide to be halved away.
+        match left < total / 2 {
+            true => low = part.edge(engine, &Span::new(between, span.end.clone()), false)?,
+            false => high = part.edge(engine, &Span::new(first.clone(), between), true)?,
         }
     }
 
     // The new range must begin with a row that exists. It cannot be the first one, because then
     // the left half would be empty.
-    part.edge(engine, &Span::new(high, span.end.clone()), false).filter(|key| *key > first)
+    let from = high.max(Span::point(first).end);
+    part.edge(engine, &Span::new(from, span.end.clone()), false)
 }
 
 /// A byte string about halfway between two others. It need not be a valid key.
@@ -224,6 +230,17 @@ mod tests {
             let hint = middle(&engine, &span, Part::Versions).expect("a hint");
             assert!(hint > key(600) && hint < key(1_400), "{hint}");
         }
+
+        // A row of another table, far before or behind, does not draw it to the edge.
+        for table in [17_000, 23_000] {
+            let (mut batch, far) = (WriteBatch::new(), base::layout::index_prefix(table, 1));
+            mvcc::put_version(&mut batch, &Key::from(far), Timestamp(9), Some(&[7]), None);
+            engine.write(batch, Durability::Synced).expect("write");
+            let hint = split_key(&engine, &Span::new(table_span(17_000).start, Span::all().end))
+                .expect("a hint");
+            assert!(hint > key(600) && hint < key(1_400), "{hint}");
+        }
+
         // A single row cannot be split.
         assert_eq!(middle(&engine, &Span::point(key(3)), Part::Versions), None);
     }

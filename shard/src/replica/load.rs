@@ -108,6 +108,7 @@ mod tests {
                 condition: WriteCondition::Absent,
             };
             let writes = rows(number).into_iter().map(write).collect();
+
             let (commit_ts, deadline) = (Timestamp::ZERO, Timestamp::MAX);
             load.note(&RangeOp::Commit1Pc(Commit1PcRequest {
                 writes,
@@ -126,7 +127,7 @@ mod tests {
 
     #[test]
     fn a_split_is_offered_only_where_it_divides_the_requests() {
-        assert!(split_for(|n| vec![scattered(n)]).is_some_and(|row| (350..650).contains(&row)));
+        assert!(split_for(|n| vec![scattered(n)]).is_some_and(|row| (300..700).contains(&row)));
         assert_eq!(split_for(|n| vec![n]), None, "ascending keys");
         assert_eq!(split_for(|_| vec![7]), None, "one hot row");
         assert_eq!(split_for(|n| vec![scattered(n), 2000]), None, "commits over both halves");

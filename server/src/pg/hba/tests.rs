@@ -22,6 +22,7 @@ fn addresses_match_by_their_masks_and_families() {
                 host all all ::/0 trust
                 host all all 192.168.0.1/32 trust
                 host all all 0.0.0.0/0 trust";
+
     for (peer, line) in [
         ("10.1.200.1", 1),
         ("::ffff:10.1.0.0", 1),
@@ -104,5 +105,6 @@ fn what_is_wrong_or_not_supported_is_refused_with_its_line() {
             parse::rules(&format!("host all all all md5\r\n{line}"), true).unwrap_err();
         assert!(number == 2 && reason.contains(expected), "{line}: {number} {reason}");
     }
+
     assert!(parse::rules("hostssl all all all md5", false).unwrap_err().1.contains("tls_dir"));
 }

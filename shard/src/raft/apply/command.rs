@@ -137,8 +137,11 @@ impl Applier {
             Trigger::Clear { start, end } => {
                 let span = Span::new(start, end).intersect(&state.known.descriptor.span);
                 if !span.is_empty() {
-                    // A range that is left empty has to be seen as empty, or it does not merge.
-                    if span == state.known.descriptor.span {
+                    // A range that is left nearly empty has to be seen so, or it does not merge.
+                    let bytes = |span: &Span| {
+                        self.engine.approximate_bytes(Keyspace::Data, &span.start, &span.end)
+                    };
+                    if 2 * bytes(&span) >= bytes(&state.known.descriptor.span) {
                         self.after_write.push(AfterWrite::Compact(span.clone()));
                     } else {
                         self.compact_later(&span);

@@ -232,6 +232,7 @@ mod tests {
         put_tombstone(&mut batch, RangeId(2), &grave);
         put_pair(&mut batch, RangeId(0), b"name", Some(b"value"));
         engine.write(batch, Durability::Buffered).unwrap();
+
         assert_eq!(ranges(&engine).unwrap(), [RangeId(1), RangeId(300)]);
         assert_eq!(applied(&engine.snapshot(), RangeId(300)).unwrap(), Some(applied_state));
         assert_eq!(replica(&engine.snapshot(), RangeId(1)).unwrap(), Some(state));

@@ -158,17 +158,20 @@ mod tests {
 
     #[test]
     fn a_window_travels_at_a_time_and_again_when_it_is_lost() {
-        let mut stream = stream(9);
-        assert_eq!(send_all(&mut stream), (0..8).collect::<Vec<_>>());
+        let mut stream = stream(10);
+        assert_eq!(send_all(&mut stream), [0], "the receiver has to have a place first");
+        assert!(stream.acknowledge(1));
+        assert_eq!(send_all(&mut stream), (1..9).collect::<Vec<_>>());
         assert!(!stream.may_send());
-        assert!(stream.acknowledge(2));
-        assert!(!stream.acknowledge(2) && !stream.acknowledge(11));
-        assert_eq!(send_all(&mut stream), [8, 9]);
+
+        assert!(stream.acknowledge(3));
+        assert!(!stream.acknowledge(3) && !stream.acknowledge(12));
+        assert_eq!(send_all(&mut stream), [9, 10]);
         stream.go_back(1);
         assert!(stream.may_send());
-        assert_eq!(send_all(&mut stream), (2..10).collect::<Vec<_>>());
+        assert_eq!(send_all(&mut stream), (3..11).collect::<Vec<_>>());
         assert!(!stream.is_done());
-        assert!(stream.acknowledge(10));
+        assert!(stream.acknowledge(11));
         assert!(stream.is_done() && !stream.may_send());
     }
 }
