@@ -1,7 +1,7 @@
 //! Transaction ids. Meta allocates them in blocks, so that most transactions need no request for
 //! one.
 
-use crate::backoff::Backoff;
+use crate::backoff::{Backoff, within};
 use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse};
@@ -34,13 +34,15 @@ impl TxnIds {
             // One caller fetches a block. The others wait for it instead of fetching one each. That time
             // counts towards their own limit: otherwise an outage would last for each of them in turn.
             let mut backoff = Backoff::since(env.clock.now());
-            let _refill = self.refill.lock().await;
+            let silent = || KvError::Unavailable("meta does not answer".into());
+
+            // The lock is not fair: later callers may pass this one again and again.
+            let refill = within(&*env.clock, env.config.outage, Box::pin(self.refill.lock())).await;
+            let _refill = refill.ok_or_else(silent)?;
 
             // Another caller may have fetched a block while this one waited.
             if self.block.lock().is_empty() {
-                backoff
-                    .wait(env, true, &KvError::Unavailable("meta does not answer".into()))
-                    .await?;
+                backoff.wait(env, true, &silent()).await?;
                 let first = allocate(&self.meta, backoff, IdKind::Txn, self.block_size).await?;
                 *self.block.lock() = first..first + self.block_size;
             }
