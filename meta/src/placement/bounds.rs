@@ -4,6 +4,7 @@ use super::{Layout, RangeView, Reason, Round};
 use base::placement::Action;
 use base::{NodeId, RangeId};
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 /// Most splits and merges that run at a time.
 const SPLITS_MAX: usize = 4;
@@ -12,14 +13,17 @@ const SPLITS_MAX: usize = 4;
 const MERGED_SHARE: u64 = 4;
 
 impl Round<'_> {
-    pub(super) fn split(&mut self, layout: &Layout) {
+    pub(super) fn split(&mut self, layout: &Layout, unsplit: &BTreeSet<RangeId>) {
         let (above, load_max) = (self.goal.range_bytes_max, self.goal.range_load_max);
         let is_amiss = |range: &&RangeView| range.bytes > above || range.load > load_max;
         let mut amiss: Vec<&RangeView> = layout.ranges.iter().filter(is_amiss).collect();
         amiss.sort_by_key(|range| Reverse(range.bytes));
 
         for range in amiss {
-            if self.tally.splits >= SPLITS_MAX || !self.is_ready(range) {
+            if self.tally.splits >= SPLITS_MAX
+                || !self.is_ready(range)
+                || unsplit.contains(&range.range)
+            {
                 continue;
             }
             if range.bytes > above {

@@ -31,6 +31,8 @@ pub struct Pending {
     pub done: Vec<Step>,
     /// Ranges on which a step has just failed.
     pub failed: BTreeSet<RangeId>,
+    /// Ranges in which no key for a split was just found. They may never have one, and get other steps meanwhile.
+    pub unsplit: BTreeSet<RangeId>,
 }
 
 /// The steps to begin now.
@@ -56,7 +58,7 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
         round.repair(layout);
     }
     if goal.mode >= PlacementMode::Balance {
-        round.split(layout);
+        round.split(layout, &pending.unsplit);
         round.merge(layout);
         round.balance(layout);
     }

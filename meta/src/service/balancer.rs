@@ -94,6 +94,11 @@ impl MetaService {
                 Stage::Done { until } | Stage::Failed { until } if *until <= now => return false,
                 Stage::Running => pending.running.push(step.clone()),
                 Stage::Done { .. } => pending.done.push(step.clone()),
+                Stage::Failed { .. }
+                    if matches!(step.action, Action::Split { .. } | Action::SplitByLoad) =>
+                {
+                    pending.unsplit.insert(*range);
+                }
                 Stage::Failed { .. } => drop(pending.failed.insert(*range)),
             }
             true
