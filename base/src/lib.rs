@@ -16,6 +16,7 @@ pub mod layout;
 pub mod limits;
 pub mod memory;
 pub mod meta_api;
+pub mod oracle_time;
 pub mod peer_api;
 pub mod placement;
 mod pushdown;

@@ -27,6 +27,11 @@ impl Timestamp {
         Self((millis << LOGICAL_BITS) | u64::from(logical))
     }
 
+    /// The first timestamp of a microsecond since 1970. Each has 256 steps of the logical counter.
+    pub fn from_micros(micros: u64) -> Self {
+        Self::new(micros / 1000, (micros % 1000) as u32 * 256)
+    }
+
     /// Milliseconds since 1970. For people and for garbage collection; no ordering rule uses it.
     pub fn millis(self) -> u64 {
         self.0 >> LOGICAL_BITS

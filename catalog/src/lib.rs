@@ -35,7 +35,9 @@ pub mod store;
 mod sweeper;
 
 pub use bootstrap::public_schema;
-pub use catalog::{Catalog, CatalogBroadcast, Claim, DRAIN_TIMEOUT, Drain, Pin};
+pub use catalog::{
+    Catalog, CatalogBroadcast, Claim, DRAIN_TIMEOUT, Drain, Pin, with_present_privileges,
+};
 pub use counters::{BULK_VALUES, Counters, next_index_number};
 pub use error::CatalogError;
 pub use garbage::Garbage;

@@ -15,12 +15,13 @@
 //! made.
 
 use crate::pace::Pace;
+use base::oracle_time::ClockSample;
 use base::{MonoTime, Timestamp};
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Interval between updates of the oracle's present time.
-const REFRESH_NANOS: u64 = 500_000;
+/// Interval between updates of the oracle's present time. A read of the past is no more exact than this.
+const REFRESH_NANOS: u64 = 20_000;
 
 /// The window of the leader's present term. In term 0 the oracle gives out nothing.
 #[derive(Default)]
@@ -46,12 +47,12 @@ impl Oracle {
 
     /// Starts a term. Earlier leaders may have given out every timestamp below `from`, the
     /// replicated end. Draws fail until a window is reserved.
-    pub(crate) fn start(&self, term: u64, from: Timestamp, wall_millis: u64, now: MonoTime) {
+    pub(crate) fn start(&self, term: u64, from: Timestamp, wall_micros: u64, now: MonoTime) {
         let mut pace = self.pace.lock();
 
         // Term 0 stops concurrent draws from counting until everything below is set.
         self.term.store(0, Ordering::Release);
-        let fresh = Pace::start(from, wall_millis, now);
+        let fresh = Pace::start(from, wall_micros, now);
         self.end.store(from.0, Ordering::Release);
 
         // Timestamp 0 means "before everything" and is never given out.
@@ -66,7 +67,7 @@ impl Oracle {
         // otherwise time would stop until it is reached.
         self.present.store(0, Ordering::Release);
         self.refresh_at.store(0, Ordering::Release);
-        self.refresh(wall_millis, now);
+        self.refresh(wall_micros, now);
         self.term.store(term, Ordering::Release);
     }
 
@@ -80,14 +81,19 @@ impl Oracle {
     }
 
     /// Updates the present time, unless another thread is doing that.
-    pub(crate) fn refresh(&self, wall_millis: u64, now: MonoTime) {
+    pub(crate) fn refresh(&self, wall_micros: u64, now: MonoTime) {
         if let Some(mut pace) = self.pace.try_lock()
             && let Some(pace) = pace.as_mut()
         {
-            let present = Timestamp::new(pace.advance(wall_millis, now), 0);
+            let present = Timestamp::from_micros(pace.advance(wall_micros, now));
             self.present.fetch_max(present.0, Ordering::AcqRel);
             self.refresh_at.store(now.0.saturating_add(REFRESH_NANOS), Ordering::Release);
         }
+    }
+
+    /// Both clocks now; `None` before the first term.
+    pub(crate) fn sample(&self, wall: u64, now: MonoTime) -> Option<ClockSample> {
+        Some(ClockSample { wall, oracle: self.pace.lock().as_mut()?.advance(wall, now) })
     }
 
     /// True when [`Oracle::refresh`] is due.

@@ -4,10 +4,11 @@
 //! by an hour, that must not expire every transaction. So oracle time advances with monotonic time,
 //! a quarter faster while the wall clock is ahead and a quarter slower while it is behind.
 
+use base::oracle_time::follow;
 use base::{MonoTime, Timestamp};
 
 /// A wall clock that shows a later time than this is wrong: the year 3084.
-const MILLIS_MAX: u64 = 1 << 45;
+const MICROS_MAX: u64 = 1000 << 45;
 
 /// The present oracle time.
 #[derive(Clone, Copy, Debug)]
@@ -19,27 +20,22 @@ pub(crate) struct Pace {
 
 impl Pace {
     /// Starts at `from`. A new cluster has no past timestamps and starts at the wall clock.
-    pub(crate) fn start(from: Timestamp, wall_millis: u64, now: MonoTime) -> Pace {
-        let millis = if from == Timestamp::ZERO { believed(wall_millis) } else { from.millis() };
-        Pace { nanos: u128::from(millis) * 1_000_000, since: now }
+    pub(crate) fn start(from: Timestamp, wall_micros: u64, now: MonoTime) -> Pace {
+        let micros =
+            if from == Timestamp::ZERO { believed(wall_micros) } else { from.millis() * 1000 };
+        Pace { nanos: u128::from(micros) * 1000, since: now }
     }
 
-    /// Advances to `now` and returns the oracle time in milliseconds.
-    pub(crate) fn advance(&mut self, wall_millis: u64, now: MonoTime) -> u64 {
-        let elapsed = now.since(self.since).as_nanos();
-        let wall = u128::from(believed(wall_millis)) * 1_000_000;
-
-        // Follow the wall clock, but at most a quarter slower or faster than real time. If the clock is
-        // set to another time, timestamps then neither stop nor jump.
-        let (slow, fast) = (elapsed - elapsed / 4, elapsed + elapsed / 4);
-
-        self.nanos = wall.clamp(self.nanos + slow, self.nanos + fast);
-        self.since = now;
-        (self.nanos / 1_000_000) as u64
+    /// Advances to `now` and returns the oracle time in microseconds.
+    pub(crate) fn advance(&mut self, wall_micros: u64, now: MonoTime) -> u64 {
+        let wall = u128::from(believed(wall_micros)) * 1000;
+        self.nanos = follow(self.nanos, now.since(self.since).as_nanos(), wall);
+        self.since = self.since.max(now);
+        (self.nanos / 1000) as u64
     }
 }
 
 /// Limits a wall clock to a time that a timestamp can hold.
-fn believed(wall_millis: u64) -> u64 {
-    wall_millis.min(MILLIS_MAX)
+fn believed(wall_micros: u64) -> u64 {
+    wall_micros.min(MICROS_MAX)
 }

@@ -17,11 +17,13 @@ mod claim;
 mod drain;
 mod lease;
 mod load;
+mod past;
 mod pin;
 
 pub use broadcast::CatalogBroadcast;
 pub use claim::Claim;
 pub use drain::{DRAIN_TIMEOUT, Drain};
+pub use past::with_present_privileges;
 pub use pin::Pin;
 
 use crate::advisory;

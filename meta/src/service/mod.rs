@@ -5,6 +5,7 @@
 //! therefore checks with every request that its term is the one for which this memory was prepared.
 
 mod balancer;
+mod clock_samples;
 mod cluster;
 mod counts;
 mod layout;
@@ -27,6 +28,7 @@ use crate::roster::{self, HIDDEN};
 use crate::service::term::Leading;
 use base::codec::{Blob, from_message, message_version, to_message};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse, WaitEdge};
+use base::oracle_time::CLOCK_SAMPLES;
 use base::zoo::Bug;
 use base::{BoxFuture, Clock, ClusterId, KvError, KvResult};
 use consensus::MetaGroup;
@@ -65,6 +67,7 @@ impl MetaService {
             leases: Leases::default(),
             usage: Default::default(),
             detector,
+            first_sample: None,
         };
 
         Arc::new_cyclic(|this| MetaService {
@@ -121,7 +124,13 @@ impl MetaService {
                 self.report_split(left, right).await?;
                 Ok(MetaResponse::Done)
             }
-            MetaRequest::GetSettings { prefix } => Ok(self.settings(&prefix)),
+            MetaRequest::GetSettings { prefix } => {
+                // The reader translates times up to now by them.
+                if prefix == CLOCK_SAMPLES {
+                    self.record_clocks(term).await?;
+                }
+                Ok(self.settings(&prefix))
+            }
             MetaRequest::SetSetting { name, value } => {
                 self.propose(Command::SetSetting { name, value }).await?;
                 Ok(MetaResponse::Done)

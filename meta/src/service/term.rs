@@ -6,6 +6,7 @@ use crate::leases::Leases;
 use crate::liveness::Liveness;
 use crate::service::MetaService;
 use crate::usage::Usage;
+use base::oracle_time::ClockSample;
 use base::{KvError, KvResult};
 
 /// Knowledge that a leader collects during its term. It is not replicated.
@@ -15,6 +16,8 @@ pub(super) struct Leading {
     pub(super) leases: Leases,
     pub(super) usage: Usage,
     pub(super) detector: Detector,
+    /// The clocks at the begin of the term, until they are recorded.
+    pub(super) first_sample: Option<ClockSample>,
 }
 
 impl MetaService {
@@ -57,7 +60,9 @@ impl MetaService {
             // or above this.
             let from = self.view.read(|state| state.timestamp_end);
             leading.leases = Leases::start(from, now);
-            self.oracle.start(term, from, self.clock.wall_millis(), now);
+            let wall = self.clock.wall_micros();
+            self.oracle.start(term, from, wall, now);
+            leading.first_sample = self.oracle.sample(wall, now);
         }
         Ok(())
     }

@@ -25,7 +25,7 @@ impl MetaService {
         }
 
         if self.oracle.is_stale(now) {
-            self.oracle.refresh(self.clock.wall_millis(), now);
+            self.oracle.refresh(self.clock.wall_micros(), now);
         }
         let first = self.oracle.take(count.max(1))?;
 
@@ -68,7 +68,7 @@ impl MetaService {
         term: u64,
         count: u32,
     ) -> KvResult<Option<Timestamp>> {
-        self.oracle.refresh(self.clock.wall_millis(), self.clock.now());
+        self.oracle.refresh(self.clock.wall_micros(), self.clock.now());
         let Some(first) = self.oracle.take(count.max(1)) else { return Ok(None) };
 
         let confirmed = match self.group.lead(self.clock.now()) {

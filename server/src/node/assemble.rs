@@ -198,6 +198,10 @@ impl Foundation {
             tokio::spawn(engine.clone().keep_lease());
         }
 
+        if let Some(meta) = node.replication.meta.clone() {
+            tokio::spawn(meta.keep_clock_samples());
+        }
+
         let every = Duration::from_millis(self.settings.placement_every_ms);
         if let Some(meta) = node.replication.meta.clone().filter(|_| !every.is_zero()) {
             let client = node.client.clone();

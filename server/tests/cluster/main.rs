@@ -34,6 +34,7 @@ mod migrate;
 mod notifications;
 mod outage;
 mod passwords;
+mod past;
 mod pauses;
 mod pgbench;
 mod placement;

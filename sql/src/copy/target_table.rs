@@ -213,7 +213,9 @@ fn check_allowed(
         return Err(error.with_hint("Use INSERT statements instead."));
     }
     // As in PostgreSQL, a read-only transaction may write to temporary tables.
-    if tx.is_read_only && !pins::is_own_temporary(shared, &view.catalog, table) {
+    if shared.is_in_past()
+        || tx.is_read_only && !pins::is_own_temporary(shared, &view.catalog, table)
+    {
         return Err(read_only("COPY FROM"));
     }
     Ok(())

@@ -36,8 +36,8 @@ pub(crate) async fn lock_tables(
         let found = ddl.find(&target.name)?;
         ddl.view().need_of(found.oid(), needed)?;
 
-        // For a view, these are the tables that it reads.
-        for table in tables_of(&ddl.view, found)? {
+        // For a view, these are the tables that it reads. Nobody can change those of the past.
+        for table in tables_of(&ddl.view, found)?.into_iter().filter(|_| !shared.is_in_past()) {
             ddl.lock_in_mode(&table, mode, lock.nowait).await?;
             if !target.only {
                 ddl.lock_below(&table, mode, lock.nowait).await?;

@@ -9,6 +9,7 @@ use crate::routine::language::NestedReader;
 use crate::state::cancel::interruption;
 use crate::state::errors;
 use crate::state::notify::{self, Pending};
+use crate::state::past;
 use crate::state::session_state::{Modes, SessionState};
 use crate::transaction::id::{Outcome, TransactionId};
 use crate::transaction::misplaced::warning;
@@ -22,7 +23,9 @@ use types::{SqlError, SqlResult, sqlstate};
 /// A transaction under the session's defaults. `started` is what `now()` gives in it.
 pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Transaction {
     let mut guc = shared.guc.lock();
-    let (isolation, is_read_only) = (guc.derived().isolation, guc.derived().is_read_only);
+    let is_for_past = shared.is_in_past() && !guc.derived().is_read_only;
+    let (isolation, is_read_only) =
+        (guc.derived().isolation, guc.derived().is_read_only || is_for_past);
     let isolation_name = guc.derived().isolation_name;
     let is_deferrable = guc.derived().is_deferrable;
 
@@ -38,7 +41,8 @@ pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Tra
     let statement = guc.derived().types.statement_timestamp;
     guc.set_times(started, statement);
     let txn = begin(shared, &guc, isolation);
-    let transaction = Transaction::new(shared, txn, isolation, is_read_only, started);
+    let mut transaction = Transaction::new(shared, txn, isolation, is_read_only, started);
+    transaction.is_read_only_for_past = is_for_past;
     *shared.transaction.id.lock() = transaction.id.clone();
     transaction
 }
@@ -56,6 +60,15 @@ async fn finish(
         let mut reader = NestedReader { shared, transaction: &mut *transaction };
         Box::pin(cursors::finish_held(&mut reader, shared)).await?;
         run_deferred(shared, transaction).await?;
+    }
+
+    // Other read-only transactions may write to large objects.
+    if shared.is_in_past() {
+        return if transaction.txn.has_writes() {
+            Err(past::unchangeable("a write"))
+        } else {
+            Ok((false, None))
+        };
     }
 
     // What ON COMMIT says of temporary tables is done by this transaction, so it comes before the

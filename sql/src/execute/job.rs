@@ -189,6 +189,7 @@ async fn command<S: RowSink>(
     statement: &Statement,
     sink: &mut S,
 ) -> SqlResult<String> {
+    shared.check_read_at()?;
     match statement.command() {
         Some(Command::Node(ast)) if statement.class == Class::Copy => {
             Box::pin(copy::run(shared, transaction, ast, &statement.sql, sink)).await

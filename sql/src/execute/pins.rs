@@ -21,6 +21,7 @@ pub(crate) async fn prepare_write(
     transaction: &mut Transaction,
     planned: &CachedPlan,
 ) -> SqlResult<()> {
+    shared.check_read_at()?;
     let fixed = transaction.txn.fix_snapshot().await;
     fixed.map_err(|error| errors::from_kv(error, &planned.view.catalog))?;
     if transaction.is_read_only {
@@ -60,7 +61,10 @@ pub(crate) async fn check_storage(
     snapshot: Option<Timestamp>,
 ) -> SqlResult<()> {
     let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
-    let Some(at) = snapshot.filter(|_| !catalog.is_undisturbed(known)) else { return Ok(()) };
+    let Some(at) = snapshot.filter(|_| !catalog.is_undisturbed(known) && !shared.is_in_past())
+    else {
+        return Ok(());
+    };
 
     // No other session can change a table that this one has made or changed.
     let is_own = |oid: Oid| changes.has_created(oid) || changes.has_changed(oid);
@@ -83,7 +87,8 @@ pub(crate) async fn check_storage(
 pub(crate) fn check_read_only(shared: &SessionState, planned: &CachedPlan) -> SqlResult<()> {
     let catalog = &planned.view.catalog;
     let is_own = |table: &Oid| {
-        catalog.table(*table).is_some_and(|table| is_own_temporary(shared, catalog, table))
+        !shared.is_in_past()
+            && catalog.table(*table).is_some_and(|table| is_own_temporary(shared, catalog, table))
     };
     if !planned.written.iter().all(is_own) {
         return Err(read_only(planned.command_name()));
@@ -173,8 +178,12 @@ pub(crate) async fn pin_to_read(
 ) -> SqlResult<()> {
     let is_own = transaction.changes.has_created(table);
 
-    // No other session can lock a table that this one has made or locked.
-    if is_own || transaction.fences.has(table) || transaction.has_pinned(table, lock) {
+    // No other session can lock a table that this one has made or locked, and none can change the past.
+    if is_own
+        || shared.is_in_past()
+        || transaction.fences.has(table)
+        || transaction.has_pinned(table, lock)
+    {
         return Ok(());
     }
 

@@ -24,6 +24,10 @@ impl types::ObjectNames for StatementContext {
             return false;
         };
 
+        if self.shared.is_in_past() {
+            return own.is_pending;
+        }
+
         // The committed catalog is without the changes of this transaction. There the label may have
         // another name.
         let committed = self.shared.engine.catalog().current();

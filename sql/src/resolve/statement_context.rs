@@ -210,8 +210,24 @@ impl StatementContext {
     pub(crate) fn statistics_of(&self, table: Oid) -> Option<Arc<Statistics>> {
         match self.analysed.get(table) {
             Some(own) => Some(own.clone()),
+            None if self.shared.is_in_past() && self.has_other_columns_now(table) => None,
             None => self.shared.engine.catalog().statistics(table),
         }
+    }
+
+    /// The statistics of now hold values of the types of now.
+    fn has_other_columns_now(&self, table: Oid) -> bool {
+        let types = |catalog: &CatalogSnapshot| {
+            Some(
+                catalog
+                    .table(table)?
+                    .columns
+                    .iter()
+                    .map(|column| (column.id, column.ty))
+                    .collect::<Vec<_>>(),
+            )
+        };
+        types(&self.catalog) != types(&self.shared.engine.catalog().current())
     }
 
     /// How many rows a table has, if ANALYZE has counted them.
@@ -256,7 +272,7 @@ pub(crate) fn statement_view(
     transaction: Option<&Transaction>,
 ) -> StatementContext {
     let mut view = make_view(shared, transaction);
-    let Some(transaction) = transaction else { return view };
+    let Some(transaction) = transaction.filter(|_| !shared.is_in_past()) else { return view };
     let Some(first) = &transaction.first_catalog else { return view };
 
     // Relations of the catalog show what was there at the snapshot.
@@ -319,6 +335,7 @@ pub(crate) fn make_view(
         }
         catalog = transaction.changes.over(&catalog);
     }
+    let catalog = shared.past().map_or(catalog, |past| past.catalog.clone());
     let path = shared.guc.lock().derived().search_path.clone();
     let mut view = StatementContext::new(shared.clone(), catalog, path);
     if let Some(transaction) = transaction {

@@ -35,6 +35,7 @@ impl Session {
         params: BindParams,
     ) -> SqlResult<()> {
         self.note_time();
+        self.follow_read_at().await;
         let result = self.make_portal(portal, statement, params);
         if result.is_err() {
             self.statement_failed().await;

@@ -7,7 +7,7 @@ use crate::execute::job::Output;
 use crate::locks::advisory;
 use crate::portal::cursors;
 use crate::prepare::prepared::Statement;
-use crate::state::notify;
+use crate::state::{notify, past};
 use bytestring::ByteString;
 use grammar::{ParsedStatement, is_move};
 use sqlparser::ast::{self, DiscardObject, Set};
@@ -31,7 +31,7 @@ impl Session {
                 self.import_snapshot(&identifier).await?;
                 "SET".to_owned()
             }
-            ast::Statement::Set(set) => self.set_command(set)?,
+            ast::Statement::Set(set) => self.set_and_follow(set).await?,
             ast::Statement::Reset(reset) => self.reset(&reset.reset)?,
             ast::Statement::ShowVariable { variable } => {
                 let name = variable.iter().map(names::fold).collect::<Vec<_>>();
@@ -79,6 +79,7 @@ impl Session {
                 *self.shared.sequences.lock() = Default::default();
                 self.set_parameter("session_authorization", None, false)?;
                 self.reset_parameters();
+                self.move_to(None);
                 notify::unlisten_all(&self.shared);
                 advisory::unlock_all(&self.shared).await?;
                 self.drop_temporary_schema().await?;
@@ -90,6 +91,9 @@ impl Session {
             DiscardObject::SEQUENCES => {
                 *self.shared.sequences.lock() = Default::default();
                 Ok("DISCARD SEQUENCES".to_owned())
+            }
+            DiscardObject::TEMP if self.shared.is_in_past() => {
+                Err(past::unchangeable("DISCARD TEMP"))
             }
             DiscardObject::TEMP => {
                 self.drop_temporary_schema().await?;

@@ -41,6 +41,7 @@ impl Session {
         arguments: BindParams,
         sink: &mut S,
     ) -> SqlResult<Returned> {
+        self.follow_read_at().await;
         let result = self.called(function, arguments, sink).await;
 
         // Otherwise the next call would find its names in use.

@@ -79,6 +79,7 @@ mod parse;
 mod point;
 mod portals;
 mod prepare;
+mod read_at;
 mod run;
 mod simple;
 
@@ -108,6 +109,8 @@ pub struct Session {
     state: State,
     view: Arc<StatementContext>,
     view_key: ViewKey,
+    /// Why the session could not follow `sharddb.read_at`.
+    unreachable_past: Option<SqlError>,
 }
 
 /// What a view was made from: a new one is needed when it differs.
@@ -183,6 +186,7 @@ impl Session {
         self.shared.cancel.begin_close();
         self.shared.portals.retain(|_| false);
         self.roll_back_open().await;
+        self.move_to(None);
         if let Err(error) = advisory::unlock_all(&self.shared).await {
             // A session that wants them finds them abandoned once this one is gone.
             tracing::warn!(%error, "advisory locks could not be given back");
@@ -218,7 +222,10 @@ impl Session {
             _ => None,
         };
         let key = ViewKey {
-            catalog: self.shared.engine.catalog().current_id(),
+            catalog: match self.shared.past() {
+                Some(past) => past.catalog.id(),
+                None => self.shared.engine.catalog().current_id(),
+            },
             changes: transaction.map_or(0, |t| t.changes_version),
             first: transaction.and_then(|t| t.first_catalog.as_ref()).map_or(0, |c| c.id()),
             path: self.shared.guc.lock().path_version(),

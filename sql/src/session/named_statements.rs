@@ -19,6 +19,7 @@ impl Session {
     /// Parse: prepares a statement. The empty name is replaced silently.
     pub async fn parse(&mut self, name: &str, sql: &ByteString, params: &[Oid]) -> SqlResult<()> {
         self.note_time();
+        self.follow_read_at().await;
         let result = self.prepare(name, sql, params).await;
         if result.is_err() {
             self.statement_failed().await;
@@ -103,6 +104,7 @@ impl Session {
     /// Describe of a statement.
     pub async fn describe_statement(&mut self, name: &str) -> SqlResult<StatementDescription> {
         self.note_time();
+        self.follow_read_at().await;
         let result = self.describe_prepared(name);
         if result.is_err() {
             self.statement_failed().await;

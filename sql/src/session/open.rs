@@ -60,6 +60,7 @@ fn shared_of(
         code_depth: AtomicU32::new(0),
         temp_bytes: Arc::default(),
         drafts: types::Drafts::default(),
+        past: Mutex::default(),
     }
 }
 
@@ -104,6 +105,7 @@ impl Session {
             state: State::Idle,
             view,
             view_key: ViewKey { catalog: catalog.id(), changes: 0, first: 0, path: path_version },
+            unreachable_past: None,
         })
     }
 }

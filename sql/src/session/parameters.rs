@@ -195,7 +195,7 @@ impl Session {
         // What an old snapshot needs may have been removed from the store.
         let safe_point = client.meta(MetaRequest::SafePoint).await;
         match safe_point.map_err(|e| errors::from_kv(e, &self.engine().catalog().current()))? {
-            MetaResponse::SafePoint(oldest) if oldest <= at => Ok(()),
+            MetaResponse::SafePoint(oldest) if oldest <= at => self.import_past(at).await,
             _ => Err(unknown()),
         }
     }

@@ -60,11 +60,12 @@ impl Session {
         Ok(true)
     }
 
-    /// False when the statement may have to wait, or is to read from a follower.
+    /// False when the statement may have to wait, or is to read from a follower or in the past.
     fn may_read_point(&self, planned: &CachedPlan) -> bool {
         // Another session may have locked the table.
         let has_fences = !planned.view.catalog.fences().is_empty();
-        !has_fences && !self.shared.guc.lock().derived().follower_reads
+        let guc = self.shared.guc.lock();
+        !has_fences && !guc.derived().follower_reads && guc.derived().read_at.is_none()
     }
 
     /// The one row, or that there is none; `None` when this node cannot tell without waiting.

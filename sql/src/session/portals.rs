@@ -43,6 +43,7 @@ impl Session {
         sink: &mut S,
     ) -> SqlResult<()> {
         self.shared.cancel.begin_message();
+        self.follow_read_at().await;
         let result = self.execute_portal(portal, max_rows, sync_follows, sink).await;
         if result.is_err() {
             self.statement_failed().await;

@@ -32,6 +32,7 @@ impl Session {
         sink: &mut S,
     ) -> SqlResult<()> {
         self.check_place(statement, output.announce, alone)?;
+        self.unreachable_past.clone().map_or(Ok(()), Err)?;
 
         // A node that is cut off from the cluster may have an old catalog.
         if !self.has_lease() {

@@ -48,6 +48,7 @@ impl Session {
         self.shared.portals.take("");
 
         let sql = self.standard_text(sql)?;
+        self.follow_read_at().await;
 
         // The same statement may have a plan already, with other constants.
         if let Some((statement, params)) = self.known_shape(&sql) {
@@ -82,6 +83,7 @@ impl Session {
             // As in PostgreSQL, the time to parse the text counts for the first statement.
             if number > 0 {
                 self.shared.cancel.clear_deadline();
+                self.follow_read_at().await;
             }
 
             let statement = Statement::simple(sql.clone(), index.clone(), parsed);

@@ -11,4 +11,5 @@ pub(crate) mod listed_cursors;
 pub(crate) mod listed_session;
 pub(crate) mod notify;
 pub(crate) mod offload;
+pub(crate) mod past;
 pub(crate) mod session_state;

@@ -6,6 +6,7 @@ use super::engine::Engine;
 use super::guc::{ExtraChecks, Guc, Identity};
 use super::listed_cursors::ListedCursors;
 use super::notify::{Inbox, Pending};
+use super::past::Past;
 use crate::portal::Portals;
 use crate::portal::current_row::CursorRows;
 use crate::prepare::prepared::Statement;
@@ -79,6 +80,8 @@ pub(crate) struct SessionState {
     pub temp_bytes: Arc<AtomicU64>,
     /// Types as its transaction has changed them.
     pub drafts: Drafts,
+    /// Where `sharddb.read_at` has taken it.
+    pub past: Mutex<Option<Arc<Past>>>,
 }
 
 /// What SET TRANSACTION has said, as functions and SHOW tell it.

@@ -38,6 +38,8 @@ pub(crate) struct Transaction {
     pub own: Option<Box<Txn>>,
     pub isolation: Isolation,
     pub is_read_only: bool,
+    /// Only `sharddb.read_at` has made it so.
+    pub is_read_only_for_past: bool,
     /// What it has changed in the catalog.
     pub changes: CatalogChanges,
     /// Another number, never used before in this process, with every change of `changes`.
@@ -141,6 +143,7 @@ impl Transaction {
             own: None,
             isolation,
             is_read_only,
+            is_read_only_for_past: false,
             changes: CatalogChanges::default(),
             changes_version: 0,
             changed_apart: BTreeSet::new(),
@@ -208,7 +211,11 @@ impl Transaction {
 pub(crate) fn begin(shared: &SessionState, guc: &Guc, isolation: Isolation) -> Txn {
     // A read-only transaction may write to temporary tables and large objects. So its statements are
     // checked, and not what the store is told.
+    let past = shared.past();
+    let isolation = if past.is_some() { Isolation::RepeatableRead } else { isolation };
     let mut txn = shared.engine.client().begin(isolation, false);
+    past.into_iter().for_each(|past| txn.set_snapshot(past.at));
+
     txn.set_watch(shared.transaction.rows.clone());
     txn.set_lock_timeout(guc.derived().lock_timeout);
     txn.set_follower_reads(guc.derived().follower_reads);

@@ -2,6 +2,7 @@
 
 use super::{Transaction, begin};
 use crate::state::guc::{Guc, isolation_name};
+use crate::state::past;
 use crate::state::session_state::SessionState;
 use grammar::node::deferrable;
 use sqlparser::ast::{TransactionAccessMode, TransactionIsolationLevel, TransactionMode};
@@ -18,12 +19,15 @@ pub(crate) fn set_modes(
     for mode in modes {
         match mode {
             TransactionMode::AccessMode(TransactionAccessMode::ReadOnly) => {
-                open.is_read_only = true;
+                (open.is_read_only, open.is_read_only_for_past) = (true, false);
                 shared.modes.lock().is_read_only = true;
             }
             // A transaction can become read-only at any time, but read-write only before its
             // first query.
             TransactionMode::AccessMode(TransactionAccessMode::ReadWrite) => {
+                if shared.is_in_past() {
+                    return Err(past::unchangeable("a read-write transaction"));
+                }
                 check_may_write(open)?;
                 open.is_read_only = false;
                 shared.modes.lock().is_read_only = false;

@@ -75,6 +75,11 @@ impl StatementContext {
     /// Makes the type of a relation's rows known to the process. Other sessions use it too, so it gets the committed
     /// columns if there are any.
     pub(crate) fn define_rows(&self, type_oid: Oid) {
+        // The types of the past are drafts of the session.
+        if type_oid >= base::layout::FIRST_USER_OID && self.shared.is_in_past() {
+            return;
+        }
+
         let committed = self.shared.engine.catalog().current();
         let is_committed = committed.object_with(type_oid).is_some();
         let catalog = if is_committed { &committed } else { &self.catalog };

@@ -8,13 +8,14 @@ use crate::prepare::classify::{self, Class, classify, command_name};
 use crate::resolve::statement_context::make_view;
 use crate::routine::events;
 use crate::state::identity::set_parameter;
+use crate::state::past;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
 use crate::transaction::modes::set_modes;
 use base::BoxFuture;
 use grammar::{Parsed, Utility};
-use sqlparser::ast::{DiscardObject, Reset, ResetStatement, Set, Statement};
+use sqlparser::ast::{DiscardObject, LockTableMode, Reset, ResetStatement, Set, Statement};
 use std::sync::Arc;
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
@@ -84,6 +85,22 @@ impl Command<'_> {
         }
     }
 
+    /// True for what read-only transactions may run, although it locks tables or rewrites what they have on disk.
+    fn works_on_tables(self) -> bool {
+        match self {
+            Command::Node(Statement::Lock(lock)) => {
+                lock.lock_mode != Some(LockTableMode::AccessShare)
+            }
+            Command::Node(_) => false,
+            Command::Utility(utility) => {
+                matches!(
+                    utility,
+                    Utility::Vacuum { .. } | Utility::Reindex(_) | Utility::Cluster { .. }
+                )
+            }
+        }
+    }
+
     /// Runs it; the command tag. The future is boxed here, because callers would need much stack for it.
     pub(crate) fn run<'f>(
         self,
@@ -104,6 +121,10 @@ impl Command<'_> {
             };
             if tx.is_read_only && !self.may_read_only() {
                 return Err(read_only(&name));
+            }
+            shared.check_read_at()?;
+            if shared.is_in_past() && self.works_on_tables() {
+                return Err(past::unchangeable(&name));
             }
 
             // Event triggers know the command by this name.

@@ -137,13 +137,13 @@ pub(crate) async fn state(
     let engine = &view.shared.engine;
 
     // The counter belongs to no transaction, so its newest value counts.
-    let mut txn = engine.client().begin(Isolation::ReadCommitted, true);
-    txn.begin_statement(true);
+    let mut txn = view.shared.reader_apart();
     let stored = txn.get(&[layout::sequence_key(sequence)]).await;
     let stored = stored.map_err(|error| errors::from_kv(error, &view.catalog))?;
     let counter = stored.into_iter().flatten().next().map(|bytes| Counter::decode(&bytes));
 
-    let unused = engine.counters().unused_values(sequence);
+    let unused =
+        if view.shared.is_in_past() { 0 } else { engine.counters().unused_values(sequence) };
     let (last, is_called) = match counter.transpose()? {
         None => (sequence.first_value(), false),
         Some(Counter { value, is_called: false }) => (value, false),
@@ -164,7 +164,7 @@ pub(crate) async fn state(
 /// A read-only transaction changes no sequences but temporary ones.
 fn check_writable(view: &StatementContext, sequence: &Sequence, function: &str) -> SqlResult<()> {
     let is_read_only = view.shared.modes.lock().is_read_only;
-    if is_read_only && !view.is_own_temp_schema(sequence.schema) {
+    if is_read_only && (view.shared.is_in_past() || !view.is_own_temp_schema(sequence.schema)) {
         return Err(read_only(&format!("{function}()")));
     }
     Ok(())

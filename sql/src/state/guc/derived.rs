@@ -37,6 +37,8 @@ pub(crate) struct Derived {
     pub is_replica: bool,
     /// A setting of our own: plain reads may be answered by this node's replicas.
     pub follower_reads: bool,
+    /// A setting of our own: the time at which the session wants to read.
+    pub read_at: Option<String>,
     /// Whether each run gets a plan of its own, if `plan_cache_mode` does not leave that to the planner.
     pub custom_plans: Option<bool>,
     /// Bytes that a transaction may hold in memory until it is committed.
@@ -73,6 +75,7 @@ impl Default for Derived {
             is_deferrable: false,
             is_replica: false,
             follower_reads: false,
+            read_at: None,
             custom_plans: None,
             transaction_bytes_max: TRANSACTION_BYTES_MAX,
             work_mem: None,
@@ -116,6 +119,9 @@ impl Derived {
                 .filter(|mode| *mode != "auto")
                 .map(|mode| mode == "force_custom_plan"),
             follower_reads: parse_bool(text("sharddb.follower_reads")).unwrap_or(false),
+            read_at: Some(text("sharddb.read_at"))
+                .filter(|text| !text.is_empty())
+                .map(str::to_owned),
             transaction_bytes_max: super::units::parse_integer(
                 text("sharddb.transaction_bytes_max"),
                 "B",

@@ -8,7 +8,7 @@ use crate::system_views::source::{Items, ScanRequest, source};
 use base::BoxFuture;
 use catalog::Oid;
 use catalog::large_objects::{self, LargeObject};
-use txn::Isolation;
+
 use types::SqlResult;
 
 source! {
@@ -24,8 +24,7 @@ fn objects<'a>(
     _: &ScanRequest<'_>,
 ) -> BoxFuture<'a, SqlResult<Vec<(Oid, LargeObject)>>> {
     Box::pin(async move {
-        let mut txn = view.shared.engine.client().begin(Isolation::ReadCommitted, true);
-        txn.begin_statement(true);
+        let mut txn = view.shared.reader_apart();
         let found = large_objects::all(&mut txn, view.shared.database).await;
         found.map_err(|error| errors::from_catalog(error, &view.catalog))
     })
