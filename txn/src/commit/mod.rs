@@ -199,7 +199,13 @@ impl Txn {
     /// Waits for the lock that blocked the commit. Returns the transaction id for the next run.
     async fn wait_to_commit(&mut self, key: Key, next: Next) -> KvResult<TxnId> {
         match next {
-            Next::GoOn(locks) => self.locks = locks.take(),
+            Next::GoOn(locks) => {
+                self.locks = locks.take();
+                // Another transaction is in the way, so this lock was lost. Taking it again would hide that.
+                if self.locks.get(&key).is_some_and(|held| held.is_needed) {
+                    return Err(KvError::WriteConflict { key, newer: Timestamp::ZERO });
+                }
+            }
             Next::BeginAnew(lost) => {
                 // The intents of the last run are abandoned. The next run uses a new id, for which
                 // nothing was sent.

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct HeldLock {
     /// Timestamp of the newest version when the lock was first taken. If the lock is taken again,
-    /// the older timestamp stays: the lock may have been lost in between, and COMMIT must find a
+    /// the first timestamp stays: the lock may have been lost in between, and COMMIT must find a
     /// version that came then.
     pub(crate) observed: Timestamp,
     /// Since when the lock keeps others out ([`base::api::lock::LockResponse::since`]).
@@ -94,10 +94,12 @@ impl LockSet {
                 if lock.strength > held.strength {
                     self.order.push(Taken { key, before: Some(*held) });
                 }
-                // What others have changed while only the key was locked does not count.
-                let is_first_sight =
-                    held.strength == LockStrength::KeyShared && lock.strength > held.strength;
-                if is_first_sight || lock.observed < held.observed {
+                // What others have changed while only the key was locked does not count, unless the row is gone:
+                // then the lock was lost, and a reference may rest on it.
+                let is_first_sight = held.strength == LockStrength::KeyShared
+                    && lock.strength > held.strength
+                    && (lock.is_live || !held.is_live);
+                if is_first_sight {
                     (held.observed, held.is_live) = (lock.observed, lock.is_live);
                 }
 
@@ -210,10 +212,12 @@ impl LockSet {
         found.map(|(key, _)| key.clone()).collect()
     }
 
-    /// Adds the versions that were seen under earlier locks on the same keys.
+    /// Puts back what was seen under earlier locks on the same keys. The new ones cannot stand in for that: a row
+    /// that was deleted and collected in between seems never to have been there.
     pub(crate) fn remember(&mut self, earlier: LockSet) {
         for (key, lock) in earlier.held {
-            self.grant(key, lock);
+            self.grant(key.clone(), lock);
+            self.held.insert(key, lock);
         }
     }
 

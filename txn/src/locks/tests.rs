@@ -23,6 +23,24 @@ fn a_lock_taken_again_keeps_the_older_sight() {
 }
 
 #[test]
+fn a_parent_that_was_deleted_and_collected_is_still_expected() {
+    let parent = HeldLock { strength: LockStrength::KeyShared, ..lock(5) };
+    let gone = HeldLock { observed: Timestamp::ZERO, is_live: false, ..parent };
+    let (mut lost, mut locks) = (LockSet::default(), LockSet::default());
+    lost.grant(key("a"), parent);
+    locks.grant(key("a"), gone);
+    locks.remember(lost);
+    locks.grant(key("a"), gone);
+    assert_eq!(locks.add_checks(Vec::new())[0].condition, WriteCondition::Present);
+
+    locks.grant(key("a"), HeldLock { strength: LockStrength::Exclusive, ..gone });
+    assert_eq!(
+        locks.get(&key("a")).map(|held| (held.observed, held.is_live)),
+        Some((Timestamp(5), true))
+    );
+}
+
+#[test]
 fn undo_answers_later_locks_and_strays() {
     let mut locks = LockSet::default();
     locks.grant(key("a"), lock(1));

@@ -161,6 +161,8 @@ impl Interpreter {
             "recovered" => Fault::Recovered,
             "overtaken" => Fault::Overtaken,
             "late" => Fault::Late,
+            // An intent of another transaction stays under the key `p`.
+            "p-is-taken" => Fault::Answer(KvError::LockNotAvailable { key: key("p") }),
             "forgotten" => Fault::Answer(KvError::TxnForgotten { txn: base::TxnId::default() }),
             "no-leader" => {
                 Fault::Answer(KvError::NotLeader { range: base::RangeId(1), leader: None })
