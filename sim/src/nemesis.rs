@@ -255,10 +255,14 @@ async fn merge(clients: &Clients, key: Key) {
     };
     let run = clients.through_some_node(|client| {
         Box::pin(async move {
-            match client.active_version() >= Version::REPAIR {
-                true => client.admin(left.range, RangeOp::Merge(request)).await.map(|_| true),
-                false => Ok(false),
+            let active = client.active_version();
+            if active < Version::REPAIR {
+                return Ok(false);
             }
+
+            // Most simulated nodes are given their version. Meta has to know it too, or it refuses their reports.
+            client.meta(meta::Roster::activate(active)).await?;
+            client.admin(left.range, RangeOp::Merge(request)).await.map(|_| true)
         })
     });
     let result = run.await;

@@ -10,6 +10,11 @@ use txn::TxnClient;
 
 /// Time between two looks at the roster.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// The same while the version rises.
+const SOON: Duration = Duration::from_millis(100);
+
+/// For so many looks a starting node waits for the others. Without them it serves at the older version.
+const FOUNDING_ROUNDS: usize = 30;
 
 /// The node, as the roster sees it.
 pub(super) struct RosterKeeper {
@@ -30,11 +35,19 @@ impl RosterKeeper {
         let keeper = RosterKeeper { access, client, life };
         keeper.round(&mut upgrader).await;
 
+        // Founders begin together, and their cluster should have its version before its first statement.
+        for _ in 0..FOUNDING_ROUNDS {
+            if !keeper.is_rising() {
+                break;
+            }
+            keeper.client.clock().sleep(SOON).await;
+            keeper.round(&mut upgrader).await;
+        }
+
         tokio::spawn(async move {
             loop {
                 // While an upgrade is under way, the last node's step should be seen soon.
-                let is_rising = keeper.access.active() < keeper.access.versions().min;
-                keeper.client.clock().sleep(if is_rising { INTERVAL / 10 } else { INTERVAL }).await;
+                keeper.client.clock().sleep(if keeper.is_rising() { SOON } else { INTERVAL }).await;
 
                 let before = keeper.access.active();
                 keeper.round(&mut upgrader).await;
@@ -43,6 +56,11 @@ impl RosterKeeper {
                 }
             }
         });
+    }
+
+    /// True while the cluster's version is below this node's minimum.
+    fn is_rising(&self) -> bool {
+        self.access.active() < self.access.versions().min
     }
 
     async fn round(&self, upgrader: &mut Upgrader) {

@@ -153,7 +153,7 @@ async fn a_refusal_at_commit_aborts_all() {
 /// not be written either, although its row is unchanged.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_range_that_refuses_the_commit_aborts_all() {
-    let cluster = Cluster::start(3).await;
+    let mut cluster = Cluster::start(3).await;
     two_ranges(&cluster).await;
     let (client, other) = (cluster.client(2).await, cluster.client(0).await);
     client.simple_query("BEGIN").await.expect("begin");
@@ -161,8 +161,9 @@ async fn a_range_that_refuses_the_commit_aborts_all() {
         let sql = format!("UPDATE account SET balance = 9 WHERE id = {id}");
         client.simple_query(&sql).await.expect("the row is free");
     }
-    let right = value(&other, RIGHT_RANGE).await;
-    lead(&other, &right, "3").await;
+    // Only a crash of the leader loses a lock.
+    cluster.kill(1);
+    cluster.restart(1);
     other.simple_query("UPDATE account SET balance = 7 WHERE id = 200").await.expect("no lock");
     let error = client.simple_query("COMMIT").await.expect_err("the row has changed");
     assert_eq!(error.code().map(|c| c.code()), Some("40001"));

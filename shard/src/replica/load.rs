@@ -122,12 +122,14 @@ mod tests {
     }
 
     fn scattered(number: u32) -> u32 {
-        number.wrapping_mul(2_654_435_761) % 1000
+        // With one multiplication, every 31st number would form an arithmetic progression.
+        let mixed = u64::from(number).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        ((mixed ^ (mixed >> 32)).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as u32 % 1000
     }
 
     #[test]
     fn a_split_is_offered_only_where_it_divides_the_requests() {
-        assert!(split_for(|n| vec![scattered(n)]).is_some_and(|row| (300..700).contains(&row)));
+        assert!(split_for(|n| vec![scattered(n)]).is_some_and(|row| (350..650).contains(&row)));
         assert_eq!(split_for(|n| vec![n]), None, "ascending keys");
         assert_eq!(split_for(|_| vec![7]), None, "one hot row");
         assert_eq!(split_for(|n| vec![scattered(n), 2000]), None, "commits over both halves");

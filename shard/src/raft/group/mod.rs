@@ -172,8 +172,8 @@ impl Slot {
             && self.transfer.is_none()
             && self.sends.is_empty()
             && self.eager_ticks == 0
-// If its merge has happened without it, it has to ask.
-&& !self.shared.descriptor().is_frozen()
+            // If its merge has happened without it, it has to ask.
+            && !self.shared.descriptor().is_frozen()
     }
 
     /// The state of the group for views and metrics.
