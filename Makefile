@@ -2,6 +2,7 @@
 # make test      format, lints, import edges, all tests
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make simulate  the simulator's long run (docs/reliability.md)
+# make s3        backup and restore against a real server of S3, which micromamba installs
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
 
@@ -12,7 +13,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: run build test check simulate placement fmt clippy edges deny tests deps rocksdb
+.PHONY: run build test check simulate placement s3 fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -33,7 +34,7 @@ QUICKER := --config .ci/tests.toml
 
 # All crates but `server`. Without default features none of them needs RocksDB. All of their tests are compiled before
 # the first one runs.
-LIGHT := base types wire rpc consensus meta txn schema catalog grammar functions plan binder planner executor sql storage shard migrate sim testkit
+LIGHT := base types wire rpc consensus meta txn schema catalog jobs backup replication grammar functions plan binder planner executor sql storage shard migrate sim testkit
 
 # `base` first: cargo runs no test before it has compiled all of them, and these are there within a minute.
 check: deps fmt
@@ -63,3 +64,6 @@ simulate: deps rocksdb
 
 placement: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test suite -- --ignored --nocapture a_large_cluster
+
+s3: deps rocksdb
+	.ci/s3 cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored from_s3

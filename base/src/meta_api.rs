@@ -12,6 +12,12 @@ use std::time::Duration;
 /// The setting that says for how many milliseconds superseded versions are kept, in decimal digits.
 pub const GC_RETENTION_MS: &str = "gc.retention_ms";
 
+/// The setting that says for how many milliseconds at most a protected timestamp keeps versions.
+pub const GC_PROTECTION_MS: &str = "gc.protection_ms";
+
+/// The prefix of the settings that hold protected timestamps, in decimal digits. The safe point does not pass them.
+pub const PROTECTED: &str = ".protected.";
+
 /// The setting that holds the version of the SQL catalog (u64 LE). It never decreases: two schema
 /// changes may report their versions in either order, and no node may miss the later one.
 pub const CATALOG_VERSION: &str = "catalog.version";

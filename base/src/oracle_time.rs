@@ -52,6 +52,23 @@ pub fn snapshot_at(samples: &[ClockSample], wall: u64) -> Option<Timestamp> {
     Some(own.min(Timestamp(next.0.saturating_sub(1))))
 }
 
+/// The inverse of [`snapshot_at`]: the first time of the wall clock whose snapshot has this timestamp.
+pub fn wall_at(samples: &[ClockSample], at: Timestamp) -> Option<u64> {
+    let sample = samples.iter().rfind(|sample| Timestamp::from_micros(sample.oracle) <= at)?;
+    let elapsed = ((at.millis() + 1) * 1000).saturating_sub(sample.oracle);
+
+    // The oracle goes at least three quarters as fast as the wall clock.
+    let (mut low, mut high) = (sample.wall, sample.wall.saturating_add(2 * elapsed));
+    while low < high {
+        let middle = low + (high - low) / 2;
+        match Timestamp::from_micros(sample.oracle_at(middle)?) < at {
+            true => low = middle + 1,
+            false => high = middle,
+        }
+    }
+    Some(low)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -82,6 +99,16 @@ mod tests {
         let samples = [(100, 100), (120, 160)];
         assert_eq!(millis_at(&samples, 110), Some(110_000));
         assert_eq!(millis_at(&samples, 140), Some(175_000));
+    }
+
+    #[test]
+    fn timestamps_are_translated_back() {
+        let samples = [(100, 100), (1_000, 200)]
+            .map(|(wall, oracle)| ClockSample { wall: wall * SECOND, oracle: oracle * SECOND });
+        for wall in [100 * SECOND, 150 * SECOND + 7, 1_400 * SECOND + 3, 9_000 * SECOND + 999] {
+            assert_eq!(wall_at(&samples, snapshot_at(&samples, wall).unwrap()), Some(wall));
+        }
+        assert_eq!(wall_at(&samples, Timestamp(5)), None);
     }
 
     #[test]

@@ -12,8 +12,10 @@ impl Version {
     pub const FIRST: Version = Version(3);
     /// The cluster repairs, splits, merges and balances by itself, and nodes can be removed.
     pub const REPAIR: Version = Version(4);
+    /// Ranges tell their changes: jobs, backups and logical replication.
+    pub const FEED: Version = Version(5);
     /// The highest version that this program knows.
-    pub const LATEST: Version = Version::REPAIR;
+    pub const LATEST: Version = Version::FEED;
 }
 
 impl fmt::Display for Version {

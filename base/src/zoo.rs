@@ -80,6 +80,14 @@ pub enum Bug {
     FrozenRangeServes,
     /// A new leader takes over row locks although there were commits since they were handed on.
     StaleLocksInherited,
+    /// A feed passes committed intents that are not resolved yet.
+    FeedSkipsIntents,
+    /// A new leader takes its empty journal for the changes of earlier terms.
+    JournalOutlivesTerm,
+    /// A job commits although another node has taken it over.
+    JobEpochIgnored,
+    /// The safe point passes protected timestamps.
+    ProtectionIgnored,
 }
 
 #[cfg(feature = "zoo")]

@@ -209,7 +209,7 @@ impl Binder<'_> {
                 sqlstate::INVALID_OBJECT_DEFINITION,
                 "cannot use whole-row variable in column generation expression".to_owned(),
             ),
-            Some(stored @ (Stored::Check | Stored::Predicate)) => (
+            Some(stored @ (Stored::Check | Stored::Predicate | Stored::Publication)) => (
                 sqlstate::FEATURE_NOT_SUPPORTED,
                 format!("whole-row variables in {} are not supported", stored.words()),
             ),

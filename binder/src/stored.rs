@@ -29,6 +29,8 @@ pub enum Stored {
     Policy,
     /// A value of a partition's bound.
     Bound,
+    /// The row filter of a publication.
+    Publication,
 }
 
 impl Stored {
@@ -39,6 +41,7 @@ impl Stored {
             Stored::Generated => "column generation expressions",
             Stored::Check => "check constraints",
             Stored::Predicate => "index predicates",
+            Stored::Publication => "WHERE",
             Stored::Index => "index expressions",
             Stored::Statistics => "statistics expressions",
             Stored::Transform => "transform expressions",
@@ -54,6 +57,7 @@ impl Stored {
             Stored::Generated => "column generation expression",
             Stored::Check => "check constraint",
             Stored::Predicate => "index predicate",
+            Stored::Publication => "publication WHERE expression",
             Stored::Index => "index expression",
             Stored::Statistics => "statistics expression",
             Stored::Transform => "transform expression",
@@ -75,8 +79,10 @@ pub fn check_stored(
     let mut binder = Binder::new(context);
     // What it reads is protected by policies of its own only once it runs.
     binder.is_definition = stored == Stored::Policy;
-    binder.checks_immutability =
-        matches!(stored, Stored::Generated | Stored::Predicate | Stored::Index);
+    binder.checks_immutability = matches!(
+        stored,
+        Stored::Generated | Stored::Predicate | Stored::Index | Stored::Publication
+    );
     let scope = binder.table_scope(table)?;
 
     binder.push_level(Clause::Stored(stored));
@@ -121,6 +127,7 @@ impl Binder<'_> {
             Stored::Check => self.condition(expr, "CHECK", scope)?,
             Stored::Predicate => self.condition(expr, "WHERE", scope)?,
             Stored::Policy => self.condition(expr, "POLICY", scope)?,
+            Stored::Publication => self.condition(expr, "PUBLICATION WHERE", scope)?,
             Stored::Transform => self.expr(expr, scope)?,
             Stored::Index | Stored::Statistics => {
                 let bound = self.expr(expr, scope)?;
@@ -146,6 +153,10 @@ impl Binder<'_> {
 fn check_immutable(bound: &Expr, stored: Stored) -> SqlResult<()> {
     // A stored value or an index entry would be wrong as soon as the expression gave another
     // result.
+    if stored == Stored::Publication && bound.any(&varies) {
+        return Err(SqlError::not_supported("invalid publication WHERE expression")
+            .with_detail("User-defined or built-in mutable functions are not allowed."));
+    }
     let message = match stored {
         Stored::Generated => "generation expression is not immutable",
         Stored::Predicate => "functions in index predicate must be marked IMMUTABLE",

@@ -104,6 +104,9 @@ impl Binder<'_> {
                 sqlstate::FEATURE_NOT_SUPPORTED,
                 "index creation on system columns is not supported".to_owned(),
             ),
+            Stored::Publication => {
+                (sqlstate::FEATURE_NOT_SUPPORTED, format!("invalid {}", stored.word()))
+            }
             Stored::Policy | Stored::Transform if name != "tableoid" => (
                 sqlstate::FEATURE_NOT_SUPPORTED,
                 format!("system column \"{name}\" is not supported in a {}", stored.word()),

@@ -10,7 +10,7 @@
 
 use crate::{CatalogError, fence};
 use base::codec::{CodecError, Direction, KeyReader, put_i64, put_present};
-use base::{Key, KvError, Span, layout};
+use base::{Key, KvError, Span, Timestamp, layout};
 use schema::descriptor::Oid;
 use schema::layout::GARBAGE_TABLE;
 use std::collections::BTreeSet;
@@ -92,10 +92,11 @@ pub async fn announce(client: &TxnClient, garbage: &Garbage) -> Result<(), Catal
     Ok(())
 }
 
-/// All that can be deleted now: no DDL is at work on its table.
-pub async fn list(client: &TxnClient) -> Result<Vec<Garbage>, CatalogError> {
+/// All that can be deleted from a time on: no DDL is at work on its table.
+pub async fn list(client: &TxnClient, at: Timestamp) -> Result<Vec<Garbage>, CatalogError> {
     // Fences and notes are read at one snapshot: the commit that ends the work removes both.
     let mut txn = client.begin(Isolation::RepeatableRead, true);
+    txn.set_snapshot(at);
     let fences = fence::load(&mut txn).await?;
     let fenced: BTreeSet<Oid> = fences.into_keys().collect();
     let mut out = Vec::new();

@@ -10,6 +10,7 @@
 //!  table 8  counters of index numbers    table 9  changes: which objects a transaction has changed
 //!  table 10 statistics of tables         table 11 advisory locks
 //!  table 12 notifications                table 13 large objects
+//!  table 14 jobs                         table 15 replication slots
 //! ```
 //!
 //! A process keeps the newest committed catalog in memory ([`CatalogSnapshot`]); a transaction that

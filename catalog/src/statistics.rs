@@ -2,10 +2,10 @@
 
 use crate::CatalogError;
 use crate::pending::CatalogChanges;
-use base::codec::{Direction, KeyReader};
+
 use base::{Key, layout};
 use schema::descriptor::Oid;
-use schema::layout::{STATISTICS_TABLE, counter_key};
+use schema::layout::{STATISTICS_TABLE, counter_id, counter_key};
 use schema::record::get_field;
 use schema::wire::Wire;
 use schema::{Malformed, Statistics};
@@ -57,17 +57,10 @@ pub(crate) async fn load(txn: &mut Txn) -> Result<Vec<(Oid, Statistics)>, Catalo
     while let Some(span) = next {
         let page = txn.scan(TxnScan::forward(span)).await?;
         for (key, value) in &page.rows {
-            let table = table_of(key).ok_or(Malformed("key of statistics"))?;
+            let (table, _) = counter_id(key).ok_or(Malformed("key of statistics"))?;
             out.push((table, get_field(value)?));
         }
         next = page.resume;
     }
     Ok(out)
-}
-
-fn table_of(key: &Key) -> Option<Oid> {
-    let (_, _, columns) = layout::split_key(key)?;
-    let mut reader = KeyReader::new(columns);
-    reader.present(Direction::Asc).ok()?;
-    Oid::try_from(reader.i64().ok()?).ok()
 }

@@ -5,9 +5,9 @@
 
 use crate::garbage::{self, Garbage};
 use crate::{Catalog, CatalogError};
-use base::Key;
-use base::meta_api::{MetaRequest, MetaResponse};
-use base::{Span, Timestamp, Version};
+use base::{Key, KvResult, Timestamp, Version};
+use parking_lot::Mutex;
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -25,7 +25,7 @@ const DELETE_DELAY: Duration = Duration::from_secs(10);
 /// Pause between batches: clearing away is in no hurry.
 const DELETE_PAUSE: Duration = Duration::from_millis(20);
 
-/// Pause between two looks whether the safe point has passed the garbage.
+/// Shortest pause between two looks whether the safe point has passed the garbage.
 const SAFE_POINT_POLL: Duration = Duration::from_secs(1);
 
 /// One per process.
@@ -34,11 +34,13 @@ pub struct Sweeper {
     catalog: Weak<Catalog>,
     /// Wishes for a sweep that no sweep has begun after yet.
     wishes: AtomicU64,
+    /// Large pieces that wait for the safe point.
+    waiting: Arc<Mutex<BTreeSet<Garbage>>>,
 }
 
 impl Sweeper {
     pub(crate) fn new(client: TxnClient, catalog: Weak<Catalog>) -> Arc<Sweeper> {
-        Arc::new(Sweeper { client, catalog, wishes: AtomicU64::new(0) })
+        Arc::new(Sweeper { client, catalog, wishes: AtomicU64::new(0), waiting: Arc::default() })
     }
 
     /// There may be garbage: it is swept in the background.
@@ -66,7 +68,8 @@ impl Sweeper {
     }
 
     async fn sweep(&self) -> Result<(), CatalogError> {
-        let found = garbage::list(&self.client).await?;
+        let mut found = garbage::list(&self.client, self.client.now().await?).await?;
+        found.retain(|garbage| !self.waiting.lock().contains(garbage));
         let Some(catalog) = self.catalog.upgrade().filter(|_| !found.is_empty()) else {
             return Ok(());
         };
@@ -76,35 +79,39 @@ impl Sweeper {
         let dead_since = self.client.now().await?;
         self.client.clock().sleep(DELETE_DELAY).await;
         for some in found.chunks(NOTES_BATCH) {
-            let mut large = Vec::new();
+            let mut deleted = Vec::new();
             for garbage in some {
-                large.extend(self.delete(garbage).await?);
+                match self.delete(garbage).await? {
+                    true => deleted.push(*garbage),
+                    false => self.clear_later(*garbage, dead_since),
+                }
             }
-            for span in large {
-                self.client.clear(span, self.safe_point_above(dead_since).await?).await?;
-            }
-
-            // The notes go last: if the process ends before, a later sweep finds the keys that are left.
-            let mut txn = self.client.begin(Isolation::ReadCommitted, false);
-            some.iter().for_each(|garbage| garbage::forget(&mut txn, garbage));
-            txn.commit().await?;
+            forget(&self.client, &deleted).await?;
         }
         Ok(())
     }
 
-    /// Waits until no snapshot is as old as this any more.
-    async fn safe_point_above(&self, ts: Timestamp) -> Result<Timestamp, CatalogError> {
-        loop {
-            match self.client.meta(MetaRequest::SafePoint).await? {
-                MetaResponse::SafePoint(safe_point) if safe_point > ts => return Ok(safe_point),
-                _ => self.client.clock().sleep(SAFE_POINT_POLL).await,
-            }
+    /// Clears a large piece once no snapshot is as old as `dead_since`. That takes as long as the retention, for
+    /// which other garbage does not wait.
+    fn clear_later(&self, garbage: Garbage, dead_since: Timestamp) {
+        let (client, waiting) = (self.client.clone(), self.waiting.clone());
+        if !waiting.lock().insert(garbage) {
+            return;
         }
+
+        self.client.clock().spawn(Box::pin(async move {
+            while let Some(left) =
+                clear(&client, garbage, dead_since).await.unwrap_or(Some(Duration::ZERO))
+            {
+                client.clock().sleep((left / 4).clamp(SAFE_POINT_POLL, 30 * SAFE_POINT_POLL)).await;
+            }
+            waiting.lock().remove(&garbage);
+        }));
     }
 
-    /// Deletes the keys of a small piece of garbage. Returns the span of a large one, which ranges clear as a whole:
+    /// Deletes the keys of a small piece of garbage. False for a large one, which ranges clear as a whole:
     /// that would slow down their reads if it were done for every table.
-    async fn delete(&self, garbage: &Garbage) -> Result<Option<Span>, CatalogError> {
+    async fn delete(&self, garbage: &Garbage) -> Result<bool, CatalogError> {
         let mut next = Some(garbage.span());
         while let Some(span) = next {
             let mut txn = self.client.begin(Isolation::ReadCommitted, false);
@@ -117,13 +124,34 @@ impl Sweeper {
             }
 
             if next.is_some() && self.client.active_version() >= Version::REPAIR {
-                return Ok(Some(garbage.span()));
+                return Ok(false);
             }
 
             keys.into_iter().for_each(|key| txn.delete_unconditional(key));
             txn.commit().await?;
             self.client.clock().sleep(DELETE_PAUSE).await;
         }
-        Ok(None)
+        Ok(true)
     }
+}
+
+/// If it is too early, answers by how much.
+async fn clear(
+    client: &TxnClient,
+    garbage: Garbage,
+    dead_since: Timestamp,
+) -> KvResult<Option<Duration>> {
+    let safe_point = client.safe_point().await?;
+    if safe_point <= dead_since {
+        return Ok(Some(Duration::from_millis(dead_since.millis() - safe_point.millis())));
+    }
+    client.clear(garbage.span(), safe_point).await?;
+    forget(client, &[garbage]).await.map(|()| None)
+}
+
+/// The notes go last: if the process ends before, a later sweep finds the keys that are left.
+async fn forget(client: &TxnClient, deleted: &[Garbage]) -> KvResult<()> {
+    let mut txn = client.begin(Isolation::ReadCommitted, false);
+    deleted.iter().for_each(|garbage| garbage::forget(&mut txn, garbage));
+    txn.commit().await.map(drop)
 }

@@ -26,11 +26,6 @@ fn no_numbers(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(plain_array(INT4, Vec::new()))
 }
 
-/// There is no log that standbys read; what asks for its end gets a number that grows with time.
-fn log_position(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Int8(context.env.clock_timestamp()))
-}
-
 fn not_in_recovery(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let error =
         SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, "recovery is not in progress");
@@ -155,9 +150,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("pg_last_xact_replay_timestamp", &[], TIMESTAMPTZ, nothing).volatile(),
     Function::new("pg_collation_actual_version", &[OID], TEXT, nothing).volatile(),
     Function::new("pg_database_collation_actual_version", &[OID], TEXT, nothing).volatile(),
-    Function::new("pg_current_wal_lsn", &[], PG_LSN, log_position).volatile(),
-    Function::new("pg_current_wal_insert_lsn", &[], PG_LSN, log_position).volatile(),
-    Function::new("pg_current_wal_flush_lsn", &[], PG_LSN, log_position).volatile(),
+    Function::session("pg_current_wal_lsn", &[], PG_LSN),
+    Function::session("pg_current_wal_insert_lsn", &[], PG_LSN),
+    Function::session("pg_current_wal_flush_lsn", &[], PG_LSN),
     Function::new("pg_is_wal_replay_paused", &[], BOOL, not_in_recovery).volatile(),
     // Transaction ids do not wrap around: nothing ages.
     Function::new("age", &[XID], INT4, none).stable(),

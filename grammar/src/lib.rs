@@ -51,7 +51,8 @@ pub use plain_strings::standard_strings;
 pub use query::Sample;
 pub use reference::{
     References, column_reference, function_reference, plain_name, referenced_column,
-    referenced_columns, referenced_object, renumbered, type_reference, with_names, with_operators,
+    referenced_columns, referenced_object, renumbered, type_reference, with_names, with_oids,
+    with_operators,
 };
 pub use relations::relations_read;
 pub use statement::{copy_condition, is_header_match, is_move};
@@ -92,6 +93,19 @@ pub enum Parsed {
 pub fn parse(sql: &str) -> SqlResult<Vec<Parsed>> {
     let locator = Locator::new(sql);
     parse_tokens(&locator, tokenize(sql, &locator)?)
+}
+
+/// Cuts a script into its statements, which need not be valid.
+pub fn split(sql: &str) -> SqlResult<Vec<&str>> {
+    let locator = Locator::new(sql);
+    let statements = tokens::statements(tokenize(sql, &locator)?);
+    Ok(statements.iter().map(|(tokens, _)| &sql[bytes_of(&locator, tokens)]).collect())
+}
+
+/// Blanks and comments around a statement do not belong to its text.
+fn bytes_of(locator: &Locator<'_>, tokens: &[TokenWithSpan]) -> Range<usize> {
+    let first = tokens.first().map_or(0, |token| locator.byte(token.span.start));
+    first..tokens.last().map_or(first, |token| locator.byte(token.span.end))
 }
 
 fn parse_tokens(locator: &Locator<'_>, tokens: Vec<TokenWithSpan>) -> SqlResult<Vec<Parsed>> {
@@ -164,9 +178,7 @@ fn parse_one(
     tokens: Vec<TokenWithSpan>,
     end: Option<TokenWithSpan>,
 ) -> SqlResult<Parsed> {
-    // Blanks and comments around the statement do not belong to its text.
-    let first = tokens.first().map_or(0, |token| locator.byte(token.span.start));
-    let text = first..tokens.last().map_or(first, |token| locator.byte(token.span.end));
+    let text = bytes_of(locator, &tokens);
     let mut parser = parser_over(operators::cut(tokens));
 
     // Ours come first: `sqlparser` fails at statements that it has no node for.

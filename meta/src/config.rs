@@ -33,7 +33,7 @@ impl MetaConfig {
             first_nodes: 0,
             oracle_window: Duration::from_secs(3),
             heartbeat_timeout: LEASE_DURATION,
-            gc_retention: Duration::from_secs(60),
+            gc_retention: Duration::from_secs(3600),
             wait_expiry: Duration::from_secs(10),
         }
     }

@@ -11,6 +11,9 @@ use std::time::Duration;
 /// A gap of this length between two heartbeats is a silence, though not yet a death.
 const SILENCE: Duration = Duration::from_secs(3);
 
+/// A disk is nearly full when no more is free than this, or than a tenth of what the store takes.
+const FREE_BYTES_MIN: u64 = 1 << 30;
+
 /// The heartbeats that the leader of one term has received.
 #[derive(Debug, Default)]
 pub(crate) struct Liveness {
@@ -83,6 +86,20 @@ impl Liveness {
     /// The node's last heartbeat.
     pub(crate) fn last(&self, node: NodeId) -> Option<&NodeHeartbeat> {
         self.heartbeats.get(&node)
+    }
+
+    /// True if the disk of a live node with replicas is nearly full.
+    pub(crate) fn lacks_space(&self, now: MonoTime, timeout: Duration) -> bool {
+        let mut stores = self.heartbeats.values().filter(|last| last.replicas > 0);
+        stores.any(|last| {
+            last.free_bytes < FREE_BYTES_MIN.max(last.bytes / 10)
+                && self.is_live(last.node, now, timeout)
+        })
+    }
+
+    /// The highest safe point of this term.
+    pub(crate) fn announced(&self) -> Timestamp {
+        self.safe_point
     }
 
     /// The timestamp below which no snapshot is needed any more. It is at most `limit` and at most

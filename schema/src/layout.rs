@@ -44,6 +44,10 @@ pub const STATISTICS_TABLE: u32 = 10;
 pub const NOTIFICATION_TABLE: u32 = 12;
 /// System table of large objects, by database and OID.
 pub const LARGE_OBJECT_TABLE: u32 = 13;
+/// System table of jobs, by their ids.
+pub const JOB_TABLE: u32 = 14;
+/// System table of replication slots, by their names.
+pub const SLOT_TABLE: u32 = 15;
 
 /// An entry of a secondary index.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -200,6 +204,13 @@ pub fn counter_key(system_table: u32, id: u32) -> Key {
         base::codec::put_i64(out, i64::from(id));
     });
     out.into()
+}
+
+/// The id in a key of [`counter_key`], and the rest of the key behind it.
+pub fn counter_id(key: &[u8]) -> Option<(u32, &[u8])> {
+    let mut reader = KeyReader::new(layout::split_key(key)?.2);
+    reader.present(Direction::Asc).ok()?;
+    Some((u32::try_from(reader.i64().ok()?).ok()?, reader.rest()))
 }
 
 pub(crate) fn put_columns(

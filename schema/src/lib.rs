@@ -23,17 +23,18 @@ pub use builtin_roles::{
     PG_WRITE_ALL_DATA,
 };
 pub use descriptor::{
-    AclItem, Aggregate, Attribute, BaseBody, BoundKind, BoundValue, BuiltInAcl, Cast, CastApplies,
-    Check, CheckOption, CodedBody, Column, ColumnId, CompositeBody, Condition, Database,
-    DbRoleSetting, DdlEvent, DefaultAcl, Dependency, DependencyKind, Descriptor, DomainBody,
-    DomainCheck, EnumBody, EventTrigger, Extension, ForeignKey, ForeignKeyAction, Function,
-    FunctionKind, FunctionVolatility, Header, Identity, Index, IndexColumn, IndexMethod,
+    AclItem, Actions, Aggregate, Attribute, BaseBody, BoundKind, BoundValue, BuiltInAcl, Cast,
+    CastApplies, Check, CheckOption, CodedBody, Column, ColumnId, CompositeBody, Condition,
+    Database, DbRoleSetting, DdlEvent, DefaultAcl, Dependency, DependencyKind, Descriptor,
+    DomainBody, DomainCheck, EnumBody, EventTrigger, Extension, ForeignKey, ForeignKeyAction,
+    Function, FunctionKind, FunctionVolatility, Header, Identity, Index, IndexColumn, IndexMethod,
     IndexState, Label, Materialized, Membership, MultirangeBody, Object, Oid, OnCommit, Operator,
     OperatorClass, OwnedBy, Parallel, Parameter, ParameterMode, PartComment, PartitionBound,
-    PartitionKey, PartitionKeyPart, PartitionStrategy, Policy, PolicyCommand, RangeBody, Role,
-    RoleSetting, Rule, RuleEvent, SYSTEM, Schema, Sequence, Setting, SourceColumn,
-    StatisticsExpression, StatisticsObject, Table, TableKind, Timing, Trigger, TriggerFiring,
-    TriggerTiming, Type, TypeBody, Unknown, View, ViewColumn, ViewSource,
+    PartitionKey, PartitionKeyPart, PartitionStrategy, Policy, PolicyCommand, Publication,
+    PublishedSchema, PublishedTable, RangeBody, Role, RoleSetting, Rule, RuleEvent, SYSTEM, Schema,
+    Sequence, Setting, SourceColumn, StatisticsExpression, StatisticsObject, Subscription, Table,
+    TableKind, Timing, Trigger, TriggerFiring, TriggerTiming, Type, TypeBody, Unknown, View,
+    ViewColumn, ViewSource,
 };
 pub use fence::{Fence, FenceOwner};
 pub use membership::Through;

@@ -34,6 +34,12 @@ pub enum NameKind {
     OperatorClass = 12,
     /// Parent: the database.
     EventTrigger = 13,
+    /// Parent: the database.
+    Publication = 14,
+    /// No names, but the OIDs of tables and schemas. Parent: the publication.
+    Published = 15,
+    /// Parent: the database.
+    Subscription = 16,
 }
 
 /// A name that is taken. Names of one parent stand side by side in their order.

@@ -1,6 +1,8 @@
 //! The byte form of the values in descriptors: integers as varints, strings and lists with their
 //! length in front, structs as records of tagged fields ([`crate::record`]).
 
+use base::Span;
+use base::oracle_time::ClockSample;
 use types::SqlType;
 
 /// Bytes that do not form a descriptor.
@@ -62,6 +64,13 @@ pub trait Wire: Sized {
     fn absent() -> Option<Self>;
     /// True for the value that [`Wire::absent`] gives: its field is left out.
     fn is_absent(&self) -> bool;
+
+    /// The value by itself, as [`crate::record::get_field`] reads it.
+    fn to_bytes(&self) -> bytes::Bytes {
+        let mut out = Vec::new();
+        self.put(&mut out);
+        out.into()
+    }
 }
 
 /// The value of a missing field is the type's default.
@@ -145,6 +154,50 @@ impl Wire for String {
     absent_is_default!();
 }
 
+impl Wire for bytes::Bytes {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_varint(self.len() as u64, out);
+        out.extend_from_slice(self);
+    }
+    fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+        let len = usize::try_from(input.varint()?).map_err(|_| Malformed("length"))?;
+        input.take(len).map(bytes::Bytes::copy_from_slice)
+    }
+    absent_is_default!();
+}
+
+/// A type with one field has the form of that.
+macro_rules! wrapped {
+    ($($ty:path),*) => {$(
+        impl Wire for $ty {
+            fn put(&self, out: &mut Vec<u8>) {
+                self.0.put(out);
+            }
+            fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+                Wire::get(input).map(Self)
+            }
+            absent_is_default!();
+        }
+    )*};
+}
+wrapped!(base::Key, base::Timestamp, base::NodeId);
+
+impl<A: Wire, B: Wire> Wire for (A, B) {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.0.put(out);
+        self.1.put(out);
+    }
+    fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
+        Ok((A::get(input)?, B::get(input)?))
+    }
+    fn absent() -> Option<Self> {
+        A::absent().zip(B::absent())
+    }
+    fn is_absent(&self) -> bool {
+        self.0.is_absent() && self.1.is_absent()
+    }
+}
+
 impl<T: Wire> Wire for Option<T> {
     fn put(&self, out: &mut Vec<u8>) {
         self.is_some().put(out);
@@ -202,9 +255,12 @@ impl Wire for base::codec::Direction {
 }
 
 crate::record::plain_record!(SqlType { 1: oid, 2: typmod });
+crate::record::plain_record!(Span { 1: start, 2: end });
+crate::record::plain_record!(ClockSample { 1: wall, 2: oracle });
 
 /// One tag byte is the byte form of an enum without fields. **The first variant is what a record
 /// without the field means.**
+#[macro_export]
 macro_rules! wire_enum {
     ($name:ident { $first:ident = $one:literal $(, $variant:ident = $tag:literal)* $(,)? }) => {
         impl $crate::wire::Wire for $name {
@@ -231,4 +287,4 @@ macro_rules! wire_enum {
     };
 }
 
-pub(crate) use wire_enum;
+pub use wire_enum;

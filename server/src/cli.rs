@@ -52,6 +52,11 @@ pub(crate) enum Command {
     Cert(CertAction),
     /// Measure requests per second and latencies.
     Bench(BenchArgs),
+    /// Make, look at and restore backups.
+    #[command(subcommand)]
+    Backup(crate::backups::BackupAction),
+    /// Move a database of a running PostgreSQL here.
+    Import(crate::import::ImportArgs),
     /// The last resort when a majority is lost: make one stopped node a cluster of its own.
     Recover(RecoverArgs),
     /// Copy everything from data directories of format 1 into a new one.
@@ -142,6 +147,22 @@ pub(crate) struct TargetArgs {
         env = "SHARDDB_JOIN"
     )]
     pub join: Vec<String>,
+    /// `--tls-dir`.
+    #[arg(from_global)]
+    pub tls_dir: Option<PathBuf>,
+}
+
+/// Which server runs the SQL of a command.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ServerArgs {
+    /// Where to connect, as a superuser. The password may be in PGPASSWORD.
+    #[arg(
+        long,
+        default_value = "postgresql://postgres@127.0.0.1:5433",
+        env = "SHARDDB_URL",
+        hide_env_values = true
+    )]
+    pub url: String,
     /// `--tls-dir`.
     #[arg(from_global)]
     pub tls_dir: Option<PathBuf>,

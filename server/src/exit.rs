@@ -15,6 +15,25 @@ impl Failure {
     }
 }
 
+impl From<types::SqlError> for Failure {
+    fn from(error: types::SqlError) -> Failure {
+        Failure::new(
+            [Some(&error.message), error.detail.as_ref(), error.hint.as_ref()]
+                .into_iter()
+                .flatten()
+                .cloned()
+                .collect::<Vec<_>>()
+                .join(": "),
+        )
+    }
+}
+
+impl From<jobs::JobError> for Failure {
+    fn from(error: jobs::JobError) -> Failure {
+        Failure::new(error.to_string())
+    }
+}
+
 /// The first paragraph of an error text of `clap`. The rest holds tips and usage.
 pub(crate) fn first_paragraph(text: &str) -> String {
     let lines = text.lines().map(str::trim).take_while(|line| !line.is_empty());

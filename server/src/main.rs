@@ -7,12 +7,14 @@
 )]
 
 mod admin;
+mod backups;
 mod bench;
 mod cert;
 mod cli;
 mod demo;
 mod exit;
 mod http;
+mod import;
 mod memory;
 mod metrics;
 mod migrate;
@@ -20,10 +22,13 @@ mod node;
 mod observe;
 mod open_files;
 mod pg;
+mod remote;
 mod security;
 mod settings;
 mod signals;
 mod start;
+mod stores;
+mod subscription;
 mod time_slices;
 mod timers;
 mod tls;
@@ -87,6 +92,8 @@ fn run(command: &Command) -> Result<(), Failure> {
         Command::Cluster(args) => runtime.block_on(admin::cluster(args)),
         Command::Cert(CertAction::Create(args)) => cert::create(args),
         Command::Bench(args) => runtime.block_on(bench::run(args)),
+        Command::Backup(action) => runtime.block_on(backups::run(action)),
+        Command::Import(args) => runtime.block_on(import::run(args)),
         Command::Recover(args) => node::recover::run(args),
         Command::Migrate(args) => runtime.block_on(migrate::run(args)),
     };

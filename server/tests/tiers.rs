@@ -8,7 +8,17 @@ use std::path::Path;
 const TIERS: &[&[&str]] = &[
     &["common", "auth"],
     &["state", "transaction", "resolve", "locks", "access", "depend"],
-    &["prepare", "execute", "portal", "routine", "utility", "ddl", "copy", "system_views"],
+    &[
+        "prepare",
+        "execute",
+        "portal",
+        "routine",
+        "utility",
+        "ddl",
+        "copy",
+        "logical",
+        "system_views",
+    ],
     &["session"],
 ];
 

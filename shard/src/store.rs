@@ -81,6 +81,7 @@ impl Store {
             resolving: Mutex::default(),
             commits: Commits::default(),
             admission: Admission::default(),
+            journal_bytes: Arc::default(),
         });
         let ranges = ReplicaSet { env, replicas: RwLock::default(), by_start: RwLock::default() };
         Arc::new(Store { ranges: Arc::new(ranges) })
@@ -136,12 +137,16 @@ impl Store {
     pub fn take_garbage(&self, safe_point: Timestamp) -> Vec<Collection> {
         let env = &self.ranges.env;
         let of = |replica: Arc<Replica>| {
+            replica.journal.trim(env.clock.now());
             let (term, own) = (replica.leadership.serving()?, replica.safe_point());
             let bytes_of = |span: &Span| eval::stats::bytes_of(&env.engine, span);
             let range = &replica.replication.descriptor().span;
             let spans = replica.garbage.take_due(range, safe_point, env.clock.now(), bytes_of);
 
-            let has_records = safe_point > own && replica.seen() >= own;
+            // The longer the retention, the more seldom: a range that is idle within it should sleep.
+            let (seen, gained) = (replica.seen(), safe_point.millis().saturating_sub(own.millis()));
+            let is_worth_it = 4 * gained >= seen.millis().saturating_sub(safe_point.millis());
+            let has_records = safe_point > own && seen >= own && is_worth_it;
             let is_due = has_records || !spans.is_empty() || !replica.intents.is_zero(term);
             is_due.then_some(Collection { range: replica.range, spans })
         };

@@ -42,6 +42,7 @@ impl Cluster {
             limits,
             scenario,
             theme,
+            backups: Arc::default(),
             on_failure: Arc::new(|_, _| {}),
         };
 

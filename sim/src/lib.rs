@@ -21,6 +21,7 @@ mod cluster;
 mod executor;
 mod history;
 mod limits;
+mod mirror;
 mod model;
 mod nemesis;
 mod network;

@@ -5,11 +5,13 @@ use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::executor::{Executor, Owner};
 use crate::limits::Limits;
+use crate::mirror;
 use crate::nemesis::{self, Fault, Trouble};
 use crate::network::Weather;
 use crate::placement;
 use crate::scenario::{Scenario, Theme};
 use crate::upgrade::Operator;
+use crate::workload::statements::backups::{self, Copies};
 use crate::workload::{bank, duty, statements};
 use base::zoo::Bug;
 use base::{KvError, NodeId};
@@ -79,6 +81,11 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
             step(&clients, "the start of placement", placement::switch_on(clients.clone()));
         }
 
+        let has_mirror = theme == Theme::Jobs && !scenario.has_sql();
+        let mirror = has_mirror
+            .then(|| step(&clients, "the start of the mirror", mirror::begin(clients.clone())))
+            .flatten();
+
         // Until now the network was calm, so that the cluster could form and fill its tables.
         cluster.network.set_weather(climate.weather);
         (1..=CLIENTS).for_each(|number| clients.start(number));
@@ -91,6 +98,13 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
         let tinkering = join_all(operator.clone().map(|operator| operator.tinker(end)));
         let losses =
             join_all(is_placed.then(|| placement::disturb(clients.clone(), nodes.1 > 1, end)));
+        let copies = Arc::new(Mutex::new(Copies::new()));
+        if theme == Theme::Jobs {
+            executor.spawn(
+                Owner::OUTSIDE,
+                Box::pin(disturb_jobs(clients.clone(), mirror, end, copies.clone())),
+            );
+        }
         let storm = async move { drop(join3(storm, tinkering, losses).await) };
         until_done(&clients, STORM + LAST_FAULT_MAX, storm);
 
@@ -104,6 +118,10 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
         }
         clients.is_over.store(true, Ordering::Relaxed);
         finish(&clients, theme);
+        if theme == Theme::Jobs {
+            let copies = std::mem::take(&mut *copies.lock());
+            check_jobs(&clients, mirror, copies);
+        }
     }
 
     if cluster.contradicted_commits() > 0 {
@@ -114,6 +132,27 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
     let trace_hash = executor.trace_hash();
     cluster.end();
     Outcome { trace_hash, violations, tally }
+}
+
+/// Pauses the mirror if there is one, and else makes copies.
+async fn disturb_jobs(clients: Clients, mirror: Option<u64>, end: u64, copies: Arc<Mutex<Copies>>) {
+    match mirror {
+        Some(job) => mirror::disturb(clients, job, end).await,
+        None => {
+            let made = backups::make_copies(clients, end).await;
+            *copies.lock() = made;
+        }
+    }
+}
+
+fn check_jobs(clients: &Clients, mirror: Option<u64>, copies: Copies) {
+    let has_ended = match mirror {
+        Some(job) => until_done(clients, CHECKS_MAX, mirror::check_at_end(clients.clone(), job)),
+        None => until_done(clients, CHECKS_MAX, backups::check_at_end(clients.clone(), copies)),
+    };
+    if !has_ended {
+        clients.model.violation("the checks of jobs hang".into());
+    }
 }
 
 /// What kind of world it is.

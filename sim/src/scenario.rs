@@ -32,6 +32,8 @@ pub enum Theme {
     Upgrade,
     /// It places its replicas by itself, and nodes are drained or lost.
     Placement,
+    /// Jobs read the feed: a mirror of some keys, or backups and restores.
+    Jobs,
 }
 
 impl Scenario {
@@ -50,7 +52,7 @@ impl Scenario {
     }
 
     /// True if the nodes serve SQL.
-    pub(crate) fn has_sql(self) -> bool {
+    pub fn has_sql(self) -> bool {
         !matches!(self, Scenario::Mixed | Scenario::Serializable)
     }
 

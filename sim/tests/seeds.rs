@@ -49,11 +49,15 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
 const THEME_SEEDS: u64 = 25;
 
 /// The bugs that those seeds find.
-const THEME_ZOO: [(Bug, Theme); 4] = [
+const THEME_ZOO: [(Bug, Theme); 8] = [
     (Bug::NewFormTooEarly, Theme::Upgrade),
     (Bug::ActiveBeforeAllAgree, Theme::Upgrade),
     (Bug::ReplicaRemovedFirst, Theme::Placement),
     (Bug::MetaRemovalClearsRows, Theme::Placement),
+    (Bug::FeedSkipsIntents, Theme::Jobs),
+    (Bug::JournalOutlivesTerm, Theme::Jobs),
+    (Bug::JobEpochIgnored, Theme::Jobs),
+    (Bug::ProtectionIgnored, Theme::Jobs),
 ];
 
 /// Bugs that a short run does not find. `BUG` can name them too.
@@ -205,9 +209,17 @@ fn seeds_with_placement() {
 }
 
 #[test]
-fn the_bugs_of_upgrades_and_placement_are_found() {
+fn seeds_with_jobs() {
+    run_theme(Theme::Jobs);
+}
+
+#[test]
+fn the_bugs_of_the_themes_are_found() {
     on_all_cores(THEME_ZOO.into_iter(), |(bug, theme)| {
         let is_found = |seed| !run_with(seed, theme, Some(bug)).violations.is_empty();
-        assert!((1..=THEME_SEEDS).any(is_found), "{bug:?}");
+
+        // Only the workloads on keys have the mirror.
+        let seeds = (1..).filter(|seed| theme != Theme::Jobs || !Scenario::of(*seed).has_sql());
+        assert!(seeds.take(THEME_SEEDS as usize).any(is_found), "{bug:?}");
     });
 }

@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! 4  session
-//! 3  prepare  execute  portal  routine  utility  ddl  copy  system_views
+//! 3  prepare  execute  portal  routine  utility  ddl  copy  logical  system_views
 //! 2  state  transaction  resolve  locks  access  depend
 //! 1  common  auth
 //! ```
@@ -20,6 +20,7 @@ mod ddl;
 mod depend;
 mod execute;
 mod locks;
+mod logical;
 mod portal;
 mod prepare;
 mod resolve;
@@ -36,6 +37,7 @@ pub use common::api::{
 };
 pub use common::sink::{CopyFormat, CopyInput, Field, Format, RowSink};
 pub use functions::Charset;
+pub use logical::sender::Sender;
 pub use session::Session;
 pub use session::function_call::Returned;
 pub use state::cancel::{CLIENT_CHECK_INTERVAL, CancelToken};
@@ -44,3 +46,4 @@ pub use state::engine::{Engine, EngineEnv};
 pub use state::guc::TcpSettings;
 pub use state::listed_session::{Activity, SessionInfo};
 pub use state::notify::Arrived;
+pub use state::session_state::CopyCheckpoint;

@@ -53,7 +53,7 @@ mod txn;
 mod view;
 mod watch;
 
-pub use client::{TxnClient, TxnEnv};
+pub use client::{Feed, TxnClient, TxnEnv};
 pub use config::TxnConfig;
 pub use look_back::SavedView;
 pub use moves::MoveError;

@@ -9,7 +9,7 @@ pub struct Spawned<T>(oneshot::Receiver<KvResult<T>>);
 
 impl<T: Send + 'static> Spawned<T> {
     /// Moves a long request into a task of its own.
-    pub(crate) fn begin(clock: &dyn Clock, request: BoxFuture<'static, KvResult<T>>) -> Spawned<T> {
+    pub fn begin(clock: &dyn Clock, request: BoxFuture<'static, KvResult<T>>) -> Spawned<T> {
         let (mut answer, answered) = oneshot::channel();
         clock.spawn_long(Box::pin(async move {
             let result = match select(request, answer.cancellation()).await {

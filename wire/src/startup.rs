@@ -146,7 +146,7 @@ fn startup(mut reader: BodyReader<'_>, minor: u32) -> Result<Packet, WireError> 
         match name {
             "user" => user = truncated(value),
             "database" => database = truncated(value),
-            "replication" => refuse_replication(value)?,
+            "replication" if !is_logical_replication(value)? => {}
             // Options of the protocol, not settings. The answer lists those we do not know.
             _ if name.starts_with("_pq_.") => options.push(name.to_owned()),
             _ => parameters.push((name.to_owned(), value.to_owned())),
@@ -185,16 +185,20 @@ fn bad_layout() -> WireError {
     WireError::fatal(PROTOCOL_VIOLATION, message)
 }
 
-/// Refuses a replication connection; `replication=false` asks for an ordinary one.
-fn refuse_replication(value: &str) -> Result<(), WireError> {
+/// True for `replication=database`, which stays among the parameters. Physical replication is refused.
+fn is_logical_replication(value: &str) -> Result<bool, WireError> {
+    if value == "database" {
+        return Ok(true);
+    }
+
     // The beginning of a word is enough where no other one begins so.
     let word = value.to_lowercase();
     let begins = |words: &[&str]| !word.is_empty() && words.iter().any(|w| w.starts_with(&word));
     if ["0", "of", "off"].contains(&&*word) || begins(&["false", "no"]) {
-        return Ok(());
+        return Ok(false);
     }
-    if ["1", "on", "database"].contains(&&*word) || begins(&["true", "yes"]) {
-        let message = "replication connections are not supported";
+    if ["1", "on"].contains(&&*word) || begins(&["true", "yes"]) {
+        let message = "physical replication connections are not supported";
         return Err(WireError::fatal(FEATURE_NOT_SUPPORTED, message));
     }
     let message = format!("invalid value for parameter \"replication\": \"{value}\"");
@@ -227,11 +231,11 @@ mod tests {
     #[test]
     fn only_true_asks_for_replication() {
         for value in ["false", "F", "n", "off", "of", "0"] {
-            assert_eq!(refuse_replication(value), Ok(()), "{value}");
+            assert_eq!(is_logical_replication(value), Ok(false), "{value}");
         }
-        for (value, code) in [("t", "0A000"), ("database", "0A000"), ("o", "22023"), ("", "22023")]
-        {
-            let error = refuse_replication(value).expect_err("refused");
+        assert_eq!(is_logical_replication("database"), Ok(true));
+        for (value, code) in [("t", "0A000"), ("o", "22023"), ("", "22023")] {
+            let error = is_logical_replication(value).expect_err("refused");
             assert_eq!(error.fields.code, code, "{value}");
         }
     }

@@ -36,6 +36,7 @@
 //! ```
 
 pub mod admin;
+pub mod changes;
 pub mod cleanup;
 pub mod commit_1pc;
 pub mod end_txn;
@@ -106,6 +107,7 @@ pub enum RangeOp {
     QueryCommit(commit_1pc::QueryCommitRequest),
     Clear(gc::ClearRequest),
     Merge(admin::MergeRequest),
+    Changes(changes::ChangesRequest),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -138,6 +140,7 @@ pub enum RangeResponse {
     QueryCommit(Option<Timestamp>, Needs<{ Version::REPAIR.0 }>),
     /// The row locks of a range that has frozen.
     Frozen(Vec<lock::GrantedLock>, Needs<{ Version::REPAIR.0 }>),
+    Changes(changes::ChangesResponse),
 }
 
 /// The timestamp of a read.

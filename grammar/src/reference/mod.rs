@@ -157,6 +157,35 @@ pub fn renumbered(stored: &str, number: impl Fn(i16) -> Option<i16>) -> Option<S
     Some(out)
 }
 
+/// A stored text in which relations, functions, types and operators have the OIDs that `number` gives.
+pub fn with_oids(stored: &str, mut number: impl FnMut(u32) -> u32) -> String {
+    if !stored.contains('[') && !stored.contains("::regclass") {
+        return stored.to_owned();
+    }
+    let tokens = tokens_as_written(stored).unwrap_or_default();
+    let locator = Locator::new(stored);
+    let (mut out, mut copied) = (String::with_capacity(stored.len()), 0);
+
+    for (at, token) in tokens.iter().enumerate() {
+        let from = |back: usize| at.checked_sub(back).map_or(&[][..], |start| &tokens[start..]);
+        let is_object = || reference(from(3)).is_some_and(|(_, length)| length > NUMBERED);
+        let is_operator = || !from(4).is_empty() && listed_operator(from(4)).is_some();
+        let (digits, quotes) = match &token.token {
+            Token::Number(digits, _) if is_object() || is_operator() => (digits, 0),
+            Token::SingleQuotedString(digits) if is_relation(&tokens[at + 1..]) => (digits, 1),
+            _ => continue,
+        };
+
+        let Ok(old) = digits.parse() else { continue };
+        let start = locator.byte(token.span.start) + quotes;
+        out.push_str(&stored[copied..start]);
+        out.push_str(&number(old).to_string());
+        copied = start + digits.len();
+    }
+    out.push_str(&stored[copied..]);
+    out
+}
+
 /// A stored text for people to read: `named` tells what stands in place of a reference to a function or type, by
 /// its OID and the name of that time.
 pub fn with_names(stored: &str, named: impl Fn(u32, &str) -> String) -> String {

@@ -59,3 +59,13 @@ fn a_reference_is_an_identifier() {
     let sqlparser::ast::Expr::Identifier(ident) = parsed else { panic!("{parsed}") };
     assert_eq!(referenced_column(&ident), Some(7));
 }
+
+#[test]
+fn objects_get_other_oids() {
+    let text = |oid| {
+        format!(
+            "[f:{oid}:\"é\"]([c:7], '{oid}'::regclass, '7', a[o:7])::[t:{oid}:\"t\"] + 7\n[o:{oid}]"
+        )
+    };
+    assert_eq!(with_oids(&text(7), |oid| oid * 1000), text(7000));
+}

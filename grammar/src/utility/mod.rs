@@ -31,6 +31,7 @@ pub mod policy;
 mod preset;
 mod refresh;
 mod reindex;
+pub mod replication;
 pub mod role;
 pub mod rule;
 mod schema;
@@ -91,6 +92,8 @@ pub enum Utility {
     RenameSequence { name: ObjectName, if_exists: bool, to: Ident },
     /// Event triggers.
     EventTrigger(event_trigger::EventTriggerCommand),
+    /// Publications and subscriptions.
+    Replication(replication::ReplicationCommand),
     /// CREATE DATABASE.
     CreateDatabase { name: ObjectName, options: Vec<DatabaseOption> },
     /// ALTER DATABASE … RENAME TO.
@@ -222,6 +225,7 @@ const READERS: &[Reader] = &[
     role::read,
     grant::read,
     policy::read,
+    replication::read,
     rule::read,
     aggregate::read,
     function::read,

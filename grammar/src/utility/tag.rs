@@ -21,6 +21,7 @@ impl Utility {
             Utility::Policy(command) => command.tag(),
             Utility::EventTrigger(command) => command.tag(),
             Utility::Rule(command) => command.tag(),
+            Utility::Replication(command) => command.tag(),
             // The tag does not tell what kind of object the comment is about.
             Utility::CommentOn { .. }
             | Utility::CommentOnConstraint { .. }

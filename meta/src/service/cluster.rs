@@ -4,10 +4,8 @@ use super::{MetaService, drain_setting, unexpected};
 use crate::command::{Applied, Command};
 use crate::state::MetaState;
 use base::codec::Since;
-use base::meta_api::{
-    GC_RETENTION_MS, MetaResponse, NodeHeartbeat, NodeStatus, RangeReport, RangeStatus,
-};
-use base::{ClusterId, Key, KvError, KvResult, MonoTime, NodeDescriptor, NodeId, Timestamp};
+use base::meta_api::{MetaResponse, NodeHeartbeat, NodeStatus, RangeReport, RangeStatus};
+use base::{ClusterId, Key, KvError, KvResult, MonoTime, NodeDescriptor};
 
 impl MetaService {
     /// Admits a node, or a new address of a known one, and returns all nodes.
@@ -66,7 +64,7 @@ impl MetaService {
         let now = self.clock.now();
         let nodes = self.nodes(now);
         let safe_point = self.safe_point(now);
-        let (drawn, gc_retention_ms) = (self.oracle.drawn(), self.retention_millis());
+        let (drawn, gc_retention_ms) = (self.oracle.drawn(), self.retention_millis(now));
         let removed = Since(self.view.read(|state| state.removed.values().copied().collect()));
         Ok(MetaResponse::Heartbeat { nodes, safe_point, drawn, gc_retention_ms, removed })
     }
@@ -158,26 +156,5 @@ impl MetaService {
         };
 
         descriptors.into_iter().map(status).collect()
-    }
-
-    /// The timestamp below which garbage collection may remove old versions.
-    pub(super) fn safe_point(&self, now: MonoTime) -> Timestamp {
-        let retention = self.retention_millis();
-        let nodes: Vec<NodeId> = self.view.read(|state| state.nodes.keys().copied().collect());
-
-        // Measure from the last draw, not from the present time: a new leader continues from the
-        // draws, and new snapshots must never lie below the safe point.
-        let drawn = self.oracle.drawn().millis();
-        let limit = Timestamp::new(drawn.saturating_sub(retention), 0);
-
-        let timeout = self.config.heartbeat_timeout;
-        self.leading.lock().liveness.safe_point(nodes.into_iter(), limit, now, timeout)
-    }
-
-    /// How long old versions are kept: the cluster's setting, or the configured default.
-    pub(super) fn retention_millis(&self) -> u64 {
-        let text = self.setting(GC_RETENTION_MS);
-        let number = text.and_then(|text| std::str::from_utf8(&text).ok()?.parse().ok());
-        number.unwrap_or(self.config.gc_retention.as_millis() as u64)
     }
 }

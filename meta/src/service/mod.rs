@@ -11,6 +11,7 @@ mod counts;
 mod layout;
 mod leases;
 mod removal;
+mod retention;
 mod term;
 mod timestamps;
 

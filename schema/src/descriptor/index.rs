@@ -49,8 +49,9 @@ pub struct Index {
     pub lacks_partitions: bool,
     /// A GIN index with entries. Those of earlier programs are definitions only.
     pub has_search_keys: bool,
-    /// CLUSTER ON and REPLICA IDENTITY USING INDEX, which are shown and change nothing.
+    /// CLUSTER ON, which is shown and changes nothing.
     pub is_clustered: bool,
+    /// REPLICA IDENTITY USING INDEX.
     pub is_replica_identity: bool,
     pub unknown: UnknownFields,
 }

@@ -18,11 +18,14 @@ mod operator;
 mod operator_class;
 mod partition;
 mod policy;
+mod publication;
+mod renumber;
 mod role;
 mod rule;
 mod schema;
 mod sequence;
 mod statistics;
+mod subscription;
 mod table;
 mod trigger;
 mod unknown;
@@ -53,11 +56,13 @@ pub use partition::{
     BoundKind, BoundValue, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy,
 };
 pub use policy::{Condition, Policy, PolicyCommand};
+pub use publication::{Actions, Publication, PublishedSchema, PublishedTable};
 pub use role::{DefaultAcl, Membership, Role, RoleSetting};
 pub use rule::{Rule, RuleEvent};
 pub use schema::Schema;
 pub use sequence::{OwnedBy, Sequence};
 pub use statistics::{StatisticsExpression, StatisticsObject};
+pub use subscription::Subscription;
 pub use table::{OnCommit, PartComment, Table, TableKind};
 pub use trigger::{Trigger, TriggerFiring, TriggerTiming};
 pub use unknown::Unknown;
@@ -136,6 +141,10 @@ kinds! {
     Cast = 12,
     OperatorClass = 13,
     EventTrigger = 14,
+    Publication = 15,
+    PublishedTable = 16,
+    PublishedSchema = 17,
+    Subscription = 18,
 }
 
 #[cfg(test)]

@@ -74,8 +74,11 @@ pub struct Table {
     /// What a commit does to a temporary table.
     pub on_commit: OnCommit,
     pub statistics: Vec<StatisticsObject>,
-    /// REPLICA IDENTITY: the letter of `relreplident`; 0 for the usual one. It is shown and changes nothing.
+    /// REPLICA IDENTITY: the letter of `relreplident`; 0 for the usual one.
     pub replica_identity: u8,
+    /// Grows when logical replication has to send the rows anew: with TRUNCATE, and when a transaction has both
+    /// changed rows and moved them to other storage.
+    pub truncations: u64,
     pub unknown: UnknownFields,
 }
 record!(Table {
@@ -110,6 +113,7 @@ record!(Table {
     32: policies,
     80: replica_identity,
     81: trigger_comments,
+    82: truncations,
 });
 
 impl Object for Table {

@@ -146,6 +146,25 @@ impl CatalogSnapshot {
         entries.filter_map(|(_, object)| T::of(object))
     }
 
+    /// The database that an object is, or belongs to. `None` for roles and other objects of the whole cluster.
+    pub fn database_of(&self, object: &Descriptor) -> Option<Oid> {
+        let database = match object {
+            Descriptor::Database(database) => database.oid,
+            Descriptor::Schema(schema) => schema.database,
+            Descriptor::DbRoleSetting(setting) => setting.database,
+            Descriptor::Extension(extension) => extension.database,
+            Descriptor::Cast(cast) => cast.database,
+            Descriptor::EventTrigger(trigger) => trigger.database,
+            Descriptor::Publication(publication) => publication.database,
+            Descriptor::Subscription(subscription) => subscription.database,
+            Descriptor::PublishedTable(own) => self.database_of(self.object(own.publication)?)?,
+            Descriptor::PublishedSchema(own) => self.database_of(self.object(own.publication)?)?,
+            // All others are in a schema, or in no database.
+            other => self.schema(other.header().schema)?.database,
+        };
+        (database != 0).then_some(database)
+    }
+
     /// Objects of users whose headers do not tell what they need: an older version has made them.
     pub fn unnoted(&self) -> impl Iterator<Item = &Descriptor> {
         self.unnoted.iter().filter_map(|(oid, ())| self.object(*oid))
@@ -618,6 +637,7 @@ fn concerns_all(old: Option<&Descriptor>, new: Option<&Descriptor>) -> bool {
             | Descriptor::Sequence(_)
             | Descriptor::DbRoleSetting(_)
             | Descriptor::EventTrigger(_)
+            | Descriptor::Subscription(_)
             | Descriptor::Extension(_),
         )
         | None => false,

@@ -34,6 +34,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::QueryCommit(_) => "query_commit",
         RangeOp::Clear(_) => "clear",
         RangeOp::Merge(_) => "merge",
+        RangeOp::Changes(_) => "changes",
     }
 }
 

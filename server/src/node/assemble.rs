@@ -14,6 +14,9 @@ use super::transport::NodeTransport;
 use super::{Foundation, Node, RETRY, plugs};
 use crate::cli::Role;
 use crate::exit::Failure;
+use crate::remote;
+use crate::stores::NodeStores;
+use crate::subscription::Subscriber;
 use crate::time_slices::in_time_slices;
 use base::{NodeId, Transport};
 use executor::pushdown::FragmentHost;
@@ -51,7 +54,7 @@ impl Foundation {
 
         // From here on the process answers other nodes. It must do so before it registers, because
         // meta may need this very node for its majority.
-        let engine = self.sql_engine(id, &client, &peers);
+        let engine = self.sql_engine(&identity, &client, &peers);
         self.handler.open(Services {
             transport,
             raft: replication.handle.clone(),
@@ -81,6 +84,7 @@ impl Foundation {
         self.spawn_background(&node, peers);
         if let Some(engine) = &engine {
             open_catalog(engine).await?;
+            tokio::spawn(engine.clone().run_jobs());
         }
         Ok(node)
     }
@@ -156,7 +160,7 @@ impl Foundation {
     /// Creates the SQL engine, if this node has the role proxy.
     fn sql_engine(
         &self,
-        node: NodeId,
+        identity: &Identity,
         client: &TxnClient,
         peers: &Arc<Peers>,
     ) -> Option<Arc<SqlEngine>> {
@@ -168,11 +172,17 @@ impl Foundation {
         let engine = SqlEngine::new(sql::EngineEnv {
             client: client.clone(),
             clock: self.clock.clone(),
-            node,
+            node: identity.node,
             broadcast,
             temp: self.temp.clone(),
         });
 
+        engine.set_stores(Arc::new(NodeStores(identity.cluster)));
+        engine.set_publishers(Arc::new(remote::Network));
+        engine.jobs().register(
+            ::replication::subscription::JOB,
+            Arc::new(Subscriber(Arc::downgrade(&engine))),
+        );
         Some(engine)
     }
 

@@ -25,7 +25,7 @@ mod heartbeat;
 mod identify;
 mod local_state;
 mod outbox;
-mod own_session;
+pub(crate) mod own_session;
 mod peers;
 mod plugs;
 pub(crate) mod recover;

@@ -1,6 +1,7 @@
 //! An SQL session of the process itself, for what is easiest to carry out in SQL: some requests of the
-//! command line, and ANALYZE.
+//! command line, ANALYZE and subscriptions.
 
+use crate::remote::Connection;
 use sql::{ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, RowSink};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
@@ -19,22 +20,35 @@ pub(crate) async fn run_in(engine: &Arc<Engine>, database: &str, sql: &str) -> R
     };
     let mut session = engine.connect(params).await.map_err(|e| e.message.clone())?;
     let outcome =
-        crate::memory::statement(session.simple_query(&sql.into(), &mut DiscardRows)).await;
+        crate::memory::statement(session.simple_query(&sql.into(), &mut OwnClient::default()))
+            .await;
     session.close().await;
     outcome.map_err(|e| e.message.clone())
 }
 
-/// A sink for statements whose results are not needed.
-struct DiscardRows;
+/// The client of such a session. It discards rows.
+#[derive(Default)]
+pub(crate) struct OwnClient<'a> {
+    /// The tag of the last statement.
+    pub(crate) tag: String,
+    /// Where COPY FROM STDIN reads, and how many bytes it has.
+    pub(crate) source: Option<&'a mut Connection>,
+    pub(crate) copied: u64,
+}
 
-impl RowSink for DiscardRows {
+/// COPY gets many rows at once.
+const PIECE_BYTES: usize = 64 << 10;
+
+impl RowSink for OwnClient<'_> {
     fn begin_rows(&mut self, _: &Arc<[Field]>, _: &[Format], _: &Settings, _: bool) {}
 
     fn row(&mut self, _: &[Datum]) -> SqlResult<()> {
         Ok(())
     }
 
-    fn complete(&mut self, _: &str) {}
+    fn complete(&mut self, tag: &str) {
+        tag.clone_into(&mut self.tag);
+    }
 
     fn empty_query(&mut self) {}
 
@@ -57,11 +71,24 @@ impl RowSink for DiscardRows {
     }
 
     async fn begin_copy_in(&mut self, _: &CopyFormat) -> SqlResult<()> {
-        Err(SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, "COPY is not possible here"))
+        self.source.as_ref().map(drop).ok_or_else(|| {
+            SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, "COPY is not possible here")
+        })
     }
 
     async fn copy_data(&mut self) -> SqlResult<CopyInput> {
-        Ok(CopyInput::Fail("COPY is not possible here".into()))
+        let mut piece = Vec::new();
+        while let Some(source) = self.source.as_mut().filter(|_| piece.len() < PIECE_BYTES) {
+            match source.copy_data().await? {
+                Some(data) => piece.extend(data),
+                None => {
+                    source.finish().await?;
+                    self.source = None;
+                }
+            }
+        }
+        self.copied += piece.len() as u64;
+        Ok(if piece.is_empty() { CopyInput::Done } else { CopyInput::Data(piece.into()) })
     }
 
     fn begin_copy_out(&mut self, _: &CopyFormat) {}

@@ -180,6 +180,11 @@ impl Client {
         Ok(())
     }
 
+    /// Drops what is not sent yet, for a connection that ends.
+    pub(super) fn abandon_output(&mut self) {
+        self.out.truncate(self.gone);
+    }
+
     /// Removes the output after a mark. Returns false if a part of it has been sent.
     pub(super) fn take_back(&mut self, mark: usize) -> bool {
         match mark.checked_sub(self.sent) {

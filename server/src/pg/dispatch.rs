@@ -129,7 +129,7 @@ async fn describe(target: Target, session: &mut Session, client: &mut Client) ->
 }
 
 /// Sends the error of a statement, if there is one, and tells the input side about it.
-fn settle(outcome: SqlResult<()>, client: &mut Client) {
+pub(super) fn settle(outcome: SqlResult<()>, client: &mut Client) {
     if let Err(error) = outcome {
         client.failure = Some(error.code.0);
         client.out.error(&errors::fields(&error));

@@ -5,6 +5,7 @@
 mod access_paths;
 mod advisory_locks;
 mod atomic_commit;
+mod backup;
 mod bad_start;
 mod bank;
 mod bench;
@@ -43,6 +44,7 @@ mod postgres;
 mod process;
 mod protocol;
 mod psql;
+mod replication;
 mod rows_read;
 mod rpc_tls;
 mod sequences;

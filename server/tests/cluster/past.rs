@@ -8,24 +8,24 @@ use tokio_postgres::Client;
 
 const KEEP: &str = "SELECT sharddb.set_setting('gc.retention_ms', '3600000')";
 
-async fn run(client: &Client, sql: &str) {
+pub(crate) async fn run(client: &Client, sql: &str) {
     client.batch_execute(sql).await.unwrap_or_else(|error| panic!("{sql}: {error:?}"));
 }
 
-async fn failure(client: &Client, sql: &str) -> String {
+pub(crate) async fn failure(client: &Client, sql: &str) -> String {
     let error = client.batch_execute(sql).await.expect_err(sql);
     error.code().expect("an error of the server").code().to_owned()
 }
 
 /// A time between what was before and what follows, by more than the translation's tolerance.
-async fn moment(client: &Client) -> String {
+pub(crate) async fn moment(client: &Client) -> String {
     tokio::time::sleep(Duration::from_millis(50)).await;
     let now = value(client, "SELECT clock_timestamp()").await;
     tokio::time::sleep(Duration::from_millis(50)).await;
     now
 }
 
-async fn go_to(client: &Client, time: &str) {
+pub(crate) async fn go_to(client: &Client, time: &str) {
     run(client, &format!("SET sharddb.read_at = '{time}'")).await;
 }
 

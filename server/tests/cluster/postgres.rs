@@ -38,7 +38,12 @@ impl Postgres {
         let [port, ..] = free_ports();
         let mut server = command(&programs.join("postgres"), user);
         server.arg("-D").arg(&data).args(["-p", &port.to_string()]);
-        for setting in ["listen_addresses=127.0.0.1", "unix_socket_directories=", "fsync=off"] {
+        for setting in [
+            "listen_addresses=127.0.0.1",
+            "unix_socket_directories=",
+            "fsync=off",
+            "wal_level=logical",
+        ] {
             server.args(["-c", setting]);
         }
         let server = server.spawn().expect("postgres starts");
@@ -79,7 +84,7 @@ impl Drop for Postgres {
 }
 
 /// Where the programs of PostgreSQL 15 are: on the path, or where Debian has them.
-fn programs() -> Option<PathBuf> {
+pub(crate) fn programs() -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let on_path =
         std::env::split_paths(&path).filter_map(|dir| dir.join("initdb").canonicalize().ok());

@@ -63,6 +63,7 @@ pub(crate) async fn replicate<L: Send + 'static>(
     let fresh = replica.locks().announce(&plan.effects, Reign::of(view));
 
     replica.garbage.note(&plan.effects, plan.max_ts);
+    replica.journal.note(&plan.effects, plan.max_ts, || replica.env.clock.now());
 
     let (term, added) = (view.term, plan.intents_added);
     let command = Command {

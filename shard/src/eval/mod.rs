@@ -15,6 +15,7 @@
 
 mod blockers;
 mod change_replicas;
+mod changes;
 mod cleanup;
 mod clear;
 mod commit_1pc;
@@ -92,6 +93,7 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
             boxed!(query_commit(request) => |ts| Answer::QueryCommit(ts, Needs))
         }
         RangeOp::Clear(request) => boxed!(clear(request) => Answer::Gc),
+        RangeOp::Changes(request) => boxed!(changes(request) => Answer::Changes),
         RangeOp::Merge(request) => Box::pin(merge::run(call, request)),
         // The store answers it: no range does.
         RangeOp::Running(_) => Box::pin(std::future::ready(Ok(Answer::Running(true)))),

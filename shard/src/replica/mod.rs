@@ -5,6 +5,7 @@ pub(crate) mod garbage;
 pub(crate) mod handover;
 pub(crate) mod heartbeats;
 pub(crate) mod intent_count;
+mod journal;
 pub(crate) mod leadership;
 pub(crate) mod load;
 pub(crate) mod observer;
@@ -31,7 +32,7 @@ use futures::channel::oneshot;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::ops::Deref;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
 /// The state that all replicas of a node share.
@@ -45,6 +46,8 @@ pub(crate) struct Env {
     /// Committed transactions whose intents reads have met.
     pub(crate) commits: Commits,
     pub(crate) admission: Admission,
+    /// The memory of all journals.
+    pub(crate) journal_bytes: Arc<AtomicUsize>,
 }
 
 impl Deref for Env {
@@ -70,6 +73,7 @@ pub(crate) struct Replica {
     locks: Mutex<LockTable>,
     inheritance: Mutex<Option<handover::Inheritance>>,
     pub(crate) garbage: garbage::Garbage,
+    pub(crate) journal: journal::Journal,
     pub(crate) load: load::Load,
     /// Requests that wait until a transaction's intents are resolved here.
     resolved: Mutex<BTreeMap<TxnId, Vec<oneshot::Sender<()>>>>,
@@ -100,6 +104,7 @@ impl Replica {
 
         Arc::new(Replica {
             range,
+            journal: journal::Journal::new(env.journal_bytes.clone()),
             env,
             store,
             sequencer,

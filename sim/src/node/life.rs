@@ -3,6 +3,7 @@
 use super::Site;
 use crate::bell::Bell;
 use crate::executor::{Executor, Owner};
+use crate::mirror;
 use crate::placement;
 use crate::scenario::Theme;
 use base::api::stats::StatsResponse;
@@ -152,7 +153,9 @@ pub(super) async fn beat(id: NodeId, life: Life, site: Site) {
 
     if let Some(sql) = &life.sql {
         executor.spawn(life.owner, Box::pin(sql.clone().keep_lease()));
-        executor.spawn(life.owner, Box::pin(open(sql.clone(), life.is_open.clone())));
+        executor.spawn(life.owner, Box::pin(open(sql.clone(), life.is_open.clone(), site.clone())));
+    } else if site.theme == Theme::Jobs {
+        executor.spawn(life.owner, Box::pin(mirror::serve(life.client.clone())));
     }
 
     let (mut lives, mut last_drawn, mut survey) =
@@ -180,11 +183,15 @@ pub(super) async fn beat(id: NodeId, life: Life, site: Site) {
 }
 
 /// Loads the catalog as soon as its ranges answer.
-async fn open(sql: Arc<sql::Engine>, is_open: Arc<AtomicBool>) {
+async fn open(sql: Arc<sql::Engine>, is_open: Arc<AtomicBool>, site: Site) {
     while sql.open().await.is_err() {
         sql.clock().sleep(HEARTBEAT).await;
     }
+    sql.set_stores(site.backups.clone());
     is_open.store(true, Ordering::Relaxed);
+    if site.theme == Theme::Jobs {
+        sql.run_jobs().await;
+    }
 }
 
 fn descriptor(id: NodeId, life: u64, site: &Site) -> NodeDescriptor {

@@ -12,6 +12,7 @@ use crate::network::{Endpoint, Network};
 use crate::placement;
 use crate::plugs::{FromTxn, NoTempSpace, SimBroadcast, SimOutbox, SimTransport};
 use crate::scenario::{Scenario, Theme};
+use crate::workload::statements::backups::Place;
 use base::zoo::Bug;
 use base::{Clock, ClusterId, NodeId, RangeDescriptor, RangeId, Version};
 use executor::pushdown::FragmentHost;
@@ -49,6 +50,7 @@ pub(crate) struct Site {
     pub(crate) limits: Limits,
     pub(crate) scenario: Scenario,
     pub(crate) theme: Theme,
+    pub(crate) backups: Arc<Place>,
     /// Told when a life ends by itself: its disk failed.
     pub(crate) on_failure: Arc<dyn Fn(NodeId, Owner) + Send + Sync>,
 }
@@ -147,6 +149,10 @@ impl Node {
 
         if site.theme == Theme::Placement {
             site.executor.spawn(owner, placement::balance(meta.clone(), client.clone()));
+        }
+
+        if site.theme == Theme::Jobs {
+            site.executor.spawn(owner, Box::pin(meta.clone().keep_clock_samples()));
         }
 
         // From here on other nodes reach it.

@@ -13,6 +13,7 @@ pub(crate) fn acl_kind(object: &Descriptor) -> Option<AclKind> {
         Descriptor::Sequence(_) => AclKind::Sequence,
         Descriptor::Type(_) => AclKind::Type,
         Descriptor::Function(_) => AclKind::Function,
+
         Descriptor::Role(_)
         | Descriptor::DbRoleSetting(_)
         | Descriptor::Extension(_)
@@ -20,6 +21,10 @@ pub(crate) fn acl_kind(object: &Descriptor) -> Option<AclKind> {
         | Descriptor::Operator(_)
         | Descriptor::Cast(_)
         | Descriptor::OperatorClass(_)
+        | Descriptor::Publication(_)
+        | Descriptor::PublishedTable(_)
+        | Descriptor::PublishedSchema(_)
+        | Descriptor::Subscription(_)
         | Descriptor::Unknown(_) => return None,
     })
 }
@@ -58,6 +63,10 @@ pub(crate) fn word(object: &Descriptor) -> &'static str {
         Descriptor::Operator(_) => "operator",
         Descriptor::Cast(_) => "cast",
         Descriptor::OperatorClass(_) => "operator class",
+        Descriptor::Publication(_)
+        | Descriptor::PublishedTable(_)
+        | Descriptor::PublishedSchema(_) => "publication",
+        Descriptor::Subscription(_) => "subscription",
         Descriptor::Unknown(_) => "object",
     }
 }

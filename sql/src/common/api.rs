@@ -23,6 +23,13 @@ pub struct ConnectParams {
     pub tls: Option<Arc<TlsInfo>>,
 }
 
+impl ConnectParams {
+    /// True for a connection of logical replication.
+    pub fn is_replication(&self) -> bool {
+        self.options.iter().any(|(name, value)| name == "replication" && value == "database")
+    }
+}
+
 /// How a connection is encrypted, in the words of `pg_stat_ssl`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsInfo {

@@ -161,6 +161,21 @@ impl Ddl<'_> {
             ));
         }
 
+        if unlogged
+            && self
+                .view()
+                .catalog
+                .all::<catalog::PublishedTable>()
+                .any(|entry| entry.table == old.oid)
+        {
+            let message = format!(
+                "cannot change table \"{}\" to unlogged because it is part of a publication",
+                old.name
+            );
+            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                .with_detail("Unlogged relations cannot be replicated."));
+        }
+
         let found = in_the_way(&self.view(), &old, unlogged);
         if let Some(found) = found {
             let (to, kind) = if unlogged { ("unlogged", "logged") } else { ("logged", "unlogged") };

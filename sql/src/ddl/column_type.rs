@@ -13,8 +13,10 @@ use super::widening::Conversion;
 use super::{Ddl, operator_class_name, typed};
 use crate::common::names::fold;
 use crate::common::quote;
+use crate::depend::PUBLISHED_TABLE;
 use crate::depend::{Address, FUNCTION, Graph, POLICY, RELATION, RULE, TRIGGER, describe};
 use crate::prepare::planning::plan_single;
+use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored;
 use binder::Stored;
 use catalog::{Column, Oid, Table};
@@ -229,6 +231,9 @@ impl Ddl<'_> {
                 TRIGGER => "in a trigger definition",
                 POLICY => "in a policy definition",
                 FUNCTION => "by a function or procedure",
+                PUBLISHED_TABLE if has_filter(&view, reader.oid, column) => {
+                    "by a publication WHERE clause"
+                }
                 _ => continue,
             };
 
@@ -311,6 +316,15 @@ impl Ddl<'_> {
         }
         Ok(())
     }
+}
+
+/// True if the filter of a publication's entry reads the column.
+fn has_filter(view: &StatementContext, entry: Oid, column: &Column) -> bool {
+    let filter = view
+        .catalog
+        .get::<catalog::PublishedTable>(entry)
+        .and_then(|entry| entry.filter.as_deref());
+    filter.is_some_and(|filter| grammar::referenced_columns(filter).contains(&column.attnum))
 }
 
 /// Other columns may be computed from this one. `keeps_expressions`: those of indexes stay right.

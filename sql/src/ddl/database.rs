@@ -9,7 +9,6 @@ use crate::state::guc;
 use catalog::{Database, Descriptor, Header, NameKind, Oid, public_schema};
 use grammar::utility::DatabaseOption;
 use sqlparser::ast::ObjectName;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use types::{SqlError, SqlResult, sqlstate};
@@ -298,6 +297,19 @@ impl Ddl<'_> {
             let message = "cannot drop the currently open database";
             return Err(SqlError::new(sqlstate::OBJECT_IN_USE, message));
         }
+        // Its slot on the publisher would stay, and fill the disk there.
+        if self
+            .view()
+            .catalog
+            .all::<catalog::Subscription>()
+            .any(|own| own.database == database.oid)
+        {
+            let message = format!(
+                "database \"{}\" is being used by logical replication subscription",
+                database.name
+            );
+            return Err(SqlError::new(sqlstate::OBJECT_IN_USE, message));
+        }
         self.check_not_in_use(database, force).await
     }
 
@@ -330,22 +342,13 @@ impl Ddl<'_> {
     async fn drop_everything_in(&mut self, database: &Database) -> SqlResult<()> {
         let view = self.view();
 
-        // The list has the built-in schemas too, which all databases share.
-        let schemas: BTreeSet<_> = view
-            .catalog
-            .schemas(database.oid)
-            .filter(|schema| schema.database == database.oid)
-            .map(|schema| schema.oid)
-            .collect();
-
-        let inside: Vec<_> = view
-            .catalog
-            .objects()
-            .filter(|object| {
-                schemas.contains(&object.header().schema) || schemas.contains(&object.oid())
-            })
-            .map(Descriptor::oid)
-            .collect();
+        // The database itself and its settings go last.
+        let is_inside = |object: &&Descriptor| {
+            !matches!(object, Descriptor::Database(_) | Descriptor::DbRoleSetting(_))
+                && view.catalog.database_of(object) == Some(database.oid)
+        };
+        let inside: Vec<_> =
+            view.catalog.objects().filter(is_inside).map(Descriptor::oid).collect();
 
         // Everything goes, so dependencies between these objects do not matter.
         for oid in inside {

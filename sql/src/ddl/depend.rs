@@ -4,8 +4,8 @@ use super::Ddl;
 use super::inherit::drop_with_copies;
 use crate::depend::{
     Address, CAST, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, Edge, FUNCTION, Graph, Kind,
-    OPERATOR, OPERATOR_CLASS, POLICY, PartOf, RELATION, RULE, SCHEMA, STATISTICS, TRIGGER, TYPE,
-    Target, UNKNOWN, describe,
+    OPERATOR, OPERATOR_CLASS, POLICY, PUBLICATION, PUBLISHED_SCHEMA, PUBLISHED_TABLE, PartOf,
+    RELATION, RULE, SCHEMA, STATISTICS, SUBSCRIPTION, TRIGGER, TYPE, Target, UNKNOWN, describe,
 };
 use catalog::{Descriptor, Oid, Relation, Type, TypeBody, View};
 use rustc_hash::FxHashSet;
@@ -216,7 +216,9 @@ impl Ddl<'_> {
             }
             // Other than the parts above, these have descriptors of their own.
             SCHEMA | FUNCTION | OPERATOR | OPERATOR_CLASS | CAST | EVENT_TRIGGER | EXTENSION
-            | UNKNOWN => self.remove_object(address.oid).await,
+            | PUBLICATION | PUBLISHED_TABLE | PUBLISHED_SCHEMA | SUBSCRIPTION | UNKNOWN => {
+                self.remove_object(address.oid).await
+            }
             TYPE => match view.catalog.get::<Type>(address.oid) {
                 Some(ty) if address.part > 0 => self.remove_attribute(ty, address.part).await,
                 Some(ty) => self.remove_object(ty.oid).await,
@@ -248,6 +250,9 @@ impl Ddl<'_> {
         if let Descriptor::Table(table) = &old {
             self.check_settled("DROP TABLE", table)?;
             self.abandon(table, None);
+        }
+        if let Descriptor::Subscription(subscription) = &old {
+            self.end_subscription(subscription).await?;
         }
         if let Descriptor::Schema(schema) = &old {
             // The lists of `ALTER DEFAULT PRIVILEGES IN SCHEMA` go with the schema.

@@ -53,6 +53,7 @@ mod publish;
 mod reindex;
 mod related;
 mod rename;
+mod replication;
 mod rewrite;
 mod role;
 mod rule;
@@ -92,6 +93,7 @@ pub(crate) use matview::defining_view;
 pub(crate) use operator_class::{default_class, operator_class_name};
 pub(crate) use place::placed;
 pub(crate) use publish::publish;
+pub(crate) use replication::mark_rewritten_changes;
 pub(crate) use temporary::end_temporary;
 
 use crate::resolve::statement_context::{StatementContext, make_view};

@@ -73,7 +73,7 @@ impl Ddl<'_> {
 
     pub(super) async fn truncate_table(&mut self, oid: Oid, restart: bool) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
-        let mut new = (*old).clone();
+        let mut new = Table { truncations: old.truncations + 1, ..(*old).clone() };
 
         // The old rows stay in their storage until the commit, so that a rollback finds them.
         self.move_storage(&mut new).await?;

@@ -18,6 +18,7 @@ impl Ddl<'_> {
             Utility::Grant(grant) => self.grant(grant).await?,
             Utility::Policy(command) => self.policy_command(command).await?,
             Utility::EventTrigger(command) => self.event_trigger(command).await?,
+            Utility::Replication(command) => Box::pin(self.replication_command(command)).await?,
             Utility::Rule(command) => self.rule_command(command).await?,
             Utility::Preset { of, change, .. } => self.change_preset(of, change).await?,
             Utility::Reindex(reindex) => self.reindex(reindex).await?,

@@ -3,7 +3,8 @@
 use super::names::{policy_name, relation_word, rule_name, trigger_name};
 use super::{
     Address, CAST, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, FUNCTION, Graph, OPERATOR,
-    OPERATOR_CLASS, POLICY, RELATION, RULE, SCHEMA, STATISTICS, TRIGGER, TYPE, UNKNOWN,
+    OPERATOR_CLASS, POLICY, PUBLICATION, PUBLISHED_SCHEMA, PUBLISHED_TABLE, RELATION, RULE, SCHEMA,
+    STATISTICS, SUBSCRIPTION, TRIGGER, TYPE, UNKNOWN,
 };
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
@@ -35,6 +36,9 @@ pub(crate) fn describe(view: &StatementContext, graph: &Graph, address: Address)
         EVENT_TRIGGER => {
             Some(format!("event trigger {}", view.catalog.object(address.oid)?.name()))
         }
+        PUBLICATION => Some(format!("publication {}", view.catalog.object(address.oid)?.name())),
+        SUBSCRIPTION => Some(format!("subscription {}", view.catalog.object(address.oid)?.name())),
+        PUBLISHED_TABLE | PUBLISHED_SCHEMA => published(view, address.oid),
         EXTENSION => Some(format!("extension {}", view.catalog.object(address.oid)?.name())),
         SCHEMA => Some(format!("schema {}", view.catalog.schema(address.oid)?.name)),
         // These belong to another object.
@@ -43,6 +47,23 @@ pub(crate) fn describe(view: &StatementContext, graph: &Graph, address: Address)
         STATISTICS => statistics(view, address.oid),
         _ => None,
     }
+}
+
+/// `publication of table t in publication p`.
+fn published(view: &StatementContext, entry: Oid) -> Option<String> {
+    let (publication, what) = match view.catalog.object(entry)? {
+        Descriptor::PublishedTable(own) => {
+            (own.publication, relation(view, Address::relation(own.table))?)
+        }
+        Descriptor::PublishedSchema(own) => {
+            (own.publication, format!("schema {}", view.catalog.schema(own.namespace)?.name))
+        }
+        _ => return None,
+    };
+    Some(format!(
+        "publication of {what} in publication {}",
+        view.catalog.object(publication)?.name()
+    ))
 }
 
 /// `operator +(integer,integer)`.

@@ -2,13 +2,13 @@
 
 use super::Kind::{self, Auto, Internal, Normal};
 use super::{
-    Address, CONSTRAINT, DEFAULT, EXTENSION, Edge, FUNCTION, OPERATOR, POLICY, RELATION, RULE,
-    SCHEMA, STATISTICS, TRIGGER, TYPE, UNKNOWN,
+    Address, CONSTRAINT, DEFAULT, EXTENSION, Edge, FUNCTION, OPERATOR, POLICY, PUBLICATION,
+    RELATION, RULE, SCHEMA, STATISTICS, TRIGGER, TYPE, UNKNOWN,
 };
 use catalog::{
     CatalogSnapshot, Check, Column, ColumnId, Dependency, DependencyKind, Descriptor, ForeignKey,
-    Function, Index, Oid, Operator, PartitionKeyPart, Policy, Rule, Sequence, Table, Trigger, Type,
-    TypeBody, Unknown, View, ViewSource,
+    Function, Index, Oid, Operator, PartitionKeyPart, Policy, PublishedTable, Rule, Sequence,
+    Table, Trigger, Type, TypeBody, Unknown, View, ViewSource,
 };
 use grammar::References;
 use types::{BUILT_IN_MAX, SqlType};
@@ -56,16 +56,36 @@ impl Edges<'_> {
             Descriptor::Extension(extension) => {
                 self.in_schema(own, extension.schema);
             }
+            Descriptor::PublishedTable(entry) => self.published_table(own, entry),
+            Descriptor::PublishedSchema(entry) => {
+                self.add(own, Auto, Address::new(PUBLICATION, entry.publication));
+                self.add(own, Auto, Address::new(SCHEMA, entry.namespace));
+            }
             Descriptor::Unknown(object) => self.unknown(object),
             Descriptor::Database(_)
             | Descriptor::Schema(_)
             | Descriptor::Role(_)
+            | Descriptor::Publication(_)
+            | Descriptor::Subscription(_)
             | Descriptor::DbRoleSetting(_) => {}
         }
     }
 
     pub(super) fn add(&mut self, dependent: Address, kind: Kind, on: Address) {
         self.out.push(Edge { dependent, on, kind });
+    }
+
+    /// An entry goes with its publication and with its table, and needs the columns that it names.
+    fn published_table(&mut self, own: Address, entry: &PublishedTable) {
+        self.add(own, Auto, Address::new(PUBLICATION, entry.publication));
+        self.add(own, Auto, Address::relation(entry.table));
+
+        let mut numbers =
+            entry.filter.as_deref().map(grammar::referenced_columns).unwrap_or_default();
+        numbers.extend(entry.columns.iter().map(|column| self.number_of(entry.table, *column)));
+        numbers
+            .into_iter()
+            .for_each(|number| self.add(own, Normal, Address::column(entry.table, number)));
     }
 
     /// An object needs the schema that it is in.

@@ -109,9 +109,12 @@ impl Graph {
     }
 
     fn is_in(&self, database: Oid, object: &Descriptor) -> bool {
-        // Casts are in no schema.
-        if let Descriptor::Cast(cast) = object {
-            return cast.database == database;
+        // These are in no schema.
+        if matches!(
+            object,
+            Descriptor::Cast(_) | Descriptor::PublishedTable(_) | Descriptor::PublishedSchema(_)
+        ) {
+            return self.catalog.database_of(object) == Some(database);
         }
         let schema = self.catalog.schema(object.header().schema);
         schema.is_some_and(|schema| schema.database == database)

@@ -52,6 +52,13 @@ pub(crate) const STATISTICS: Oid = 3381;
 /// `pg_event_trigger`.
 pub(crate) const EVENT_TRIGGER: Oid = 3466;
 
+/// `pg_publication`, `pg_publication_rel`, `pg_publication_namespace`.
+pub(crate) const PUBLICATION: Oid = 6104;
+pub(crate) const PUBLISHED_TABLE: Oid = 6106;
+pub(crate) const PUBLISHED_SCHEMA: Oid = 6237;
+/// `pg_subscription`.
+pub(crate) const SUBSCRIPTION: Oid = 6100;
+
 /// `pg_trigger`.
 pub(crate) const TRIGGER: Oid = 2620;
 /// Kinds of objects that only a newer program knows.

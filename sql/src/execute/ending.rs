@@ -10,7 +10,7 @@ use crate::state::cancel::interruption;
 use crate::state::errors;
 use crate::state::notify::{self, Pending};
 use crate::state::past;
-use crate::state::session_state::{Modes, SessionState};
+use crate::state::session_state::{CopyCheckpoint, Modes, SessionState};
 use crate::transaction::id::{Outcome, TransactionId};
 use crate::transaction::misplaced::warning;
 use crate::transaction::referential::{self, ConstraintModes};
@@ -74,6 +74,23 @@ async fn finish(
     // What ON COMMIT says of temporary tables is done by this transaction, so it comes before the
     // commit.
     Box::pin(ddl::end_temporary(shared, transaction)).await?;
+
+    if !transaction.new_storages.is_empty() {
+        Box::pin(ddl::mark_rewritten_changes(shared, transaction)).await?;
+    }
+    if !transaction.written.is_empty() {
+        let copied = shared
+            .copy_checkpoint
+            .lock()
+            .clone()
+            .filter(|own| transaction.written.contains(&own.table));
+        if let Some(CopyCheckpoint { claim, checkpoint, .. }) = copied {
+            let saved =
+                Box::pin(claim.save_in(&mut transaction.txn, |job| job.checkpoint = checkpoint))
+                    .await;
+            saved.map_err(errors::from_job)?;
+        }
+    }
 
     let has_ddl = !transaction.changes.is_empty() || !transaction.fences.is_empty();
     let draw = prepare(shared, transaction, has_ddl).await?;

@@ -19,7 +19,7 @@ use std::collections::VecDeque;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use types::{Datum, Settings, SqlResult, SqlType};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 
 /// A plan with what a session has to know of it. It belongs to no session.
 pub(crate) struct PlannedStatement {
@@ -45,6 +45,8 @@ pub(crate) struct PlannedStatement {
     pub runs_code: bool,
     /// What it needs privileges for.
     pub(super) needs: RequiredPrivileges,
+    /// Why publications do not let it run.
+    pub(super) refusal: Option<SqlError>,
     /// What it rests on in the catalog.
     pub(crate) uses: PlanDependencies,
     /// The snapshot in which that was last found unchanged, and the counts of rows at that time.
@@ -154,7 +156,13 @@ impl CachedPlan {
 
     /// Fails if the session's role may not do what the plan does.
     pub(crate) fn check(&self) -> SqlResult<()> {
-        self.view.check_needs(&self.needs)
+        self.view.check_needs(&self.needs)?;
+        self.check_published()
+    }
+
+    /// Fails if it changes rows that subscribers could not find.
+    pub(crate) fn check_published(&self) -> SqlResult<()> {
+        self.refusal.clone().map_or(Ok(()), Err)
     }
 
     /// Begins a run for the session's role, if it may.

@@ -6,5 +6,6 @@ pub(crate) mod executed;
 pub(crate) mod normalize;
 pub(crate) mod planning;
 pub(crate) mod prepared;
+mod published;
 pub(crate) mod statement_cache;
 pub(crate) mod text;

@@ -155,6 +155,7 @@ fn plan_bound(
     let read = read_tables(&bound.rel);
     let locked = if is_explain { Vec::new() } else { locked_tables(&bound.rel) };
     let runs_code = runs_code(&bound.rel);
+    let refusal = super::published::check(&view.catalog, &bound.rel).err();
 
     let command = bound.command;
     let runs = if command == Command::Explain { explained_command(&bound.rel) } else { command };
@@ -187,6 +188,7 @@ fn plan_bound(
         read,
         locked,
         runs_code,
+        refusal,
         needs,
         uses: noting.uses(),
         checked: state_of(view).map(AtomicU64::new),

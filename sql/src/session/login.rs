@@ -129,7 +129,7 @@ pub(super) fn parameters(
                     asked(&mut guc, &name, &value)?;
                 }
             }
-            // The protocol has refused all but `replication=false`.
+            // It chooses the kind of connection.
             "replication" => {}
             _ => asked(&mut guc, name, value)?,
         }

@@ -80,6 +80,7 @@ mod point;
 mod portals;
 mod prepare;
 mod read_at;
+mod replication;
 mod run;
 mod simple;
 
@@ -88,6 +89,7 @@ use crate::common::sink::RowSink;
 use crate::ddl::Ddl;
 use crate::depend::{Address, SCHEMA};
 use crate::locks::advisory;
+use crate::logical;
 use crate::resolve::statement_context::{StatementContext, statement_view};
 use crate::state::cancel::CancelToken;
 use crate::state::engine::Engine;
@@ -99,6 +101,7 @@ use base::Clock;
 use catalog::notifications::Notification;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use types::{Drafts, Settings, SqlError, SqlResult};
 
@@ -190,6 +193,11 @@ impl Session {
         if let Err(error) = advisory::unlock_all(&self.shared).await {
             // A session that wants them finds them abandoned once this one is gone.
             tracing::warn!(%error, "advisory locks could not be given back");
+        }
+        if self.shared.has_slots.load(Ordering::Relaxed)
+            && let Err(error) = logical::drop_temporary_slots(&self.shared).await
+        {
+            tracing::warn!(%error, "temporary replication slots stay for now");
         }
         if let Err(error) = self.drop_temporary_schema().await {
             tracing::warn!(%error, "temporary tables could not be dropped");

@@ -61,6 +61,9 @@ fn shared_of(
         temp_bytes: Arc::default(),
         drafts: types::Drafts::default(),
         past: Mutex::default(),
+        is_replication: false,
+        has_slots: AtomicBool::new(false),
+        copy_checkpoint: Mutex::default(),
     }
 }
 
@@ -89,6 +92,11 @@ impl Session {
 
         // What can refuse the session comes before others can see it.
         login::check_database(&engine, catalog, &role, database)?;
+        if params.is_replication() && !crate::logical::may_replicate(&role) {
+            return Err(crate::access::refused(
+                "must be superuser or replication role to start walsender",
+            ));
+        }
         let guc = login::parameters(catalog, &role, database.oid, &params)?;
         let cancel = Arc::new(CancelToken::default());
         let info = engine.register(&params, role.oid, database.oid, cancel);
@@ -96,7 +104,11 @@ impl Session {
 
         let path = guc.derived().search_path.clone();
         let path_version = guc.path_version();
-        let shared = Arc::new(shared_of(engine, database, role.oid, &info, guc));
+        let is_replication = params.is_replication();
+        let shared = Arc::new(SessionState {
+            is_replication,
+            ..shared_of(engine, database, role.oid, &info, guc)
+        });
 
         let view = Arc::new(StatementContext::new(shared.clone(), catalog.clone(), path));
         Ok(Session {

@@ -12,11 +12,14 @@ use crate::prepare::statement_cache::StatementCache;
 use crate::routine::language::Programs;
 use crate::system_views;
 use crate::transaction::id::TransactionIds;
+use backup::Stores;
 use base::meta_api::IdKind;
 use base::{Clock, NodeId};
 use catalog::{Catalog, CatalogBroadcast, CatalogSnapshot, Counters, Oid};
 use executor::spill::TempSpace;
+use jobs::Runner;
 use parking_lot::Mutex;
+use replication::subscription::Publishers;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::atomic::AtomicU64;
@@ -59,6 +62,9 @@ pub struct Engine {
     transaction_ids: TransactionIds,
     pub(super) next_session: AtomicU64,
     pub(crate) started_millis: u64,
+    jobs: Arc<Runner>,
+    stores: OnceLock<Arc<dyn Stores>>,
+    publishers: OnceLock<Arc<dyn Publishers>>,
     temp: Arc<dyn TempSpace>,
     pub(crate) hba_rules: OnceLock<Box<dyn Fn() -> Vec<HbaRule> + Send + Sync>>,
 }
@@ -76,6 +82,9 @@ impl Engine {
 
         let started_millis = env.clock.wall_millis();
         Arc::new(Engine {
+            jobs: Runner::new(env.client.clone()),
+            stores: OnceLock::new(),
+            publishers: OnceLock::new(),
             client: env.client,
             clock: env.clock,
             node: env.node,
@@ -132,6 +141,37 @@ impl Engine {
     /// Names the source of `pg_hba_file_rules`. Only the first call counts.
     pub fn show_hba_rules(&self, list: impl Fn() -> Vec<HbaRule> + Send + Sync + 'static) {
         let _ = self.hba_rules.set(Box::new(list));
+    }
+
+    /// Lets the process make and restore backups. Only the first call counts.
+    pub fn set_stores(&self, stores: Arc<dyn Stores>) {
+        backup::register(
+            &self.jobs,
+            self.stores.get_or_init(|| stores).clone(),
+            self.catalog.clone(),
+        );
+    }
+
+    /// Lets it reach the publishers of subscriptions. Only the first call counts.
+    pub fn set_publishers(&self, publishers: Arc<dyn Publishers>) {
+        let _ = self.publishers.set(publishers);
+    }
+
+    pub(crate) fn stores(&self) -> SqlResult<&Arc<dyn Stores>> {
+        self.stores
+            .get()
+            .ok_or_else(|| SqlError::not_supported("this process has no place for backups"))
+    }
+
+    pub(crate) fn publishers(&self) -> SqlResult<&Arc<dyn Publishers>> {
+        self.publishers
+            .get()
+            .ok_or_else(|| SqlError::not_supported("this process cannot reach other servers"))
+    }
+
+    /// Runs the jobs of this process.
+    pub fn jobs(&self) -> &Arc<Runner> {
+        &self.jobs
     }
 
     /// The process's copy of the catalog: the server calls [`Catalog::adopt`] and

@@ -32,6 +32,9 @@ pub(crate) fn name_taken(kind: NameKind, name: &str) -> SqlError {
         NameKind::EventTrigger => (sqlstate::DUPLICATE_OBJECT, "event trigger"),
         NameKind::Operator => (sqlstate::DUPLICATE_FUNCTION, "operator"),
         NameKind::Statistics => (sqlstate::DUPLICATE_OBJECT, "statistics object"),
+        NameKind::Publication => (sqlstate::DUPLICATE_OBJECT, "publication"),
+        NameKind::Published => (sqlstate::DUPLICATE_OBJECT, "member of publication"),
+        NameKind::Subscription => (sqlstate::DUPLICATE_OBJECT, "subscription"),
         NameKind::Cast => (sqlstate::DUPLICATE_OBJECT, "cast"),
         NameKind::OperatorClass => (sqlstate::DUPLICATE_OBJECT, "operator class"),
         // Several functions may have this name, with other arguments.
@@ -191,6 +194,15 @@ pub(crate) fn from_write(error: KvError, view: &StatementContext) -> SqlError {
     match error {
         KvError::KeyExists { key } => key_exists(&key, &view.catalog, &view.shared.settings()),
         other => from_kv(other, &view.catalog),
+    }
+}
+
+/// Translates an error of a job or a replication slot.
+pub(crate) fn from_job(error: jobs::JobError) -> SqlError {
+    match error {
+        jobs::JobError::Sql(error) => error,
+        jobs::JobError::Kv(error) => from_kv(error, &CatalogSnapshot::new([])),
+        jobs::JobError::Lost => SqlError::new(sqlstate::OPERATOR_INTERVENTION, error.to_string()),
     }
 }
 

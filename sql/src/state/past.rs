@@ -6,8 +6,7 @@
 use super::errors;
 use super::session_state::{EPOCH_MICROS, SessionState};
 use base::layout::FIRST_USER_OID;
-use base::meta_api::{MetaRequest, MetaResponse};
-use base::oracle_time::{CLOCK_SAMPLES, ClockSample, snapshot_at};
+use base::oracle_time::snapshot_at;
 use base::{KvResult, Timestamp, Version};
 use catalog::{CatalogSnapshot, Descriptor, Oid, with_present_privileges};
 use std::sync::Arc;
@@ -134,16 +133,9 @@ pub(crate) fn unchangeable(command: &str) -> SqlError {
 /// The snapshot for a time of the wall clock; `None` if its history is not kept.
 async fn snapshot(client: &TxnClient, wall: u64) -> KvResult<Option<Timestamp>> {
     let drawn = client.now().await?;
-    let samples = client.meta(MetaRequest::GetSettings { prefix: CLOCK_SAMPLES.into() }).await?;
-    let (MetaResponse::Settings(samples), MetaResponse::SafePoint(oldest)) =
-        (samples, client.meta(MetaRequest::SafePoint).await?)
-    else {
-        return Ok(None);
-    };
+    let (samples, oldest) = (client.clock_samples().await?, client.safe_point().await?);
 
     // A read above the last draw would push all writers.
-    let samples: Vec<ClockSample> =
-        samples.iter().filter_map(|(name, value)| ClockSample::from_setting(name, value)).collect();
     Ok(snapshot_at(&samples, wall).map(|at| at.min(drawn)).filter(|at| *at >= oldest))
 }
 

@@ -82,6 +82,18 @@ pub(crate) struct SessionState {
     pub drafts: Drafts,
     /// Where `sharddb.read_at` has taken it.
     pub past: Mutex<Option<Arc<Past>>>,
+    pub is_replication: bool,
+    /// It has made temporary replication slots.
+    pub has_slots: AtomicBool,
+    pub copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
+}
+
+/// The checkpoint of a job, which commits with the next transaction that writes to a table.
+#[derive(Clone)]
+pub struct CopyCheckpoint {
+    pub table: Oid,
+    pub claim: jobs::Claim,
+    pub checkpoint: bytes::Bytes,
 }
 
 /// What SET TRANSACTION has said, as functions and SHOW tell it.

@@ -45,7 +45,11 @@ pub(super) fn of_object(view: &StatementContext, name: &str, args: &[Datum]) -> 
             let column = int_of(args.get(1)).unwrap_or(0);
             Datum::Bool(writable::column(view, first, column, is_set(args.get(2))))
         }
-        "pg_relation_is_publishable" => Datum::Bool(catalog.table(first).is_some()),
+        "pg_relation_is_publishable" => Datum::Bool(
+            catalog
+                .table(first)
+                .is_some_and(|table| replication::publication::is_publishable(table)),
+        ),
         "pg_sequence_last_value" => Datum::Null,
         "pg_sequence_parameters" => sequence_parameters(view, first)?,
         _ => return None,

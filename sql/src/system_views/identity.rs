@@ -4,8 +4,8 @@ use crate::common::quote::identifier;
 use crate::depend::describe::statistics_object;
 use crate::depend::{
     Address, CAST, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, FUNCTION, OPERATOR,
-    OPERATOR_CLASS, POLICY, RELATION, RULE, SCHEMA, STATISTICS, TRIGGER, TYPE, column_with,
-    constraint_name, policy_name, relation_word, rule_name, trigger_name,
+    OPERATOR_CLASS, POLICY, PUBLICATION, RELATION, RULE, SCHEMA, STATISTICS, SUBSCRIPTION, TRIGGER,
+    TYPE, column_with, constraint_name, policy_name, relation_word, rule_name, trigger_name,
 };
 use crate::resolve::statement_context::StatementContext;
 use catalog::{Cast, Descriptor, Oid, Operator, OperatorClass, Relation, Type, TypeBody};
@@ -52,6 +52,8 @@ pub(crate) fn identify(view: &StatementContext, address: Address) -> Option<Iden
         SCHEMA => Some(plain("schema", &catalog.schema(address.oid)?.name)),
         EXTENSION => Some(plain("extension", catalog.object(address.oid)?.name())),
         EVENT_TRIGGER => Some(plain("event trigger", catalog.object(address.oid)?.name())),
+        PUBLICATION => Some(plain("publication", catalog.object(address.oid)?.name())),
+        SUBSCRIPTION => Some(plain("subscription", catalog.object(address.oid)?.name())),
         _ => part(view, address),
     }
 }

@@ -105,9 +105,7 @@ fn is_queried(view: &View) -> bool {
         "pg_file_settings",
         "pg_ident_file_mappings",
         "pg_prepared_xacts",
-        "pg_publication_tables",
         "pg_replication_origin_status",
-        "pg_replication_slots",
         "pg_shmem_allocations",
         "pg_timezone_abbrevs",
     ];

@@ -186,6 +186,8 @@ fn single(view: &StatementContext, class: Oid, word: &str, name: &str) -> SqlRes
             let mut all = catalog.event_triggers(database);
             all.find(|trigger| trigger.name == name).map(|trigger| trigger.oid)
         }
+        "publication" => catalog.named(catalog::NameKind::Publication, database, name),
+        "subscription" => catalog.named(catalog::NameKind::Subscription, database, name),
         // PostgreSQL's own languages and access methods are the only ones.
         "language" => row("pg_language", &[("lanname", name)]),
         "access method" => row("pg_am", &[("amname", name)]),

@@ -10,6 +10,7 @@ use catalog::descriptor::{ForeignKey, ForeignKeyAction};
 use catalog::{Descriptor, Index, Object, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
 use executor::{Action, Change, Context, Deferred, ExecError};
 use plan::Plan;
+use replication::publication::check_identity;
 use sqlparser::ast::ObjectName;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,6 +41,7 @@ pub(crate) fn plan_action(view: &StatementContext, action: &Action<'_>) -> SqlRe
         None => Err(SqlError::internal(format!("foreign key \"{}\" lacks a column", key.name))),
     };
 
+    check_published(view, child.oid, *change != Change::Delete)?;
     let columns = key.columns.iter().map(name).collect::<Result<Vec<_>, _>>()?;
 
     // For ON UPDATE CASCADE the new values follow the old ones as parameters.
@@ -72,6 +74,20 @@ pub(crate) fn plan_action(view: &StatementContext, action: &Action<'_>) -> SqlRe
     let declared = if *change == Change::Follow { types.repeat(2) } else { types };
 
     plan_text(view, &sql, &declared)
+}
+
+/// Fails if a subscriber could not follow an action on a table, or on one of its partitions.
+fn check_published(view: &StatementContext, table: Oid, is_update: bool) -> SqlResult<()> {
+    let Some(table) = view.catalog.table(table) else { return Ok(()) };
+    if !table.is_partitioned() {
+        return check_identity(&view.catalog, table, is_update, grammar::referenced_columns);
+    }
+    if view.catalog.all::<catalog::Publication>().next().is_none() {
+        return Ok(());
+    }
+
+    let mut partitions = view.catalog.tables().filter(|below| below.parents.contains(&table.oid));
+    partitions.try_for_each(|partition| check_published(view, partition.oid, is_update))
 }
 
 /// Plans a statement that a constraint asks for. `declared`: the types of its parameters. It sees all rows, whatever

@@ -14,9 +14,14 @@ pub(crate) async fn export(shared: &SessionState, txn: &mut dyn Kv) -> Result<Da
         return Err(SqlError::not_supported("a snapshot cannot be exported here").into());
     };
     let to_sql = |error| errors::from_kv(error, &shared.engine.catalog().current());
-    let Timestamp(at) = transaction.txn.snapshot().await.map_err(to_sql)?;
+    let at = transaction.txn.snapshot().await.map_err(to_sql)?;
 
     // Garbage collection keeps what a reader may read.
     transaction.exported.push(transaction.txn.reader().await.map_err(to_sql)?);
-    Ok(Datum::Text(format!("{:08X}-{:08X}-1", at >> 32, at as u32).into()))
+    Ok(Datum::Text(identifier(at).into()))
+}
+
+/// What SET TRANSACTION SNAPSHOT takes for a timestamp.
+pub(crate) fn identifier(Timestamp(at): Timestamp) -> String {
+    format!("{:08X}-{:08X}-1", at >> 32, at as u32)
 }

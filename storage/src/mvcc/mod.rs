@@ -18,6 +18,7 @@ mod alike;
 mod count;
 mod cuts;
 pub mod gc;
+mod history;
 mod layout;
 mod locks;
 mod many;
@@ -37,6 +38,7 @@ pub(crate) use alike::Alike;
 pub use alike::IntentRun;
 pub use count::count;
 pub use cuts::cuts;
+pub use history::History;
 pub(crate) use layout::{TIMESTAMP_LEN, row_made_by};
 pub use layout::{range_parts, row_of};
 pub use locks::{

@@ -2,6 +2,9 @@
 //! to ranges outside of transactions.
 
 mod admin;
+mod feed;
+
+pub use feed::Feed;
 
 use crate::backoff::Backoff;
 use crate::commit::{Batches, Together};

@@ -20,6 +20,7 @@ mod nested;
 mod payload;
 mod raw;
 mod read;
+mod renumber;
 mod varint;
 
 pub use column::{Column, Shape};
@@ -28,6 +29,7 @@ pub use nested::{put_row_type, take_row_type};
 pub use payload::{put_value, take_value};
 pub use raw::RawValue;
 pub use read::{Columns, read_into};
+pub use renumber::renumber;
 pub use varint::{put_sized, put_varint, take_sized, take_varint, unzigzag, zigzag};
 
 /// Forms of rows: how wide the places are at which variable payloads end.

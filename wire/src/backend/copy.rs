@@ -23,6 +23,12 @@ impl Writer {
         self.copy_response(b'H', copy);
     }
 
+    /// Begins a replication stream: CopyData goes in both directions. The caller also calls
+    /// [`crate::Connection::enter_copy_in`].
+    pub fn copy_both_response(&mut self) {
+        self.copy_response(b'W', CopyFormat { format: Format::Text, columns: 0 });
+    }
+
     /// A piece of COPY output, usually a row, written in place.
     pub fn copy_data_with(
         &mut self,

@@ -7,6 +7,7 @@
 //! ```
 
 mod client_watch;
+mod replication;
 mod startup;
 
 use super::client::Client;
@@ -86,24 +87,30 @@ async fn messages(
     let watch = Watch::of(client, session);
     let mut is_owed = false;
 
+    let stop_of_stream = session.is_replication().then(|| stop.clone());
+
     // One future for all messages: it enters the list of those that wait for the stop only once.
     let mut stopping = pin!(stopped(stop));
     loop {
         match client.next_event() {
-            Ok(Some(event)) => match measured(event, session, client, metrics, &watch).await {
-                Next::Continue => client.flush_if_large().await?,
-                Next::Flush => is_owed = true,
-                // The client has violated the protocol during COPY: the next event is the FATAL
-                // error.
-                Next::Ready if client.input.phase() == Phase::Closed => {}
-                Next::Ready => {
-                    send_notifications(client, session);
-                    client.out.ready_for_query(status(session));
-                    is_owed = true;
-                    client.flush_if_large().await?;
+            Ok(Some(event)) => {
+                match measured(event, session, client, metrics, (&watch, stop_of_stream.as_ref()))
+                    .await
+                {
+                    Next::Continue => client.flush_if_large().await?,
+                    Next::Flush => is_owed = true,
+                    // The client has violated the protocol during COPY: the next event is the FATAL
+                    // error.
+                    Next::Ready if client.input.phase() == Phase::Closed => {}
+                    Next::Ready => {
+                        send_notifications(client, session);
+                        client.out.ready_for_query(status(session));
+                        is_owed = true;
+                        client.flush_if_large().await?;
+                    }
+                    Next::Close => return client.flush().await,
                 }
-                Next::Close => return client.flush().await,
-            },
+            }
             Ok(None) => {
                 if !pause(client, session, &watch, stopping.as_mut(), &mut is_owed).await? {
                     return Ok(());
@@ -182,7 +189,7 @@ async fn measured(
     session: &mut Session,
     client: &mut Client,
     metrics: &Metrics,
-    watch: &Watch,
+    (watch, stop_of_stream): (&Watch, Option<&watch::Receiver<bool>>),
 ) -> Next {
     let (protocol, runs) = match &event {
         FrontendEvent::Query(_) => (Protocol::Simple, true),
@@ -191,10 +198,19 @@ async fn measured(
     };
 
     let (start, slices) = (Instant::now(), time_slices_of(&event));
-    let next = {
-        let work = pin!(dispatch(event, session, client));
-        watch.over(work, slices, start).await
-    };
+    let next =
+        if let Some(stop) = stop_of_stream.filter(|_| matches!(event, FrontendEvent::Query(_))) {
+            watch
+                .over(
+                    Box::pin(replication::query(event, session, client, stop)).as_mut(),
+                    slices,
+                    start,
+                )
+                .await
+        } else {
+            let work = pin!(dispatch(event, session, client));
+            watch.over(work, slices, start).await
+        };
 
     let failure = client.failure.take();
     if runs || failure.is_some() {

@@ -74,7 +74,10 @@ fn database(word: Word) -> Result<Name, String> {
     match (word.text.as_str(), word.is_quoted) {
         ("sameuser", false) => Ok(Name::SameUser),
         ("samerole" | "samegroup", false) => Ok(Name::SameRole),
-        ("replication", false) => Err("replication connections are not supported".into()),
+        ("replication", false) => {
+            Err("physical replication is not supported; logical replication matches its database"
+                .into())
+        }
         _ => name(word),
     }
 }

@@ -82,7 +82,10 @@ fn what_is_wrong_or_not_supported_is_refused_with_its_line() {
         ("host all all", "end-of-line before IP address specification"),
         ("host all all 10.0.0.1", "end-of-line before netmask specification"),
         ("host all all all # trust", "end-of-line before authentication method"),
-        ("host replication all all trust", "replication connections are not supported"),
+        (
+            "host replication all all trust",
+            "physical replication is not supported; logical replication matches its database",
+        ),
         ("host @names all all trust", "files of names are not supported"),
         ("host all \"/^a\" all reject", "regular expressions are not supported"),
         ("host \"all all all trust", "unterminated quotes"),

@@ -124,7 +124,8 @@ fn show(names: &Names, response: &RangeResponse) -> String {
             format!("blocked by {}", txns.join(" "))
         }
         RangeResponse::Running(is_running) => format!("running: {is_running}"),
-        RangeResponse::Done => "done".into(),
+        RangeResponse::Changes(page) => format!("{page:?}"),
+RangeResponse::Done => "done".into(),
     }
 }
 

@@ -22,8 +22,13 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub(super) async fn open(engine: &Arc<Engine>, clients: Clients) -> KvResult<Connection> {
-        let params = ConnectParams { user: "postgres".into(), ..ConnectParams::default() };
+    pub(super) async fn open(
+        engine: &Arc<Engine>,
+        database: String,
+        clients: Clients,
+    ) -> KvResult<Connection> {
+        let params =
+            ConnectParams { user: "postgres".into(), database, ..ConnectParams::default() };
         let session = engine.connect(params).await.map_err(|_| KvError::Shutdown)?;
         Ok(Connection { session, clients })
     }

@@ -3,7 +3,9 @@
 //! * `references`: children and their parents in other ranges; no child is lost, and none is an orphan.
 //! * `schema`: indexes are built and dropped and the table is rewritten, beside writers.
 //! * `locks`: counters that are read and written under a lock; no two holders at once.
+//! * `backups`: copies of the database, by backup and restore.
 
+pub(crate) mod backups;
 mod connection;
 mod locks;
 mod references;
@@ -26,11 +28,20 @@ async fn connected(
     clients: &Clients,
     work: impl for<'c> FnOnce(&'c mut Connection) -> BoxFuture<'c, SqlResult<()>> + Send + 'static,
 ) -> Option<()> {
-    let own = clients.clone();
+    connected_to(clients, "postgres", work).await
+}
+
+async fn connected_to(
+    clients: &Clients,
+    database: &str,
+    work: impl for<'c> FnOnce(&'c mut Connection) -> BoxFuture<'c, SqlResult<()>> + Send + 'static,
+) -> Option<()> {
+    let (own, database) = (clients.clone(), database.to_owned());
     let result = clients.on_some_node(|life| {
         let engine = life.sql().cloned();
         Box::pin(async move {
-            let mut connection = Connection::open(&engine.ok_or(KvError::Shutdown)?, own).await?;
+            let mut connection =
+                Connection::open(&engine.ok_or(KvError::Shutdown)?, database, own).await?;
             let result = work(&mut connection).await;
             connection.close().await;
             Ok(result.ok())

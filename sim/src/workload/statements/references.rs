@@ -14,7 +14,7 @@ pub(super) const TABLES: &str = "
     INSERT INTO parent SELECT id, 0 FROM generate_series(1, 5) id ON CONFLICT DO NOTHING";
 
 /// The children that stay.
-const LASTING: &str = "SELECT id FROM child WHERE parent <= 3";
+pub(super) const LASTING: &str = "SELECT id FROM child WHERE parent <= 3";
 
 /// One operation, with its name.
 pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, SqlResult<()>) {

@@ -13,7 +13,7 @@ pub(super) const TABLES: &str = "
 /// The values of `u`, which is unique at times. They are few, so that rows meet.
 const KEYS: [i32; 7] = [1, 2, 3, 4, 5, 6, 7];
 
-const ALL: &str = "SELECT id FROM item";
+pub(super) const ALL: &str = "SELECT id FROM item";
 
 /// One operation, with its name.
 pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, SqlResult<()>) {

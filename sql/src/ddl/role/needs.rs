@@ -89,6 +89,9 @@ pub(super) fn database_of(view: &StatementContext, object: &Descriptor) -> Optio
     match object {
         Descriptor::Database(_) | Descriptor::Role(_) => None,
         Descriptor::Schema(schema) => Some(schema.database),
+        Descriptor::Publication(_) | Descriptor::Subscription(_) => {
+            view.catalog.database_of(object)
+        }
         other => view.catalog.schema(other.header().schema).map(|schema| schema.database),
     }
 }

@@ -1,6 +1,7 @@
 //! Functions that the session answers, because they wait, have side effects, or reach the cluster.
 
 mod activity;
+mod backup;
 mod blocking;
 mod cluster;
 mod inspect;
@@ -13,9 +14,13 @@ pub(crate) use user_defined::{host_function, own_settings};
 
 use crate::access::denied;
 use crate::common::values::has_null;
+use crate::logical::functions as slots;
 use crate::resolve::statement_context::StatementContext;
+use crate::state::errors::from_job;
 use crate::state::notify;
+use jobs::Order;
 use plan::catalog_view::HostFunction;
+use replication::Lsn;
 use std::sync::{Arc, LazyLock};
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -23,7 +28,7 @@ use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 const VOID: SqlType = SqlType::new(2278);
 const INT4_ARRAY: SqlType = SqlType::new(oid::INT4_ARRAY);
 
-/// All functions of this module, sorted by name.
+/// All functions of this module.
 static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
     let f = |schema: &str, name: &str, args: &[Oid], variadic: bool, returns: SqlType| {
         Arc::new(HostFunction { variadic, ..HostFunction::new(schema, name, args, returns) })
@@ -31,7 +36,9 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
     let pg =
         |name: &str, args: &[Oid], returns: SqlType| f("pg_catalog", name, args, false, returns);
     let own = |name: &str, args: &[Oid], returns: SqlType| f("sharddb", name, args, false, returns);
-    vec![
+    let declared = backup::all().into_iter().chain(slots::all()).map(Arc::new);
+
+    let listed = [
         pg("nextval", &[oid::REGCLASS], SqlType::INT8),
         pg("currval", &[oid::REGCLASS], SqlType::INT8),
         pg("lastval", &[], SqlType::INT8),
@@ -51,7 +58,8 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
         own("set_setting", &[oid::TEXT, oid::TEXT], VOID),
         own("count_versions", &[oid::INT8, oid::INT8], SqlType::INT8),
         own("count_intents", &[oid::INT8, oid::INT8], SqlType::INT8),
-    ]
+    ];
+    listed.into_iter().chain(declared).collect()
 });
 
 /// Functions with this name: the session's own, and those that users have written.
@@ -108,6 +116,19 @@ pub(crate) async fn call(
         "set_setting" => settings::set(view, &args).await,
         "count_versions" => inspect::count(view, &args, |counts| counts.versions).await,
         "count_intents" => inspect::count(view, &args, |counts| counts.intents).await,
+        "backup" => Box::pin(backup::backup(view, &args)).await.map_err(from_job),
+        "restore" => Box::pin(backup::restore(view, &args)).await.map_err(from_job),
+        "pause_job" => Box::pin(backup::order(view, &args, Order::Pause)).await.map_err(from_job),
+        "resume_job" => Box::pin(backup::order(view, &args, Order::Resume)).await.map_err(from_job),
+        "cancel_job" => Box::pin(backup::order(view, &args, Order::Cancel)).await.map_err(from_job),
+        "pg_current_wal_lsn" | "pg_current_wal_insert_lsn" | "pg_current_wal_flush_lsn" => {
+            let now = view.shared.engine.client().now().await;
+            Ok(slots::lsn(Lsn(now.map_err(|error| from_job(error.into()))?.0)))
+        }
+        name if slots::has(name) => {
+            let rows = Box::pin(slots::call(view, name, &args)).await?;
+            Ok(one_value(function, rows.into_iter().next().unwrap_or_default()))
+        }
         other => match locks::call(view, other, &args).await {
             Some(answer) => answer,
             None => Err(unknown(other)),
@@ -121,7 +142,28 @@ pub(crate) async fn call_rows(
     function: &HostFunction,
     args: Vec<Datum>,
 ) -> SqlResult<Vec<Vec<Datum>>> {
-    Ok(vec![vec![call(view, function, args).await?]])
+    match slots::has(&function.name) {
+        true if function.strict && has_null(&args) => {
+            Ok(vec![vec![Datum::Null; function.columns.len().max(1)]])
+        }
+        true => Box::pin(slots::call(view, &function.name, &args)).await,
+        false => Ok(vec![vec![call(view, function, args).await?]]),
+    }
+}
+
+/// A row of a function as a value.
+fn one_value(function: &HostFunction, mut values: Vec<Datum>) -> Datum {
+    if function.columns.is_empty() {
+        return values.pop().unwrap_or(Datum::Null);
+    }
+    let fields = function
+        .columns
+        .iter()
+        .map(|(name, ty)| types::Field { name: name.as_str().into(), ty: *ty });
+    Datum::Record(Arc::new(types::Record {
+        row_type: Arc::new(types::RowType { fields: fields.collect() }),
+        values,
+    }))
 }
 
 pub(super) fn int_arg(args: &[Datum], at: usize) -> SqlResult<i64> {

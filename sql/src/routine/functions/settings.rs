@@ -4,7 +4,7 @@ use super::{text_arg, void};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use base::codec::Blob;
-use base::meta_api::{GC_RETENTION_MS, MetaRequest};
+use base::meta_api::{GC_PROTECTION_MS, GC_RETENTION_MS, MetaRequest};
 use base::placement::{
     LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES, RANGE_MAX_LOAD,
     REPAIR_AFTER_MS, REPLICATION_FACTOR,
@@ -23,6 +23,7 @@ struct Setting {
 
 const SETTINGS: &[Setting] = &[
     Setting { name: GC_RETENTION_MS, check: retention },
+    Setting { name: GC_PROTECTION_MS, check: retention },
     Setting { name: PLACEMENT_MODE, check: placement_mode },
     Setting { name: RANGE_MAX_BYTES.name, check: |value| number(&RANGE_MAX_BYTES, value) },
     Setting { name: RANGE_MAX_LOAD.name, check: |value| number(&RANGE_MAX_LOAD, value) },

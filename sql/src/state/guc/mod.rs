@@ -26,7 +26,7 @@ pub(crate) use flags::flags;
 pub(crate) use identity::{ActingAs, Identity, role_value};
 pub(crate) use parameter::{Context, Parameter, parse_bool};
 pub(crate) use undo::GucMark;
-pub(crate) use values::on_off;
+pub(crate) use values::{boolean_option, on_off, split_names};
 
 use catalog::Oid;
 use change::{WITH_OIDS, changeable, check_without_oids, checked, unrecognized};

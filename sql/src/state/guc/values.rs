@@ -3,6 +3,8 @@
 use super::parameter::Parameter;
 use super::{encoding, extra};
 use crate::common::quote::quoted_name;
+use types::SqlError;
+use types::sqlstate;
 use types::{DateOrder, DateStyle, IntervalStyle, SqlResult, TimeZone};
 
 /// Checks of values that their type alone does not make.
@@ -125,4 +127,11 @@ pub(crate) fn split_names(text: &str) -> Option<Vec<String>> {
     }
 
     Some(names)
+}
+
+/// The value of an option of a command. Without one it is on.
+pub(crate) fn boolean_option(name: &str, value: Option<&str>) -> SqlResult<bool> {
+    let wrong =
+        || SqlError::new(sqlstate::SYNTAX_ERROR, format!("{name} requires a Boolean value"));
+    value.map_or(Some(true), super::parse_bool).ok_or_else(wrong)
 }

@@ -102,6 +102,8 @@ pub(in crate::system_views) fn on(
         Descriptor::Cast(cast) => cast.database == database,
         Descriptor::Extension(extension) => extension.database == database,
         Descriptor::EventTrigger(trigger) => trigger.database == database,
+        Descriptor::Publication(publication) => publication.database == database,
+        Descriptor::Subscription(subscription) => subscription.database == database,
         other => own::has(view, other),
     };
     let Some(objects) = objects else {

@@ -37,7 +37,12 @@ mod pg_policies;
 mod pg_policy;
 mod pg_prepared_statements;
 mod pg_proc;
+mod pg_publication;
+mod pg_publication_namespace;
+mod pg_publication_rel;
+mod pg_publication_tables;
 mod pg_range;
+mod pg_replication_slots;
 mod pg_rewrite;
 mod pg_roles;
 mod pg_sequence;
@@ -51,8 +56,10 @@ mod pg_stat_all_tables;
 mod pg_stat_bgwriter;
 mod pg_stat_database;
 mod pg_stat_gssapi;
+mod pg_stat_replication;
 mod pg_stat_slru;
 mod pg_stat_ssl;
+mod pg_stat_subscription;
 mod pg_stat_user_indexes;
 mod pg_stat_user_tables;
 mod pg_stat_wal;
@@ -63,6 +70,8 @@ mod pg_statistic_ext_data;
 mod pg_stats;
 mod pg_stats_ext;
 mod pg_stats_ext_exprs;
+mod pg_subscription;
+mod pg_subscription_rel;
 mod pg_tables;
 mod pg_tablespace;
 mod pg_timezone_abbrevs;
@@ -111,6 +120,15 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_policies::SOURCE,
     &pg_policy::SOURCE,
     &pg_prepared_statements::SOURCE,
+    &pg_publication::SOURCE,
+    &pg_publication_namespace::SOURCE,
+    &pg_publication_rel::SOURCE,
+    &pg_publication_tables::SOURCE,
+    &pg_replication_slots::SOURCE,
+    &pg_stat_replication::SOURCE,
+    &pg_stat_subscription::SOURCE,
+    &pg_subscription::SOURCE,
+    &pg_subscription_rel::SOURCE,
     &pg_rewrite::SOURCE,
     &pg_roles::SOURCE,
     &pg_sequence::SOURCE,

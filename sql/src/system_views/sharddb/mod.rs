@@ -1,6 +1,7 @@
-//! The cluster's own relations: ranges, nodes, settings, events.
+//! The cluster's own relations: ranges, nodes, settings, events, jobs.
 
 mod events;
+mod jobs;
 mod nodes;
 mod ranges;
 mod settings;
@@ -14,8 +15,10 @@ replicas:20 leaders:20 bytes:20 leads_meta:16 zone:25 is_draining:16 is_damaged:
 sharddb ranges 13102 v 0 0 range_id:20 start_key:25 end_key:25 database_name:25 table_name:25 \
 index_name:25 leader:20 replicas:1016 learners:1016 epoch:20 bytes:20
 sharddb settings 13103 v 0 0 name:25 value:25
-sharddb events 13104 v 0 0 event_id:20 time:1184 range_id:20 action:25 reason:25 error:25";
+sharddb events 13104 v 0 0 event_id:20 time:1184 range_id:20 action:25 reason:25 error:25
+sharddb jobs 13105 v 0 0 job_id:20 kind:25 description:25 state:25 node_id:20 progress:701 bytes_done:20 \
+as_of:1184 created:1184 finished:1184 error:25";
 
 /// The relations that have rows.
 pub(super) const SOURCES: &[&dyn Source] =
-    &[&events::SOURCE, &nodes::SOURCE, &ranges::SOURCE, &settings::SOURCE];
+    &[&events::SOURCE, &jobs::SOURCE, &nodes::SOURCE, &ranges::SOURCE, &settings::SOURCE];

@@ -1,0 +1,126 @@
+//! The layers that make up one moment.
+
+use crate::archive::missing;
+use crate::{Archive, Layer};
+use base::Timestamp;
+use base::oracle_time::snapshot_at;
+use catalog::UnknownFields;
+use catalog::record::record;
+use jobs::{JobError, JobResult};
+use types::{Datum, Settings, SqlType, sqlstate};
+
+/// Microseconds from 1970 to 2000.
+const EPOCH_MICROS: i64 = 946_684_800_000_000;
+
+/// A full layer, and incremental ones that follow it without a gap. They may overlap.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Chain {
+    pub layers: Vec<Layer>,
+    /// The moment. It lies in the last layer.
+    pub at: Timestamp,
+    unknown: UnknownFields,
+}
+record!(Chain { 1: layers, 2: at });
+
+impl Chain {
+    /// Fails with the timestamp behind which a layer is missing.
+    pub(crate) fn to(layers: &[Layer], at: Timestamp) -> Result<Chain, Timestamp> {
+        let full = layers
+            .iter()
+            .rfind(|layer| layer.is_full() && layer.upto <= at)
+            .ok_or(Timestamp::ZERO)?;
+        let (mut chain, mut reached) = (vec![full.clone()], full.upto);
+        for layer in layers.iter().filter(|layer| !layer.is_full()) {
+            if layer.after <= reached && reached < layer.upto.min(at) {
+                reached = layer.upto;
+                chain.push(layer.clone());
+            }
+        }
+        if reached < at {
+            Err(reached)
+        } else {
+            Ok(Chain { layers: chain, at, ..Chain::default() })
+        }
+    }
+
+    /// The versions of a layer that count lie above this.
+    pub(crate) fn floor(&self, place: usize) -> Timestamp {
+        place.checked_sub(1).map_or(Timestamp::ZERO, |before| self.layers[before].upto)
+    }
+}
+
+impl Archive {
+    /// The chain for a time in microseconds since 1970, or for the newest moment; and that time.
+    pub(crate) async fn chain(&self, time: Option<u64>) -> JobResult<(Chain, u64)> {
+        // With a time, also what is left of a backup can be restored.
+        let layers =
+            if time.is_some() { self.layers().await? } else { self.layers_to_end().await? };
+        let (Some(first), Some(last)) = (layers.first(), layers.last()) else {
+            return Err(missing("LATEST"));
+        };
+        let time = time.unwrap_or(last.time);
+        let uncovered = || {
+            let [time, first, last] = [time, first.time, last.time].map(shown);
+            let message =
+                format!("the backup does not cover {time}: it has moments from {first} to {last}");
+            JobError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+        };
+
+        let at = match layers.iter().rfind(|layer| layer.time == time) {
+            Some(layer) => layer.upto,
+            None => {
+                let layer = layers
+                    .iter()
+                    .find(|layer| layer.time > time && !layer.is_full())
+                    .ok_or_else(uncovered)?;
+                let manifest = self.manifest(layer).await?;
+                let at = snapshot_at(&manifest.samples, time)
+                    .filter(|at| *at >= first.upto)
+                    .ok_or_else(uncovered)?;
+                if at < layer.after && layers.iter().any(|known| known.name() == manifest.previous)
+                {
+                    return Err(uncovered());
+                }
+                at.min(layer.upto)
+            }
+        };
+        Ok((self.chain_to(&layers, at).await?, time))
+    }
+
+    /// Names the manifest that is missing, if one is.
+    pub(crate) async fn chain_to(&self, layers: &[Layer], at: Timestamp) -> JobResult<Chain> {
+        let reached = match Chain::to(layers, at) {
+            Ok(chain) => return Ok(chain),
+            Err(reached) => reached,
+        };
+        let behind_gap =
+            layers.iter().find(|layer| layer.after > reached).ok_or_else(|| missing("layers"))?;
+        Err(missing(&self.manifest(behind_gap).await?.previous))
+    }
+}
+
+/// A time in microseconds since 1970 as SQL shows it, in UTC.
+pub fn shown(micros: u64) -> String {
+    let time = Datum::Timestamptz((micros as i64).saturating_sub(EPOCH_MICROS));
+    types::text::to_string(&time, SqlType::TIMESTAMPTZ, &Settings::default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_chain_begins_with_the_newest_full_layer_and_has_no_gap() {
+        let layers = [(0, 10), (10, 20), (10, 25), (0, 27), (25, 30), (40, 50)]
+            .map(|(after, upto)| Layer::new(Timestamp(after), Timestamp(upto), 0));
+        let ends = |at| {
+            Chain::to(&layers, Timestamp(at))
+                .map(|chain| chain.layers.iter().map(|layer| layer.upto.0).collect())
+        };
+        assert_eq!(ends(9), Err(Timestamp::ZERO));
+        assert_eq!(ends(10), Ok(vec![10]));
+        assert_eq!(ends(26), Ok(vec![10, 20, 25, 30]));
+        assert_eq!(ends(29), Ok(vec![27, 30]));
+        assert_eq!(ends(45), Err(Timestamp(30)));
+    }
+}

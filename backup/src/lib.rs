@@ -1,0 +1,77 @@
+//! Backup and restore (`docs/backup.md`).
+//!
+//! A backup is a folder of *layers*. A full layer has all rows at one timestamp, the catalog's among them. An
+//! incremental one has every version between two timestamps, so each moment in between can be restored.
+//!
+//! ```text
+//! HEADER                         format, cluster, and whether it is encrypted
+//! LATEST                         the name of the newest manifest
+//! layers/UPTO-AFTER-TIME         a manifest: the files of one layer
+//! data/DIGEST                    rows, named by their content
+//! ```
+//!
+//! **A manifest is written after its files, and no file ever gets another content.** So a worker that has lost its job
+//! can only add what is true, and whatever is listed is complete.
+
+mod archive;
+mod chain;
+mod create;
+mod export;
+mod manifest;
+mod restore;
+mod rows;
+mod store;
+mod upkeep;
+
+pub use archive::{Archive, Location};
+pub use chain::shown;
+pub use create::Backup;
+pub use manifest::Layer;
+pub use restore::Restore;
+pub use store::{Listed, MemoryStore, Store, Stores};
+pub use upkeep::Pruned;
+
+use base::BoxFuture;
+use catalog::Catalog;
+use jobs::{Claim, JobResult, Runner, Worker};
+use std::sync::Arc;
+
+/// The kinds of jobs, as `sharddb.jobs` shows them.
+pub const BACKUP: &str = "backup";
+pub const RESTORE: &str = "restore";
+
+/// The kinds of their parts.
+const EXPORT: &str = "backup export";
+const LOAD: &str = "restore load";
+
+/// What the jobs need of their process.
+#[derive(Clone)]
+struct Env {
+    stores: Arc<dyn Stores>,
+    catalog: Arc<Catalog>,
+}
+
+/// Lets a process run backups and restores.
+pub fn register(runner: &Runner, stores: Arc<dyn Stores>, catalog: Arc<Catalog>) {
+    let env = Arc::new(Env { stores, catalog });
+    [BACKUP, EXPORT, RESTORE, LOAD].into_iter().for_each(|kind| runner.register(kind, env.clone()));
+}
+
+impl Worker for Env {
+    fn run(&self, claim: Claim) -> BoxFuture<'static, JobResult<()>> {
+        let env = self.clone();
+        match claim.job.kind.as_str() {
+            BACKUP => Box::pin(create::run(env, claim)),
+            EXPORT => Box::pin(export::run_part(env, claim)),
+            RESTORE => Box::pin(restore::run(env, claim)),
+            _ => Box::pin(restore::run_part(env, claim)),
+        }
+    }
+
+    fn revert(&self, claim: Claim) -> BoxFuture<'static, JobResult<()>> {
+        let env = self.clone();
+        Box::pin(async move {
+            if claim.job.kind == RESTORE { restore::revert(env, claim).await } else { Ok(()) }
+        })
+    }
+}

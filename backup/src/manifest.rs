@@ -1,0 +1,109 @@
+//! Layers, and the lists of their files.
+
+use crate::Archive;
+use crate::archive::{damaged, missing};
+use base::oracle_time::ClockSample;
+use base::{Span, Timestamp};
+use catalog::UnknownFields;
+use catalog::record::record;
+use catalog::wire::Wire;
+use jobs::JobResult;
+
+const LATEST: &str = "LATEST";
+
+/// What the name of a manifest tells.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Layer {
+    pub upto: Timestamp,
+    /// Zero for a full layer.
+    pub after: Timestamp,
+    /// The time of `upto`, in microseconds since 1970.
+    pub time: u64,
+    unknown: UnknownFields,
+}
+record!(Layer { 1: upto, 2: after, 3: time });
+
+/// The files of a layer.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Manifest {
+    /// In the order of their keys.
+    pub files: Vec<DataFile>,
+    /// The name of the manifest that an incremental layer follows.
+    pub previous: String,
+    /// Translate the times within the layer.
+    pub samples: Vec<ClockSample>,
+    pub unknown: UnknownFields,
+}
+record!(Manifest { 1: files, 2: previous, 3: samples });
+
+/// A file of rows.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct DataFile {
+    pub name: String,
+    /// From its first key to its last.
+    pub span: Span,
+    /// Its size in the store.
+    pub bytes: u64,
+    pub unknown: UnknownFields,
+}
+record!(DataFile { 1: name, 2: span, 3: bytes });
+
+impl Layer {
+    pub(crate) fn new(after: Timestamp, upto: Timestamp, time: u64) -> Layer {
+        Layer { upto, after, time, unknown: UnknownFields::default() }
+    }
+
+    /// True if it needs no other layer.
+    pub fn is_full(&self) -> bool {
+        self.after == Timestamp::ZERO
+    }
+
+    /// The name of its manifest.
+    pub fn name(&self) -> String {
+        format!("layers/{:016x}-{:016x}-{:016x}", self.upto.0, self.after.0, self.time)
+    }
+
+    fn named(name: &str) -> Option<Layer> {
+        let mut numbers = name
+            .strip_prefix("layers/")?
+            .split('-')
+            .map(|digits| u64::from_str_radix(digits, 16).ok());
+        let (upto, after, time) = (numbers.next()??, numbers.next()??, numbers.next()??);
+        Some(Layer::new(Timestamp(after), Timestamp(upto), time))
+            .filter(|layer| layer.name() == name)
+    }
+}
+
+impl Archive {
+    /// All layers, the oldest first.
+    pub async fn layers(&self) -> JobResult<Vec<Layer>> {
+        let listed = self.store.list("layers").await?;
+        let mut layers: Vec<Layer> =
+            listed.iter().filter_map(|file| Layer::named(&file.name)).collect();
+        layers.sort_by_key(|layer| (layer.upto, layer.after));
+        Ok(layers)
+    }
+
+    /// The same, of a backup whose end is not cut off.
+    pub(crate) async fn layers_to_end(&self) -> JobResult<Vec<Layer>> {
+        let latest: String = self.read_record(LATEST).await?;
+        let latest = Layer::named(&latest).ok_or_else(|| damaged(LATEST))?;
+
+        // A worker that was late may have named a layer that is pruned.
+        let layers = self.layers().await?;
+        match layers.last().is_some_and(|last| last.upto >= latest.upto) {
+            true => Ok(layers),
+            false => Err(missing(&latest.name())),
+        }
+    }
+
+    pub(crate) async fn manifest(&self, layer: &Layer) -> JobResult<Manifest> {
+        self.read_record(&layer.name()).await
+    }
+
+    /// Adds a layer whose files are written.
+    pub(crate) async fn publish(&self, layer: &Layer, manifest: &Manifest) -> JobResult<()> {
+        self.write(&layer.name(), &manifest.to_bytes()).await?;
+        self.write(LATEST, &layer.name().to_bytes()).await.map(drop)
+    }
+}

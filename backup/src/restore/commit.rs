@@ -1,0 +1,190 @@
+//! The end of a restore: its objects appear, or its rows go.
+
+use super::contents::Contents;
+use super::selection::{Selection, is_of_cluster, system_key};
+use super::{Progress, Restore, Stage};
+use crate::Env;
+use base::Span;
+use base::layout::PRIMARY_INDEX;
+use catalog::layout::LARGE_OBJECT_TABLE;
+use catalog::{
+    Catalog, CatalogChanges, Descriptor, Garbage, Role, changes, garbage, statistics, store,
+};
+use futures::channel::oneshot;
+use jobs::{Claim, JobError, JobResult, JobState, rows};
+use std::sync::Arc;
+use txn::{Txn, TxnScan};
+use types::sqlstate;
+
+pub(super) async fn run(
+    env: Env,
+    claim: Claim,
+    contents: Contents,
+    restore: Restore,
+    selection: Selection,
+) -> JobResult<()> {
+    let (client, mut changes) = (&claim.client, CatalogChanges::default());
+    env.catalog.adopt(client.now().await?, None).await?;
+    let mut txn = rows::begin(client);
+    for (old, object) in objects(&contents, &restore, &selection) {
+        let is_there = selection.existing.contains(&old);
+        put(&env.catalog, &mut txn, &mut changes, object, (is_there, restore.database.is_none()))
+            .await?;
+    }
+
+    for (table, mut found) in contents.statistics {
+        if changes.has_created(selection.number(table))
+            && selection.numbers.binary_search_by_key(&table, |(old, _)| *old).is_ok()
+        {
+            found.joint.iter_mut().for_each(|joint| joint.object = selection.number(joint.object));
+            statistics::put(&mut txn, &mut changes, selection.number(table), found);
+        }
+    }
+    claim.save_in(&mut txn, |job| (job.state, job.done) = (JobState::Succeeded, job.total)).await?;
+
+    // The commit ends the job, and with it this future. All nodes still have to hear of the objects.
+    let (sender, outcome) = oneshot::channel();
+    client.clock().spawn(Box::pin(async move {
+        drop(sender.send(commit(&env.catalog, txn, &changes).await))
+    }));
+    outcome.await.unwrap_or(Err(JobError::Lost))
+}
+
+async fn commit(catalog: &Arc<Catalog>, mut txn: Txn, changes: &CatalogChanges) -> JobResult<()> {
+    let draw = catalog.client().now().await?;
+    changes::note(&mut txn, changes, &[], draw);
+    txn.require_lease(catalog.lease_epoch());
+    txn.require_outcome();
+
+    match txn.commit().await {
+        Ok(at) => Ok(catalog.publish(draw, at.unwrap_or(draw)).await?),
+        Err(error) => {
+            if error.is_ambiguous() {
+                catalog.publish_later(draw);
+            }
+            Err(error.into())
+        }
+    }
+}
+
+/// The descriptors as the cluster gets them, each with its OID in the backup.
+fn objects(
+    contents: &Contents,
+    restore: &Restore,
+    selection: &Selection,
+) -> Vec<(u32, Descriptor)> {
+    let is_wanted = |object: &&Descriptor| {
+        selection.roles.contains(&object.oid())
+            || restore.database.is_none() && is_of_cluster(object)
+    };
+    let objects = contents
+        .catalog
+        .objects()
+        .filter(is_wanted)
+        .chain(contents.objects_in(&selection.databases));
+
+    let adapted = |old: &Descriptor| {
+        let mut object = old.clone();
+        match (&mut object, &restore.new_name) {
+            (Descriptor::Database(database), Some(name)) => {
+                Arc::make_mut(database).name.clone_from(name)
+            }
+            (Descriptor::Role(role), _) => {
+                let role = Arc::make_mut(role);
+                role.default_acls.retain(|own| selection.databases.contains(&own.database));
+                role.settings
+                    .retain(|own| own.database == 0 || selection.databases.contains(&own.database));
+            }
+            // As after `pg_dump`: the slot belongs to the original.
+            (Descriptor::Subscription(subscription), _) => {
+                let own = Arc::make_mut(subscription);
+                (own.is_enabled, own.slot, own.job) = (false, None, 0);
+            }
+            _ => {}
+        }
+        object.renumber(&mut |oid| selection.number(oid));
+        (old.oid(), object)
+    };
+    objects.map(adapted).collect()
+}
+
+async fn put(
+    catalog: &Catalog,
+    txn: &mut Txn,
+    changes: &mut CatalogChanges,
+    mut object: Descriptor,
+    (is_there, is_whole): (bool, bool),
+) -> JobResult<()> {
+    if let Descriptor::DbRoleSetting(new) = &object
+        && let Some(old) =
+            catalog.current().db_role_setting(new.database, new.role).map(|old| old.oid)
+        && let Some(old) = store::lock(txn, old).await?
+    {
+        store::remove(txn, changes, &old);
+    }
+    if !is_there {
+        return Ok(store::create(txn, changes, object).await?);
+    }
+
+    let Some(old) = store::lock(txn, object.oid()).await? else {
+        let message = format!("\"{}\" was dropped during the restore", object.name());
+        return Err(JobError::new(sqlstate::UNDEFINED_OBJECT, message));
+    };
+    if let (Descriptor::Role(old), Descriptor::Role(new)) = (&old, &mut object) {
+        *new = Arc::new(if is_whole { merged(new, old, true) } else { merged(old, new, false) });
+    }
+    store::replace(txn, changes, &old, object).await?;
+    Ok(())
+}
+
+/// A role, with what another one has in single databases, and perhaps with its memberships.
+fn merged(role: &Role, other: &Role, with_memberships: bool) -> Role {
+    let mut merged = role.clone();
+    merged.default_acls.extend(other.default_acls.iter().cloned());
+    merged.settings.extend(other.settings.iter().filter(|own| own.database != 0).cloned());
+
+    let is_new = |added: &&catalog::Membership| {
+        with_memberships && role.memberships.iter().all(|own| own.role != added.role)
+    };
+    merged.memberships.extend(other.memberships.iter().filter(is_new).cloned());
+    merged
+}
+
+/// Leaves the rows that were loaded to the sweeper.
+pub(crate) async fn revert(env: Env, claim: Claim) -> JobResult<()> {
+    let Progress { stage, selection, .. } = claim.job.checkpoint()?;
+    if stage < Stage::Loading {
+        return Ok(());
+    }
+
+    for database in &selection.databases {
+        for index in [PRIMARY_INDEX, PRIMARY_INDEX + 1] {
+            delete(
+                &claim,
+                Span::prefix(system_key(LARGE_OBJECT_TABLE, index, selection.number(*database))),
+            )
+            .await?;
+        }
+    }
+
+    let mut txn = rows::begin(&claim.client);
+    for storage in selection.storages.iter().map(|storage| selection.number(storage.id)) {
+        garbage::leave(&mut txn, &Garbage { storage, index: None, table: storage });
+    }
+    txn.commit().await?;
+    env.catalog.sweeper().wake();
+    Ok(())
+}
+
+async fn delete(claim: &Claim, span: Span) -> JobResult<()> {
+    let mut next = Some(span);
+    while let Some(span) = next {
+        let mut txn = rows::begin(&claim.client);
+        let page = txn.scan(TxnScan::forward(span)).await?;
+        page.rows.into_iter().for_each(|(key, _)| txn.delete(key));
+        claim.save_in(&mut txn, |_| {}).await?;
+        txn.commit().await?;
+        next = page.resume;
+    }
+    Ok(())
+}

@@ -1,0 +1,109 @@
+//! The catalog that a backup has at a moment.
+
+use crate::Archive;
+use crate::chain::Chain;
+use crate::manifest::DataFile;
+use crate::rows::RowReader;
+use base::codec::{Direction, KeyReader};
+use base::layout::{PRIMARY_INDEX, index_span, split_key};
+use catalog::large_objects::LargeObject;
+use catalog::layout::{DESCRIPTOR_TABLE, LARGE_OBJECT_TABLE, STATISTICS_TABLE, counter_id};
+use catalog::record::get_field;
+use catalog::{CatalogSnapshot, Descriptor, Malformed, Oid, Statistics};
+use jobs::JobResult;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// All but rows and counters.
+pub(super) struct Contents {
+    pub catalog: CatalogSnapshot,
+    /// By table.
+    pub statistics: BTreeMap<Oid, Statistics>,
+    /// By database.
+    pub large_objects: BTreeMap<Oid, LargeObjects>,
+}
+
+/// What the large objects of a database need of a cluster.
+#[derive(Default)]
+pub(super) struct LargeObjects {
+    pub roles: BTreeSet<Oid>,
+    /// The highest OID among them that a cluster may have drawn.
+    pub highest: Oid,
+}
+
+impl Contents {
+    pub(super) async fn read(
+        archive: &Archive,
+        chain: &Chain,
+        files: &[Vec<DataFile>],
+    ) -> JobResult<Contents> {
+        let spans = [DESCRIPTOR_TABLE, STATISTICS_TABLE, LARGE_OBJECT_TABLE]
+            .map(|table| index_span(table, PRIMARY_INDEX));
+        let (mut descriptors, mut statistics) = (BTreeMap::new(), BTreeMap::new());
+        let mut large_objects: BTreeMap<Oid, LargeObjects> = BTreeMap::new();
+
+        let files = files
+            .iter()
+            .enumerate()
+            .flat_map(|(place, files)| files.iter().map(move |file| (place, file)));
+        let files: Vec<_> =
+            files.filter(|(_, file)| spans.iter().any(|span| span.overlaps(&file.span))).collect();
+        for (place, file) in files {
+            let mut rows = RowReader::new(archive.read(&file.name).await?);
+            while let Some((key, life, value)) = rows.next()? {
+                if !life.counts(chain.floor(place), chain.at)
+                    || !spans.iter().any(|span| span.contains(key))
+                {
+                    continue;
+                }
+                let ((table, ..), (id, rest)) =
+                    split_key(key).zip(counter_id(key)).ok_or(Malformed("key"))?;
+                match (table, value) {
+                    (DESCRIPTOR_TABLE, Some(value)) => {
+                        drop(descriptors.insert(id, Descriptor::decode(&value)?))
+                    }
+                    (DESCRIPTOR_TABLE, None) => drop(descriptors.remove(&id)),
+                    (STATISTICS_TABLE, Some(value)) => {
+                        drop(statistics.insert(id, get_field(&value)?))
+                    }
+                    (STATISTICS_TABLE, None) => drop(statistics.remove(&id)),
+                    (_, Some(value)) => {
+                        large_objects.entry(id).or_default().add(rest, &get_field(&value)?)?
+                    }
+                    (_, None) => {}
+                }
+            }
+        }
+        Ok(Contents {
+            catalog: CatalogSnapshot::new(descriptors.into_values()),
+            statistics,
+            large_objects,
+        })
+    }
+
+    /// What belongs to some databases, but for temporary objects.
+    pub(super) fn objects_in<'a>(
+        &'a self,
+        databases: &'a [Oid],
+    ) -> impl Iterator<Item = &'a Descriptor> {
+        let is_temporary =
+            |oid| self.catalog.schema(oid).is_some_and(|schema| schema.name.starts_with("pg_temp"));
+        self.catalog.objects().filter(move |object| {
+            self.catalog.database_of(object).is_some_and(|database| databases.contains(&database))
+                && !is_temporary(object.oid())
+                && !is_temporary(object.header().schema)
+        })
+    }
+}
+
+impl LargeObjects {
+    fn add(&mut self, encoded_oid: &[u8], object: &LargeObject) -> JobResult<()> {
+        let mut reader = KeyReader::new(encoded_oid);
+        reader.present(Direction::Asc)?;
+
+        // Users may choose any number. A very high one must not use up the OIDs of the cluster.
+        self.highest = self.highest.max(i32::try_from(reader.i64()?).unwrap_or(0) as Oid);
+        let granted = object.acl.iter().flatten().flat_map(|item| [item.grantee, item.grantor]);
+        self.roles.extend(granted.chain([object.owner]));
+        Ok(())
+    }
+}

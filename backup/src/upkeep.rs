@@ -1,0 +1,115 @@
+//! Checks a backup and removes its old layers. Neither needs a cluster.
+
+use crate::archive::{damaged, missing};
+use crate::manifest::DataFile;
+use crate::rows::RowReader;
+use crate::{Archive, Layer};
+use futures::{StreamExt, TryStreamExt, stream};
+use jobs::JobResult;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Files that are read or deleted at once.
+pub(crate) const AT_ONCE: usize = 4;
+
+/// A file that no manifest names may belong to a backup under way, unless it is so many microseconds old.
+const ORPHAN_AGE: u64 = 7 * 24 * 3_600_000_000;
+
+/// What was removed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Pruned {
+    pub layers: usize,
+    pub bytes: u64,
+}
+
+impl Archive {
+    /// The bytes of each layer's files.
+    pub async fn sizes(&self, layers: &[Layer]) -> JobResult<Vec<u64>> {
+        Ok(self
+            .files(layers)
+            .await?
+            .iter()
+            .map(|files| files.iter().map(|file| file.bytes).sum())
+            .collect())
+    }
+
+    /// Reads everything, and fails with the name of the first file that is missing or damaged. `progress` is told the
+    /// bytes so far and in all.
+    pub async fn verify(&self, progress: impl Fn(u64, u64)) -> JobResult<Vec<Layer>> {
+        let layers = self.layers_to_end().await?;
+        for (at, layer) in layers.iter().enumerate() {
+            if !layer.is_full()
+                && !layers[..at].iter().rev().any(|before| before.upto >= layer.after)
+            {
+                return Err(missing(&self.manifest(layer).await?.previous));
+            }
+        }
+
+        let files = self.files(&layers).await?.into_iter().flatten();
+        let files: BTreeMap<String, u64> = files.map(|file| (file.name, file.bytes)).collect();
+        let (mut done, total) = (0, files.values().sum());
+        let read = |(name, bytes): (String, u64)| async move {
+            let mut rows = RowReader::new(self.read(&name).await?);
+            while rows.next().map_err(|_| damaged(&name))?.is_some() {}
+            JobResult::Ok(bytes)
+        };
+
+        let mut checked = stream::iter(files).map(read).buffered(AT_ONCE);
+        while let Some(bytes) = checked.try_next().await? {
+            done += bytes;
+            progress(done, total);
+        }
+        Ok(layers)
+    }
+
+    /// Removes what no moment from `time` on needs. The newest full layer always stays. Times are microseconds since
+    /// 1970.
+    pub async fn prune(&self, time: u64, now: u64) -> JobResult<Pruned> {
+        let layers = self.layers_to_end().await?;
+        let base = layers.iter().rfind(|layer| layer.is_full() && layer.time <= time);
+        let is_old =
+            |layer: &Layer| base.is_some_and(|base| layer.upto <= base.upto && layer != base);
+        let (old, kept): (Vec<Layer>, Vec<Layer>) = layers.iter().cloned().partition(is_old);
+        let needed: BTreeSet<String> =
+            self.files(&kept).await?.into_iter().flatten().map(|file| file.name).collect();
+
+        // The manifests go first, newest first: whatever is still listed after a crash is whole.
+        let mut unneeded = BTreeSet::new();
+        for layer in old.iter().rev() {
+            unneeded.extend(
+                self.manifest(layer)
+                    .await
+                    .unwrap_or_default()
+                    .files
+                    .into_iter()
+                    .map(|file| file.name),
+            );
+            self.store.delete(&layer.name()).await?;
+        }
+
+        let mut files = self.store.list("data").await?;
+        files.retain(|file| !needed.contains(&file.name));
+        files.retain(|file| {
+            unneeded.contains(&file.name) || file.modified.saturating_add(ORPHAN_AGE) < now
+        });
+        for file in &files {
+            self.store.delete(&file.name).await?;
+        }
+        Ok(Pruned { layers: old.len(), bytes: files.iter().map(|file| file.bytes).sum() })
+    }
+
+    /// The files of each layer.
+    pub(crate) async fn files(&self, layers: &[Layer]) -> JobResult<Vec<Vec<DataFile>>> {
+        let read = |layer: Layer| async move { Ok(self.manifest(&layer).await?.files) };
+        stream::iter(layers.to_vec()).map(read).buffered(4 * AT_ONCE).try_collect().await
+    }
+
+    /// Fails unless this node sees all of these files.
+    pub(crate) async fn check_listed(&self, files: &[DataFile]) -> JobResult<()> {
+        let listed: BTreeSet<String> =
+            self.store.list("data").await?.into_iter().map(|file| file.name).collect();
+        files
+            .iter()
+            .find(|file| !listed.contains(&file.name))
+            .map_or(Ok(()), |file| Err(missing(&file.name)))
+    }
+}

@@ -1,0 +1,129 @@
+//! Jobs as rows.
+//!
+//! ```text
+//! index 1   id | part   -> Job     those that have not ended, which every node reads each second
+//! index 2   id | 0      -> Job     those that have
+//! ```
+
+use crate::{Job, JobResult};
+use base::api::lock::{LockStrength, LockWait};
+use base::codec::{Direction, put_i64, put_present};
+use base::{Key, Span, layout};
+use catalog::layout::JOB_TABLE;
+use catalog::record::get_field;
+use catalog::wire::Wire;
+use std::time::Duration;
+use txn::{Isolation, Txn, TxnClient, TxnLocked, TxnScan};
+
+const ACTIVE: u16 = 1;
+const ENDED: u16 = 2;
+
+/// Most ended jobs that are kept.
+const ENDED_MAX: usize = 1_000;
+
+/// How long the lock of a row is waited for. Its holder may be dead.
+const LOCK_WAIT: Duration = Duration::from_secs(10);
+
+fn key(index: u16, columns: &[u64]) -> Key {
+    let mut out = layout::index_prefix(JOB_TABLE, index);
+    for column in columns {
+        put_present(&mut out, Direction::Asc, |out| put_i64(out, *column as i64));
+    }
+    out.into()
+}
+
+/// Begins a short transaction on rows of the system.
+pub fn begin(client: &TxnClient) -> Txn {
+    let mut txn = client.begin(Isolation::ReadCommitted, false);
+    txn.set_lock_timeout(Some(LOCK_WAIT));
+    txn
+}
+
+/// Reads all records in a span, at one snapshot.
+pub async fn scan<T: Wire>(client: &TxnClient, span: Span) -> JobResult<Vec<T>> {
+    let mut txn = client.begin(Isolation::ReadCommitted, true);
+    txn.begin_statement(false);
+    let (mut out, mut next) = (Vec::new(), Some(span));
+    while let Some(span) = next {
+        let page = txn.scan(TxnScan::forward(span)).await?;
+        for (_, value) in &page.rows {
+            out.push(get_field(value)?);
+        }
+        next = page.resume;
+    }
+    Ok(out)
+}
+
+/// Locks a key, and reads its newest record.
+pub async fn lock_key<T: Wire>(txn: &mut Txn, key: Key) -> JobResult<Option<T>> {
+    match txn.lock(vec![key], LockStrength::Exclusive, LockWait::Block).await?.pop() {
+        Some(TxnLocked::Held { value: Some(value), .. }) => Ok(Some(get_field(&value)?)),
+        _ => Ok(None),
+    }
+}
+
+/// The jobs that have not ended, each followed by its parts.
+pub async fn active(client: &TxnClient) -> JobResult<Vec<Job>> {
+    scan(client, Span::prefix(key(ACTIVE, &[]))).await
+}
+
+/// All jobs without their parts, by id.
+pub async fn all(client: &TxnClient) -> JobResult<Vec<Job>> {
+    let mut jobs: Vec<Job> = scan(client, layout::table_span(JOB_TABLE)).await?;
+    jobs.retain(|job| job.part == 0);
+    jobs.sort_by_key(|job| job.id);
+    Ok(jobs)
+}
+
+/// A job, also one that has ended.
+pub async fn find(client: &TxnClient, id: u64) -> JobResult<Option<Job>> {
+    let mut txn = client.begin(Isolation::RepeatableRead, true);
+    let found = txn.get(&[key(ACTIVE, &[id, 0]), key(ENDED, &[id, 0])]).await?;
+    Ok(found.into_iter().flatten().next().map(|value| get_field(&value)).transpose()?)
+}
+
+/// A job that has not ended, followed by its parts.
+pub(crate) async fn with_parts(client: &TxnClient, id: u64) -> JobResult<Vec<Job>> {
+    scan(client, Span::prefix(key(ACTIVE, &[id]))).await
+}
+
+/// Locks a job that has not ended, or a part of one.
+pub async fn lock(txn: &mut Txn, id: u64, part: u32) -> JobResult<Option<Job>> {
+    lock_key(txn, key(ACTIVE, &[id, part.into()])).await
+}
+
+/// Locks the parts of a locked job. They are numbered without gaps.
+pub(crate) async fn lock_parts(txn: &mut Txn, id: u64) -> JobResult<Vec<Job>> {
+    let mut parts = Vec::new();
+    while let Some(part) = lock(txn, id, parts.len() as u32 + 1).await? {
+        parts.push(part);
+    }
+    Ok(parts)
+}
+
+/// Writes a row that is new or locked. A part stays among the active rows until its job removes it.
+pub fn put(txn: &mut Txn, job: &Job) {
+    if job.part == 0 && job.state.is_final() {
+        remove(txn, job);
+        let ended =
+            Job { argument: Default::default(), checkpoint: Default::default(), ..job.clone() };
+        txn.put_unconditional(key(ENDED, &[job.id, 0]), ended.to_bytes());
+    } else {
+        txn.put(key(ACTIVE, &[job.id, job.part.into()]), job.to_bytes());
+    }
+}
+
+/// Removes a locked row.
+pub(crate) fn remove(txn: &mut Txn, job: &Job) {
+    txn.delete(key(ACTIVE, &[job.id, job.part.into()]));
+}
+
+/// Forgets the jobs that have ended first, if there are too many.
+pub(crate) async fn trim(client: &TxnClient) -> JobResult<()> {
+    let mut ended: Vec<Job> = scan(client, Span::prefix(key(ENDED, &[]))).await?;
+    ended.sort_by_key(|job| std::cmp::Reverse(job.finished));
+    let mut txn = begin(client);
+    ended.iter().skip(ENDED_MAX).for_each(|job| txn.delete_unconditional(key(ENDED, &[job.id, 0])));
+    txn.commit().await?;
+    Ok(())
+}

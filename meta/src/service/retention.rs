@@ -1,0 +1,64 @@
+//! How much history is kept: the retention, protected timestamps, and their limits.
+//!
+//! No answer rests on a protection. A range refuses what lies below its safe point, whoever has asked to keep it.
+
+use super::MetaService;
+use base::meta_api::{GC_PROTECTION_MS, GC_RETENTION_MS, PROTECTED};
+use base::zoo::Bug;
+use base::{MonoTime, NodeId, Timestamp};
+
+/// The default of `gc.protection_ms`: three days, so that a weekend is survived.
+const PROTECTION_MS: u64 = 3 * 24 * 3_600_000;
+
+/// The default retention while a disk is nearly full.
+const SHORT_RETENTION_MS: u64 = 60_000;
+
+impl MetaService {
+    /// The timestamp below which garbage collection may remove old versions.
+    pub(super) fn safe_point(&self, now: MonoTime) -> Timestamp {
+        let nodes: Vec<NodeId> = self.view.read(|state| state.nodes.keys().copied().collect());
+
+        // Measure from the last draw, not from the present time: a new leader continues from the
+        // draws, and new snapshots must never lie below the safe point.
+        let drawn = self.oracle.drawn().millis();
+        let back = |millis: u64| Timestamp::new(drawn.saturating_sub(millis), 0);
+        let mut limit = back(self.retention_millis(now));
+        if !self.lacks_space(now) && !Bug::ProtectionIgnored.is_planted() {
+            let oldest = back(self.millis(GC_PROTECTION_MS).unwrap_or(PROTECTION_MS));
+            limit = limit.min(self.lowest_protected(oldest));
+        }
+
+        let timeout = self.config.heartbeat_timeout;
+        self.leading.lock().liveness.safe_point(nodes.into_iter(), limit, now, timeout)
+    }
+
+    /// How long old versions are kept: the cluster's setting, or the configured default.
+    pub(super) fn retention_millis(&self, now: MonoTime) -> u64 {
+        let usual = self.config.gc_retention.as_millis() as u64;
+        let default = if self.lacks_space(now) { usual.min(SHORT_RETENTION_MS) } else { usual };
+        self.millis(GC_RETENTION_MS).unwrap_or(default)
+    }
+
+    /// Of those that are neither older than the limit nor lost already.
+    fn lowest_protected(&self, oldest: Timestamp) -> Timestamp {
+        let oldest = oldest.max(self.leading.lock().liveness.announced());
+        self.view.read(|state| {
+            let later = state.settings.range(PROTECTED.to_owned()..);
+            let protected = later.take_while(|(name, _)| name.starts_with(PROTECTED));
+            let protected = protected.filter_map(|(_, value)| parse(value)).map(Timestamp);
+            protected.filter(|ts| *ts >= oldest).min().unwrap_or(Timestamp::MAX)
+        })
+    }
+
+    fn lacks_space(&self, now: MonoTime) -> bool {
+        self.leading.lock().liveness.lacks_space(now, self.config.heartbeat_timeout)
+    }
+
+    fn millis(&self, setting: &str) -> Option<u64> {
+        parse(&self.setting(setting)?)
+    }
+}
+
+fn parse(digits: &[u8]) -> Option<u64> {
+    str::from_utf8(digits).ok()?.parse().ok()
+}

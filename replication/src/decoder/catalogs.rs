@@ -1,0 +1,128 @@
+//! The versions of the catalog within a window.
+
+use super::Options;
+use super::route::memberships;
+use base::layout::{FIRST_USER_OID, PRIMARY_INDEX, index_span};
+use base::{Span, Timestamp};
+use catalog::layout::{DESCRIPTOR_TABLE, counter_id, row_span};
+use catalog::{CatalogSnapshot, Descriptor, Malformed, Oid, Table};
+use jobs::JobResult;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use txn::TxnClient;
+use types::Drafts;
+
+/// A window ends before it has more commits of DDL.
+const COMMITS_MAX: usize = 4_096;
+
+/// The catalog at the window's start, and after each commit that has changed it.
+pub(super) struct Catalogs(Vec<Version>);
+
+struct Version {
+    from: Timestamp,
+    catalog: Arc<CatalogSnapshot>,
+    changed: Vec<Oid>,
+}
+
+impl Catalogs {
+    /// Also answers where the window ends.
+    pub(super) async fn read(
+        client: &TxnClient,
+        first: Arc<CatalogSnapshot>,
+        after: Timestamp,
+        mut upto: Timestamp,
+    ) -> JobResult<(Catalogs, Timestamp)> {
+        let mut feed = client.feed(vec![index_span(DESCRIPTOR_TABLE, PRIMARY_INDEX)], after, upto);
+        let mut commits: BTreeMap<Timestamp, BTreeMap<Oid, Option<Descriptor>>> = BTreeMap::new();
+        while let Some(changes) = feed.next().await? {
+            for change in changes.into_iter().filter(|change| change.ts <= upto) {
+                let (oid, _) = counter_id(&change.key).ok_or(Malformed("key"))?;
+                let descriptor =
+                    change.value.map(|value| Descriptor::decode(&value)).transpose()?;
+                commits.entry(change.ts).or_default().insert(oid, descriptor);
+            }
+            while commits.len() > COMMITS_MAX {
+                upto = commits.pop_last().map_or(upto, |(ts, _)| ts.prev());
+            }
+        }
+
+        let mut versions = vec![Version { from: after, catalog: first, changed: Vec::new() }];
+        for (from, changes) in commits {
+            let catalog = Arc::new(versions[versions.len() - 1].catalog.with_changes(&changes));
+            versions.push(Version { from, catalog, changed: changes.into_keys().collect() });
+        }
+        Ok((Catalogs(versions), upto))
+    }
+
+    /// The commits that have changed the catalog.
+    pub(super) fn commits(&self) -> impl Iterator<Item = Timestamp> {
+        self.0.iter().skip(1).map(|version| version.from)
+    }
+
+    /// The rows of all tables that are published at some time. `published` keeps those of the first catalog.
+    pub(super) fn spans(&self, options: &Options, published: &mut Option<Vec<Span>>) -> Vec<Span> {
+        let of = |catalog: &CatalogSnapshot,
+                  tables: &mut dyn Iterator<Item = &Arc<Table>>|
+         -> Vec<Span> {
+            tables
+                .filter(|table| !memberships(catalog, options, table).is_empty())
+                .map(|table| row_span(table))
+                .collect()
+        };
+        let first = &self.0[0].catalog;
+        let mut spans = published.get_or_insert_with(|| of(first, &mut first.tables())).clone();
+
+        for Version { catalog, changed, .. } in &self.0[1..] {
+            let concerns_others = |oid: &Oid| match catalog.object(*oid) {
+                Some(Descriptor::Table(table)) => table.is_partitioned(),
+                Some(
+                    Descriptor::Publication(_)
+                    | Descriptor::PublishedTable(_)
+                    | Descriptor::PublishedSchema(_),
+                ) => true,
+                _ => false,
+            };
+            spans.extend(match changed.iter().any(concerns_others) {
+                true => of(catalog, &mut catalog.tables()),
+                false => of(catalog, &mut changed.iter().filter_map(|oid| catalog.table(*oid))),
+            });
+        }
+        spans
+    }
+
+    fn place(&self, ts: Timestamp) -> usize {
+        self.0.partition_point(|version| version.from <= ts).saturating_sub(1)
+    }
+
+    /// The table whose row a version is. `None` also in the commit that gives the table this storage: those rows are
+    /// copies, or are sent as a whole.
+    pub(super) fn table(
+        &self,
+        storage: u32,
+        ts: Timestamp,
+    ) -> Option<(&Arc<CatalogSnapshot>, &Arc<Table>)> {
+        let catalog = &self.0[self.place(ts)].catalog;
+        let table = catalog.table_by_storage(storage)?;
+        self.0[self.place(ts.prev())].catalog.table_by_storage(storage).map(|_| (catalog, table))
+    }
+
+    /// The catalog after a commit, and the tables that the commit has made or truncated.
+    pub(super) fn commit(&self, ts: Timestamp) -> (Arc<CatalogSnapshot>, Vec<Arc<Table>>) {
+        let (before, after) = (&self.0[self.place(ts.prev())].catalog, &self.0[self.place(ts)]);
+        let is_renewed = |table: &&Arc<Table>| {
+            before.table(table.oid).is_none_or(|old| old.truncations != table.truncations)
+        };
+        let tables = after.changed.iter().filter_map(|oid| after.catalog.table(*oid));
+        (after.catalog.clone(), tables.filter(is_renewed).cloned().collect())
+    }
+}
+
+/// The types of users as a catalog has them. They may have been changed or dropped since.
+pub(super) fn types_of(catalog: &Arc<CatalogSnapshot>) -> Drafts {
+    let (drafts, catalog) = (Drafts::default(), catalog.clone());
+    drafts.set(move |oid| match catalog.object_with(oid).filter(|_| oid >= FIRST_USER_OID)? {
+        Descriptor::Type(ty) => Some(catalog.definition(ty)),
+        relation => catalog.rows_of(relation),
+    });
+    drafts
+}

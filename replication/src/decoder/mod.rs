@@ -1,0 +1,265 @@
+//! Turns the versions of rows into whole transactions, in the order of their commits.
+//!
+//! The decoder works on one *window* of timestamps at a time. It gathers the window's changes from all ranges, which
+//! resolves its end, sorts them by timestamp, and sends them under the catalog of each commit.
+//!
+//! **Nothing is sent of a window before all of it is known.** Versions do not tell the order of writes within a
+//! transaction, only their effect: deletions come first, then updates, then insertions.
+
+mod catalogs;
+mod output;
+mod route;
+mod sorter;
+mod unique;
+
+pub use sorter::Scratch;
+
+use crate::pgoutput::Message;
+use crate::{EPOCH_MICROS, Lsn};
+use base::api::changes::Change;
+use base::layout::table_of;
+use base::oracle_time::{ClockSample, wall_at};
+use base::{BoxFuture, MonoTime, Span, Timestamp};
+use catalog::layout::row_span;
+use catalog::{Catalog, CatalogSnapshot, Oid, Table};
+use catalogs::Catalogs;
+use jobs::JobResult;
+use output::Output;
+use sorter::{Record, Sorter, Step};
+use std::sync::Arc;
+use std::time::Duration;
+use txn::{Feed, Isolation, TxnClient, TxnScan};
+use types::{Datum, Settings, SqlResult};
+use unique::UniqueKeys;
+
+/// A step sends about so many bytes of rows.
+const STEP_BYTES: usize = 256 << 10;
+
+/// For so long the samples of the clocks are used.
+const SAMPLES_AGE: Duration = Duration::from_secs(1);
+
+/// What a consumer asks for.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    pub database: Oid,
+    pub publications: Vec<String>,
+    pub is_binary: bool,
+}
+
+/// What the decoder needs of a session.
+pub trait DecoderHost: Send {
+    /// How values are written under a catalog. All filters of earlier catalogs are done with.
+    fn enter(&mut self, catalog: &Arc<CatalogSnapshot>) -> Settings;
+
+    /// Whether a row of `table` meets a stored condition over the columns of `of`: the same table, or one above it.
+    fn passes<'a>(
+        &'a mut self,
+        table: &'a Table,
+        filter: (&'a Table, &'a str),
+        row: &'a [Datum],
+    ) -> BoxFuture<'a, SqlResult<bool>>;
+
+    /// A file for changes beyond memory.
+    fn scratch(&mut self) -> BoxFuture<'static, SqlResult<Box<dyn Scratch>>>;
+}
+
+/// Decodes the changes of one database.
+pub struct Decoder {
+    client: TxnClient,
+    /// All commits up to this are sent.
+    position: Timestamp,
+    window: Option<Window>,
+    output: Output,
+    samples: (Option<MonoTime>, Vec<ClockSample>),
+}
+
+struct Window {
+    upto: Timestamp,
+    catalogs: Catalogs,
+    /// `None` once all changes are gathered.
+    feed: Option<Feed>,
+    sorter: Sorter,
+    unique: UniqueKeys,
+    /// The commit that is being sent, and its tables whose rows are still to be sent as a whole.
+    commit: Timestamp,
+    refills: Vec<(Arc<Table>, Span)>,
+}
+
+impl Decoder {
+    /// Begins at a position that is not above a draw of the oracle.
+    pub async fn start(
+        catalog: &Catalog,
+        from: Lsn,
+        options: Options,
+        host: Box<dyn DecoderHost>,
+    ) -> JobResult<Decoder> {
+        let position = from.timestamp();
+        let output = Output::new(Arc::new(catalog.as_of(position).await?), options, host);
+        Ok(Decoder {
+            client: catalog.client().clone(),
+            position,
+            window: None,
+            output,
+            samples: (None, Vec::new()),
+        })
+    }
+
+    /// Everything before this is sent.
+    pub fn position(&self) -> Lsn {
+        Lsn::behind(self.position)
+    }
+
+    /// True between two windows.
+    pub fn is_idle(&self) -> bool {
+        self.window.is_none()
+    }
+
+    /// Does a limited piece of work, and answers the messages with their positions. A new window ends at `upto` at the
+    /// latest, which is not above a draw. After a transient error it may be called again.
+    pub async fn step(&mut self, upto: Timestamp) -> JobResult<Vec<(Lsn, Message)>> {
+        base::yield_if_due(|| self.client.clock().is_time_slice_over()).await;
+        match self.window.as_ref().map(|window| window.feed.is_some()) {
+            None if upto > self.position => self.open(upto).await?,
+            None => {}
+            Some(true) => self.gather().await?,
+            Some(false) => self.send().await?,
+        }
+        Ok(std::mem::take(&mut self.output.messages))
+    }
+
+    async fn open(&mut self, upto: Timestamp) -> JobResult<()> {
+        let (catalogs, upto) =
+            Catalogs::read(&self.client, self.output.catalog.clone(), self.position, upto).await?;
+        let mut sorter = Sorter::default();
+        catalogs
+            .commits()
+            .for_each(|ts| sorter.push(Record::new(ts, Step::Catalog, 0, None, None)));
+
+        let spans = catalogs.spans(&self.output.options, &mut self.output.published);
+        let feed = Some(self.client.feed(spans, self.position, upto).with_previous());
+        let (unique, commit) = (UniqueKeys::default(), Timestamp::ZERO);
+        self.window =
+            Some(Window { upto, catalogs, feed, sorter, unique, commit, refills: Vec::new() });
+        Ok(())
+    }
+
+    async fn gather(&mut self) -> JobResult<()> {
+        let Some(window) = &mut self.window else { return Ok(()) };
+        let Some(feed) = &mut window.feed else { return Ok(()) };
+        if let Some(changes) = feed.next().await? {
+            changes.into_iter().try_for_each(|change| window.add(change))?;
+            let host = &mut self.output.host;
+            return Ok(window.sorter.spill_if_full(move || host.scratch()).await?);
+        }
+
+        let now = self.client.clock().now();
+        if !window.sorter.is_empty()
+            && self.samples.0.is_none_or(|read| now.since(read) > SAMPLES_AGE)
+        {
+            self.samples = (Some(now), self.client.clock_samples().await?);
+        }
+        window.feed = None;
+        Ok(window.sorter.finish().await?)
+    }
+
+    async fn send(&mut self) -> JobResult<()> {
+        let (Some(window), output) = (&mut self.window, &mut self.output) else { return Ok(()) };
+        let mut bytes = 0;
+        while bytes < STEP_BYTES {
+            if !window.refills.is_empty() {
+                return window.refill(&self.client, output).await;
+            }
+
+            let record = window.sorter.next().await?;
+            let ts = record.as_ref().map_or(window.upto.next(), |record| record.ts);
+            if ts != window.commit {
+                let time = wall_at(&self.samples.1, ts).unwrap_or(ts.millis() * 1000) as i64
+                    - EPOCH_MICROS;
+                output.next_transaction(ts, time);
+                (window.commit, self.position) = (ts, ts.prev());
+            }
+            let Some(record) = record else {
+                self.window = None;
+                break;
+            };
+            bytes += record.bytes();
+            window.send(record, output).await?;
+        }
+        Ok(())
+    }
+}
+
+impl Window {
+    fn add(&mut self, Change { key, ts, value, previous }: Change) -> SqlResult<()> {
+        // Storage is filled before its descriptor commits, and emptied after that is gone.
+        let storage = table_of(&key).unwrap_or_default();
+        let Some((catalog, table)) = self.catalogs.table(storage, ts) else { return Ok(()) };
+
+        let (old, new) = (previous.map(|old| old.0), value.map(|new| new.0));
+        let step = match (&old, &new) {
+            (None, None) => return Ok(()),
+            (None, Some(_)) => Step::Insert,
+            (Some(_), None) => Step::Delete,
+            (Some(old), Some(new)) => {
+                if self.unique.note(catalog, table, ts, (old, new))? {
+                    self.sorter.push(Record::new(
+                        ts,
+                        Step::Vacate,
+                        storage,
+                        Some(old.clone()),
+                        Some(new.clone()),
+                    ));
+                }
+                Step::Update
+            }
+        };
+        self.sorter.push(Record::new(ts, step, storage, old, new));
+        Ok(())
+    }
+
+    async fn send(
+        &mut self,
+        Record { ts, step, storage, old, new, .. }: Record,
+        output: &mut Output,
+    ) -> SqlResult<()> {
+        if step == Step::Catalog {
+            let (catalog, renewed) = self.catalogs.commit(ts);
+            output.change_catalog(catalog, &renewed)?;
+            self.refills =
+                renewed.into_iter().rev().map(|table| (table.clone(), row_span(&table))).collect();
+            return Ok(());
+        }
+
+        let Some((catalog, table)) = self.catalogs.table(storage, ts) else { return Ok(()) };
+        let is_split = match (&old, &new) {
+            (Some(old), Some(new)) => self.unique.is_taken_over(catalog, table, ts, (old, new))?,
+            _ => false,
+        };
+        match step {
+            Step::Vacate if is_split => output.change(table, old, None).await,
+            Step::Vacate => Ok(()),
+            _ => output.change(table, old.filter(|_| !is_split), new).await,
+        }
+    }
+
+    /// Sends a page of the rows that a new or truncated table has at the commit.
+    async fn refill(&mut self, client: &TxnClient, output: &mut Output) -> JobResult<()> {
+        let Some((table, span)) = self.refills.last().cloned() else { return Ok(()) };
+        let mut rest = None;
+        if output.sends_insertions(&table)? {
+            let mut txn = client.begin(Isolation::RepeatableRead, true);
+            txn.set_snapshot(self.commit);
+            let page = txn
+                .scan(TxnScan { limit_bytes: STEP_BYTES as u64, ..TxnScan::forward(span) })
+                .await?;
+            for (_, row) in page.rows {
+                output.change(&table, None, Some(row)).await?;
+            }
+            rest = page.resume;
+        }
+
+        self.refills.pop();
+        self.refills.extend(rest.map(|rest| (table, rest)));
+        Ok(())
+    }
+}

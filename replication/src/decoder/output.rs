@@ -1,0 +1,225 @@
+//! Makes the messages for the changes of a transaction.
+
+use super::catalogs::types_of;
+use super::route::Route;
+use super::{DecoderHost, Options};
+use crate::Lsn;
+use crate::pgoutput::{Message, OldRow, Relation, Value};
+use base::{Span, Timestamp};
+use bytes::Bytes;
+use catalog::{Actions, CatalogSnapshot, Oid, Table};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use types::{Datum, Drafts, Settings, SqlResult};
+
+pub(super) struct Output {
+    pub options: Options,
+    pub host: Box<dyn DecoderHost>,
+    /// Of the commit that is being sent, and what follows from it.
+    pub catalog: Arc<CatalogSnapshot>,
+    pub published: Option<Vec<Span>>,
+    settings: Settings,
+    types: Drafts,
+    routes: BTreeMap<Oid, Option<Arc<Route>>>,
+    /// What the consumer was told of each table.
+    announced: BTreeMap<Oid, Relation>,
+    commit: Timestamp,
+    time: i64,
+    /// A transaction without published changes is not sent.
+    has_begun: bool,
+    pub messages: Vec<(Lsn, Message)>,
+}
+
+impl Output {
+    pub(super) fn new(
+        catalog: Arc<CatalogSnapshot>,
+        options: Options,
+        mut host: Box<dyn DecoderHost>,
+    ) -> Output {
+        Output {
+            settings: host.enter(&catalog),
+            types: types_of(&catalog),
+            options,
+            host,
+            catalog,
+            published: None,
+            routes: BTreeMap::new(),
+            announced: BTreeMap::new(),
+
+            commit: Timestamp::ZERO,
+            time: 0,
+            has_begun: false,
+            messages: Vec::new(),
+        }
+    }
+
+    /// Ends a transaction. What follows belongs to this commit.
+    pub(super) fn next_transaction(&mut self, commit: Timestamp, time: i64) {
+        if std::mem::take(&mut self.has_begun) {
+            let end = Lsn::behind(self.commit);
+            self.messages
+                .push((end, Message::Commit { commit: Lsn(self.commit.0), end, time: self.time }));
+        }
+        (self.commit, self.time) = (commit, time);
+    }
+
+    /// The transaction has changed the catalog, and has made or truncated these tables.
+    pub(super) fn change_catalog(
+        &mut self,
+        catalog: Arc<CatalogSnapshot>,
+        renewed: &[Arc<Table>],
+    ) -> SqlResult<()> {
+        (self.settings, self.types, self.published) =
+            (self.host.enter(&catalog), types_of(&catalog), None);
+        let before = std::mem::replace(&mut self.catalog, catalog);
+        self.routes.clear();
+
+        // As in PostgreSQL, a partition that is sent as another table is truncated only with that one.
+        let mut relations = Vec::new();
+        for table in renewed.iter().filter(|table| before.table(table.oid).is_some()) {
+            let Some(route) = self.route(table)? else { continue };
+            let is_wanted = |own: &crate::publication::Membership| {
+                own.actions.truncate && (!table.is_partitioned() || self.is_via_root(table))
+            };
+            if route.relation.oid == table.oid && route.memberships.iter().any(is_wanted) {
+                self.announce(&route);
+                relations.push(table.oid);
+            }
+        }
+        if !relations.is_empty() {
+            self.push(Message::Truncate { relations, cascades: false, restarts_identity: false });
+        }
+        Ok(())
+    }
+
+    /// True if the changes of a partitioned table's partitions are sent as its own.
+    fn is_via_root(&self, table: &Table) -> bool {
+        let mut partitions = table.children.iter().filter_map(|oid| self.catalog.table(*oid));
+        partitions.any(|below| {
+            super::route::memberships(&self.catalog, &self.options, below)
+                .iter()
+                .any(|own| own.sent_as.oid == table.oid)
+        })
+    }
+
+    pub(super) fn sends_insertions(&mut self, table: &Arc<Table>) -> SqlResult<bool> {
+        Ok(self
+            .route(table)?
+            .is_some_and(|route| route.memberships.iter().any(|own| own.actions.insert)))
+    }
+
+    /// Sends the change from one stored row to another, as far as it is published.
+    pub(super) async fn change(
+        &mut self,
+        table: &Arc<Table>,
+        old: Option<Bytes>,
+        new: Option<Bytes>,
+    ) -> SqlResult<()> {
+        let Some(route) = self.route(table)? else { return Ok(()) };
+        let is_published: fn(Actions) -> bool = match (&old, &new) {
+            (None, _) => |actions| actions.insert,
+            (_, None) => |actions| actions.delete,
+            _ => |actions| actions.update,
+        };
+
+        // An update that enters the filter is an insertion, and one that leaves it a deletion.
+        let old = self.values(table, &route, is_published, old).await?;
+        let new = self.values(table, &route, is_published, new).await?;
+        let relation = route.relation.oid;
+        let message = match (old, new) {
+            (None, None) => return Ok(()),
+            (None, Some(new)) => Message::Insert { relation, new },
+            (Some(old), None) => Message::Delete { relation, old: old_row(&route, old) },
+            (Some(old), Some(new)) => {
+                let old = old_row(&route, old);
+                let is_needed = old.is_whole || old != old_row(&route, new.clone());
+                Message::Update { relation, old: is_needed.then_some(old), new }
+            }
+        };
+
+        self.announce(&route);
+        self.push(message);
+        Ok(())
+    }
+
+    /// What is sent of a row; `None` if no publication of this kind of change lets it pass.
+    async fn values(
+        &mut self,
+        table: &Table,
+        route: &Route,
+        is_published: fn(Actions) -> bool,
+        stored: Option<Bytes>,
+    ) -> SqlResult<Option<Vec<Value>>> {
+        let wanted: Vec<_> =
+            route.memberships.iter().filter(|own| is_published(own.actions)).collect();
+        let Some(stored) = stored.filter(|_| !wanted.is_empty()) else { return Ok(None) };
+        let row = self.types.apply(|| route.reader.read(&stored))?;
+
+        let deciding: Vec<_> =
+            wanted.into_iter().filter(|own| own.sent_as.oid == route.relation.oid).collect();
+        let mut passes = deciding.is_empty() || deciding.iter().any(|own| own.filter().is_none());
+        for own in deciding {
+            if let Some(filter) = own.filter().filter(|_| !passes) {
+                passes = self.host.passes(table, (&own.sent_as, filter), &row).await?;
+            }
+        }
+
+        let value = |(place, column): (&usize, &crate::pgoutput::Column)| {
+            self.value(&row[*place], column.ty)
+        };
+        Ok(passes.then(|| {
+            self.types
+                .apply(|| route.places.iter().zip(&route.relation.columns).map(value).collect())
+        }))
+    }
+
+    fn value(&self, datum: &Datum, ty: types::SqlType) -> Value {
+        match datum {
+            Datum::Null => Value::Null,
+            _ if self.options.is_binary => {
+                let mut bytes = Vec::new();
+                types::binary::encode(datum, ty, &mut bytes);
+                Value::Binary(bytes.into())
+            }
+            _ => Value::Text(types::text::to_string(datum, ty, &self.settings).into()),
+        }
+    }
+
+    fn route(&mut self, table: &Arc<Table>) -> SqlResult<Option<Arc<Route>>> {
+        if let Some(known) = self.routes.get(&table.oid) {
+            return Ok(known.clone());
+        }
+        let route =
+            self.types.apply(|| Route::of(&self.catalog, &self.options, table))?.map(Arc::new);
+        self.routes.insert(table.oid, route.clone());
+        Ok(route)
+    }
+
+    /// Describes a table unless the consumer knows it so.
+    fn announce(&mut self, route: &Route) {
+        if self.announced.get(&route.relation.oid) != Some(&route.relation) {
+            self.announced.insert(route.relation.oid, route.relation.clone());
+            route.types.iter().for_each(|ty| self.push(ty.clone()));
+            self.push(Message::Relation(route.relation.clone()));
+        }
+    }
+
+    fn push(&mut self, message: Message) {
+        let commit = Lsn(self.commit.0);
+        if !std::mem::replace(&mut self.has_begun, true) {
+            // The numbers below 3 are special in PostgreSQL.
+            let xid = ((commit.0 ^ commit.0 >> 32) as u32).max(3);
+            self.messages.push((commit, Message::Begin { commit, time: self.time, xid }));
+        }
+        self.messages.push((commit, message));
+    }
+}
+
+fn old_row(route: &Route, mut values: Vec<Value>) -> OldRow {
+    let others = values
+        .iter_mut()
+        .zip(&route.relation.columns)
+        .filter(|(_, column)| !route.is_full && !column.is_key);
+    others.for_each(|(value, _)| *value = Value::Null);
+    OldRow { is_whole: route.is_full, values }
+}

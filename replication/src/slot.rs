@@ -1,0 +1,319 @@
+//! Replication slots: rows that say how far a consumer has got. Each protects the history behind that.
+//!
+//! **One session at a time moves a slot.** Its holder renews the row every second under an epoch. Another one takes the
+//! slot when that has stopped, and the earlier holder fails at its next renewal.
+
+use crate::Lsn;
+use base::codec::{Direction, put_bytes, put_present};
+use base::meta_api::IdKind;
+use base::{Key, MonoTime, NodeId, Timestamp, Version, layout};
+use catalog::layout::SLOT_TABLE;
+use catalog::record::record;
+use catalog::wire::Wire;
+use catalog::{Oid, UnknownFields};
+use jobs::protection::{protect, release};
+use jobs::{JobError, JobResult, rows};
+use std::time::Duration;
+use txn::{PinnedSnapshot, Txn, TxnClient};
+use types::{SqlError, sqlstate};
+
+/// The only output plugin.
+pub const PLUGIN: &str = "pgoutput";
+
+/// `max_replication_slots`.
+const SLOTS_MAX: usize = 100;
+
+/// Time between two renewals, and the silence after which a holder counts as gone.
+const RENEWAL: Duration = Duration::from_secs(1);
+const SILENCE: Duration = Duration::from_secs(5);
+
+/// Pause between two looks at a slot that may become free.
+const LOOK: Duration = Duration::from_millis(100);
+
+/// A protection is moved when the slot is so far ahead of it.
+const PROTECTION_STEP: Duration = Duration::from_secs(5);
+
+/// A slot.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Slot {
+    pub name: String,
+    /// Another one for each slot that has had the name.
+    pub id: u64,
+    pub database: Oid,
+    /// The consumer has confirmed all commits up to this.
+    pub confirmed: Timestamp,
+    /// A temporary slot goes with this session.
+    pub owner: Option<SessionId>,
+    pub holder: Option<Holder>,
+    pub unknown: UnknownFields,
+}
+record!(Slot { 1: name, 2: id, 3: database, 4: confirmed, 5: owner, 6: holder });
+
+/// A session of the cluster.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct SessionId {
+    pub node: NodeId,
+    /// When its process has started, and its number there.
+    pub process_started: u64,
+    pub session: u64,
+    pub pid: i32,
+    pub unknown: UnknownFields,
+}
+record!(SessionId { 1: node, 2: process_started, 3: session, 4: pid });
+
+/// Who reads a slot: a row of `pg_stat_replication`.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Holder {
+    pub session: SessionId,
+    pub epoch: Timestamp,
+    pub renewed: Timestamp,
+    pub role: Oid,
+    pub application: String,
+    /// Address and port; empty for a function of SQL.
+    pub client: String,
+    /// Milliseconds since 1970.
+    pub started: u64,
+    pub replied: u64,
+    /// Positions.
+    pub sent: u64,
+    pub written: u64,
+    pub flushed: u64,
+    pub applied: u64,
+    pub unknown: UnknownFields,
+}
+record!(Holder {
+    1: session,
+    2: epoch,
+    3: renewed,
+    4: role,
+    5: application,
+    6: client,
+    7: started,
+    8: replied,
+    9: sent,
+    10: written,
+    11: flushed,
+    12: applied,
+});
+
+impl Slot {
+    /// Its holder, unless that is silent.
+    pub fn active(&self, now: Timestamp) -> Option<&Holder> {
+        self.holder.as_ref().filter(|holder| now < holder.renewed.plus(SILENCE))
+    }
+}
+
+fn key(name: &str) -> Key {
+    let mut out = layout::index_prefix(SLOT_TABLE, layout::PRIMARY_INDEX);
+    put_present(&mut out, Direction::Asc, |out| put_bytes(out, name.as_bytes()));
+    out.into()
+}
+
+/// Fails for a name that PostgreSQL would not take.
+pub fn check_name(name: &str) -> Result<(), SqlError> {
+    let wrong =
+        |code, what: &str| SqlError::new(code, format!("replication slot name \"{name}\" {what}"));
+    match name.len() {
+        0 => Err(wrong(sqlstate::INVALID_NAME, "is too short")),
+        64.. => Err(wrong(sqlstate::NAME_TOO_LONG, "is too long")),
+        _ if name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_')) => Ok(()),
+        _ => Err(wrong(sqlstate::INVALID_NAME, "contains invalid character").with_hint(
+            "Replication slot names may only contain lower case letters, numbers, and the underscore character.",
+        )),
+    }
+}
+
+/// All slots, by name.
+pub async fn list(client: &TxnClient) -> JobResult<Vec<Slot>> {
+    rows::scan(client, layout::table_span(SLOT_TABLE)).await
+}
+
+/// Makes a slot that has all commits after the snapshot.
+pub async fn create(client: &TxnClient, mut slot: Slot, plugin: &str) -> JobResult<PinnedSnapshot> {
+    check_name(&slot.name)?;
+    if plugin != PLUGIN {
+        let error = SqlError::new(
+            sqlstate::UNDEFINED_FILE,
+            format!("output plugin \"{plugin}\" does not exist"),
+        );
+        return Err(error.with_hint("The only output plugin is \"pgoutput\".").into());
+    }
+    if client.active_version() < Version::FEED {
+        let message = "replication slots cannot be made before the cluster's upgrade is complete";
+        return Err(JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+    }
+    if list(client).await?.len() >= SLOTS_MAX {
+        return Err(JobError::new(
+            sqlstate::CONFIGURATION_LIMIT_EXCEEDED,
+            "all replication slots are in use",
+        ));
+    }
+
+    let mut txn = rows::begin(client);
+    if rows::lock_key::<Slot>(&mut txn, key(&slot.name)).await?.is_some() {
+        return Err(JobError::new(
+            sqlstate::DUPLICATE_OBJECT,
+            format!("replication slot \"{}\" already exists", slot.name),
+        ));
+    }
+    let snapshot = client.pin_now().await?;
+    (slot.id, slot.confirmed) = (client.next_ids(IdKind::Txn, 1).await?, snapshot.ts());
+    txn.put(key(&slot.name), slot.to_bytes());
+    txn.commit().await?;
+    protect(client, slot.id, slot.confirmed).await?;
+    Ok(snapshot)
+}
+
+/// Locks a slot that no other session has. With `waits` it does not fail if one has.
+async fn lock_free(
+    client: &TxnClient,
+    name: &str,
+    own: &SessionId,
+    waits: bool,
+) -> JobResult<(Txn, Slot)> {
+    let (mut first, mut renewals) = (None, 0);
+    loop {
+        let mut txn = rows::begin(client);
+        let missing = || {
+            JobError::new(
+                sqlstate::UNDEFINED_OBJECT,
+                format!("replication slot \"{name}\" does not exist"),
+            )
+        };
+        let slot: Slot = rows::lock_key(&mut txn, key(name)).await?.ok_or_else(missing)?;
+        let holder = slot.active(client.now().await?).filter(|holder| holder.session != *own);
+        let owner = slot.owner.as_ref().filter(|owner| *owner != own);
+        let Some(other) = owner.or(holder.map(|holder| &holder.session)) else {
+            return Ok((txn, slot));
+        };
+
+        // A holder that renews is alive. One that has just left or died is waited for.
+        let renewed = holder.map(|holder| holder.renewed);
+        renewals += u32::from(first.replace(renewed).is_some_and(|before| before != renewed));
+        if !waits && (owner.is_some() || renewals > 1) {
+            let message = format!("replication slot \"{name}\" is active for PID {}", other.pid);
+            return Err(JobError::new(sqlstate::OBJECT_IN_USE, message));
+        }
+        txn.rollback().await;
+        client.clock().sleep(LOOK).await;
+    }
+}
+
+/// Drops a slot.
+pub async fn remove(client: &TxnClient, name: &str, own: &SessionId, waits: bool) -> JobResult<()> {
+    let (mut txn, slot) = lock_free(client, name, own, waits).await?;
+    txn.delete(key(name));
+    txn.commit().await?;
+    Ok(release(client, slot.id).await?)
+}
+
+/// Drops a slot whose session or database is gone, whoever holds it.
+pub async fn remove_abandoned(client: &TxnClient, slot: &Slot) -> JobResult<()> {
+    let mut txn = rows::begin(client);
+    if rows::lock_key::<Slot>(&mut txn, key(&slot.name))
+        .await?
+        .is_some_and(|found| found.id == slot.id)
+    {
+        txn.delete(key(&slot.name));
+    }
+    txn.commit().await?;
+    Ok(release(client, slot.id).await?)
+}
+
+/// A slot that this session has taken.
+pub struct HeldSlot {
+    client: TxnClient,
+    slot: Slot,
+    /// What the next renewal writes.
+    pub holder: Holder,
+    protected: Timestamp,
+    renewed: MonoTime,
+}
+
+impl HeldSlot {
+    /// Fails if the history that the slot needs is gone.
+    pub async fn take(
+        client: &TxnClient,
+        name: &str,
+        database: Oid,
+        mut holder: Holder,
+    ) -> JobResult<HeldSlot> {
+        let (mut txn, mut slot) = lock_free(client, name, &holder.session, false).await?;
+        if slot.database != database {
+            let message = format!("replication slot \"{name}\" was not created in this database");
+            return Err(JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+        if client.safe_point().await? > slot.confirmed {
+            return Err(lost(name).into());
+        }
+
+        holder.epoch = client.now().await?;
+        holder.renewed = holder.epoch;
+        slot.holder = Some(holder.clone());
+        txn.put(key(name), slot.to_bytes());
+        txn.commit().await?;
+        Ok(HeldSlot {
+            client: client.clone(),
+            slot,
+            holder,
+            protected: Timestamp::ZERO,
+            renewed: client.clock().now(),
+        })
+    }
+
+    /// Its name.
+    pub fn name(&self) -> &str {
+        &self.slot.name
+    }
+
+    /// How far the consumer has got.
+    pub fn confirmed(&self) -> Lsn {
+        Lsn::behind(self.slot.confirmed)
+    }
+
+    /// The consumer has all that lies before a position. The next renewal stores it.
+    pub fn confirm(&mut self, position: Lsn) {
+        self.slot.confirmed = self.slot.confirmed.max(position.timestamp());
+    }
+
+    /// Call this often.
+    pub async fn renew_if_due(&mut self) -> JobResult<()> {
+        if self.client.clock().now().since(self.renewed) < RENEWAL {
+            return Ok(());
+        }
+        self.holder.renewed = self.client.now().await?;
+        self.save(Some(self.holder.clone())).await
+    }
+
+    /// Stores what is confirmed, and lets others have the slot.
+    pub async fn release(mut self) -> JobResult<()> {
+        self.save(None).await
+    }
+
+    async fn save(&mut self, holder: Option<Holder>) -> JobResult<()> {
+        let (mut txn, key) = (rows::begin(&self.client), key(&self.slot.name));
+        let found: Option<Slot> = rows::lock_key(&mut txn, key.clone()).await?;
+        if found.and_then(|slot| slot.holder).is_none_or(|holder| holder.epoch != self.holder.epoch)
+        {
+            let message =
+                format!("replication slot \"{}\" was dropped or taken over", self.slot.name);
+            return Err(JobError::new(sqlstate::OBJECT_IN_USE, message));
+        }
+
+        self.slot.holder = holder;
+        txn.put(key, self.slot.to_bytes());
+        txn.commit().await?;
+        self.renewed = self.client.clock().now();
+        if self.slot.confirmed > self.protected.plus(PROTECTION_STEP) {
+            protect(&self.client, self.slot.id, self.slot.confirmed).await?;
+            self.protected = self.slot.confirmed;
+        }
+        Ok(())
+    }
+}
+
+/// The error for a slot whose history is gone.
+pub fn lost(name: &str) -> SqlError {
+    SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("cannot read from logical replication slot \"{name}\""))
+        .with_detail("This slot has been invalidated because it fell behind by more than gc.protection_ms, or a disk was nearly full.")
+}

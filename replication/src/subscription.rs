@@ -1,0 +1,56 @@
+//! What the commands on a subscription and its job share.
+//!
+//! **The publisher's position commits with the rows, under the job's epoch, and is confirmed only afterwards.**
+
+use base::BoxFuture;
+use catalog::record::record;
+use catalog::{Oid, UnknownFields};
+use types::SqlResult;
+
+/// The kind of its job, whose argument is the subscription's OID.
+pub const JOB: &str = "subscription";
+
+/// The checkpoint of the job. Positions are the publisher's.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Progress {
+    /// All transactions before this are applied.
+    pub applied: u64,
+    /// Each table with the position from which on its changes are applied; `None` until it is copied.
+    pub tables: Vec<(Oid, Option<u64>)>,
+    /// When the publisher was last heard of, in microseconds since 1970.
+    pub heard: u64,
+    pub unknown: UnknownFields,
+}
+record!(Progress { 1: applied, 2: tables, 3: heard });
+
+/// Rows of an answer, as text.
+pub type Rows = Vec<Vec<Option<String>>>;
+
+/// The way to other servers.
+pub trait Publishers: Send + Sync {
+    /// Fails for a connection string that cannot be read.
+    fn check(&self, connection: &str) -> SqlResult<()>;
+
+    /// Runs one command on a replication connection of its own.
+    fn run<'a>(&'a self, connection: &'a str, command: &'a str) -> BoxFuture<'a, SqlResult<Rows>>;
+}
+
+/// A name in quotes.
+pub fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// A string constant for a server with `standard_conforming_strings`, and for commands of replication.
+pub fn literal(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
+/// The query for the rows of `pg_publication_tables` that some publications have. Each is a JSON object, because the
+/// columns depend on the publisher's version.
+pub fn tables_query(publications: &[String]) -> String {
+    let names: Vec<String> = publications.iter().map(|name| literal(name)).collect();
+    format!(
+        "SELECT schemaname, tablename, pg_catalog.row_to_json(t) FROM pg_catalog.pg_publication_tables t WHERE pubname IN ({})",
+        names.join(", ")
+    )
+}

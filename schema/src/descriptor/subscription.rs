@@ -1,0 +1,53 @@
+//! Subscriptions: a database follows publications of another server.
+
+use super::object::kind_of;
+use super::{Header, Object, Oid};
+use crate::names::{Name, NameKind};
+use crate::record::{UnknownFields, record};
+
+/// What a subscription is to do. How far it has got is the checkpoint of its job.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Subscription {
+    pub header: Header,
+    pub database: Oid,
+    /// A connection string of libpq.
+    pub connection: String,
+    /// The slot on the publisher.
+    pub slot: Option<String>,
+    pub publications: Vec<String>,
+    pub is_enabled: bool,
+    pub is_binary: bool,
+    /// Shown, and of no other use: a transaction becomes visible at its commit either way.
+    pub is_streaming: bool,
+    pub disables_on_error: bool,
+    /// Shown, and of no other use: all commits are synchronous.
+    pub synchronous_commit: String,
+    /// The commit of a transaction that is to be left out; 0 for none.
+    pub skip_lsn: u64,
+    /// 0 while it has none.
+    pub job: u64,
+    pub unknown: UnknownFields,
+}
+record!(Subscription {
+    1: header,
+    2: database,
+    3: connection,
+    4: slot,
+    5: publications,
+    6: is_enabled,
+    7: is_binary,
+    8: is_streaming,
+    9: disables_on_error,
+    10: synchronous_commit,
+    11: skip_lsn,
+    12: job,
+});
+
+impl Object for Subscription {
+    const CLASS: Oid = 6100;
+    kind_of!(Subscription);
+
+    fn names(&self) -> Vec<Name> {
+        vec![Name::new(NameKind::Subscription, self.database, &self.name)]
+    }
+}

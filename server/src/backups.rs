@@ -1,0 +1,226 @@
+//! `sharddb backup`. The cluster creates and restores; the other actions read the files themselves.
+
+use crate::cli::ServerArgs;
+use crate::exit::{Failure, print_line};
+use crate::remote::{Address, literal};
+use crate::stores;
+use backup::{Archive, Layer, shown};
+use clap::{Args, Subcommand};
+use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
+use std::path::PathBuf;
+use std::time::{Duration, SystemTime};
+
+/// Time between two looks at a job.
+const LOOK: Duration = Duration::from_millis(200);
+
+/// How long a server that was lost is looked for.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Operations on backups.
+#[derive(Clone, Debug, Subcommand)]
+pub(crate) enum BackupAction {
+    /// Back the cluster up. Only changes are written if the place has a backup already.
+    Create {
+        #[command(flatten)]
+        place: Place,
+        /// Go on in the cluster after the command has returned, a few seconds behind.
+        #[arg(long)]
+        continuous: bool,
+        /// Write all rows, so that older layers can be pruned.
+        #[arg(long)]
+        full: bool,
+        #[command(flatten)]
+        server: ServerArgs,
+    },
+    /// Show the times that can be restored.
+    List(Place),
+    /// Read every file, and check it.
+    Verify(Place),
+    /// Restore everything into an empty cluster, or one database beside others.
+    Restore {
+        #[command(flatten)]
+        place: Place,
+        /// The moment, such as "2026-03-01 12:00:00+00" [default: the last].
+        #[arg(long, value_name = "TIME")]
+        at: Option<String>,
+        /// Only this database.
+        #[arg(long, value_name = "NAME")]
+        database: Option<String>,
+        /// The name that it gets.
+        #[arg(long, value_name = "NAME", requires = "database")]
+        new_name: Option<String>,
+        #[command(flatten)]
+        server: ServerArgs,
+    },
+    /// Remove the layers that only older moments need.
+    Prune {
+        #[command(flatten)]
+        place: Place,
+        /// Every moment of so many days stays.
+        #[arg(long, value_name = "DAYS")]
+        keep_days: u16,
+    },
+}
+
+/// Where a backup is.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Place {
+    /// file:///folder or s3://bucket/folder.
+    #[arg(value_name = "PLACE")]
+    place: String,
+    /// A file whose first line encrypts the backup.
+    #[arg(long, value_name = "FILE")]
+    passphrase_file: Option<PathBuf>,
+}
+
+impl Place {
+    fn passphrase(&self) -> Result<Option<String>, Failure> {
+        let read = |path: &PathBuf| {
+            std::fs::read_to_string(path)
+                .map_err(|error| Failure::new(format!("{}: {error}", path.display())))
+        };
+        Ok(self
+            .passphrase_file
+            .as_ref()
+            .map(read)
+            .transpose()?
+            .map(|text| text.lines().next().unwrap_or_default().to_owned()))
+    }
+
+    async fn open(&self) -> Result<Archive, Failure> {
+        Ok(Archive::open(stores::open(&self.place)?, self.passphrase()?.as_deref()).await?)
+    }
+
+    /// The statement that begins a job.
+    fn call(&self, function: &str, options: &str) -> Result<String, Failure> {
+        Ok(format!(
+            "SELECT sharddb.{function}({}, {options}, passphrase => {}, detached => true)",
+            literal(&self.place),
+            nullable(self.passphrase()?.as_ref())
+        ))
+    }
+}
+
+fn nullable(text: Option<&String>) -> String {
+    text.map_or_else(|| "NULL".to_owned(), |text| literal(text))
+}
+
+pub(crate) async fn run(action: &BackupAction) -> Result<(), Failure> {
+    match action {
+        BackupAction::Create { place, continuous, full, server } => {
+            let call = place
+                .call("backup", &format!("continuous => {continuous}, incremental => {}", !full))?;
+            let (job, time) = watch(server, &call, *continuous).await?;
+            print_line(&format!(
+                "backed up as of {time}{}",
+                if *continuous { format!("; job {job} goes on") } else { String::new() }
+            ));
+        }
+        BackupAction::Restore { place, at, database, new_name, server } => {
+            let [at, database, new_name] =
+                [at, database, new_name].map(|text| nullable(text.as_ref()));
+            let call = place.call(
+                "restore",
+                &format!("at => {at}, database => {database}, new_name => {new_name}"),
+            )?;
+            print_line(&format!("restored as of {}", watch(server, &call, false).await?.1));
+        }
+
+        BackupAction::List(place) => list(&place.open().await?).await?,
+        BackupAction::Verify(place) => {
+            let bar = bar();
+            let layers = place.open().await?.verify(|done, total| show(&bar, done, total)).await?;
+            bar.finish_and_clear();
+            let last = layers.last().ok_or_else(|| Failure::new("no backup was finished here"))?;
+            print_line(&format!(
+                "all files are whole; layers: {}, the last as of {}",
+                layers.len(),
+                shown(last.time)
+            ));
+        }
+        BackupAction::Prune { place, keep_days } => {
+            let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64;
+            let pruned = place
+                .open()
+                .await?
+                .prune(now.saturating_sub(u64::from(*keep_days) * 86_400_000_000), now)
+                .await?;
+            print_line(&format!("removed layers: {}, {}", pruned.layers, HumanBytes(pruned.bytes)));
+        }
+    }
+    Ok(())
+}
+
+/// A line for each full layer, with those that follow it.
+async fn list(archive: &Archive) -> Result<(), Failure> {
+    let layers = archive.layers().await?;
+    let sized: Vec<(&Layer, u64)> = layers.iter().zip(archive.sizes(&layers).await?).collect();
+    print_line(&format!("{:<31}{:<31}{:>7}{:>13}", "from", "to", "layers", "size"));
+    for chain in sized.chunk_by(|_, (next, _)| !next.is_full()) {
+        let (from, to) = (shown(chain[0].0.time), shown(chain[chain.len() - 1].0.time));
+        let size = HumanBytes(chain.iter().map(|(_, bytes)| bytes).sum()).to_string();
+        print_line(&format!("{from:<31}{to:<31}{:>7}{size:>13}", chain.len()));
+    }
+    Ok(())
+}
+
+/// It is drawn only on a terminal.
+fn bar() -> ProgressBar {
+    let style = ProgressStyle::with_template(
+        "{bar:40} {bytes} of {total_bytes}, {bytes_per_sec} {wide_msg}",
+    );
+    ProgressBar::new(0).with_style(style.expect("a valid template"))
+}
+
+fn show(bar: &ProgressBar, done: u64, total: u64) {
+    bar.set_length(total.max(done));
+    bar.set_position(done);
+}
+
+/// Begins a job and waits for it, also over the loss of the connection. Answers its id, and the time of its data.
+async fn watch(
+    server: &ServerArgs,
+    call: &str,
+    is_continuous: bool,
+) -> Result<(String, String), Failure> {
+    let address = Address::of_command(&server.url, server.tls_dir.as_deref())?;
+    let mut connection = address.connect(&[], "sharddb backup").await?;
+    let job = connection.value(call).await?;
+    let look = format!(
+        "SELECT state, bytes_done, (bytes_done / nullif(progress, 0))::int8, as_of, error FROM sharddb.jobs WHERE job_id = {}",
+        literal(&job)
+    );
+
+    let (bar, mut seen) = (bar(), tokio::time::Instant::now());
+    loop {
+        match connection.rows(&look).await.map(|mut rows| rows.pop().unwrap_or_default()) {
+            Ok([state, done, total, time, error]) => {
+                seen = tokio::time::Instant::now();
+                show(&bar, done.parse().unwrap_or(0), total.parse().unwrap_or(0));
+                bar.set_message(if state == "paused" { state.clone() } else { error.clone() });
+                if state == "succeeded" || (is_continuous && state == "running" && !time.is_empty())
+                {
+                    bar.finish_and_clear();
+                    return Ok((job, time));
+                }
+                if !["running", "paused", "reverting"].contains(&state.as_str()) {
+                    return Err(Failure::new(if error.is_empty() {
+                        format!("job {job} was cancelled")
+                    } else {
+                        error
+                    }));
+                }
+            }
+            Err(error) if seen.elapsed() > PATIENCE => {
+                return Err(Failure::new(format!(
+                    "{}; job {job} goes on in the cluster",
+                    error.message
+                )));
+            }
+            Err(_) => {
+                connection = address.connect(&[], "sharddb backup").await.unwrap_or(connection)
+            }
+        }
+        tokio::time::sleep(LOOK).await;
+    }
+}

@@ -1,0 +1,188 @@
+//! `sharddb import`: moves one database of a running PostgreSQL (`docs/replication.md`).
+//!
+//! Roles, schema and the subscription commit together, and the cluster follows by itself from then on. So the command
+//! may be stopped and run again at any time.
+
+mod cut_over;
+mod definitions;
+mod start;
+
+use crate::cli::ServerArgs;
+use crate::exit::{Failure, print_line};
+use crate::remote::{Address, Connection, literal};
+use clap::Args;
+use indicatif::HumanBytes;
+use std::time::Duration;
+use types::SqlResult;
+
+/// The beginning of the names of the subscription, its slot and its publications.
+const PREFIX: &str = "sharddb_import_";
+
+/// Both servers write values alike.
+const FORMATS: [(&str, &str); 2] = [("TimeZone", "UTC"), ("bytea_output", "hex")];
+
+/// Time between two looks at the lag.
+const LOOK: Duration = Duration::from_secs(1);
+
+/// The user's relations as `c`, with their schemas as `n`.
+const RELATIONS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
+    WHERE n.nspname NOT IN ('information_schema', 'sharddb') AND n.nspname NOT LIKE 'pg\\_%' \
+    AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')";
+
+/// The name of such a relation.
+const NAME: &str = "format('%I.%I', n.nspname, c.relname)";
+
+/// The arguments of `sharddb import`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ImportArgs {
+    /// The source, as this command and all nodes reach it. Its database keeps its name, unless --url has one.
+    #[arg(long, value_name = "URL", env = "SHARDDB_FROM", hide_env_values = true)]
+    from: String,
+    /// Only name what cannot be moved.
+    #[arg(long, conflicts_with = "cut_over")]
+    check: bool,
+    /// Go on without what cannot be moved.
+    #[arg(long)]
+    skip_unsupported: bool,
+    /// The source's writers are stopped: catch up, set sequences, compare checksums, and end the import.
+    #[arg(long)]
+    cut_over: bool,
+    #[command(flatten)]
+    server: ServerArgs,
+}
+
+/// Both ends.
+struct Import {
+    from: Address,
+    to: Address,
+    source: Connection,
+    target: Connection,
+    /// Of the subscription.
+    name: String,
+    skips_unsupported: bool,
+}
+
+/// How far the subscription has got.
+struct Standing {
+    copied: usize,
+    tables: usize,
+    /// Of the source's log.
+    lag_bytes: u64,
+    error: String,
+}
+
+async fn connect(address: &Address) -> SqlResult<Connection> {
+    address.connect(&FORMATS, "sharddb import").await
+}
+
+pub(crate) async fn run(args: &ImportArgs) -> Result<(), Failure> {
+    let (from, mut to) = (
+        Address::of_command(&args.from, None)?,
+        Address::of_command(&args.server.url, args.server.tls_dir.as_deref())?,
+    );
+    let mut source = connect(&from).await?;
+    if to.get("dbname").is_none() {
+        to.set("dbname", &source.value("SELECT current_database()").await?);
+    }
+
+    let created = start::create_database(&to).await?;
+    let mut import = Import {
+        target: connect(&to).await?,
+        from,
+        to,
+        source,
+        name: String::new(),
+        skips_unsupported: args.skip_unsupported,
+    };
+    let begun = format!(
+        "SELECT subname FROM pg_subscription s JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database() AND starts_with(subname, '{PREFIX}')"
+    );
+    import.name = import.target.value(&begun).await?;
+    if import.name.is_empty() {
+        let outcome = import.start(args).await;
+        if let Some(created) = created.filter(|_| !matches!(outcome, Ok(true))) {
+            import.target.close().await;
+            created.remove().await;
+            return outcome.map(drop);
+        }
+        outcome?;
+    }
+
+    match (args.check, args.cut_over) {
+        (true, _) => Ok(()),
+        (_, true) => import.cut_over().await,
+        _ => {
+            print_line(
+                "The cluster follows the source, also when this command is stopped. To finish, stop the source's writers and run it with --cut-over.",
+            );
+            import.follow(None).await
+        }
+    }
+}
+
+impl Import {
+    /// Shows the lag, until a position of the source has arrived.
+    async fn follow(&mut self, upto: Option<&str>) -> Result<(), Failure> {
+        let mut shown = String::new();
+        loop {
+            let line = match self.standing(upto).await {
+                Ok(now) if upto.is_some() && now.copied == now.tables && now.lag_bytes == 0 => {
+                    return Ok(());
+                }
+                Ok(now) if !now.error.is_empty() => format!("waiting: {}", now.error),
+                Ok(now) if now.copied < now.tables => {
+                    format!("copying: {} of {} tables are done", now.copied, now.tables)
+                }
+                Ok(now) => format!("following: {} behind", HumanBytes(now.lag_bytes)),
+                Err(error) if jobs::JobError::Sql(error.clone()).is_transient() => {
+                    self.reconnect().await;
+                    format!("waiting: {}", error.message)
+                }
+                Err(error) => return Err(error.into()),
+            };
+
+            if line != shown {
+                print_line(&line);
+                shown = line;
+            }
+            tokio::time::sleep(LOOK).await;
+        }
+    }
+
+    async fn reconnect(&mut self) {
+        if let (Ok(source), Ok(target)) = (connect(&self.from).await, connect(&self.to).await) {
+            (self.source, self.target) = (source, target);
+        }
+    }
+
+    async fn standing(&mut self, upto: Option<&str>) -> SqlResult<Standing> {
+        let name = literal(&self.name);
+        let states = format!(
+            "SELECT srsubstate FROM pg_subscription_rel r JOIN pg_subscription s ON s.oid = srsubid WHERE subname = {name}"
+        );
+        let states = self.target.column(&states).await?;
+        let error = format!(
+            "SELECT error FROM sharddb.jobs WHERE finished IS NULL AND starts_with(description, {name})"
+        );
+        let error = self.target.value(&error).await?;
+
+        // The subscription confirms only what it has committed.
+        let end = upto.map_or_else(|| "pg_current_wal_lsn()".to_owned(), literal);
+        let lag = format!(
+            "SELECT greatest({end} - confirmed_flush_lsn, 0) FROM pg_replication_slots WHERE slot_name = {name}"
+        );
+        let gone = |_| {
+            types::SqlError::new(
+                types::sqlstate::UNDEFINED_OBJECT,
+                format!("the source has no replication slot {name}"),
+            )
+        };
+        let lag_bytes = self.source.value(&lag).await?.parse().map_err(gone)?;
+        Ok(Standing {
+            copied: states.iter().filter(|state| *state == "r").count(),
+            tables: states.len(),
+            lag_bytes,
+            error,
+        })
+    }
+}

@@ -1,0 +1,227 @@
+//! A client of other servers, for subscriptions and for commands. `tokio-postgres` speaks neither the protocol of
+//! replication nor all of libpq's modes of TLS.
+
+mod address;
+mod login;
+mod tls;
+
+pub(crate) use address::Address;
+pub(crate) use postgres_protocol::escape::{
+    escape_identifier as identifier, escape_literal as literal,
+};
+
+use base::BoxFuture;
+use bytes::{Buf, Bytes, BytesMut};
+use postgres_protocol::message::frontend;
+use replication::subscription::{Publishers, Rows};
+use std::fmt::Display;
+use std::io;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use types::{SqlError, SqlResult, SqlState, sqlstate};
+
+/// Space for one read from the socket.
+const READ_BYTES: usize = 64 << 10;
+
+/// The longest message that is read. No row of that size could be stored.
+const MESSAGE_BYTES_MAX: usize = 256 << 20;
+
+/// Values come in a form that every server reads back exactly, and names mean what they say.
+pub(crate) const SETTINGS: [(&str, &str); 11] = [
+    ("client_encoding", "UTF8"),
+    ("standard_conforming_strings", "on"),
+    ("DateStyle", "ISO"),
+    ("IntervalStyle", "postgres"),
+    ("extra_float_digits", "3"),
+    ("search_path", "pg_catalog"),
+    ("row_security", "off"),
+    ("statement_timeout", "0"),
+    ("lock_timeout", "0"),
+    ("idle_in_transaction_session_timeout", "0"),
+    ("default_transaction_read_only", "off"),
+];
+
+trait Socket: AsyncRead + AsyncWrite + Unpin + Send + Sync {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin + Send + Sync> Socket for T {}
+
+/// A session on another server.
+pub(crate) struct Connection {
+    socket: Box<dyn Socket>,
+    input: BytesMut,
+}
+
+impl Connection {
+    /// The rows of all statements in the text.
+    pub(crate) async fn query(&mut self, sql: &str) -> SqlResult<Rows> {
+        self.send(|out| frontend::query(sql, out)).await?;
+        self.finish().await
+    }
+
+    /// The first column of each row.
+    pub(crate) async fn column(&mut self, sql: &str) -> SqlResult<Vec<String>> {
+        Ok(self.query(sql).await?.into_iter().filter_map(|row| row.into_iter().next()?).collect())
+    }
+
+    /// The first value; empty if there is none.
+    pub(crate) async fn value(&mut self, sql: &str) -> SqlResult<String> {
+        Ok(self.column(sql).await?.into_iter().next().unwrap_or_default())
+    }
+
+    /// Rows of so many columns; NULL is empty.
+    pub(crate) async fn rows<const N: usize>(&mut self, sql: &str) -> SqlResult<Vec<[String; N]>> {
+        let fit = |mut row: Vec<Option<String>>| {
+            std::array::from_fn(|at| row.get_mut(at).and_then(Option::take).unwrap_or_default())
+        };
+        Ok(self.query(sql).await?.into_iter().map(fit).collect())
+    }
+
+    /// Begins COPY TO STDOUT or START_REPLICATION.
+    pub(crate) async fn begin_copy(&mut self, sql: &str) -> SqlResult<()> {
+        self.send(|out| frontend::query(sql, out)).await?;
+        match self.message().await? {
+            (b'H' | b'W', _) => Ok(()),
+            (tag, _) => Err(unexpected(tag)),
+        }
+    }
+
+    /// `None` at the end, which [`Connection::finish`] reads. The future may be dropped.
+    pub(crate) async fn copy_data(&mut self) -> SqlResult<Option<Bytes>> {
+        match self.message().await? {
+            (b'd', data) => Ok(Some(data)),
+            (b'c' | b'C', _) => Ok(None),
+            (tag, _) => Err(unexpected(tag)),
+        }
+    }
+
+    pub(crate) async fn send_copy_data(&mut self, data: &[u8]) -> SqlResult<()> {
+        self.send(|out| frontend::CopyData::new(data).map(|message| message.write(out))).await
+    }
+
+    /// Reads until the server is ready, also behind an error.
+    pub(crate) async fn finish(&mut self) -> SqlResult<Rows> {
+        let mut outcome = Ok(Rows::new());
+        loop {
+            match (self.frame().await, &mut outcome) {
+                (Err(lost), _) => return outcome.and(Err(lost)),
+                (Ok((b'Z', _)), _) => return outcome,
+                (Ok((b'D', body)), Ok(rows)) => {
+                    rows.push(row(body).ok_or_else(|| unexpected(b'D'))?)
+                }
+                (Ok((b'E', body)), Ok(_)) => outcome = Err(error(&body)),
+                _ => {}
+            }
+        }
+    }
+
+    /// True if a whole message has been received.
+    pub(crate) fn has_message(&self) -> bool {
+        self.length().is_some_and(|length| self.input.len() > length)
+    }
+
+    /// Without this PostgreSQL logs that the client was lost.
+    pub(crate) async fn close(mut self) {
+        let _ = self.socket.write_all(b"X\0\0\0\x04").await;
+        let _ = self.socket.shutdown().await;
+    }
+
+    async fn send(&mut self, write: impl FnOnce(&mut BytesMut) -> io::Result<()>) -> SqlResult<()> {
+        let mut out = BytesMut::new();
+        write(&mut out).map_err(lost)?;
+        self.socket.write_all(&out).await.map_err(lost)?;
+        self.socket.flush().await.map_err(lost)
+    }
+
+    /// The next message that is no remark.
+    async fn message(&mut self) -> SqlResult<(u8, Bytes)> {
+        loop {
+            match self.frame().await? {
+                (b'E', body) => return Err(error(&body)),
+                (b'N' | b'S' | b'A', _) => {}
+                other => return Ok(other),
+            }
+        }
+    }
+
+    async fn frame(&mut self) -> SqlResult<(u8, Bytes)> {
+        loop {
+            match self.length() {
+                Some(length) if !(4..=MESSAGE_BYTES_MAX).contains(&length) => {
+                    return Err(lost(format!("invalid message length {length}")));
+                }
+                Some(length) if self.input.len() > length => {
+                    let frame = self.input.split_to(length + 1).freeze();
+                    return Ok((frame[0], frame.slice(5..)));
+                }
+                _ => self.input.reserve(READ_BYTES),
+            }
+            if self.socket.read_buf(&mut self.input).await.map_err(lost)? == 0 {
+                return Err(lost("server closed the connection unexpectedly"));
+            }
+        }
+    }
+
+    fn length(&self) -> Option<usize> {
+        Some(self.input.get(1..5)?.get_u32() as usize)
+    }
+}
+
+fn row(mut body: Bytes) -> Option<Vec<Option<String>>> {
+    let columns = 0..body.try_get_u16().ok()?;
+    let value = |_| match usize::try_from(body.try_get_i32().ok()?) {
+        Ok(length) => (length <= body.len())
+            .then(|| Some(String::from_utf8_lossy(&body.split_to(length)).into_owned())),
+        Err(_) => Some(None),
+    };
+    columns.map(value).collect()
+}
+
+fn error(body: &[u8]) -> SqlError {
+    let field = |tag: u8| {
+        body.split(|byte| *byte == 0)
+            .find_map(|field| field.strip_prefix(&[tag]))
+            .map(String::from_utf8_lossy)
+    };
+    let code = field(b'C').and_then(|code| SqlState::from_code(&code));
+    let mut error = SqlError::new(
+        code.unwrap_or(sqlstate::CONNECTION_FAILURE),
+        field(b'M').unwrap_or_default(),
+    );
+    (error.detail, error.hint) = (field(b'D').map(Into::into), field(b'H').map(Into::into));
+    error
+}
+
+/// The error of a connection that is of no more use.
+pub(crate) fn lost(reason: impl Display) -> SqlError {
+    SqlError::new(sqlstate::CONNECTION_FAILURE, reason.to_string())
+}
+
+fn unexpected(tag: u8) -> SqlError {
+    SqlError::new(
+        sqlstate::PROTOCOL_VIOLATION,
+        format!("unexpected message \"{}\" of the server", tag.escape_ascii()),
+    )
+}
+
+/// Opens a replication connection. The name is for the publisher's views.
+pub(crate) async fn publisher(connection: &str, name: &str) -> SqlResult<Connection> {
+    let opened = Address::parse(connection)?.connect(&[("replication", "database")], name).await;
+    opened.map_err(|error| lost(format!("could not connect to the publisher: {}", error.message)))
+}
+
+/// How DDL reaches publishers.
+pub(crate) struct Network;
+
+impl Publishers for Network {
+    fn check(&self, connection: &str) -> SqlResult<()> {
+        Address::parse(connection).map(drop)
+    }
+
+    fn run<'a>(&'a self, connection: &'a str, command: &'a str) -> BoxFuture<'a, SqlResult<Rows>> {
+        Box::pin(async move {
+            let mut publisher = publisher(connection, "sharddb").await?;
+            let rows = publisher.query(command).await;
+            publisher.close().await;
+            rows
+        })
+    }
+}

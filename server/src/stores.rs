@@ -1,0 +1,183 @@
+//! The places of backups: folders, and buckets of S3.
+
+use backup::{Listed, Store, Stores};
+use base::{BoxFuture, ClusterId};
+use bytes::Bytes;
+use futures::TryStreamExt;
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::local::LocalFileSystem;
+use object_store::path::Path;
+use object_store::prefix::PrefixStore;
+use object_store::{Error, ObjectStore, ObjectStoreExt, RetryConfig};
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+use types::{SqlError, SqlResult, sqlstate};
+use url::Url;
+
+/// What a URL of S3 may say, besides `credentials`.
+const S3_OPTIONS: [&str; 7] = [
+    "endpoint",
+    "region",
+    "access_key_id",
+    "secret_access_key",
+    "session_token",
+    "allow_http",
+    "virtual_hosted_style_request",
+];
+
+/// How long one request is repeated. After that its job goes on from the last checkpoint.
+const RETRY_FOR: Duration = Duration::from_secs(20);
+
+/// The stores of a node.
+pub(crate) struct NodeStores(pub(crate) ClusterId);
+
+impl Stores for NodeStores {
+    fn open(&self, url: &str) -> SqlResult<Arc<dyn Store>> {
+        open(url)
+    }
+
+    fn cluster(&self) -> ClusterId {
+        self.0
+    }
+}
+
+/// Checks the URL. Errors do not repeat it, because it may hold keys.
+pub(crate) fn open(url: &str) -> SqlResult<Arc<dyn Store>> {
+    let url = Url::parse(url)
+        .map_err(|error| invalid(format!("{error}; it begins with file:/// or s3://")))?;
+    if !url.username().is_empty()
+        || url.password().is_some()
+        || url.port().is_some()
+        || url.fragment().is_some()
+    {
+        return Err(invalid("it has no user, password, port or fragment"));
+    }
+
+    let objects: Box<dyn ObjectStore> = match url.scheme() {
+        "file" if url.host().is_some() || url.query().is_some() => {
+            return Err(invalid("file:// is followed by an absolute path, and nothing else"));
+        }
+        "file" => Box::new(LocalFileSystem::new().with_fsync(true)),
+        "s3" => Box::new(bucket(&url, AmazonS3Builder::from_env())?.build().map_err(invalid)?),
+        other => {
+            return Err(SqlError::not_supported(format!(
+                "backups to {other}:// are not supported"
+            )));
+        }
+    };
+    let folder = Path::from_url_path(url.path()).map_err(invalid)?;
+    Ok(Arc::new(Folder(PrefixStore::new(objects, folder))))
+}
+
+/// What the URL says wins over the environment.
+fn bucket(url: &Url, mut builder: AmazonS3Builder) -> SqlResult<AmazonS3Builder> {
+    let mut asks_machine = false;
+    for (name, value) in url.query_pairs() {
+        match (&*name, &*value) {
+            ("credentials", "machine") => asks_machine = true,
+            (name, value) if S3_OPTIONS.contains(&name) => {
+                builder = builder.with_config(name.parse().map_err(invalid)?, value)
+            }
+            _ => return Err(invalid(format!("unknown option \"{name}\""))),
+        }
+    }
+
+    // Without keys the client would ask the cloud's metadata address.
+    if !asks_machine && builder.get_config_value(&AmazonS3ConfigKey::AccessKeyId).is_none() {
+        return Err(invalid(
+            "there are no keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give access_key_id and secret_access_key, or credentials=machine",
+        ));
+    }
+
+    // It fails only if there is a provider already.
+    let _ = Arc::unwrap_or_clone(crate::tls::provider()).install_default();
+    let retry = RetryConfig { retry_timeout: RETRY_FOR, max_retries: 5, ..RetryConfig::default() };
+    Ok(builder
+        .with_bucket_name(url.host_str().ok_or_else(|| invalid("it names no bucket"))?)
+        .with_retry(retry))
+}
+
+fn invalid(reason: impl Display) -> SqlError {
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, format!("invalid URL of a backup: {reason}"))
+}
+
+struct Folder(PrefixStore<Box<dyn ObjectStore>>);
+
+impl Store for Folder {
+    fn get<'a>(&'a self, name: &'a str) -> BoxFuture<'a, SqlResult<Option<Bytes>>> {
+        Box::pin(async move {
+            match async { self.0.get(&name.into()).await?.bytes().await }.await {
+                Err(Error::NotFound { .. }) => Ok(None),
+                other => other.map(Some).map_err(|error| failed("read", name, &error)),
+            }
+        })
+    }
+
+    fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            self.0
+                .put(&name.into(), bytes.into())
+                .await
+                .map(drop)
+                .map_err(|error| failed("write", name, &error))
+        })
+    }
+
+    fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, SqlResult<Vec<Listed>>> {
+        let listed = self.0.list(Some(&folder.into())).map_ok(|file| Listed {
+            name: file.location.to_string(),
+            bytes: file.size,
+            modified: file.last_modified.timestamp_micros().max(0) as u64,
+        });
+        Box::pin(async move {
+            listed.try_collect().await.map_err(|error| failed("list", folder, &error))
+        })
+    }
+
+    fn delete<'a>(&'a self, name: &'a str) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            match self.0.delete(&name.into()).await {
+                Err(Error::NotFound { .. }) => Ok(()),
+                other => other.map_err(|error| failed("remove", name, &error)),
+            }
+        })
+    }
+}
+
+/// A job waits for a server that does not answer, and fails for one that says no.
+fn failed(verb: &str, name: &str, error: &Error) -> SqlError {
+    let code = match error {
+        Error::Generic { store: "S3", .. } => sqlstate::CONNECTION_FAILURE,
+        _ => sqlstate::IO_ERROR,
+    };
+    SqlError::new(code, format!("could not {verb} backup file \"{name}\": {error}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wrong_urls_are_refused_without_being_repeated() {
+        for url in [
+            "/secret",
+            "file://secret/a",
+            "file:///a?secret",
+            "s3://a:secret@b/c",
+            "s3://b/c?key=secret",
+            "gs://secret",
+        ] {
+            let error = open(url).err().unwrap();
+            assert!(!error.message.contains("secret"), "{url}: {error}");
+        }
+    }
+
+    #[test]
+    fn a_bucket_needs_keys_unless_the_machine_is_to_be_asked() {
+        let check = |url: &str| bucket(&url.parse().unwrap(), AmazonS3Builder::new()).is_ok();
+        assert!(!check("s3://b/c"));
+        assert!(check("s3://b/c?access_key_id=a&secret_access_key=b&allow_http=true"));
+        assert!(check("s3://b/c?credentials=machine"));
+    }
+}

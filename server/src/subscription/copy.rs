@@ -1,0 +1,135 @@
+//! The first copy of tables, at the snapshot of a temporary slot. The stream leaves out what that snapshot has.
+
+use super::statement::name_of;
+use super::{Attempt, told};
+use crate::node::own_session::OwnClient;
+use crate::remote::{self, Connection, identifier, literal, lost};
+use catalog::wire::Wire;
+use catalog::{Oid, Table};
+use jobs::JobResult;
+use replication::Lsn;
+use replication::subscription::{Rows, tables_query};
+use serde_json::Value;
+use sql::CopyCheckpoint;
+use types::SqlResult;
+
+impl Attempt<'_> {
+    pub(super) async fn copy_tables(&mut self) -> JobResult<()> {
+        if self.progress.tables.iter().all(|(_, from)| from.is_some()) {
+            return Ok(());
+        }
+        let subscription = self.run.subscription.clone();
+        let mut publisher = remote::publisher(&subscription.connection, &subscription.name).await?;
+        publisher.query("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ").await?;
+
+        let slot = format!(
+            "CREATE_REPLICATION_SLOT sharddb_copy_{:x} TEMPORARY LOGICAL pgoutput USE_SNAPSHOT",
+            rand::random::<u64>()
+        );
+        let [_, from] = publisher.rows(&slot).await?.pop().unwrap_or_default();
+        let from = Lsn::parse(&from).ok_or_else(|| lost("the publisher's slot has no position"))?;
+        let published = publisher.query(&tables_query(&subscription.publications)).await?;
+
+        for at in 0..self.progress.tables.len() {
+            if let (table, position @ None) = &mut self.progress.tables[at] {
+                *position = Some(from.0);
+                let table = *table;
+                self.copy_table(&mut publisher, &published, table).await?;
+            }
+        }
+        publisher.query("COMMIT").await?;
+        publisher.close().await;
+        Ok(())
+    }
+
+    async fn copy_table(
+        &mut self,
+        publisher: &mut Connection,
+        published: &Rows,
+        oid: Oid,
+    ) -> JobResult<()> {
+        let (catalog, checkpoint) = (self.run.engine.catalog().current(), self.progress.to_bytes());
+        let mut copied = 0;
+        if let Some(table) = catalog.table(oid) {
+            let schema = catalog.schema(table.schema).map_or("", |schema| &schema.name);
+            let (name, entries) = (name_of(&catalog, table), entries(published, schema, table));
+            let claim = self.run.claim.clone();
+            self.session.set_copy_checkpoint(Some(CopyCheckpoint {
+                table: oid,
+                claim,
+                checkpoint: checkpoint.clone(),
+            }));
+            let outcome = self.copy_rows(publisher, &name, &entries).await;
+            self.session.set_copy_checkpoint(None);
+            copied =
+                outcome.map_err(|error| told(error, &format!("in the first copy of {name}")))?;
+        }
+
+        // A COPY without rows commits nothing.
+        self.run
+            .claim
+            .save(|job| (job.checkpoint, job.done) = (checkpoint, job.done + copied))
+            .await
+    }
+
+    /// Answers the bytes.
+    async fn copy_rows(
+        &mut self,
+        publisher: &mut Connection,
+        name: &str,
+        entries: &[Value],
+    ) -> SqlResult<u64> {
+        // It is no longer published.
+        let Some(first) = entries.first() else { return Ok(0) };
+        if entries.iter().any(|entry| entry["attnames"] != first["attnames"]) {
+            return Err(types::SqlError::not_supported(
+                "cannot use different column lists for a table in different publications",
+            ));
+        }
+
+        let class = format!("{}::pg_catalog.regclass", literal(name));
+        let stored = format!(
+            "SELECT attname FROM pg_attribute WHERE attrelid = {class} AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum"
+        );
+        let mut columns = publisher.column(&stored).await?;
+        columns.retain(|column| {
+            first["attnames"]
+                .as_array()
+                .is_none_or(|listed| listed.iter().any(|name| name == column))
+        });
+        let columns =
+            columns.iter().map(|column| identifier(column)).collect::<Vec<_>>().join(", ");
+
+        // A publication without a filter has all rows.
+        let filters: Option<Vec<&str>> =
+            entries.iter().map(|entry| entry["rowfilter"].as_str()).collect();
+        let filter = filters
+            .map_or_else(String::new, |filters| format!("WHERE ({})", filters.join(") OR (")));
+        let kind =
+            publisher.value(&format!("SELECT relkind FROM pg_class WHERE oid = {class}")).await?;
+        let only = if kind == "p" { "" } else { "ONLY" };
+        publisher
+            .begin_copy(&format!("COPY (SELECT {columns} FROM {only} {name} {filter}) TO STDOUT"))
+            .await?;
+
+        let list = if columns.is_empty() { columns } else { format!("({columns})") };
+        let mut client = OwnClient { source: Some(publisher), ..OwnClient::default() };
+        Box::pin(
+            self.session
+                .simple_query(&format!("COPY {name} {list} FROM STDIN").into(), &mut client),
+        )
+        .await?;
+        Ok(client.copied)
+    }
+}
+
+/// A table's rows of `pg_publication_tables`.
+fn entries(published: &Rows, schema: &str, table: &Table) -> Vec<Value> {
+    let entry = |row: &Vec<Option<String>>| match &row[..] {
+        [Some(own), Some(name), Some(json)] if own == schema && *name == table.name => {
+            serde_json::from_str(json).ok()
+        }
+        _ => None,
+    };
+    published.iter().filter_map(entry).collect()
+}

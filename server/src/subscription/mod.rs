@@ -1,0 +1,164 @@
+//! The worker of a subscription: it copies new tables, then applies the publisher's stream.
+//!
+//! **The publisher's position commits with the rows, under the job's epoch, and is confirmed only afterwards.** After
+//! any error all begins again from the stored checkpoint, so a commit of unknown outcome is never applied twice.
+
+mod copy;
+mod statement;
+mod stream;
+
+use crate::memory;
+use crate::node::own_session::{self, OwnClient};
+use crate::remote::{SETTINGS, identifier};
+use base::BoxFuture;
+use catalog::record::get_field;
+use catalog::{Oid, Subscription};
+use jobs::{Claim, JobError, JobResult, Worker};
+use replication::Lsn;
+use replication::subscription::Progress;
+use sql::{ConnectParams, Engine, Session};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use types::{SqlError, SqlResult};
+
+/// Pause after an error that may pass, and after one that needs someone's help.
+const RETRY: Duration = Duration::from_secs(1);
+const RETRY_LATER: Duration = Duration::from_secs(5);
+
+/// The engine owns its workers.
+pub(crate) struct Subscriber(pub(crate) Weak<Engine>);
+
+impl Worker for Subscriber {
+    fn run(&self, claim: Claim) -> BoxFuture<'static, JobResult<()>> {
+        let engine = self.0.upgrade();
+        Box::pin(async move { work(engine.ok_or(JobError::Lost)?, claim).await })
+    }
+}
+
+/// What lasts over the attempts of a run.
+struct Run {
+    engine: Arc<Engine>,
+    claim: Claim,
+    subscription: Arc<Subscription>,
+    database: String,
+    /// Transactions up to this one commit one by one, so that an error stops only its own.
+    careful_upto: Lsn,
+    /// It is shown until there is progress.
+    failure: Option<JobError>,
+}
+
+/// One connection to the publisher, and one session here.
+struct Attempt<'a> {
+    run: &'a mut Run,
+    session: Session,
+    progress: Progress,
+}
+
+/// No error ends a subscription.
+async fn work(engine: Arc<Engine>, claim: Claim) -> JobResult<()> {
+    let oid: Oid = get_field(&claim.job.argument)?;
+    engine.catalog().adopt(claim.client.now().await?, None).await?;
+    let catalog = engine.catalog().current();
+    let Some(subscription) = catalog.get::<Subscription>(oid).cloned() else { return Ok(()) };
+    let database = catalog
+        .database(subscription.database)
+        .map(|database| database.name.clone())
+        .unwrap_or_default();
+    drop(catalog);
+
+    let mut run =
+        Run { engine, claim, subscription, database, careful_upto: Lsn(0), failure: None };
+    loop {
+        let was_careful = run.careful_upto;
+        let error = match memory::statement(Box::pin(run.attempt())).await {
+            Err(JobError::Lost) => return Err(JobError::Lost),
+            Err(error) if run.careful_upto == was_careful => error,
+            _ => continue,
+        };
+
+        tracing::warn!(subscription = run.subscription.name, %error, "a subscription will try again");
+        run.claim.save(|job| job.note(&error)).await?;
+        if run.subscription.disables_on_error && !error.is_transient() {
+            run.alter("DISABLE").await;
+        }
+        tokio::time::sleep(if error.is_transient() { RETRY } else { RETRY_LATER }).await;
+        run.failure = Some(error);
+    }
+}
+
+impl Run {
+    async fn attempt(&mut self) -> JobResult<()> {
+        // The write excludes an earlier commit whose outcome is open.
+        let (mut checkpoint, failure) = (Ok(Progress::default()), self.failure.take());
+        let read = |job: &mut jobs::Job| {
+            checkpoint = job.checkpoint();
+            failure.inspect(|error| job.note(error));
+        };
+        self.claim.save(read).await?;
+
+        let session = self.engine.connect(self.login()).await?;
+        let mut attempt = Attempt { run: self, session, progress: checkpoint? };
+        let outcome = async {
+            attempt.copy_tables().await?;
+            attempt.follow().await
+        }
+        .await;
+        attempt.session.close().await;
+        outcome
+    }
+
+    /// As its owner, with the triggers and foreign keys of a replica.
+    fn login(&self) -> ConnectParams {
+        let own = [
+            ("session_replication_role", "replica"),
+            ("default_transaction_isolation", "read committed"),
+            ("application_name", &self.subscription.name),
+        ];
+        let options = SETTINGS
+            .into_iter()
+            .chain(own)
+            .map(|(name, value)| (name.to_owned(), value.to_owned()));
+
+        let owner = self
+            .engine
+            .catalog()
+            .current()
+            .role(self.subscription.owner)
+            .map(|role| role.name.clone());
+        ConnectParams {
+            user: owner.unwrap_or_default(),
+            database: self.database.clone(),
+            options: options.collect(),
+            ..ConnectParams::default()
+        }
+    }
+
+    /// Its commit ends this run, so it has a task of its own.
+    async fn alter(&self, change: &str) {
+        let (engine, database) = (self.engine.clone(), self.database.clone());
+        let sql = format!("ALTER SUBSCRIPTION {} {change}", identifier(&self.subscription.name));
+        if let Ok(Err(error)) =
+            tokio::spawn(async move { own_session::run_in(&engine, &database, &sql).await }).await
+        {
+            tracing::warn!(
+                subscription = self.subscription.name,
+                change,
+                error,
+                "a subscription stays as it is"
+            );
+        }
+    }
+}
+
+impl Attempt<'_> {
+    async fn run_sql(&mut self, sql: &str) -> SqlResult<()> {
+        Box::pin(self.session.simple_query(&sql.into(), &mut OwnClient::default())).await
+    }
+}
+
+/// A job keeps only the message of an error.
+fn told(mut error: SqlError, context: &str) -> SqlError {
+    let detail = error.detail.take().map(|detail| format!(" ({detail})")).unwrap_or_default();
+    error.message = format!("{}{detail}, {context}", error.message);
+    error
+}

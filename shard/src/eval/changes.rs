@@ -1,0 +1,171 @@
+//! Changes: one page of the versions between two timestamps. Touches the spans' parts inside the range, as a read at
+//! the upper one.
+
+use super::read::{self, ReadView, check_safe_point};
+use crate::call::{Call, cut};
+use crate::conflict::{IntentVisibility, Outcome};
+use crate::sequencer::latches::LatchSpans;
+use base::api::ReadAt;
+use base::api::changes::{Change, ChangesRequest, ChangesResponse};
+use base::codec::{Blob, Needs};
+use base::zoo::Bug;
+use base::{Key, KvResult, Span, Timestamp};
+use std::cmp::Reverse;
+use std::ops::ControlFlow;
+use storage::mvcc::{self, History, Intent, RawIntent, RawOp, ScanMode};
+
+/// Most intents that one page looks at.
+const INTENTS_MAX: usize = 16_384;
+
+/// Most intents that are gathered to ask about their transactions.
+const BLOCKED_MAX: usize = 256;
+
+pub(super) async fn run(call: &Call, request: ChangesRequest) -> KvResult<ChangesResponse> {
+    base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
+    let descriptor = call.descriptor()?;
+    let end = &descriptor.span.end;
+
+    // The first span has to lie here, or the request was routed wrongly.
+    let here =
+        request.spans.iter().enumerate().take_while(|(at, span)| *at == 0 || span.start < *end);
+    let parts: Vec<Span> = here.map(|(_, span)| cut(&descriptor, span)).collect::<KvResult<_>>()?;
+
+    let look = |read_view: &ReadView<'_>| evaluate(call, read_view, &request, &parts);
+    let at = ReadAt::Snapshot(request.upto);
+    let (mut page, _) = read::read(call, at, LatchSpans::spans(&parts), look).await?;
+    if page.resume.is_none() && request.spans.last().is_some_and(|last| last.end > *end) {
+        page.resume = Some((end.clone(), request.upto));
+    }
+    Ok(page)
+}
+
+fn evaluate(
+    call: &Call,
+    read_view: &ReadView<'_>,
+    request: &ChangesRequest,
+    parts: &[Span],
+) -> KvResult<Outcome<ChangesResponse>> {
+    check_safe_point(call, request.after)?;
+    let intents = Intents::of(read_view, request, parts)?;
+    if !intents.blocked.is_empty() {
+        return Ok(Outcome::Blocked(intents.blocked));
+    }
+
+    // The page ends where the intents were not read.
+    let snapshot = &read_view.view.snapshot;
+    let end = intents.rest.clone().or_else(|| parts.last().map(|last| last.end.clone()));
+    let bounds =
+        Span::new(parts.first().cloned().unwrap_or_default().start, end.unwrap_or_default());
+    let mut history = History::new(snapshot, &bounds, request);
+    let mut resume = None;
+    for span in candidates(call, request, parts, &bounds) {
+        resume = history.read(&span)?;
+        if resume.is_some() {
+            break;
+        }
+    }
+
+    // An intent is newer than all versions of its key.
+    for mut change in intents.committed {
+        let is_here = |(key, ts): &(Key, Timestamp)| place(&change) < (key, Reverse(*ts));
+        if change.ts <= history.upto(&change.key) && resume.as_ref().is_none_or(is_here) {
+            if request.with_previous {
+                change.previous =
+                    mvcc::newest(snapshot, &change.key)?.and_then(|old| old.value).map(Blob);
+            }
+            history.changes.push(change);
+        }
+    }
+
+    let mut changes = history.changes;
+    changes.sort_by(|a, b| place(a).cmp(&place(b)));
+    let resume = resume.or(intents.rest.map(|rest| (rest, request.upto)));
+    Ok(Outcome::Done(ChangesResponse { changes, resume, needs: Needs }))
+}
+
+fn place(change: &Change) -> (&Key, Reverse<Timestamp>) {
+    (&change.key, Reverse(change.ts))
+}
+
+/// Where changes may be: the keys of the journal, or all.
+fn candidates(call: &Call, request: &ChangesRequest, parts: &[Span], bounds: &Span) -> Vec<Span> {
+    let Some(keys) = call.replica.journal.keys(bounds, request.after, call.now()) else {
+        return parts
+            .iter()
+            .map(|part| part.intersect(bounds))
+            .filter(|part| !part.is_empty())
+            .collect();
+    };
+    let is_wanted = |key: &Key| {
+        parts
+            .get(parts.partition_point(|part| part.end <= *key))
+            .is_some_and(|part| part.contains(key))
+    };
+    keys.into_iter().filter(is_wanted).map(Span::point).collect()
+}
+
+/// The intents of a page.
+#[derive(Default)]
+struct Intents {
+    /// Those that have committed above `after`, and at or below `upto`.
+    committed: Vec<Change>,
+    blocked: Vec<(Key, Intent)>,
+    /// The first one that was not read.
+    rest: Option<Key>,
+    count: usize,
+    bytes: u64,
+}
+
+impl Intents {
+    fn of(read_view: &ReadView<'_>, request: &ChangesRequest, parts: &[Span]) -> KvResult<Intents> {
+        let mut found = Intents::default();
+        if read_view.view.is_free_of_intents || Bug::FeedSkipsIntents.is_planted() {
+            return Ok(found);
+        }
+
+        for part in parts {
+            let mut take =
+                |key: &[u8], intent: RawIntent<'_>| found.add(read_view, request, key, intent);
+            found.rest =
+                mvcc::visit_intents(&read_view.view.snapshot, part, ScanMode::Forward, &mut take)?;
+            if found.rest.is_some() {
+                break;
+            }
+        }
+        Ok(found)
+    }
+
+    fn add(
+        &mut self,
+        read_view: &ReadView<'_>,
+        request: &ChangesRequest,
+        key: &[u8],
+        intent: RawIntent<'_>,
+    ) -> ControlFlow<()> {
+        if self.count == INTENTS_MAX
+            || self.blocked.len() == BLOCKED_MAX
+            || self.bytes > request.limit_bytes
+        {
+            return ControlFlow::Break(());
+        }
+        self.count += 1;
+
+        let value = match intent.op {
+            RawOp::Put(value) => Some(value),
+            RawOp::Delete => None,
+            RawOp::Check => return ControlFlow::Continue(()),
+        };
+        match (read_view.meaning(intent), read_view.conflicts.commit_of(intent.txn)) {
+            (IntentVisibility::Unknown, _) => {
+                self.blocked.push((Key::copy_from(key), intent.to_bare()))
+            }
+            (IntentVisibility::Visible, Some(ts)) if ts > request.after => {
+                self.bytes += (key.len() + value.map_or(0, <[u8]>::len)) as u64;
+                let value = value.map(|value| value.to_vec().into());
+                self.committed.push(Change { key: Key::copy_from(key), ts, value, previous: None });
+            }
+            _ => {}
+        }
+        ControlFlow::Continue(())
+    }
+}

@@ -1,0 +1,176 @@
+//! The functions of SQL on replication slots.
+
+use super::{check_may_use_slots, create_slot, decode, drop_slot, take_slot};
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use base::Timestamp;
+use jobs::JobResult;
+use plan::catalog_view::HostFunction;
+use replication::pgoutput::Message;
+use replication::slot::{HeldSlot, Holder};
+use replication::{Decoder, Lsn};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+type Rows = Vec<Vec<Datum>>;
+
+const CREATE: &str = "pg_create_logical_replication_slot";
+const DROP: &str = "pg_drop_replication_slot";
+const ADVANCE: &str = "pg_replication_slot_advance";
+const GET: &str = "pg_logical_slot_get_binary_changes";
+const PEEK: &str = "pg_logical_slot_peek_binary_changes";
+
+/// Their declarations.
+pub(crate) fn all() -> Vec<HostFunction> {
+    let declare = |name: &str, args: &[(&str, Oid)], columns: &[(&str, Oid)]| HostFunction {
+        names: args.iter().map(|(name, _)| (*name).to_owned()).collect(),
+        columns: columns.iter().map(|(name, ty)| ((*name).to_owned(), SqlType::new(*ty))).collect(),
+        ..HostFunction::new(
+            "pg_catalog",
+            name,
+            &args.iter().map(|(_, ty)| *ty).collect::<Vec<_>>(),
+            SqlType::new(oid::RECORD),
+        )
+    };
+    let (slot, upto) = (("slot_name", oid::NAME), ("upto_lsn", oid::PG_LSN));
+
+    let changes = |name| {
+        let args = [slot, upto, ("upto_nchanges", oid::INT4), ("options", oid::TEXT)];
+        let columns = [("lsn", oid::PG_LSN), ("xid", oid::XID), ("data", oid::BYTEA)];
+        HostFunction {
+            variadic: true,
+            strict: false,
+            returns_set: true,
+            ..declare(name, &args, &columns)
+        }
+    };
+    let create = [slot, ("plugin", oid::NAME), ("temporary", oid::BOOL), ("twophase", oid::BOOL)];
+    vec![
+        HostFunction {
+            defaults: vec!["false".into(); 2],
+            ..declare(CREATE, &create, &[slot, ("lsn", oid::PG_LSN)])
+        },
+        HostFunction::new("pg_catalog", DROP, &[oid::NAME], SqlType::new(oid::VOID)),
+        declare(ADVANCE, &[slot, upto], &[slot, ("end_lsn", oid::PG_LSN)]),
+        changes(GET),
+        changes(PEEK),
+    ]
+}
+
+/// True for one of them.
+pub(crate) fn has(name: &str) -> bool {
+    [CREATE, DROP, ADVANCE, GET, PEEK].contains(&name)
+}
+
+/// A value of `pg_lsn`.
+pub(crate) fn lsn(position: Lsn) -> Datum {
+    Datum::Int8(position.0 as i64)
+}
+
+pub(crate) async fn call(
+    view: &StatementContext,
+    function: &str,
+    args: &[Datum],
+) -> SqlResult<Rows> {
+    check_may_use_slots(view)?;
+    let text = |value: &Datum| match value {
+        Datum::Text(text) => Ok(text.to_string()),
+        _ => Err(SqlError::new(
+            sqlstate::NULL_VALUE_NOT_ALLOWED,
+            "slot name and options must not be null",
+        )),
+    };
+    let (name, is_on) = (text(&args[0])?, |at: usize| matches!(args[at], Datum::Bool(true)));
+    let upto = if let Some(Datum::Int8(position)) = args.get(1) {
+        Lsn(*position as u64)
+    } else {
+        Lsn(u64::MAX)
+    };
+
+    match function {
+        CREATE if is_on(3) => Err(replication::command::two_phase()),
+        CREATE => {
+            let at = create_slot(&view.shared, &name, &text(&args[1])?, is_on(2)).await?;
+            Ok(vec![vec![args[0].clone(), lsn(Lsn::behind(at))]])
+        }
+        DROP => {
+            drop_slot(&view.shared, &name, false).await.map(|()| vec![vec![Datum::Text("".into())]])
+        }
+        ADVANCE => Ok(vec![vec![
+            args[0].clone(),
+            lsn(advance(view, &name, upto).await.map_err(errors::from_job)?),
+        ]]),
+        _ => {
+            let options = args[3..].iter().map(text).collect::<SqlResult<Vec<_>>>()?;
+            let (options, []) = options.as_chunks() else {
+                return Err(SqlError::not_supported("array must have even number of elements"));
+            };
+            let options: Vec<_> =
+                options.iter().map(|[name, value]| (name.clone(), value.clone())).collect();
+            let rows_max =
+                if let Datum::Int4(count @ 1..) = args[2] { count as usize } else { usize::MAX };
+            changes(view, &name, &options, (upto, rows_max), function == GET)
+                .await
+                .map_err(errors::from_job)
+        }
+    }
+}
+
+async fn advance(view: &StatementContext, name: &str, to: Lsn) -> JobResult<Lsn> {
+    let to = to.min(Lsn::behind(view.shared.engine.client().now().await?));
+    let mut slot = take_slot(&view.shared, name, Holder::default()).await?;
+    let minimum = slot.confirmed();
+    slot.confirm(to);
+    slot.release().await?;
+
+    let message = format!("cannot advance replication slot to {to}, minimum is {minimum}");
+    if to < minimum {
+        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message).into())
+    } else {
+        Ok(to)
+    }
+}
+
+async fn changes(
+    view: &StatementContext,
+    name: &str,
+    options: &[(String, String)],
+    (upto, rows_max): (Lsn, usize),
+    consumes: bool,
+) -> JobResult<Rows> {
+    let upto = upto.timestamp().min(view.shared.engine.client().now().await?);
+    let (mut slot, decoder) =
+        decode(&view.shared, name, Lsn(0), options, Holder::default()).await?;
+    let read = read(&mut slot, decoder, upto, rows_max).await;
+    if let (Ok((_, end)), true) = (&read, consumes) {
+        slot.confirm(*end);
+    }
+    slot.release().await?;
+    Ok(read?.0)
+}
+
+/// Whole transactions, until there are enough rows; and the position behind them.
+async fn read(
+    slot: &mut HeldSlot,
+    mut decoder: Decoder,
+    upto: Timestamp,
+    rows_max: usize,
+) -> JobResult<(Rows, Lsn)> {
+    let (mut rows, mut bytes, mut transaction) = (Vec::new(), 0, 0);
+    while decoder.position() < Lsn::behind(upto) {
+        slot.renew_if_due().await?;
+        for (at, message) in decoder.step(upto).await? {
+            if let Message::Begin { xid, .. } = message {
+                transaction = xid;
+            }
+            let data = message.encode();
+            bytes += data.len();
+            rows.push(vec![lsn(at), Datum::Oid(transaction), Datum::Bytea(data)]);
+            if matches!(message, Message::Commit { .. }) && rows.len() >= rows_max {
+                return Ok((rows, at));
+            }
+        }
+
+        types::memory::need(bytes).map_err(SqlError::from)?;
+    }
+    Ok((rows, decoder.position()))
+}

@@ -1,0 +1,101 @@
+//! What a session gives a decoder: its settings, row filters and temporary files.
+
+use crate::prepare::planning::plan_single;
+use crate::resolve::statement_context::StatementContext;
+use crate::resolve::stored::expression_text;
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use base::BoxFuture;
+use catalog::{CatalogSnapshot, Oid, POSTGRES_ROLE, Table};
+use executor::spill::TempFile;
+use executor::{Context, ExecError, RowExpr};
+use replication::{DecoderHost, Scratch};
+use std::collections::btree_map::{BTreeMap, Entry};
+use std::sync::Arc;
+use txn::Isolation;
+use types::{Datum, Settings, SqlResult};
+
+pub(super) struct SessionHost {
+    view: Arc<StatementContext>,
+    /// By table and text.
+    filters: BTreeMap<(Oid, String), RowExpr>,
+}
+
+impl SessionHost {
+    pub(super) fn new(shared: Arc<SessionState>) -> SessionHost {
+        let catalog = shared.engine.catalog().current();
+        SessionHost {
+            view: Arc::new(StatementContext::new(shared, catalog, Vec::new())),
+            filters: BTreeMap::new(),
+        }
+    }
+}
+
+/// A filter over the columns of `of`, for the rows of `table`, which has them under the same names.
+fn plan(
+    view: &Arc<StatementContext>,
+    table: &Table,
+    (of, stored): (&Table, &str),
+) -> SqlResult<RowExpr> {
+    let sql = format!(
+        "SELECT {} FROM ONLY {}",
+        expression_text(view, stored, Some(of), false)?,
+        view.display_name(table.oid)
+    );
+    let settings = view.shared.settings();
+    let planned = plan_single(view, &grammar::parse_statement(&sql)?, &sql, &[], &settings)?;
+    RowExpr::new(&planned.plan, Context { host: view.for_functions(), settings })
+}
+
+impl DecoderHost for SessionHost {
+    fn enter(&mut self, catalog: &Arc<CatalogSnapshot>) -> Settings {
+        // Filters call only built-in functions, and hold whoever reads the slot.
+        let shared = self.view.shared.clone();
+        self.view = Arc::new(
+            StatementContext::new(shared, catalog.clone(), Vec::new()).of_role(POSTGRES_ROLE),
+        );
+        self.filters.clear();
+        Settings { names: Some(types::Names(self.view.clone())), ..self.view.shared.settings() }
+    }
+
+    fn passes<'a>(
+        &'a mut self,
+        table: &'a Table,
+        filter: (&'a Table, &'a str),
+        row: &'a [Datum],
+    ) -> BoxFuture<'a, SqlResult<bool>> {
+        Box::pin(async move {
+            let expr = match self.filters.entry((table.oid, filter.1.to_owned())) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(place) => place.insert(plan(&self.view, table, filter)?),
+            };
+
+            let mut txn = self.view.shared.engine.client().begin(Isolation::ReadCommitted, true);
+            match expr.value(row, &mut txn).await {
+                Ok(value) => Ok(matches!(value, Datum::Bool(true))),
+                Err(ExecError::Sql(error)) => Err(error),
+                Err(restart @ ExecError::Restart) => {
+                    Err(types::SqlError::internal(restart.to_string()))
+                }
+                Err(ExecError::Kv(error)) => Err(errors::from_kv(error, &self.view.catalog)),
+            }
+        })
+    }
+
+    fn scratch(&mut self) -> BoxFuture<'static, SqlResult<Box<dyn Scratch>>> {
+        let created = self.view.shared.engine.temp().create();
+        Box::pin(async move { Ok(Box::new(File(created.await?)) as Box<dyn Scratch>) })
+    }
+}
+
+struct File(Arc<dyn TempFile>);
+
+impl Scratch for File {
+    fn write(&self, at: u64, bytes: Vec<u8>) -> BoxFuture<'static, SqlResult<()>> {
+        self.0.write(at, bytes)
+    }
+
+    fn read(&self, at: u64, len: usize) -> BoxFuture<'static, SqlResult<Vec<u8>>> {
+        self.0.read(at, len)
+    }
+}

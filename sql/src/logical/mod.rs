@@ -1,0 +1,142 @@
+//! Logical replication in a session: the functions on slots, and the sender of a replication connection.
+
+pub(crate) mod functions;
+mod host;
+pub(crate) mod sender;
+mod upkeep;
+
+use crate::access::refused;
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use base::Timestamp;
+use catalog::Role;
+use jobs::JobResult;
+use replication::slot::{self, HeldSlot, Holder, SessionId, Slot};
+use replication::{Decoder, Lsn, Options, publication};
+use std::sync::Arc;
+use types::{SqlError, SqlResult, sqlstate};
+
+/// True for roles that may read all changes.
+pub(crate) fn may_replicate(role: &Role) -> bool {
+    role.is_superuser || role.can_replicate
+}
+
+fn check_may_use_slots(view: &StatementContext) -> SqlResult<()> {
+    match view.catalog.role(view.role).is_some_and(|role| may_replicate(role)) {
+        true => Ok(()),
+        false => Err(refused("must be superuser or replication role to use replication slots")),
+    }
+}
+
+fn session_id(shared: &SessionState) -> SessionId {
+    let (node, process_started) = (shared.engine.node(), shared.engine.started_millis());
+    SessionId {
+        node,
+        process_started,
+        session: shared.session_id,
+        pid: shared.process_id,
+        ..SessionId::default()
+    }
+}
+
+/// Makes a slot. Answers the snapshot behind which its changes begin.
+pub(crate) async fn create_slot(
+    shared: &SessionState,
+    name: &str,
+    plugin: &str,
+    is_temporary: bool,
+) -> SqlResult<Timestamp> {
+    let owner = is_temporary.then(|| session_id(shared));
+    shared.has_slots.fetch_or(is_temporary, std::sync::atomic::Ordering::Relaxed);
+    let slot = Slot { name: name.to_owned(), database: shared.database, owner, ..Slot::default() };
+    Ok(slot::create(shared.engine.client(), slot, plugin).await.map_err(errors::from_job)?.ts())
+}
+
+pub(crate) async fn drop_slot(shared: &SessionState, name: &str, waits: bool) -> SqlResult<()> {
+    slot::remove(shared.engine.client(), name, &session_id(shared), waits)
+        .await
+        .map_err(errors::from_job)
+}
+
+/// At the end of a session.
+pub(crate) async fn drop_temporary_slots(shared: &SessionState) -> JobResult<()> {
+    let (client, own) = (shared.engine.client(), Some(session_id(shared)));
+    for slot in slot::list(client).await?.iter().filter(|slot| slot.owner == own) {
+        slot::remove_abandoned(client, slot).await?;
+    }
+    Ok(())
+}
+
+/// `holder` tells of the client, if the session is a sender.
+async fn take_slot(shared: &SessionState, name: &str, holder: Holder) -> JobResult<HeldSlot> {
+    let holder = Holder { session: session_id(shared), role: shared.login, ..holder };
+    HeldSlot::take(shared.engine.client(), name, shared.database, holder).await
+}
+
+/// Takes a slot, and decodes from a position on, or from where the slot stands if that is later.
+async fn decode(
+    shared: &Arc<SessionState>,
+    name: &str,
+    from: Lsn,
+    options: &[(String, String)],
+    holder: Holder,
+) -> JobResult<(HeldSlot, Decoder)> {
+    let options = plugin_options(shared, options)?;
+    if from > Lsn::behind(shared.engine.client().now().await?) {
+        let message =
+            format!("requested starting point {from} is ahead of the position of this server");
+        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message).into());
+    }
+
+    let slot = take_slot(shared, name, holder).await?;
+    let host = Box::new(host::SessionHost::new(shared.clone()));
+    match Decoder::start(shared.engine.catalog(), from.max(slot.confirmed()), options, host).await {
+        Ok(decoder) => Ok((slot, decoder)),
+        Err(error) => slot.release().await.and(Err(error)),
+    }
+}
+
+/// The options of `pgoutput`.
+fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResult<Options> {
+    let invalid = |message: String| Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+    let (mut options, mut version) =
+        (Options { database: shared.database, ..Options::default() }, 0);
+    for (name, value) in given {
+        let flag = || {
+            crate::state::guc::boolean_option(
+                name,
+                Some(value.as_str()).filter(|value| !value.is_empty()),
+            )
+        };
+        match name.as_str() {
+            "proto_version" => version = value.parse().unwrap_or(0),
+            "publication_names" => {
+                options.publications = crate::state::guc::split_names(value).unwrap_or_default()
+            }
+            "binary" => options.is_binary = flag()?,
+            // Both only permit: transactions are sent at their commit, and applications cannot emit messages.
+            "streaming" | "messages" => _ = flag()?,
+            "two_phase" if flag()? => return Err(replication::command::two_phase()),
+            "two_phase" => {}
+            _ => return invalid(format!("unrecognized pgoutput option: {name}")),
+        }
+    }
+
+    if !(1..=3).contains(&version) {
+        return Err(SqlError::not_supported(format!(
+            "client sent proto_version={version} but we only support protocol 1 to 3"
+        )));
+    }
+    if options.publications.is_empty() {
+        return invalid("publication_names parameter missing".into());
+    }
+    let catalog = shared.engine.catalog().current();
+    let exists = |name: &&String| {
+        publication::of_database(&catalog, shared.database).any(|own| own.name == **name)
+    };
+    match options.publications.iter().find(|name| !exists(name)) {
+        Some(name) => Err(crate::common::missing::missing_object("publication", name)),
+        None => Ok(options),
+    }
+}

@@ -1,0 +1,63 @@
+//! Clears away slots and protected timestamps that no one will come back for.
+
+use crate::state::engine::Engine;
+use base::Version;
+use jobs::{JobResult, protection};
+use replication::slot::{self, SessionId, Slot};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Time between two rounds.
+const EVERY: Duration = Duration::from_secs(10);
+
+impl Engine {
+    /// Runs the jobs of this node, and looks after slots. Never returns.
+    pub async fn run_jobs(self: Arc<Self>) {
+        let upkeep = async {
+            loop {
+                self.clock().sleep(EVERY).await;
+                if self.client().active_version() >= Version::FEED
+                    && let Err(error) = self.clear_abandoned().await
+                {
+                    tracing::debug!(%error, "abandoned slots stay for now");
+                }
+            }
+        };
+        futures::future::join(self.jobs().clone().run(), upkeep).await;
+    }
+
+    async fn clear_abandoned(&self) -> JobResult<()> {
+        let client = self.client();
+        for slot in slot::list(client).await? {
+            if self.is_abandoned(&slot).await? {
+                slot::remove_abandoned(client, &slot).await?;
+            }
+        }
+        protection::release_orphans(client, async {
+            Ok(slot::list(client).await?.iter().map(|slot| slot.id).collect())
+        })
+        .await
+    }
+
+    async fn is_abandoned(&self, slot: &Slot) -> JobResult<bool> {
+        if self.catalog().current().database(slot.database).is_none() {
+            // The database may be younger than this node's catalog.
+            self.catalog().adopt(self.client().now().await?, None).await?;
+            return Ok(self.catalog().current().database(slot.database).is_none());
+        }
+
+        Ok(match slot.owner {
+            None => false,
+            Some(SessionId { node, process_started, session, .. }) if node == self.node() => {
+                process_started != self.started_millis()
+                    || !self.sessions.lock().contains_key(&session)
+            }
+            Some(SessionId { node, .. }) => !self
+                .client()
+                .nodes()
+                .await?
+                .iter()
+                .any(|known| known.descriptor.node == node && known.is_live),
+        })
+    }
+}
