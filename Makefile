@@ -1,5 +1,7 @@
 # make run       installs what is missing (Debian), builds, starts one node in ./sharddb-data
 # make test      format, lints, import edges, all tests
+# make dist      a tarball and a .deb, in the folder dist of the build outputs
+# make console   bundles server/console; needs Node, as the tests do
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make simulate  the simulator's long run (docs/reliability.md)
 # make s3        backup and restore against a real server of S3, which micromamba installs
@@ -13,7 +15,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: run build test check simulate placement s3 fmt clippy edges deny tests deps rocksdb
+.PHONY: run build test check simulate placement s3 dist console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -27,7 +29,7 @@ deps:
 rocksdb: deps
 	@.ci/rocksdb
 
-test: deps rocksdb fmt clippy edges deny tests
+test: deps rocksdb fmt clippy edges deny tests console-tests
 
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml
@@ -67,3 +69,21 @@ placement: deps rocksdb
 
 s3: deps rocksdb
 	.ci/s3 cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored from_s3
+
+dist: build
+	dist/build $(SHARDDB) $(TARGET)/dist
+
+CONSOLE := server/console
+
+$(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
+	@.ci/install console
+	npm --prefix $(CONSOLE) ci --no-audit --no-fund
+	touch $@
+
+console: $(CONSOLE)/node_modules
+	npm --prefix $(CONSOLE) run build
+
+# In a real browser, against the binary that `tests` has built.
+console-tests: tests $(CONSOLE)/node_modules
+	npm --prefix $(CONSOLE) run check
+	SHARDDB=$(abspath $(SHARDDB)) npm --prefix $(CONSOLE) test

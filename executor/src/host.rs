@@ -85,6 +85,13 @@ pub struct Acting {
     pub before: Box<dyn Any + Send>,
 }
 
+/// What a statement has done with a table, for `pg_stat_all_tables` and its kin.
+#[derive(Clone, Copy, Debug)]
+pub enum TableUse<'a> {
+    Read { scan: &'a plan::physical::Scan, scans: u64, rows: u64 },
+    Written { table: Oid, inserted: u64, updated: u64, deleted: u64 },
+}
+
 /// The session as the executor sees it.
 pub trait Host: Send + Sync {
     /// Calls a function of the session ([`HostFunction`]) for its value: sequences, settings, cluster
@@ -110,6 +117,8 @@ pub trait Host: Send + Sync {
     fn is_time_slice_over(&self) -> bool {
         false
     }
+    /// Counts a use of a table.
+    fn count(&self, _use: TableUse<'_>) {}
     /// Frees something large where the client does not wait for it.
     fn offload_drop(&self, _remains: Box<dyn Send>) {}
     /// How much memory and disk the operators of a statement may use.

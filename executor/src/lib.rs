@@ -40,7 +40,7 @@ mod write;
 
 pub use deep::Deep;
 pub use errors::{ExecError, ExecResult};
-pub use host::{Acting, Firing, Host, Surroundings, TriggerEvent, WantedRows};
+pub use host::{Acting, Firing, Host, Surroundings, TableUse, TriggerEvent, WantedRows};
 pub use keys::KeySet;
 pub use kv::Kv;
 pub use op::{Operator, build, key_set};

@@ -23,6 +23,10 @@ pub struct PointRead<'p> {
 }
 
 impl<'p> PointRead<'p> {
+    pub fn scan(&self) -> &'p Scan {
+        self.scan
+    }
+
     /// `None` for plans of any other shape.
     pub fn of(plan: &'p Plan) -> Option<PointRead<'p>> {
         if plan.explain.is_some() || !plan.awaited.is_empty() {

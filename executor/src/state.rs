@@ -4,6 +4,7 @@ use crate::Context;
 use crate::cte::CteRows;
 use crate::errors::ExecResult;
 use crate::host::Surroundings;
+use crate::host::TableUse;
 use crate::kv::Kv;
 use crate::op::{BuildSide, PrefetchedRows};
 use crate::runtime_filters::RuntimeFilters;
@@ -11,6 +12,7 @@ use crate::spill::ResourceLimits;
 use crate::write::{InheritedRows, References};
 use plan::batch::Batch;
 use plan::eval::{Answers, Env, Largest, SearchedArrays};
+use plan::physical::Scan;
 use plan::{OutputColumn, Plan};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
@@ -250,7 +252,8 @@ impl State {
     }
 
     /// Counts rows that shards looked at.
-    pub fn count_read(&mut self, node: usize, rows: u64) {
+    pub(crate) fn count_read(&mut self, node: usize, scan: &Scan, rows: u64) {
+        self.host.count(TableUse::Read { scan, scans: 0, rows });
         if let Some(stats) = self.stats_of(node) {
             stats.rows_read += rows;
         }

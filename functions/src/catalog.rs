@@ -134,14 +134,6 @@ asks! {
     "col_description"(OID, INT4) -> TEXT;
     "pg_relation_filenode"(REGCLASS) -> OID;
     "pg_filenode_relation"(OID, OID) -> REGCLASS;
-    "pg_relation_size"(REGCLASS) -> INT8;
-    "pg_table_size"(REGCLASS) -> INT8;
-    "pg_total_relation_size"(REGCLASS) -> INT8;
-    "pg_indexes_size"(REGCLASS) -> INT8;
-    "pg_database_size"(NAME) -> INT8;
-    "pg_database_size"(OID) -> INT8;
-    "pg_tablespace_size"(NAME) -> INT8;
-    "pg_tablespace_size"(OID) -> INT8;
     "pg_relation_is_publishable"(REGCLASS) -> BOOL;
     "has_table_privilege"(NAME, TEXT, TEXT) -> BOOL;
     "has_table_privilege"(NAME, OID, TEXT) -> BOOL;

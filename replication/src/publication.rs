@@ -1,7 +1,7 @@
 //! What publications say of a table.
 
 use catalog::{
-    Actions, CatalogSnapshot, Column, ColumnId, NameKind, Oid, Publication, PublishedSchema,
+    Actions, CatalogSnapshot, Column, ColumnId, Index, NameKind, Oid, Publication, PublishedSchema,
     PublishedTable, Table, TableKind,
 };
 use std::sync::Arc;
@@ -111,15 +111,21 @@ pub fn schema_entries(
     catalog.all::<PublishedSchema>().filter(move |entry| entry.publication == publication)
 }
 
-/// The columns by which a subscriber finds a row; none if the table has no replica identity.
-pub fn identity(table: &Table) -> Vec<ColumnId> {
-    let index = match table.replica_identity {
-        b'f' => return table.visible_columns().map(|column| column.id).collect(),
-        b'n' => None,
+/// The index of a table's replica identity.
+pub fn identity_index(table: &Table) -> Option<&Index> {
+    match table.replica_identity {
+        b'f' | b'n' => None,
         b'i' => table.indexes.iter().find(|index| index.is_replica_identity),
         _ => table.primary_key(),
-    };
-    index.iter().flat_map(|index| &index.columns).map(|part| part.column).collect()
+    }
+}
+
+/// The columns by which a subscriber finds a row; none if the table has no replica identity.
+pub fn identity(table: &Table) -> Vec<ColumnId> {
+    if table.replica_identity == b'f' {
+        return table.visible_columns().map(|column| column.id).collect();
+    }
+    identity_index(table).iter().flat_map(|index| &index.columns).map(|part| part.column).collect()
 }
 
 /// Fails if updates or deletions of a table are published, and a subscriber could not follow them. `filter_columns`

@@ -41,7 +41,7 @@ impl Cli {
 pub(crate) enum Command {
     /// Start a node: alone it is a cluster of one; with --join it forms or joins a cluster.
     Start(StartArgs),
-    /// Start a local cluster in a temporary directory; Ctrl-C removes it.
+    /// Start a local cluster with a sample shop in a temporary directory; Ctrl-C removes it.
     Demo(DemoArgs),
     /// Show nodes, ranges and leaders.
     Status(TargetArgs),
@@ -61,6 +61,14 @@ pub(crate) enum Command {
     Recover(RecoverArgs),
     /// Copy everything from data directories of format 1 into a new one.
     Migrate(crate::migrate::MigrateArgs),
+    /// Print the script with which a shell completes this command line.
+    Completions {
+        /// The shell.
+        shell: clap_complete::Shell,
+    },
+    /// Write the manual pages into a folder.
+    #[command(hide = true)]
+    Manual { dir: PathBuf },
 }
 
 /// `sharddb start`. Flags win over SHARDDB_* variables, those over the file, that over defaults.
@@ -119,6 +127,9 @@ pub(crate) struct DemoArgs {
     /// How many nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=9))]
     pub nodes: u16,
+    /// Without the sample shop and its load.
+    #[arg(long)]
+    pub empty: bool,
     /// `--tls-dir`.
     #[arg(from_global)]
     pub tls_dir: Option<PathBuf>,

@@ -33,6 +33,7 @@ mod time_slices;
 mod timers;
 mod tls;
 
+use clap::CommandFactory;
 use clap::error::ErrorKind;
 use cli::{CertAction, Cli, Command};
 use exit::Failure;
@@ -94,6 +95,14 @@ fn run(command: &Command) -> Result<(), Failure> {
         Command::Bench(args) => runtime.block_on(bench::run(args)),
         Command::Backup(action) => runtime.block_on(backups::run(action)),
         Command::Import(args) => runtime.block_on(import::run(args)),
+        Command::Completions { shell } => {
+            let mut script = Vec::new();
+            clap_complete::generate(*shell, &mut Cli::command(), "sharddb", &mut script);
+            exit::print_line(String::from_utf8_lossy(&script).trim_end());
+            Ok(())
+        }
+        Command::Manual { dir } => clap_mangen::generate_to(Cli::command(), dir)
+            .map_err(|error| Failure::new(format!("{}: {error}", dir.display()))),
         Command::Recover(args) => node::recover::run(args),
         Command::Migrate(args) => runtime.block_on(migrate::run(args)),
     };

@@ -84,6 +84,21 @@ impl Observed {
         let _ = self.running.set(running);
     }
 
+    /// Takes samples of the load. Never returns.
+    pub(crate) async fn keep_history(self: Arc<Self>) {
+        let levels = || {
+            let disk = self.running.get().map(|running| running.disk.disk());
+            sql::monitor::Sample {
+                connections: self.sql().map_or(0, |server| server.sessions() as u64),
+                memory_bytes: crate::memory::used() as u64,
+                disk_bytes: disk.as_ref().map_or(0, |disk| disk.used_bytes),
+                free_bytes: disk.as_ref().map_or(0, |disk| disk.free_bytes),
+                ..Default::default()
+            }
+        };
+        self.metrics.history.keep(levels).await;
+    }
+
     /// Marks the process as stopping.
     pub(crate) fn set_stopping(&self) {
         self.is_stopping.store(true, Ordering::Release);
@@ -178,6 +193,10 @@ impl HttpState for Observed {
             return Err("the node is stopping".into());
         }
         self.running()?.ready()
+    }
+
+    fn sql(&self) -> Option<Arc<PgServer>> {
+        self.running.get()?.server.clone().filter(|_| !self.is_stopping.load(Ordering::Acquire))
     }
 
     fn is_meta(&self) -> bool {

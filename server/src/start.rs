@@ -10,6 +10,7 @@ use crate::observe::Observed;
 use crate::open_files::OpenFiles;
 use crate::pg::{self, FirstPassword, PgServer};
 use crate::security::Security;
+use crate::settings::LogFormat;
 use crate::settings::Settings;
 use crate::signals::{self, StopSignal};
 use crate::tls::ExpiryMetric;
@@ -66,7 +67,13 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
     }
     let metrics = Arc::new(metrics);
     let observed = Arc::new(Observed::new(metrics.clone(), &settings));
-    tokio::spawn(http::serve(http, files.http, security.certificates.clone(), observed.clone()));
+    tokio::spawn(http::serve(
+        http,
+        files.http,
+        security.certificates.clone(),
+        observed.clone(),
+        sessions.clone(),
+    ));
 
     // The start may wait for other nodes for a long time. A signal can end it.
     let credentials = security.certificates.clone().map(|c| c as Arc<dyn rpc::Credentials>);
@@ -90,6 +97,7 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
         .clone()
         .map(|engine| Arc::new(PgServer::new(engine, &settings, security, files, metrics)));
     observed.set_running(&node, server.clone());
+    tokio::spawn(observed.clone().keep_history());
 
     let stop = watch::Sender::new(false);
     let serving = match (sql, server) {
@@ -206,10 +214,12 @@ fn init_log(settings: &Settings) -> Result<(), Failure> {
         .map_err(|e| Failure::new(format!("invalid log filter \"{filter}\": {e}")))?;
     let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
 
-    // By default there are colours unless `NO_COLOR` is set, also in files.
-    let subscriber =
-        if std::io::stderr().is_terminal() { subscriber } else { subscriber.with_ansi(false) };
     // It fails if logging was started before, as in tests.
-    let _ = subscriber.try_init();
+    let _ = match settings.log_format {
+        LogFormat::Json => subscriber.json().flatten_event(true).try_init(),
+        // By default there are colours unless `NO_COLOR` is set, also in files.
+        LogFormat::Text if std::io::stderr().is_terminal() => subscriber.try_init(),
+        LogFormat::Text => subscriber.with_ansi(false).try_init(),
+    };
     Ok(())
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 /// Functions of 20 lines and more without a blank line or a comment inside. The number may only
 /// fall: give a long function paragraphs, then write the new number here.
-const UNBROKEN_FUNCTIONS_MAX: usize = 17;
+const UNBROKEN_FUNCTIONS_MAX: usize = 16;
 /// From this length on a function needs paragraphs.
 const LONG_FUNCTION_LINES: usize = 20;
 
@@ -23,7 +23,9 @@ fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
         let path = entry.expect("a directory entry").path();
         let name = path.file_name().expect("a name").to_string_lossy().into_owned();
         if path.is_dir() {
-            if !name.starts_with('.') && name != "target" && name != "sharddb-data" {
+            if !name.starts_with('.')
+                && !["target", "sharddb-data", "node_modules"].contains(&&*name)
+            {
                 found.extend(files(&path, ending));
             }
         } else if name.ends_with(ending) {

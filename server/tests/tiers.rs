@@ -7,7 +7,7 @@ use std::path::Path;
 /// The folders of `sql/src`, lowest tier first. ARCHITECTURE.md says what they hold.
 const TIERS: &[&[&str]] = &[
     &["common", "auth"],
-    &["state", "transaction", "resolve", "locks", "access", "depend"],
+    &["state", "transaction", "resolve", "locks", "monitor", "access", "depend"],
     &[
         "prepare",
         "execute",

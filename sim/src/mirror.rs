@@ -132,13 +132,19 @@ pub(crate) async fn begin(clients: Clients) -> u64 {
     }
 }
 
-async fn give(clients: &Clients, id: u64, order: Order) -> bool {
+/// Answers the checkpoint that the order has met.
+async fn give(clients: &Clients, id: u64, order: Order) -> Option<bytes::Bytes> {
     let give = async move |client: TxnClient| {
-        let mut txn = rows::begin(&client);
-        jobs::give(&client, &mut txn, id, order, |_| Ok(())).await?;
-        Ok(txn.commit().await?)
+        let (mut txn, mut checkpoint) = (rows::begin(&client), bytes::Bytes::new());
+        let keep = |job: &mut Job| {
+            checkpoint = job.checkpoint.clone();
+            Ok(())
+        };
+        jobs::give(&client, &mut txn, id, order, keep).await?;
+        txn.commit().await?;
+        Ok(checkpoint)
     };
-    matches!(ask(clients, give).await, Some(Ok(_)))
+    ask(clients, give).await?.ok()
 }
 
 /// Pauses the job now and then, often for longer than history is kept.
@@ -146,10 +152,18 @@ pub(crate) async fn disturb(clients: Clients, id: u64, end: u64) {
     let world = clients.world().clone();
     while world.now() < end {
         world.sleep(world.between(Duration::ZERO, Duration::from_secs(6))).await;
-        if world.chance(0.4) && give(&clients, id, Order::Pause).await {
+        let paused = if world.chance(0.4) { give(&clients, id, Order::Pause).await } else { None };
+        if paused.is_some() {
             world.sleep(world.between(Duration::ZERO, Duration::from_secs(9))).await;
         }
-        give(&clients, id, Order::Resume).await;
+
+        let resumed = give(&clients, id, Order::Resume).await;
+        // After the storm the final check resumes it, too.
+        if paused.zip(resumed).is_some_and(|(paused, resumed)| paused != resumed)
+            && world.now() < end
+        {
+            clients.violation("a paused job has committed".into());
+        }
     }
 }
 

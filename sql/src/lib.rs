@@ -6,7 +6,7 @@
 //! ```text
 //! 4  session
 //! 3  prepare  execute  portal  routine  utility  ddl  copy  logical  system_views
-//! 2  state  transaction  resolve  locks  access  depend
+//! 2  state  transaction  resolve  locks  monitor  access  depend
 //! 1  common  auth
 //! ```
 //!
@@ -21,6 +21,7 @@ mod depend;
 mod execute;
 mod locks;
 mod logical;
+pub mod monitor;
 mod portal;
 mod prepare;
 mod resolve;
@@ -44,6 +45,6 @@ pub use state::cancel::{CLIENT_CHECK_INTERVAL, CancelToken};
 pub use state::changed_rows::StaleTable;
 pub use state::engine::{Engine, EngineEnv};
 pub use state::guc::TcpSettings;
-pub use state::listed_session::{Activity, SessionInfo};
+pub use state::listed_session::{Activity, SessionInfo, has_process_id};
 pub use state::notify::Arrived;
 pub use state::session_state::CopyCheckpoint;

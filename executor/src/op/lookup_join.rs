@@ -4,6 +4,7 @@ use super::join::{Pairs, returns_left};
 use super::scan::{RowKeys, needs_key};
 use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
+use crate::host::TableUse;
 use crate::keys::{KeySet, disjoint, resolve};
 use crate::kv::present;
 use crate::rows::{filters, has_all_columns, reader};
@@ -92,6 +93,7 @@ async fn join_batch(
 
     // All keys of the batch are fetched together, which saves requests.
     let found = LookupRows::read(scan, &sets, cx).await?;
+    cx.state.host.count(TableUse::Read { scan, scans: left.rows as u64, rows: found.read as u64 });
     if let Some(stats) = cx.state.stats_of(plan.right_id) {
         stats.loops += 1;
         stats.rows += found.rows.rows as u64;

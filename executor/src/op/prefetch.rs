@@ -152,7 +152,7 @@ async fn read(id: usize, scan: &Scan, sets: &[KeySet], cx: &mut Cx<'_>) -> ExecR
     if !has_all_columns(scan) {
         stored = behind_entries(scan, stored, cx).await?;
     }
-    cx.state.count_read(id, stored.len() as u64);
+    cx.state.count_read(id, scan, stored.len() as u64);
 
     let mut found = FxHashMap::default();
     for place in sets.iter().filter_map(place_of) {

@@ -8,6 +8,7 @@ use super::fragment::fragment;
 use super::limit::bounds;
 use super::{Operator, Step, mismatch, search};
 use crate::errors::{ExecError, ExecResult};
+use crate::host::TableUse;
 use crate::keys::{KeySet, may_hold, resolve};
 use crate::kv::present;
 use crate::one_time::Rest;
@@ -188,6 +189,7 @@ impl Step for ScanOp {
                 self.plan = Some(Work::default());
                 return Ok(None);
             }
+            cx.state.host.count(TableUse::Read { scan, scans: 1, rows: 0 });
             self.search(scan, cx).await?;
             self.take_ahead(scan, cx).await?;
         }
@@ -282,7 +284,7 @@ impl ScanOp {
             .map(|rows| rows.saturating_mul(PAGE_GROWTH))
             .filter(|rows| *rows <= GROWING_ROWS_MAX);
         let page = cx.txn.scan(request).await?;
-        cx.state.count_read(self.id, page.rows_read);
+        cx.state.count_read(self.id, scan, page.rows_read);
         if let Some(work) = &mut self.plan {
             // The rest of this span comes before the others.
             page.resume.into_iter().for_each(|rest| work.spans.push_front(rest));
@@ -310,7 +312,7 @@ impl ScanOp {
     /// All rows of some short spans.
     async fn probe(&mut self, scan: &Scan, spans: Vec<Span>, cx: &mut Cx<'_>) -> ExecResult<()> {
         let rows = cx.txn.probe(spans).await?;
-        cx.state.count_read(self.id, rows.len() as u64);
+        cx.state.count_read(self.id, scan, rows.len() as u64);
         match has_all_columns(scan) {
             true => self.gather(scan, rows, false, cx).await,
             false => {
@@ -364,8 +366,13 @@ impl ScanOp {
 // Rows whose keys are known, and those that index entries lead to.
 
 impl ScanOp {
-    async fn get(&mut self, keys: &[Key], cx: &mut Cx<'_>) -> ExecResult<Vec<Option<Bytes>>> {
-        cx.state.count_read(self.id, keys.len() as u64);
+    async fn get(
+        &mut self,
+        scan: &Scan,
+        keys: &[Key],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Vec<Option<Bytes>>> {
+        cx.state.count_read(self.id, scan, keys.len() as u64);
         Ok(cx.txn.get(keys).await?)
     }
 
@@ -373,14 +380,14 @@ impl ScanOp {
     async fn points(&mut self, scan: &Scan, keys: Vec<Key>, cx: &mut Cx<'_>) -> ExecResult<()> {
         // Keys of another index have entries, which lead to the rows.
         if scan.index != PRIMARY_INDEX {
-            let values = self.get(&keys, cx).await?;
+            let values = self.get(scan, &keys, cx).await?;
             let entries: Vec<Bytes> = values.into_iter().flatten().collect();
             return self.through_entries(scan, entries, cx).await;
         }
 
         match scan.lock {
             None => {
-                let values = self.get(&keys, cx).await?;
+                let values = self.get(scan, &keys, cx).await?;
                 self.gather(scan, present(keys, values).collect(), false, cx).await
             }
             // A search may have found too many rows.
@@ -414,7 +421,7 @@ impl ScanOp {
         for chunk in keys.chunks(BATCH_ROWS) {
             match scan.lock {
                 None => {
-                    let values = self.get(chunk, cx).await?;
+                    let values = self.get(scan, chunk, cx).await?;
                     let rows = present(chunk.iter().cloned(), values).collect();
                     self.gather(scan, rows, false, cx).await?;
                 }
@@ -436,7 +443,7 @@ impl ScanOp {
 
     /// Locks those rows that satisfy the conditions at the snapshot.
     async fn lock_passing(&mut self, scan: &Scan, keys: &[Key], cx: &mut Cx<'_>) -> ExecResult<()> {
-        let values = self.get(keys, cx).await?;
+        let values = self.get(scan, keys, cx).await?;
         match self.passing(scan, present(keys.iter().cloned(), values), cx).await? {
             Some(batch) => self.take_fragment(scan, batch, cx).await,
             None => Ok(()),
@@ -456,7 +463,7 @@ impl ScanOp {
             if count == 0 {
                 return Ok(());
             }
-            cx.state.count_read(self.id, count as u64);
+            cx.state.count_read(self.id, scan, count as u64);
             let rows = lock_rows(keys[..count].to_vec(), lock, cx).await?;
             self.gather(scan, rows, true, cx).await?;
             keys = &keys[count..];

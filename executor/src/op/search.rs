@@ -44,7 +44,7 @@ pub(super) async fn find(
     let mark = cx.state.memory_mark();
     let found = read(table, &rows, search.rows_max.unwrap_or(usize::MAX), cx).await?;
     cx.state.memory_reset(mark);
-    cx.state.count_read(id, found.as_ref().map_or(0, Vec::len) as u64);
+    cx.state.count_read(id, scan, found.as_ref().map_or(0, Vec::len) as u64);
     cx.state.charge(found.as_ref().map_or(0, Vec::len) * KEY_BYTES)?;
     Ok(found)
 }

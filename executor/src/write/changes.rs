@@ -4,6 +4,7 @@ use super::row::belongs;
 use super::triggers::{TriggerOp, check_untouched};
 use super::{ENTRY_BYTES, check_size, lock_all};
 use crate::errors::ExecResult;
+use crate::host::TableUse;
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::LockStrength;
@@ -17,6 +18,7 @@ use schema::descriptor::{Index, IndexColumn};
 use schema::layout::{self, IndexEntry};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use types::Oid;
 use types::{Datum, SqlResult};
 
 /// Unique entries that one statement locks because they go. To lock those of a large DELETE would take as long, and as
@@ -32,6 +34,8 @@ pub(super) struct Changes {
     freed: Vec<Key>,
     /// What the rows among them will take in the write buffer.
     bytes: usize,
+    /// Rows inserted, updated and deleted, by table.
+    counts: Vec<(Oid, [u64; 3])>,
 }
 
 enum RemovedEntry {
@@ -55,6 +59,7 @@ impl Changes {
         row: &[Datum],
         env: &Env<'_>,
     ) -> SqlResult<Key> {
+        self.counts_of(target)[0] += 1;
         let key = layout::row_key(&target.table, row)?;
         let value = row_value(&target.table, row, env)?;
         self.bytes += ENTRY_BYTES + key.len() + value.len();
@@ -67,6 +72,13 @@ impl Changes {
         Ok(key)
     }
 
+    fn counts_of(&mut self, target: &WriteTarget) -> &mut [u64; 3] {
+        if self.counts.last().is_none_or(|(table, _)| *table != target.table.oid) {
+            self.counts.push((target.table.oid, [0; 3]));
+        }
+        &mut self.counts.last_mut().expect("added above").1
+    }
+
     /// A row that goes.
     pub(super) fn delete(
         &mut self,
@@ -75,6 +87,7 @@ impl Changes {
         row: &[Datum],
         env: &Env<'_>,
     ) -> SqlResult<()> {
+        self.counts_of(target)[2] += 1;
         self.bytes += ENTRY_BYTES + key.len();
         self.gone.push(RemovedEntry::Row(key));
         let indexes = target.table.secondary_indexes();
@@ -90,6 +103,7 @@ impl Changes {
         new: &[Datum],
         env: &Env<'_>,
     ) -> SqlResult<()> {
+        self.counts_of(target)[1] += 1;
         let new_key = match keeps_key(&target.table, old, new) {
             true => key.clone(),
             false => layout::row_key(&target.table, new)?,
@@ -220,6 +234,10 @@ impl Changes {
 
     /// Hands everything to the transaction.
     pub(super) fn apply(self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        for (table, [inserted, updated, deleted]) in self.counts {
+            cx.state.host.count(TableUse::Written { table, inserted, updated, deleted });
+        }
+
         // Old keys go first, so that rows can take the keys that others have left.
         for (at, gone) in self.gone.into_iter().enumerate() {
             cx.state.env().go_on(at)?;

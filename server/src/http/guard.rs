@@ -33,12 +33,12 @@ pub(super) fn check(
     Err(Refusal(StatusCode::FORBIDDEN, reason.into()))
 }
 
-fn header(headers: &HeaderMap, name: header::HeaderName) -> Option<&str> {
+pub(super) fn header(headers: &HeaderMap, name: header::HeaderName) -> Option<&str> {
     headers.get(name).and_then(|value| value.to_str().ok())
 }
 
 /// True for an IP address or `localhost`, with or without a port.
-fn is_own_name(host: &str) -> bool {
+pub(super) fn is_own_name(host: &str) -> bool {
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
         _ => host,

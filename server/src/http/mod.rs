@@ -2,6 +2,7 @@
 //!
 //! | path | answers |
 //! |---|---|
+//! | `/`, `/console/…` | the web console |
 //! | `/metrics` | metrics in Prometheus' text format |
 //! | `/health` | 200 while the process works, 500 once it has found damage in its store |
 //! | `/ready` | 200 while it can serve: started, not stopping, connected to the cluster; else 503 |
@@ -12,6 +13,7 @@
 //! `/route` and the debug endpoints tell what is in rows. They are open to the addresses of `sql_trust`; others need
 //! the bearer token of the settings.
 
+mod console;
 mod debug;
 mod guard;
 mod hex;
@@ -23,7 +25,7 @@ mod tests;
 mod transport;
 
 use crate::open_files::Gate;
-use crate::pg::Trust;
+use crate::pg::{PgServer, Trust};
 use crate::tls::Certificates;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
@@ -51,6 +53,8 @@ pub(crate) trait HttpState: Send + Sync + 'static {
     fn health(&self) -> Result<(), String>;
     /// `Ok` while the process can serve statements; otherwise the reason in one line.
     fn ready(&self) -> Result<(), String>;
+    /// `None` unless the process serves SQL now.
+    fn sql(&self) -> Option<Arc<PgServer>>;
     /// True if the process has the role meta and serves `/route`.
     fn is_meta(&self) -> bool;
     /// True if the process has the role shard and serves `/debug/…`.
@@ -82,11 +86,14 @@ pub(crate) async fn serve(
     connections_max: usize,
     certificates: Option<Arc<Certificates>>,
     state: Arc<dyn HttpState>,
+    sessions: tokio::runtime::Handle,
 ) -> std::io::Result<()> {
     // axum gives handlers the address from another listener than its own only through `tap_io`.
     let gate = Gate::new(connections_max);
     let listener = BoundedListener { listener, gate, certificates }.tap_io(|_| {});
-    let service = router(state).into_make_service_with_connect_info::<SocketAddr>();
+    let service = router(state.clone())
+        .merge(console::router(state, sessions))
+        .into_make_service_with_connect_info::<SocketAddr>();
     axum::serve(listener, service).await
 }
 

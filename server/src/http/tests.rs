@@ -30,6 +30,9 @@ impl HttpState for Fake {
     fn ready(&self) -> Result<(), String> {
         self.not_ready.clone().map_or(Ok(()), Err)
     }
+    fn sql(&self) -> Option<Arc<PgServer>> {
+        None
+    }
     fn is_meta(&self) -> bool {
         self.is_meta
     }
@@ -69,7 +72,7 @@ async fn serve_fake(fake: Fake) -> (Arc<Fake>, SocketAddr) {
     let fake = Arc::new(fake);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    tokio::spawn(serve(listener, 16, None, fake.clone()));
+    tokio::spawn(serve(listener, 16, None, fake.clone(), tokio::runtime::Handle::current()));
     (fake, address)
 }
 

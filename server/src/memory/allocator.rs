@@ -15,6 +15,13 @@ use std::ffi::{c_int, c_void};
 use std::sync::{Arc, Mutex, PoisonError};
 use tikv_jemallocator::Jemalloc;
 
+/// jemalloc asks the kernel for pages of 2 MiB. With small ones, statements on values of 200 MB heard a cancel request up
+/// to 150 ms late.
+#[cfg(target_os = "linux")]
+#[used]
+#[unsafe(export_name = "malloc_conf")]
+static OPTIONS: &[u8; 11] = b"thp:always\0";
+
 const SAMPLE_BITS: u32 = 18;
 /// Allocations from this size on are all noted; smaller ones as often as their share of it.
 const SAMPLE_BYTES: usize = 1 << SAMPLE_BITS;

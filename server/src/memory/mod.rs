@@ -56,6 +56,11 @@ pub(crate) fn start(settings: &Settings) -> Result<(), Failure> {
     monitor.map(drop).map_err(|error| Failure::new(format!("cannot start threads: {error}")))
 }
 
+/// Bytes that count against the budget.
+pub(crate) fn used() -> usize {
+    POOL.get().map_or(0, Pool::used)
+}
+
 /// What a thread is working for.
 #[derive(Clone)]
 struct Work {

@@ -10,11 +10,13 @@
 //! Every metric has a label with its role: proxy, shard, meta, or node for the process as a whole.
 
 mod histogram;
+mod history;
 mod operation;
 mod proxy;
 mod requests;
 mod sample;
 
+pub(crate) use history::History;
 pub(crate) use operation::{meta_operation, range_operation};
 pub(crate) use proxy::Protocol;
 pub(crate) use sample::{NodeSample, ProxySample, Sample, ShardSample};
@@ -24,6 +26,7 @@ use proxy::ProxyMetrics;
 use requests::RequestMetrics;
 use sample::SampleMetrics;
 use std::borrow::Cow;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Upper bounds of the latency buckets, in seconds: 50 µs to 25 s.
@@ -40,6 +43,7 @@ pub(crate) struct Metrics {
     shard: RequestMetrics,
     meta: RequestMetrics,
     samples: SampleMetrics,
+    pub(crate) history: Arc<History>,
 }
 
 impl Metrics {
@@ -50,12 +54,15 @@ impl Metrics {
         let meta = RequestMetrics::register(role(&mut registry, "meta"), "meta");
         let samples = SampleMetrics::register(&mut registry);
         role(&mut registry, "node").register_collector(Box::new(crate::memory::MemoryMetrics));
-        Metrics { registry, proxy, shard, meta, samples }
+        let history = Arc::<History>::default();
+        role(&mut registry, "node").register_collector(Box::new(history::ProcessorTime));
+        Metrics { registry, proxy, shard, meta, samples, history }
     }
 
     /// A statement has been answered; `error` is its SQLSTATE.
     pub(crate) fn sql(&self, protocol: Protocol, latency: Duration, error: Option<&str>) {
         self.proxy.record(protocol, latency, error);
+        self.history.count(latency, error.is_some());
     }
 
     /// A request to a range has been answered.

@@ -6,6 +6,7 @@ use super::failpoint::{FailingTransport, Failpoint};
 use super::gc::{self, GcWatermark};
 use super::handler::Services;
 use super::heartbeat::HeartbeatSender;
+use super::monitor::{AllNodes, Monitor};
 use super::peers::Peers;
 use super::replication::{self, Replication};
 use super::roster::RosterKeeper;
@@ -55,7 +56,9 @@ impl Foundation {
         // From here on the process answers other nodes. It must do so before it registers, because
         // meta may need this very node for its majority.
         let engine = self.sql_engine(&identity, &client, &peers);
+        let monitor = self.monitor(&client, &peers, &store, engine.as_ref());
         self.handler.open(Services {
+            monitor,
             transport,
             raft: replication.handle.clone(),
             client: client.clone(),
@@ -155,6 +158,29 @@ impl Foundation {
             pushdown: Arc::new(FragmentHost),
             config: shard::StoreConfig::default(),
         })
+    }
+
+    fn monitor(
+        &self,
+        client: &TxnClient,
+        peers: &Arc<Peers>,
+        store: &Arc<Store>,
+        engine: Option<&Arc<SqlEngine>>,
+    ) -> Arc<Monitor> {
+        let monitor = Arc::new(Monitor {
+            client: client.clone(),
+            peers: peers.clone(),
+            store: store.clone(),
+            disk: self.disk.clone(),
+            engine: engine.map(Arc::downgrade).unwrap_or_default(),
+            history: self.metrics.history.clone(),
+            others: Default::default(),
+        });
+
+        if let Some(engine) = engine {
+            engine.set_nodes(Arc::new(AllNodes(monitor.clone())));
+        }
+        monitor
     }
 
     /// Creates the SQL engine, if this node has the role proxy.

@@ -42,6 +42,8 @@ pub(crate) enum ControlRequest {
     Claimed { session: u64, process_started: u64, lock: base::Key },
     /// Asks what this node has in the way of an advisory lock.
     Advisory(catalog::advisory::Question),
+    /// For the views of statistics, and to interrupt a session.
+    Monitor(sql::monitor::Question),
 }
 
 impl ControlRequest {
@@ -95,6 +97,7 @@ pub(crate) enum ControlResponse {
     /// Whether the session claims the lock.
     IsClaimed(bool),
     Advisory(catalog::advisory::Answer),
+    Monitor(sql::monitor::Answer),
 }
 
 /// One of the nodes with which a cluster began.

@@ -2,6 +2,7 @@
 
 use super::admit::Admission;
 use super::control::{ControlRequest, ControlResponse};
+use super::monitor::Monitor;
 use super::peers::Peers;
 use super::transport::NodeTransport;
 use crate::time_slices::{PageCost, in_time_slices};
@@ -37,6 +38,7 @@ pub(crate) struct Services {
     pub(crate) client: TxnClient,
     pub(crate) engine: Option<Arc<Engine>>,
     pub(crate) peers: Arc<Peers>,
+    pub(crate) monitor: Arc<Monitor>,
 }
 
 impl NodeHandler {
@@ -136,6 +138,9 @@ impl Services {
                 self.is_claimed(owner, lock).await
             }
             ControlRequest::Advisory(question) => self.advisory(question).await,
+            ControlRequest::Monitor(question) => {
+                Ok(ControlResponse::Monitor(in_time_slices(self.monitor.answer(question)).await))
+            }
             ControlRequest::Meta(request) => {
                 self.client.meta(request).await.map(ControlResponse::Meta)
             }

@@ -24,6 +24,7 @@ mod handler;
 mod heartbeat;
 mod identify;
 mod local_state;
+mod monitor;
 mod outbox;
 pub(crate) mod own_session;
 mod peers;

@@ -70,7 +70,7 @@ pub(super) async fn admit(
 }
 
 /// As in PostgreSQL, being a superuser makes no member here.
-fn is_member(server: &PgServer, user: &str, role: &str) -> bool {
+pub(super) fn is_member(server: &PgServer, user: &str, role: &str) -> bool {
     let catalog = server.engine.catalog().current();
     let both = catalog.role_named(user).zip(catalog.role_named(role));
     both.is_some_and(|(user, role)| catalog.roles_of(user.oid, 0, Through::Any).contains(&role.oid))
@@ -191,7 +191,7 @@ pub(super) async fn read_more(client: &mut Client) -> Result<(), Refusal> {
     if client.read().await? { Ok(()) } else { Err(Refusal::Gone) }
 }
 
-fn has_failed(method: &str, user: &str) -> String {
+pub(super) fn has_failed(method: &str, user: &str) -> String {
     format!("{method} authentication failed for user \"{user}\"")
 }
 

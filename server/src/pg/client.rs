@@ -6,7 +6,8 @@ use super::tls::{self, Negotiation, Tls};
 use crate::time_slices::beside_tasks;
 use crate::tls::Certificates;
 use base::memory::OutOfMemory;
-use bytes::BufMut;
+use bytes::{Buf, BufMut};
+use futures::FutureExt;
 use socket2::SockRef;
 use sql::{Charset, Field, Format, TcpSettings};
 use std::io;
@@ -55,6 +56,10 @@ pub(super) struct Client {
     pub(super) sent: usize,
     /// How many bytes of `out` have been written to the socket, or encrypted for it.
     gone: usize,
+    /// Goes before `out`, with the number of its bytes that have gone.
+    ahead: (Vec<u8>, usize),
+    /// The mark behind the last CommandComplete.
+    pub(super) completed: usize,
     pub(super) shape: Option<Shape>,
     /// The client's character set, if it is not UTF-8.
     pub(super) charset: Option<Charset>,
@@ -68,6 +73,7 @@ impl Client {
     pub(super) fn new(stream: TcpStream) -> Client {
         let keepalive = Keepalive::enable(&stream);
         let (reader, writer) = stream.into_split();
+
         Client {
             reader,
             writer: Arc::new(writer),
@@ -77,6 +83,8 @@ impl Client {
             out: Writer::new(),
             sent: 0,
             gone: 0,
+            ahead: Default::default(),
+            completed: 0,
             shape: None,
             charset: None,
             text: String::new(),
@@ -158,18 +166,8 @@ impl Client {
     /// Sends all output. The future may be dropped halfway, when a statement is cancelled while its client
     /// does not read: the next call continues after the last byte that was written.
     pub(super) async fn flush(&mut self) -> io::Result<()> {
-        if let Some(tls) = &mut self.tls {
-            tls.write(self.out.bytes(), &mut self.gone).await?;
-        }
-        while self.gone < self.out.len() {
-            self.writer.writable().await?;
-            match self.writer.try_write(&self.out.bytes()[self.gone..]) {
-                Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-                Ok(more) => self.gone += more,
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                Err(error) => return Err(error),
-            }
-        }
+        self.flush_ahead().await?;
+        write(self.tls.as_deref_mut(), &self.writer, self.out.bytes(), &mut self.gone).await?;
 
         self.sent += std::mem::take(&mut self.gone);
         if self.out.buffer_mut().capacity() > KEPT_BYTES_MAX {
@@ -178,6 +176,33 @@ impl Client {
             self.out.clear();
         }
         Ok(())
+    }
+
+    async fn flush_ahead(&mut self) -> io::Result<()> {
+        if !self.ahead.0.is_empty() {
+            write(self.tls.as_deref_mut(), &self.writer, &self.ahead.0, &mut self.ahead.1).await?;
+            self.ahead = Default::default();
+        }
+        Ok(())
+    }
+
+    /// Sends messages behind the results of earlier statements, but before the output of the running one. It does not
+    /// wait: false if the client has not taken what was sent before.
+    pub(super) fn send_ahead(&mut self, put: impl FnOnce(&mut Writer)) -> bool {
+        if self.gone > 0 || !matches!(self.flush_ahead().now_or_never(), Some(Ok(()))) {
+            return false;
+        }
+        let (earlier, own) =
+            (self.completed.saturating_sub(self.sent).min(self.out.len()), self.out.len());
+        put(&mut self.out);
+
+        let buffer = self.out.buffer_mut();
+        self.ahead.0 = [&buffer[..earlier], &buffer[own..]].concat();
+        buffer.truncate(own);
+        buffer.advance(earlier);
+        self.sent += earlier;
+        let _ = self.flush_ahead().now_or_never();
+        true
     }
 
     /// Drops what is not sent yet, for a connection that ends.
@@ -231,4 +256,27 @@ impl Client {
     pub(super) async fn flush_if_large(&mut self) -> io::Result<()> {
         if self.out.len() >= FLUSH_BYTES { self.flush().await } else { Ok(()) }
     }
+}
+
+/// Writes what has not `gone` of some bytes.
+async fn write(
+    tls: Option<&mut Tls>,
+    writer: &OwnedWriteHalf,
+    bytes: &[u8],
+    gone: &mut usize,
+) -> io::Result<()> {
+    if let Some(tls) = tls {
+        tls.write(bytes, gone).await?;
+    }
+
+    while *gone < bytes.len() {
+        writer.writable().await?;
+        match writer.try_write(&bytes[*gone..]) {
+            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+            Ok(more) => *gone += more,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
 }

@@ -1,6 +1,5 @@
 //! Accepts the connections of PostgreSQL clients, up to a limit, and ends them at shutdown.
 
-use super::cancel::CancelRegistry;
 use super::connection;
 use super::throttle::Throttle;
 use crate::metrics::Metrics;
@@ -20,8 +19,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// The state that all connections share.
 pub(crate) struct PgServer {
-    pub(super) engine: Arc<Engine>,
-    pub(super) cancels: Arc<CancelRegistry>,
+    pub(crate) engine: Arc<Engine>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) security: Security,
     pub(super) throttle: Throttle,
@@ -31,6 +29,7 @@ pub(crate) struct PgServer {
     /// What SHOW says of the server.
     pub(super) parameters: [(&'static str, String); 3],
     slots: Arc<Semaphore>,
+    sessions_max: usize,
     /// Bounds all sockets, with or without a session.
     gate: Arc<Gate>,
     /// Bounds those that have not logged in.
@@ -58,7 +57,7 @@ impl PgServer {
 
         PgServer {
             engine,
-            cancels: Arc::default(),
+            sessions_max: files.sessions,
             metrics,
             security,
             throttle: Throttle::new(settings.login_failures_per_minute),
@@ -72,18 +71,18 @@ impl PgServer {
     }
 
     /// Takes one of the slots for sessions; `None` if there are too many sessions.
-    pub(super) fn admit(&self) -> Option<OwnedSemaphorePermit> {
+    pub(crate) fn admit(&self) -> Option<OwnedSemaphorePermit> {
         self.slots.clone().try_acquire_owned().ok()
     }
 
     /// Number of connected sessions.
     pub(crate) fn sessions(&self) -> usize {
-        self.cancels.len()
+        self.sessions_max - self.slots.available_permits()
     }
 
     /// Ends all sessions, and the statements that they run, with error 57P01.
     pub(crate) fn terminate_sessions(&self) {
-        self.cancels.terminate_all();
+        self.engine.sessions().iter().for_each(|session| session.cancel.terminate());
     }
 }
 

@@ -7,10 +7,10 @@
 //! ```
 
 mod auth;
-mod cancel;
 mod charset;
 mod client;
 mod connection;
+mod console_login;
 mod dispatch;
 mod errors;
 mod first_password;
@@ -25,6 +25,7 @@ mod tls;
 mod trust;
 mod value;
 
+pub(crate) use console_login::{Caller, Proof};
 pub(crate) use first_password::FirstPassword;
 pub(crate) use hba::Hba;
 pub(crate) use listener::{PgServer, serve};

@@ -45,6 +45,7 @@ impl RowSink for Client {
     fn complete(&mut self, tag: &str) {
         // A tag is short and always fits into a message.
         let _ = self.out.command_complete(tag);
+        self.completed = self.mark();
     }
 
     fn empty_query(&mut self) {
@@ -57,6 +58,10 @@ impl RowSink for Client {
 
     fn notice(&mut self, notice: &SqlError) {
         self.out.notice(&errors::fields(notice));
+    }
+
+    fn notices_ahead(&mut self, notices: &[SqlError]) -> bool {
+        self.send_ahead(|out| notices.iter().for_each(|notice| out.notice(&errors::fields(notice))))
     }
 
     fn parameter_status(&mut self, name: &str, value: &str) {

@@ -36,6 +36,7 @@ pub(crate) struct Settings {
     pub tls_dir: PathBuf,
     /// Log filter, as in `RUST_LOG`.
     pub log: String,
+    pub log_format: LogFormat,
     /// From where SQL clients are let in without a password: `none`, `loopback`, `private` networks too, or
     /// `any`.
     pub sql_trust: Trust,
@@ -76,6 +77,14 @@ pub(crate) struct Settings {
     /// Names of variables that begin like those of settings, but are none.
     #[serde(skip)]
     unknown_variables: Vec<String>,
+}
+
+/// How the lines of the log are written.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum LogFormat {
+    Text,
+    Json,
 }
 
 /// A text that `Debug` does not show.
@@ -267,7 +276,8 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("roles", "meta,shard,proxy"),
     ("join", ""),
     ("tls_dir", ""),
-    ("log", "warn,audit=info"),
+    ("log", "warn,audit=info,query=info"),
+    ("log_format", "text"),
     ("sql_trust", "loopback"),
     ("sql_auth", "trust"),
     ("hba_file", ""),

@@ -169,9 +169,13 @@ async fn proxy_holds_nothing(client: &Client, cluster: &Cluster) {
 
 /// A demo whose files go below `dir`, and the URLs that it has printed.
 fn demo(dir: &Path, nodes: &str) -> (Child, Vec<String>) {
+    // Two that start at once would choose the same ports.
+    static STARTING: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    let _turn = STARTING.lock();
     let mut child = sharddb()
         .args(["demo", "--nodes", nodes])
         .env("TMPDIR", dir)
+        .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
         .expect("sharddb starts");
@@ -222,6 +226,23 @@ async fn a_demo_serves_and_leaves_nothing_behind() {
         assert!(children.iter().all(|pid| is_gone(*pid)), "nodes are left");
         assert!(is_empty(dir.path()), "files are left");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_demo_has_a_busy_shop_and_heals() {
+    let dir = tempfile::tempdir().expect("directory");
+    let (mut demo, urls) = demo(dir.path(), "3");
+    let client = connect_to(&crate::backup::in_database(&urls[0], "shop")).await.expect("connects");
+    std::io::Write::write_all(demo.stdin.as_mut().expect("its input"), b"nonsense\nkill 2\nadd\n")
+        .expect("writes");
+
+    let healed = "SELECT bool_and(4 = ANY (replicas) AND 2 <> ALL (replicas)) AND (SELECT count(*) > 20000 FROM orders) FROM sharddb.ranges";
+    eventually("the repair", async || {
+        client.query_one(healed, &[]).await.is_ok_and(|row| row.get(0))
+    })
+    .await;
+    signal_child(&demo, Signal::INT);
+    assert!(wait(&mut demo).await.success() && is_empty(dir.path()));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -32,6 +32,7 @@ mod lock_waits;
 mod logins;
 mod memory;
 mod migrate;
+mod monitoring;
 mod notifications;
 mod outage;
 mod passwords;

@@ -78,7 +78,7 @@ async fn leaders_move_before_statements_have_ended() {
     let (waiter, watcher) = (cluster.client(victim).await, cluster.client(victim).await);
     let statement =
         tokio::spawn(async move { waiter.batch_execute("SELECT pg_advisory_lock(1)").await });
-    let runs = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT pg_advisory%'";
+    let runs = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'advisory'";
     eventually("the statement runs", async || value(&watcher, runs).await == "1").await;
 
     cluster.signal(victim, Signal::TERM);

@@ -3,6 +3,7 @@
 use crate::bank::Bank;
 use crate::common::{Cluster, eventually, fails, http, one_line, rows, succeeds};
 
+const LATEST: u8 = base::Version::LATEST.0;
 const OLD: &[(&str, &str)] = &[("SHARDDB_VERSION_MAX", "3")];
 
 fn format(cluster: &Cluster, i: usize) -> String {
@@ -47,21 +48,25 @@ async fn three_nodes_go_forth_back_and_forth_under_load() {
         wait_for_version(&cluster, 3).await;
     }
     one_line(&fails(&command(&["remove", "4"])).1, "needs cluster version 4");
-    assert!(succeeds(&["status", "--join", &address]).contains("all nodes know 4"));
+    assert!(
+        succeeds(&["status", "--join", &address]).contains(&format!("all nodes know {LATEST}"))
+    );
 
-    one_line(&succeeds(&command(&["upgrade"])), "at version 4");
-    one_line(&succeeds(&command(&["upgrade"])), "at version 4 already");
-    wait_for_version(&cluster, 4).await;
+    one_line(&succeeds(&command(&["upgrade"])), &format!("at version {LATEST}"));
+    one_line(&succeeds(&command(&["upgrade"])), &format!("at version {LATEST} already"));
+    wait_for_version(&cluster, LATEST).await;
     bank.goes_on().await;
     assert_eq!(bank.close().await, [""; 0]);
 
     // The way back is closed, for a directory and for a newcomer.
     cluster.kill(0);
     let newcomer = cluster.plan_another(Some("proxy"));
-    for (i, reason) in [(0, "has format 4"), (newcomer, "version 4 is needed")] {
+    for (i, reason) in
+        [(0, format!("has format {LATEST}")), (newcomer, format!("version {LATEST} is needed"))]
+    {
         cluster.restart_with(i, OLD);
         assert!(!cluster.ended(i).await.success());
-        assert!(cluster.nodes[i].log().contains(reason));
+        assert!(cluster.nodes[i].log().contains(&reason));
     }
 }
 
@@ -72,13 +77,13 @@ async fn the_version_rises_by_itself_after_the_delay() {
         wait_for_version(&cluster, 3).await;
         cluster.roll(i, &[("SHARDDB_UPGRADE_AFTER_S", "1")]).await;
     }
-    wait_for_version(&cluster, 4).await;
+    wait_for_version(&cluster, LATEST).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_cluster_has_the_latest_version() {
     let cluster = Cluster::start(3).await;
-    wait_for_version(&cluster, base::Version::LATEST.0).await;
+    wait_for_version(&cluster, LATEST).await;
 
     let sql = "SELECT name FROM sharddb.settings WHERE name LIKE '.%'";
     assert!(rows(&cluster.client(0).await, sql).await.is_empty());

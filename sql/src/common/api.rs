@@ -15,8 +15,10 @@ pub struct ConnectParams {
     pub database: String,
     /// Other parameters (`application_name`, `client_encoding`, `options`, …), in order.
     pub options: Vec<(String, String)>,
-    /// Process id of BackendKeyData: `pg_backend_pid()`.
-    pub process_id: i32,
+    /// With it and the process id, a client cancels a statement.
+    pub secret: Option<i32>,
+    /// Its statements stay out of `pg_stat_statements`.
+    pub is_untracked: bool,
     /// The ends of the connection: the client's, and the server's.
     pub connection: Option<[SocketAddr; 2]>,
     /// `None` for a connection in clear.

@@ -87,6 +87,12 @@ pub trait RowSink: Send {
     /// NoticeResponse; the severity is in the fields.
     fn notice(&mut self, notice: &SqlError);
 
+    /// Sends notices at once, ahead of what the running statement has produced, which can still be taken back. False if
+    /// that cannot be done now.
+    fn notices_ahead(&mut self, _notices: &[SqlError]) -> bool {
+        false
+    }
+
     /// ParameterStatus.
     fn parameter_status(&mut self, name: &str, value: &str);
 

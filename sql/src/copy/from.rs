@@ -8,10 +8,12 @@ use super::place::{bad_format, write_error};
 use super::target_table::Target;
 use crate::common::sink::{CopyFormat, CopyInput, RowSink};
 use crate::execute::pins;
+use crate::monitor::sessions::LongCommand;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use ::functions::Charset;
 use base::KvError;
+use executor::TableUse;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -38,7 +40,16 @@ pub(super) async fn copy_in<S: RowSink>(
 
     loop {
         match sink.copy_data().await? {
-            CopyInput::Data(data) => load.take(&mut source, &mut foreign, &data, false).await?,
+            CopyInput::Data(data) => {
+                let before = load.count;
+                load.take(&mut source, &mut foreign, &data, false).await?;
+                shared.advance(
+                    LongCommand::CopyFrom,
+                    load.target.table.oid,
+                    load.count - before,
+                    data.len() as u64,
+                );
+            }
             CopyInput::Done => break,
             // The client itself could not read the data to its end.
             CopyInput::Fail(reason) => {
@@ -58,6 +69,14 @@ pub(super) async fn copy_in<S: RowSink>(
     // Rows that were left out do not count.
     let count = written.unwrap_or(load.count);
     shared.engine.changed_rows().note_inserted(load.target.table.oid, count);
+    if written.is_none() {
+        shared.count_use(TableUse::Written {
+            table: load.target.table.oid,
+            inserted: count,
+            updated: 0,
+            deleted: 0,
+        });
+    }
     Ok(count)
 }
 

@@ -6,6 +6,7 @@ use super::options::{CopyForm, CopyOptions};
 use crate::common::names::qualified;
 use crate::common::sink::{CopyFormat, Field, RowSink};
 use crate::execute::query;
+use crate::monitor::sessions::LongCommand;
 use crate::prepare::planning::{CachedPlan, plan_single};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::session_state::SessionState;
@@ -47,9 +48,15 @@ pub(super) async fn copy_out<S: RowSink>(
         writer.flush(sink)?;
     }
 
+    let table = planned
+        .read
+        .first()
+        .filter(|_| matches!(source, CopySource::Table { .. }))
+        .map_or(0, |(table, _)| *table);
     let mut run = Arc::new(planned).start(Arc::new([]), shared.settings())?;
     let mut count = 0;
     while let Some(rows) = query::next_rows(shared, tx, &mut run).await? {
+        let before = sink.mark();
         for row in &rows {
             if row.iter().any(is_large) {
                 writer = write_offloaded(writer, row.clone())?;
@@ -61,6 +68,12 @@ pub(super) async fn copy_out<S: RowSink>(
             // A few rows may be large.
             sink.ready().await?;
         }
+        shared.advance(
+            LongCommand::CopyTo,
+            table,
+            rows.len() as u64,
+            sink.mark().saturating_sub(before) as u64,
+        );
     }
 
     // The binary form ends with a trailer.

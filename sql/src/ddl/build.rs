@@ -5,6 +5,7 @@ use super::load::Load;
 use super::messages::{duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
 use crate::execute::internal;
+use crate::monitor::sessions::LongCommand;
 use crate::prepare::planning::plan_single;
 use crate::state::errors::{self, catalog_changed};
 use base::{Key, KvError, layout as keys};
@@ -40,6 +41,12 @@ impl Ddl<'_> {
         while let Some(span) = next {
             let request = TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
             let page = self.read_page(&mut fresh, request).await?;
+            self.shared.advance(
+                LongCommand::CreateIndex { index: index.oid, is_concurrent: false },
+                table.oid,
+                page.rows.len() as u64,
+                0,
+            );
             for (_, value) in &page.rows {
                 let row = reader.read(value)?;
                 if self.belongs(partial.as_mut(), &index, &row).await? {

@@ -3,6 +3,7 @@
 use crate::ddl;
 use crate::locks::advisory;
 use crate::locks::fence::Fences;
+use crate::monitor::counters::Counter;
 use crate::portal::cursors;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::NestedReader;
@@ -138,6 +139,7 @@ pub(crate) async fn commit(
             let outcome = Outcome::Committed(at.unwrap_or_default());
             id.into_iter().for_each(|id| id.end(outcome));
             fences.forget_removed();
+            shared.count_in_database(Counter::Commits);
             shared.guc.lock().commit();
 
             // No fence has to wait for this transaction any more.
@@ -182,6 +184,7 @@ async fn after_failure(
         true => Outcome::Unknown,
         false => Outcome::RolledBack,
     };
+    shared.count_in_database(Counter::Rollbacks);
     id.into_iter().for_each(|id| id.end(outcome));
     shared.guc.lock().rollback();
     notify::after_rollback(shared);
@@ -287,6 +290,7 @@ fn require_lease(
 pub(crate) async fn roll_back(shared: &Arc<SessionState>, transaction: Box<Transaction>) {
     let Transaction { txn, pins, fences, has_garbage, id, .. } = *transaction;
     txn.rollback().await;
+    shared.count_in_database(Counter::Rollbacks);
     drop(id.lock().take());
     drop(pins);
     shared.guc.lock().rollback();

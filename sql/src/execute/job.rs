@@ -1,5 +1,6 @@
 //! One statement's work inside a transaction, for everything that reads or writes.
 
+use super::notices::sending_notices;
 use super::{pins, query};
 use crate::common::sink::{Format, RowSink};
 use crate::copy;
@@ -190,11 +191,19 @@ async fn command<S: RowSink>(
     sink: &mut S,
 ) -> SqlResult<String> {
     shared.check_read_at()?;
+
     match statement.command() {
         Some(Command::Node(ast)) if statement.class == Class::Copy => {
             Box::pin(copy::run(shared, transaction, ast, &statement.sql, sink)).await
         }
-        Some(command) => command.run(shared, transaction, &statement.sql).await,
+        Some(command) => {
+            sending_notices(
+                shared,
+                sink,
+                Box::pin(command.run(shared, transaction, &statement.sql)).as_mut(),
+            )
+            .await
+        }
         None => Err(SqlError::internal("an empty query has no work")),
     }
 }

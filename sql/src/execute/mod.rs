@@ -5,6 +5,7 @@ pub(crate) mod ending;
 pub(crate) mod internal;
 pub(crate) mod job;
 mod kv;
+mod notices;
 pub(crate) mod pins;
 pub(crate) mod query;
 pub(crate) mod retry;

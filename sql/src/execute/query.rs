@@ -1,6 +1,7 @@
 //! Running a plan and sending its rows.
 
 use super::job::{Output, Reading};
+use super::notices::sending_notices;
 use super::pins::{self, check_size, prepare_write};
 use crate::common::sink::RowSink;
 use crate::prepare::planning::{CachedPlan, Run, field_of};
@@ -10,6 +11,7 @@ use crate::transaction::Transaction;
 use base::KvError;
 use executor::{Deferred, ExecError};
 use std::collections::VecDeque;
+use std::pin::pin;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -30,7 +32,8 @@ pub(crate) async fn run_plan<S: RowSink>(
         sink.begin_rows(fields, output.formats, &run.settings, output.announce);
     }
     loop {
-        let batch = match run.execution.next_batch(transaction).await {
+        let next = sending_notices(shared, sink, pin!(run.execution.next_batch(transaction))).await;
+        let batch = match next {
             Ok(batch) => batch,
             Err(error) => return Err(Box::pin(first_error(error, transaction, &run.planned)).await),
         };

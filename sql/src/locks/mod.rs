@@ -1,6 +1,5 @@
 //! Locks other than those of rows: advisory locks, fences on tables, and the deadlocks that go over them.
 
 pub(crate) mod advisory;
-pub(crate) mod blocking;
 pub(crate) mod deadlock;
 pub(crate) mod fence;

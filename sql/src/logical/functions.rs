@@ -1,12 +1,15 @@
-//! The functions of SQL on replication slots.
+//! The functions of SQL on replication slots and publications.
 
 use super::{check_may_use_slots, create_slot, decode, drop_slot, take_slot};
+use crate::common::missing::missing_object;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
+use crate::system_views::cell::vector;
 use base::Timestamp;
 use jobs::JobResult;
 use plan::catalog_view::HostFunction;
 use replication::pgoutput::Message;
+use replication::publication::{self, Membership};
 use replication::slot::{HeldSlot, Holder};
 use replication::{Decoder, Lsn};
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -18,6 +21,10 @@ const DROP: &str = "pg_drop_replication_slot";
 const ADVANCE: &str = "pg_replication_slot_advance";
 const GET: &str = "pg_logical_slot_get_binary_changes";
 const PEEK: &str = "pg_logical_slot_peek_binary_changes";
+
+/// What PostgreSQL asks before the first copy of a table.
+const TABLES: &str = "pg_get_publication_tables";
+const IDENTITY: &str = "pg_get_replica_identity_index";
 
 /// Their declarations.
 pub(crate) fn all() -> Vec<HostFunction> {
@@ -53,17 +60,26 @@ pub(crate) fn all() -> Vec<HostFunction> {
         declare(ADVANCE, &[slot, upto], &[slot, ("end_lsn", oid::PG_LSN)]),
         changes(GET),
         changes(PEEK),
+        HostFunction {
+            returns_set: true,
+            ..declare(
+                TABLES,
+                &[("pubname", oid::TEXT)],
+                &[("relid", oid::OID), ("attrs", oid::INT2VECTOR), ("qual", oid::PG_NODE_TREE)],
+            )
+        },
+        HostFunction::new("pg_catalog", IDENTITY, &[oid::REGCLASS], SqlType::new(oid::REGCLASS)),
     ]
 }
 
 /// True for one of them.
 pub(crate) fn has(name: &str) -> bool {
-    [CREATE, DROP, ADVANCE, GET, PEEK].contains(&name)
+    [CREATE, DROP, ADVANCE, GET, PEEK, TABLES, IDENTITY].contains(&name)
 }
 
 /// A value of `pg_lsn`.
 pub(crate) fn lsn(position: Lsn) -> Datum {
-    Datum::Int8(position.0 as i64)
+    Datum::Int8(types::lsn::from_bits(position.0))
 }
 
 pub(crate) async fn call(
@@ -71,7 +87,16 @@ pub(crate) async fn call(
     function: &str,
     args: &[Datum],
 ) -> SqlResult<Rows> {
-    check_may_use_slots(view)?;
+    match (function, &args[0]) {
+        (TABLES, Datum::Text(name)) => return published_tables(view, name),
+        (IDENTITY, Datum::Oid(table)) => {
+            let index =
+                view.catalog.table(*table).and_then(|table| publication::identity_index(table));
+            return Ok(vec![vec![index.map_or(Datum::Null, |index| Datum::Oid(index.oid))]]);
+        }
+        _ => check_may_use_slots(view)?,
+    }
+
     let text = |value: &Datum| match value {
         Datum::Text(text) => Ok(text.to_string()),
         _ => Err(SqlError::new(
@@ -81,7 +106,7 @@ pub(crate) async fn call(
     };
     let (name, is_on) = (text(&args[0])?, |at: usize| matches!(args[at], Datum::Bool(true)));
     let upto = if let Some(Datum::Int8(position)) = args.get(1) {
-        Lsn(*position as u64)
+        Lsn(types::lsn::to_bits(*position))
     } else {
         Lsn(u64::MAX)
     };
@@ -113,6 +138,23 @@ pub(crate) async fn call(
                 .map_err(errors::from_job)
         }
     }
+}
+
+fn published_tables(view: &StatementContext, name: &str) -> SqlResult<Rows> {
+    let found =
+        publication::of_database(&view.catalog, view.shared.database).find(|own| own.name == name);
+    let found = found.ok_or_else(|| missing_object("publication", name))?;
+    let row = |own: Membership| {
+        let is_listed = own.entry.as_ref().is_some_and(|entry| !entry.columns.is_empty());
+        let numbers =
+            vector(oid::INT2, own.columns().map(|column| Datum::Int2(column.attnum)).collect());
+        vec![
+            Datum::Oid(own.sent_as.oid),
+            if is_listed { numbers } else { Datum::Null },
+            own.filter().map_or(Datum::Null, |filter| Datum::Text(filter.into())),
+        ]
+    };
+    Ok(publication::tables(&view.catalog, found).into_iter().map(row).collect())
 }
 
 async fn advance(view: &StatementContext, name: &str, to: Lsn) -> JobResult<Lsn> {

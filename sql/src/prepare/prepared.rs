@@ -5,6 +5,7 @@ use super::classify::{Class, classify};
 use super::executed::explains_execute;
 use super::planning::{CachedPlan, PlannedStatement, plan_statement};
 use crate::common::sink::Field;
+use crate::monitor::Fingerprint;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::offload::{self, LONG_TEXT_BYTES};
 use crate::utility::Command;
@@ -34,6 +35,7 @@ pub(crate) struct SharedStatement {
     params: Vec<Oid>,
     /// The query of DECLARE CURSOR.
     is_cursor: bool,
+    fingerprint: OnceLock<Fingerprint>,
     /// The newest plan.
     planned: Mutex<Option<Arc<PlannedStatement>>>,
 }
@@ -59,8 +61,13 @@ impl SharedStatement {
             class,
             params,
             is_cursor: false,
+            fingerprint: OnceLock::new(),
             planned: Mutex::new(None),
         }
+    }
+
+    pub(crate) fn fingerprint(&self) -> &Fingerprint {
+        self.fingerprint.get_or_init(|| Fingerprint::of(&self.text, self.class == Class::Plan))
     }
 
     /// Itself as something to run without a plan; `None` for an empty query.
@@ -206,6 +213,7 @@ impl Statement {
             class: Class::Session,
             params: Vec::new(),
             is_cursor: false,
+            fingerprint: OnceLock::new(),
             planned: Mutex::new(None),
         }))
     }

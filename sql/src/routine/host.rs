@@ -15,6 +15,10 @@ use std::sync::Arc;
 use types::{Datum, Record, SqlError, SqlResult};
 
 impl Host for StatementContext {
+    fn count(&self, used: executor::TableUse<'_>) {
+        self.shared.count_use(used);
+    }
+
     fn call<'a>(
         &'a self,
         function: &'a HostFunction,

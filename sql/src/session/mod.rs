@@ -72,6 +72,7 @@ mod commands;
 mod first_password;
 pub(crate) mod function_call;
 mod login;
+mod measured;
 mod named_statements;
 mod open;
 mod parameters;
@@ -114,6 +115,8 @@ pub struct Session {
     view_key: ViewKey,
     /// Why the session could not follow `sharddb.read_at`.
     unreachable_past: Option<SqlError>,
+    /// The rows that the last statement has returned or changed.
+    rows: u64,
 }
 
 /// What a view was made from: a new one is needed when it differs.
@@ -212,6 +215,11 @@ impl Session {
         self.shared.engine.clock()
     }
 
+    /// `pg_backend_pid()`.
+    pub fn process_id(&self) -> i32 {
+        self.info.process_id
+    }
+
     /// The session as functions and views see it.
     fn shared(&self) -> &Arc<SessionState> {
         &self.shared
@@ -272,6 +280,7 @@ impl Session {
     /// Sends notices that have gathered, in the character set that the client may have asked for.
     fn send_reports<S: RowSink>(&mut self, sink: &mut S) {
         let mut notices = std::mem::take(&mut *self.shared.notices.lock());
+        notices.drain(..self.shared.notices_sent.swap(0, Ordering::Relaxed).min(notices.len()));
 
         // The output takes a copy of them all. A statement that is refused for them loses the later ones.
         if types::memory::need(2 * notices.iter().map(notice_bytes).sum::<usize>()).is_err() {

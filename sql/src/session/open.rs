@@ -3,6 +3,7 @@
 use super::login;
 use super::{Session, ViewKey};
 use crate::common::api::ConnectParams;
+use crate::monitor::counters::Counter;
 use crate::portal::Portals;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::cancel::CancelToken;
@@ -23,7 +24,7 @@ fn shared_of(
     engine: Arc<Engine>,
     database: &Database,
     login: Oid,
-    info: &SessionInfo,
+    info: &Arc<SessionInfo>,
     guc: Guc,
 ) -> SessionState {
     // Sessions that begin at the same time differ in their ids, and those of other nodes in the
@@ -62,6 +63,9 @@ fn shared_of(
         drafts: types::Drafts::default(),
         past: Mutex::default(),
         is_replication: false,
+        info: info.clone(),
+        notices_sent: Default::default(),
+        sizes: Mutex::default(),
         has_slots: AtomicBool::new(false),
         copy_checkpoint: Mutex::default(),
     }
@@ -110,11 +114,13 @@ impl Session {
             ..shared_of(engine, database, role.oid, &info, guc)
         });
 
+        shared.count_in_database(Counter::Sessions);
         let view = Arc::new(StatementContext::new(shared.clone(), catalog.clone(), path));
         Ok(Session {
             shared,
             info,
             state: State::Idle,
+            rows: 0,
             view,
             view_key: ViewKey { catalog: catalog.id(), changes: 0, first: 0, path: path_version },
             unreachable_past: None,

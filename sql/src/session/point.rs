@@ -5,9 +5,11 @@ use super::Session;
 use crate::common::sink::RowSink;
 use crate::execute::job::Output;
 use crate::execute::query::exec_error;
+use crate::monitor::counters::Counter;
 use crate::prepare::planning::CachedPlan;
 use crate::transaction::{State, Transaction};
 use executor::PointRead;
+use executor::TableUse;
 use plan::eval::Env;
 use std::sync::Arc;
 use types::{Datum, SqlResult};
@@ -51,6 +53,12 @@ impl Session {
         }
 
         tracing::trace!(target: "statement", "Session::read_point");
+        self.rows = row.is_some().into();
+        self.shared.count_use(TableUse::Read { scan: point.scan(), scans: 1, rows: self.rows });
+        if alone {
+            self.shared.count_in_database(Counter::Commits);
+        }
+
         sink.begin_rows(fields, output.formats, &settings, output.announce);
         if let Some(row) = &row {
             sink.row(row)?;

@@ -109,6 +109,13 @@ impl Session {
         sink: &mut S,
     ) -> SqlResult<()> {
         self.start_statement();
+        // What writes is run, and measured, as a whole.
+        let is_first =
+            matches!(portal.progress, Progress::Fresh) && portal.statement.class == Class::Plan;
+        let is_measured =
+            is_first && portal.statement.plan(&self.view(), &self.settings())?.only_reads();
+        let begun =
+            is_measured.then(|| self.begin_measuring(&portal.statement, &portal.params, false));
         if let Some(fields) = &portal.fields {
             let settings = self.output_settings();
             sink.begin_rows(fields, &portal.formats, &settings, false);
@@ -120,6 +127,10 @@ impl Session {
 
         let mut sender = Sender { sink, columns: portal.columns() };
         let (tag, is_done) = advance(self, portal, limit, &mut sent, &mut sender).await?;
+        if let Some(begun) = begun {
+            self.rows = sent;
+            self.end_measuring(begun, &portal.statement, &portal.params, None);
+        }
         if is_done {
             self.send_reports(sink);
             sink.complete(&tag);

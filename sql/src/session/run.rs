@@ -52,6 +52,7 @@ impl Session {
         };
 
         if let JobResult::Tag(tag) = Box::pin(self.run_job(job, alone, sink)).await? {
+            self.rows = tag.rsplit(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0);
             self.send_reports(sink);
             sink.complete(&tag);
         }

@@ -112,8 +112,8 @@ impl Session {
         Ok(())
     }
 
-    /// Runs one statement to its end and says so to the sink.
-    pub(super) async fn run<S: RowSink>(
+    /// Runs one statement to its end and says so to the sink. [`Session::run`] measures it.
+    pub(super) async fn run_unmeasured<S: RowSink>(
         &mut self,
         statement: &Statement,
         params: &Arc<[Datum]>,
@@ -218,14 +218,16 @@ impl Session {
         activity.state = "active";
         activity.query = text.clone();
         activity.query_start_millis = self.clock().wall_millis();
+        activity.state_change_millis = activity.query_start_millis;
     }
 
     pub(super) fn end_activity(&self) {
-        self.info.activity.lock().end(match self.state {
+        let state = match self.state {
             State::Idle | State::Implicit(_) => "idle",
             State::Block(_) => "idle in transaction",
             State::Failed(_) => "idle in transaction (aborted)",
-        });
+        };
+        self.info.activity.lock().end(state, self.clock().wall_millis());
     }
 }
 

@@ -8,6 +8,8 @@ use super::session_state::EPOCH_MICROS;
 use crate::common::api::HbaRule;
 use crate::locks::advisory;
 use crate::locks::fence::{self, FenceWaits};
+use crate::monitor::statements::StatementStatistics;
+use crate::monitor::{Nodes, counters};
 use crate::prepare::statement_cache::StatementCache;
 use crate::routine::language::Programs;
 use crate::system_views;
@@ -62,6 +64,10 @@ pub struct Engine {
     transaction_ids: TransactionIds,
     pub(super) next_session: AtomicU64,
     pub(crate) started_millis: u64,
+    pub(crate) nodes: OnceLock<Arc<dyn Nodes>>,
+    /// Those of the sessions that have ended.
+    pub(crate) ended_counters: Mutex<counters::Counters>,
+    pub(crate) statement_statistics: StatementStatistics,
     jobs: Arc<Runner>,
     stores: OnceLock<Arc<dyn Stores>>,
     publishers: OnceLock<Arc<dyn Publishers>>,
@@ -84,6 +90,9 @@ impl Engine {
         Arc::new(Engine {
             jobs: Runner::new(env.client.clone()),
             stores: OnceLock::new(),
+            nodes: OnceLock::new(),
+            ended_counters: Mutex::default(),
+            statement_statistics: StatementStatistics::default(),
             publishers: OnceLock::new(),
             client: env.client,
             clock: env.clock,
@@ -150,6 +159,11 @@ impl Engine {
             self.stores.get_or_init(|| stores).clone(),
             self.catalog.clone(),
         );
+    }
+
+    /// Lets its views ask the whole cluster. Only the first call counts.
+    pub fn set_nodes(&self, nodes: Arc<dyn Nodes>) {
+        let _ = self.nodes.set(nodes);
     }
 
     /// Lets it reach the publishers of subscriptions. Only the first call counts.

@@ -2,7 +2,10 @@
 
 use super::engine::Engine;
 use crate::common::api::{ConnectParams, TlsInfo};
+use crate::monitor::counters::Counters;
+use crate::monitor::sessions::Progress;
 use crate::transaction::info::TransactionInfo;
+use base::NodeId;
 use bytestring::ByteString;
 use catalog::Oid;
 use parking_lot::Mutex;
@@ -13,11 +16,28 @@ use std::sync::atomic::Ordering;
 /// Bytes of a statement that others see: `track_activity_query_size`.
 const QUERY_BYTES: usize = 1024;
 
+/// The process ids of one node.
+const PROCESS_IDS: i32 = 100_000;
+
+/// A process id begins with the number of its node.
+fn first_process_id(node: NodeId) -> i32 {
+    (node.0 % (i32::MAX / PROCESS_IDS) as u64) as i32 * PROCESS_IDS
+}
+
+/// True if a node gives out this process id.
+pub fn has_process_id(node: NodeId, process_id: i32) -> bool {
+    process_id / PROCESS_IDS * PROCESS_IDS == first_process_id(node)
+}
+
 /// What others may know of a session: `pg_stat_activity`.
 pub struct SessionInfo {
     /// Unique within the process.
     pub id: u64,
+    /// Unique within the cluster.
     pub process_id: i32,
+    pub(crate) secret: Option<i32>,
+    pub(crate) is_untracked: bool,
+    pub(crate) counters: Mutex<Counters>,
     /// The role that has logged in. It may get another name meanwhile.
     pub role: Oid,
     pub database: Oid,
@@ -39,6 +59,8 @@ pub struct Activity {
     /// The text that the client has sent; of one that has ended only its begin.
     pub query: ByteString,
     pub query_start_millis: u64,
+    pub state_change_millis: u64,
+    pub progress: Option<Progress>,
 }
 
 impl Activity {
@@ -48,8 +70,8 @@ impl Activity {
     }
 
     /// The session waits for its client. Long texts go, the begin of them stays.
-    pub(crate) fn end(&mut self, state: &'static str) {
-        self.state = state;
+    pub(crate) fn end(&mut self, state: &'static str, now_millis: u64) {
+        (self.state, self.state_change_millis, self.progress) = (state, now_millis, None);
         if self.query.len() > QUERY_BYTES {
             self.query = self.shown_query().into();
         }
@@ -79,9 +101,23 @@ impl Engine {
         database: Oid,
         cancel: Arc<super::cancel::CancelToken>,
     ) -> Arc<SessionInfo> {
+        let mut sessions = self.sessions.lock();
+        let (id, process_id) = loop {
+            let id = self.next_session.fetch_add(1, Ordering::Relaxed);
+            let process_id = first_process_id(self.node()) + (id % PROCESS_IDS as u64) as i32;
+            if id < PROCESS_IDS as u64
+                || sessions.values().all(|other| other.process_id != process_id)
+            {
+                break (id, process_id);
+            }
+        };
+
         let info = Arc::new(SessionInfo {
-            id: self.next_session.fetch_add(1, Ordering::Relaxed),
-            process_id: params.process_id,
+            id,
+            process_id,
+            secret: params.secret,
+            is_untracked: params.is_untracked,
+            counters: Mutex::default(),
             role,
             database,
             started_millis: self.clock.wall_millis(),
@@ -93,12 +129,17 @@ impl Engine {
         });
 
         // Cancel requests and `pg_stat_activity` find the session by this entry.
-        self.sessions.lock().insert(info.id, info.clone());
+        sessions.insert(info.id, info.clone());
         info
     }
 
     pub(crate) fn unregister(&self, id: u64) {
-        self.sessions.lock().remove(&id);
+        let mut ended = self.ended_counters.lock();
+        let session = self.sessions.lock().remove(&id);
+        if let Some(session) = session {
+            ended.absorb(std::mem::take(&mut session.counters.lock()), self);
+        }
+        drop(ended);
         self.listeners.remove(id);
     }
 }

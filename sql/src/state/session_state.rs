@@ -5,6 +5,7 @@ use super::cancel::{CancelToken, out_of_memory};
 use super::engine::Engine;
 use super::guc::{ExtraChecks, Guc, Identity};
 use super::listed_cursors::ListedCursors;
+use super::listed_session::SessionInfo;
 use super::notify::{Inbox, Pending};
 use super::past::Past;
 use crate::portal::Portals;
@@ -17,7 +18,9 @@ use catalog::{BULK_VALUES, DdlEvent, FenceOwner, Oid, Sequence};
 use executor::spill::ResourceLimits;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use types::{Datum, Drafts, Settings, SqlError};
 
@@ -83,10 +86,18 @@ pub(crate) struct SessionState {
     /// Where `sharddb.read_at` has taken it.
     pub past: Mutex<Option<Arc<Past>>>,
     pub is_replication: bool,
+    pub info: Arc<SessionInfo>,
+    /// So many of the notices have been sent while their statement runs. Another attempt does not repeat them.
+    pub notices_sent: AtomicUsize,
+    /// The bytes of indexes, as the statement of this time has found them.
+    pub sizes: Mutex<(i64, Sizes)>,
     /// It has made temporary replication slots.
     pub has_slots: AtomicBool,
     pub copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
 }
+
+/// By storage and the id of an index.
+pub(crate) type Sizes = BTreeMap<(u32, u16), u64>;
 
 /// The checkpoint of a job, which commits with the next transaction that writes to a table.
 #[derive(Clone)]

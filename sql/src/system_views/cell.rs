@@ -83,7 +83,7 @@ pub(super) fn assignments<'s>(settings: impl IntoIterator<Item = &'s Setting>) -
 }
 
 /// A value of `int2vector` or `oidvector`: their subscripts start at 0.
-pub(super) fn vector(element: Oid, values: Vec<Datum>) -> Datum {
+pub(crate) fn vector(element: Oid, values: Vec<Datum>) -> Datum {
     let dimension = ArrayDimension { length: values.len() as i32, lower_bound: 0 };
     Datum::Array(Arc::new(Array { element_oid: element, dimensions: vec![dimension], values }))
 }

@@ -34,12 +34,6 @@ pub(super) fn of_storage(view: &StatementContext, name: &str, args: &[Datum]) ->
         "pg_filenode_relation" => {
             relation_stored_as(catalog, oid_of(args.get(1))).map_or(Datum::Null, Datum::Oid)
         }
-        "pg_relation_size"
-        | "pg_table_size"
-        | "pg_total_relation_size"
-        | "pg_indexes_size"
-        | "pg_database_size"
-        | "pg_tablespace_size" => super::size::size(view, name, args.first()),
         "pg_tablespace_location" => text(""),
         "pg_tablespace_databases" => {
             // All of them are in `pg_default`.

@@ -5,7 +5,7 @@
 //! with its queries; all the rest have their columns ([`shape`]) and no rows. A query that says which
 //! object it asks about finds it by its key.
 
-mod cell;
+pub(crate) mod cell;
 mod constraint_text;
 pub(crate) mod describe;
 mod describe_object;
@@ -26,7 +26,7 @@ pub(crate) mod routine;
 mod rule_text;
 mod shape;
 mod sharddb;
-mod size;
+pub(crate) mod size;
 mod source;
 mod sql_names;
 mod statistics_text;

@@ -1,24 +1,17 @@
-//! `pg_relation_size` and its kin: how many bytes relations take, estimated by the rows that ANALYZE has
-//! counted. A table lies on several nodes, each with other copies, so there is no single true number.
+//! `pg_relation_size` and its kin: the store's estimate for one replica, compressed and with old versions.
 
+use crate::monitor::{Answer, Question, gather};
 use crate::resolve::statement_context::StatementContext;
-use catalog::{Column, Index, Oid, Relation, Table};
+use base::layout::PRIMARY_INDEX;
+use catalog::{Index, Oid, Relation, Table, TableKind};
 use types::Datum;
 
 /// Sizes are whole pages, as in PostgreSQL.
 const PAGE_BYTES: u64 = 8192;
 
-/// What a row takes besides its values.
-const ROW_BYTES: u64 = 28;
-
-/// The same for an entry of an index.
-const ENTRY_BYTES: u64 = 12;
-
-/// A value whose type has no fixed length.
-const VALUE_BYTES: u64 = 32;
-
 /// The answer of such a function; NULL when there is nothing of this name or OID.
-pub(super) fn size(view: &StatementContext, function: &str, object: Option<&Datum>) -> Datum {
+pub(crate) async fn size(view: &StatementContext, function: &str, object: Option<&Datum>) -> Datum {
+    measure(view).await;
     let bytes = match function {
         // There is one tablespace, which has all tables.
         "pg_tablespace_size" => Some(view.catalog.tables().map(|table| whole(view, table)).sum()),
@@ -29,6 +22,34 @@ pub(super) fn size(view: &StatementContext, function: &str, object: Option<&Datu
         },
     };
     bytes.map_or(Datum::Null, |bytes: u64| Datum::Int8(bytes as i64))
+}
+
+/// Asks for all sizes, once in a statement: most queries want those of all tables.
+async fn measure(view: &StatementContext) {
+    let statement = view.shared.settings().statement_timestamp;
+    if view.shared.sizes.lock().0 == statement {
+        return;
+    }
+    let tables = view.catalog.tables().filter(|table| table.kind != TableKind::Virtual);
+    let ids = |table: &Table| {
+        table
+            .secondary_indexes()
+            .map(|index| index.id)
+            .chain([PRIMARY_INDEX])
+            .map(|id| (table.storage_id, id))
+            .collect::<Vec<_>>()
+    };
+    let mut sizes: Vec<((u32, u16), u64)> =
+        tables.flat_map(|table| ids(table)).map(|id| (id, 0)).collect();
+
+    for (_, answer) in
+        gather(&view.shared, Question::Sizes(sizes.iter().map(|(id, _)| *id).collect())).await
+    {
+        if let Answer::Sizes(own) = answer {
+            sizes.iter_mut().zip(own).for_each(|((_, sum), bytes)| *sum += bytes);
+        }
+    }
+    *view.shared.sizes.lock() = (statement, sizes.into_iter().collect());
 }
 
 fn database(view: &StatementContext, object: Option<&Datum>) -> Option<Oid> {
@@ -71,28 +92,18 @@ fn indexes(view: &StatementContext, table: &Table) -> u64 {
 }
 
 fn rows(view: &StatementContext, table: &Table) -> u64 {
-    let values: u64 = table.visible_columns().map(width).sum();
-    let rows = counted(view, table);
-    (rows * (ROW_BYTES + values)).next_multiple_of(PAGE_BYTES)
+    stored(view, table, PRIMARY_INDEX)
 }
 
+/// The rows are their primary key's index. In PostgreSQL the first page says where the tree begins.
 fn entries(view: &StatementContext, table: &Table, index: &Index) -> u64 {
-    let columns = index.columns.iter().filter_map(|key| table.column(key.column));
-    let values: u64 = columns.map(width).sum();
-    let rows = counted(view, table);
-    // The first page says where the tree begins.
-    PAGE_BYTES + (rows * (ENTRY_BYTES + values)).next_multiple_of(PAGE_BYTES)
+    PAGE_BYTES + if index.id == PRIMARY_INDEX { 0 } else { stored(view, table, index.id) }
 }
 
-/// The rows of a partitioned table are those of its partitions.
-fn counted(view: &StatementContext, table: &Table) -> u64 {
-    match table.is_partitioned() {
-        true => 0,
-        false => view.counted_rows(table.oid).unwrap_or_default(),
-    }
-}
-
-fn width(column: &Column) -> u64 {
-    let length = types::type_by_oid(column.ty.oid).map_or(0, |known| known.len);
-    u64::try_from(length).ok().filter(|length| *length > 0).unwrap_or(VALUE_BYTES)
+/// The store may overlook a few rows.
+fn stored(view: &StatementContext, table: &Table, index: u16) -> u64 {
+    let has_rows =
+        !table.is_partitioned() && view.counted_rows(table.oid).is_some_and(|rows| rows > 0);
+    let bytes = view.shared.sizes.lock().1.get(&(table.storage_id, index)).copied();
+    bytes.unwrap_or(0).max(has_rows.into()).next_multiple_of(PAGE_BYTES)
 }

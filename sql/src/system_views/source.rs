@@ -159,9 +159,15 @@ impl<I> Relation<I> {
 
     fn match_columns(&self, table: &Table) -> Vec<Option<Cell<I>>> {
         for (name, _) in self.cells {
-            debug_assert!(table.column_named(name).is_some(), "{}.{name}", self.name);
+            debug_assert!(
+                table.column_named(name.trim_start_matches("r#")).is_some(),
+                "{}.{name}",
+                self.name
+            );
         }
-        let cell = |name: &str| self.cells.iter().find(|(other, _)| *other == name);
+        let cell = |name: &str| {
+            self.cells.iter().find(|(other, _)| other.trim_start_matches("r#") == name)
+        };
         table.columns.iter().map(|column| cell(&column.name).map(|(_, cell)| *cell)).collect()
     }
 }

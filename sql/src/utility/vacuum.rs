@@ -4,6 +4,7 @@ use super::analyze;
 use super::busy::{Busy, warn};
 use crate::common::missing;
 use crate::common::names::{fold, qualified};
+use crate::monitor::counters::Counter;
 use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::state::errors;
 use crate::state::session_state::SessionState;
@@ -43,12 +44,20 @@ pub(super) async fn run_vacuum(
         for table in &tables {
             let passed = pass_dead_rows(shared.engine.client(), table).await;
             passed.map_err(|error| errors::from_kv(error, &view.catalog))?;
+            shared.count(&[
+                (table.oid, Counter::Vacuums, 1),
+                (table.oid, Counter::LastVacuum, shared.engine.clock().wall_millis()),
+            ]);
         }
     }
 
     if analyze {
         for table in &tables {
             analyze_table(shared, tx, &view, table).await?;
+            shared.count(&[
+                (table.oid, Counter::Analyses, 1),
+                (table.oid, Counter::LastAnalysis, shared.engine.clock().wall_millis()),
+            ]);
         }
 
         // The transaction itself plans by what was found.

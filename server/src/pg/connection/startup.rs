@@ -10,6 +10,7 @@ use crate::pg::listener::PgServer;
 use crate::pg::refusal::{Refusal, too_many_clients};
 use crate::pg::tls::Negotiation;
 use crate::tls::HANDSHAKE_RECORD;
+use sql::monitor::Question;
 use sql::{Charset, ConnectParams, Session};
 use std::io;
 use std::net::IpAddr;
@@ -60,7 +61,8 @@ async fn start(client: &mut Client, server: &PgServer) -> Result<Startup, Refusa
             }
             // A request to cancel is all that its connection is for.
             Some(FrontendEvent::Cancel(key)) => {
-                server.cancels.cancel(key);
+                // A wrong key has no effect and gets no answer, so keys cannot be guessed.
+                server.engine.ask(Question::Cancel { pid: key.process, secret: key.secret }).await;
                 return Err(Refusal::Gone);
             }
             Some(FrontendEvent::Startup(startup)) => return Ok(startup),
@@ -82,13 +84,13 @@ pub(super) async fn converse(
         return refuse(client, too_many_clients()).await;
     };
 
-    let process_id = server.cancels.next_process_id();
-
+    let secret = rand::random();
     let params = ConnectParams {
         user: startup.user,
         database: startup.database,
         options: startup.parameters,
-        process_id,
+        secret: Some(secret),
+        is_untracked: false,
         connection: client.ends(),
         tls: client.tls().map(|tls| tls.info()),
     };
@@ -101,8 +103,7 @@ pub(super) async fn converse(
     session.describe_connection(&server.parameters, client.keepalive.system);
     client.set_tcp_options(session.tcp_settings());
 
-    let registered = server.cancels.register(process_id, session.cancel_token());
-    greet(client, &session, registered.key);
+    greet(client, &session, CancelKey { process: session.process_id(), secret });
     client.flush().await?;
 
     let outcome = memory::session(messages(client, &mut session, &server.metrics, &mut stop)).await;

@@ -125,7 +125,7 @@ fn show(names: &Names, response: &RangeResponse) -> String {
         }
         RangeResponse::Running(is_running) => format!("running: {is_running}"),
         RangeResponse::Changes(page) => format!("{page:?}"),
-RangeResponse::Done => "done".into(),
+        RangeResponse::Done => "done".into(),
     }
 }
 

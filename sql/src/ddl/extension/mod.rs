@@ -87,7 +87,6 @@ impl Ddl<'_> {
         // The view that is there does not begin with the schema yet.
         inner.view_version = u64::MAX;
 
-        // The scripts are a part of this program and have only these kinds of statements.
         for parsed in grammar::parse(script)? {
             match parsed {
                 Parsed::Utility(Utility::CreateFunction(create), _) => {
@@ -110,9 +109,8 @@ impl Ddl<'_> {
                     None => inner.create_coded_type(&name).await?,
                     shape => inner.create_type(&name, shape.as_ref()).await?,
                 },
-                other => {
-                    return Err(SqlError::internal(format!("no part of an extension: {other:?}")));
-                }
+                Parsed::Statement(other) => _ = Box::pin(inner.statement(&other.ast)).await?,
+                Parsed::Utility(other, _) => Box::pin(inner.utility(&other)).await?,
             }
         }
         Ok(())
@@ -298,6 +296,12 @@ pub(crate) const AVAILABLE: &[Available] = &[
         release: "1.2",
         comment: "data type for hierarchical tree-like structures",
         script: include_str!("ltree.sql"),
+    },
+    Available {
+        name: "pg_stat_statements",
+        release: "1.10",
+        comment: "track planning and execution statistics of all SQL statements executed",
+        script: include_str!("pg_stat_statements.sql"),
     },
     Available {
         name: "pg_trgm",

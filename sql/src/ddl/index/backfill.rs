@@ -11,6 +11,7 @@
 use crate::ddl::Ddl;
 use crate::ddl::messages::duplicates_in_index;
 use crate::ddl::rewrite::CHUNK_BYTES;
+use crate::monitor::sessions::LongCommand;
 use crate::resolve::stored::expression_text;
 use crate::state::errors;
 use crate::transaction::begin;
@@ -159,6 +160,12 @@ impl Ddl<'_> {
                 self.put_columns(txn, table, columns, &page).await?;
             }
             Pass::Entries(entries) => {
+                self.shared.advance(
+                    LongCommand::CreateIndex { index: entries.index.oid, is_concurrent: true },
+                    table.oid,
+                    page.rows.len() as u64,
+                    0,
+                );
                 let mut wanted = self.entries_of(table, entries, &page).await?;
                 wanted.sort_unstable_by(|(a, _), (b, _)| a.key.cmp(&b.key));
                 for some in wanted.chunks(BATCH_ENTRIES_MAX) {

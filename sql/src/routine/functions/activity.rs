@@ -2,6 +2,7 @@
 
 use super::{int_arg, void};
 use crate::access::refused;
+use crate::monitor::{Question, gather, sessions};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::identity::is_superuser_role;
 use catalog::{Oid, PG_SIGNAL_BACKEND};
@@ -22,23 +23,72 @@ pub(super) async fn sleep(view: &StatementContext, args: &[Datum]) -> SqlResult<
     Ok(void())
 }
 
-/// `pg_cancel_backend`, `pg_terminate_backend`: sessions of this process only.
-pub(super) fn signal(view: &StatementContext, args: &[Datum], terminate: bool) -> SqlResult<Datum> {
-    let process = int_arg(args, 0)?;
-    let sessions = view.shared.engine.sessions();
-    let Some(session) = sessions.iter().find(|s| i64::from(s.process_id) == process) else {
+/// `pg_cancel_backend`, `pg_terminate_backend`.
+pub(super) async fn signal(
+    view: &StatementContext,
+    args: &[Datum],
+    terminate: bool,
+) -> SqlResult<Datum> {
+    let (process, engine) = (int_arg(args, 0)?, &view.shared.engine);
+    let own = engine
+        .sessions()
+        .iter()
+        .map(|session| (session.process_id, session.role))
+        .find(|(pid, _)| i64::from(*pid) == process);
+    let found = match own {
+        Some(own) => Some(own),
+        None => sessions::of_cluster(&view.shared, false)
+            .await
+            .iter()
+            .map(|session| (session.pid, session.role))
+            .find(|(pid, _)| i64::from(*pid) == process),
+    };
+    let Some((pid, role)) = found else {
         // PostgreSQL only warns: the session may have ended in the meantime.
         view.shared.notice(no_such_process(process));
         return Ok(Datum::Bool(false));
     };
 
-    check_signal(view, session.role, terminate)?;
-    if terminate {
-        session.cancel.terminate();
-    } else {
-        session.cancel.cancel();
+    check_signal(view, role, terminate)?;
+    let question = Question::Signal { pid, terminates: terminate };
+    if own.is_some() {
+        engine.answer(question).await;
+        return Ok(Datum::Bool(true));
     }
-    Ok(Datum::Bool(true))
+    Ok(Datum::Bool(!gather(&view.shared, question).await.is_empty()))
+}
+
+/// `pg_stat_reset` for the session's database, and its kin for one table or index.
+pub(super) async fn reset_counters(view: &StatementContext, args: &[Datum]) -> Datum {
+    let (catalog, database) = (&view.catalog, view.shared.database);
+    let objects = match args.first() {
+        Some(Datum::Oid(object)) => vec![*object],
+        _ => {
+            let tables = catalog.tables().filter(|table| {
+                catalog.schema(table.schema).is_some_and(|schema| schema.database == database)
+            });
+            tables
+                .flat_map(|table| table.indexes.iter().map(|index| index.oid).chain([table.oid]))
+                .chain([database])
+                .collect()
+        }
+    };
+    gather(&view.shared, Question::ResetCounters(objects)).await;
+    void()
+}
+
+/// What `pg_stat_statements_reset` calls.
+pub(super) async fn reset_statements(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
+    gather(
+        &view.shared,
+        Question::ResetStatements(
+            super::oid_arg(args, 0)?,
+            super::oid_arg(args, 1)?,
+            int_arg(args, 2)?,
+        ),
+    )
+    .await;
+    Ok(void())
 }
 
 fn no_such_process(process: i64) -> SqlError {

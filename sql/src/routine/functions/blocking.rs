@@ -1,7 +1,7 @@
 //! Who keeps whom waiting: `pg_blocking_pids` and its kin.
 
 use super::int_arg;
-use crate::locks::blocking::blockers;
+use crate::monitor::sessions;
 use crate::resolve::statement_context::StatementContext;
 use std::sync::Arc;
 use types::{Array, Datum, SqlResult, oid};
@@ -21,8 +21,9 @@ pub(super) async fn is_blocked(view: &StatementContext, args: &[Datum]) -> SqlRe
 }
 
 async fn of(view: &StatementContext, args: &[Datum]) -> SqlResult<Vec<i32>> {
-    match i32::try_from(int_arg(args, 0)?) {
-        Ok(pid) => blockers(&view.shared.engine, pid).await,
-        Err(_) => Ok(Vec::new()),
-    }
+    let (pid, all) = (int_arg(args, 0)?, sessions::of_cluster(&view.shared, true).await);
+    let waiter = all.iter().find(|session| i64::from(session.pid) == pid);
+    Ok(waiter
+        .map(|waiter| waiter.blockers(&all, &view.shared.engine.catalog().current()))
+        .unwrap_or_default())
 }

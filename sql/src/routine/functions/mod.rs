@@ -51,6 +51,7 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
         pg("pg_terminate_backend", &[oid::INT4], SqlType::BOOL),
         f("sharddb", "split_table", &[oid::REGCLASS, oid::INT8], true, SqlType::INT8),
         f("sharddb", "split_table", &[oid::REGCLASS, oid::TEXT], true, SqlType::INT8),
+        own("reset_statements", &[oid::OID, oid::OID, oid::INT8], VOID),
         own("split_at_key", &[oid::BYTEA], SqlType::INT8),
         own("move_range", &[oid::INT8, oid::INT8], VOID),
         own("move_range", &[oid::INT8, oid::INT8, oid::INT8], VOID),
@@ -107,8 +108,20 @@ pub(crate) async fn call(
         "pg_sleep" => activity::sleep(view, &args).await,
         "pg_blocking_pids" => blocking::pids(view, &args).await,
         "pg_isolation_test_session_is_blocked" => blocking::is_blocked(view, &args).await,
-        "pg_cancel_backend" => activity::signal(view, &args, false),
-        "pg_terminate_backend" => activity::signal(view, &args, true),
+        "pg_cancel_backend" => activity::signal(view, &args, false).await,
+        "pg_terminate_backend" => activity::signal(view, &args, true).await,
+        "pg_stat_reset" | "pg_stat_reset_single_table_counters" => {
+            Ok(activity::reset_counters(view, &args).await)
+        }
+        "reset_statements" => activity::reset_statements(view, &args).await,
+        name @ ("pg_relation_size"
+        | "pg_table_size"
+        | "pg_total_relation_size"
+        | "pg_indexes_size"
+        | "pg_database_size"
+        | "pg_tablespace_size") => {
+            Ok(Box::pin(crate::system_views::size::size(view, name, args.first())).await)
+        }
         "split_table" => cluster::split_table(view, oid_arg(&args, 0)?, &args[1..]).await,
         "split_at_key" => cluster::split_at_key(view, &args).await,
         "move_range" => cluster::move_range(view, &args).await,

@@ -1,5 +1,6 @@
 //! What the session needs from its parameters in a form that costs nothing to use.
 
+use super::Logging;
 use super::extra::ExtraChecks;
 use super::values::{interval_style, parse_date_style, split_names};
 use super::{Guc, Identity, parse_bool};
@@ -50,6 +51,7 @@ pub(crate) struct Derived {
     pub temp_file_limit: Option<u64>,
     /// Lowest severity of notices that are sent: position in PostgreSQL's order of levels.
     pub min_messages: usize,
+    pub logging: Logging,
     /// What PL/pgSQL looks for besides errors.
     pub extra_checks: ExtraChecks,
     /// `standard_conforming_strings` is off: `'…'` has escapes like `E'…'`.
@@ -76,10 +78,12 @@ impl Default for Derived {
             is_replica: false,
             follower_reads: false,
             read_at: None,
+
             custom_plans: None,
             transaction_bytes_max: TRANSACTION_BYTES_MAX,
             work_mem: None,
             temp_file_limit: None,
+            logging: Logging::default(),
             min_messages: 0,
             extra_checks: ExtraChecks::default(),
             strings_have_escapes: false,
@@ -130,6 +134,7 @@ impl Derived {
             .unwrap_or(TRANSACTION_BYTES_MAX),
             work_mem: guc.written("work_mem").and_then(|text| text.parse().ok()).map(kilobytes),
             temp_file_limit: text("temp_file_limit").parse().ok(),
+            logging: Logging::of(guc),
             min_messages: least_level(text("client_min_messages")),
             extra_checks: ExtraChecks::of(
                 text("plpgsql.extra_errors"),

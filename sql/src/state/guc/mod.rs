@@ -10,6 +10,7 @@ pub(crate) mod encoding;
 mod extra;
 mod flags;
 mod identity;
+mod logging;
 mod parameter;
 mod table;
 #[cfg(test)]
@@ -24,6 +25,7 @@ pub(crate) use derived::{Derived, isolation, isolation_name};
 pub(crate) use extra::ExtraChecks;
 pub(crate) use flags::flags;
 pub(crate) use identity::{ActingAs, Identity, role_value};
+pub(crate) use logging::{LogStatement, Logging};
 pub(crate) use parameter::{Context, Parameter, parse_bool};
 pub(crate) use undo::GucMark;
 pub(crate) use values::{boolean_option, on_off, split_names};

@@ -50,12 +50,14 @@ mod pg_sequences;
 mod pg_settings;
 mod pg_shadow;
 mod pg_shdescription;
-mod pg_stat_activity;
+pub(super) mod pg_stat_activity;
 mod pg_stat_all_indexes;
 mod pg_stat_all_tables;
 mod pg_stat_bgwriter;
 mod pg_stat_database;
 mod pg_stat_gssapi;
+mod pg_stat_progress_copy;
+mod pg_stat_progress_create_index;
 mod pg_stat_replication;
 mod pg_stat_slru;
 mod pg_stat_ssl;
@@ -125,6 +127,8 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_publication_rel::SOURCE,
     &pg_publication_tables::SOURCE,
     &pg_replication_slots::SOURCE,
+    &pg_stat_progress_copy::SOURCE,
+    &pg_stat_progress_create_index::SOURCE,
     &pg_stat_replication::SOURCE,
     &pg_stat_subscription::SOURCE,
     &pg_subscription::SOURCE,

@@ -1,18 +1,16 @@
-//! `pg_locks`: the locks of this node's sessions: tables that they use, advisory locks, and the
+//! `pg_locks`: the locks of all sessions: tables that they use, advisory locks, and the
 //! transactions for which they wait.
 //!
 //! A session that waits for a row waits for the end of the transaction that has locked it: as in
 //! PostgreSQL, both have a row with that transaction's number.
 
+use crate::monitor::sessions::{self, SessionReport, Wait};
 use crate::resolve::statement_context::StatementContext;
-use crate::state::errors;
-use crate::state::listed_session::SessionInfo;
 use crate::system_views::cell::{id, int2, int4, opt_text, text, yes};
 use crate::system_views::source::{Items, ScanRequest, source};
-use crate::transaction::info::AwaitedLock;
 use base::{BoxFuture, TxnId};
 use catalog::advisory::AdvisoryKey;
-use catalog::{Fence, Oid};
+use catalog::{Oid, TableLock};
 use types::{Datum, SqlResult};
 
 /// What is locked.
@@ -29,7 +27,6 @@ pub(in crate::system_views) struct Lock {
     target: Target,
     mode: &'static str,
     is_granted: bool,
-    session: u64,
     database: Oid,
     pid: i32,
 }
@@ -72,7 +69,7 @@ source! {
 
 impl Lock {
     fn virtual_id(&self) -> String {
-        format!("{}/1", self.session)
+        format!("{}/1", self.pid)
     }
 
     fn advisory(&self, part: impl Fn(&AdvisoryKey) -> Datum) -> Datum {
@@ -89,64 +86,57 @@ fn locks<'a>(
 ) -> BoxFuture<'a, SqlResult<Vec<Lock>>> {
     Box::pin(async move {
         let mut out = Vec::new();
-        for session in view.shared.engine.sessions() {
-            add(view, &session, &mut out).await?;
-        }
+        sessions::of_cluster(&view.shared, true)
+            .await
+            .iter()
+            .for_each(|session| add(view, session, &mut out));
         Ok(out)
     })
 }
 
 /// Adds the locks of one session.
-async fn add(view: &StatementContext, session: &SessionInfo, out: &mut Vec<Lock>) -> SqlResult<()> {
+fn add(view: &StatementContext, session: &SessionReport, out: &mut Vec<Lock>) {
     let mut lock = |target, mode, is_granted| {
-        let (session, database, pid) = (session.id, session.database, session.process_id);
-        out.push(Lock { target, mode, is_granted, session, database, pid });
+        out.push(Lock { target, mode, is_granted, database: session.database, pid: session.pid })
     };
-    let transaction = &session.transaction;
-    let engine = &view.shared.engine;
+    let mode = |number| TableLock::of_number(number).map_or("", TableLock::name);
 
     // In PostgreSQL each session that runs something holds a lock on its virtual transaction.
-    if session.activity.lock().state != "idle" {
+    if session.state != "idle" {
         lock(Target::Virtual, "ExclusiveLock", true);
     }
 
     // These are the locks that statements take by themselves.
-    for (table, held) in transaction.tables() {
-        lock(Target::Table(table), held.name(), true);
+    for (table, held) in &session.locks.tables {
+        lock(Target::Table(*table), mode(*held), true);
     }
 
     // Fences are the locks that all nodes have to know of, as those of LOCK TABLE.
     for (table, fences) in view.catalog.fences() {
-        let is_own =
-            |fence: &&Fence| fence.owner.session == session.id && fence.owner.node == engine.node();
-        for fence in fences.iter().filter(is_own) {
+        for fence in
+            fences.iter().filter(|fence| (fence.owner.node, fence.owner.session) == session.id)
+        {
             lock(Target::Table(*table), fence.lock.name(), true);
         }
     }
-    for (key, is_shared) in transaction.advisory.lock().held() {
-        lock(Target::Advisory(key), advisory_mode(is_shared), true);
+    for (key, is_shared) in &session.locks.advisory {
+        lock(Target::Advisory(*key), advisory_mode(*is_shared), true);
     }
 
     // A transaction locks its own number, and the ones that wait for its rows wait for that lock.
-    if let Some(txn) = transaction.rows.txn() {
+    if let Some(txn) = session.txn {
         lock(Target::Transaction(txn), "ExclusiveLock", true);
     }
-
-    // What the session waits for is listed as not granted.
-    match transaction.awaited() {
-        Some(AwaitedLock::Table(table, wanted)) => lock(Target::Table(table), wanted.name(), false),
-        Some(AwaitedLock::Advisory { key, is_shared }) => {
-            lock(Target::Advisory(key), advisory_mode(is_shared), false);
+    for txn in &session.locks.behind_txns {
+        lock(Target::Transaction(*txn), "ShareLock", false);
+    }
+    match session.wait {
+        Some(Wait::Table(table, wanted)) => lock(Target::Table(table), mode(wanted), false),
+        Some(Wait::Advisory(key, is_shared)) => {
+            lock(Target::Advisory(key), advisory_mode(is_shared), false)
         }
-        None => {}
+        _ => {}
     }
-
-    // A session that waits for a row waits for the transaction that has locked it.
-    let blockers = engine.client().blockers(&transaction.rows).await;
-    for txn in blockers.map_err(|error| errors::from_kv(error, &view.catalog))? {
-        lock(Target::Transaction(txn), "ShareLock", false);
-    }
-    Ok(())
 }
 
 fn advisory_mode(is_shared: bool) -> &'static str {

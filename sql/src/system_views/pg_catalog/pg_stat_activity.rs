@@ -1,97 +1,72 @@
-//! `pg_stat_activity`: the sessions of this node.
+//! `pg_stat_activity`: the sessions of all nodes.
 
+use crate::monitor::sessions::{self, SessionReport, Wait};
 use crate::resolve::statement_context::StatementContext;
-use crate::state::listed_session::{Activity, SessionInfo};
 use crate::system_views::cell::{id, int4, moment, opt_text, text};
-use crate::system_views::source::{Items, source};
-use crate::transaction::info::AwaitedLock;
-use catalog::PG_READ_ALL_STATS;
-use std::sync::Arc;
-use std::time::Duration;
-use types::{Datum, Inet};
+use crate::system_views::source::{Items, ScanRequest, source};
+use base::BoxFuture;
+use catalog::{Oid, PG_READ_ALL_STATS};
+use types::{Datum, Inet, SqlResult};
 
 source! {
-    "pg_stat_activity",
-    Items::Now(|view, _| {
-        let sessions = view.shared.engine.sessions().into_iter();
-        sessions.map(|session| (session.clone(), session.activity.lock().clone())).collect()
-    }),
-    |found: ActivityRow, view| {
-        datid => id(found.0.database),
-        datname => opt_text(view.catalog.database(found.0.database).map(|found| &found.name)),
-        pid => int4(found.0.process_id),
-        usesysid => id(found.0.role),
-        usename => opt_text(view.catalog.role(found.0.role).map(|role| &role.name)),
-        application_name => text(&found.1.application_name),
-        client_addr => told(found, view, |found| match found.0.connection {
-            Some([client, _]) => {
-                let address = client.ip().to_canonical();
-                let bits = if address.is_ipv4() { 32 } else { 128 };
-                Datum::Bytea(Inet { address, bits }.to_bytes().into())
-            }
-            None => Datum::Null,
-        }),
-        client_port => told(found, view, |found| match found.0.connection {
-            Some([client, _]) => int4(client.port()),
-            None => Datum::Null,
-        }),
-        backend_start => told(found, view, |found| moment(found.0.started_millis)),
-        xact_start => told(found, view, |found| match found.1.state {
-            "idle" => Datum::Null,
-            _ => Datum::Timestamptz(found.0.transaction.began()),
-        }),
-        wait_event_type => told(found, view, |found| {
-            opt_text(wait(found, view).map(|wait| wait.0))
-        }),
-        wait_event => told(found, view, |found| opt_text(wait(found, view).map(|wait| wait.1))),
-        backend_xid => told(found, view, |found| match found.0.transaction.rows.txn() {
-            Some(txn) => id(txn.unique() as u32),
-            None => Datum::Null,
-        }),
-        query_start => told(found, view, |found| moment(found.1.query_start_millis)),
-        state_change => told(found, view, |found| moment(found.1.query_start_millis)),
-        state => told(found, view, |found| text(found.1.state)),
-        query => match may_watch(found, view) {
-            true => text(found.1.shown_query()),
-            false => text("<insufficient privilege>"),
-        },
-        backend_type => told(found, view, |_| text("client backend")),
+    "pg_stat_activity", Items::Later(all), |found: SessionReport, view| {
+        datid => id(found.database),
+        datname => database_name(view, found.database),
+        pid => int4(found.pid),
+        usesysid => id(found.role),
+        usename => opt_text(view.catalog.role(found.role).map(|role| &role.name)),
+        application_name => text(&found.application),
+        client_addr => told(found, view, found.client.map(|client| {
+            let address = client.ip().to_canonical();
+            let bits = if address.is_ipv4() { 32 } else { 128 };
+            Datum::Bytea(Inet { address, bits }.to_bytes().into())
+        })),
+        client_port => told(found, view, found.client.map(|client| int4(client.port()))),
+        backend_start => told(found, view, Some(moment(found.started))),
+        xact_start => told(found, view, (found.state != "idle").then_some(Datum::Timestamptz(found.transaction_started))),
+        wait_event_type => told(found, view, wait(found).map(|wait| text(wait.0))),
+        wait_event => told(found, view, wait(found).map(|wait| text(wait.1))),
+        backend_xid => told(found, view, found.txn.map(|txn| id(txn.unique() as u32))),
+        query_start => told(found, view, (found.query_started > 0).then(|| moment(found.query_started))),
+        state_change => told(found, view, Some(moment(found.state_changed.max(found.started)))),
+        state => told(found, view, Some(text(&found.state))),
+        query => text(if may_watch(view, found.role) { &found.query } else { HIDDEN }),
+        backend_type => told(found, view, Some(text("client backend"))),
     }
 }
 
-type ActivityRow = (Arc<SessionInfo>, Activity);
+/// What stands for the statement of another role.
+pub(in crate::system_views) const HIDDEN: &str = "<insufficient privilege>";
 
-/// What a session does is told to those who may act for its role: statements hold values.
-fn may_watch(found: &ActivityRow, view: &StatementContext) -> bool {
+pub(super) fn all<'a>(
+    view: &'a StatementContext,
+    _: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<SessionReport>>> {
+    Box::pin(async { Ok(sessions::of_cluster(&view.shared, false).await) })
+}
+
+pub(super) fn database_name(view: &StatementContext, database: Oid) -> Datum {
+    opt_text(view.catalog.database(database).map(|found| &found.name))
+}
+
+/// What a role does is told to those who may act for it: statements hold values.
+pub(in crate::system_views) fn may_watch(view: &StatementContext, role: Oid) -> bool {
     let acting = view.current();
-    acting.has(PG_READ_ALL_STATS) || acting.has(found.0.role)
+    acting.has(PG_READ_ALL_STATS) || acting.has(role)
 }
 
-fn told(
-    found: &ActivityRow,
-    view: &StatementContext,
-    value: impl FnOnce(&ActivityRow) -> Datum,
-) -> Datum {
-    if may_watch(found, view) { value(found) } else { Datum::Null }
+pub(super) fn told(found: &SessionReport, view: &StatementContext, value: Option<Datum>) -> Datum {
+    value.filter(|_| may_watch(view, found.role)).unwrap_or(Datum::Null)
 }
 
-/// A lock request that takes this long waits for another transaction, not for the network.
-const LOCK_WAIT_MIN: Duration = Duration::from_millis(10);
-
-/// For what a session waits: the kind of event, and its name.
-fn wait(
-    (session, activity): &ActivityRow,
-    view: &StatementContext,
-) -> Option<(&'static str, &'static str)> {
-    if activity.state != "active" {
+/// The kind of event, and its name.
+fn wait(found: &SessionReport) -> Option<(&'static str, &'static str)> {
+    if found.state != "active" {
         return Some(("Client", "ClientRead"));
     }
-    match session.transaction.awaited() {
-        Some(AwaitedLock::Table(..)) => return Some(("Lock", "relation")),
-        Some(AwaitedLock::Advisory { .. }) => return Some(("Lock", "advisory")),
-        None => {}
-    }
-    let (since, _) = session.transaction.rows.wanted()?;
-    let waited = view.shared.engine.clock().now().since(since);
-    (waited >= LOCK_WAIT_MIN).then_some(("Lock", "transactionid"))
+    Some(match found.wait? {
+        Wait::Row => ("Lock", "transactionid"),
+        Wait::Table(..) => ("Lock", "relation"),
+        Wait::Advisory(..) => ("Lock", "advisory"),
+    })
 }

@@ -1,21 +1,17 @@
-//! `pg_stat_user_indexes`. Scans are not counted by index.
+//! `pg_stat_user_indexes`.
 
 use super::pg_index::{IndexRow, indexes};
+use super::pg_stat_all_indexes::{CELLS, Row};
+use super::pg_stat_all_tables::with_counters;
 use crate::resolve::statement_context::StatementContext;
-use crate::system_views::cell::{id, text};
-use crate::system_views::own::schema_name;
-use crate::system_views::source::{Items, ScanRequest, source};
+use crate::system_views::source::{Items, Relation, ScanRequest};
 use catalog::TableKind;
 
-source! {
-    "pg_stat_user_indexes", Items::Now(of_users), |found: IndexRow, view| {
-        relid => id(found.table.oid),
-        indexrelid => id(found.index().oid),
-        schemaname => text(schema_name(view, found.table.schema)),
-        relname => text(&found.table.name),
-        indexrelname => text(&found.index().name),
-    }
-}
+pub(in crate::system_views) static SOURCE: Relation<Row> = Relation::new(
+    "pg_stat_user_indexes",
+    Items::Later(|view, wanted| with_counters(view, of_users(view, wanted))),
+    CELLS,
+);
 
 fn of_users(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<IndexRow> {
     let mut found = indexes(view, wanted);

@@ -1,20 +1,17 @@
 //! `pg_stat_user_tables`.
 
+use super::pg_stat_all_tables::{CELLS, Row, with_counters};
 use crate::resolve::statement_context::StatementContext;
-use crate::system_views::cell::{id, int8, text};
-use crate::system_views::own::{self, schema_name};
-use crate::system_views::source::{Items, ScanRequest, source};
+use crate::system_views::own;
+use crate::system_views::source::{Items, Relation, ScanRequest};
 use catalog::{Table, TableKind};
 use std::sync::Arc;
 
-source! {
-    "pg_stat_user_tables", Items::Now(tables), |table: Arc<Table>, view| {
-        relid => id(table.oid),
-        schemaname => text(schema_name(view, table.schema)),
-        relname => text(&table.name),
-        n_live_tup => int8(view.counted_rows(table.oid).unwrap_or(0)),
-    }
-}
+pub(in crate::system_views) static SOURCE: Relation<Row> = Relation::new(
+    "pg_stat_user_tables",
+    Items::Later(|view, wanted| with_counters(view, tables(view, wanted))),
+    CELLS,
+);
 
 pub(super) fn tables(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Arc<Table>> {
     let oids = wanted.oids("relid").or_else(|| own::relations_in(view, wanted, &["relname"]));

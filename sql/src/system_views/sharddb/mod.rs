@@ -1,10 +1,14 @@
-//! The cluster's own relations: ranges, nodes, settings, events, jobs.
+//! The cluster's own relations.
 
 mod events;
 mod jobs;
 mod nodes;
+mod range_requests;
 mod ranges;
+mod samples;
 mod settings;
+mod statements;
+mod waits;
 
 use super::source::Source;
 
@@ -17,8 +21,23 @@ index_name:25 leader:20 replicas:1016 learners:1016 epoch:20 bytes:20
 sharddb settings 13103 v 0 0 name:25 value:25
 sharddb events 13104 v 0 0 event_id:20 time:1184 range_id:20 action:25 reason:25 error:25
 sharddb jobs 13105 v 0 0 job_id:20 kind:25 description:25 state:25 node_id:20 progress:701 bytes_done:20 \
-as_of:1184 created:1184 finished:1184 error:25";
+as_of:1184 created:1184 finished:1184 error:25
+sharddb statements 13106 v 0 0 role_id:26 database_id:26 query_id:20 query:25 sample:25 calls:20 rows:20 total_ms:701 \
+min_ms:701 max_ms:701 mean_ms:701 stddev_ms:701 evictions:20
+sharddb samples 13107 v 0 0 node_id:20 time:1184 seconds:701 statements:20 errors:20 median_ms:701 p99_ms:701 \
+processor_seconds:701 connections:20 memory_bytes:20 disk_bytes:20 free_bytes:20
+sharddb range_requests 13108 v 0 0 range_id:20 node_id:20 reads:20 writes:20
+sharddb waits 13109 v 0 0 pid:23 node_id:20 blocked_by:1007";
 
 /// The relations that have rows.
-pub(super) const SOURCES: &[&dyn Source] =
-    &[&events::SOURCE, &jobs::SOURCE, &nodes::SOURCE, &ranges::SOURCE, &settings::SOURCE];
+pub(super) const SOURCES: &[&dyn Source] = &[
+    &events::SOURCE,
+    &jobs::SOURCE,
+    &nodes::SOURCE,
+    &ranges::SOURCE,
+    &settings::SOURCE,
+    &statements::SOURCE,
+    &samples::SOURCE,
+    &range_requests::SOURCE,
+    &waits::SOURCE,
+];

@@ -1,0 +1,54 @@
+# Alerting rules for Prometheus. The job that scrapes /metrics is to be called sharddb.
+groups:
+  - name: sharddb
+    rules:
+      - alert: ShardDBNodeDown
+        expr: up{job="sharddb"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} does not answer."}
+      - alert: ShardDBRangesUnavailable
+        expr: max(sharddb_ranges_unavailable) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: "Some ranges have no majority."}
+      - alert: ShardDBRangesUnderReplicated
+        expr: max(sharddb_ranges_under_replicated) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "Some ranges lack a replica, and repair has not replaced it."}
+      - alert: ShardDBNoMetaLeader
+        expr: max(sharddb_meta_is_leader) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: "Meta has no leader, so no transaction can begin."}
+      - alert: ShardDBStorageDamaged
+        expr: sharddb_storage_damage_errors_total > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has found damage in its files."}
+      - alert: ShardDBDiskNearlyFull
+        expr: sharddb_storage_bytes > 0 and sharddb_storage_free_bytes < sharddb_storage_bytes / 5
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has less free space than a fifth of its data."}
+      - alert: ShardDBMemoryRefusals
+        expr: increase(sharddb_memory_refusals_total[10m]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} refuses statements for lack of memory."}
+      - alert: ShardDBCommitContradicted
+        expr: sharddb_txn_contradicted_commits_total > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations: {summary: "A client was told a wrong outcome; the log of {{ $labels.instance }} names the transaction."}
+      - alert: ShardDBCertificateExpires
+        expr: sharddb_tls_certificate_expiry_seconds - time() < 14 * 86400
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "The certificate of {{ $labels.instance }} ends within two weeks."}
+      - alert: ShardDBRpcInsecure
+        expr: sharddb_rpc_insecure == 1
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "The RPC port of {{ $labels.instance }} is open without certificates."}

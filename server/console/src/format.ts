@@ -1,0 +1,37 @@
+const SHORT = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
+const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+
+export function count(value: number | null): string {
+  return value === null ? "–" : (value < 10_000 ? SHORT : COMPACT).format(value);
+}
+
+export function plural(value: number, word: string): string {
+  return `${value.toLocaleString("en")} ${word}${value === 1 ? "" : "s"}`;
+}
+
+export function bytes(value: number | null): string {
+  if (value === null) return "–";
+  const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), 5);
+  return `${SHORT.format(value / 1024 ** power)} ${["B", "kB", "MB", "GB", "TB", "PB"][power]}`;
+}
+
+export function duration(millis: number | null): string {
+  if (millis === null) return "–";
+  const units = [
+    [86_400_000, "d"],
+    [3_600_000, "h"],
+    [60_000, "min"],
+    [1_000, "s"],
+  ] as const;
+  const [size, unit] = units.find(([size]) => millis >= size) ?? [1, "ms"];
+  return `${SHORT.format(Math.max(millis, 0) / size)} ${unit}`;
+}
+
+export function moment(time: string | null): string {
+  return time === null ? "–" : new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "medium" });
+}
+
+/** The colour of a node on every page. */
+export function nodeColor(node: number): string {
+  return ["#3b82f6", "#14b8a6", "#a855f7", "#f59e0b", "#ec4899", "#84cc16", "#06b6d4", "#f97316"][(node + 7) % 8] ?? "";
+}

@@ -1,0 +1,105 @@
+import { type JSX, render } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import "uplot/dist/uPlot.min.css";
+import { type Login, Unauthorized, logIn, logOut, savedLogin } from "./api";
+import { Failure } from "./live";
+import { Data } from "./pages/data";
+import { Events } from "./pages/events";
+import { Jobs } from "./pages/jobs";
+import { LoginForm } from "./pages/login";
+import { Overview } from "./pages/overview";
+import { Ranges } from "./pages/ranges";
+import { Sessions } from "./pages/sessions";
+import { Sql } from "./pages/sql";
+import { Statements } from "./pages/statements";
+import { NodeName } from "./parts";
+import "./style.css";
+
+const PAGES = { Overview, Ranges, Statements, Sessions, Data, Jobs, Events, SQL: Sql };
+
+function link(title: string): string {
+  return `#${title.toLowerCase()}`;
+}
+
+function setTheme(theme: string | null): void {
+  document.documentElement.dataset.theme =
+    theme ?? (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light");
+}
+
+function switchTheme(): void {
+  localStorage.setItem("theme", document.documentElement.dataset.theme === "dark" ? "light" : "dark");
+  setTheme(localStorage.getItem("theme"));
+}
+
+function Console({ login, leave }: { login: Login; leave: () => void }): JSX.Element {
+  const [hash, setHash] = useState(location.hash);
+  useEffect(() => {
+    const follow = (): void => setHash(location.hash);
+    addEventListener("hashchange", follow);
+    return () => removeEventListener("hashchange", follow);
+  }, []);
+
+  const [title, Page] = Object.entries(PAGES).find(([title]) => link(title) === hash) ?? ["Overview", Overview];
+  document.title = `${title} · ShardDB`;
+  return (
+    <div class="console">
+      <nav>
+        <div class="brand">
+          <img src="console/icon.svg" alt="" />
+          ShardDB
+        </div>
+        {Object.keys(PAGES).map((own) => (
+          <a href={link(own)} aria-current={own === title ? "page" : undefined}>
+            {own}
+          </a>
+        ))}
+        <footer>
+          <span>
+            {login.user} on <NodeName node={login.node} />
+          </span>
+          <button class="plain" onClick={switchTheme}>
+            Light or dark
+          </button>
+          <button class="plain" onClick={leave}>
+            Log out
+          </button>
+        </footer>
+      </nav>
+      <main>
+        <h1>{title}</h1>
+        <Page />
+      </main>
+    </div>
+  );
+}
+
+function App(): JSX.Element {
+  const [state, setState] = useState<Login | Error | "form">();
+  useEffect(() => {
+    const { user, database } = savedLogin() ?? { user: "postgres", database: "postgres" };
+    logIn(user, database).then(setState, (error: Error) => setState(error instanceof Unauthorized ? "form" : error));
+    addEventListener("unauthorized", () => setState("form"));
+  }, []);
+
+  if (state === undefined)
+    return (
+      <p class="empty loading" role="status">
+        Loading…
+      </p>
+    );
+  if (state === "form") return <LoginForm done={setState} />;
+  if (state instanceof Error) {
+    return (
+      <div class="login">
+        <Failure>
+          <span>{state.message}</span>
+          <button onClick={() => location.reload()}>Try again</button>
+        </Failure>
+      </div>
+    );
+  }
+  return <Console login={state} leave={() => void logOut().then(() => setState("form"))} />;
+}
+
+setTheme(localStorage.getItem("theme"));
+render(<App />, document.body);

@@ -1,0 +1,114 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { query } from "../api";
+import { bytes, count, moment } from "../format";
+import { Failure, Loaded, useLive } from "../live";
+import { Badge, Bar, Card, type Column, Table, type Tone, figure } from "../parts";
+
+interface Job {
+  id: string;
+  kind: string;
+  description: string;
+  state: string;
+  progress: number | null;
+  bytes_done: number;
+  as_of: string | null;
+  created: string;
+  error: string | null;
+}
+
+interface Command {
+  pid: number;
+  command: string | null;
+  datname: string;
+  done: number | null;
+  total: number | null;
+}
+
+const JOBS = `SELECT job_id::text AS id, kind, description, state, progress, bytes_done, as_of, created, error FROM sharddb.jobs
+  ORDER BY finished IS NULL DESC, created DESC`;
+const COMMANDS = `SELECT pid, command, datname, tuples_done AS done, tuples_total AS total FROM pg_stat_progress_create_index
+  UNION ALL SELECT pid, command, datname, tuples_processed, NULL FROM pg_stat_progress_copy`;
+
+const TONES: Record<string, Tone> = { running: "good", paused: "warn", reverting: "warn", failed: "bad" };
+
+const COMMAND_COLUMNS: Column<Command>[] = [
+  { title: "Process", cell: (own) => own.pid },
+  { title: "Command", wide: true, cell: (own) => own.command ?? "hidden" },
+  { title: "Database", cell: (own) => own.datname },
+  {
+    title: "Rows",
+    number: (own) => own.done,
+    cell: ({ done, total }) => (total ? <Bar share={(done ?? 0) / total} label={count(done)} /> : count(done)),
+  },
+];
+
+export function Jobs(): JSX.Element {
+  const [error, setError] = useState<string>();
+  const jobs = useLive((signal) => query<Job>(JOBS, { signal }), 2000);
+  const commands = useLive((signal) => query<Command>(COMMANDS, { signal }), 2000);
+
+  const order = (job: Job, word: "Pause" | "Resume" | "Cancel"): JSX.Element => {
+    const give = (): void => {
+      if (word === "Cancel" && !confirm(`Cancel this ${job.kind}?`)) return;
+      setError(undefined);
+      query(`SELECT sharddb.${word}_job($1)`, { params: [job.id] }).then(jobs.refresh, (error: Error) =>
+        setError(error.message),
+      );
+    };
+    return <button onClick={give}>{word}</button>;
+  };
+  const columns: Column<Job>[] = [
+    { title: "Kind", cell: (job) => job.kind },
+    { title: "Of", wide: true, cell: (job) => <code title={job.description}>{job.description}</code> },
+    {
+      title: "State",
+      cell: (job) => (
+        <Badge tone={job.state === "running" && job.error ? "warn" : (TONES[job.state] ?? "quiet")}>{job.state}</Badge>
+      ),
+    },
+    {
+      title: "Progress",
+      cell: ({ progress }) =>
+        progress === null ? "–" : <Bar share={progress} label={`${Math.round(100 * progress)} %`} />,
+    },
+    figure("Data", (job) => job.bytes_done, bytes),
+    { title: "As of", cell: (job) => moment(job.as_of) },
+    { title: "Begun", cell: (job) => moment(job.created) },
+    {
+      title: "Control",
+      cell: (job) =>
+        job.kind !== "subscription" &&
+        ["running", "paused"].includes(job.state) && (
+          <span class="actions">
+            {order(job, job.state === "paused" ? "Resume" : "Pause")}
+            {order(job, "Cancel")}
+          </span>
+        ),
+    },
+  ];
+
+  return (
+    <>
+      {error !== undefined && <Failure>{error}</Failure>}
+      <Card title="Backups, restores and subscriptions">
+        <Loaded live={jobs}>
+          {(all) => (
+            <Table
+              columns={columns}
+              rows={all}
+              id={(job) => job.id}
+              empty="There is no job that you may see. Start a backup with: sharddb backup create"
+              below={(job) => job.error && <span class="problem">{job.error}</span>}
+            />
+          )}
+        </Loaded>
+      </Card>
+      <Card title="COPY and index builds">
+        <Loaded live={commands}>
+          {(all) => <Table columns={COMMAND_COLUMNS} rows={all} id={(own) => own.pid} empty="None is running." />}
+        </Loaded>
+      </Card>
+    </>
+  );
+}

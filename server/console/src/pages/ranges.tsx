@@ -1,0 +1,231 @@
+// The key space: a strip of ranges for each table, and below it a lane for each node.
+
+import type { JSX } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { query } from "../api";
+import { bytes, count, nodeColor, plural } from "../format";
+import { Loaded, useLive } from "../live";
+import { Card, Filter, NodeName, matches } from "../parts";
+
+interface Range {
+  range_id: number;
+  start_key: string;
+  end_key: string;
+  name: string;
+  leader: number | null;
+  replicas: number[];
+  learners: number[];
+  bytes: number;
+  /** Requests a second. */
+  heat: number;
+}
+
+interface Lane {
+  node_id: number;
+  is_live: boolean;
+}
+
+/** A strip has so many cells at most. Beyond that a cell stands for several ranges, and a click opens it. */
+const CELLS_MAX = 48;
+const STRIPS_MAX = 30;
+const LANES_MAX = 12;
+
+const RANGES = `SELECT range_id, start_key, end_key, coalesce(database_name || '.' || table_name, '') AS name, leader, replicas, learners, bytes
+  FROM sharddb.ranges`;
+
+function sum(ranges: Range[], field: "bytes" | "heat"): number {
+  return ranges.reduce((sum, range) => sum + range[field], 0);
+}
+
+function heatColor(heat: number): string {
+  return `color-mix(in oklab, var(--hot) ${Math.min(Math.log10(1 + heat) * 25, 100)}%, var(--cold))`;
+}
+
+function Replicas({ ranges, lane }: { ranges: Range[]; lane: Lane }): JSX.Element {
+  const share = (test: (range: Range) => boolean): number => ranges.filter(test).length / ranges.length;
+  const node = lane.node_id;
+  const [leads, holds] = [share((range) => range.leader === node), share((range) => range.replicas.includes(node))];
+  const isLearner = ranges.some((range) => range.learners.includes(node));
+  const color = lane.is_live ? nodeColor(node) : "var(--bad)";
+  const strength = lane.is_live ? 25 * holds + 75 * leads : 45 * holds;
+  return (
+    <i
+      class={isLearner ? "learner" : ""}
+      style={{ color, background: `color-mix(in srgb, ${color} ${strength}%, transparent)` }}
+    />
+  );
+}
+
+function Detail({ ranges }: { ranges: Range[] }): JSX.Element {
+  const [first, last] = [ranges[0], ranges.at(-1)];
+  const own = ranges.length === 1 ? first : undefined;
+  return (
+    <>
+      <strong>{own ? `Range ${own.range_id}` : plural(ranges.length, "range")}</strong>
+      <code>
+        {first?.start_key} → {last?.end_key}
+      </code>
+      <span>
+        {bytes(sum(ranges, "bytes"))} · {count(sum(ranges, "heat"))} requests/s
+      </span>
+      {own && (
+        <span>
+          on nodes {own.replicas.join(", ")} · led by {own.leader ?? "none"}
+        </span>
+      )}
+    </>
+  );
+}
+
+function Strip({ name, ranges, lanes }: { name: string; ranges: Range[]; lanes: Lane[] }): JSX.Element {
+  const [[from, to], setZoom] = useState([0, Infinity]);
+  const [pointed, setPointed] = useState<number>();
+  const shown = from < ranges.length ? ranges.slice(from, to) : ranges;
+  const step = Math.ceil(shown.length / CELLS_MAX);
+  const cells = Array.from({ length: Math.ceil(shown.length / step) }, (_, at) =>
+    shown.slice(at * step, (at + 1) * step),
+  );
+  const mean = sum(shown, "bytes") / cells.length || 1;
+  const used =
+    lanes.length <= LANES_MAX
+      ? lanes
+      : lanes.filter((lane) => shown.some((range) => range.replicas.includes(lane.node_id))).slice(0, LANES_MAX);
+  const detail = cells.find((cell) => cell[0]?.range_id === pointed);
+
+  const cell = (own: Range[], at: number): JSX.Element => {
+    const [id, heat] = [own[0]?.range_id, Math.max(...own.map((range) => range.heat))];
+    const label = own.length === 1 ? `Range ${id}` : `${own.length} ranges from ${own[0]?.start_key}`;
+    const open = (): void => (step > 1 ? setZoom([from + at * step, from + (at + 1) * step]) : setPointed(id));
+    return (
+      <button
+        key={id}
+        class="cell"
+        style={{ flexGrow: 1 + (3 * sum(own, "bytes")) / mean }}
+        aria-label={label}
+        onClick={open}
+        onFocus={() => setPointed(id)}
+        onPointerEnter={() => setPointed(id)}
+      >
+        <b style={{ background: heatColor(heat) }}>{cells.length <= 16 && bytes(sum(own, "bytes"))}</b>
+        {used.map((lane) => (
+          <Replicas ranges={own} lane={lane} />
+        ))}
+      </button>
+    );
+  };
+
+  const tools = (
+    <span class="quiet">
+      {shown.length < ranges.length && (
+        <button class="plain link" onClick={() => setZoom([0, Infinity])}>
+          Show all
+        </button>
+      )}{" "}
+      {plural(shown.length, "range")} · {bytes(sum(shown, "bytes"))} · {count(sum(shown, "heat"))} requests/s
+    </span>
+  );
+  return (
+    <Card title={name || "Catalog, and tables without a range of their own"} tools={tools}>
+      <div class="strip">
+        <div class="lanes">
+          <b>{step > 1 ? `${step} in a cell` : "heat"}</b>
+          {used.map((lane) => (
+            <NodeName node={lane.node_id} />
+          ))}
+        </div>
+        {cells.map(cell)}
+      </div>
+      <p class="detail" aria-live="polite">
+        {detail && <Detail ranges={detail} />}
+      </p>
+    </Card>
+  );
+}
+
+export function Ranges(): JSX.Element {
+  const [filter, setFilter] = useState("");
+  const before = useRef({ time: 0, served: new Map<string, number>() });
+
+  const live = useLive(async (signal) => {
+    const [ranges, lanes, requests] = await Promise.all([
+      query<Range>(RANGES, { signal }),
+      query<Lane>("SELECT node_id, is_live FROM sharddb.nodes WHERE roles LIKE '%shard%' ORDER BY 1", { signal }),
+      query<{ range_id: number; node_id: number; served: number }>(
+        "SELECT range_id, node_id, reads + writes AS served FROM sharddb.range_requests",
+        { signal },
+      ),
+    ]);
+
+    const [time, heat, served] = [performance.now(), new Map<number, number>(), new Map<string, number>()];
+    for (const row of requests) {
+      const key = `${row.range_id} ${row.node_id}`;
+      const more = Math.max(row.served - (before.current.served.get(key) ?? row.served), 0);
+      heat.set(row.range_id, (heat.get(row.range_id) ?? 0) + (1000 * more) / (time - before.current.time));
+      served.set(key, row.served);
+    }
+    before.current = { time, served };
+
+    const tables = new Map<string, Range[]>();
+    for (const range of ranges) {
+      const own = tables.get(range.name) ?? [];
+      own.push({ ...range, heat: heat.get(range.range_id) ?? 0 });
+      tables.set(range.name, own);
+    }
+    return {
+      tables: [...tables].sort(([a, x], [b, y]) => y.length - x.length || (a || "\uffff").localeCompare(b || "\uffff")),
+      lanes,
+    };
+  }, 2000);
+
+  return (
+    <>
+      <div class="tools">
+        <Filter label="Find a table" value={filter} set={setFilter} />
+        <p class="legend">
+          <span>width: size</span>
+          <span>
+            <i class="scale" />0 to 10,000 requests/s
+          </span>
+          <span>
+            <i class="leader" />
+            leader
+          </span>
+          <span>
+            <i class="follower" />
+            follower
+          </span>
+          <span>
+            <i class="learner" />
+            catching up
+          </span>
+          <span>
+            <i class="dead" />
+            node is down
+          </span>
+        </p>
+      </div>
+      <Loaded live={live}>
+        {({ tables, lanes }) => {
+          const found = tables.filter(([name]) => matches(name, filter));
+          return (
+            <>
+              {found.slice(0, STRIPS_MAX).map(([name, ranges]) => (
+                <Strip key={name} name={name} ranges={ranges} lanes={lanes} />
+              ))}
+              {found.length === 0 && (
+                <Card>
+                  <p class="empty">No range begins in a table of this name.</p>
+                </Card>
+              )}
+              {found.length > STRIPS_MAX && (
+                <p class="empty">
+                  {plural(found.length - STRIPS_MAX, "further table")} with fewer ranges: find them by name.
+                </p>
+              )}
+            </>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,296 @@
+//! `sharddb demo`: starts a local cluster of child processes in a temporary directory, and removes
+//! it at the end.
+
+mod shop;
+
+use crate::cli::DemoArgs;
+use crate::exit::{Failure, print_line};
+use crate::signals::{self, StopSignal};
+use crate::tls::Certificates;
+use rustix::process::getpgrp;
+use rustix::termios::tcgetpgrp;
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::{Child, ChildStdin, ChildStdout, Command};
+use tokio::sync::mpsc;
+
+/// Time limit for the nodes to form a cluster.
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
+/// Time limit for a node to finish its statements and transfer its leaders. Then it is killed.
+const STOP_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Listening ports of one node.
+struct Ports {
+    sql: u16,
+    rpc: u16,
+    http: u16,
+}
+
+/// The directory of the demo, removed when this is dropped.
+struct TempDir(PathBuf);
+
+impl Drop for TempDir {
+    fn drop(&mut self) {
+        // If this fails, the operating system will clean its temporary directory.
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}
+
+/// A node of the demo, running or not.
+struct Node {
+    ports: Ports,
+    /// It stops when its input ends, and waiting for a child would close that.
+    process: Option<(Child, Option<ChildStdin>)>,
+}
+
+struct Demo<'a> {
+    dir: TempDir,
+    tls_dir: Option<&'a Path>,
+    nodes: Vec<Node>,
+    /// The founders' addresses.
+    join: String,
+}
+
+/// Runs the demo until Ctrl-C.
+pub(crate) async fn run(args: &DemoArgs) -> Result<(), Failure> {
+    // Otherwise each node would complain.
+    let tls_dir = args.tls_dir.as_deref();
+    if let Some(dir) = tls_dir {
+        Certificates::load(dir)?.require_host("127.0.0.1")?;
+    }
+
+    // A closed terminal must end the demo too, or its nodes would be left behind.
+    let mut stop_signal = StopSignal::by_signal_or_hangup()?;
+    let dir = TempDir(std::env::temp_dir().join(format!("sharddb-demo-{}", std::process::id())));
+    std::fs::create_dir_all(&dir.0)
+        .map_err(|e| Failure::new(format!("cannot create {}: {e}", dir.0.display())))?;
+
+    let mut demo = Demo { dir, tls_dir, nodes: Vec::new(), join: String::new() };
+    (0..args.nodes).for_each(|_| demo.plan_node());
+    demo.join = demo
+        .nodes
+        .iter()
+        .map(|node| format!("127.0.0.1:{}", node.ports.rpc))
+        .collect::<Vec<_>>()
+        .join(",");
+    let outcome = tokio::select! {
+        outcome = demo.serve(!args.empty) => outcome,
+        () = stop_signal.received() => Ok(()),
+    };
+
+    let (children, inputs): (Vec<_>, Vec<_>) =
+        demo.nodes.iter_mut().filter_map(|node| node.process.take()).unzip();
+    stop(children).await;
+    drop(inputs);
+    outcome
+}
+
+impl Demo<'_> {
+    async fn serve(&mut self, has_shop: bool) -> Result<(), Failure> {
+        let founders = 0..self.nodes.len();
+        founders.clone().try_for_each(|at| self.spawn(at))?;
+        for at in founders.clone() {
+            self.wait_for(at).await?;
+        }
+
+        let ports: Vec<u16> = self.nodes.iter().map(|node| node.ports.sql).collect();
+        if has_shop {
+            shop::open(&ports).await?;
+        }
+        print_line(&format!(
+            "console: {}://127.0.0.1:{}/",
+            self.scheme(),
+            self.nodes[0].ports.http
+        ));
+        print_line(
+            "type kill N, start N or add, and watch; stop with Ctrl-C, and nothing is left behind",
+        );
+
+        let mut lines = commands();
+        while let Some(line) = lines.recv().await {
+            if let Err(failure) = self.obey(&line).await {
+                print_line(&failure.to_string());
+            }
+        }
+        std::future::pending().await
+    }
+
+    async fn obey(&mut self, line: &str) -> Result<(), Failure> {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let at = words.get(1).and_then(|number| number.parse::<usize>().ok()?.checked_sub(1));
+        match (&words[..], at.filter(|at| *at < self.nodes.len())) {
+            ([], _) => Ok(()),
+            (["add"], _) => {
+                self.plan_node();
+                self.start(self.nodes.len() - 1).await
+            }
+            (["start", _], Some(at)) => self.start(at).await,
+
+            (["kill", _], Some(at)) => {
+                let (mut child, _) = self.nodes[at]
+                    .process
+                    .take()
+                    .ok_or_else(|| Failure::new("that node does not run"))?;
+                // Killing fails if the node has just exited.
+                let _ = child.kill().await;
+                print_line(&format!("node {} is killed", at + 1));
+                Ok(())
+            }
+            _ => Err(Failure::new(format!(
+                "the commands are kill N, start N and add; N is 1 to {}",
+                self.nodes.len()
+            ))),
+        }
+    }
+
+    /// Chooses the default ports, or the next free ones.
+    fn plan_node(&mut self) {
+        let (sql, rpc, http) =
+            self.nodes.last().map_or((5433, 7433, 8080), |Node { ports, .. }| {
+                (ports.sql + 1, ports.rpc + 1, ports.http + 1)
+            });
+        self.nodes.push(Node {
+            ports: Ports { sql: free(sql), rpc: free(rpc), http: free(http) },
+            process: None,
+        });
+    }
+
+    async fn start(&mut self, at: usize) -> Result<(), Failure> {
+        if self.nodes[at]
+            .process
+            .as_mut()
+            .is_some_and(|(child, _)| matches!(child.try_wait(), Ok(None)))
+        {
+            return Err(Failure::new("that node runs"));
+        }
+        self.spawn(at)?;
+
+        // Without a majority it gets ready only after the next command.
+        let (ready, line) = (self.ready(at), self.address(at));
+        tokio::spawn(async move {
+            print_line(&ready.await.map_or_else(|failure| failure.to_string(), |()| line))
+        });
+        Ok(())
+    }
+
+    fn spawn(&mut self, at: usize) -> Result<(), Failure> {
+        let join = Some(self.join.as_str()).filter(|join| at > 0 || join.contains(','));
+        let mut child = spawn_node(
+            &self.dir.0.join(format!("n{}", at + 1)),
+            &self.nodes[at].ports,
+            join,
+            self.tls_dir,
+        )?;
+        let input = child.stdin.take();
+        self.nodes[at].process = Some((child, input));
+        Ok(())
+    }
+
+    fn ready(&mut self, at: usize) -> impl Future<Output = Result<(), Failure>> + use<> {
+        wait_ready(self.nodes[at].process.as_mut().and_then(|(child, _)| child.stdout.take()))
+    }
+
+    async fn wait_for(&mut self, at: usize) -> Result<(), Failure> {
+        let ready = tokio::time::timeout(READY_TIMEOUT, self.ready(at)).await;
+        ready.map_err(|_| Failure::new("the demo cluster did not become ready"))??;
+        print_line(&self.address(at));
+        Ok(())
+    }
+
+    fn address(&self, at: usize) -> String {
+        let Ports { sql, http, .. } = self.nodes[at].ports;
+        format!(
+            "node {}: postgresql://postgres@127.0.0.1:{sql}/postgres  {}://127.0.0.1:{http}/metrics",
+            at + 1,
+            self.scheme()
+        )
+    }
+
+    fn scheme(&self) -> &'static str {
+        if self.tls_dir.is_some() { "https" } else { "http" }
+    }
+}
+
+/// The lines of standard input. A job in the background has none: to read would stop it.
+fn commands() -> mpsc::UnboundedReceiver<String> {
+    let (sender, lines) = mpsc::unbounded_channel();
+    if !tcgetpgrp(std::io::stdin()).is_ok_and(|foreground| foreground != getpgrp()) {
+        std::thread::spawn(move || {
+            std::io::stdin().lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+    }
+    lines
+}
+
+/// Waits for the line with which a node says that it is ready.
+async fn wait_ready(stdout: Option<ChildStdout>) -> Result<(), Failure> {
+    let stdout = stdout.ok_or_else(|| Failure::new("a node has no output"))?;
+    let mut lines = BufReader::new(stdout).lines();
+    while let Ok(Some(line)) = lines.next_line().await {
+        if line.starts_with("ready:") {
+            return Ok(());
+        }
+    }
+    Err(Failure::new("a node of the demo cluster ended before it was ready"))
+}
+
+/// Starts one node as a process of its own.
+fn spawn_node(
+    dir: &Path,
+    ports: &Ports,
+    join: Option<&str>,
+    tls_dir: Option<&Path>,
+) -> Result<Child, Failure> {
+    let program = std::env::current_exe()
+        .map_err(|e| Failure::new(format!("cannot find the own program: {e}")))?;
+
+    let mut command = Command::new(program);
+    command
+        .arg("start")
+        .args(["--data-dir".as_ref(), dir.as_os_str()])
+        .args(["--sql-listen", &format!("127.0.0.1:{}", ports.sql)])
+        .args(["--rpc-listen", &format!("127.0.0.1:{}", ports.rpc)])
+        .args(["--http-listen", &format!("127.0.0.1:{}", ports.http)])
+        // The node stops when its standard input ends, so it does not outlive a demo that was
+        // killed.
+        .arg("--with-parent")
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        // In a group of its own the node does not get Ctrl-C: the demo stops its nodes in order.
+        .process_group(0)
+        // The nodes' complaints about each other would bury the commands.
+        .env("SHARDDB_LOG", std::env::var("SHARDDB_LOG").unwrap_or_else(|_| "error".into()))
+        .kill_on_drop(true);
+
+    if let Some(join) = join {
+        command.args(["--join", join]);
+    }
+    if let Some(dir) = tls_dir {
+        command.arg("--tls-dir").arg(dir);
+    }
+    command.spawn().map_err(|e| Failure::new(format!("cannot start a node: {e}")))
+}
+
+/// Stops all nodes at the same time. If they stopped one after the other, each would first transfer
+/// its leaders to a node that stops next.
+async fn stop(mut children: Vec<Child>) {
+    for child in &children {
+        if let Some(pid) = child.id() {
+            signals::terminate(pid);
+        }
+    }
+    for child in &mut children {
+        if tokio::time::timeout(STOP_TIMEOUT, child.wait()).await.is_err() {
+            // Killing fails if the node has just exited.
+            let _ = child.kill().await;
+        }
+    }
+}
+
+/// The first free port from this one on. Its listener is closed again at once.
+fn free(from: u16) -> u16 {
+    (from..=u16::MAX).find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).unwrap_or(from)
+}

@@ -1,0 +1,159 @@
+//! Cumulative counters of tables, indexes and databases. A session counts for itself, so that none waits for another.
+
+use super::{Answer, Question, gather};
+use crate::state::engine::Engine;
+use crate::state::session_state::SessionState;
+use base::layout::PRIMARY_INDEX;
+use catalog::{CatalogSnapshot, Oid};
+use executor::TableUse;
+use plan::physical::Scan;
+use rustc_hash::FxHashMap;
+
+/// Nodes exchange the numbers, so new ones go last.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Counter {
+    /// Of a table those that read all of it.
+    Scans,
+    RowsRead,
+    Inserted,
+    Updated,
+    Deleted,
+    Commits,
+    Rollbacks,
+    Deadlocks,
+    Sessions,
+    ActiveMicros,
+    /// Of a database, the rows that were read through indexes.
+    RowsFetched,
+    Vacuums,
+    Analyses,
+    /// Milliseconds since 1970. These two are not added up.
+    LastVacuum,
+    LastAnalysis,
+}
+
+/// From this size on, those of objects that are gone are forgotten whenever it has doubled.
+const PRUNED_MIN: usize = 1024;
+
+/// By OID and counter.
+#[derive(Default)]
+pub(crate) struct Counters {
+    counts: FxHashMap<(Oid, u8), u64>,
+    pruned: usize,
+}
+
+impl Counters {
+    pub(crate) fn get(&self, object: Oid, counter: Counter) -> u64 {
+        self.counts.get(&(object, counter as u8)).copied().unwrap_or(0)
+    }
+
+    fn add(&mut self, (object, counter, count): (Oid, u8, u64)) {
+        if count > 0 {
+            let known = self.counts.entry((object, counter)).or_default();
+            let is_time =
+                counter == Counter::LastVacuum as u8 || counter == Counter::LastAnalysis as u8;
+            *known = if is_time { count.max(*known) } else { known.saturating_add(count) };
+        }
+    }
+
+    fn entries(&self) -> impl Iterator<Item = (Oid, u8, u64)> {
+        self.counts.iter().map(|((object, counter), count)| (*object, *counter, *count))
+    }
+
+    fn prune(&mut self, engine: &Engine) {
+        if self.counts.len() > PRUNED_MIN.max(2 * self.pruned) {
+            let catalog: &CatalogSnapshot = &engine.catalog().current();
+            self.counts.retain(|(object, _), _| {
+                catalog.object(*object).is_some() || catalog.index(*object).is_some()
+            });
+            self.pruned = self.counts.len();
+        }
+    }
+
+    /// Takes over those of a session that ends.
+    pub(crate) fn absorb(&mut self, other: Counters, engine: &Engine) {
+        other.entries().for_each(|entry| self.add(entry));
+        self.prune(engine);
+    }
+}
+
+impl SessionState {
+    pub(crate) fn count(&self, counts: &[(Oid, Counter, u64)]) {
+        let mut own = self.info.counters.lock();
+        counts
+            .iter()
+            .for_each(|(object, counter, count)| own.add((*object, *counter as u8, *count)));
+        own.prune(&self.engine);
+    }
+
+    pub(crate) fn count_in_database(&self, counter: Counter) {
+        self.count(&[(self.database, counter, 1)]);
+    }
+
+    pub(crate) fn count_use(&self, used: TableUse<'_>) {
+        match used {
+            TableUse::Read { scan, scans, rows } => {
+                let index = index_of(scan);
+                let (object, fetched) =
+                    (index.unwrap_or(scan.table.oid), index.map_or(0, |_| rows));
+                self.count(&[
+                    (object, Counter::Scans, scans),
+                    (object, Counter::RowsRead, rows),
+                    (self.database, Counter::RowsRead, rows),
+                    (self.database, Counter::RowsFetched, fetched),
+                ]);
+            }
+
+            TableUse::Written { table, inserted, updated, deleted } => {
+                for object in [table, self.database] {
+                    self.count(&[
+                        (object, Counter::Inserted, inserted),
+                        (object, Counter::Updated, updated),
+                        (object, Counter::Deleted, deleted),
+                    ]);
+                }
+            }
+        }
+    }
+}
+
+/// `None` for what EXPLAIN calls a Seq Scan.
+fn index_of(scan: &Scan) -> Option<Oid> {
+    let id = match &scan.search {
+        Some(search) => search.wanted.iter().flat_map(|wanted| wanted.indexes()).next()?,
+        None if scan.index == PRIMARY_INDEX && !scan.ordered && scan.keys.is_full() => return None,
+        None => scan.index,
+    };
+    Some(scan.table.index(id)?.oid)
+}
+
+pub(super) fn of_node(engine: &Engine) -> Vec<(Oid, u8, u64)> {
+    // While this is locked, no session moves its counts there.
+    let (ended, mut sum) = (engine.ended_counters.lock(), Counters::default());
+    ended.entries().for_each(|entry| sum.add(entry));
+    for session in engine.sessions() {
+        session.counters.lock().entries().for_each(|entry| sum.add(entry));
+    }
+    sum.entries().collect()
+}
+
+pub(super) fn reset(engine: &Engine, mut objects: Vec<Oid>) {
+    objects.sort_unstable();
+    let forget = |counters: &mut Counters| {
+        counters.counts.retain(|(object, _), _| objects.binary_search(object).is_err())
+    };
+    let mut ended = engine.ended_counters.lock();
+    forget(&mut ended);
+    engine.sessions().iter().for_each(|session| forget(&mut session.counters.lock()));
+}
+
+/// Those of all nodes.
+pub(crate) async fn of_cluster(shared: &SessionState) -> Counters {
+    let mut sum = Counters::default();
+    for (_, answer) in gather(shared, Question::Counters).await {
+        if let Answer::Counters(entries) = answer {
+            entries.into_iter().for_each(|entry| sum.add(entry));
+        }
+    }
+    sum
+}

@@ -1,0 +1,135 @@
+//! What the views of statistics are made of (`docs/monitoring.md`). Each node keeps its own in memory, and a view asks
+//! all of them.
+
+pub(crate) mod counters;
+mod fingerprint;
+pub(crate) mod sessions;
+pub(crate) mod statements;
+
+pub(crate) use fingerprint::Fingerprint;
+pub use sessions::SessionReport;
+pub use statements::StatementReport;
+
+use crate::state::engine::Engine;
+use crate::state::session_state::SessionState;
+use base::{BoxFuture, NodeId, RangeId};
+use bincode::{Decode, Encode};
+use catalog::Oid;
+use types::{Severity, SqlError, sqlstate};
+
+/// What one node asks of others.
+#[derive(Clone, Debug, Encode, Decode)]
+pub enum Question {
+    /// With locks, ranges are asked for whom each session waits.
+    Sessions {
+        with_locks: bool,
+    },
+    Signal {
+        pid: i32,
+        terminates: bool,
+    },
+    /// A client's request, with the key of its session.
+    Cancel {
+        pid: i32,
+        secret: i32,
+    },
+    Counters,
+    ResetCounters(Vec<Oid>),
+    Statements,
+    /// By role, database and id; 0 for any.
+    ResetStatements(Oid, Oid, i64),
+    /// The bytes of indexes, by storage and id, in the ranges that the node leads.
+    Sizes(Vec<(u32, u16)>),
+    Samples,
+    Requests,
+}
+
+/// A node's part.
+#[derive(Clone, Debug, Encode, Decode)]
+pub enum Answer {
+    Done,
+    Sessions(Vec<SessionReport>),
+    /// Object, [`counters::Counter`] and count.
+    Counters(Vec<(Oid, u8, u64)>),
+    /// And how often rare ones were forgotten.
+    Statements(Vec<StatementReport>, u64),
+    Sizes(Vec<u64>),
+    Samples(Vec<Sample>),
+    /// The reads and writes that each replica has served.
+    Requests(Vec<(RangeId, u64, u64)>),
+}
+
+/// A node's load in some seconds.
+#[derive(Clone, Debug, Default, Encode, Decode)]
+pub struct Sample {
+    /// Their end, in milliseconds since 1970.
+    pub time: u64,
+    pub millis: u64,
+    pub statements: u64,
+    pub errors: u64,
+    pub median_micros: u64,
+    pub p99_micros: u64,
+    pub processor_micros: u64,
+    pub connections: u64,
+    pub memory_bytes: u64,
+    pub disk_bytes: u64,
+    pub free_bytes: u64,
+}
+
+/// The way to all live nodes, the own one included.
+pub trait Nodes: Send + Sync {
+    /// `None` for a node that does not answer.
+    fn ask(&self, question: Question) -> BoxFuture<'static, Vec<(NodeId, Option<Answer>)>>;
+}
+
+impl Engine {
+    /// Without nodes to ask, as in the simulator, only this one answers.
+    pub async fn ask(&self, question: Question) -> Vec<(NodeId, Option<Answer>)> {
+        match self.nodes.get() {
+            Some(nodes) => nodes.ask(question).await,
+            None => vec![(self.node(), Some(self.answer(question).await))],
+        }
+    }
+
+    /// The part of a node that serves SQL.
+    pub async fn answer(&self, question: Question) -> Answer {
+        let with_pid = |pid| self.sessions().into_iter().find(|session| session.process_id == pid);
+        match question {
+            Question::Sessions { with_locks } => {
+                return Answer::Sessions(sessions::reports(self, with_locks).await);
+            }
+            Question::Counters => return Answer::Counters(counters::of_node(self)),
+            Question::Statements => return self.statement_statistics.reports(),
+
+            Question::Signal { pid, terminates: true } => {
+                with_pid(pid).iter().for_each(|session| session.cancel.terminate())
+            }
+            Question::Signal { pid, .. } => {
+                with_pid(pid).iter().for_each(|session| session.cancel.cancel())
+            }
+            Question::Cancel { pid, secret } => with_pid(pid)
+                .iter()
+                .filter(|session| session.secret == Some(secret))
+                .for_each(|session| session.cancel.cancel()),
+            Question::ResetCounters(objects) => counters::reset(self, objects),
+            Question::ResetStatements(role, database, id) => {
+                self.statement_statistics.reset((role, database, id))
+            }
+            Question::Sizes(_) | Question::Samples | Question::Requests => {}
+        }
+        Answer::Done
+    }
+}
+
+/// The answers that come. A view is needed most when a node hangs, so that is only a warning.
+pub(crate) async fn gather(shared: &SessionState, question: Question) -> Vec<(NodeId, Answer)> {
+    let answered = |(node, answer): (NodeId, Option<Answer>)| {
+        if answer.is_none() {
+            let message = format!("node {} does not answer, and is left out", node.0);
+            shared
+                .notice(SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning));
+        }
+        Some((node, answer?))
+    };
+    shared.engine.ask(question).await.into_iter().filter_map(answered).collect()
+}

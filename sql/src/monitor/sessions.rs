@@ -1,0 +1,212 @@
+//! Sessions as all nodes see them, and who keeps whom waiting.
+
+use super::{Answer, Question, gather};
+use crate::state::engine::Engine;
+use crate::state::listed_session::SessionInfo;
+use crate::state::session_state::SessionState;
+use crate::transaction::info::AwaitedLock;
+use base::session_wait::SessionId;
+use base::{NodeId, TxnId};
+use bincode::{Decode, Encode};
+use catalog::advisory::AdvisoryKey;
+use catalog::{CatalogSnapshot, Oid, TableLock};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+/// A lock request that takes this long waits for another transaction, not for the network.
+const LOCK_WAIT_MIN: Duration = Duration::from_millis(10);
+
+/// One session at one moment.
+#[derive(Clone, Debug, Encode, Decode)]
+pub struct SessionReport {
+    pub id: SessionId,
+    pub pid: i32,
+    pub role: Oid,
+    pub database: Oid,
+    pub application: String,
+    pub client: Option<SocketAddr>,
+    /// Milliseconds since 1970.
+    pub started: u64,
+    pub query_started: u64,
+    pub state_changed: u64,
+    /// Microseconds since 2000.
+    pub transaction_started: i64,
+    pub state: String,
+    pub query: String,
+    pub txn: Option<TxnId>,
+    pub wait: Option<Wait>,
+    pub progress: Option<Progress>,
+    /// Empty unless they are asked for.
+    pub locks: Locks,
+}
+
+/// What a session waits for. Table locks go by their numbers.
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub enum Wait {
+    Row,
+    Table(Oid, u8),
+    /// True for a shared one.
+    Advisory(AdvisoryKey, bool),
+}
+
+/// What a session holds, and who is in its way.
+#[derive(Clone, Debug, Default, Encode, Decode)]
+pub struct Locks {
+    pub tables: Vec<(Oid, u8)>,
+    pub advisory: Vec<(AdvisoryKey, bool)>,
+    /// The transactions that have locked its rows.
+    pub behind_txns: Vec<TxnId>,
+    /// The holder of a fence or an advisory lock.
+    pub behind_session: Option<SessionId>,
+}
+
+/// How far a long command has got.
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub struct Progress {
+    pub command: LongCommand,
+    /// 0 for the COPY of a query.
+    pub table: Oid,
+    pub rows: u64,
+    pub bytes: u64,
+}
+
+/// The commands that show their progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum LongCommand {
+    CopyFrom,
+    CopyTo,
+    CreateIndex { index: Oid, is_concurrent: bool },
+}
+
+impl SessionState {
+    /// Shows that a command has got through some more rows and bytes.
+    pub(crate) fn advance(&self, command: LongCommand, table: Oid, rows: u64, bytes: u64) {
+        let mut activity = self.info.activity.lock();
+        let known =
+            activity.progress.filter(|known| (known.command, known.table) == (command, table));
+        let (rows, bytes) =
+            known.map_or((rows, bytes), |known| (known.rows + rows, known.bytes + bytes));
+        activity.progress = Some(Progress { command, table, rows, bytes });
+    }
+}
+
+pub(super) async fn reports(engine: &Engine, with_locks: bool) -> Vec<SessionReport> {
+    let report = async |session: std::sync::Arc<SessionInfo>| {
+        let mut report = report(engine, &session);
+        if with_locks {
+            report.locks = locks(engine, &session).await;
+        }
+        report
+    };
+    futures::future::join_all(engine.sessions().into_iter().map(report)).await
+}
+
+fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {
+    let (activity, transaction) = (session.activity.lock().clone(), &session.transaction);
+
+    SessionReport {
+        id: (engine.node(), session.id),
+        pid: session.process_id,
+        role: session.role,
+        database: session.database,
+        client: session.connection.map(|[client, _]| client),
+        started: session.started_millis,
+        query_started: activity.query_start_millis,
+        state_changed: activity.state_change_millis,
+        transaction_started: transaction.began(),
+        state: activity.state.to_owned(),
+        query: activity.shown_query().to_owned(),
+        txn: transaction.rows.txn(),
+        wait: wait_of(engine, session),
+        progress: activity.progress,
+        application: activity.application_name,
+        locks: Locks::default(),
+    }
+}
+
+pub(crate) fn wait_of(engine: &Engine, session: &SessionInfo) -> Option<Wait> {
+    match session.transaction.awaited() {
+        Some(AwaitedLock::Table(table, lock)) => Some(Wait::Table(table, lock.number())),
+        Some(AwaitedLock::Advisory { key, is_shared }) => Some(Wait::Advisory(key, is_shared)),
+        None => {
+            let (since, _) = session.transaction.rows.wanted()?;
+            (engine.clock().now().since(since) >= LOCK_WAIT_MIN).then_some(Wait::Row)
+        }
+    }
+}
+
+async fn locks(engine: &Engine, session: &SessionInfo) -> Locks {
+    // Most sessions wait for no row, and then no range is asked.
+    let behind_txns = engine.client().blockers(&session.transaction.rows).await.unwrap_or_default();
+    Locks {
+        tables: session
+            .transaction
+            .tables()
+            .into_iter()
+            .map(|(table, lock)| (table, lock.number()))
+            .collect(),
+        advisory: session.transaction.advisory.lock().held().into_iter().collect(),
+        behind_txns,
+        behind_session: engine
+            .fence_waits()
+            .awaited_by(session.id)
+            .map(|owner| (owner.node, owner.session)),
+    }
+}
+
+/// Those of all nodes.
+pub(crate) async fn of_cluster(shared: &SessionState, with_locks: bool) -> Vec<SessionReport> {
+    let reports = |(_, answer): (NodeId, Answer)| {
+        if let Answer::Sessions(reports) = answer { reports } else { Vec::new() }
+    };
+    gather(shared, Question::Sessions { with_locks }).await.into_iter().flat_map(reports).collect()
+}
+
+impl SessionReport {
+    /// The process ids of the sessions that it waits for, sorted. One that is not listed is 0, as a prepared
+    /// transaction is in PostgreSQL.
+    pub(crate) fn blockers(&self, all: &[SessionReport], catalog: &CatalogSnapshot) -> Vec<i32> {
+        let pid = |is_meant: &dyn Fn(&&SessionReport) -> bool| {
+            all.iter().find(is_meant).map_or(0, |other| other.pid)
+        };
+        let mut pids: Vec<i32> = self
+            .locks
+            .behind_txns
+            .iter()
+            .map(|txn| pid(&|other| other.txn == Some(*txn)))
+            .collect();
+        let conflicts = |wanted, held| {
+            TableLock::of_number(wanted)
+                .zip(TableLock::of_number(held))
+                .is_some_and(|(wanted, held)| wanted.conflicts(held))
+        };
+
+        match (self.locks.behind_session, self.wait) {
+            // A waiter notices only at its next look that a fence is gone.
+            (Some(owner), Some(Wait::Table(table, lock))) => {
+                let mut fences = catalog.fences().get(&table).into_iter().flatten();
+                let holds = fences.any(|fence| {
+                    (fence.owner.node, fence.owner.session) == owner
+                        && conflicts(lock, fence.lock.number())
+                });
+                pids.extend(holds.then(|| pid(&|other| other.id == owner)));
+            }
+            (Some(owner), _) => pids.push(pid(&|other| other.id == owner)),
+            (None, Some(Wait::Table(table, lock))) => {
+                let is_in_the_way = |other: &&SessionReport| {
+                    other.id != self.id
+                        && other
+                            .locks
+                            .tables
+                            .iter()
+                            .any(|(used, held)| *used == table && conflicts(lock, *held))
+                };
+                pids.extend(all.iter().filter(is_in_the_way).map(|other| other.pid));
+            }
+            _ => {}
+        }
+        pids.sort_unstable();
+        pids.dedup();
+        pids
+    }
+}

@@ -1,0 +1,172 @@
+//! Calls and times of statements, by their fingerprints.
+
+use super::fingerprint::TEXT_BYTES_MAX;
+use super::{Answer, Fingerprint, Question, gather};
+use crate::state::session_state::SessionState;
+use bincode::{Decode, Encode};
+use catalog::Oid;
+use parking_lot::Mutex;
+use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// So that sessions seldom wait for each other.
+const PARTS: usize = 16;
+
+/// Most statements of a node, as `pg_stat_statements.max`.
+const STATEMENTS_MAX: usize = 5_000;
+
+/// Role, database and the fingerprint's id.
+pub(crate) type Key = (Oid, Oid, i64);
+
+/// All calls of one statement.
+#[derive(Clone, Debug, Default, Encode, Decode)]
+pub struct StatementReport {
+    pub key: (Oid, Oid, i64),
+    pub text: String,
+    /// The first one with its constants, if EXPLAIN takes it and it is short.
+    pub sample: Option<String>,
+    pub calls: u64,
+    pub rows: u64,
+    /// Milliseconds.
+    pub total: f64,
+    pub squares: f64,
+    pub min: f64,
+    pub max: f64,
+}
+
+impl StatementReport {
+    fn add(&mut self, other: &StatementReport) {
+        self.min = if self.calls == 0 { other.min } else { self.min.min(other.min) };
+        self.max = self.max.max(other.max);
+        (self.calls, self.rows) = (self.calls + other.calls, self.rows.saturating_add(other.rows));
+        (self.total, self.squares) = (self.total + other.total, self.squares + other.squares);
+    }
+
+    pub(crate) fn mean(&self) -> f64 {
+        self.total / self.calls as f64
+    }
+
+    pub(crate) fn deviation(&self) -> f64 {
+        (self.squares / self.calls as f64 - self.mean().powi(2)).max(0.0).sqrt()
+    }
+}
+
+/// Those of one node. Each has the number of its last call.
+#[derive(Default)]
+pub(crate) struct StatementStatistics {
+    parts: [Mutex<Part>; PARTS],
+    evictions: AtomicU64,
+}
+
+#[derive(Default)]
+struct Part {
+    known: FxHashMap<Key, (StatementReport, u64)>,
+    calls: u64,
+}
+
+impl StatementStatistics {
+    pub(crate) fn record(
+        &self,
+        (role, database): (Oid, Oid),
+        fingerprint: &Fingerprint,
+        sample: Option<&str>,
+        (millis, rows): (f64, u64),
+    ) {
+        let (key, mut part) = (
+            (role, database, fingerprint.id),
+            self.parts[(fingerprint.id >> 32) as usize % PARTS].lock(),
+        );
+        part.calls += 1;
+        if part.known.len() >= STATEMENTS_MAX / PARTS && !part.known.contains_key(&key) {
+            // The tenth that has been idle longest goes.
+            let mut last_calls: Vec<u64> = part.known.values().map(|(_, last)| *last).collect();
+            let limit = *last_calls.select_nth_unstable(STATEMENTS_MAX / PARTS / 10).1;
+            part.known.retain(|_, (_, last)| *last > limit);
+            self.evictions.fetch_add(1, Ordering::Relaxed);
+        }
+
+        let first = || {
+            let sample = sample.filter(|text| text.len() <= TEXT_BYTES_MAX).map(str::to_owned);
+            (
+                StatementReport {
+                    key,
+                    text: fingerprint.text.clone(),
+                    sample,
+                    ..StatementReport::default()
+                },
+                0,
+            )
+        };
+        let number = part.calls;
+        let (known, last) = part.known.entry(key).or_insert_with(first);
+        known.add(&StatementReport {
+            calls: 1,
+            rows,
+            total: millis,
+            squares: millis * millis,
+            min: millis,
+            max: millis,
+            ..StatementReport::default()
+        });
+        *last = number;
+    }
+
+    pub(super) fn reports(&self) -> Answer {
+        let of_part = |part: &Mutex<Part>| {
+            part.lock().known.values().map(|(report, _)| report.clone()).collect::<Vec<_>>()
+        };
+        Answer::Statements(
+            self.parts.iter().flat_map(of_part).collect(),
+            self.evictions.load(Ordering::Relaxed),
+        )
+    }
+
+    /// 0 stands for any.
+    pub(super) fn reset(&self, (role, database, id): Key) {
+        let is_meant = |key: &Key| {
+            [0, key.0].contains(&role) && [0, key.1].contains(&database) && [0, key.2].contains(&id)
+        };
+        self.parts.iter().for_each(|part| part.lock().known.retain(|key, _| !is_meant(key)));
+    }
+}
+
+/// Those of all nodes, and the sum of their evictions.
+pub(crate) async fn of_cluster(shared: &SessionState) -> (Vec<StatementReport>, u64) {
+    let (mut all, mut evictions) = (BTreeMap::<Key, StatementReport>::new(), 0);
+    for (_, answer) in gather(shared, Question::Statements).await {
+        let Answer::Statements(reports, own) = answer else { continue };
+        evictions += own;
+        for report in reports {
+            all.entry(report.key).and_modify(|known| known.add(&report)).or_insert(report);
+        }
+    }
+    (all.into_values().collect(), evictions)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_of_new_statements_is_bounded_and_spares_a_busy_one() {
+        let (statistics, busy) =
+            (StatementStatistics::default(), Fingerprint::of("SELECT busy", true));
+        for number in 0..20_000 {
+            statistics.record((1, 1), &busy, None, (f64::from(number % 2 * 2), 1));
+            statistics.record(
+                (1, 1),
+                &Fingerprint::of(&format!("SELECT c{number}"), true),
+                None,
+                (1.0, 1),
+            );
+        }
+        let Answer::Statements(reports, evictions) = statistics.reports() else { panic!() };
+        let busy = reports.iter().find(|report| report.text == busy.text).unwrap();
+        assert!(reports.len() <= STATEMENTS_MAX && evictions > 0);
+        assert_eq!(
+            (busy.calls, busy.min, busy.max, busy.mean(), busy.deviation()),
+            (20_000, 0.0, 2.0, 1.0, 1.0)
+        );
+    }
+}

@@ -1,0 +1,198 @@
+//! What `pg_stat_statements` and the log learn of a statement.
+
+use super::Session;
+use crate::common::sink::RowSink;
+use crate::execute::job::Output;
+use crate::monitor::counters::Counter;
+use crate::monitor::sessions::{self, Wait};
+use crate::prepare::classify::Class;
+use crate::prepare::prepared::Statement;
+use crate::state::guc::{LogStatement, Logging};
+use crate::state::session_state::SessionState;
+use base::MonoTime;
+use futures::future::{Either, select};
+use sqlparser::ast::Statement as Ast;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+
+/// Most bytes of a statement, or of its parameters, in the log.
+const LOGGED_BYTES_MAX: usize = 16 << 10;
+
+/// A statement under way.
+pub(super) struct Begun {
+    at: MonoTime,
+    logging: Logging,
+    /// Its parameters are constants that were taken out of the client's text.
+    is_simple: bool,
+    role: catalog::Oid,
+}
+
+impl Session {
+    /// Runs one statement to its end and says so to the sink.
+    pub(super) async fn run<S: RowSink>(
+        &mut self,
+        statement: &Statement,
+        params: &Arc<[Datum]>,
+        output: Output<'_>,
+        alone: bool,
+        sink: &mut S,
+    ) -> SqlResult<()> {
+        let begun = self.begin_measuring(statement, params, output.announce);
+        let result = match begun.logging.lock_waits {
+            None => self.run_unmeasured(statement, params, output, alone, sink).await,
+            Some(after) => {
+                let watch = Box::pin(log_lock_waits(self.shared.clone(), after));
+                match select(
+                    Box::pin(self.run_unmeasured(statement, params, output, alone, sink)),
+                    watch,
+                )
+                .await
+                {
+                    Either::Left((result, _)) => result,
+                }
+            }
+        };
+
+        self.end_measuring(begun, statement, params, result.as_ref().err());
+        result
+    }
+
+    pub(super) fn begin_measuring(
+        &mut self,
+        statement: &Statement,
+        params: &[Datum],
+        is_simple: bool,
+    ) -> Begun {
+        let role = self.shared.identity().current;
+        let logging = self.shared.guc.lock().derived().logging;
+        let begun = Begun { at: self.clock().now(), logging, is_simple, role };
+        self.rows = 0;
+
+        let is_logged = match logging.statement {
+            LogStatement::None => false,
+            LogStatement::Ddl => statement.class == Class::Ddl,
+            LogStatement::Mod => self.modifies(statement),
+            LogStatement::All => true,
+        };
+        if is_logged {
+            self.log("statement", &begun, statement, params);
+        }
+        begun
+    }
+
+    fn modifies(&mut self, statement: &Statement) -> bool {
+        match statement.class {
+            Class::Ddl => true,
+            Class::Plan => statement
+                .plan(&self.view(), &self.settings())
+                .is_ok_and(|planned| planned.is_write()),
+
+            _ => match &statement.ast {
+                Some(Ast::Execute { name: Some(name), .. }) => {
+                    let name = name
+                        .0
+                        .last()
+                        .and_then(|part| part.as_ident())
+                        .map(crate::common::names::fold);
+                    let prepared =
+                        name.and_then(|name| self.shared.statements.lock().get(&name).cloned());
+                    prepared.is_some_and(|prepared| {
+                        prepared.class == Class::Plan && self.modifies(&prepared)
+                    })
+                }
+                other => matches!(other, Some(Ast::Copy { to: false, .. } | Ast::Truncate(_))),
+            },
+        }
+    }
+
+    pub(super) fn end_measuring(
+        &self,
+        begun: Begun,
+        statement: &Statement,
+        params: &[Datum],
+        error: Option<&SqlError>,
+    ) {
+        let (took, database) = (self.clock().now().since(begun.at), self.shared.database);
+        let is_deadlock = error.is_some_and(|error| error.code == sqlstate::T_R_DEADLOCK_DETECTED);
+        self.shared.count(&[
+            (database, Counter::ActiveMicros, took.as_micros() as u64),
+            (database, Counter::Deadlocks, is_deadlock.into()),
+        ]);
+
+        // A statement that is cancelled for its slowness is the one that is looked for.
+        let millis = took.as_secs_f64() * 1000.0;
+        if begun.logging.min_duration.is_some_and(|limit| took >= limit) {
+            self.log(&format!("duration: {millis:.3} ms"), &begun, statement, params);
+        }
+        if error.is_none() && !self.info.is_untracked && !statement.is_empty() {
+            let sample = (statement.class == Class::Plan).then_some(&*statement.text);
+            self.engine().statement_statistics.record(
+                (begun.role, database),
+                statement.fingerprint(),
+                sample,
+                (millis, self.rows),
+            );
+        }
+    }
+
+    fn log(&self, message: &str, begun: &Begun, statement: &Statement, params: &[Datum]) {
+        let (text, params) = match begun.is_simple && !params.is_empty() {
+            true => (self.info.activity.lock().query.clone(), &[][..]),
+            false => (statement.text.clone(), params),
+        };
+        let settings = self.settings();
+        let shown = |(value, ty): (&Datum, catalog::Oid)| match value {
+            _ if functions::is_large(value) => "…".to_owned(),
+            Datum::Null => "NULL".to_owned(),
+            _ => format!(
+                "'{}'",
+                types::text::to_string(value, SqlType::new(ty), &settings).replace('\'', "''")
+            ),
+        };
+        let parameters =
+            params.iter().zip(statement.param_types()).map(shown).collect::<Vec<_>>().join(", ");
+
+        let cut = |text: &str| text[..text.floor_char_boundary(LOGGED_BYTES_MAX)].to_owned();
+        let (user, parameters) =
+            (user_of(&self.shared), Some(cut(&parameters)).filter(|text| !text.is_empty()));
+        tracing::info!(target: "query", pid = self.info.process_id, user, database = self.shared.database_name, statement = cut(&text), parameters, "{message}");
+    }
+}
+
+fn user_of(shared: &SessionState) -> Option<String> {
+    shared.engine.catalog().current().role(shared.login).map(|role| role.name.clone())
+}
+
+/// Logs each wait that is seen to last, once.
+async fn log_lock_waits(shared: Arc<SessionState>, after: Duration) -> Infallible {
+    let (engine, mut since, mut is_logged) = (&shared.engine, None, false);
+    loop {
+        engine.clock().sleep(after / 4).await;
+        let Some(wait) = sessions::wait_of(engine, &shared.info) else {
+            (since, is_logged) = (None, false);
+            continue;
+        };
+        let waited = engine.clock().now().since(*since.get_or_insert(engine.clock().now()));
+        if is_logged || waited + after / 4 < after {
+            continue;
+        }
+
+        let all = sessions::of_cluster(&shared, true).await;
+        let (pid, catalog) = (shared.process_id, engine.catalog().current());
+        let blockers = all
+            .iter()
+            .find(|own| own.pid == pid)
+            .map(|own| own.blockers(&all, &catalog))
+            .unwrap_or_default();
+        let lock = match wait {
+            Wait::Row => "a row".to_owned(),
+            Wait::Table(table, _) => format!("relation {table}"),
+            Wait::Advisory(..) => "an advisory lock".to_owned(),
+        };
+        let statement = shared.info.activity.lock().shown_query().to_owned();
+        tracing::info!(target: "query", pid, user = user_of(&shared), ?blockers, statement, "still waiting for {lock} after {} ms", after.as_millis());
+        is_logged = true;
+    }
+}
