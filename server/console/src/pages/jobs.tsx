@@ -59,7 +59,7 @@ export function Jobs(): JSX.Element {
     return <button onClick={give}>{word}</button>;
   };
   const columns: Column<Job>[] = [
-    { title: "Kind", cell: (job) => job.kind },
+    { title: "Kind", cell: (job) => <span title={`Begun ${moment(job.created)}`}>{job.kind}</span> },
     { title: "Of", wide: true, cell: (job) => <code title={job.description}>{job.description}</code> },
     {
       title: "State",
@@ -74,7 +74,7 @@ export function Jobs(): JSX.Element {
     },
     figure("Data", (job) => job.bytes_done, bytes),
     { title: "As of", cell: (job) => moment(job.as_of) },
-    { title: "Begun", cell: (job) => moment(job.created) },
+
     {
       title: "Control",
       cell: (job) =>
