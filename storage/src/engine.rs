@@ -193,6 +193,14 @@ impl Engine {
         }
     }
 
+    /// The same with the true size of what the write buffers hold there. It reads those entries.
+    pub fn stored_bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {
+        match &self.inner {
+            Inner::Rocks(engine) => engine.stored_bytes(keyspace, lower, upper),
+            Inner::Memory(engine) => engine.approximate_bytes(keyspace, lower, upper),
+        }
+    }
+
     /// Begins to write the keyspace's write buffer to a file.
     pub fn start_flush(&self, keyspace: Keyspace) {
         if let Inner::Rocks(engine) = &self.inner {

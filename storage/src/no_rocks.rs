@@ -48,6 +48,7 @@ uninhabited!(RocksEngine {
     fn has_room(self: &Self, Room) -> bool;
     fn approximate_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn bytes_in_files(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
+    fn stored_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn start_flush(self: &Self, Keyspace) -> ();
     fn compact(self: &Self, Keyspace, &[u8], &[u8]) -> ();
     fn property(self: &Self, &str) -> Option<u64>;

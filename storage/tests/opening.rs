@@ -19,6 +19,25 @@ fn put(key: &[u8]) -> WriteBatch {
 }
 
 #[test]
+fn buffered_entries_count_with_their_own_sizes() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = open(directory.path()).unwrap();
+    let mut batch = WriteBatch::new();
+    for number in 0..1000u64 {
+        batch.put(Keyspace::Data, &[b"a", &number.to_be_bytes()[..]].concat(), &[1; 991]);
+        batch.put(Keyspace::Data, &[b"b", &number.to_be_bytes()[..]].concat(), &[1]);
+    }
+    engine.write(batch, Durability::Buffered).unwrap();
+    assert_eq!(engine.stored_bytes(Keyspace::Data, b"a", b"b"), 1_000_000);
+    assert_eq!(engine.stored_bytes(Keyspace::Data, b"b", b"c"), 10_000);
+
+    engine.compact(Keyspace::Data, b"a", b"c");
+    let in_files = engine.bytes_in_files(Keyspace::Data, b"a", b"c");
+    assert!(in_files > 0);
+    assert_eq!(engine.stored_bytes(Keyspace::Data, b"a", b"c"), in_files);
+}
+
+#[test]
 fn a_directory_in_use_is_locked() {
     let directory = tempfile::tempdir().unwrap();
     let engine = open(directory.path()).unwrap();

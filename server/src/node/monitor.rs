@@ -118,9 +118,7 @@ impl Monitor {
                 .iter()
                 .take_while(|range| range.start < span.end)
                 .map(|range| range.intersect(&span));
-            parts
-                .map(|part| self.disk.approximate_bytes(Keyspace::Data, &part.start, &part.end))
-                .sum()
+            parts.map(|part| self.disk.stored_bytes(Keyspace::Data, &part.start, &part.end)).sum()
         };
         indexes.iter().map(size).collect()
     }

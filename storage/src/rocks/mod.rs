@@ -192,6 +192,20 @@ impl RocksEngine {
         sizes::approximate_bytes(&self.db, column(&self.db, keyspace), lower, upper, sizes::FILES)
     }
 
+    pub(crate) fn stored_bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {
+        let mut options = pinned::scan_options(lower, upper);
+        options.set_read_tier(rocksdb::ReadTier::Memtable);
+        let mut buffered = RocksIter::new(&self.db, None, keyspace, options);
+
+        let mut bytes = self.bytes_in_files(keyspace, lower, upper);
+        let mut found = buffered.seek(lower);
+        while matches!(found, Ok(true)) {
+            bytes += (buffered.key().len() + buffered.value().len()) as u64;
+            found = buffered.next();
+        }
+        bytes
+    }
+
     pub(crate) fn start_flush(&self, keyspace: Keyspace) {
         let mut options = rocksdb::FlushOptions::default();
         options.set_wait(false);
