@@ -86,7 +86,6 @@ const EDGES: &[(&str, &[&str])] = &[
             "catalog",
             "jobs",
             "backup",
-            "replication",
             "grammar",
             "functions",
             "plan",
