@@ -90,6 +90,10 @@ impl Parameter {
 
         let Ok(number) = canonical.parse::<i64>() else { return canonical.to_owned() };
 
+        if ["data_directory_mode", "log_file_mode"].contains(&self.name) {
+            return format!("{number:04o}");
+        }
+
         // PostgreSQL shows no unit behind 0 and negative numbers.
         if number <= 0 || unit.is_empty() {
             return canonical.to_owned();
