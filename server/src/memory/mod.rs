@@ -11,12 +11,14 @@
 
 mod account;
 mod allocator;
+mod caches;
 mod metrics;
 mod pool;
 mod requests;
 mod system;
 
 pub(crate) use allocator::Allocator;
+pub(crate) use caches::{CacheSize, Caches};
 pub(crate) use metrics::MemoryMetrics;
 pub(crate) use requests::serve;
 
@@ -46,8 +48,9 @@ pub(crate) fn start(settings: &Settings) -> Result<(), Failure> {
     let pool = POOL.get_or_init(|| Pool::new(limits, system::usage));
     base::memory::set_budget(&ThreadBudget);
 
-    let caches = settings.cache_bytes.saturating_add(settings.scan_cache_bytes);
-    if caches > limits.budget as u64 / 4 * 3 {
+    let caches = Caches::of(settings);
+    let caches = caches.block_bytes.saturating_add(caches.scan_bytes);
+    if caches > limits.budget / 4 * 3 {
         let budget = limits.budget;
         tracing::warn!(caches, budget, "cache_bytes and scan_cache_bytes leave little memory");
     }

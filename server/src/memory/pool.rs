@@ -19,6 +19,9 @@ use std::time::{Duration, Instant};
 const MEASURE_EVERY: Duration = Duration::from_millis(10);
 const MEASURE_IDLE_EVERY: Duration = Duration::from_millis(100);
 
+/// The rest does not grow by so much within the longer pause. Measuring often takes a twentieth of a core.
+const ROOM_BYTES: usize = 2 << 30;
+
 /// How long work waits for larger takers to free their memory. Then it is refused too.
 const PATIENCE: Duration = Duration::from_secs(5);
 /// Pause between two looks of such work.
@@ -263,7 +266,8 @@ impl Pool {
     pub(super) fn monitor(&self) {
         let mut was_over = false;
         loop {
-            let is_idle = self.used() < self.limits.budget / 8;
+            let (used, budget) = (self.used(), self.limits.budget);
+            let is_idle = used < (budget / 8).max(budget.saturating_sub(ROOM_BYTES));
             std::thread::sleep(if is_idle { MEASURE_IDLE_EVERY } else { MEASURE_EVERY });
             self.accounts.lock().retain(|account| account.strong_count() > 0);
 

@@ -40,6 +40,7 @@ mod transport;
 
 use crate::cli::Role;
 use crate::exit::Failure;
+use crate::memory::Caches;
 use crate::metrics::Metrics;
 use crate::open_files::OpenFiles;
 use crate::settings::Settings;
@@ -142,10 +143,10 @@ impl Foundation {
         // A wrong setting leaves the directory untouched.
         Access::version_max(&settings)?;
 
-        let defaults = EngineOptions::default();
+        let (defaults, caches) = (EngineOptions::default(), Caches::of(&settings));
         let options = EngineOptions {
-            cache_bytes: settings.cache_bytes as usize,
-            scan_cache_bytes: settings.scan_cache_bytes as usize,
+            cache_bytes: caches.block_bytes,
+            scan_cache_bytes: caches.scan_bytes,
             reserve_bytes: settings.reserve_bytes,
             open_files_max: files.tables.min(defaults.open_files_max as usize) as i32,
             ..defaults

@@ -2,6 +2,7 @@
 //! file, and the file overrides the defaults.
 
 use crate::cli::{Role, StartArgs};
+use crate::memory::CacheSize;
 use crate::node::failpoint::Failpoint;
 use crate::pg::{Auth, Trust};
 use serde::Deserialize;
@@ -59,9 +60,9 @@ pub(crate) struct Settings {
     /// The memory budget of the process; 0: three quarters of what its control group or the machine has.
     pub memory_bytes: u64,
     /// Bytes of RocksDB block cache.
-    pub cache_bytes: u64,
+    pub cache_bytes: CacheSize,
     /// Most bytes of rows that large scans leave in memory for the next ones; 0: none.
-    pub scan_cache_bytes: u64,
+    pub scan_cache_bytes: CacheSize,
     /// Writes are refused when the disk has fewer bytes left than this.
     pub reserve_bytes: u64,
     /// Every so many seconds ANALYZE runs for tables that have changed much; 0: never.
@@ -288,8 +289,8 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("login_failures_per_minute", "20"),
     ("max_connections", "1000"),
     ("memory_bytes", "0"),
-    ("cache_bytes", "134217728"),
-    ("scan_cache_bytes", "268435456"),
+    ("cache_bytes", "auto"),
+    ("scan_cache_bytes", "auto"),
     ("reserve_bytes", "67108864"),
     ("analyze_every_s", "10"),
     ("version_max", "0"),

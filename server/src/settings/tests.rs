@@ -95,3 +95,21 @@ fn a_wildcard_is_never_advertised() {
     assert_eq!(settings.advertised(&settings.sql_listen), "host:2");
     assert_eq!(settings.advertised(&settings.http_listen), "127.0.0.1:3");
 }
+
+#[test]
+fn caches_are_a_quarter_of_the_budget_unless_they_are_given() {
+    let sizes = |args: &StartArgs, variables: &[(&str, &str)]| {
+        let variables = [variables, &[("SHARDDB_MEMORY_BYTES", "1200000000")]].concat();
+        let caches = crate::memory::Caches::of(&load(args, &variables)?);
+        Ok::<_, String>((caches.block_bytes, caches.scan_bytes))
+    };
+    assert_eq!(sizes(&args(), &[]), Ok((100_000_000, 200_000_000)));
+    assert_eq!(sizes(&args(), &[("SHARDDB_SCAN_CACHE_BYTES", "0")]), Ok((100_000_000, 0)));
+
+    let file = file("cache_bytes = 2147483648\nscan_cache_bytes = \"auto\"\n");
+    let with_file = StartArgs { config: Some(file.path().into()), ..args() };
+    assert_eq!(sizes(&with_file, &[]), Ok((2_147_483_648, 200_000_000)));
+
+    let refusal = sizes(&args(), &[("SHARDDB_CACHE_BYTES", "1GB")]).unwrap_err();
+    assert!(refusal.contains("neither \"auto\" nor a number of bytes"), "{refusal}");
+}
