@@ -48,16 +48,20 @@ impl Effects {
         })
     }
 
+    /// The key of each row that gets a version, and the size of that version.
+    pub(crate) fn version_sizes(&self) -> impl Iterator<Item = (&[u8], usize)> {
+        let versions = self.list.iter().filter(|effect| effect.keyspace == Keyspace::Data as u8);
+        let written = versions.filter(|effect| effect.value.is_some());
+        written.map(|effect| (storage::mvcc::row_in(&effect.key.0), effect.bytes()))
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.list.len()
     }
 
     /// The size of the keys and values.
     pub(crate) fn bytes(&self) -> usize {
-        let of = |effect: &Effect| {
-            effect.key.len() + effect.value.as_ref().map_or(0, |value| value.len())
-        };
-        self.list.iter().map(of).sum()
+        self.list.iter().map(Effect::bytes).sum()
     }
 
     /// Writes a version. Without a value it is a tombstone. `requested_ts` is the timestamp that

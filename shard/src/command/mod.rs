@@ -10,10 +10,14 @@ pub(crate) mod proposal;
 
 use base::api::lock::GrantedLock;
 use base::codec::Needs;
-use base::codec::{Blob, from_message, to_message};
+use base::codec::{Blob, from_message, put_message};
 use base::{Key, RangeDescriptor, Timestamp};
 use base::{RangeId, Version};
 use bincode::{Decode, Encode};
+
+/// Room for what the encoding adds to the keys and values, for each effect and once.
+const EFFECT_OVERHEAD: usize = 12;
+const COMMAND_OVERHEAD: usize = 128;
 
 /// One command, the content of one log entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -44,6 +48,13 @@ pub struct Effect {
     pub value: Option<Blob>,
 }
 
+impl Effect {
+    /// The size of the key and the value.
+    pub(crate) fn bytes(&self) -> usize {
+        self.key.len() + self.value.as_ref().map_or(0, |value| value.len())
+    }
+}
+
 /// A change of the range itself, beside its data.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Trigger {
@@ -67,7 +78,11 @@ pub enum Trigger {
 impl Command {
     /// Bytes for the log.
     pub fn encode(&self) -> Vec<u8> {
-        to_message(self)
+        // A buffer that grows would copy a large command twice.
+        let bytes: usize = self.effects.iter().map(|effect| effect.bytes() + EFFECT_OVERHEAD).sum();
+        let mut out = Vec::with_capacity(bytes + COMMAND_OVERHEAD);
+        put_message(self, &mut out);
+        out
     }
 
     /// Decodes a command from the log.

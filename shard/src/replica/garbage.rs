@@ -86,15 +86,23 @@ impl Garbage {
     /// Notes the versions of a command.
     pub(crate) fn note(&self, effects: &Effects, ts: Timestamp) {
         let mut state = self.0.lock();
-        for version in effects.versions() {
+        let mut versions = effects.version_sizes().peekable();
+        let counted = |bytes: usize| WRITE_BYTES_MIN.max(bytes as u64);
+
+        // The versions of one index mostly follow each other.
+        while let Some((row, bytes)) = versions.next() {
+            let prefix = &row[..row.len().min(INDEX_PREFIX_LEN)];
+            let (mut first, mut last, mut written) = (row, row, counted(bytes));
+            while let Some((row, bytes)) =
+                versions.next_if(|(row, _)| row.get(..INDEX_PREFIX_LEN) == Some(prefix))
+            {
+                (first, last, written) = (first.min(row), last.max(row), written + counted(bytes));
+            }
+
             let mut index = Index::default();
-            index.iter_mut().zip(version.row.iter()).for_each(|(to, from)| *to = *from);
-            let written = WRITE_BYTES_MIN.max((version.key.len() + version.value.len()) as u64);
-            state.young.add(
-                index,
-                Stretch { first: version.row.clone(), last: version.row, written },
-                ts,
-            );
+            index[..prefix.len()].copy_from_slice(prefix);
+            let (first, last) = (Key::copy_from(first), Key::copy_from(last));
+            state.young.add(index, Stretch { first, last, written }, ts);
         }
     }
 

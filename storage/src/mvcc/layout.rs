@@ -54,7 +54,12 @@ pub(super) fn version_key(out: &mut Vec<u8>, key: &[u8], ts: Timestamp) {
 
 /// The row's key in the key of a version. It shares the memory.
 pub fn row_of(entry: &Bytes) -> Key {
-    Key(entry.slice(..entry.len().saturating_sub(TIMESTAMP_LEN)))
+    Key(entry.slice(..row_in(entry).len()))
+}
+
+/// The same for a caller that only looks at it.
+pub fn row_in(entry: &[u8]) -> &[u8] {
+    &entry[..entry.len().saturating_sub(TIMESTAMP_LEN)]
 }
 
 /// The key of the row that a stored entry is or may become: a version other than a tombstone, or any intent.

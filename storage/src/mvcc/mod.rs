@@ -40,7 +40,7 @@ pub use count::count;
 pub use cuts::cuts;
 pub use history::History;
 pub(crate) use layout::{TIMESTAMP_LEN, row_made_by};
-pub use layout::{range_parts, row_of};
+pub use layout::{range_parts, row_in, row_of};
 pub use locks::{
     Intent, TxnRecord, bare_intents, count_intents, intent, intents, put_intent, put_record,
     record, records, remove_intent, remove_record,
