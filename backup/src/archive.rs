@@ -127,6 +127,18 @@ impl Archive {
 
     /// Writes a file, and answers its size.
     pub(crate) async fn write(&self, name: &str, plain: &[u8]) -> JobResult<u64> {
+        self.put(name, self.seal(name, plain)?).await
+    }
+
+    /// Writes what [`Archive::seal`] has made, and answers its size.
+    pub(crate) async fn put(&self, name: &str, file: Bytes) -> JobResult<u64> {
+        let bytes = file.len() as u64;
+        self.store.put(name, file).await?;
+        Ok(bytes)
+    }
+
+    /// The bytes of a file.
+    pub(crate) fn seal(&self, name: &str, plain: &[u8]) -> JobResult<Bytes> {
         let failed = |what| {
             JobError::new(sqlstate::IO_ERROR, format!("could not {what} backup file \"{name}\""))
         };
@@ -149,9 +161,7 @@ impl Archive {
 
         body.insert(0, FORMAT);
         body.extend(checksum(name, &body).as_ref());
-        let bytes = body.len() as u64;
-        self.store.put(name, body.into()).await?;
-        Ok(bytes)
+        Ok(body.into())
     }
 
     /// The body of a file that is as it was written.

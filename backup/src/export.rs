@@ -192,11 +192,20 @@ impl LayerWriter {
 
         self.bytes += plain.len() as u64;
         let (archive, known) = (self.archive.clone(), self.known.clone());
-        let write = async move {
+
+        // Hashing and compressing are most of a backup's work, so they run beside the scan.
+        let sealed = Spawned::compute(&**self.client.clock(), move || {
             let name = archive.name_for(&plain);
-            let bytes = match known.get(&name) {
-                Some(bytes) => *bytes,
-                None => archive.write(&name, &plain).await?,
+            let file = (!known.contains_key(&name)).then(|| archive.seal(&name, &plain));
+            (name, file)
+        });
+
+        let (archive, known) = (self.archive.clone(), self.known.clone());
+        let write = async move {
+            let (name, file) = sealed.answer().await?;
+            let bytes = match file {
+                Some(file) => archive.put(&name, file?).await?,
+                None => known[&name],
             };
             Ok(DataFile { name, span, bytes, ..DataFile::default() })
         };

@@ -22,6 +22,13 @@ impl<T: Send + 'static> Spawned<T> {
         Spawned(answered)
     }
 
+    /// Begins a computation without pauses on a thread of its own. It runs to its end.
+    pub fn compute(clock: &dyn Clock, work: impl FnOnce() -> T + Send + 'static) -> Spawned<T> {
+        let (answer, answered) = oneshot::channel();
+        clock.compute(Box::new(move || drop(answer.send(Ok(work())))));
+        Spawned(answered)
+    }
+
     /// Waits for the answer.
     pub async fn answer(self) -> KvResult<T> {
         self.0.await.unwrap_or_else(|_| Err(KvError::Unavailable("the process is ending".into())))
