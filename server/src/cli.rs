@@ -288,6 +288,12 @@ pub(crate) struct BenchArgs {
     /// Seconds.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub duration: u64,
+    /// Warehouses of TPC-C, about 70 MB each [default: 1].
+    #[arg(long, value_parser = clap::value_parser!(i32).range(1..=100_000))]
+    pub warehouses: Option<i32>,
+    /// Divide the items and customers of TPC-C by this, for a quick trial [default: 1].
+    #[arg(long, value_parser = clap::value_parser!(i32).range(1..=100))]
+    pub shrink: Option<i32>,
     /// `--tls-dir`.
     #[arg(from_global)]
     pub tls_dir: Option<PathBuf>,
@@ -302,4 +308,6 @@ pub(crate) enum Workload {
     Read,
     /// pgbench's default transaction.
     Tpcb,
+    /// The five transactions of TPC-C without pauses, and then its consistency conditions.
+    Tpcc,
 }

@@ -1,8 +1,8 @@
 //! One connection of the benchmark. It sends requests one after the other.
 
 use super::target::Target;
-use super::workload::{Request, statements};
-use crate::cli::Workload;
+use super::tpcc::{self, Statements, Terminal};
+use super::workload::{Request, Script, statements};
 use crate::exit::Failure;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -15,10 +15,17 @@ use tokio_postgres::{Error, Statement};
 /// Pause before a connection is tried again.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 
+/// What a connection sends.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Work {
+    Script(Script),
+    Tpcc(Terminal),
+}
+
 /// A connection with its workload and its own random numbers.
 pub(super) struct Client {
     target: Arc<Target>,
-    workload: Workload,
+    work: Work,
     random: StdRng,
     connection: Connected,
 }
@@ -27,33 +34,46 @@ pub(super) struct Client {
 struct Connected {
     client: tokio_postgres::Client,
     statements: Vec<Statement>,
+    of_tpcc: Statements,
 }
 
 impl Connected {
-    async fn open(target: &Target, workload: Workload) -> Result<Connected, Error> {
+    async fn open(target: &Target, work: Work) -> Result<Connected, Error> {
         let client = target.connect().await?;
         let mut prepared = Vec::new();
-        for sql in statements(workload) {
-            prepared.push(client.prepare(sql).await?);
+        match work {
+            Work::Script(script) => {
+                for sql in statements(script) {
+                    prepared.push(client.prepare(sql).await?);
+                }
+            }
+            Work::Tpcc(_) => client.batch_execute(tpcc::SEARCH_PATH).await?,
         }
-        Ok(Connected { client, statements: prepared })
+        Ok(Connected { client, statements: prepared, of_tpcc: Statements::default() })
     }
 }
 
 impl Client {
-    pub(super) async fn connect(
-        target: &Arc<Target>,
-        workload: Workload,
-    ) -> Result<Client, Failure> {
-        let connection = Connected::open(target, workload).await;
+    pub(super) async fn connect(target: &Arc<Target>, work: Work) -> Result<Client, Failure> {
+        let connection = Connected::open(target, work).await;
         let connection = connection.map_err(|error| target.cannot_connect(&error))?;
-        Ok(Client { target: target.clone(), workload, random: StdRng::from_os_rng(), connection })
+        Ok(Client { target: target.clone(), work, random: StdRng::from_os_rng(), connection })
     }
 
-    /// Runs one request: a statement, or a transaction of several.
-    pub(super) async fn request(&mut self) -> Result<(), Error> {
-        let Connected { client, statements } = &mut self.connection;
-        match Request::draw(self.workload, &mut self.random) {
+    /// Runs one request: a statement, or a transaction of several. True if it was a New-Order of TPC-C.
+    pub(super) async fn request(&mut self) -> Result<bool, Error> {
+        match self.work {
+            Work::Script(script) => self.run_script(script).await.map(|()| false),
+            Work::Tpcc(terminal) => {
+                let Connected { client, of_tpcc, .. } = &mut self.connection;
+                tpcc::transaction(client, of_tpcc, terminal, &mut self.random).await
+            }
+        }
+    }
+
+    async fn run_script(&mut self, script: Script) -> Result<(), Error> {
+        let Connected { client, statements, .. } = &mut self.connection;
+        match Request::draw(script, &mut self.random) {
             Request::Read { id } => client.query_one(&statements[0], &[&id]).await.map(|_| ()),
             Request::Update { id, value } => {
                 let value = format!("value {value:020}");
@@ -77,7 +97,7 @@ impl Client {
     pub(super) async fn recover(&mut self, end: Instant) {
         while self.connection.client.is_closed() && Instant::now() < end {
             tokio::time::sleep(RECONNECT_PAUSE).await;
-            if let Ok(connection) = Connected::open(&self.target, self.workload).await {
+            if let Ok(connection) = Connected::open(&self.target, self.work).await {
                 self.connection = connection;
             }
         }

@@ -5,34 +5,44 @@ mod client;
 mod report;
 mod tables;
 mod target;
+mod tpcc;
 mod workload;
 
 use crate::cli::{BenchArgs, Workload};
 use crate::exit::{Failure, print_line};
-use client::Client;
+use client::{Client, Work};
 use report::Report;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use target::Target;
 use tokio::time::Instant;
+use tpcc::Scale;
+use workload::Script;
 
 /// Counters of all connections, for the progress lines.
 #[derive(Debug, Default)]
 struct Progress {
     requests: AtomicU64,
     errors: AtomicU64,
+    new_orders: AtomicU64,
 }
 
 /// Runs the benchmark and prints the result.
 pub(crate) async fn run(args: &BenchArgs) -> Result<(), Failure> {
     let target = Arc::new(Target::new(&args.url, args.tls_dir.as_deref())?);
-    tables::prepare(&target, args.workload).await?;
+    let (script, scale) = (script_of(args)?, Scale::of(args));
+    let connect = async || target.connect().await.map_err(|error| target.cannot_connect(&error));
+    match script {
+        Some(script) => tables::prepare(&target, script).await?,
+        None => tpcc::prepare(&connect().await?, scale).await?,
+    }
 
     // Open all connections before the measurement starts.
     let mut clients = Vec::new();
-    for _ in 0..args.concurrency {
-        clients.push(Client::connect(&target, args.workload).await?);
+    for number in 0..args.concurrency as i32 {
+        let work = script.map_or_else(|| Work::Tpcc(scale.terminal(number)), Work::Script);
+        clients.push(Client::connect(&target, work).await?);
     }
 
     print_line(&format!("{} clients, workload {}", args.concurrency, name(args.workload)));
@@ -53,7 +63,13 @@ pub(crate) async fn run(args: &BenchArgs) -> Result<(), Failure> {
         report.merge(&part);
     }
 
-    print_line(&report.render(start.elapsed()));
+    let elapsed = start.elapsed();
+    print_line(&report.render(elapsed));
+    if script.is_none() {
+        let orders = progress.new_orders.load(Ordering::Relaxed) as f64;
+        print_line(&format!("new orders/min: {:.0}", orders * 60.0 / elapsed.as_secs_f64()));
+        tpcc::check(&connect().await?).await?;
+    }
 
     // A script must see by the exit code that nothing has worked.
     match report.requests() {
@@ -62,11 +78,25 @@ pub(crate) async fn run(args: &BenchArgs) -> Result<(), Failure> {
     }
 }
 
+/// `None` for TPC-C.
+fn script_of(args: &BenchArgs) -> Result<Option<Script>, Failure> {
+    match args.workload {
+        Workload::Tpcc => Ok(None),
+        _ if args.warehouses.or(args.shrink).is_some() => {
+            Err(Failure::new("--warehouses and --shrink need --workload tpcc"))
+        }
+        Workload::Mixed => Ok(Some(Script::Mixed)),
+        Workload::Read => Ok(Some(Script::Read)),
+        Workload::Tpcb => Ok(Some(Script::Tpcb)),
+    }
+}
+
 fn name(workload: Workload) -> &'static str {
     match workload {
         Workload::Mixed => "mixed",
         Workload::Read => "read",
         Workload::Tpcb => "tpcb",
+        Workload::Tpcc => "tpcc",
     }
 }
 
@@ -76,8 +106,9 @@ async fn work(mut client: Client, end: Instant, progress: Arc<Progress>) -> Repo
     while Instant::now() < end {
         let start = Instant::now();
         match client.request().await {
-            Ok(()) => {
+            Ok(is_new_order) => {
                 report.success(start.elapsed());
+                progress.new_orders.fetch_add(is_new_order.into(), Ordering::Relaxed);
                 progress.requests.fetch_add(1, Ordering::Relaxed);
             }
             Err(error) => {

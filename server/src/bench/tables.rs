@@ -3,8 +3,7 @@
 
 use super::client::describe;
 use super::target::Target;
-use super::workload::{ACCOUNTS, BRANCHES, ROWS, TELLERS};
-use crate::cli::Workload;
+use super::workload::{ACCOUNTS, BRANCHES, ROWS, Script, TELLERS};
 use crate::exit::{Failure, print_line};
 use std::fmt::Write;
 use tokio_postgres::error::SqlState;
@@ -57,11 +56,11 @@ const BANK: [Table; 4] = [
 ];
 
 /// Creates the tables of the workload that do not exist yet.
-pub(super) async fn prepare(target: &Target, workload: Workload) -> Result<(), Failure> {
+pub(super) async fn prepare(target: &Target, script: Script) -> Result<(), Failure> {
     let mut client = target.connect().await.map_err(|error| target.cannot_connect(&error))?;
-    let tables = match workload {
-        Workload::Read | Workload::Mixed => std::slice::from_ref(&KEY_VALUE),
-        Workload::Tpcb => &BANK,
+    let tables = match script {
+        Script::Read | Script::Mixed => std::slice::from_ref(&KEY_VALUE),
+        Script::Tpcb => &BANK,
     };
     for table in tables {
         make(&mut client, table).await.map_err(|error| {

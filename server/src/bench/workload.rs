@@ -1,6 +1,5 @@
 //! The statements of each workload and their random parameters.
 
-use crate::cli::Workload;
 use rand::Rng;
 
 /// Rows of the key-value table.
@@ -13,14 +12,22 @@ pub(super) const BRANCHES: i32 = 10;
 /// Number of reads among ten requests of the mixed workload.
 const READS_IN_TEN: u32 = 8;
 
+/// The workloads whose requests are one statement or a fixed few.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Script {
+    Read,
+    Mixed,
+    Tpcb,
+}
+
 /// The statements of a workload. `Client::request` refers to them by position.
-pub(super) fn statements(workload: Workload) -> &'static [&'static str] {
-    match workload {
-        Workload::Read | Workload::Mixed => &[
+pub(super) fn statements(script: Script) -> &'static [&'static str] {
+    match script {
+        Script::Read | Script::Mixed => &[
             "SELECT value FROM sharddb_bench WHERE id = $1",
             "UPDATE sharddb_bench SET value = $2 WHERE id = $1",
         ],
-        Workload::Tpcb => &[
+        Script::Tpcb => &[
             "UPDATE sharddb_bench_accounts SET balance = balance + $2 WHERE id = $1",
             "SELECT balance FROM sharddb_bench_accounts WHERE id = $1",
             "UPDATE sharddb_bench_tellers SET balance = balance + $2 WHERE id = $1",
@@ -40,13 +47,13 @@ pub(super) enum Request {
 }
 
 impl Request {
-    pub(super) fn draw(workload: Workload, random: &mut impl Rng) -> Request {
+    pub(super) fn draw(script: Script, random: &mut impl Rng) -> Request {
         let id = random.random_range(1..=ROWS);
-        match workload {
-            Workload::Read => Request::Read { id },
-            Workload::Mixed if random.random_range(0..10) < READS_IN_TEN => Request::Read { id },
-            Workload::Mixed => Request::Update { id, value: random.random() },
-            Workload::Tpcb => Request::Transfer {
+        match script {
+            Script::Read => Request::Read { id },
+            Script::Mixed if random.random_range(0..10) < READS_IN_TEN => Request::Read { id },
+            Script::Mixed => Request::Update { id, value: random.random() },
+            Script::Tpcb => Request::Transfer {
                 account: random.random_range(1..=ACCOUNTS),
                 teller: random.random_range(1..=TELLERS),
                 branch: random.random_range(1..=BRANCHES),
