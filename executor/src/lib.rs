@@ -50,7 +50,8 @@ pub use simple::{is_calculated, is_simple, simple_row};
 pub use sort::buffer::SortBuffer;
 pub use state::{Cx, NodeStats, RuleResult, SortUse, State};
 pub use write::{
-    Action, Change, Deferred, PartialIndexes, References, TransitionTables, transaction_too_large,
+    Action, Change, Deferred, PartialIndexes, References, TransitionTables, WantedParents,
+    transaction_too_large,
 };
 
 use plan::Plan;

@@ -176,3 +176,53 @@ COPY tree FROM stdin;
 -- A backslash at the very end is dropped.
 \copy ends from program 'printf "20\tx\134"'
 SELECT b FROM ends WHERE a = 20;
+
+-- Foreign keys are checked after the last row, of few rows and of many.
+CREATE TABLE owner (id int PRIMARY KEY, region int, UNIQUE (id, region));
+INSERT INTO owner SELECT g, g % 3 FROM generate_series(1, 30000) g;
+CREATE TABLE owned (id serial PRIMARY KEY, owner int8 DEFAULT 1 REFERENCES owner);
+\copy owned (owner) from program 'seq 1 30000; seq 1 30000'
+\copy owned (owner) from program 'seq 1 30000; seq 2 30001'
+\copy owned (id) from program 'seq 200001 200010'
+COPY owned FROM stdin;
+300001	\N
+300002	0
+\.
+COPY owned FROM stdin;
+300001	0
+1	1
+\.
+BEGIN;
+INSERT INTO owner VALUES (30001, 0);
+\copy owned (owner) from program 'seq 1 30001'
+DELETE FROM owner WHERE id = 30001;
+ROLLBACK;
+SELECT count(*), sum(owner) FROM owned;
+CREATE TABLE paired (owner int, region int, FOREIGN KEY (region, owner) REFERENCES owner (region, id) MATCH FULL);
+COPY paired FROM stdin;
+4	1
+\N	\N
+\.
+COPY paired FROM stdin;
+4	2
+\.
+COPY paired FROM stdin;
+4	\N
+\.
+CREATE TABLE later (owner int REFERENCES owner DEFERRABLE);
+COPY later FROM stdin;
+0
+\.
+BEGIN;
+SET CONSTRAINTS ALL DEFERRED;
+COPY later FROM stdin;
+0
+\.
+INSERT INTO owner VALUES (0, 0);
+COMMIT;
+SET session_replication_role = replica;
+COPY later FROM stdin;
+-1
+\.
+RESET session_replication_role;
+SELECT (SELECT count(*) FROM paired), (SELECT count(*) FROM later);

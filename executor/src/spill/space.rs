@@ -50,7 +50,7 @@ impl Default for ResourceLimits {
 
 impl ResourceLimits {
     /// Counts bytes that are about to be written.
-    pub(super) fn take(&self, bytes: u64) -> SqlResult<()> {
+    pub fn take(&self, bytes: u64) -> SqlResult<()> {
         let used = self.used.fetch_add(bytes, Ordering::Relaxed) + bytes;
         match self.file_limit {
             // As in PostgreSQL, `temp_file_limit` counts kilobytes.
@@ -63,7 +63,7 @@ impl ResourceLimits {
     }
 
     /// Forgets bytes whose file is gone.
-    pub(super) fn give_back(&self, bytes: u64) {
+    pub fn give_back(&self, bytes: u64) {
         self.used.fetch_sub(bytes, Ordering::Relaxed);
     }
 }

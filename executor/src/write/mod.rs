@@ -21,7 +21,7 @@ mod update;
 
 pub(crate) use delete::DeleteOp;
 pub(crate) use foreign::check_references;
-pub use foreign::{Action, Change, Deferred, References};
+pub use foreign::{Action, Change, Deferred, References, WantedParents};
 pub(crate) use inherited_write::{InheritedRows, InheritedWriteOp};
 pub(crate) use insert::InsertOp;
 pub(crate) use merge::MergeOp;

@@ -28,6 +28,7 @@ mod interleaved;
 mod kept_directory;
 mod ledger;
 mod life;
+mod loads;
 mod lock_waits;
 mod logins;
 mod memory;

@@ -2,6 +2,7 @@
 //! the same for all. Few rows go into the transaction's write buffer, many past it if possible
 //! ([`crate::ddl::load`]).
 
+use super::parents::Parents;
 use super::place::write_error;
 use crate::ddl::load::{self, Load, LoadMode};
 use crate::ddl::write_entry;
@@ -43,6 +44,8 @@ pub(super) struct DirectLoad {
     bytes: usize,
     /// The rows, if they may be written before the commit.
     load: Option<Load>,
+    /// If the table has foreign keys.
+    parents: Option<Parents>,
 }
 
 impl DirectLoad {
@@ -52,6 +55,7 @@ impl DirectLoad {
         table: &Arc<Table>,
         template: Vec<Datum>,
         sequences: Vec<(usize, Oid)>,
+        parents: Option<Parents>,
     ) -> DirectLoad {
         let mode = load::copy_mode(tx, table);
 
@@ -65,6 +69,7 @@ impl DirectLoad {
             bytes: 0,
             load: (mode != LoadMode::Inside).then(|| Load::new(shared, mode)),
             table: table.clone(),
+            parents,
         }
     }
 
@@ -103,6 +108,9 @@ impl DirectLoad {
 
         self.check_not_null(view)?;
         self.write(tx)?;
+        if let Some(parents) = &mut self.parents {
+            parents.note(&self.row)?;
+        }
 
         // Not every row has to look at the size of the transaction.
         if self.bytes < LOOK_BYTES {
@@ -180,10 +188,15 @@ impl DirectLoad {
         tx: &mut Transaction,
         view: &StatementContext,
     ) -> SqlResult<()> {
-        let Some(mut load) = self.load.take() else { return Ok(()) };
-        load::announce(shared, tx, &self.table, &mut load).await?;
-        let finished = load.finish(&mut tx.txn).await;
-        finished.map_err(|error| write_error(error, tx, view))
+        if let Some(mut load) = self.load.take() {
+            load::announce(shared, tx, &self.table, &mut load).await?;
+            let finished = load.finish(&mut tx.txn).await;
+            finished.map_err(|error| write_error(error, tx, view))?;
+        }
+        match self.parents.take() {
+            Some(parents) => parents.check(tx).await,
+            None => Ok(()),
+        }
     }
 
     fn check_not_null(&self, view: &StatementContext) -> SqlResult<()> {

@@ -9,6 +9,7 @@ mod lines;
 mod named_columns;
 mod options;
 mod out;
+mod parents;
 mod place;
 mod target_table;
 

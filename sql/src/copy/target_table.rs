@@ -1,9 +1,10 @@
 //! Where COPY FROM puts its rows: straight into the transaction's write buffer, or, for tables
-//! with checks, foreign keys or computed columns, through an INSERT plan.
+//! with checks, deferred constraints or computed columns, through an INSERT plan.
 
 use super::direct::DirectLoad;
 use super::insert::insert_plan;
 use super::named_columns::{find_table, positions};
+use super::parents::Parents;
 use super::place::write_error;
 use crate::access::RequiredPrivileges;
 use crate::execute::pins::{self, too_large};
@@ -62,12 +63,12 @@ impl Target {
         // From here on, no other session can change the table.
         pins::pin_table(shared, tx, &view.catalog, table.oid).await?;
         let condition = condition.map(str::to_owned);
-        let method = match direct(shared, tx, view, &table, &positions).await? {
-            _ if needs_one_statement(&table) || condition.is_some() => {
-                InsertMethod::Gathered(RowBuffer::default())
-            }
-            Some(method) => method,
-            None => InsertMethod::Plan(insert_plan(shared, view, &table, &positions)?),
+        let method = if needs_one_statement(&table) || condition.is_some() {
+            InsertMethod::Gathered(RowBuffer::default())
+        } else if let Some(direct) = direct(shared, tx, view, &table, &positions).await? {
+            InsertMethod::Direct(Box::new(direct))
+        } else {
+            InsertMethod::Plan(insert_plan(shared, view, &table, &positions)?)
         };
         let target = Target { table, positions, condition, view: view.clone(), method };
         if target.condition.is_some() {
@@ -234,7 +235,6 @@ fn needs_plan(table: &Table) -> bool {
     !table.checks.is_empty()
         || table.is_partitioned()
         || table.is_partition()
-        || !table.foreign_keys.is_empty()
         || table.indexes.iter().any(has_conditions)
         || table.columns.iter().any(|column| column.generated.is_some())
 }
@@ -246,7 +246,7 @@ async fn direct(
     view: &Arc<StatementContext>,
     table: &Arc<Table>,
     positions: &[usize],
-) -> SqlResult<Option<InsertMethod>> {
+) -> SqlResult<Option<DirectLoad>> {
     // `None` makes the caller plan an INSERT.
     if needs_plan(table) {
         return Ok(None);
@@ -276,9 +276,15 @@ async fn direct(
             }
         }
     }
-    Ok(Some(InsertMethod::Direct(Box::new(DirectLoad::new(
-        shared, tx, table, template, sequences,
-    )))))
+
+    let mut parents = None;
+    if !table.foreign_keys.is_empty() {
+        let Some(found) = Parents::of(shared, tx, view, table, positions).await? else {
+            return Ok(None);
+        };
+        parents = Some(found);
+    }
+    Ok(Some(DirectLoad::new(shared, tx, table, template, sequences, parents)))
 }
 
 /// The sequence of a column, if its next value is the default.

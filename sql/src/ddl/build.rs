@@ -1,7 +1,6 @@
 //! Filling a new index, and checking rows that are there against a new constraint.
 
 use super::Ddl;
-use super::load::Load;
 use super::messages::{duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
 use crate::execute::internal;
@@ -31,7 +30,7 @@ impl Ddl<'_> {
 
         let mut partial = self.partial_indexes(table)?;
         let mut writer = RowWriter::new(table);
-        let mut load = Load::sorting(self.shared, self.fill_mode());
+        let mut load = self.sorted_load();
 
         // The transaction's snapshot may be older than the fence, and rows committed in between
         // need entries too.
@@ -55,10 +54,10 @@ impl Ddl<'_> {
             }
 
             // No query reads the index yet, and the fence keeps writers off.
-            self.send(&mut load, table, Some(id)).await?;
+            self.send_sorted(&mut load, table, Some(id)).await?;
             next = page.resume;
         }
-        self.finish(load, table, Some(id)).await
+        self.finish_sorted(load, table, Some(id)).await
     }
 
     /// What decides which rows belong to the partial indexes of a table, if it has any. The catalog
@@ -88,12 +87,12 @@ impl Ddl<'_> {
 
         // Rows that others have committed since the snapshot can break the constraint as well.
         self.tx.txn.read_newest().await.map_err(|e| self.kv(e))?;
-        let rows = internal::query(self.shared, self.tx, &view, sql).await;
+        let row = internal::first_row(self.shared, self.tx, &view, sql).await;
 
         // The transaction goes on with its own snapshot, also after a failed query.
         self.tx.txn.read_snapshot();
-        match rows?.first() {
-            Some(row) => Err(violation(row)),
+        match row? {
+            Some(row) => Err(violation(&row)),
             None => Ok(()),
         }
     }

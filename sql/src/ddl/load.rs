@@ -24,15 +24,11 @@ use types::SqlResult;
 /// Bytes of rows that are gathered before they are sent.
 const ROW_BYTES: usize = 2 << 20;
 
-/// The same of keys that have to be sorted. The store then appends them instead of merging each few of
-/// them into all earlier ones.
-const SORTED_BYTES: usize = 32 << 20;
-
 /// Up to so many bytes the transaction writes by itself: commits of their own would cost more.
-const FEW_BYTES: usize = 128 << 10;
+pub(super) const FEW_BYTES: usize = 128 << 10;
 
 /// What a key costs in memory besides its bytes.
-const WRITE_OVERHEAD: usize = 80;
+pub(super) const WRITE_OVERHEAD: usize = 80;
 
 /// Bytes that may be on their way.
 const UNDER_WAY_BYTES: usize = 8 << 20;
@@ -52,8 +48,6 @@ pub(crate) enum LoadMode {
 /// Keys on their way into the store.
 pub(crate) struct Load {
     client: TxnClient,
-    /// How many bytes are gathered before they are sent.
-    batch_bytes: usize,
     /// What was gathered, by index: the keys of a chunk should lie side by side.
     parts: Vec<Part>,
     mode: LoadMode,
@@ -73,17 +67,11 @@ impl Load {
     pub(crate) fn new(shared: &SessionState, mode: LoadMode) -> Load {
         Load {
             client: shared.engine.client().clone(),
-            batch_bytes: ROW_BYTES,
             parts: Vec::new(),
             mode,
             has_begun: false,
             under_way: VecDeque::new(),
         }
-    }
-
-    /// For keys in any order.
-    pub(super) fn sorting(shared: &SessionState, mode: LoadMode) -> Load {
-        Load { batch_bytes: SORTED_BYTES, ..Load::new(shared, mode) }
     }
 
     /// Takes a row, as an entry of the primary index, or an entry of another one.
@@ -106,7 +94,7 @@ impl Load {
 
     /// True when so much was gathered that [`Load::send`] should be called.
     pub(crate) fn is_full(&self) -> bool {
-        self.parts.iter().any(|part| part.bytes >= self.batch_bytes)
+        self.parts.iter().any(|part| part.bytes >= ROW_BYTES)
     }
 
     /// True if the caller has to note, before it goes on, that the keys may become garbage.
@@ -116,7 +104,7 @@ impl Load {
 
     /// Begins to write what is enough. An error may come from earlier keys.
     pub(crate) async fn send(&mut self, txn: &mut Txn) -> KvResult<()> {
-        self.send_from(self.batch_bytes, txn).await?;
+        self.send_from(ROW_BYTES, txn).await?;
         match self.mode {
             LoadMode::Inside => txn.check_inserts().await,
             LoadMode::Apart | LoadMode::Spilled => Ok(()),
@@ -159,7 +147,7 @@ impl Load {
                 LoadMode::Spilled => txn.spill(writes).await?,
                 LoadMode::Apart => {
                     // The caller must not get far ahead of the commits.
-                    if self.under_way.len() >= UNDER_WAY_BYTES.div_ceil(self.batch_bytes)
+                    if self.under_way.len() >= UNDER_WAY_BYTES / ROW_BYTES
                         && let Some(oldest) = self.under_way.pop_front()
                     {
                         oldest.answer().await?;

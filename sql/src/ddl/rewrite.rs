@@ -1,7 +1,6 @@
 //! Moving a table's rows to new storage: a new primary key, a changed column type.
 
 use super::Ddl;
-use super::load::Load;
 use base::layout::{PRIMARY_INDEX, table_span};
 use base::{BoxFuture, KvError};
 use catalog::layout::{IndexEntry, RowReader, row_span};
@@ -57,7 +56,7 @@ impl Ddl<'_> {
         let mut last_row_id = i64::MIN;
 
         let mut writer = RowWriter::new(&Arc::new(new.clone()));
-        let mut load = Load::new(self.shared, self.fill_mode());
+        let mut load = self.sorted_load();
         let mut next = Some(row_span(old));
 
         while let Some(span) = next {
@@ -84,10 +83,10 @@ impl Ddl<'_> {
             }
 
             // The store may say only later that two rows have the same key.
-            self.send(&mut load, new, None).await?;
+            self.send_sorted(&mut load, new, None).await?;
             next = page.resume;
         }
-        self.finish(load, new, None).await
+        self.finish_sorted(load, new, None).await
     }
 
     /// Gives the table new storage; the old goes away once the transaction is committed.

@@ -2,7 +2,7 @@
 
 use super::query;
 use crate::common::values::first_value;
-use crate::prepare::planning::plan_single;
+use crate::prepare::planning::{Run, plan_single};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
@@ -22,6 +22,31 @@ pub(crate) async fn query(
     Ok(out)
 }
 
+/// Runs a query in the transaction until it has a row.
+pub(crate) async fn first_row(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    view: &Arc<StatementContext>,
+    sql: &str,
+) -> SqlResult<Option<Vec<Datum>>> {
+    let mut run = start(shared, view, sql)?;
+    while let Some(mut rows) = query::next_rows(shared, transaction, &mut run).await? {
+        if let Some(row) = rows.pop_front() {
+            return Ok(Some(row));
+        }
+    }
+    Ok(None)
+}
+
+fn start(shared: &SessionState, view: &Arc<StatementContext>, sql: &str) -> SqlResult<Run> {
+    let statement = grammar::parse_statement(sql)?;
+    let settings = internal_settings(shared);
+    let planned = Arc::new(plan_single(view, &statement, sql, &[], &settings)?);
+
+    // The server asks for itself, whatever the role may do.
+    Ok(planned.start_unchecked(Arc::new([]), settings))
+}
+
 /// Runs a statement in the transaction and hands out its rows one by one.
 pub(crate) async fn each_row(
     shared: &Arc<SessionState>,
@@ -30,18 +55,13 @@ pub(crate) async fn each_row(
     sql: &str,
     take: &mut (dyn FnMut(Vec<Datum>) + Send),
 ) -> SqlResult<()> {
-    let statement = grammar::parse_statement(sql)?;
-    let settings = internal_settings(shared);
-    let planned = Arc::new(plan_single(view, &statement, sql, &[], &settings)?);
-
-    // The server asks for itself, whatever the role may do.
-    let mut run = planned.start_unchecked(Arc::new([]), settings);
+    let mut run = start(shared, view, sql)?;
     while let Some(rows) = query::next_rows(shared, transaction, &mut run).await? {
         rows.into_iter().for_each(&mut *take);
     }
 
     // Inserts are buffered, so a duplicate key is found only here.
-    if planned.is_write() {
+    if run.planned.is_write() {
         let checked = transaction.txn.check_inserts().await;
         checked.map_err(|error| errors::from_kv(error, &view.catalog))?;
     }

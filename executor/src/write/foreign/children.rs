@@ -54,14 +54,7 @@ fn note_parent<'r>(
             }
         }
 
-        let nulls = values.iter().filter(|value| matches!(value, Datum::Null)).count();
-
-        // A key with a NULL references nothing. With MATCH FULL, all its columns must be NULL
-        // then.
-        if nulls > 0 {
-            if key.match_full && nulls < values.len() {
-                return Err(mixed_nulls(target, key).into());
-            }
+        if !refers(target, key, &values)? {
             continue;
         }
 
@@ -82,6 +75,15 @@ fn note_parent<'r>(
         cx.state.references.later(Event::Written { target, number, written });
     }
     Ok(())
+}
+
+/// A key with a NULL references nothing. With MATCH FULL, all its columns must be NULL then.
+pub(super) fn refers(target: &WriteTarget, key: &ForeignKey, values: &[Datum]) -> SqlResult<bool> {
+    let nulls = values.iter().filter(|value| matches!(value, Datum::Null)).count();
+    if key.match_full && nulls > 0 && nulls < values.len() {
+        return Err(mixed_nulls(target, key));
+    }
+    Ok(nulls == 0)
 }
 
 impl QueueRun<'_> {

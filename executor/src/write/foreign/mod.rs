@@ -14,12 +14,14 @@ mod action;
 mod children;
 mod exclusion;
 mod keys;
+mod loaded;
 mod parents;
 mod statement_writes;
 mod unique;
 
 pub use action::{Action, Change};
 pub(super) use exclusion::ExclusionCheck;
+pub use loaded::WantedParents;
 pub(super) use parents::{note_changed, note_deleted, note_moved};
 
 use super::triggers::TransitionTables;

@@ -412,8 +412,10 @@ fn lonely_rows(
     // The referenced rows are those of the table itself, but a partitioned table has them in
     // its partitions.
     let only = only_keyword(parent);
+
+    // No LIMIT: the planner would count on an early row and look up each parent, but mostly there is none.
     format!(
-        "SELECT {} FROM ONLY {} c WHERE {} AND NOT EXISTS (SELECT 1 FROM {only}{} p WHERE {}) LIMIT 1",
+        "SELECT {} FROM ONLY {} c WHERE {} AND NOT EXISTS (SELECT 1 FROM {only}{} p WHERE {})",
         shown.join(", "),
         view.display_name(table.oid),
         present.join(" AND "),

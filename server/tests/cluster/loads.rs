@@ -1,0 +1,86 @@
+//! Statements that write more than they keep in memory, on three nodes: index builds, rewrites and COPY.
+
+use crate::common::{Cluster, rows, value};
+use futures::SinkExt;
+use tokio_postgres::Client;
+
+async fn run(client: &Client, sql: &str) {
+    client.batch_execute(sql).await.unwrap_or_else(|e| panic!("{sql}: {e:?}"));
+}
+
+/// The SQLSTATE of a statement that fails.
+async fn failure(client: &Client, sql: &str) -> String {
+    let error = client.batch_execute(sql).await.expect_err(sql);
+    error.code().map(|code| code.code().to_owned()).unwrap_or_default()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_index_of_several_sorted_runs_has_every_row_once() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(1).await;
+
+    // 40 MB of entries, in no order. The first row and the last have the same key.
+    let key = "repeat(md5(n::text), 62)";
+    run(&client, "CREATE TABLE t (id int PRIMARY KEY, n int)").await;
+    run(&client, "INSERT INTO t SELECT g, g % 20000 FROM generate_series(1, 20001) g").await;
+    let unique = format!("CREATE UNIQUE INDEX wide ON t (({key}))");
+    assert_eq!(failure(&client, &unique).await, "23505");
+
+    run(&client, "DELETE FROM t WHERE id = 20001; SET temp_file_limit = '1MB'").await;
+    assert_eq!(failure(&client, &unique).await, "53400");
+    run(&client, "RESET temp_file_limit").await;
+    run(&client, &unique).await;
+
+    let through = |order: &str| {
+        format!(
+            "SELECT md5(string_agg(id::text, ',')) FROM (SELECT id FROM t ORDER BY {order} LIMIT 20000) ordered"
+        )
+    };
+    let expected = value(&client, &through("md5(n::text)")).await;
+    run(&client, "SET enable_sort = off; SET enable_seqscan = off").await;
+    let plan = rows(&client, &format!("EXPLAIN {}", through(key))).await.concat().join("\n");
+    assert!(plan.contains("using wide"), "{plan}");
+    assert_eq!(value(&client, &through(key)).await, expected);
+
+    // A rewrite sorts the rows by their new keys, and the entries again.
+    run(&client, "ALTER TABLE t ALTER id TYPE text").await;
+    assert_eq!(value(&client, &through(key)).await, expected);
+    assert_eq!(value(&client, "SELECT count(*) FROM t WHERE id >= '2'").await, "8889");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_finds_that_a_parent_went_while_it_ran_and_keeps_the_others() {
+    let cluster = Cluster::start(3).await;
+    let (client, other) = (cluster.client(1).await, cluster.client(2).await);
+    run(
+        &client,
+        "CREATE TABLE parent (id int PRIMARY KEY);
+         CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent);
+         INSERT INTO parent SELECT generate_series(0, 99)",
+    )
+    .await;
+    run(&client, "SELECT sharddb.split_table('parent', 50)").await;
+    let lines: String = (0..60_000).map(|id| format!("{id}\t{}\n", id % 100)).collect();
+    let copy = async |meanwhile: &str| {
+        let mut sink = Box::pin(client.copy_in("COPY child FROM STDIN").await.expect("begins"));
+        sink.send(bytes::Bytes::from(lines.clone())).await.expect("sends");
+        run(&other, meanwhile).await;
+        sink.as_mut()
+            .finish()
+            .await
+            .map_err(|error| error.code().map(|code| code.code().to_owned()))
+    };
+
+    assert_eq!(copy("DELETE FROM parent WHERE id = 70").await, Err(Some("23503".into())));
+    assert_eq!(value(&other, "SELECT count(*) FROM child").await, "0");
+    assert_eq!(copy("INSERT INTO parent VALUES (70)").await, Ok(60_000));
+    assert_eq!(failure(&other, "DELETE FROM parent WHERE id = 70").await, "23503");
+
+    // In a block, the parents stay locked until its end.
+    run(&client, "BEGIN; TRUNCATE child").await;
+    assert_eq!(copy("SELECT").await, Ok(60_000));
+    let wanted = "SELECT FROM parent WHERE id = 70 FOR UPDATE NOWAIT";
+    assert_eq!(failure(&other, wanted).await, "55P03");
+    run(&client, "COMMIT").await;
+    run(&other, wanted).await;
+}
