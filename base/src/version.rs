@@ -14,8 +14,10 @@ impl Version {
     pub const REPAIR: Version = Version(4);
     /// Ranges tell their changes: jobs, backups and logical replication.
     pub const FEED: Version = Version(5);
+    /// Any large transaction turns its writes into intents as it goes, and readers cannot starve its commit.
+    pub const SPILL: Version = Version(6);
     /// The highest version that this program knows.
-    pub const LATEST: Version = Version::FEED;
+    pub const LATEST: Version = Version::SPILL;
 }
 
 impl fmt::Display for Version {

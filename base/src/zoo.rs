@@ -58,6 +58,8 @@ pub enum Bug {
     SavepointKeepsWrites,
     /// COMMIT does not wait for spilled writes.
     SpillNotAwaited,
+    /// A late copy of a spill replaces a later intent of its transaction.
+    LateSpillReplaces,
     /// A write leaves the dead span in which it lies as it is.
     DeadSpanNotCut,
     /// A scan jumps over rows that were deleted after its snapshot.

@@ -65,6 +65,26 @@ pub trait Kv: Send {
     fn buffered_bytes(&self) -> usize {
         0
     }
+    /// True if so many bytes are too many to keep, and the transaction may spill.
+    fn is_spill_due(&self, _bytes: usize) -> bool {
+        false
+    }
+    /// Begins to turn the buffered writes into intents.
+    fn spill(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+    /// The place among the transaction's locks.
+    fn lock_mark(&self) -> usize {
+        0
+    }
+    /// Begins to turn locks that were taken since the mark into intents.
+    fn spill_locks(&mut self, _keys: Vec<Key>, _mark: usize) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+    /// Waits until all that was spilled is written.
+    fn settle(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
     /// Ranges and nodes that the transaction has touched, for EXPLAIN ANALYZE.
     fn touched(&self) -> Vec<(RangeId, NodeId)>;
     /// The session's own form of the transaction, for functions that run statements in it.

@@ -9,7 +9,7 @@ use crate::kv::Kv;
 use crate::op::{BuildSide, PrefetchedRows};
 use crate::runtime_filters::RuntimeFilters;
 use crate::spill::ResourceLimits;
-use crate::write::{InheritedRows, References};
+use crate::write::{InheritedRows, References, Spilling};
 use plan::batch::Batch;
 use plan::eval::{Answers, Env, Largest, SearchedArrays};
 use plan::physical::Scan;
@@ -55,6 +55,7 @@ pub struct State {
     pub references: References,
     /// What writes to several tables have done, for triggers of the table that the statement names.
     pub(crate) seen: InheritedRows,
+    pub(crate) spilling: Spilling,
     /// What queries of rules have returned.
     pub(crate) rule_results: Vec<RuleResult>,
     /// Counters of the operators, for EXPLAIN ANALYZE.
@@ -124,6 +125,7 @@ impl State {
             tables: FxHashMap::default(),
             references: References::default(),
             seen: InheritedRows::default(),
+            spilling: Spilling::default(),
             rule_results: Vec::new(),
             stats: analyze.then(|| vec![NodeStats::default(); plan.node_count]),
             memory: 0,

@@ -132,4 +132,7 @@ fn session_parameters_are_listed() {
     let bytes = 1_u64 << shift.parse::<u32>().expect("a number");
     let defaults = documented("Session parameters", 1);
     assert_eq!(defaults["sharddb.transaction_bytes_max"], bytes.to_string());
+
+    let mebibytes = declared("sql/src/state/guc", "const SPILL_BYTES: usize = ", " << 20;");
+    assert_eq!(defaults["sharddb.transaction_spill_bytes"], format!("{mebibytes}MB"));
 }

@@ -5,6 +5,7 @@ use crate::cluster::Cluster;
 use crate::executor::{Executor, Owner};
 use crate::model::{Fate, Model};
 use crate::scenario::Scenario;
+use crate::scenario::Theme;
 use crate::workload::{bank, bulk, counter, duty, fate_of, ledger, lists, spill, statements, tags};
 use base::KvResult;
 use rand::Rng;
@@ -90,7 +91,9 @@ impl Clients {
     async fn transfer(&self) {
         let world = self.world().clone();
         let patience = self.lock_timeout();
-        let run = self.run("transfer", |client| Box::pin(bank::transfer(client, world, patience)));
+        let spills = self.cluster.theme() == Theme::Spills;
+        let run = self
+            .run("transfer", |client| Box::pin(bank::transfer(client, world, patience, spills)));
         self.ended("transfer", run.await);
     }
 

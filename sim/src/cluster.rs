@@ -75,6 +75,11 @@ impl Cluster {
         self.site.scenario
     }
 
+    /// What happens to it besides faults.
+    pub fn theme(&self) -> Theme {
+        self.site.theme
+    }
+
     /// How often the record of a transaction has contradicted what a client was told.
     pub(crate) fn contradicted_commits(&self) -> u64 {
         self.nodes.lock().values().map(Node::contradicted_commits).sum()

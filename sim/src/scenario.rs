@@ -34,6 +34,8 @@ pub enum Theme {
     Placement,
     /// Jobs read the feed: a mirror of some keys, or backups and restores.
     Jobs,
+    /// Transfers and sessions turn their writes into intents as early as they can.
+    Spills,
 }
 
 impl Scenario {

@@ -63,12 +63,18 @@ impl Step {
             RangeOp::Refresh(_) => Step::Refresh,
             RangeOp::Commit1Pc(_) => Step::OnePhase,
             RangeOp::Prewrite(prewrite) if prewrite.staging.is_some() => Step::Staging,
-            RangeOp::Prewrite(_) => Step::Prewrite,
-            RangeOp::EndTxn(end) if matches!(end.action, EndTxnAction::Commit { .. }) => {
+            RangeOp::Prewrite(_) | RangeOp::Spill(_) => Step::Prewrite,
+
+            RangeOp::EndTxn(end)
+                if matches!(
+                    end.action,
+                    EndTxnAction::Commit { .. } | EndTxnAction::CommitBy { .. }
+                ) =>
+            {
                 Step::Decision
             }
             RangeOp::Cleanup(batch) if batch.has_commit() => Step::Decision,
-            RangeOp::Resolve(_) | RangeOp::Cleanup(_) => Step::Resolve,
+            RangeOp::Resolve(_) | RangeOp::ResolvePage(_) | RangeOp::Cleanup(_) => Step::Resolve,
             RangeOp::QueryIntent(_) | RangeOp::Recover(_) => Step::Recovery,
             _ => return None,
         })

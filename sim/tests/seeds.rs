@@ -49,7 +49,7 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
 const THEME_SEEDS: u64 = 25;
 
 /// The bugs that those seeds find.
-const THEME_ZOO: [(Bug, Theme); 8] = [
+const THEME_ZOO: [(Bug, Theme); 9] = [
     (Bug::NewFormTooEarly, Theme::Upgrade),
     (Bug::ActiveBeforeAllAgree, Theme::Upgrade),
     (Bug::ReplicaRemovedFirst, Theme::Placement),
@@ -58,6 +58,7 @@ const THEME_ZOO: [(Bug, Theme); 8] = [
     (Bug::JournalOutlivesTerm, Theme::Jobs),
     (Bug::JobEpochIgnored, Theme::Jobs),
     (Bug::ProtectionIgnored, Theme::Jobs),
+    (Bug::LateSpillReplaces, Theme::Spills),
 ];
 
 /// Bugs that a short run does not find. `BUG` can name them too.
@@ -214,12 +215,21 @@ fn seeds_with_jobs() {
 }
 
 #[test]
+fn seeds_with_spills() {
+    run_theme(Theme::Spills);
+}
+
+#[test]
 fn the_bugs_of_the_themes_are_found() {
     on_all_cores(THEME_ZOO.into_iter(), |(bug, theme)| {
         let is_found = |seed| !run_with(seed, theme, Some(bug)).violations.is_empty();
 
-        // Only the workloads on keys have the mirror.
-        let seeds = (1..).filter(|seed| theme != Theme::Jobs || !Scenario::of(*seed).has_sql());
+        // Only the workloads on keys have the mirror, and only one has the transfers.
+        let seeds = (1..).filter(|seed| match theme {
+            Theme::Jobs => !Scenario::of(*seed).has_sql(),
+            Theme::Spills => Scenario::of(*seed) == Scenario::Mixed,
+            _ => true,
+        });
         assert!(seeds.take(THEME_SEEDS as usize).any(is_found), "{bug:?}");
     });
 }

@@ -206,6 +206,9 @@ impl Txn {
         // `scatter` expects sorted keys, and a key that is named twice is locked once.
         keys.sort();
         keys.dedup();
+        if let (true, Some(first), Some(last)) = (self.has_spilled(), keys.first(), keys.last()) {
+            Box::pin(self.settle_within(&Span::new(first.clone(), last.after()))).await?;
+        }
 
         // A range on this node answers without any wait, so only these pauses let a cancel in.
         for (number, portion) in keys.chunks(PORTION_KEYS).enumerate() {

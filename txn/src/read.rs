@@ -82,7 +82,7 @@ impl Txn {
     pub fn read_now(&self, key: &Key) -> Option<Option<Bytes>> {
         // The other levels read an older snapshot. And changes that were sent to their ranges before
         // COMMIT are no longer in the buffer.
-        if self.isolation != Isolation::ReadCommitted || self.spilled.is_some() {
+        if self.isolation != Isolation::ReadCommitted || self.has_spilled() {
             return None;
         }
         match self.buffer.get(key) {
@@ -94,6 +94,9 @@ impl Txn {
     /// Chooses the snapshot for reading a span: the present one if it covers the span, or else a
     /// new one.
     pub(crate) async fn plan_read(&mut self, span: &Span) -> KvResult<ReadPlan> {
+        if self.has_spilled() {
+            Box::pin(self.settle_within(span)).await?;
+        }
         self.view.keep(&self.core.snapshots);
         let at = match (&self.view, self.view.covering(span)) {
             (_, Some(at)) => at,

@@ -31,6 +31,17 @@ pub enum EndTxnAction {
     Abort,
     /// Removes the record once every intent is resolved.
     Forget,
+    /// `Commit`, but if readers have passed `ts`, at a timestamp that the leader draws, up to the deadline.
+    CommitBy {
+        deadline: Timestamp,
+        ts: Timestamp,
+        keys: Vec<Key>,
+        spans: Vec<Span>,
+        needs: Needs<{ Version::SPILL.0 }>,
+    },
+    /// `Heartbeat`, and for a moment later readers wait instead of passing the transaction. So it can check its reads
+    /// for a timestamp, and still commit at it.
+    Reserve { now: Timestamp, needs: Needs<{ Version::SPILL.0 }> },
 }
 
 /// The record's state afterwards.

@@ -53,6 +53,7 @@ pub mod refresh;
 pub mod resolve;
 pub mod scan;
 pub mod snapshot;
+pub mod spill;
 pub mod stats;
 mod write;
 
@@ -108,6 +109,8 @@ pub enum RangeOp {
     Clear(gc::ClearRequest),
     Merge(admin::MergeRequest),
     Changes(changes::ChangesRequest),
+    Spill(spill::SpillRequest),
+    ResolvePage(resolve::ResolvePageRequest),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -129,7 +132,7 @@ pub enum RangeResponse {
     Descriptor(RangeDescriptor),
     Snapshot(snapshot::SnapshotResponse),
     Stats(stats::StatsResponse),
-    /// Done; nothing to report (Unlock, Resolve, Refresh, TransferLeader, Ingest).
+    /// Done; nothing to report (Unlock, Resolve, Refresh, TransferLeader, Ingest, Spill).
     Done,
     Blockers(lock::BlockersResponse),
     /// False: the transaction has ended, and holds nothing any more.

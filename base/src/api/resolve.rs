@@ -17,3 +17,16 @@ pub struct ResolveRequest {
     /// Spans, cut to this range.
     pub spans: Vec<Span>,
 }
+
+/// Resolves the first intents in a span, and releases all locks of the transaction in the range. The answer says where
+/// the next page begins ([`super::gc::GcResponse`]).
+#[derive(Clone, Debug, Encode, Decode)]
+pub struct ResolvePageRequest {
+    /// The finished transaction.
+    pub txn: TxnId,
+    /// `Committed` or `Aborted`.
+    pub status: TxnStatus,
+    /// It begins in this range.
+    pub span: Span,
+    pub needs: Needs<{ Version::SPILL.0 }>,
+}

@@ -2,7 +2,7 @@
 
 use super::row::belongs;
 use super::triggers::{TriggerOp, check_untouched};
-use super::{ENTRY_BYTES, check_size, lock_all};
+use super::{ENTRY_BYTES, check_size, lock_all, spilling};
 use crate::errors::ExecResult;
 use crate::host::TableUse;
 use crate::state::Cx;
@@ -36,6 +36,8 @@ pub(super) struct Changes {
     bytes: usize,
     /// Rows inserted, updated and deleted, by table.
     counts: Vec<(Oid, [u64; 3])>,
+    /// Some row has a new unique key, which another one may still have.
+    has_new_keys: bool,
 }
 
 enum RemovedEntry {
@@ -116,6 +118,7 @@ impl Changes {
         } else {
             self.gone.push(RemovedEntry::Row(key));
             self.new.push(NewEntry::Insert(new_key, value));
+            self.has_new_keys = true;
         }
 
         for index in target.table.secondary_indexes() {
@@ -200,6 +203,7 @@ impl Changes {
     }
 
     fn add_entry(&mut self, entry: IndexEntry) {
+        self.has_new_keys |= entry.is_unique;
         self.new.push(match entry.is_unique {
             true => NewEntry::Insert(entry.key, entry.value),
             false => NewEntry::Entry(entry.key, entry.value),
@@ -230,6 +234,17 @@ impl Changes {
             true => std::mem::take(self).apply(cx),
             false => Ok(()),
         }
+    }
+
+    /// True if the changes of an UPDATE or DELETE so far should leave memory. New keys wait for the end.
+    pub(super) fn is_spill_due(&self, cx: &mut Cx<'_>) -> bool {
+        !self.has_new_keys && spilling::is_due(self.bytes, cx)
+    }
+
+    /// Hands them to the transaction, which spills. Their intents keep others from the unique entries that go.
+    pub(super) async fn spill(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        std::mem::take(self).apply(cx)?;
+        spilling::spill(cx).await
     }
 
     /// Hands everything to the transaction.

@@ -37,7 +37,7 @@ impl Step for DeleteOp {
             // A simple scan has locked its rows already.
             let strength = (!plan.locked).then_some(LockStrength::Exclusive);
             let locks = Locks { strength, row_key: plan.row_key };
-            let found = TargetRows::new(&mut self.input, &plan.input, locks, cx).await?;
+            let found = TargetRows::new(&mut self.input, (node, &plan.input), locks, cx).await?;
             let is_returned = !node.types.is_empty();
             let batches = write(plan, is_returned, found, cx).await?;
             self.returned = Some(batches.into_iter());
@@ -54,7 +54,7 @@ async fn write(
 ) -> ExecResult<Vec<Batch>> {
     let mut changes = Changes::default();
     let mut seen: FingerMap<Key, ()> = FingerMap::default();
-    let mut gone = Vec::new();
+    let (mut gone, is_distinct) = (Vec::new(), found.is_distinct());
     let mut affected = 0;
 
     // Functions that triggers or the statement call for a row must see that the rows before it are gone.
@@ -70,7 +70,7 @@ async fn write(
             triggers::check_untouched(&key, TriggerOp::DELETE, cx)?;
 
             // A join may find a row several times.
-            if seen.insert(key.clone(), ()).is_some() || cx.txn.is_hidden(&key) {
+            if (!is_distinct && seen.insert(key.clone(), ()).is_some()) || cx.txn.is_hidden(&key) {
                 continue;
             }
 
@@ -83,6 +83,9 @@ async fn write(
                 gone.push(old);
             }
             kept.push(at as u32);
+            if changes.is_spill_due(cx) {
+                Box::pin(changes.spill(cx)).await?;
+            }
         }
         out.push(returned(&batch, &kept, is_returned));
     }

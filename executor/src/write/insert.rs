@@ -3,14 +3,15 @@
 use super::inserter::Inserter;
 use super::row::{check_policies, check_routed};
 use super::triggers::{self, TriggerOp};
-use super::{ENTRY_BYTES, ReturningRows, check_size, routed};
+use super::{ENTRY_BYTES, ReturningRows, check_size, routed, spilling};
 use crate::errors::ExecResult;
 use crate::op::{Operator, Step, mismatch};
+use crate::spill::Store;
 use crate::state::Cx;
 use plan::batch::{Batch, row_count};
 use plan::eval::{self, BatchRow};
-use plan::physical::{Awaited, InsertNode, Op, PhysicalPlan};
-use plan::routes::RoutesNode;
+use plan::physical::{Awaited, InsertNode, Op, PhysicalPlan, WriteTarget};
+use plan::routes::{LeafNode, RoutesNode};
 use types::Datum;
 
 /// Batches that are written together. A row takes several times as much memory on its way as in a batch.
@@ -51,17 +52,18 @@ impl Step for InsertOp {
                 returned
                     .extend(ReturningRows::new(&node.types, insert(plan, rows, cx).await?).batches);
             } else {
-                let mut batches = gather(&mut self.input, plan, cx).await?.into_iter();
+                let (batches, rest) = gather(&mut self.input, plan, cx).await?;
                 let at_once = if goes_in_portions(plan, cx) { PORTION_BATCHES } else { usize::MAX };
+                let mut batches = batches.into_iter();
                 loop {
                     let portion: Vec<Batch> = batches.by_ref().take(at_once).collect();
-                    let rows = Rows::Known(new_rows(plan, &portion, cx).await?.into_iter());
-                    drop(portion);
-                    let written = insert(plan, rows, cx).await?;
-                    returned.extend(ReturningRows::new(&node.types, written).batches);
+                    returned.extend(insert_portion(node, plan, portion, cx).await?.batches);
                     if batches.len() == 0 {
                         break;
                     }
+                }
+                if let Some(rest) = rest {
+                    returned.extend(Box::pin(insert_stored(node, plan, *rest, cx)).await?);
                 }
             }
             self.returned = Some(ReturningRows { batches: returned.into_iter() });
@@ -71,31 +73,89 @@ impl Step for InsertOp {
     }
 }
 
-/// Pulls all rows from the input. Too many of them fail now, if each is sure to be written.
+/// Pulls all rows from the input. Too many of them fail now, if each is sure to be written; unless the transaction can
+/// spill: then they are the second answer.
 async fn gather(
     input: &mut Box<dyn Operator>,
     plan: &InsertNode,
     cx: &mut Cx<'_>,
-) -> ExecResult<Vec<Batch>> {
-    let (mut out, mut rows) = (Vec::new(), 0);
+) -> ExecResult<(Vec<Batch>, Option<Box<Store>>)> {
+    let (mut out, mut rows, mut bytes) = (Vec::new(), 0, 0);
     while let Some(batch) = input.next(&plan.input, cx).await? {
         rows += batch.rows;
         if is_plain(plan) {
             check_size(rows * ENTRY_BYTES, cx)?;
         }
         if batch.rows > 0 {
+            bytes += batch.memory();
             cx.state.charge(batch.memory())?;
             out.push(batch);
         }
+
+        if spilling::is_large(bytes + rows * ENTRY_BYTES, cx) && is_plain(plan) {
+            cx.state.release(bytes);
+            return Ok((Vec::new(), Some(Box::new(Box::pin(store(out, input, plan, cx)).await?))));
+        }
     }
-    Ok(out)
+    Ok((out, None))
+}
+
+/// Keeps the first rows and all others, in a file if need be.
+async fn store(
+    first: Vec<Batch>,
+    input: &mut Box<dyn Operator>,
+    plan: &InsertNode,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Store> {
+    let mut store = Store::default();
+    for batch in first {
+        store.push(batch, cx.state).await?;
+    }
+    while let Some(batch) = input.next(&plan.input, cx).await? {
+        store.push(batch, cx.state).await?;
+    }
+    Ok(store)
+}
+
+async fn insert_stored(
+    node: &PhysicalPlan,
+    plan: &InsertNode,
+    mut store: Store,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Vec<Batch>> {
+    let (mut returned, mut next) = (Vec::new(), 0);
+    while let Some(batch) = store.get(next).await? {
+        returned.extend(insert_portion(node, plan, vec![batch], cx).await?.batches);
+        cx.state.pause().await?;
+        next += 1;
+    }
+    store.clear(cx.state);
+    Ok(returned)
+}
+
+/// Makes rows and writes them.
+async fn insert_portion(
+    node: &PhysicalPlan,
+    plan: &InsertNode,
+    portion: Vec<Batch>,
+    cx: &mut Cx<'_>,
+) -> ExecResult<ReturningRows> {
+    let rows = Rows::Known(new_rows(plan, &portion, cx).await?.into_iter());
+    drop(portion);
+
+    // Before the rows, so that the last ones stay in the buffer: a small statement spills nothing.
+    if spilling::is_due(0, cx) && is_plain(plan) {
+        Box::pin(spilling::spill(cx)).await?;
+    }
+    Ok(ReturningRows::new(&node.types, insert(plan, rows, cx).await?))
 }
 
 /// True if no trigger and no conflict has a say about the rows.
 fn is_plain(plan: &InsertNode) -> bool {
-    let target = &plan.target;
-    let has_triggers = target.triggers.is_some() || target.seen_by.is_some();
-    !has_triggers && plan.conflict.is_none() && plan.routes.is_none()
+    let has_triggers = |target: &WriteTarget| target.triggers.is_some() || target.seen_by.is_some();
+    let mut leaves = plan.routes.iter().flat_map(|routes| &routes.leaves);
+    let has_say = |leaf: &LeafNode| has_triggers(&leaf.target) || leaf.conflict.is_some();
+    !has_triggers(&plan.target) && plan.conflict.is_none() && !leaves.any(has_say)
 }
 
 /// True if nothing could tell that some rows are written before the next ones are made.

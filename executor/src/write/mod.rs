@@ -1,7 +1,8 @@
 //! INSERT, UPDATE, DELETE.
 //!
 //! A write first pulls all its rows, then writes: what it reads never includes what it writes. Where it
-//! calls functions of users that may read the table, it goes row by row (`Plan::row_by_row`).
+//! calls functions of users that may read the table, it goes row by row (`Plan::row_by_row`). A large one may go
+//! in portions ([`spilling`]).
 //! Deletes of keys and entries come before inserts, so that rows may swap their unique values.
 
 mod changes;
@@ -15,6 +16,7 @@ mod merge;
 mod partial;
 mod routed;
 mod row;
+mod spilling;
 mod target_rows;
 mod triggers;
 mod update;
@@ -26,6 +28,7 @@ pub(crate) use inherited_write::{InheritedRows, InheritedWriteOp};
 pub(crate) use insert::InsertOp;
 pub(crate) use merge::MergeOp;
 pub use partial::PartialIndexes;
+pub(crate) use spilling::Spilling;
 pub use triggers::TransitionTables;
 pub(crate) use update::UpdateOp;
 
@@ -36,6 +39,7 @@ use base::Key;
 use base::api::lock::{LockStrength, LockWait};
 use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use plan::physical::{TargetTriggers, WriteTarget};
+use schema::descriptor::TriggerTiming;
 use triggers::TriggerRow;
 use types::{Datum, SqlError, SqlState, SqlType, sqlstate};
 
@@ -67,6 +71,12 @@ fn is_instead(target: &WriteTarget) -> bool {
 /// Whether triggers run before each row is written, or in place of its change.
 fn has_triggers_before_rows(target: &WriteTarget) -> bool {
     target.triggers.as_ref().is_some_and(TargetTriggers::change_rows)
+}
+
+/// Whether triggers may look at the rows once all of them are written.
+fn has_triggers_after(target: &WriteTarget) -> bool {
+    let mut triggers = target.triggers.iter().flat_map(|triggers| &triggers.list);
+    target.seen_by.is_some() || triggers.any(|(trigger, _)| trigger.timing == TriggerTiming::After)
 }
 
 /// The key of a row that a statement changes. Rows of a view have none: they are counted.

@@ -1,21 +1,42 @@
 //! The rows that UPDATE and DELETE find.
 
-use super::{keys_in, lock_found};
-use crate::errors::ExecResult;
-use crate::op::{Operator, drain};
+use super::{has_triggers_before_rows, keys_in, lock_all, lock_found, spilling};
+use crate::errors::{ExecError, ExecResult};
+use crate::op::Operator;
+use crate::spill::{Sorter, Store};
 use crate::state::Cx;
+use base::Key;
 use base::api::lock::LockStrength;
+use base::layout::PRIMARY_INDEX;
 use plan::batch::{Batch, row_count};
-use plan::physical::PhysicalPlan;
+use plan::physical::{Op, PhysicalPlan, SortSlot};
 use std::slice::from_ref;
 
+/// What a row takes besides its values until it is written: its lock, here and in its range.
+const LOCK_BYTES: usize = 256;
+
+/// A lock that becomes an intent passes the log once more, so that is put off for longer than a spill of writes.
+const SPILLED_LOCK_BYTES: usize = 32;
+
 /// All of them are found before the first is written, unless the statement calls functions that see what was
-/// done to the rows before.
+/// done to the rows before, or they are many and nothing can tell.
 pub(super) struct TargetRows<'a> {
-    known: Option<std::vec::IntoIter<Batch>>,
+    /// These come first.
+    known: std::vec::IntoIter<Batch>,
+    rest: Rest,
     input: &'a mut Box<dyn Operator>,
     node: &'a PhysicalPlan,
     locks: Locks,
+}
+
+enum Rest {
+    Nothing,
+    /// From the input, each batch when those before it are written.
+    Pulled,
+    /// The same from a scan that has locked them, and that finds each row once.
+    Scanned,
+    /// Locked, each row once; and the number of the next batch.
+    Stored(Box<Store>, usize),
 }
 
 /// How rows are locked that the scan has not locked: they may have changed since the snapshot.
@@ -28,38 +49,149 @@ pub(super) struct Locks {
 }
 
 impl<'a> TargetRows<'a> {
+    /// `node` is the plan of the input of `write`.
     pub(super) async fn new(
         input: &'a mut Box<dyn Operator>,
-        node: &'a PhysicalPlan,
+        (write, node): (&PhysicalPlan, &'a PhysicalPlan),
         locks: Locks,
         cx: &mut Cx<'_>,
     ) -> ExecResult<TargetRows<'a>> {
-        let mut known = None;
+        let mut rows =
+            TargetRows { known: Vec::new().into_iter(), rest: Rest::Pulled, input, node, locks };
+        if cx.state.plan.row_by_row {
+            return Ok(rows);
+        }
+
+        let (mut batches, mut bytes) = (Vec::new(), 0);
+        while let Some(batch) = rows.input.next(node, cx).await? {
+            cx.state.charge(batch.memory())?;
+            bytes += batch.memory() + batch.rows * LOCK_BYTES;
+            batches.push(batch);
+            if spilling::is_large(bytes, cx) {
+                cx.state.release(batches.iter().map(Batch::memory).sum());
+                (rows.known, rows.rest) = (batches.into_iter(), Rest::Scanned);
+                if !stays_behind_its_scan(write) {
+                    rows.rest = Rest::Stored(Box::new(Box::pin(rows.store(cx)).await?), 0);
+                }
+                return Ok(rows);
+            }
+        }
 
         // All rows are locked together, which takes fewer requests than one by one.
-        if !cx.state.plan.row_by_row {
-            let batches = drain(input, node, cx).await?;
-            lock(&batches, locks, cx).await?;
-            known = Some(batches.into_iter());
-        }
-        Ok(TargetRows { known, input, node, locks })
+        lock(&batches, locks, cx).await?;
+        (rows.known, rows.rest) = (batches.into_iter(), Rest::Nothing);
+        Ok(rows)
     }
 
-    /// True when there is one row at most.
-    pub(super) fn is_single(&self) -> bool {
-        let batches = self.known.as_ref().map(|known| known.as_slice());
-        batches.is_some_and(|batches| row_count(batches) <= 1)
+    /// True when no row comes twice.
+    pub(super) fn is_distinct(&self) -> bool {
+        match self.rest {
+            Rest::Nothing => row_count(self.known.as_slice()) <= 1,
+            Rest::Pulled => false,
+            Rest::Scanned | Rest::Stored(..) => true,
+        }
     }
 
     pub(super) async fn next(&mut self, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        if let Some(known) = &mut self.known {
-            return Ok(known.next());
+        if let Some(batch) = self.known.next() {
+            return Ok(Some(batch));
         }
-        let batch = self.input.next(self.node, cx).await?;
-        if let Some(batch) = &batch {
-            lock(from_ref(batch), self.locks, cx).await?;
+
+        match &mut self.rest {
+            Rest::Nothing => Ok(None),
+            Rest::Pulled | Rest::Scanned => {
+                let batch = self.input.next(self.node, cx).await?;
+                if let Some(batch) = &batch {
+                    lock(from_ref(batch), self.locks, cx).await?;
+                }
+                Ok(batch)
+            }
+            Rest::Stored(store, next) => {
+                let batch = Box::pin(store.get(std::mem::replace(next, *next + 1))).await?;
+                if batch.is_none() {
+                    store.clear(cx.state);
+                }
+                Ok(batch)
+            }
         }
-        Ok(batch)
+    }
+
+    /// Finds and locks all rows, in memory that does not grow with their number.
+    async fn store(&mut self, cx: &mut Cx<'_>) -> ExecResult<Store> {
+        let (Locks { strength, row_key }, types) = (self.locks, &self.node.types);
+        let by_key =
+            SortSlot { slot: row_key, desc: false, nulls_first: false, ty: types[row_key] };
+        let mut sorter = Sorter::new(types.clone(), vec![by_key], None);
+        let mut held = HeldLocks::default();
+        loop {
+            let batch = match self.known.next() {
+                Some(batch) => Some(batch),
+                None => self.input.next(self.node, cx).await?,
+            };
+            let Some(batch) = batch else { break };
+            if strength.is_none() {
+                held.note(keys_in(from_ref(&batch), row_key), cx).await?;
+            }
+            sorter.push(batch, cx.state).await?;
+        }
+
+        let mut sorted = sorter.finish(None, cx.state).await?;
+        let (mut store, mut last, mut has_changed) = (Store::default(), None, false);
+        while let Some(batch) = sorted.next(types, cx.state).await? {
+            // A join may find a row several times.
+            let is_new = |row: &u32| {
+                let key = batch.key_at(row_key, *row as usize);
+                std::mem::replace(&mut last, key) != last
+            };
+            let batch = batch.gather(&(0..batch.rows as u32).filter(is_new).collect::<Vec<_>>());
+            if let Some(strength) = strength {
+                let keys = keys_in(from_ref(&batch), row_key);
+                has_changed |= lock_all(&keys, strength, cx).await?;
+                held.note(keys, cx).await?;
+            }
+            store.push(batch, cx.state).await?;
+            cx.state.pause().await?;
+        }
+
+        // The locks are kept. So the next attempt finds all of these rows as they are now.
+        if has_changed { Err(ExecError::Restart) } else { Ok(store) }
+    }
+}
+
+/// Counts the locks of a statement, and turns the later ones into intents.
+#[derive(Default)]
+struct HeldLocks {
+    count: usize,
+    /// The transaction's locks from here on are the later ones.
+    mark: Option<usize>,
+}
+
+impl HeldLocks {
+    async fn note(&mut self, keys: Vec<Key>, cx: &mut Cx<'_>) -> ExecResult<()> {
+        self.count += keys.len();
+        match self.mark {
+            Some(mark) => cx.txn.spill_locks(keys, mark).await?,
+            None if cx.txn.is_spill_due(self.count * SPILLED_LOCK_BYTES) => {
+                self.mark = Some(cx.txn.lock_mark())
+            }
+            None => {}
+        }
+        Ok(())
+    }
+}
+
+/// True if a write changes nothing that its scan has still to pass.
+fn stays_behind_its_scan(write: &PhysicalPlan) -> bool {
+    let Some(scan) = spilling::scanned_input(write) else { return false };
+    match &write.op {
+        Op::Delete(delete) => delete.locked && !has_triggers_before_rows(&delete.target),
+        // Rows with new keys wait for the end of the statement.
+        Op::Update(update) => {
+            update.locked
+                && !has_triggers_before_rows(&update.target)
+                && scan.index == PRIMARY_INDEX
+        }
+        _ => false,
     }
 }
 

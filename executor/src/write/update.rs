@@ -6,8 +6,8 @@ use super::row::{check_policies, check_routed, complete, is_member, know_entries
 use super::target_rows::{Locks, TargetRows};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{
-    ReturningRows, foreign, has_triggers_before_rows, is_instead, key_of, old_row, replacements,
-    routed, written,
+    ReturningRows, foreign, has_triggers_after, has_triggers_before_rows, is_instead, key_of,
+    old_row, replacements, routed, written,
 };
 use crate::errors::ExecResult;
 use crate::host::TriggerEvent;
@@ -46,7 +46,7 @@ impl Step for UpdateOp {
             // the row.
             let strength = (!plan.locked).then(|| update_strength(&plan.target.table, &assigned));
             let locks = Locks { strength, row_key: plan.row_key };
-            let found = TargetRows::new(&mut self.input, &plan.input, locks, cx).await?;
+            let found = TargetRows::new(&mut self.input, (node, &plan.input), locks, cx).await?;
             let mut work = Work::new(plan, trigger_op);
             work.is_returned = !node.types.is_empty();
             let rows = write(work, found, cx).await?;
@@ -70,7 +70,7 @@ async fn write(
     // A join may find a row several times: the first pairing counts. So does the first of two
     // writes of one statement.
     let mut seen: BTreeSet<Key> = BTreeSet::new();
-    let single = found.is_single();
+    let is_distinct = found.is_distinct();
 
     while let Some(batch) = found.next(cx).await? {
         for at in 0..batch.rows {
@@ -78,10 +78,13 @@ async fn write(
             let key = key_of(&plan.target, &batch, plan.row_key, at, seen.len());
             let Some(key) = key else { continue };
             triggers::check_untouched(&key, trigger_op, cx)?;
-            if (!single && !seen.insert(key.clone())) || cx.txn.is_hidden(&key) {
+            if (!is_distinct && !seen.insert(key.clone())) || cx.txn.is_hidden(&key) {
                 continue;
             }
             work.update(key, BatchRow { batch: &batch, row: at }, cx).await?;
+            if work.changes.is_spill_due(cx) {
+                Box::pin(work.spill(cx)).await?;
+            }
         }
     }
     work.finish(cx).await
@@ -232,6 +235,20 @@ impl<'p> Work<'p> {
             self.changed.push((old, new));
         }
         Ok(())
+    }
+
+    /// Lets the rows so far leave memory, as far as nothing asks for them later.
+    async fn spill(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let target = &self.plan.target;
+        if !self.is_returned {
+            cx.state.affected += std::mem::take(&mut self.out).len() as u64;
+        }
+        if !has_triggers_after(target) {
+            let changed = std::mem::take(&mut self.changed);
+            foreign::note_written(target, replacements(&changed), cx)?;
+            foreign::note_changed(target, &changed, cx);
+        }
+        self.changes.spill(cx).await
     }
 
     /// Applies the changes, and notes what constraints and triggers have to look at.

@@ -1,6 +1,7 @@
 //! Physical plans: operators over slots, ready to run. Built once, shared by all executions.
 
 mod scan;
+mod tree;
 mod write;
 
 pub use scan::{

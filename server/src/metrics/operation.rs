@@ -35,6 +35,8 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Clear(_) => "clear",
         RangeOp::Merge(_) => "merge",
         RangeOp::Changes(_) => "changes",
+        RangeOp::Spill(_) => "spill",
+        RangeOp::ResolvePage(_) => "resolve_page",
     }
 }
 

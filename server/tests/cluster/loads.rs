@@ -20,16 +20,16 @@ async fn an_index_of_several_sorted_runs_has_every_row_once() {
     let client = cluster.client(1).await;
 
     // 40 MB of entries, in no order. The first row and the last have the same key.
-    let key = "repeat(md5(n::text), 62)";
-    run(&client, "CREATE TABLE t (id int PRIMARY KEY, n int)").await;
-    run(&client, "INSERT INTO t SELECT g, g % 20000 FROM generate_series(1, 20001) g").await;
-    let unique = format!("CREATE UNIQUE INDEX wide ON t (({key}))");
-    assert_eq!(failure(&client, &unique).await, "23505");
+    run(&client, "CREATE TABLE t (id int PRIMARY KEY, n int, w text)").await;
+    let values = "g, g % 20000, repeat(md5((g % 20000)::text), 62)";
+    run(&client, &format!("INSERT INTO t SELECT {values} FROM generate_series(1, 20001) g")).await;
+    let unique = "CREATE UNIQUE INDEX wide ON t (w)";
+    assert_eq!(failure(&client, unique).await, "23505");
 
     run(&client, "DELETE FROM t WHERE id = 20001; SET temp_file_limit = '1MB'").await;
-    assert_eq!(failure(&client, &unique).await, "53400");
+    assert_eq!(failure(&client, unique).await, "53400");
     run(&client, "RESET temp_file_limit").await;
-    run(&client, &unique).await;
+    run(&client, unique).await;
 
     let through = |order: &str| {
         format!(
@@ -38,13 +38,13 @@ async fn an_index_of_several_sorted_runs_has_every_row_once() {
     };
     let expected = value(&client, &through("md5(n::text)")).await;
     run(&client, "SET enable_sort = off; SET enable_seqscan = off").await;
-    let plan = rows(&client, &format!("EXPLAIN {}", through(key))).await.concat().join("\n");
+    let plan = rows(&client, &format!("EXPLAIN {}", through("w"))).await.concat().join("\n");
     assert!(plan.contains("using wide"), "{plan}");
-    assert_eq!(value(&client, &through(key)).await, expected);
+    assert_eq!(value(&client, &through("w")).await, expected);
 
     // A rewrite sorts the rows by their new keys, and the entries again.
     run(&client, "ALTER TABLE t ALTER id TYPE text").await;
-    assert_eq!(value(&client, &through(key)).await, expected);
+    assert_eq!(value(&client, &through("w")).await, expected);
     assert_eq!(value(&client, "SELECT count(*) FROM t WHERE id >= '2'").await, "8889");
 }
 

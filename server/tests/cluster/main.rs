@@ -26,6 +26,7 @@ mod hba;
 mod http;
 mod interleaved;
 mod kept_directory;
+mod large_transactions;
 mod ledger;
 mod life;
 mod loads;

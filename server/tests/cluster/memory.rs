@@ -93,7 +93,9 @@ async fn an_idle_session_that_is_the_largest_taker_is_ended() {
     let cluster = start(&[None]).await;
     let (idle, other) = (cluster.client(0).await, cluster.client(0).await);
     run(&idle, "CREATE TABLE t (a int PRIMARY KEY, b text)").await;
-    run(&idle, "BEGIN").await;
+
+    // Under a savepoint the rows stay in memory.
+    run(&idle, "BEGIN; SAVEPOINT s").await;
     for part in 0..25 {
         let rows = format!("{part} * 100 + g, repeat('x', 100000) FROM generate_series(1, 100) g");
         run(&idle, &format!("INSERT INTO t SELECT {rows}")).await;

@@ -147,9 +147,9 @@ async fn fresh_database(url: &str, name: &str) -> String {
     format!("{server}/{name}")
 }
 
-async fn run_all(url: &str) {
+async fn run_all(url: &str, files: Vec<PathBuf>) {
     let mut failures = Vec::new();
-    for file in files() {
+    for file in files {
         let stem = stem(&file);
         let url = fresh_database(url, &format!("slt_{stem}")).await;
         let mut runner = Runner::new(|| open(url.clone()));
@@ -166,13 +166,26 @@ async fn run_all(url: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_one_node() {
     let cluster = Cluster::start(1).await;
-    run_all(&cluster.url(0)).await;
+    run_all(&cluster.url(0), files()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_three_nodes() {
     let cluster = Cluster::start(3).await;
-    run_all(&cluster.url(1)).await;
+    run_all(&cluster.url(1), files()).await;
+}
+
+/// Each transaction spills as early as it can, and no answer may differ.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn with_spills() {
+    let cluster = Cluster::start(1).await;
+    let setting = "ALTER ROLE postgres SET sharddb.transaction_spill_bytes = 1";
+    cluster.client(0).await.batch_execute(setting).await.expect("sets");
+
+    let reads_only = |file: &PathBuf| {
+        file.iter().any(|part| part == "query" || part == "functions" || part == "types")
+    };
+    run_all(&cluster.url(0), files().into_iter().filter(|file| !reads_only(file)).collect()).await;
 }
 
 /// Rewrites the expected results with PostgreSQL's (`UPDATE=1`); otherwise nothing.

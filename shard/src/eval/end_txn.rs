@@ -5,9 +5,10 @@
 //! A commit after a STAGING record needs no look at the timestamp cache: since that record was
 //! written, no reader was allowed to pass the transaction's intents. A commit without STAGING must
 //! lie above all readers that were allowed to pass. If it does not, the answer is `Pending`,
-//! nothing is written, and the coordinator may try a higher timestamp.
+//! nothing is written, and the coordinator may try a higher timestamp, or leave it to the leader.
 
 use super::resolve;
+use super::write::{self, TimestampChoice};
 use crate::call::{Call, View};
 use crate::command::proposal::{Plan, Unlock, replicate};
 use crate::replica::record_slot;
@@ -20,10 +21,13 @@ use storage::mvcc::{self, TxnRecord};
 /// Most intents that are resolved together with the decision. Cleanup resolves the rest.
 pub(super) const RESOLVED_MAX: usize = 256;
 
-pub(super) async fn run(call: &Call, request: EndTxnRequest) -> KvResult<EndTxnResponse> {
+pub(super) async fn run(call: &Call, mut request: EndTxnRequest) -> KvResult<EndTxnResponse> {
     // It counts from now on, also if the record has to wait.
-    if let EndTxnAction::Heartbeat { now } = &request.action {
+    if let EndTxnAction::Heartbeat { now } | EndTxnAction::Reserve { now, .. } = &request.action {
         call.replica.heartbeats.insert(request.anchor.txn, *now);
+    }
+    if let EndTxnAction::Reserve { now, .. } = &request.action {
+        call.replica.reservations.insert(request.anchor.txn, *now);
     }
 
     let beside = keys_beside(call, &request)?;
@@ -32,6 +36,16 @@ pub(super) async fn run(call: &Call, request: EndTxnRequest) -> KvResult<EndTxnR
 
     let term = call.leading().await?;
     let latch = call.replica.sequencer.write(LatchSpans::keys(&touched), Timestamp::MAX).await;
+
+    // Under the latch no reader can pass.
+    if let EndTxnAction::CommitBy { ts, deadline, .. } = &mut request.action {
+        let floor = call.replica.sequencer.floor([&record_slot(&request.anchor)], None);
+        if let TimestampChoice::Take(drawn) =
+            write::choose(call, *ts, floor, false, *deadline).await?
+        {
+            *ts = drawn;
+        }
+    }
     let view = call.pin(term).await?;
     view.check_keys([&request.anchor.anchor])?;
 
@@ -84,8 +98,11 @@ fn decide(call: &Call, view: &View, request: &EndTxnRequest, slot: &Key) -> KvRe
     }
 
     Ok(match &request.action {
-        EndTxnAction::Heartbeat { now } => heartbeat(known, *now),
-        EndTxnAction::Commit { ts, keys, spans } => {
+        EndTxnAction::Heartbeat { now } | EndTxnAction::Reserve { now, .. } => {
+            heartbeat(known, *now)
+        }
+        EndTxnAction::Commit { ts, keys, spans }
+        | EndTxnAction::CommitBy { ts, keys, spans, .. } => {
             commit(call, slot, known, *ts, keys).with_spans(spans)
         }
         EndTxnAction::Abort => abort(call, request, known),

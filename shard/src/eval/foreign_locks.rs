@@ -6,6 +6,7 @@ use crate::locks::wait::Taken;
 use base::api::lock::{LockStrength, LockWait};
 use base::api::{Write, WriteCondition, WriteOp};
 use base::{Key, KvResult};
+use storage::{Snapshot, mvcc};
 
 /// The row locks of other transactions that block these writes.
 pub(super) fn find(call: &Call, writes: &[Write]) -> Vec<(Key, LockStrength)> {
@@ -16,6 +17,20 @@ pub(super) fn find(call: &Call, writes: &[Write]) -> Vec<(Key, LockStrength)> {
     let needed = writes.iter().map(|write| (&write.key, strength(write)));
     let foreign = needed.filter(|(key, strength)| locks.is_foreign(key, call.txn, *strength));
     foreign.map(|(key, strength)| (key.clone(), strength)).collect()
+}
+
+/// The same without the keys under which the transaction has an intent. There the holder of the lock waits for this
+/// transaction, so waiting for the holder would be a deadlock.
+pub(super) fn find_unless_own(
+    call: &Call,
+    snapshot: &Snapshot,
+    writes: &[Write],
+) -> Vec<(Key, LockStrength)> {
+    let own =
+        |key: &Key| mvcc::intent(snapshot, key).map(|found| found.map(|found| found.anchor.txn));
+    let mut foreign = find(call, writes);
+    foreign.retain(|(key, _)| own(key) != Ok(call.txn));
+    foreign
 }
 
 /// Waits for the locks of other transactions by taking the same locks.

@@ -17,11 +17,15 @@ use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::gc::{GcRequest, GcResponse};
 use base::api::prewrite::Staging;
 use base::api::{TxnAnchor, TxnStatus};
-use base::{Key, KvError, KvResult, Timestamp};
+use base::{Key, KvError, KvResult, Span, Timestamp};
+use std::time::Duration;
 use storage::mvcc::{self, TxnRecord};
 
-/// Abandoned intents that one collection looks after, and records that it reads at once.
+/// Intents and records that a collection reads at once.
 const ABANDONED_MAX: usize = 1_024;
+
+/// How long one collection looks after intents.
+const ABANDONED_TIME_MAX: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(call: &Call, request: GcRequest) -> KvResult<GcResponse> {
     let GcRequest { safe_point, resume } = request;
@@ -74,16 +78,29 @@ async fn settle_abandoned(call: &Call, safe_point: Timestamp) -> KvResult<()> {
 /// Resolves the intents of transactions that are over or silent, and leaves the others alone.
 /// This does not wait until the safe point has passed the intents: any old snapshot holds that back.
 async fn settle_intents(call: &Call) -> KvResult<()> {
-    let term = call.leading().await?;
-    let view = call.pin(term).await?;
-    if view.is_free_of_intents {
-        return Ok(());
-    }
-    let intents = mvcc::bare_intents(&view.snapshot, &view.descriptor.span, ABANDONED_MAX)?;
-    drop(view);
+    let begun = call.now();
+    loop {
+        let term = call.leading().await?;
+        let view = call.pin(term).await?;
+        let from = std::mem::take(&mut *call.replica.intent_cursor.lock());
+        let rest = view.descriptor.span.intersect(&Span::new(from, Key::max()));
+        if view.is_free_of_intents || rest.is_empty() {
+            return Ok(());
+        }
+        let intents = mvcc::bare_intents(&view.snapshot, &rest, ABANDONED_MAX)?;
+        drop(view);
 
-    // `ask` resolves the intents of finished transactions. The others are still running.
-    Conflicts::default().ask(call, intents, Purpose::Write).await.map(|_| ())
+        // A running load must not hide the intents behind its own from the next collection.
+        let next = intents.get(ABANDONED_MAX - 1).map(|(last, _)| last.after());
+        *call.replica.intent_cursor.lock() = next.clone().unwrap_or_default();
+
+        // `ask` resolves the intents of finished transactions. The others are still running.
+        Conflicts::default().ask(call, intents, Purpose::Write).await?;
+        if next.is_none() || call.now().since(begun) >= ABANDONED_TIME_MAX {
+            return Ok(());
+        }
+        base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
+    }
 }
 
 async fn settle_records(call: &Call, safe_point: Timestamp) -> KvResult<()> {

@@ -6,6 +6,8 @@
 //! inserts a row holds its key's lock before others can see a row there. So if such a request finds the
 //! lock taken, it looks whether there is a row, and does not wait if there is none.
 //!
+//! **An intent of the transaction itself is its lock**, and what it has written there is the newest version.
+//!
 //! A request without keys is a heartbeat. It keeps waiting transactions from taking over the locks
 //! that its transaction holds in this range ([`crate::env::StoreConfig::lock_expiry`]).
 
@@ -16,7 +18,7 @@ use crate::locks::probe::{has_ended, release_ended};
 use crate::locks::wait::Taken;
 use crate::sequencer::latches::LatchSpans;
 use base::api::lock::{LockRequest, LockResponse, LockWait, LockedValue};
-use base::{Key, KvError, KvResult, Timestamp, TxnId};
+use base::{Key, KvError, KvResult, Timestamp};
 use futures::future::{Either, select};
 use std::pin::pin;
 use storage::mvcc::{self, Intent};
@@ -53,9 +55,11 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
         call.replica.sequencer.settle(LatchSpans::keys(&wanted), Timestamp::MAX).await;
         let view = call.pin(term).await?;
 
-        let blocked = foreign_intents(&view, &wanted, txn)?;
+        let (own, blocked): (Vec<_>, Vec<_>) =
+            intents(&view, &wanted)?.into_iter().partition(|(_, intent)| intent.anchor.txn == txn);
         if blocked.is_empty() {
-            let values = locked::read(call, &view, keys, &claims, since)?;
+            let mut values = locked::read(call, &view, keys, &claims, since)?;
+            locked::overlay(keys, &mut values, own);
 
             // All keys are answered as they are at one moment, so a row that has come in between
             // must be locked too.
@@ -122,13 +126,15 @@ async fn claim(
 ) -> KvResult<Claim> {
     let LockRequest { strength, wait, rows_only, .. } = *request;
     let to_claim = |is_held| if is_held { Claim::Held } else { Claim::Skipped };
-    if !rows_only && wait == LockWait::Block {
-        return taken.lock(call, key, strength, wait).await.map(to_claim);
-    }
 
     // Mostly the key is free, and the row need not be looked at before.
-    if taken.lock(call, key, strength, LockWait::Skip).await? {
+    if taken.lock(call, key, strength, LockWait::Skip).await?
+        || has_own_intent(call, term, key).await?
+    {
         return Ok(Claim::Held);
+    }
+    if !rows_only && wait == LockWait::Block {
+        return taken.lock(call, key, strength, wait).await.map(to_claim);
     }
 
     // SKIP LOCKED does not wait for the holder's commit to see whether it leaves a row. The workers of a queue would
@@ -150,6 +156,15 @@ async fn claim(
         Either::Left((is_held, _)) => is_held.map(to_claim),
         Either::Right((gone, _)) => gone.map(|()| Claim::Empty),
     }
+}
+
+/// Then whoever holds the lock waits for that intent.
+async fn has_own_intent(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
+    if call.replica.intents.is_zero(term) {
+        return Ok(false);
+    }
+    let view = call.pin(term).await?;
+    Ok(mvcc::intent(&view.snapshot, key)?.is_some_and(|intent| call.txn == Some(intent.anchor.txn)))
 }
 
 /// Waits until there is no row under the key.
@@ -220,20 +235,16 @@ fn timed_out(wanted: &[Key]) -> impl Fn(KvError) -> KvError {
     }
 }
 
-/// The intents of other transactions under the keys.
-fn foreign_intents(view: &View, keys: &[Key], own: TxnId) -> KvResult<Vec<(Key, Intent)>> {
-    let mut found = Vec::new();
-
+/// The intents under the keys.
+fn intents(view: &View, keys: &[Key]) -> KvResult<Vec<(Key, Intent)>> {
     // The leader counts the intents of its range, so most requests need not search for them.
     if view.is_free_of_intents {
-        return Ok(found);
+        return Ok(Vec::new());
     }
-    for key in keys {
-        if let Some(intent) = mvcc::intent(&view.snapshot, key)?
-            && intent.anchor.txn != own
-        {
-            found.push((key.clone(), intent));
-        }
-    }
-    Ok(found)
+    let mut sorted: Vec<&Key> = keys.iter().collect();
+    sorted.sort_unstable();
+    sorted.dedup();
+
+    let found = mvcc::intents_of(&view.snapshot, &sorted)?.into_iter().zip(sorted);
+    Ok(found.filter_map(|(intent, key)| intent.map(|intent| (key.clone(), intent))).collect())
 }

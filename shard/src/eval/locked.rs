@@ -4,12 +4,13 @@
 use super::lock::Claim;
 use crate::call::{Call, View};
 use crate::locks::table::{Moment, Reign};
+use base::api::WriteOp;
 use base::api::lock::LockedValue;
 use base::codec::Blob;
 use base::{Key, KvResult, Timestamp};
 use smallvec::SmallVec;
 use storage::StorageResult;
-use storage::mvcc::{self, Version};
+use storage::mvcc::{self, Intent, Version};
 
 /// The newest committed version under every key that was not skipped. The state was pinned after all writes had
 /// ended that were running at the moment `since`.
@@ -46,6 +47,20 @@ pub(super) fn read(
     Ok(values)
 }
 
+/// Puts what the transaction's own intents write, sorted by key, in place of the committed versions. It has no
+/// timestamp yet.
+pub(super) fn overlay(keys: &[Key], values: &mut [LockedValue], own: Vec<(Key, Intent)>) {
+    for (key, value) in keys.iter().zip(values) {
+        let Ok(at) = own.binary_search_by(|(known, _)| known.cmp(key)) else { continue };
+        let written = match &own[at].1.op {
+            WriteOp::Put(written) => Some(written.clone()),
+            WriteOp::Delete => None,
+            WriteOp::Check => continue,
+        };
+        *value = LockedValue::Held { value: written, observed: Timestamp::ZERO };
+    }
+}
+
 /// What the table of locks knows of these rows.
 fn newest(
     call: &Call,
@@ -58,13 +73,15 @@ fn newest(
     found.collect::<SmallVec<[_; 1]>>().into_iter()
 }
 
-/// The rows among the values, each with the time of its newest version.
+/// The committed rows among the values, each with the time of its newest version.
 pub(super) fn found<'a>(
     keys: &'a [Key],
     values: &'a [LockedValue],
 ) -> impl Iterator<Item = (&'a Key, Timestamp)> {
     keys.iter().zip(values).filter_map(|(key, value)| match value {
-        LockedValue::Held { value: Some(_), observed } => Some((key, *observed)),
+        LockedValue::Held { value: Some(_), observed } if *observed > Timestamp::ZERO => {
+            Some((key, *observed))
+        }
         _ => None,
     })
 }

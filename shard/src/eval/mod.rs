@@ -46,6 +46,7 @@ mod resolve;
 mod scan;
 mod scan_page;
 mod snapshot;
+mod spill;
 mod split;
 pub(crate) mod stats;
 pub(crate) mod transfer_leader;
@@ -75,6 +76,10 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::Blockers(request) => boxed!(blockers(request) => Answer::Blockers),
         RangeOp::Commit1Pc(request) => boxed!(commit_1pc(request) => Answer::Commit1Pc),
         RangeOp::Prewrite(request) => boxed!(prewrite(request) => Answer::Prewrite),
+        RangeOp::Spill(request) => boxed!(spill(request) => done),
+        RangeOp::ResolvePage(request) => {
+            Box::pin(async move { resolve::page(&call, request).await.map(Answer::Gc) })
+        }
         RangeOp::EndTxn(request) => boxed!(end_txn(request) => Answer::EndTxn),
         RangeOp::Resolve(request) => boxed!(resolve(request) => done),
         RangeOp::Push(request) => boxed!(push(request) => Answer::Push),

@@ -21,6 +21,9 @@ use base::zoo::Bug;
 use base::{KvResult, Timestamp};
 use storage::mvcc::{self, TxnRecord};
 
+/// How long readers wait for a transaction that has reserved its commit.
+const RESERVATION_MS: u64 = 3_000;
+
 pub(super) async fn run(call: &Call, request: PushRequest) -> KvResult<PushResponse> {
     let slot = [record_slot(&request.anchor)];
     let term = call.leading().await?;
@@ -38,6 +41,7 @@ pub(super) async fn run(call: &Call, request: PushRequest) -> KvResult<PushRespo
     let heard = call.replica.heartbeats.last(request.anchor.txn);
     match decide(known, &request, heard) {
         Decision::Answer(answer) => Ok(answer),
+        Decision::Pass if is_reserved(call, &request) => Ok(PushResponse::Alive),
         Decision::Pass => {
             // A later STAGING record must lie above this timestamp: the prewrite looks for it
             // under the same key.
@@ -53,6 +57,13 @@ pub(super) async fn run(call: &Call, request: PushRequest) -> KvResult<PushRespo
             Ok(PushResponse::Finished(TxnStatus::Aborted))
         }
     }
+}
+
+/// The transaction draws its timestamp after the reservation, so older readers are not in its way.
+fn is_reserved(call: &Call, request: &PushRequest) -> bool {
+    let since = call.replica.reservations.last(request.anchor.txn);
+    let is_recent = request.now.millis().saturating_sub(since.millis()) < RESERVATION_MS;
+    since > Timestamp::ZERO && is_recent && request.push_above > since
 }
 
 /// The reaction to a push.

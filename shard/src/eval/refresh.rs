@@ -8,12 +8,17 @@ use crate::sequencer::latches::LatchSpans;
 use base::api::refresh::RefreshRequest;
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use storage::Snapshot;
-use storage::mvcc::{self, Intent};
+use storage::mvcc::{self, Intent, ScanMode};
 
 /// A transaction that has to wait longer than this for another's fate gives up: the other may be
 /// waiting for it in the same way.
 const ROUNDS_MAX: u32 = 8;
+
+/// So many intents of one transaction stand for all of them, together with its oldest.
+const INTENTS_MAX: usize = 256;
 
 pub(super) async fn run(call: &Call, request: RefreshRequest) -> KvResult<()> {
     let descriptor = call.descriptor()?;
@@ -112,11 +117,19 @@ fn foreign_intents(
     to: Timestamp,
     own: Option<TxnId>,
 ) -> KvResult<Vec<(Key, Intent)>> {
-    let is_foreign = |intent: &Intent| Some(intent.anchor.txn) != own && intent.ts <= to;
-    let mut found = Vec::new();
+    let (mut found, mut seen) = (Vec::new(), BTreeMap::new());
     for span in spans {
-        let intents = mvcc::bare_intents(snapshot, span, usize::MAX)?;
-        found.extend(intents.into_iter().filter(|(_, intent)| is_foreign(intent)));
+        mvcc::visit_intents(snapshot, span, ScanMode::Forward, &mut |key, intent| {
+            // If the oldest intent does not belong to a commit, none does.
+            if Some(intent.txn) != own && intent.ts <= to {
+                let (count, oldest) = seen.entry(intent.txn).or_insert((0, intent.ts));
+                if *count < INTENTS_MAX || intent.ts < *oldest {
+                    found.push((Key::copy_from(key), intent.to_bare()));
+                }
+                (*count, *oldest) = (*count + 1, intent.ts.min(*oldest));
+            }
+            ControlFlow::Continue(())
+        })?;
     }
     Ok(found)
 }

@@ -7,13 +7,14 @@ use crate::call::{Call, View, cut};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, Unlock, replicate};
 use base::api::TxnStatus;
-use base::api::resolve::ResolveRequest;
+use base::api::gc::GcResponse;
+use base::api::resolve::{ResolvePageRequest, ResolveRequest};
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use std::ops::ControlFlow;
 use storage::mvcc::{self, RawOp, ScanMode};
 
 /// Most intents of a span that are read at once.
-const SPAN_BATCH: usize = 1_024;
+const SPAN_BATCH: usize = 4_096;
 /// Most keys that are latched at once, and resolved by one command. Writes of others wait while such a command is
 /// applied.
 const KEYS_BATCH: usize = 1_024;
@@ -29,38 +30,54 @@ pub(super) async fn run(call: &Call, request: ResolveRequest) -> KvResult<()> {
     Ok(())
 }
 
+pub(super) async fn page(call: &Call, request: ResolvePageRequest) -> KvResult<GcResponse> {
+    let ResolvePageRequest { txn, status, span, .. } = request;
+    let part = cut(&*call.descriptor()?, &span)?;
+    let next = first_inside(call, txn, status, &part).await?;
+
+    // Locks that were on their way to become intents are known nowhere else.
+    call.replica.end_locks(txn, None);
+    Ok(GcResponse { next: next.or((part.end < span.end).then_some(part.end)) })
+}
+
 /// Resolves the transaction's intents in a span, some at a time.
 async fn inside(call: &Call, txn: TxnId, status: TxnStatus, span: Span) -> KvResult<()> {
     let mut rest = cut(&*call.descriptor()?, &span)?;
-    loop {
-        let term = call.leading().await?;
-        let view = call.pin(term).await?;
-        if view.is_free_of_intents {
-            return Ok(());
-        }
-
-        let (mut seen, mut keys) = (0, Vec::new());
-        let next =
-            mvcc::visit_intents(&view.snapshot, &rest, ScanMode::Forward, &mut |key, intent| {
-                if seen == SPAN_BATCH {
-                    return ControlFlow::Break(());
-                }
-                seen += 1;
-                keys.extend((intent.txn == txn).then(|| Key::copy_from(key)));
-                ControlFlow::Continue(())
-            })?;
-
-        // This only tells where to look. `under` takes latches and reads the intents again.
-        drop(view);
-        if !keys.is_empty() {
-            under(call, txn, status, keys).await?;
-        }
-
-        match next {
-            Some(next) => rest.start = next,
-            None => return Ok(()),
-        }
+    while let Some(next) = first_inside(call, txn, status, &rest).await? {
+        rest.start = next;
     }
+    Ok(())
+}
+
+/// Resolves the first intents in a span of the range. Answers where the next ones begin.
+async fn first_inside(
+    call: &Call,
+    txn: TxnId,
+    status: TxnStatus,
+    span: &Span,
+) -> KvResult<Option<Key>> {
+    let term = call.leading().await?;
+    let view = call.pin(term).await?;
+    if view.is_free_of_intents {
+        return Ok(None);
+    }
+
+    let (mut seen, mut keys) = (0, Vec::new());
+    let next = mvcc::visit_intents(&view.snapshot, span, ScanMode::Forward, &mut |key, intent| {
+        if seen == SPAN_BATCH {
+            return ControlFlow::Break(());
+        }
+        seen += 1;
+        keys.extend((intent.txn == txn).then(|| Key::copy_from(key)));
+        ControlFlow::Continue(())
+    })?;
+
+    // This only tells where to look. `under` takes latches and reads the intents again.
+    drop(view);
+    if !keys.is_empty() {
+        under(call, txn, status, keys).await?;
+    }
+    Ok(next)
 }
 
 /// Resolves the intents under these keys. It may take several commands, because each of them

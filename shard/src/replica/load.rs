@@ -44,6 +44,7 @@ impl Load {
             ),
             RangeOp::Commit1Pc(commit) => (ends(&commit.writes), true),
             RangeOp::Prewrite(prewrite) => (ends(&prewrite.writes), true),
+            RangeOp::Spill(spill) => (ends(&spill.writes), true),
             _ => return,
         };
 

@@ -70,6 +70,10 @@ pub(crate) struct Replica {
     pub(crate) finished: RecentTxns,
     /// When coordinators were last heard of.
     pub(crate) heartbeats: Heartbeats,
+    /// When they have asked that readers wait for their commits.
+    pub(crate) reservations: Heartbeats,
+    /// Where garbage collection goes on to look for abandoned intents.
+    pub(crate) intent_cursor: Mutex<base::Key>,
     locks: Mutex<LockTable>,
     inheritance: Mutex<Option<handover::Inheritance>>,
     pub(crate) garbage: garbage::Garbage,
@@ -112,6 +116,8 @@ impl Replica {
             intents: IntentCount::default(),
             finished: RecentTxns::default(),
             heartbeats: Heartbeats::default(),
+            reservations: Heartbeats::default(),
+            intent_cursor: Mutex::default(),
             locks: Mutex::default(),
             inheritance: Mutex::default(),
             garbage: garbage::Garbage::default(),

@@ -38,6 +38,14 @@ impl Replica {
         });
     }
 
+    /// Releases locks of a transaction that goes on.
+    pub(crate) fn release_locks<'a>(&self, txn: TxnId, keys: impl Iterator<Item = &'a Key>) {
+        self.with_locks(|locks| match locks.seen(txn) {
+            Some(_) => ((), keys.flat_map(|key| locks.release(txn, key)).collect()),
+            None => ((), Vec::new()),
+        });
+    }
+
     /// Releases the locks of a node's transactions, up to the number `last`.
     pub(crate) fn release_locks_of(&self, node: NodeId, last: u64) {
         self.with_locks(|locks| {

@@ -30,6 +30,7 @@ pub async fn transfer(
     client: TxnClient,
     world: Executor,
     lock_timeout: Option<Duration>,
+    spills: bool,
 ) -> KvResult<()> {
     let (from, to, amount, way) = world.random(|rng| {
         let from = rng.random_range(0..ACCOUNTS);
@@ -43,7 +44,7 @@ pub async fn transfer(
         0 | 1 => {
             let mut txn = client.begin(Isolation::ReadCommitted, false);
             txn.set_lock_timeout(lock_timeout);
-            locked(txn, world, keys, amount).await
+            locked(txn, world, keys, amount, spills).await
         }
         _ => {
             let isolation =
@@ -56,7 +57,13 @@ pub async fn transfer(
 }
 
 /// As SQL does it at READ COMMITTED: lock, look, write.
-async fn locked(mut txn: Txn, world: Executor, keys: [Key; 2], amount: i64) -> KvResult<()> {
+async fn locked(
+    mut txn: Txn,
+    world: Executor,
+    keys: [Key; 2],
+    amount: i64,
+    spills: bool,
+) -> KvResult<()> {
     txn.begin_statement(false);
     let mut values = Vec::new();
     // Locks that are taken one by one may end in a deadlock, which has to be resolved.
@@ -75,17 +82,47 @@ async fn locked(mut txn: Txn, world: Executor, keys: [Key; 2], amount: i64) -> K
         }
     }
 
+    if spills {
+        scribble_and_spill(&mut txn, &world, &keys).await?;
+    }
     if world.chance(0.1) {
         scribble_and_undo(&mut txn, &keys[0]).await?;
     }
 
     txn.put(keys[0].clone(), number(values[0] - amount));
     txn.put(keys[1].clone(), number(values[1] + amount));
+    if spills && world.chance(0.5) {
+        txn.spill_buffer(&Key::MIN).await?;
+        world.sleep(world.between(Duration::ZERO, Duration::from_millis(200))).await;
+    }
     if world.chance(0.05) {
         // The client goes away.
         return Err(KvError::Cancelled);
     }
     txn.commit().await.map(drop)
+}
+
+/// Leaves intents that later writes have to replace for good, or an audit finds a wrong sum.
+async fn scribble_and_spill(txn: &mut Txn, world: &Executor, keys: &[Key; 2]) -> KvResult<()> {
+    txn.spill_locks(vec![keys[1].clone()], 0).await?;
+    let scribble = world.chance(0.7).then(|| number(-1_000_000));
+    match &scribble {
+        Some(value) => txn.put(keys[0].clone(), value.clone()),
+        None => txn.delete(keys[0].clone()),
+    }
+    txn.spill_buffer(&Key::MIN).await?;
+
+    // Others are waiting for the account by now.
+    txn.begin_statement(false);
+    let read = txn.get(&keys[..1]).await?;
+    let locked = txn.lock(keys[..1].to_vec(), LockStrength::Exclusive, LockWait::Block).await?;
+    txn.confirm_spilled().await?;
+    match read == [scribble.clone()]
+        && locked == [TxnLocked::Held { value: scribble, changed: false }]
+    {
+        true => Ok(()),
+        false => Err(KvError::Fatal(format!("a spilled write is lost: {read:?}, {locked:?}"))),
+    }
 }
 
 async fn scribble_and_undo(txn: &mut Txn, key: &Key) -> KvResult<()> {

@@ -153,6 +153,11 @@ impl Target {
             InsertMethod::Direct(direct) if direct.is_full() => {
                 Box::pin(direct.send(shared, tx, &self.view)).await
             }
+
+            _ if tx.is_buffer_full() => {
+                let spilled = Box::pin(tx.spill()).await;
+                spilled.map_err(|error| write_error(error, tx, &self.view))
+            }
             _ => Ok(()),
         }
     }
@@ -165,6 +170,9 @@ impl Target {
         tx: &mut Transaction,
     ) -> SqlResult<Option<u64>> {
         let mut written = None;
+
+        let settled = tx.txn.settle_spilled().await;
+        settled.map_err(|error| write_error(error, tx, &self.view))?;
 
         // For a table with triggers, or with a WHERE, all rows are inserted by one statement.
         if let InsertMethod::Gathered(gathered) = &mut self.method {

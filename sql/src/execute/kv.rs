@@ -105,6 +105,26 @@ impl Kv for Transaction {
         self.txn.buffered_bytes()
     }
 
+    fn is_spill_due(&self, bytes: usize) -> bool {
+        Transaction::is_spill_due(self, bytes)
+    }
+
+    fn spill(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(Transaction::spill(self))
+    }
+
+    fn lock_mark(&self) -> usize {
+        self.txn.lock_mark()
+    }
+
+    fn spill_locks(&mut self, keys: Vec<Key>, mark: usize) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(self.txn.spill_locks(keys, mark))
+    }
+
+    fn settle(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(self.txn.settle_spilled())
+    }
+
     fn touched(&self) -> Vec<(RangeId, NodeId)> {
         Kv::touched(&self.txn)
     }

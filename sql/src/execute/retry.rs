@@ -2,6 +2,7 @@
 
 use super::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, work};
 use crate::common::sink::RowSink;
+use crate::resolve::statement_context::statement_view;
 use crate::state::cancel::run_statement;
 use crate::state::errors::{self, is_catalog_changed};
 use crate::state::notify::Pending;
@@ -99,6 +100,16 @@ fn can_repeat(
     is_passing && transaction.endings == 0 && attempt < ATTEMPTS_MAX
 }
 
+/// See [`Transaction::finish_spills`].
+pub(crate) async fn finish_spills(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+) -> SqlResult<()> {
+    let Err(error) = transaction.finish_spills().await else { return Ok(()) };
+    let view = statement_view(shared, Some(transaction));
+    Err(errors::without_values(errors::from_write(error, &view), &view))
+}
+
 /// Runs a job in an open transaction, again after conflicts as far as that is allowed. `attempt` counts how often
 /// the statement has been begun.
 pub(crate) async fn run_with_retries<S: RowSink>(
@@ -114,6 +125,7 @@ pub(crate) async fn run_with_retries<S: RowSink>(
     // A statement that was interrupted may have left these as they were.
     transaction.calls.clear();
     transaction.guards = 0;
+    transaction.functions_running = 0;
 
     let savepoint = (!matches!(job, Job::Part { .. })).then(|| transaction.txn.savepoint());
     let before = RetryPoint::of(shared, transaction);
@@ -136,10 +148,15 @@ pub(crate) async fn run_with_retries<S: RowSink>(
         match (result, savepoint) {
             (Ok(done), savepoint) => {
                 savepoint.into_iter().for_each(|savepoint| transaction.txn.release(savepoint));
+                if !is_alone && (transaction.txn.has_spilled() || transaction.is_buffer_full()) {
+                    run_statement(shared, Box::pin(finish_spills(shared, transaction)).as_mut())
+                        .await?;
+                }
                 return Ok(done);
             }
             (Err(error), Some(savepoint))
                 if can_repeat(&error, transaction, is_alone, has_kept, *attempt)
+                    && transaction.txn.has_savepoint(savepoint)
                     && sink.rewind(mark) =>
             {
                 has_kept = before.restore(shared, transaction, savepoint, &error).await?;

@@ -162,6 +162,7 @@ impl Session {
         match &mut self.state {
             State::Implicit(open) | State::Block(open) => {
                 open.txn.set_lock_timeout(guc.derived().lock_timeout);
+                open.txn.set_spill_bytes(guc.derived().spill_bytes);
                 guc.set_times(open.started, now);
             }
             // The time of its text, so that `now()` and `'now'` are the same.

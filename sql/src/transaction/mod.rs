@@ -9,6 +9,7 @@ pub(crate) mod misplaced;
 pub(crate) mod modes;
 pub(crate) mod referential;
 pub(crate) mod shared_snapshot;
+mod spill;
 mod uncommitted_types;
 
 use crate::depend::Address;
@@ -85,6 +86,8 @@ pub(crate) struct Transaction {
     pub calls: CodeStack,
     /// How many blocks of code that handle errors are open.
     pub guards: u32,
+    /// How many functions are running, procedures aside.
+    pub functions_running: u32,
     /// A procedure may end it: its statement is a transaction of its own.
     pub can_end: bool,
     /// How many transactions its statement has ended before: it cannot be run again then.
@@ -167,6 +170,7 @@ impl Transaction {
             firing: Vec::new(),
             calls: CodeStack::default(),
             guards: 0,
+            functions_running: 0,
             can_end: false,
             endings: 0,
         }
@@ -218,6 +222,7 @@ pub(crate) fn begin(shared: &SessionState, guc: &Guc, isolation: Isolation) -> T
 
     txn.set_watch(shared.transaction.rows.clone());
     txn.set_lock_timeout(guc.derived().lock_timeout);
+    txn.set_spill_bytes(guc.derived().spill_bytes);
     txn.set_follower_reads(guc.derived().follower_reads);
     txn
 }

@@ -116,6 +116,14 @@ impl WriteBuffer {
         }
     }
 
+    /// The changes from a key on leave the buffer. The statement still has to know which rows its functions have changed.
+    pub(super) fn forget_hidden(&mut self, from: &Key) {
+        self.hidden
+            .iter_mut()
+            .for_each(|hidden| hidden.retain(|key, before| key < from || before.by_function));
+        self.around.iter_mut().for_each(|hidden| drop(hidden.split_off(from)));
+    }
+
     /// True when readers with [`Visibility::Statement`] do not see all changes.
     pub(crate) fn hides_some(&self) -> bool {
         self.hidden.as_ref().is_some_and(|hidden| !hidden.is_empty())

@@ -218,6 +218,22 @@ impl WriteBuffer {
         self.slots.iter().map(|(key, slot)| slot.to_write(key)).collect()
     }
 
+    /// Takes out the writes from a key on, in key order. Nothing can be undone afterwards, unless there were none.
+    pub(crate) fn take_from(&mut self, from: &Key) -> Vec<Write> {
+        let taken = self.slots.split_off(from);
+        if taken.is_empty() {
+            return Vec::new();
+        }
+        self.forget_undo();
+        self.forget_hidden(from);
+        self.unchecked.retain(|key| key < from);
+
+        // Inserts may meet the intents there.
+        self.empty.clear();
+        self.bytes -= taken.iter().map(|(key, slot)| key.len() + slot.size()).sum::<usize>();
+        taken.into_iter().map(|(key, slot)| slot.to_write(&key)).collect()
+    }
+
     fn set(&mut self, key: Key, slot: Slot) {
         let before = self.slots.get(&key).map(|slot| &slot.change);
         remember(&mut self.hidden, &mut self.around, &key, before);

@@ -18,12 +18,13 @@ use crate::backoff::Backoff;
 use crate::client::{Core, fate};
 use crate::meta_client::mismatch;
 use crate::release::{self, Release};
-use crate::sender::{Attempt, Failed, SendOptions};
+use crate::sender::{Attempt, Failed, SendOptions, Sent};
 use base::Version;
 use base::api::cleanup::CleanupStep;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest};
-use base::api::resolve::ResolveRequest;
+use base::api::resolve::{ResolvePageRequest, ResolveRequest};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
+use base::codec::Needs;
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp, TxnId};
 use futures::future::join_all;
@@ -63,6 +64,8 @@ pub(super) struct Record {
     pub(super) anchor: TxnAnchor,
     /// No intent of the transaction is older.
     pub(super) begun: Timestamp,
+    /// Cover the intents whose keys are not known any more.
+    pub(super) spans: Vec<Span>,
 }
 
 impl CommitJob {
@@ -77,7 +80,7 @@ impl CommitJob {
 /// Cleans up in the background, under all these sorted keys.
 pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, verdict: Verdict) {
     let (own_core, txn) = (core.clone(), record.anchor.txn);
-    let is_long = keys.len() >= MANY_KEYS;
+    let is_long = keys.len() >= MANY_KEYS || !record.spans.is_empty();
     let work = Box::pin(async move {
         if finish_in_batches(&own_core, &record, &keys, verdict).await.is_some() {
             return;
@@ -102,17 +105,21 @@ async fn finish_in_batches(
 ) -> Option<()> {
     let (Verdict::Commit(ts) | Verdict::Committed(ts)) = verdict else { return None };
     let is_known = core.env.transport.active_version() >= Version::REPAIR;
-    if keys.len() > FEW_KEYS || !is_known || Bug::ResolveBeforeRecord.is_planted() {
+    if keys.len() > FEW_KEYS
+        || !record.spans.is_empty()
+        || !is_known
+        || Bug::ResolveBeforeRecord.is_planted()
+    {
         return None;
     }
-    let (Record { anchor, begun }, status) = (record, TxnStatus::Committed(ts));
+    let (Record { anchor, begun, .. }, status) = (record, TxnStatus::Committed(ts));
     let end = |action| {
         CleanupStep::EndTxn(EndTxnRequest { anchor: anchor.clone(), begun: *begun, action })
     };
 
     let (route, mut rest) = (core.router.cached(&anchor.anchor)?, keys.to_vec());
     if matches!(verdict, Verdict::Commit(_)) {
-        let decision = batches::send(core, route.clone(), end(commit(core, ts, keys)));
+        let decision = batches::send(core, route.clone(), end(commit(core, record, ts, keys)));
         let (_, span) = decision.await.ok().filter(|(recorded, _)| *recorded == status)?;
         rest.retain(|key| !span.contains(key));
     }
@@ -128,7 +135,7 @@ async fn finish_in_batches(
 /// Carries out the cleanup; see the module for its order.
 async fn finish(core: &Arc<Core>, record: Record, keys: &[Key], verdict: Verdict) -> KvResult<()> {
     let action = match verdict {
-        Verdict::Commit(ts) => Some(commit(core, ts, keys)),
+        Verdict::Commit(ts) => Some(commit(core, &record, ts, keys)),
         // The record says this already.
         Verdict::Committed(_) => None,
         Verdict::Abort => Some(EndTxnAction::Abort),
@@ -160,6 +167,7 @@ async fn finish(core: &Arc<Core>, record: Record, keys: &[Key], verdict: Verdict
     };
 
     resolve(core, record.anchor.txn, keys, status).await?;
+    resolve_spans(core, &record, status).await?;
 
     // No intent refers to the record any more.
     end_txn(core, &record, EndTxnAction::Forget).await?;
@@ -190,16 +198,47 @@ async fn resolve(core: &Arc<Core>, txn: TxnId, keys: &[Key], status: TxnStatus) 
     Ok(())
 }
 
+/// Resolves the intents in the record's spans, page by page and with the same pauses.
+async fn resolve_spans(core: &Arc<Core>, record: &Record, status: TxnStatus) -> KvResult<()> {
+    let (clock, txn) = (&core.env.clock, record.anchor.txn);
+    let sending = SendOptions::new(Some(txn), core.env.config.outage);
+    if !record.spans.is_empty() {
+        clock.sleep(PAUSE_AFTER_LOAD).await;
+    }
+
+    for span in &record.spans {
+        let mut next = Some(span.start.clone());
+        while let Some(start) = next {
+            let (begun, rest) = (clock.now(), Span::new(start.clone(), span.end.clone()));
+            let make = |_: &[Key], _: Attempt| {
+                RangeOp::ResolvePage(ResolvePageRequest {
+                    txn,
+                    status,
+                    span: rest.clone(),
+                    needs: Needs,
+                })
+            };
+            next = match core.scatter(vec![start], sending, make).await.complete()?.pop() {
+                Some((_, Sent { response: RangeResponse::Gc(page), .. })) => page.next,
+                _ => return Err(mismatch("a page of intents")),
+            };
+            clock.sleep(clock.now().since(begun)).await;
+        }
+    }
+    Ok(())
+}
+
 /// The request to commit a transaction that wrote these sorted keys. The record lists the keys if
 /// there is room for them. Otherwise it lists spans that cover them.
-pub(super) fn commit(core: &Core, ts: Timestamp, keys: &[Key]) -> EndTxnAction {
+pub(super) fn commit(core: &Core, record: &Record, ts: Timestamp, keys: &[Key]) -> EndTxnAction {
     if record_bytes(keys) <= core.env.config.record_bytes_max {
-        return EndTxnAction::Commit { ts, keys: keys.to_vec(), spans: Vec::new() };
+        return EndTxnAction::Commit { ts, keys: keys.to_vec(), spans: record.spans.clone() };
     }
 
     let runs = keys.chunks(keys.len().div_ceil(RECORD_SPANS));
     let cover = |run: &[Key]| Some(Span::new(run.first()?.clone(), run.last()?.after()));
-    EndTxnAction::Commit { ts, keys: Vec::new(), spans: runs.filter_map(cover).collect() }
+    let spans = runs.filter_map(cover).chain(record.spans.iter().cloned()).collect();
+    EndTxnAction::Commit { ts, keys: Vec::new(), spans }
 }
 
 /// Number of bytes of the keys in a record.
@@ -214,7 +253,7 @@ pub(super) async fn end_txn(
     record: &Record,
     action: EndTxnAction,
 ) -> KvResult<TxnStatus> {
-    let Record { anchor, begun } = record;
+    let Record { anchor, begun, .. } = record;
     let sending = SendOptions::new(Some(anchor.txn), core.env.config.outage);
     let (mut backoff, mut was_sent) = (Backoff::default(), false);
     loop {

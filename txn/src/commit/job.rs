@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How far a commit's deadline lies behind its drawn timestamp at least: a leader may have to draw a later one.
-const DEADLINE_ROOM: Duration = Duration::from_secs(1);
+pub(super) const DEADLINE_ROOM: Duration = Duration::from_secs(1);
 
 /// The result of a run.
 pub(super) struct Done {
@@ -83,7 +83,7 @@ pub(super) struct CommitJob {
     /// How long to wait for locks of other transactions.
     pub(super) wait: Duration,
     /// Writes that have become intents before the commit.
-    pub(super) spilled: Option<Spilled>,
+    pub(super) spilled: Option<Box<Spilled>>,
     /// Intents may have been written: from here on only the record decides about the transaction.
     pub(super) has_intents: bool,
     /// The timestamp of the first intents. It is pinned, because garbage collection removes the
@@ -207,7 +207,7 @@ impl CommitJob {
     /// The key next to which the record lies: the first one that is written and not only checked.
     pub(super) fn anchor_key(&self) -> Key {
         if let Some(spilled) = &self.spilled {
-            return spilled.record.anchor.anchor.clone();
+            return spilled.record().anchor.anchor;
         }
         let written = self.writes.iter().find(|write| write.op != WriteOp::Check);
         written.or(self.writes.first()).map(|write| write.key.clone()).unwrap_or_default()
@@ -219,7 +219,7 @@ impl CommitJob {
         match &self.spilled {
             None => keys.collect(),
             Some(spilled) => {
-                let mut all = spilled.keys.clone();
+                let mut all = spilled.keys();
                 all.extend(keys);
                 all.sort();
                 all

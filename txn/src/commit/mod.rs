@@ -3,6 +3,7 @@
 //! ```text
 //! nothing written ──────────────► releases the locks; needs no timestamp
 //! one range, one command ───────► one_phase: no intents
+//! has spilled ──────────────────► spill: the rest becomes intents too; then the record
 //! otherwise ────────────────────► two_phase: intents and a STAGING record in parallel;
 //!                                 cleanup resolves them after the client has its answer
 //! ```
@@ -74,9 +75,11 @@ impl Txn {
             return Err(KvError::KeyExists { key });
         }
 
-        // Intents have to be there before the record says that they count.
-        if !Bug::SpillNotAwaited.is_planted() {
-            self.settle_spilled().await?;
+        if self.has_spilled() {
+            match select(Box::pin(self.spill_rest()), interrupt.as_mut()).await {
+                Either::Left((spilled, _)) => spilled?,
+                Either::Right(_) => return Err(KvError::Cancelled),
+            }
         }
         let has_spilled = self.spilled.is_some();
 
@@ -131,7 +134,7 @@ impl Txn {
         let locks = std::mem::take(&mut self.locks);
 
         let is_exact = self.isolation == Isolation::Serializable && !self.reads.is_empty();
-        let mut spilled = self.spilled.take();
+        let spilled = self.spilled.take();
         let stage = Arc::new(Stage::default());
 
         let job = CommitJob {
@@ -144,7 +147,7 @@ impl Txn {
             locks,
             wait: self.lock_wait(),
             has_intents: spilled.is_some(),
-            begun: spilled.as_mut().and_then(|spilled| spilled.begun.take()),
+            begun: None,
             spilled,
             stage: stage.clone(),
             lease: self.lease.filter(|_| !Bug::DeadlineIgnored.is_planted()),

@@ -19,7 +19,7 @@
 use super::COMMIT_LOCK_WAIT;
 use super::cleanup::{Record, Verdict, commit, end_txn, record_bytes};
 use super::heartbeats::{heartbeats, spawned_heartbeats};
-use super::job::{CommitJob, Step};
+use super::job::{CommitJob, DEADLINE_ROOM, Step};
 use crate::backoff::within;
 use crate::meta_client::mismatch;
 use crate::scatter::Scattered;
@@ -28,8 +28,9 @@ use crate::snapshots::PinnedSnapshot;
 use base::api::end_txn::EndTxnAction;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse, Staging};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus, Write};
+use base::codec::Needs;
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, Timestamp};
+use base::{Key, KvError, KvResult, Timestamp, Version};
 use futures::future::{BoxFuture, Either, select};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -114,9 +115,12 @@ impl CommitJob {
 
     /// Identifies the transaction's record. Valid once intents were sent.
     fn record(&self) -> Record {
+        if let Some(spilled) = &self.spilled {
+            return spilled.record();
+        }
         let anchor = TxnAnchor { txn: self.txn, anchor: self.anchor_key() };
         let begun = self.begun.as_ref().map(PinnedSnapshot::ts).unwrap_or_default();
-        Record { anchor, begun }
+        Record { anchor, begun, spans: Vec::new() }
     }
 
     /// Sends all prewrites, and heartbeats while they run. The error says whether a prewrite
@@ -206,11 +210,23 @@ impl CommitJob {
         keys: Vec<Key>,
         mut ts: Timestamp,
     ) -> KvResult<Step> {
-        for _ in 0..COMMIT_ATTEMPTS_MAX {
+        let is_known = self.core.env.transport.active_version() >= Version::SPILL;
+        for attempt in 0..COMMIT_ATTEMPTS_MAX {
             // Prewrites with a STAGING record have kept to the deadline. So this fails only without one.
-            self.extend_deadline(ts).await.inspect_err(|_| self.abandon())?;
+            let is_drawn = is_known && attempt > 0;
+            let needed = if is_drawn { ts.plus(DEADLINE_ROOM) } else { ts };
+            self.extend_deadline(needed).await.inspect_err(|_| self.abandon())?;
 
-            let action = commit(&self.core, ts, &keys);
+            let action = match commit(&self.core, &record, ts, &keys) {
+                EndTxnAction::Commit { ts, keys, spans } if is_drawn => EndTxnAction::CommitBy {
+                    deadline: self.deadline,
+                    ts,
+                    keys,
+                    spans,
+                    needs: Needs,
+                },
+                action => action,
+            };
             let status = match end_txn(&self.core, &record, action).await {
                 Ok(status) => status,
                 Err(KvError::TxnForgotten { .. }) => return Err(self.forgotten(record, keys)),
@@ -235,6 +251,9 @@ impl CommitJob {
                 // SERIALIZABLE must check its reads again for a later timestamp; the other levels
                 // simply take one.
                 TxnStatus::Pending | TxnStatus::Staging(_) if self.is_exact => {
+                    if is_known {
+                        self.reserve(&record).await;
+                    }
                     return Ok(Step::TooLate);
                 }
                 TxnStatus::Pending | TxnStatus::Staging(_) => {
@@ -248,6 +267,13 @@ impl CommitJob {
         // Each time a reader had demanded a later timestamp in the meantime.
         self.abandon();
         Err(KvError::TxnAborted { txn: self.txn })
+    }
+
+    /// Makes readers wait for the next attempt. If that fails, they may only pass it again.
+    async fn reserve(&self, record: &Record) {
+        if let Ok(now) = self.core.oracle.now().await {
+            let _ = end_txn(&self.core, record, EndTxnAction::Reserve { now, needs: Needs }).await;
+        }
     }
 
     /// The error of a transaction whose record is forgotten, and which has not committed explicitly.

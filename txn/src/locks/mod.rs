@@ -183,6 +183,29 @@ impl LockSet {
         given_up
     }
 
+    /// Forgets the locks on keys whose writes become intents. No savepoint may be left.
+    pub(crate) fn hand_over(&mut self, writes: &mut [Write]) {
+        self.order.clear();
+        for write in writes {
+            self.stray.remove(&write.key);
+            if let Some(held) = self.held.remove(&write.key).filter(|held| held.is_needed) {
+                write.condition = held.condition();
+            }
+        }
+    }
+
+    /// Takes out those of the locks on these keys that were taken since the mark, as writes that check their rows. Such
+    /// a check leaves no mark for a lock: the row is going to get a version.
+    pub(crate) fn take_as_checks(&mut self, keys: &BTreeSet<Key>, mark: usize) -> Vec<Write> {
+        let is_meant = |taken: &mut Taken| taken.before.is_none() && keys.contains(&taken.key);
+        let check = |Taken { key, .. }: Taken| {
+            let condition = WriteCondition::NotNewerThan(self.held.remove(&key)?.observed);
+            Some(Write { key, op: WriteOp::Check, condition })
+        };
+        let mark = mark.min(self.order.len());
+        self.order.extract_if(mark.., is_meant).filter_map(check).collect()
+    }
+
     /// Every key that may be locked, sorted.
     pub(crate) fn keys(&self) -> Vec<Key> {
         self.keys_besides(&[])

@@ -89,7 +89,17 @@ pub struct Txn {
     pub(crate) lease: Option<LeaseEpoch>,
     pub(crate) buffer: WriteBuffer,
     /// Writes that have left the buffer already.
-    pub(crate) spilled: Option<Spilled>,
+    pub(crate) spilled: Option<Box<Spilled>>,
+    /// Writes have left the buffer and are not on their way yet, or never will be.
+    pub(crate) is_losing_writes: bool,
+    /// From so many bytes on a spill is due.
+    pub(crate) spill_bytes: usize,
+    /// What the last spill has left in the buffer.
+    pub(crate) unspillable_bytes: usize,
+    /// Shared with its readers, so it tells whether there are any.
+    pub(crate) readers: Option<Arc<()>>,
+    /// For a reader: the transaction whose intents it sees.
+    pub(crate) reads_for: Option<TxnId>,
     pub(crate) locks: LockSet,
     pub(crate) kept: Option<KeptLocks>,
     pub(crate) reads: ReadSet,
@@ -120,6 +130,11 @@ impl Txn {
 
             buffer: WriteBuffer::default(),
             spilled: None,
+            is_losing_writes: false,
+            spill_bytes: usize::MAX,
+            unspillable_bytes: 0,
+            readers: None,
+            reads_for: None,
             locks: LockSet::default(),
             kept: None,
             reads: ReadSet::default(),
@@ -170,11 +185,14 @@ impl Txn {
 
     /// A transaction that reads what the statement reads now, whatever this one does later: cursors.
     pub async fn reader(&mut self) -> KvResult<Txn> {
+        self.settle_spilled().await?;
         let ts = self.snapshot().await?;
         let mut reader = Txn::new(self.core.clone(), self.isolation, true);
         reader.view = View::Drawn(self.core.snapshots.pin(ts));
         reader.follower_reads = self.follower_reads;
         reader.buffer = self.buffer.to_read();
+        reader.readers = Some(self.readers.get_or_insert_default().clone());
+        reader.reads_for = self.reads_for.or(self.id.filter(|_| self.spilled.is_some()));
         Ok(reader)
     }
 
@@ -190,7 +208,14 @@ impl Txn {
 
     /// True when the transaction has changed or locked something in a span.
     pub fn has_touched(&self, span: &Span) -> bool {
-        self.buffer.range(span, Visibility::Newest).next().is_some() || self.locks.is_any_in(span)
+        self.buffer.range(span, Visibility::Newest).next().is_some()
+            || self.locks.is_any_in(span)
+            || self.spilled.as_ref().is_some_and(|spilled| spilled.may_be_in(span))
+    }
+
+    /// True when intents hold some of what its reads have to see.
+    pub fn has_spilled(&self) -> bool {
+        self.spilled.is_some() || self.reads_for.is_some() || self.is_losing_writes
     }
 
     /// Rough size of the write buffer in memory.

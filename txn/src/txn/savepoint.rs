@@ -89,6 +89,16 @@ impl Txn {
         }
     }
 
+    /// False once the transaction has spilled what it wrote since then.
+    pub fn has_savepoint(&self, savepoint: SavepointId) -> bool {
+        self.savepoints.iter().any(|other| other.id == savepoint)
+    }
+
+    pub(crate) fn forget_savepoints(&mut self) {
+        self.savepoints.clear();
+        self.buffer.forget_undo();
+    }
+
     /// Undoes everything and releases all locks.
     pub async fn rollback(mut self) {
         self.abandon_spilled();

@@ -96,9 +96,10 @@ impl Txn {
     /// Requests that read: they wait for no locks, only for commits under way.
     pub(crate) fn reading(&self) -> SendOptions {
         SendOptions {
-            txn: self.id,
+            txn: self.id.or(self.reads_for),
             wait: self.core.env.config.outage,
-            any_replica: self.follower_reads,
+            // A follower may not have the intents yet.
+            any_replica: self.follower_reads && !self.has_spilled(),
             is_spawned: false,
             in_each_range: false,
         }

@@ -6,11 +6,15 @@ use super::clock::TestClock;
 use base::api::cleanup::{CleanupResponse, CleanupStep};
 use base::api::commit_1pc::Commit1PcResponse;
 use base::api::end_txn::{EndTxnAction, EndTxnResponse};
+use base::api::gc::GcResponse;
 use base::api::get::GetResponse;
 use base::api::lock::{LockRequest, LockResponse, LockWait, LockedValue};
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse};
 use base::api::probe::{ProbeRequest, ProbeResponse};
+use base::api::push::PushResponse;
+use base::api::resolve::ResolvePageRequest;
 use base::api::scan::{ScanRequest, ScanResponse};
+use base::api::spill::SpillRequest;
 use base::api::{
     RangeOp, RangeRequest, RangeResponse, ReadAt, TxnStatus, Write, WriteCondition, WriteOp,
 };
@@ -279,6 +283,14 @@ impl State {
             }
             RangeOp::Commit1Pc(commit) => self.commit_1pc(txn, commit, &range.descriptor.span),
             RangeOp::Prewrite(prewrite) => self.prewrite(prewrite),
+            RangeOp::Spill(spill) => self.spill(spill),
+            RangeOp::ResolvePage(page) => Ok(self.resolve_page(&page, &range.descriptor.span)),
+            RangeOp::Push(push) => {
+                Ok(RangeResponse::Push(match self.records.get(&push.anchor.txn) {
+                    Some(TxnStatus::Aborted) => PushResponse::Finished(TxnStatus::Aborted),
+                    _ => PushResponse::Alive,
+                }))
+            }
             RangeOp::EndTxn(end) => Ok(self.end_txn(end.anchor.txn, end.action)),
             RangeOp::Resolve(resolve) => {
                 for key in resolve.keys {
@@ -489,6 +501,36 @@ impl State {
         Ok(RangeResponse::Prewrite(PrewriteResponse::Written(ts)))
     }
 
+    fn spill(&mut self, spill: SpillRequest) -> KvResult<RangeResponse> {
+        let txn = spill.anchor.txn;
+        for write in &spill.writes {
+            match self.intents.get(&write.key) {
+                Some((_, ts, WriteOp::Put(_)))
+                    if *ts < spill.ts && write.condition == WriteCondition::Absent =>
+                {
+                    return Err(KvError::KeyExists { key: write.key.clone() });
+                }
+                Some(_) => {}
+                None => self.check(Some(txn), write)?,
+            }
+        }
+        for write in spill.writes {
+            self.locks.remove(&write.key);
+            if write.op != WriteOp::Check || !self.intents.contains_key(&write.key) {
+                self.intents.insert(write.key, (txn, spill.ts, write.op));
+            }
+        }
+        Ok(RangeResponse::Done)
+    }
+
+    fn resolve_page(&mut self, page: &ResolvePageRequest, range: &Span) -> RangeResponse {
+        let part = page.span.intersect(range);
+        let keys: Vec<Key> =
+            self.intents.keys().filter(|key| part.contains(key)).cloned().collect();
+        keys.iter().for_each(|key| self.resolve(key, page.txn, page.status));
+        RangeResponse::Gc(GcResponse { next: (part.end < page.span.end).then_some(part.end) })
+    }
+
     fn clean_up(&mut self, step: CleanupStep, span: &Span) -> Option<TxnStatus> {
         let (txn, status, keys) = match step {
             CleanupStep::Resolve(resolve) => (resolve.txn, resolve.status, resolve.keys),
@@ -516,8 +558,12 @@ impl State {
                 return RangeResponse::EndTxn(EndTxnResponse { status: TxnStatus::Pending });
             }
             _ if decided => now.unwrap_or(TxnStatus::Pending),
-            EndTxnAction::Heartbeat { .. } => now.unwrap_or(TxnStatus::Pending),
-            EndTxnAction::Commit { ts, .. } => TxnStatus::Committed(ts),
+            EndTxnAction::Heartbeat { .. } | EndTxnAction::Reserve { .. } => {
+                now.unwrap_or(TxnStatus::Pending)
+            }
+            EndTxnAction::Commit { ts, .. } | EndTxnAction::CommitBy { ts, .. } => {
+                TxnStatus::Committed(ts)
+            }
             EndTxnAction::Abort => TxnStatus::Aborted,
         };
         self.records.insert(txn, status);

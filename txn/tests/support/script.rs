@@ -315,6 +315,8 @@ async fn statement(
             txn.spill(inserts(&keys)).await?;
         }
         "settle" => txn.settle_spilled().await?,
+        "spill-buffer" => txn.spill_buffer(&key(&args[0])).await?,
+        "confirm" => txn.confirm_spilled().await?,
         "hold" => txn.hold(args.iter().map(|arg| key(arg)).collect()).await?,
         "require-lease" => txn.require_lease(LeaseEpoch::default()),
         "newest" => txn.read_newest().await?,

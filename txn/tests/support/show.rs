@@ -76,12 +76,19 @@ fn operation(body: &RangeOp) -> String {
                 None => String::new(),
             }
         ),
+        RangeOp::Spill(spill) => format!("spill {} @{}", writes(&spill.writes), spill.ts.0),
+        RangeOp::ResolvePage(page) => {
+            format!("resolve {} {}", span(&page.span), status(page.status))
+        }
+        RangeOp::Push(_) => "push".into(),
         RangeOp::EndTxn(end) => match &end.action {
             EndTxnAction::Heartbeat { .. } => "heartbeat".into(),
             EndTxnAction::Commit { ts, spans, .. } => {
                 let spans: String = spans.iter().map(|s| format!(" {}", span(s))).collect();
                 format!("end commit @{}{spans}", ts.0)
             }
+            EndTxnAction::CommitBy { ts, .. } => format!("end commit from {}", ts.0),
+            EndTxnAction::Reserve { .. } => "reserve".into(),
             EndTxnAction::Abort => "end abort".into(),
             EndTxnAction::Forget => "end forget".into(),
         },

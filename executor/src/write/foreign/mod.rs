@@ -193,6 +193,7 @@ impl Deferred {
 
 /// Looks at what the statement's writes have noted.
 pub(crate) async fn check_references(cx: &mut Cx<'_>) -> ExecResult<()> {
+    super::spilling::settle(cx).await?;
     cx.state.references.writes = StatementWrites::default();
     let noted = std::mem::take(&mut cx.state.references.now);
     if noted.is_empty() {

@@ -88,17 +88,12 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
 
 /// The row locks for which the request has to wait.
 fn blocking_locks(call: &Call, request: &PrewriteRequest) -> KvResult<Vec<(Key, LockStrength)>> {
-    let mut foreign = foreign_locks::find(call, &request.writes);
-    if !foreign.is_empty() {
-        let snapshot = call.replica.env.engine.snapshot();
-        check_alive(&snapshot, request)?;
-
-        // Where this transaction already has an intent, the holder of the lock waits for this
-        // transaction. Waiting for the holder would be a deadlock.
-        let own = |key: &Key| mvcc::intent(&snapshot, key).map(|i| i.map(|i| i.anchor.txn));
-        foreign.retain(|(key, _)| own(key) != Ok(Some(request.anchor.txn)));
+    if foreign_locks::find(call, &request.writes).is_empty() {
+        return Ok(Vec::new());
     }
-    Ok(foreign)
+    let snapshot = call.replica.env.engine.snapshot();
+    check_alive(&snapshot, request)?;
+    Ok(foreign_locks::find_unless_own(call, &snapshot, &request.writes))
 }
 
 /// Fails if another transaction has aborted this one: then it need not wait for locks.

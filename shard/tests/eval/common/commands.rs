@@ -10,6 +10,8 @@
 use super::parse::{Names, Words, blob, key};
 use super::show;
 use super::world::World;
+use base::api::resolve::ResolvePageRequest;
+use base::api::spill::SpillRequest;
 use base::api::{
     self, RangeOp, RangeRequest, RangeResponse, ReadAt, TxnAnchor, TxnStatus, admin::SplitRequest,
     commit_1pc::Commit1PcRequest, end_txn::EndTxnAction, end_txn::EndTxnRequest, gc::GcRequest,
@@ -19,6 +21,7 @@ use base::api::{
     recover::RecoverRequest, refresh::RefreshRequest, resolve::ResolveRequest, scan::ScanRequest,
     snapshot::IngestRequest, snapshot::SnapshotRequest, stats::StatsRequest,
 };
+use base::codec::Needs;
 use base::{Key, KvResult, NodeId, RangeId, Span, Timestamp, TxnId};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -206,6 +209,8 @@ fn body(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
             (at, RangeOp::Commit1Pc(request))
         }
         "prewrite" => prewrite(args),
+        "spill" => spill(args),
+        "page" => page(args),
         "end" => end(args),
         "resolve" => {
             let keys = args.keys();
@@ -296,6 +301,24 @@ fn prewrite(args: &mut Words<'_>) -> (Key, RangeOp) {
     (at, RangeOp::Prewrite(request))
 }
 
+fn spill(args: &mut Words<'_>) -> (Key, RangeOp) {
+    let request = SpillRequest {
+        anchor: anchor(args),
+        writes: args.writes(),
+        ts: args.ts("ts"),
+        needs: Needs,
+    };
+    (request.writes[0].key.clone(), RangeOp::Spill(request))
+}
+
+fn page(args: &mut Words<'_>) -> (Key, RangeOp) {
+    let (txn, span) = (args.txn().expect("txn="), Span::new(key(args.bare[0]), key(args.bare[1])));
+    (
+        span.start.clone(),
+        RangeOp::ResolvePage(ResolvePageRequest { txn, status: status(args), span, needs: Needs }),
+    )
+}
+
 fn end(args: &mut Words<'_>) -> (Key, RangeOp) {
     let action = match args.bare[..] {
         ["heartbeat"] => EndTxnAction::Heartbeat { now: args.ts("now") },
@@ -304,6 +327,14 @@ fn end(args: &mut Words<'_>) -> (Key, RangeOp) {
             keys: args.key_list(),
             spans: args.span_list(),
         },
+        ["commit-by"] => EndTxnAction::CommitBy {
+            deadline: deadline(args),
+            ts: args.ts("ts"),
+            keys: args.key_list(),
+            spans: args.span_list(),
+            needs: Needs,
+        },
+        ["reserve"] => EndTxnAction::Reserve { now: args.ts("now"), needs: Needs },
         ["abort"] => EndTxnAction::Abort,
         ["forget"] => EndTxnAction::Forget,
         _ => panic!("end how?"),

@@ -3,6 +3,7 @@
 use crate::clients::Clients;
 use crate::executor::Executor;
 use crate::model::{Fate, Model};
+use crate::scenario::Theme;
 use base::{KvError, KvResult};
 use sql::{
     ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, RowSink, Session, TxnStatus,
@@ -30,7 +31,13 @@ impl Connection {
         let params =
             ConnectParams { user: "postgres".into(), database, ..ConnectParams::default() };
         let session = engine.connect(params).await.map_err(|_| KvError::Shutdown)?;
-        Ok(Connection { session, clients })
+        let is_spilling = clients.cluster.theme() == Theme::Spills;
+        let mut connection = Connection { session, clients };
+        if is_spilling {
+            let set = connection.run("SET sharddb.transaction_spill_bytes = 1").await;
+            set.map_err(|_| KvError::Shutdown)?;
+        }
+        Ok(connection)
     }
 
     pub(super) async fn close(self) {

@@ -35,6 +35,7 @@ pub(super) struct CallerState {
     /// Parameters as they were, and the names of those that the function has for itself.
     settings: Option<(GucMark, Vec<String>)>,
     could_end: bool,
+    functions_running: u32,
     endings: u32,
     /// Counted for as long as this lives.
     _running: DepthGuard,
@@ -92,9 +93,18 @@ impl Entry<'_> {
         // In the query of a cursor, a VOLATILE function sees what has happened since DECLARE, and writes.
         let reader = if self.is_fresh { transaction.read_itself() } else { None };
         let caller = transaction.txn.enter_function(self.is_fresh);
+        let functions_running = transaction.functions_running;
+        transaction.functions_running += u32::from(!self.is_procedure);
         let running = DepthGuard::new(shared);
-        let around =
-            CallerState { caller, reader, settings, could_end, endings, _running: running };
+        let around = CallerState {
+            caller,
+            reader,
+            settings,
+            could_end,
+            functions_running,
+            endings,
+            _running: running,
+        };
         Ok((transaction, around))
     }
 
@@ -114,6 +124,7 @@ impl CallerState {
     /// The code has returned.
     pub(super) fn restore(self, shared: &SessionState, transaction: &mut Transaction) {
         transaction.can_end = self.could_end;
+        transaction.functions_running = self.functions_running;
         if transaction.endings == self.endings {
             transaction.txn.leave_function(self.caller);
         }

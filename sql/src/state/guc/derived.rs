@@ -44,6 +44,8 @@ pub(crate) struct Derived {
     pub custom_plans: Option<bool>,
     /// Bytes that a transaction may hold in memory until it is committed.
     pub transaction_bytes_max: usize,
+    /// From so many on it spills, where it can.
+    pub spill_bytes: usize,
     /// Bytes that an operator may hold, once `work_mem` is set. Until then the executor decides: it can
     /// use far more memory than PostgreSQL's default allows.
     pub work_mem: Option<usize>,
@@ -81,6 +83,7 @@ impl Default for Derived {
 
             custom_plans: None,
             transaction_bytes_max: TRANSACTION_BYTES_MAX,
+            spill_bytes: SPILL_BYTES,
             work_mem: None,
             temp_file_limit: None,
             logging: Logging::default(),
@@ -95,6 +98,9 @@ impl Default for Derived {
 /// `sharddb.transaction_bytes_max` unless it is set.
 const TRANSACTION_BYTES_MAX: usize = 1 << 30;
 
+/// `sharddb.transaction_spill_bytes` unless it is set.
+const SPILL_BYTES: usize = 16 << 20;
+
 const LEVELS: [&str; 9] =
     ["debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice", "warning", "error"];
 
@@ -103,6 +109,10 @@ impl Derived {
         let text = |name: &str| guc.get(name).unwrap_or("");
         let types = type_settings(guc);
         let kilobytes = |number: usize| number.saturating_mul(1024);
+        let bytes = |name| usize::try_from(super::units::parse_integer(text(name), "B")?).ok();
+        let transaction_bytes_max =
+            bytes("sharddb.transaction_bytes_max").unwrap_or(TRANSACTION_BYTES_MAX);
+        let spill_bytes = bytes("sharddb.transaction_spill_bytes").unwrap_or(SPILL_BYTES);
 
         Derived {
             types_key: key_of(&types),
@@ -126,12 +136,9 @@ impl Derived {
             read_at: Some(text("sharddb.read_at"))
                 .filter(|text| !text.is_empty())
                 .map(str::to_owned),
-            transaction_bytes_max: super::units::parse_integer(
-                text("sharddb.transaction_bytes_max"),
-                "B",
-            )
-            .and_then(|bytes| usize::try_from(bytes).ok())
-            .unwrap_or(TRANSACTION_BYTES_MAX),
+            transaction_bytes_max,
+            // So low a limit is meant for all that a transaction writes.
+            spill_bytes: if spill_bytes < transaction_bytes_max { spill_bytes } else { usize::MAX },
             work_mem: guc.written("work_mem").and_then(|text| text.parse().ok()).map(kilobytes),
             temp_file_limit: text("temp_file_limit").parse().ok(),
             logging: Logging::of(guc),

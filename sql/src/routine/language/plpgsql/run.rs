@@ -5,7 +5,7 @@ use super::program::Prepared;
 use super::{Interpreter, current_view, settings_of};
 use crate::common::names::fold;
 use crate::execute::query::next_rows;
-use crate::execute::retry::{may_pass, undo_attempt};
+use crate::execute::retry::{finish_spills, may_pass, undo_attempt};
 use crate::portal::cursors::Fetched;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::CachedPlan;
@@ -88,7 +88,10 @@ impl Interpreter<'_> {
         limit: usize,
     ) -> SqlResult<StatementResult> {
         self.note_place(prepared.context.clone());
-        let answer = Box::pin(self.run_plan(planned, params.into(), limit)).await;
+        let mut answer = Box::pin(self.run_plan(planned, params.into(), limit)).await;
+        if answer.is_ok() && planned.is_write() && self.transaction.is_buffer_full() {
+            answer = Box::pin(finish_spills(self.shared, self.transaction)).await.and(answer);
+        }
         answer.map_err(|error| in_prepared(error, prepared))
     }
 
@@ -118,7 +121,11 @@ impl Interpreter<'_> {
             self.settings = settings_of(self.shared, self.transaction);
             let Some(savepoint) = savepoint else { return result };
             match result {
-                Err(error) if may_pass(&error, has_kept) && attempt < ATTEMPTS_MAX => {
+                Err(error)
+                    if may_pass(&error, has_kept)
+                        && attempt < ATTEMPTS_MAX
+                        && self.transaction.txn.has_savepoint(savepoint) =>
+                {
                     let undone = undo_attempt(&mut self.transaction.txn, savepoint, &error).await;
                     has_kept = undone.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
 

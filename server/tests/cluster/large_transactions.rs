@@ -1,0 +1,178 @@
+//! Transactions that spill, on three nodes. A low `sharddb.transaction_spill_bytes` makes small tables large, and a low
+//! `sharddb.transaction_bytes_max` fails whatever is held in memory all the same.
+
+use crate::common::{Cluster, eventually, value};
+use futures::SinkExt;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio_postgres::Client;
+
+const LIMITS: &str =
+    "SET sharddb.transaction_spill_bytes = '100kB'; SET sharddb.transaction_bytes_max = '1MB'";
+
+/// The number of rows and their sum, by the table and by the index.
+const SUMS: &str = "SELECT count(*) || ' ' || sum(n) || ' ' || (SELECT sum(n) FROM (SELECT n FROM t ORDER BY n LIMIT 99999) i) FROM t";
+
+async fn run(client: &Client, sql: &str) {
+    client.batch_execute(sql).await.unwrap_or_else(|e| panic!("{sql}: {e:?}"));
+}
+
+/// The SQLSTATE of a statement that fails.
+async fn failure(client: &Client, sql: &str) -> String {
+    let error = client.batch_execute(sql).await.expect_err(sql);
+    error.code().map(|code| code.code().to_owned()).unwrap_or_default()
+}
+
+/// A table of 20,000 rows in two ranges, all with `n = 1`; and a client with the limits.
+async fn filled(cluster: &Cluster) -> Client {
+    let client = cluster.client(1).await;
+    run(&client, "CREATE TABLE t (id int PRIMARY KEY, n int); CREATE INDEX ON t (n)").await;
+    run(&client, "SELECT sharddb.split_table('t', 10000)").await;
+    run(&client, LIMITS).await;
+    run(&client, "INSERT INTO t SELECT g, 1 FROM generate_series(1, 20000) g").await;
+    client
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_statement_sees_those_before_it_and_changes_a_row_once() {
+    let cluster = Cluster::start(3).await;
+    let (client, other) = (filled(&cluster).await, cluster.client(2).await);
+
+    run(&client, "BEGIN").await;
+    for (sql, rows, sum) in [
+        ("UPDATE t SET n = n + 1", 20_000, 40_000),
+        ("UPDATE t SET n = n + 1 WHERE n >= 2", 20_000, 60_000),
+        (
+            "UPDATE t SET n = t.n + o.n FROM t o, generate_series(1, 2) WHERE o.id = 20001 - t.id",
+            20_000,
+            120_000,
+        ),
+        ("DELETE FROM t WHERE id % 2 = 0", 10_000, 60_000),
+        ("INSERT INTO t SELECT id + 1, 1 FROM t", 20_000, 70_000),
+        (
+            "DO $$ BEGIN FOR i IN 1..8000 LOOP UPDATE t SET n = n + 1 WHERE id = i; END LOOP; END $$",
+            20_000,
+            78_000,
+        ),
+    ] {
+        run(&client, sql).await;
+        assert_eq!(value(&client, SUMS).await, format!("{rows} {sum} {sum}"), "{sql}");
+        assert_eq!(value(&other, SUMS).await, "20000 20000 20000", "{sql}");
+    }
+
+    // What is written under a savepoint stays in memory, and can be taken back.
+    run(&client, "SAVEPOINT s").await;
+    assert_eq!(failure(&client, "UPDATE t SET n = 0").await, "53200");
+    run(&client, "ROLLBACK TO s; DELETE FROM t WHERE id < 100").await;
+    assert_eq!(failure(&client, "INSERT INTO t VALUES (20000, 0)").await, "23505");
+    run(&client, "ROLLBACK TO s; COMMIT").await;
+    assert_eq!(value(&other, SUMS).await, "20000 78000 78000");
+
+    assert_eq!(failure(&client, "UPDATE t SET n = 1 / (20000 - id)").await, "22012");
+    let twice = "INSERT INTO t SELECT 30000 + g % 19999, 1 FROM generate_series(1, 20000) g";
+    assert_eq!(failure(&client, twice).await, "23505");
+    assert_eq!(other.execute("UPDATE t SET n = n - 1", &[]).await.expect("updates"), 20_000);
+    assert_eq!(value(&client, SUMS).await, "20000 58000 58000");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn copy_partitions_and_triggers_spill_too() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(1).await;
+    run(
+        &client,
+        "CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY HASH (id);
+         CREATE TABLE t0 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+         CREATE TABLE t1 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+         CREATE TABLE plain (id int PRIMARY KEY, n int);
+         CREATE FUNCTION twice() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.n := NEW.n * 2; RETURN NEW; END $$;
+         CREATE TRIGGER twice BEFORE UPDATE ON plain FOR EACH ROW EXECUTE FUNCTION twice()",
+    )
+    .await;
+    run(&client, LIMITS).await;
+
+    run(&client, "BEGIN").await;
+    let mut sink = Box::pin(client.copy_in("COPY plain FROM STDIN").await.expect("begins"));
+    let lines: String = (1..=20_000).map(|id| format!("{id}\t1\n")).collect();
+    sink.send(bytes::Bytes::from(lines)).await.expect("sends");
+    assert_eq!(sink.as_mut().finish().await.expect("copies"), 20_000);
+    for sql in [
+        "UPDATE plain SET n = n + 1",
+        "INSERT INTO t SELECT * FROM plain",
+        "UPDATE t SET n = n + 1",
+        "UPDATE t0 SET n = n + (SELECT n FROM plain WHERE id = t0.id)",
+        "UPDATE t1 SET n = n + 4",
+    ] {
+        run(&client, sql).await;
+    }
+    run(&client, "COMMIT").await;
+    assert_eq!(value(&cluster.client(0).await, SUMS).await, "20000 180000 180000");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn small_writers_and_readers_lose_nothing_and_starve_no_commit() {
+    let cluster = Cluster::start(3).await;
+    let (client, writer, reader) =
+        (filled(&cluster).await, cluster.client(0).await, cluster.client(2).await);
+    run(&client, "CREATE TABLE wide (id int PRIMARY KEY, n int); INSERT INTO wide VALUES (1, 0)")
+        .await;
+    let is_done = AtomicBool::new(false);
+
+    let large = async {
+        run(&client, "BEGIN; UPDATE t SET n = n + 1; COMMIT").await;
+        run(
+            &client,
+            "BEGIN; UPDATE t SET n = t.n + 1 FROM generate_series(1, 20000) g WHERE id = g; COMMIT",
+        )
+        .await;
+        let rows =
+            "INSERT INTO wide SELECT g, (SELECT count(*) FROM t0) FROM generate_series(2, 20000) g";
+        run(&client, "CREATE TABLE t0 (a int)").await;
+        run(&client, &format!("BEGIN ISOLATION LEVEL SERIALIZABLE; {rows}; COMMIT")).await;
+        is_done.store(true, Ordering::Relaxed);
+    };
+    let small = async {
+        let mut count = 0;
+        while !is_done.load(Ordering::Relaxed) {
+            run(
+                &writer,
+                &format!("UPDATE t SET n = n + 10 WHERE id = {}", count * 7919 % 20_000 + 1),
+            )
+            .await;
+            count += 1;
+        }
+        count
+    };
+    let reads = async {
+        while !is_done.load(Ordering::Relaxed) {
+            let ends = "SELECT count(DISTINCT n % 10) FROM t WHERE id IN (1, 9999, 20000)";
+            assert_eq!(value(&reader, ends).await, "1");
+            assert_ne!(
+                value(&reader, "SELECT count(*) FROM wide WHERE id IN (2, 20000)").await,
+                "1"
+            );
+        }
+    };
+    let ((), count, ()) = tokio::join!(large, small, reads);
+
+    let sum = 60_000 + 10 * count;
+    assert_eq!(value(&reader, SUMS).await, format!("20000 {sum} {sum}"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_dead_coordinator_leaves_all_of_a_transaction_or_nothing() {
+    let mut cluster = Cluster::start(3).await;
+    let (client, other) = (filled(&cluster).await, cluster.client(0).await);
+
+    // The first one is committed but not resolved, the second is open.
+    run(&client, "UPDATE t SET n = 2").await;
+    run(&client, "BEGIN; UPDATE t SET n = 5 WHERE id > 15000").await;
+    cluster.kill(1);
+
+    let update = async || other.execute("UPDATE t SET n = n + 1", &[]).await.is_ok();
+    eventually("the others have a leader", async || {
+        other.batch_execute("SELECT max(id), min(id) FROM t").await.is_ok()
+    })
+    .await;
+    assert!(update().await);
+    assert_eq!(value(&other, SUMS).await, "20000 60000 60000");
+}
