@@ -142,15 +142,18 @@ pub(crate) async fn session<F: Future>(session: F) -> Result<F::Output, OutOfMem
     let Some(pool) = POOL.get() else { return Ok(session.await) };
     let owner = Owner(Work { account: pool.open(), epoch: None });
 
-    let mut session = pin!(session);
+    let mut session = pin!(Some(session));
     poll_fn(|cx| {
         let account = &owner.0.account;
-        if account.is_evicted() {
-            return Poll::Ready(Err(pool.note_eviction(account)));
-        }
-
         let _outer = owner.0.enter();
-        let polled = session.as_mut().poll(cx);
+        let Some(running) = session.as_mut().as_pin_mut().filter(|_| !account.is_evicted()) else {
+            // What another thread frees for it is a job of its account then. So nobody else is blamed meanwhile.
+            let error = pool.note_eviction(account);
+            session.set(None);
+            return Poll::Ready(Err(error));
+        };
+
+        let polled = running.poll(cx);
         if polled.is_pending() {
             account.wake_on_verdict(cx.waker());
         }

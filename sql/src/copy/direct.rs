@@ -109,7 +109,7 @@ impl DirectLoad {
         self.check_not_null(view)?;
         self.write(tx)?;
         if let Some(parents) = &mut self.parents {
-            parents.note(&self.row)?;
+            parents.note(&self.row);
         }
 
         // Not every row has to look at the size of the transaction.

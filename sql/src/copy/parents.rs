@@ -12,12 +12,14 @@ use base::KvError;
 use catalog::Table;
 use executor::{Context, ExecError, WantedParents};
 use std::sync::Arc;
-use types::{Datum, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// The rows that the copied ones refer to.
 pub(super) struct Parents {
     planned: Arc<CachedPlan>,
     wanted: WantedParents,
+    /// The first row that MATCH FULL refuses. That too is told at the end.
+    refusal: Option<SqlError>,
 }
 
 impl Parents {
@@ -35,15 +37,18 @@ impl Parents {
         let (host, mut settings) = (view.for_functions(), shared.settings());
         settings.names = Some(types::Names(host.clone()));
         let wanted = WantedParents::new(&planned.plan, Context { host, settings });
-        Ok(wanted.map(|wanted| Parents { planned, wanted }))
+        Ok(wanted.map(|wanted| Parents { planned, wanted, refusal: None }))
     }
 
-    pub(super) fn note(&mut self, row: &[Datum]) -> SqlResult<()> {
-        self.wanted.note(row).map_err(|error| exec_error(ExecError::Sql(error), &self.planned))
+    pub(super) fn note(&mut self, row: &[Datum]) {
+        if self.refusal.is_none() {
+            self.refusal = self.wanted.note(row).err();
+        }
     }
 
     pub(super) async fn check(self, tx: &mut Transaction) -> SqlResult<()> {
-        let Err(error) = self.wanted.check(tx).await else { return Ok(()) };
+        let missing = self.wanted.check(tx).await.err();
+        let Some(error) = missing.or(self.refusal.map(ExecError::Sql)) else { return Ok(()) };
         let error = exec_error(error, &self.planned);
 
         // A duplicate key comes first.
