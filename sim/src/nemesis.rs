@@ -5,6 +5,7 @@ use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::executor::Executor;
 use crate::network::within;
+use crate::scenario::Theme;
 use crate::trap::{Aim, Catch, Moment, Step};
 use base::Version;
 use base::api::RangeOp;
@@ -104,6 +105,9 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
             Fault::Merge => merge(&clients, random_key(&cluster)).await,
             Fault::Transfer => transfer(&clients, random_key(&cluster), node).await,
             Fault::Move => move_replica(&clients, node).await,
+            Fault::Ambush if cluster.theme() == Theme::Spills && world.chance(0.6) => {
+                delay_writes(&cluster).await
+            }
             Fault::Ambush => ambush(&cluster, trouble.aim).await,
         }
     }
@@ -170,6 +174,17 @@ async fn ambush(cluster: &Cluster, aim: Option<Aim>) {
         Fault::Isolation => isolate(cluster, node, time).await,
         // It may be back before its last requests arrive.
         _ => crash(cluster, &[node], world.pick(&[time, time / 50])).await,
+    }
+}
+
+/// For a while, writes of intents seem lost and arrive later, while their senders go on unharmed.
+async fn delay_writes(cluster: &Cluster) {
+    let world = &cluster.executor;
+    for _ in 0..30 {
+        let trap = cluster.network.traps.set(Step::Prewrite, Moment::UnderWay);
+        let Some(Ok(catch)) = within(world, TRAP_TIME, trap).await else { return };
+        world.after(world.between(Duration::ZERO, Duration::from_millis(400)), move || drop(catch));
+        world.sleep(world.between(Duration::ZERO, Duration::from_millis(100))).await;
     }
 }
 
