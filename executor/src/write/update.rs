@@ -240,7 +240,9 @@ impl<'p> Work<'p> {
     /// Lets the rows so far leave memory, as far as nothing asks for them later.
     async fn spill(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         let target = &self.plan.target;
-        if !self.is_returned {
+
+        // RETURNING may read no column, and still gives a row for each.
+        if cx.state.plan.output.is_empty() {
             cx.state.affected += std::mem::take(&mut self.out).len() as u64;
         }
         if !has_triggers_after(target) {

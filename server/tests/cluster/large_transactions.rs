@@ -72,6 +72,15 @@ async fn each_statement_sees_those_before_it_and_changes_a_row_once() {
     assert_eq!(failure(&client, twice).await, "23505");
     assert_eq!(other.execute("UPDATE t SET n = n - 1", &[]).await.expect("updates"), 20_000);
     assert_eq!(value(&client, SUMS).await, "20000 58000 58000");
+
+    for sql in [
+        "UPDATE t SET n = 1 RETURNING 7",
+        "UPDATE t SET n = 2 RETURNING id",
+        "INSERT INTO t SELECT -id, n FROM t RETURNING 7",
+        "DELETE FROM t WHERE id < 0 RETURNING 7",
+    ] {
+        assert_eq!(client.query(sql, &[]).await.expect(sql).len(), 20_000, "{sql}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
