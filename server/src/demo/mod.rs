@@ -92,9 +92,11 @@ impl Demo<'_> {
     async fn serve(&mut self, has_shop: bool) -> Result<(), Failure> {
         let founders = 0..self.nodes.len();
         founders.clone().try_for_each(|at| self.spawn(at))?;
-        for at in founders.clone() {
-            self.wait_for(at).await?;
-        }
+        // All at once: the others would wait in vain for a founder that has ended.
+        let ready = futures::future::try_join_all(founders.clone().map(|at| self.ready(at)));
+        let ready = tokio::time::timeout(READY_TIMEOUT, ready).await;
+        ready.map_err(|_| Failure::new("the demo cluster did not become ready"))??;
+        founders.for_each(|at| print_line(&self.address(at)));
 
         let ports: Vec<u16> = self.nodes.iter().map(|node| node.ports.sql).collect();
         if has_shop {
@@ -191,13 +193,6 @@ impl Demo<'_> {
 
     fn ready(&mut self, at: usize) -> impl Future<Output = Result<(), Failure>> + use<> {
         wait_ready(self.nodes[at].process.as_mut().and_then(|(child, _)| child.stdout.take()))
-    }
-
-    async fn wait_for(&mut self, at: usize) -> Result<(), Failure> {
-        let ready = tokio::time::timeout(READY_TIMEOUT, self.ready(at)).await;
-        ready.map_err(|_| Failure::new("the demo cluster did not become ready"))??;
-        print_line(&self.address(at));
-        Ok(())
     }
 
     fn address(&self, at: usize) -> String {

@@ -167,11 +167,12 @@ async fn proxy_holds_nothing(client: &Client, cluster: &Cluster) {
     assert_eq!(value(client, "SELECT replicas FROM sharddb.nodes WHERE node_id = 5").await, "0");
 }
 
+/// Demos take the first free ports from the default ones on, also for a node that is added later.
+/// So one runs at a time.
+static DEFAULT_PORTS: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
 /// A demo whose files go below `dir`, and the URLs that it has printed.
 fn demo(dir: &Path, nodes: &str) -> (Child, Vec<String>) {
-    // Two that start at once would choose the same ports.
-    static STARTING: std::sync::Mutex<()> = std::sync::Mutex::new(());
-    let _turn = STARTING.lock();
     let mut child = sharddb()
         .args(["demo", "--nodes", nodes])
         .env("TMPDIR", dir)
@@ -210,6 +211,7 @@ fn is_empty(dir: &Path) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_demo_serves_and_leaves_nothing_behind() {
+    let _turn = DEFAULT_PORTS.lock().await;
     for (nodes, signal) in [("3", Signal::INT), ("1", Signal::HUP)] {
         let dir = tempfile::tempdir().expect("directory");
         let (mut demo, urls) = demo(dir.path(), nodes);
@@ -230,6 +232,7 @@ async fn a_demo_serves_and_leaves_nothing_behind() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_demo_has_a_busy_shop_and_heals() {
+    let _turn = DEFAULT_PORTS.lock().await;
     let dir = tempfile::tempdir().expect("directory");
     let (mut demo, urls) = demo(dir.path(), "3");
     let client = connect_to(&crate::backup::in_database(&urls[0], "shop")).await.expect("connects");
@@ -247,6 +250,7 @@ async fn a_demo_has_a_busy_shop_and_heals() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_of_a_demo_that_is_killed_end_by_themselves() {
+    let _turn = DEFAULT_PORTS.lock().await;
     let dir = tempfile::tempdir().expect("directory");
     let (mut demo, _) = demo(dir.path(), "1");
     let children = children(&demo);
