@@ -37,7 +37,7 @@ pub use error::{KvError, KvResult};
 pub use finger_map::FingerMap;
 pub use ids::{ClusterId, NodeId, RangeId, ReplicaId, TxnId};
 pub use key::Key;
-pub use pushdown::{FragmentRun, Pushdown, RowFlow};
+pub use pushdown::{BlockBuilder, ColumnBlock, FragmentRun, Pushdown, RowFlow};
 pub use rows::{OwnBytes, RowEntries, StoredRows};
 pub use span::Span;
 pub use timestamp::Timestamp;

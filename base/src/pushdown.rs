@@ -2,6 +2,8 @@
 
 use crate::{KvResult, StoredRows};
 use bytes::Bytes;
+use std::any::Any;
+use std::sync::Arc;
 
 /// Prepares plan fragments for execution. The SQL layer implements it. `shard` calls it next to the
 /// data; `txn` calls it on the coordinator, when the transaction's own buffered writes must be
@@ -37,8 +39,39 @@ pub trait FragmentRun: Send {
     fn few_rows(&self) -> Option<usize> {
         None
     }
+    /// Whether it can take blocks at all. Then no row takes it long, and it wants all of them.
+    fn takes_blocks(&self) -> bool {
+        false
+    }
+    /// Takes the rows of a block. False, and nothing done, if the block lacks one of its columns.
+    fn push_block(&mut self, _block: &dyn ColumnBlock) -> KvResult<bool> {
+        Ok(false)
+    }
+    /// Begins a block with its columns, and with those of an earlier block of the same rows. `None` if that would
+    /// not help it.
+    fn block_builder(&self, _earlier: Option<&dyn ColumnBlock>) -> Option<Box<dyn BlockBuilder>> {
+        None
+    }
     /// Bytes of output gathered so far, so that the host can end a page.
     fn output_bytes(&self) -> usize;
     /// Ends the run and returns its output.
     fn finish(self: Box<Self>) -> KvResult<Bytes>;
+}
+
+/// Neighbouring rows, column by column. Only fragments understand it; the store keeps it while its rows stay the same.
+pub trait ColumnBlock: Any + Send + Sync {
+    /// How many rows.
+    fn rows(&self) -> usize;
+    /// What it takes in memory.
+    fn bytes(&self) -> usize;
+}
+
+/// Makes a [`ColumnBlock`] of rows in key order.
+pub trait BlockBuilder: Send {
+    /// Takes the value of the next row.
+    fn push(&mut self, value: &[u8]);
+    /// Takes the next rows at once.
+    fn push_rows(&mut self, rows: StoredRows<'_>);
+    /// `None` if a row could not be read.
+    fn finish(self: Box<Self>) -> Option<Arc<dyn ColumnBlock>>;
 }

@@ -90,6 +90,12 @@ pub enum Bug {
     JobEpochIgnored,
     /// The safe point passes protected timestamps.
     ProtectionIgnored,
+    /// A write leaves the column block in which it lies as it is.
+    BlockOutlivesWrite,
+    /// A column block is read at a timestamp below its newest version.
+    BlockTooYoung,
+    /// A transaction reads what it has made of a proposed version, before that is committed.
+    ProposedVersionShown,
 }
 
 #[cfg(feature = "zoo")]

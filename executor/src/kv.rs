@@ -25,6 +25,26 @@ pub trait Kv: Send {
         strength: LockStrength,
         wait: LockWait,
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>>;
+    /// Locks the one row of a point write, and reads it. `is_blind`: the value goes nowhere but into its next
+    /// version, unless [`Kv::confirm`] is called first.
+    fn lock_point(
+        &mut self,
+        key: Key,
+        strength: LockStrength,
+        _is_blind: bool,
+    ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
+        let locked = self.lock(vec![key], strength, LockWait::Block);
+        Box::pin(async move {
+            match locked.await?.pop() {
+                Some(TxnLocked::Held { value, .. }) => Ok(value),
+                _ => Ok(None),
+            }
+        })
+    }
+    /// Waits until it is certain that what blind writes have read is committed.
+    fn confirm(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
     /// Locks keys for rows that are inserted where nothing is, and reads what they hold now. `taken`: how
     /// strongly keys stay locked that hold something; `None`: not at all.
     fn lock_free(
@@ -141,6 +161,19 @@ impl Kv for Txn {
         taken: Option<LockStrength>,
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
         Box::pin(Txn::lock_free(self, keys, taken))
+    }
+
+    fn lock_point(
+        &mut self,
+        key: Key,
+        strength: LockStrength,
+        is_blind: bool,
+    ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
+        Box::pin(Txn::lock_point(self, key, strength, is_blind))
+    }
+
+    fn confirm(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(Txn::confirm(self))
     }
 
     fn hold(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<()>> {

@@ -86,7 +86,8 @@ enum Phase {
 pub fn start(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> Execution {
     tracing::trace!(target: "statement", "executor::start");
     let state = State::new(plan, params, context);
-    Execution { root: build(&plan.root), plan: plan.clone(), state, phase: Phase::New }
+    let root = write::PointWriteOp::of(plan).unwrap_or_else(|| build(&plan.root));
+    Execution { root, plan: plan.clone(), state, phase: Phase::New }
 }
 
 impl Execution {

@@ -151,6 +151,7 @@ impl Running {
             raft_syncs: raft.syncs,
             storage_bytes: usage.used_bytes,
             storage_free_bytes: usage.free_bytes,
+            storage_column_block_bytes: self.disk.column_blocks().1 as u64,
             locks_held: locks_held as u64,
             lock_waiting: lock_waiting as u64,
             lock_waits: self.store.lock_waits(),

@@ -222,7 +222,13 @@ fn main() {
     });
     let lock = |key| {
         let (strength, wait) = (LockStrength::Exclusive, LockWait::Block);
-        RangeOp::Lock(LockRequest { keys: vec![key], strength, wait, rows_only: false })
+        RangeOp::Lock(LockRequest {
+            keys: vec![key],
+            strength,
+            wait,
+            rows_only: false,
+            accepts_proposed: Default::default(),
+        })
     };
     measure("commit", |i| drop(run(request(Some(i), commit(pick(i), draw())))));
     measure("lock + commit", |i| {

@@ -96,6 +96,9 @@ pub struct StoreConfig {
     pub fragment_rows_max: u64,
     /// How long a fragment computes before its page ends: a filter may take long for each row.
     pub fragment_time_max: Duration,
+    /// Most rows of a column block, and about the most bytes of stored rows that it is made of.
+    pub block_rows: usize,
+    pub block_bytes: usize,
     /// Bytes at which every page of rows ends, whatever was asked for.
     pub page_bytes_max: usize,
     /// Bytes of keys and values after which a command takes in no more intents that it resolves.
@@ -116,6 +119,8 @@ impl Default for StoreConfig {
             ask_again_max: Duration::from_millis(100),
             patience: Duration::from_secs(10),
             fragment_rows_max: 1 << 20,
+            block_rows: 4_096,
+            block_bytes: 1 << 20,
             fragment_time_max: Duration::from_millis(10),
             page_bytes_max: 8 << 20,
             command_bytes_max: 1 << 20,

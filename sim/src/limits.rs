@@ -65,6 +65,8 @@ impl Limits {
             gc_versions_max: if is_small { 256 } else { usual.gc_versions_max },
             lock_expiry: self.lock_expiry,
             page_bytes_max: usual.page_bytes_max / self.shrink,
+            block_rows: 3,
+            block_bytes: usual.block_bytes / self.shrink,
             command_bytes_max: usual.command_bytes_max / self.shrink,
             ..usual
         }
@@ -80,6 +82,7 @@ impl Limits {
             snapshot_chunk_bytes: 8 << 10,
             install_batch_bytes: usual.install_batch_bytes / self.shrink as u64,
             install_pace: usual.install_pace / self.shrink as u32,
+            ingested_bytes_min: usual.ingested_bytes_min / self.shrink,
             message_bytes_max: usual.message_bytes_max / self.shrink as u64,
             command_bytes_max: usual.command_bytes_max / self.shrink,
             ..usual

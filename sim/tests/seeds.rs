@@ -49,7 +49,7 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
 const THEME_SEEDS: u64 = 25;
 
 /// The bugs that those seeds find.
-const THEME_ZOO: [(Bug, Theme); 9] = [
+const THEME_ZOO: [(Bug, Theme); 12] = [
     (Bug::NewFormTooEarly, Theme::Upgrade),
     (Bug::ActiveBeforeAllAgree, Theme::Upgrade),
     (Bug::ReplicaRemovedFirst, Theme::Placement),
@@ -59,6 +59,9 @@ const THEME_ZOO: [(Bug, Theme); 9] = [
     (Bug::JobEpochIgnored, Theme::Jobs),
     (Bug::ProtectionIgnored, Theme::Jobs),
     (Bug::LateSpillReplaces, Theme::Spills),
+    (Bug::BlockOutlivesWrite, Theme::HotRows),
+    (Bug::BlockTooYoung, Theme::HotRows),
+    (Bug::ProposedVersionShown, Theme::HotRows),
 ];
 
 /// Bugs that a short run does not find. `BUG` can name them too.
@@ -220,6 +223,11 @@ fn seeds_with_spills() {
 }
 
 #[test]
+fn seeds_with_hot_rows() {
+    run_theme(Theme::HotRows);
+}
+
+#[test]
 fn the_bugs_of_the_themes_are_found() {
     on_all_cores(THEME_ZOO.into_iter(), |(bug, theme)| {
         let is_found = |seed| !run_with(seed, theme, Some(bug)).violations.is_empty();
@@ -228,6 +236,7 @@ fn the_bugs_of_the_themes_are_found() {
         let seeds = (1..).filter(|seed| match theme {
             Theme::Jobs => !Scenario::of(*seed).has_sql(),
             Theme::Spills => Scenario::of(*seed) == Scenario::Mixed,
+            Theme::HotRows => Scenario::of(*seed) == Scenario::Locks,
             _ => true,
         });
         assert!(seeds.take(THEME_SEEDS as usize).any(is_found), "{bug:?}");

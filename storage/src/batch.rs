@@ -31,6 +31,8 @@ pub struct WriteBatch {
     count: usize,
     /// A bit for each keyspace in which it writes.
     keyspaces: u8,
+    /// Keys of Raft entries, each with the number of writes before those that come from it.
+    sources: Vec<(usize, Vec<u8>)>,
 }
 
 impl WriteBatch {
@@ -60,6 +62,25 @@ impl WriteBatch {
         self.push(TAG_DELETE_RANGE, keyspace, lower, upper);
     }
 
+    /// Says that the keys and values of the next writes lie, in this order, in an entry of [`Keyspace::Raft`]. The log
+    /// then refers to it. A wrong hint does no harm.
+    pub(crate) fn note_source(&mut self, entry: Vec<u8>) {
+        self.sources.push((self.count, entry));
+    }
+
+    #[cfg(feature = "rocksdb")]
+    pub(crate) fn sources(&self) -> &[(usize, Vec<u8>)] {
+        &self.sources
+    }
+
+    /// True if it changes an entry in `[lower, upper)`.
+    pub fn touches(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> bool {
+        self.iter().filter(|(own, _)| *own == keyspace).any(|(_, op)| match op {
+            BatchOp::Put(key, _) | BatchOp::Delete(key) => lower <= key && key < upper,
+            BatchOp::DeleteRange(start, end) => start < upper && lower < end,
+        })
+    }
+
     /// Adds the writes of another batch after those of this one.
     pub fn append(&mut self, other: &WriteBatch) {
         self.buffer.extend_from_slice(&other.buffer);
@@ -70,6 +91,7 @@ impl WriteBatch {
     /// Empties the batch and keeps its memory.
     pub fn clear(&mut self) {
         self.buffer.clear();
+        self.sources.clear();
         self.count = 0;
         self.keyspaces = 0;
     }

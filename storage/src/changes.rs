@@ -71,7 +71,6 @@ impl Changes {
     }
 
     /// True if a write behind this number, other than `own`, has, or may have, touched `[lower, upper)`.
-    #[cfg(feature = "rocksdb")]
     pub(crate) fn any_behind(
         &self,
         number: u64,

@@ -3,7 +3,8 @@
 //! ```text
 //! DIR/FORMAT   "sharddb data directory\nformat 4\n"
 //! DIR/store/   RocksDB
-//! DIR/SYNCED   how far its log was synced
+//! DIR/log/     the write-ahead log, from format 6 on
+//! DIR/SYNCED   how far the log was synced
 //! DIR/temp/    temporary files of statements, which the server makes
 //! ```
 //!

@@ -1,5 +1,6 @@
 //! The store of a process.
 
+use crate::blocks::{self, Blocks};
 use crate::damage::{Damage, DamageLog};
 use crate::dead_spans::{AllDeadSpans, Limits};
 use crate::memory::{MemDisk, MemEngine};
@@ -19,6 +20,7 @@ use std::sync::Arc;
 pub struct Engine {
     inner: Inner,
     dead_spans: Arc<AllDeadSpans>,
+    blocks: Arc<Blocks>,
 }
 
 #[derive(Clone)]
@@ -31,19 +33,33 @@ impl Engine {
     /// Opens the store in a directory. Creates both if they do not exist.
     pub fn open(path: &Path, options: &EngineOptions) -> StorageResult<Engine> {
         let inner = Inner::Rocks(Arc::new(RocksEngine::open(path, options)?));
-        Ok(Engine { inner, dead_spans: Arc::new(AllDeadSpans::new(Limits::ON_DISK)) })
+        Ok(Engine::new(inner, Limits::ON_DISK, options))
     }
 
     /// Opens a simulated disk. An engine that was open on it can write no more, like a process that
     /// has died.
     pub fn in_memory(disk: MemDisk) -> Engine {
         let inner = Inner::Memory(Arc::new(MemEngine::open(disk)));
-        Engine { inner, dead_spans: Arc::new(AllDeadSpans::new(Limits::SIMULATED)) }
+        Engine::new(inner, Limits::SIMULATED, &EngineOptions::default())
+    }
+
+    fn new(inner: Inner, limits: Limits, options: &EngineOptions) -> Engine {
+        let blocks = Arc::new(Blocks::new(blocks::share_of(options)));
+        Engine { inner, dead_spans: Arc::new(AllDeadSpans::new(limits)), blocks }
+    }
+
+    /// From now on, and after every start, the store writes a log of its own. Programs before format 6 do not read
+    /// it: bar them first.
+    pub fn begin_own_log(&self) -> StorageResult<()> {
+        match &self.inner {
+            Inner::Rocks(engine) => engine.begin_own_log(),
+            Inner::Memory(_) => Ok(()),
+        }
     }
 
     /// Pins the present state.
     pub fn snapshot(&self) -> Snapshot {
-        Snapshot::new(&self.dead_spans, || match &self.inner {
+        Snapshot::new(&self.dead_spans, &self.blocks, || match &self.inner {
             Inner::Rocks(engine) => Pinned::Rocks(engine.snapshot()),
             Inner::Memory(engine) => Pinned::Memory(engine.snapshot()),
         })
@@ -71,7 +87,7 @@ impl Engine {
     }
 
     fn write_batch(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
-        let _writing = self.dead_spans.begin(batch);
+        let _writing = (self.dead_spans.begin(batch), self.blocks.begin(batch));
         match &self.inner {
             Inner::Rocks(engine) => engine.write(batch, durability),
             Inner::Memory(engine) => engine.write(batch, durability),
@@ -104,7 +120,10 @@ impl Engine {
     /// the store still remembers deleted entries: then they have to be written as batches.
     pub fn ingest(&self, files: SortedFiles) -> StorageResult<()> {
         let SortedFiles { span, entries } = files;
-        let _writing = self.dead_spans.begin_span(&span);
+        let mut touched = WriteBatch::new();
+        touched.delete_range(Keyspace::Data, &span.start, &span.end);
+        let _writing = (self.dead_spans.begin_span(&span), self.blocks.begin(&touched));
+
         match (entries, &self.inner) {
             (Entries::Rocks(files), Inner::Rocks(engine)) => {
                 engine.ingest(files, &span.start, &span.end)
@@ -201,10 +220,17 @@ impl Engine {
         }
     }
 
-    /// Begins to write the keyspace's write buffer to a file.
-    pub fn start_flush(&self, keyspace: Keyspace) {
+    /// Begins to write the write buffers to files.
+    pub fn start_flush(&self) {
         if let Inner::Rocks(engine) = &self.inner {
-            engine.start_flush(keyspace);
+            engine.start_flush();
+        }
+    }
+
+    /// Makes large files of the small ones that were ingested in a span. This is slow.
+    pub fn merge_files(&self, span: &Span) {
+        if let Inner::Rocks(engine) = &self.inner {
+            engine.merge_files(&span.start, &span.end);
         }
     }
 
@@ -213,6 +239,11 @@ impl Engine {
         if let Inner::Rocks(engine) = &self.inner {
             engine.compact(keyspace, lower, upper);
         }
+    }
+
+    /// The number of column blocks in memory, and their bytes.
+    pub fn column_blocks(&self) -> (usize, usize) {
+        self.blocks.size()
     }
 
     /// An integer property of the engine, summed over the keyspaces, for metrics. `None` if there

@@ -22,6 +22,7 @@
 //!   a second sync could report success although data is lost.
 
 mod batch;
+pub mod blocks;
 mod changes;
 pub mod chunks;
 mod damage;

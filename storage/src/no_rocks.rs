@@ -49,7 +49,9 @@ uninhabited!(RocksEngine {
     fn approximate_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn bytes_in_files(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn stored_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
-    fn start_flush(self: &Self, Keyspace) -> ();
+    fn begin_own_log(self: &Self) -> StorageResult<()>;
+    fn start_flush(self: &Self) -> ();
+    fn merge_files(self: &Self, &[u8], &[u8]) -> ();
     fn compact(self: &Self, Keyspace, &[u8], &[u8]) -> ();
     fn property(self: &Self, &str) -> Option<u64>;
 });

@@ -6,7 +6,7 @@
 pub struct EngineOptions {
     /// Size of the block cache, which all keyspaces share. Only reads fill it.
     pub cache_bytes: usize,
-    /// Most bytes that copies of scanned entries may take. 0: scans always ask RocksDB.
+    /// Most bytes that copies of scanned entries may take, as rows and as columns. 0: scans always ask RocksDB.
     pub scan_cache_bytes: usize,
     /// Bytes of entries in one such copy.
     pub scan_page_bytes: usize,
@@ -19,6 +19,10 @@ pub struct EngineOptions {
     /// If less than this is free on the disk, writes of users are refused. The rest is reserved for
     /// the log and for clean-up, which stops at half of it.
     pub reserve_bytes: u64,
+    /// [`crate::Engine::begin_own_log`] may be called. All keyspaces are flushed together then.
+    pub may_begin_own_log: bool,
+    /// Size at which the store's own log goes on in another file.
+    pub log_segment_bytes: u64,
 }
 
 impl Default for EngineOptions {
@@ -31,6 +35,8 @@ impl Default for EngineOptions {
             background_jobs: 2,
             open_files_max: 512,
             reserve_bytes: 64 << 20,
+            may_begin_own_log: false,
+            log_segment_bytes: 16 << 20,
         }
     }
 }

@@ -75,6 +75,11 @@ pub fn append(
     }
 }
 
+/// Says that the next writes of a batch apply this entry, so that their bytes need not be logged again.
+pub fn note_applied(batch: &mut WriteBatch, range: RangeId, index: u64) {
+    batch.note_source(entry_key(range, index));
+}
+
 /// Stores the hard state.
 pub fn set_hard_state(batch: &mut WriteBatch, range: RangeId, hard_state: &[u8]) {
     batch.put(Keyspace::Raft, &group_key(range, HARD_STATE), hard_state);

@@ -1,5 +1,6 @@
 //! A pinned view of the whole store.
 
+use crate::blocks::Blocks;
 use crate::dead_spans::{AllDeadSpans, Contained, DeadSpans, Kind};
 use crate::memory::MemSnapshot;
 use crate::rocks::RocksSnapshot;
@@ -14,6 +15,9 @@ pub struct Snapshot {
     pinned: Pinned,
     dead_spans: Arc<AllDeadSpans>,
     contained: [Contained; 3],
+    blocks: Arc<Blocks>,
+    /// See [`Blocks::seen`].
+    seen: u64,
 }
 
 /// The snapshot of one of the engines.
@@ -24,9 +28,19 @@ pub(crate) enum Pinned {
 }
 
 impl Snapshot {
-    pub(crate) fn new(dead_spans: &Arc<AllDeadSpans>, pin: impl FnOnce() -> Pinned) -> Snapshot {
+    pub(crate) fn new(
+        dead_spans: &Arc<AllDeadSpans>,
+        blocks: &Arc<Blocks>,
+        pin: impl FnOnce() -> Pinned,
+    ) -> Snapshot {
+        let seen = blocks.seen();
         let (pinned, contained) = dead_spans.pin(pin);
-        Snapshot { pinned, dead_spans: dead_spans.clone(), contained }
+        Snapshot { pinned, dead_spans: dead_spans.clone(), contained, blocks: blocks.clone(), seen }
+    }
+
+    /// Those of the store, and the number up to which it contains all writes.
+    pub(crate) fn blocks(&self) -> (&Blocks, u64) {
+        (&self.blocks, self.seen)
     }
 
     /// Those of the store, as they are now.

@@ -15,6 +15,7 @@ impl Txn {
         keys: Vec<Key>,
         taken: Option<LockStrength>,
     ) -> KvResult<Vec<TxnLocked>> {
+        self.confirm().await?;
         self.prepare_view(&keys).await?;
 
         // The transaction knows what it has written itself.

@@ -128,6 +128,7 @@ async fn run(core: Weak<Core>) {
                     strength: LockStrength::Shared,
                     wait: LockWait::Error,
                     rows_only: false,
+                    accepts_proposed: Default::default(),
                 })
             };
             // If a range cannot be reached, the next heartbeat may reach it.

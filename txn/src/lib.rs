@@ -25,6 +25,7 @@ mod ids;
 mod keeper;
 mod lease;
 mod lock;
+mod lock_point;
 mod lock_rows;
 mod locks;
 mod look_back;

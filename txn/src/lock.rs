@@ -9,6 +9,7 @@ use crate::txn::{Isolation, Txn, TxnLocked};
 use crate::view::View;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
+use base::codec::Since;
 use base::{FingerMap, Key, KvError, KvResult, Span, Timestamp, TxnId};
 use bytes::Bytes;
 
@@ -25,6 +26,7 @@ impl Txn {
         strength: LockStrength,
         wait: LockWait,
     ) -> KvResult<Vec<TxnLocked>> {
+        self.confirm().await?;
         self.prepare_view(&keys).await?;
         let locked = self.lock_newest(self.to_lock(&keys, strength), strength, wait).await?;
 
@@ -186,7 +188,14 @@ impl Txn {
         strength: LockStrength,
         wait: LockWait,
     ) -> KvResult<FingerMap<Key, LockedValue>> {
-        self.send_lock(LockRequest { keys, strength, wait, rows_only: false }).await
+        self.send_lock(LockRequest {
+            keys,
+            strength,
+            wait,
+            rows_only: false,
+            accepts_proposed: Since(false),
+        })
+        .await
     }
 
     /// Sends a request for locks to the ranges of its keys, and records what they have granted.
@@ -200,6 +209,8 @@ impl Txn {
             return Ok(locked);
         }
 
+        // The commit must lie above whatever this finds.
+        self.early_ts = None;
         let id = self.ensure_id().await?;
         self.count_as_running(id);
 
@@ -213,7 +224,7 @@ impl Txn {
         // A range on this node answers without any wait, so only these pauses let a cancel in.
         for (number, portion) in keys.chunks(PORTION_KEYS).enumerate() {
             self.pause_after(number * PORTION_KEYS).await;
-            let request = LockRequest { keys: portion.to_vec(), ..request };
+            let request = LockRequest { keys: portion.to_vec(), ..request.clone() };
             self.lock_portion(id, request, &mut locked).await?;
         }
         Ok(locked)
@@ -234,7 +245,8 @@ impl Txn {
         request: LockRequest,
         locked: &mut FingerMap<Key, LockedValue>,
     ) -> KvResult<()> {
-        let LockRequest { keys, strength, wait, rows_only } = request;
+        let LockRequest { keys, strength, wait, rows_only, accepts_proposed: Since(accepts) } =
+            request;
 
         // If the caller stops waiting, some of the keys may be locked all the same. Remember them,
         // to release them later.
@@ -244,7 +256,13 @@ impl Txn {
         let _wanting = self.watch.as_ref().map(|watch| watch.want(&keys, now));
         let sending = SendOptions::new(Some(id), self.lock_wait());
         let make = |keys: &[Key], _: Attempt| {
-            RangeOp::Lock(LockRequest { keys: keys.to_vec(), strength, wait, rows_only })
+            RangeOp::Lock(LockRequest {
+                keys: keys.to_vec(),
+                strength,
+                wait,
+                rows_only,
+                accepts_proposed: Since(accepts),
+            })
         };
 
         let scattered = self.core.scatter(keys, sending, make).await;
@@ -256,6 +274,9 @@ impl Txn {
             };
             for (key, value) in part.into_iter().zip(response.values) {
                 self.note_lock(&key, &value, strength, response.since);
+                if response.is_proposed.0 {
+                    self.note_proposed(&key);
+                }
                 locked.insert(key, value);
             }
         }

@@ -28,8 +28,15 @@ impl Txn {
         strength: LockStrength,
         wait: LockWait,
     ) -> KvResult<Vec<TxnLocked>> {
+        self.confirm().await?;
         self.prepare_view(&keys).await?;
-        let request = |keys| LockRequest { keys, strength, wait, rows_only: true };
+        let request = |keys| LockRequest {
+            keys,
+            strength,
+            wait,
+            rows_only: true,
+            accepts_proposed: Default::default(),
+        };
         let mut locked = self.send_lock(request(self.to_lock(&keys, strength))).await?;
 
         // Rows that were committed while the request was under way may have to be locked as well.
@@ -129,7 +136,7 @@ impl Txn {
 }
 
 /// The newest version of a row and its time; `None` if the row was skipped.
-fn newest(locked: &LockedValue) -> Option<(Option<Bytes>, Timestamp)> {
+pub(crate) fn newest(locked: &LockedValue) -> Option<(Option<Bytes>, Timestamp)> {
     match locked {
         LockedValue::Held { value, observed } => {
             Some((value.as_ref().map(|value| value.0.clone()), *observed))

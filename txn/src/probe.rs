@@ -33,6 +33,7 @@ impl Txn {
         };
         let all = Span::new(first.start.clone(), last.end.clone());
 
+        self.confirm().await?;
         let mut plan = self.plan_read(&all).await?;
         let mut rows = Vec::new();
         let mut left = spans.clone();

@@ -53,6 +53,7 @@ impl Txn {
     /// Returns the values under keys, in the same order. The transaction sees its own buffered
     /// writes, except hidden ones.
     pub async fn get(&mut self, keys: &[Key]) -> KvResult<Vec<Option<Bytes>>> {
+        self.confirm().await?;
         let mut values: Vec<Option<Bytes>> = vec![None; keys.len()];
         let mut missing: Vec<(Key, usize)> = Vec::with_capacity(keys.len());
 
@@ -82,7 +83,10 @@ impl Txn {
     pub fn read_now(&self, key: &Key) -> Option<Option<Bytes>> {
         // The other levels read an older snapshot. And changes that were sent to their ranges before
         // COMMIT are no longer in the buffer.
-        if self.isolation != Isolation::ReadCommitted || self.has_spilled() {
+        if self.isolation != Isolation::ReadCommitted
+            || self.has_spilled()
+            || !self.unconfirmed.is_empty()
+        {
             return None;
         }
         match self.buffer.get(key) {

@@ -2,7 +2,8 @@
 //! INSERT. Locks live in the leader's memory; commit checks what a lost lock would have guarded.
 
 use super::*;
-use crate::codec::Blob;
+use crate::Version;
+use crate::codec::{Blob, Since};
 
 /// Locks keys for the request's transaction, in the given order, and reads their newest committed
 /// versions.
@@ -17,6 +18,9 @@ pub struct LockRequest {
     /// Locks rows only: an empty key is answered with [`LockedValue::Empty`] and stays unlocked. So
     /// the request does not wait for a transaction that is about to insert a row there.
     pub rows_only: bool,
+    /// For one row that is to be overwritten: the lock may come from a holder whose commit is only proposed, and
+    /// the answer is the version that it proposes (`docs/decisions/0040-locks-pass-at-proposal.md`).
+    pub accepts_proposed: Since<{ Version::SPILL.0 }, bool>,
 }
 
 /// Strength of a lock. Each one keeps out all that the weaker ones keep out.
@@ -63,6 +67,8 @@ pub struct LockResponse {
     pub values: Vec<LockedValue>,
     /// Earlier holders of these locks have committed at or below this, and later ones will above.
     pub since: Timestamp,
+    /// The value is not committed yet, and may never be.
+    pub is_proposed: Since<{ Version::SPILL.0 }, bool>,
 }
 
 /// The value under a requested key.

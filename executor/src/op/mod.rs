@@ -29,6 +29,7 @@ mod with;
 
 pub(crate) use function::call_host;
 pub(crate) use hash_join::build::BuildSide;
+pub(crate) use hash_join::join_batch;
 pub(crate) use limit::bounds;
 pub(crate) use prefetch::{PrefetchedRows, Prefetcher};
 pub use scan::key_set;

@@ -12,7 +12,7 @@ use crate::host::TableUse;
 use crate::keys::{KeySet, may_hold, resolve};
 use crate::kv::present;
 use crate::one_time::Rest;
-use crate::pushdown::{KeyFilter, LocalFragment, Reader, decode_batch};
+use crate::pushdown::{KeyFilter, LocalFragment, Output, Reader, decode_batch};
 use crate::rows::{RowDecoder, filters, has_all_columns, reader};
 use crate::state::Cx;
 use base::layout::PRIMARY_INDEX;
@@ -58,6 +58,8 @@ pub(super) struct ScanOp {
     ready: VecDeque<Batch>,
     /// Outputs of fragments that have run ahead, with the key at which each begins.
     waiting: Vec<(Key, Bytes)>,
+    /// What the shards make of the rows, if the plan does not say it.
+    output: Option<Output>,
 }
 
 /// What is left to do.
@@ -100,7 +102,13 @@ impl ScanOp {
             page_rows: None,
             ready: VecDeque::new(),
             waiting: Vec::new(),
+            output: None,
         }
+    }
+
+    /// For a scan with a partial aggregate, which this output replaces.
+    pub(super) fn with_output(id: usize, scan: &Scan, output: Output) -> ScanOp {
+        ScanOp { output: Some(output), ..ScanOp::new(id, scan) }
     }
 
     fn start(
@@ -136,6 +144,9 @@ impl ScanOp {
         if has_all_columns(scan) && !work.spans.is_empty() {
             let mut fragment = fragment(scan, env, self.left)?;
             fragment.runtime_filters = runtime_filters.to_vec();
+            if let Some(output) = &self.output {
+                fragment.output = output.clone();
+            }
             match fragment.has_huge_value() {
                 true => work.local = Some(Box::new(LocalFragment::new(fragment))),
                 false => work.fragment = Some(fragment.encode().into()),

@@ -1,6 +1,7 @@
 //! The fragment and its encoding.
 
 use super::KeyFilter;
+use super::broadcast::Stage;
 use super::expr_codec::{
     get_expr, put_expr, put_exprs, put_optional, put_signature, put_type, take_byte, take_exprs,
     take_flag, take_list, take_optional, take_signature, take_slot, take_type,
@@ -16,6 +17,25 @@ use types::{Datum, Drafts, Oid, SqlType};
 
 /// Version of the encoding.
 const VERSION: u8 = 2;
+
+/// Operators that take no row long.
+const CHEAP: [&str; 11] = ["=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%"];
+
+/// Operators and functions whose time is in proportion to the bytes of their first argument, given a short constant as
+/// the second.
+const LINEAR_OPERATORS: [&str; 4] = ["~~", "!~~", "~~*", "!~~*"];
+const LINEAR_FUNCTIONS: [&str; 9] = [
+    "date_part",
+    "date_trunc",
+    "extract",
+    "length",
+    "lower",
+    "upper",
+    "substring",
+    "substr",
+    "abs",
+];
+const SHORT_BYTES: usize = 64;
 
 /// Work to be done over rows.
 #[derive(Clone, Debug)]
@@ -40,8 +60,8 @@ pub struct Fragment {
 pub enum Output {
     /// These slots.
     Emit(Vec<usize>),
-    /// Groups and aggregate states.
-    Partial { groups: Vec<Expr>, calls: Vec<PartialCall> },
+    /// Groups and aggregate states, of the rows as some stages leave them.
+    Partial { stages: Vec<Stage>, groups: Vec<Expr>, calls: Vec<PartialCall> },
     /// These slots of the first `limit` rows by these keys: expression, descending, NULLs first.
     Top { emit: Vec<usize>, keys: Vec<(Expr, bool, bool)> },
 }
@@ -52,7 +72,10 @@ impl Output {
         let mut slots = BTreeSet::new();
         match self {
             Output::Emit(emit) => slots.extend(emit),
-            Output::Partial { groups, calls } => {
+            Output::Partial { stages, .. } if !stages.is_empty() => {
+                stages[0].exprs().for_each(|expr| add_slots(expr, &mut slots));
+            }
+            Output::Partial { groups, calls, .. } => {
                 let args = calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
                 groups.iter().chain(args).for_each(|expr| add_slots(expr, &mut slots));
             }
@@ -114,17 +137,20 @@ impl Fragment {
         match &self.output {
             Output::Emit(_) => {}
             Output::Top { keys, .. } => keys.iter().for_each(|(key, ..)| key.visit(f)),
-            Output::Partial { groups, calls } => {
+            Output::Partial { stages, groups, calls } => {
                 let args = calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
-                groups.iter().chain(args).for_each(|expr| expr.visit(f));
+                stages
+                    .iter()
+                    .flat_map(Stage::exprs)
+                    .chain(groups)
+                    .chain(args)
+                    .for_each(|expr| expr.visit(f));
             }
         }
     }
 
     /// True if a single row may take long: it calls more than comparisons and arithmetic.
     pub(super) fn is_costly(&self) -> bool {
-        const CHEAP: [&str; 11] = ["=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%"];
-
         let mut is_costly = false;
         self.visit(&mut |expr| {
             is_costly |= match &expr.kind {
@@ -136,6 +162,32 @@ impl Fragment {
             };
         });
         is_costly
+    }
+
+    /// True if it can do without the keys of its rows, and need not stop among some thousands of them.
+    pub(super) fn takes_blocks(&self) -> bool {
+        let is_short = |arg: &Expr| matches!(&arg.kind, ExprKind::Const(value) if !matches!(value, Datum::Text(text) if text.len() > SHORT_BYTES));
+        let mut is_quick = true;
+        self.visit(&mut |expr| {
+            is_quick &= match &expr.kind {
+                ExprKind::Call(Callee::Operator(op), args)
+                    if LINEAR_OPERATORS.contains(&op.symbol) =>
+                {
+                    args.iter().skip(1).all(is_short)
+                }
+                ExprKind::Call(Callee::Operator(op), _) | ExprKind::AnyAll { op, .. } => {
+                    CHEAP.contains(&op.symbol)
+                }
+                // `substring(text, text)` takes a regular expression.
+                ExprKind::Call(Callee::Function(function), _) => {
+                    LINEAR_FUNCTIONS.contains(&function.name)
+                        && function.args.get(1) != Some(&types::oid::TEXT)
+                }
+                ExprKind::Const(value) => !functions::is_large(value),
+                _ => true,
+            };
+        });
+        is_quick && !self.with_key && (self.limit == 0 || matches!(self.output, Output::Top { .. }))
     }
 
     /// True if it should not travel to the shards: see [`LocalFragment`](super::LocalFragment).
@@ -212,6 +264,7 @@ fn take_runtime_filters(
 const EMIT: u8 = 0;
 const PARTIAL: u8 = 1;
 const TOP: u8 = 2;
+const STAGED: u8 = 3;
 
 /// What comes out; `width`: how many slots there are.
 fn take_output(rest: &mut &[u8], width: usize) -> Result<Output, CodecError> {
@@ -221,9 +274,10 @@ fn take_output(rest: &mut &[u8], width: usize) -> Result<Output, CodecError> {
             let emit = take_slots(rest, width)?;
             Output::Top { emit, keys: take_list(rest, take_sort_key)? }
         }
-        PARTIAL => {
+        kind @ (PARTIAL | STAGED) => {
+            let stages = if kind == STAGED { take_list(rest, Stage::take)? } else { Vec::new() };
             let groups = take_exprs(rest)?;
-            Output::Partial { groups, calls: take_list(rest, take_call)? }
+            Output::Partial { stages, groups, calls: take_list(rest, take_call)? }
         }
         _ => return Err(CodecError("fragment: kind of output")),
     })
@@ -236,8 +290,12 @@ fn put_output(out: &mut Vec<u8>, output: &Output) {
             put_slots(out, slots);
         }
         // `SELECT count(*) … GROUP BY a`: the shard aggregates its own rows.
-        Output::Partial { groups, calls } => {
-            out.push(PARTIAL);
+        Output::Partial { stages, groups, calls } => {
+            out.push(if stages.is_empty() { PARTIAL } else { STAGED });
+            if !stages.is_empty() {
+                put_varint(out, stages.len() as u64);
+                stages.iter().for_each(|stage| stage.put(out));
+            }
             put_exprs(out, groups);
             put_varint(out, calls.len() as u64);
             for call in calls {
@@ -260,13 +318,13 @@ fn put_output(out: &mut Vec<u8>, output: &Output) {
     }
 }
 
-fn put_slots(out: &mut Vec<u8>, slots: &[usize]) {
+pub(super) fn put_slots(out: &mut Vec<u8>, slots: &[usize]) {
     put_varint(out, slots.len() as u64);
     slots.iter().for_each(|slot| put_varint(out, *slot as u64));
 }
 
 /// Slots below `width`.
-fn take_slots(rest: &mut &[u8], width: usize) -> Result<Vec<usize>, CodecError> {
+pub(super) fn take_slots(rest: &mut &[u8], width: usize) -> Result<Vec<usize>, CodecError> {
     take_list(rest, |rest| take_slot(rest, width))
 }
 

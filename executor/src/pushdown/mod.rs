@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! fragment = version, columns, with key?, filter?, limit,
-//!            (emit slots | partial aggregate | emit slots, sort keys),
+//!            (emit slots | partial aggregate | emit slots, sort keys | emit slots, joins, partial aggregate),
 //!            [slots with the keys for which joins above want rows]
 //! output   = version, columns, rows, column data
 //! ```
@@ -12,6 +12,8 @@
 //! Functions and operators travel by name and argument types: both sides look them up in the same
 //! registry, and a node that does not know one refuses the fragment.
 
+mod block;
+mod broadcast;
 mod drafted;
 mod expr_codec;
 mod fragment;
@@ -25,6 +27,7 @@ mod stored;
 mod top;
 mod wire;
 
+pub(crate) use broadcast::Stage;
 pub use fragment::{Fragment, Output, PartialCall};
 pub use key_filter::KeyFilter;
 pub(crate) use local::LocalFragment;

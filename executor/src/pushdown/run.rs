@@ -1,6 +1,8 @@
 //! Runs fragments over rows: on the shard, or at the coordinator over rows merged with a
 //! transaction's own writes.
 
+use super::block::{self, Column, Wanted};
+use super::broadcast::RunningStages;
 use super::drafted::with_drafts;
 use super::fragment::{Fragment, Output};
 use super::partial::PartialState;
@@ -10,10 +12,12 @@ use super::stored::{Reader, ShapedRows};
 use super::top::TopState;
 use super::wire::encode_batch;
 use base::codec::CodecError;
+use base::{BlockBuilder, ColumnBlock};
 use base::{FragmentRun, KvError, KvResult, Pushdown, RowFlow, StoredRows};
 use bytes::Bytes;
 use functions::vector::Vector;
 use plan::Batch;
+use plan::batch::null_column;
 use plan::batch::{BATCH_ROWS, add_slots};
 use plan::eval::{Env, SearchedArrays, filter_batch};
 use plan::expr::Expr;
@@ -66,6 +70,8 @@ pub(super) struct Run {
     rows_max: usize,
     sink: Sink,
     reader: Reader,
+    /// `None` if it takes no blocks.
+    of_blocks: Option<Wanted>,
     /// Rows that came one by one, and on which the filter has not run.
     pending: PendingRows,
     /// Rows that have passed the filter, with the wanted slots alone.
@@ -99,6 +105,7 @@ impl PendingRows {
 impl Run {
     pub(super) fn new(fragment: Fragment, searched: Arc<SearchedArrays>) -> Run {
         let is_costly = fragment.is_costly();
+        let of_blocks = fragment.takes_blocks().then(|| Wanted::new(&fragment.columns)).flatten();
         let Fragment { columns, with_key, filter, limit, output, runtime_filters } = fragment;
         let reader = Reader::new(columns, with_key);
 
@@ -117,6 +124,7 @@ impl Run {
             rows_max: if is_costly { 1 } else { BATCH_ROWS },
             sink,
             reader,
+            of_blocks,
             pending,
             passed,
             settings: Settings::default(),
@@ -155,7 +163,7 @@ impl Run {
 
         let mut kept: Vec<u32> = (0..count as u32).collect();
         let shaped = self.reader.shaped(rows)?;
-        self.runtime_filters.keep(&self.reader, &shaped, &mut kept)?;
+        self.runtime_filters.keep(|slot, at| self.reader.slot(slot, &shaped, at), &mut kept)?;
         if let Some(passing) = self.passing(&shaped, &kept)? {
             kept = passing.into_iter().map(|at| kept[at as usize]).collect();
         }
@@ -172,6 +180,28 @@ impl Run {
             || self.passed.rows >= self.batch_rows()
             || self.passed.bytes >= PENDING_BYTES_MAX;
         if is_enough { self.flush_passed() } else { Ok(()) }
+    }
+
+    /// Takes the rows of a block. Values are unpacked only for those that pass.
+    fn take_block(&mut self, columns: &[&Column], rows: usize) -> SqlResult<()> {
+        self.flush()?;
+        self.flush_passed()?;
+
+        let mut kept: Vec<u32> = (0..rows as u32).collect();
+        if let Some(filter) = &self.filter {
+            let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
+            block::keep_passing(filter, columns, &mut kept, &env)?;
+        }
+        self.runtime_filters.keep(|slot, at| Ok(columns[slot].gather(at)), &mut kept)?;
+
+        for rows in kept.chunks(BATCH_ROWS) {
+            let mut vectors = vec![null_column(rows.len()); columns.len()];
+            self.wanted
+                .iter()
+                .for_each(|slot| vectors[*slot] = Arc::new(columns[*slot].gather(rows)));
+            self.hand_on(&Batch::new(vectors, rows.len()))?;
+        }
+        Ok(())
     }
 
     /// Which of some rows the filter keeps, by their numbers among them; `None` when it keeps all.
@@ -205,7 +235,7 @@ impl Run {
     fn is_full(&self) -> bool {
         match &self.sink {
             Sink::Rows { rows, .. } => self.limit > 0 && *rows >= self.limit,
-            Sink::Groups(_) | Sink::Top(_) => false,
+            Sink::Groups(..) | Sink::Top(_) => false,
         }
     }
 
@@ -257,6 +287,22 @@ impl FragmentRun for Run {
         Ok(RowFlow::Continue)
     }
 
+    fn takes_blocks(&self) -> bool {
+        self.of_blocks.is_some()
+    }
+
+    fn push_block(&mut self, block: &dyn ColumnBlock) -> KvResult<bool> {
+        let Some(columns) = self.of_blocks.as_ref().and_then(|wanted| wanted.columns(block)) else {
+            return Ok(false);
+        };
+        self.take_block(&columns, block.rows()).map_err(sql)?;
+        Ok(true)
+    }
+
+    fn block_builder(&self, earlier: Option<&dyn ColumnBlock>) -> Option<Box<dyn BlockBuilder>> {
+        self.of_blocks.as_ref()?.builder(earlier)
+    }
+
     fn few_rows(&self) -> Option<usize> {
         (self.rows_max < BATCH_ROWS).then_some(self.rows_max)
     }
@@ -280,7 +326,7 @@ impl FragmentRun for Run {
 /// The output so far.
 pub(super) enum Sink {
     Rows { emit: Vec<usize>, out: Vec<Vector>, rows: u64 },
-    Groups(PartialState),
+    Groups(RunningStages, PartialState),
     Top(TopState),
 }
 
@@ -292,7 +338,9 @@ impl Sink {
                 let out = emit.iter().map(|&s| Vector::for_type(types[s].oid, 0)).collect();
                 Sink::Rows { emit, out, rows: 0 }
             }
-            Output::Partial { groups, calls } => Sink::Groups(PartialState::new(groups, calls)),
+            Output::Partial { stages, groups, calls } => {
+                Sink::Groups(RunningStages::new(stages), PartialState::new(groups, calls))
+            }
             Output::Top { emit, keys } => {
                 Sink::Top(TopState::new(emit, keys, types, limit as usize))
             }
@@ -316,8 +364,8 @@ impl Sink {
             }
 
             // These keep less than they are given.
-            Sink::Groups(state) => {
-                state.push(batch, env)?;
+            Sink::Groups(stages, state) => {
+                stages.push(batch.clone(), env, |batch| state.push(batch, env))?;
                 *bytes = state.memory();
             }
             Sink::Top(state) => {
@@ -335,7 +383,7 @@ impl Sink {
                 debug_assert_eq!(out.len(), emit.len());
                 encode_batch(&out, rows as usize)
             }
-            Sink::Groups(state) => state.finish(),
+            Sink::Groups(_, state) => state.finish(),
             Sink::Top(state) => state.finish()?,
         })
     }

@@ -2,7 +2,7 @@
 //! them and to look for their partners.
 
 use super::key_filter::KeyFilter;
-use super::stored::{Reader, ShapedRows};
+
 use functions::vector::Vector;
 use std::sync::Arc;
 use types::SqlResult;
@@ -31,18 +31,14 @@ impl RuntimeFilters {
         )
     }
 
-    /// Keeps the places of rows that may have partners.
+    /// Keeps the places of rows that may have partners. `read` gives a slot of the rows at some places.
     pub(super) fn keep(
         &mut self,
-        reader: &Reader,
-        rows: &ShapedRows<'_>,
+        read: impl Fn(usize, &[u32]) -> SqlResult<Vector>,
         at: &mut Vec<u32>,
     ) -> SqlResult<()> {
         for wanted in self.0.iter_mut().filter(|wanted| wanted.is_useful()) {
-            let ty = reader.types()[wanted.slot];
-            let mut column = Vector::for_type(ty.oid, at.len());
-            reader.push_slot(wanted.slot, rows, at, &mut column)?;
-
+            let column = read(wanted.slot, at)?;
             wanted.seen += at.len();
             wanted.keys.keep(&column, at);
             wanted.kept += at.len();

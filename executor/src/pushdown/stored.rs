@@ -108,6 +108,13 @@ impl Reader {
         Ok(())
     }
 
+    /// One slot of the rows at some places, which ascend.
+    pub(super) fn slot(&self, slot: usize, rows: &ShapedRows<'_>, at: &[u32]) -> SqlResult<Vector> {
+        let mut column = Vector::for_type(self.types[slot].oid, at.len());
+        self.push_slot(slot, rows, at, &mut column)?;
+        Ok(column)
+    }
+
     /// The rows at some places with these slots; in the place of the others is NULL.
     pub(super) fn batch(
         &self,
@@ -118,9 +125,7 @@ impl Reader {
         let null = Arc::new(Vector::Const(Datum::Null, at.len()));
         let mut columns = vec![null; self.types.len()];
         for slot in slots {
-            let mut column = Vector::for_type(self.types[*slot].oid, at.len());
-            self.push_slot(*slot, rows, at, &mut column)?;
-            columns[*slot] = Arc::new(column);
+            columns[*slot] = Arc::new(self.slot(*slot, rows, at)?);
         }
         Ok(Batch::new(columns, at.len()))
     }

@@ -210,6 +210,11 @@ impl Changes {
         });
     }
 
+    /// True if one row is replaced, and nothing else.
+    pub(super) fn is_one_put(&self) -> bool {
+        self.gone.is_empty() && matches!(self.new[..], [NewEntry::Put(..)])
+    }
+
     /// Fails if the transaction cannot take these changes.
     pub(super) fn check_size(&self, cx: &mut Cx<'_>) -> ExecResult<()> {
         check_size(self.bytes, cx)

@@ -31,7 +31,6 @@ impl InsertOp {
 
 impl Step for InsertOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        tracing::trace!(target: "statement", "InsertOp::step");
         let Op::Insert(plan) = &node.op else { return mismatch() };
         if self.returned.is_none() {
             if plan.target.triggers.is_some() {

@@ -25,6 +25,11 @@ pub(super) const SPAN_ROWS: f64 = 250.0;
 /// The same for an inner table of unknown size, which may take very long to read.
 const UNKNOWN_ROWS: f64 = 4.0;
 
+/// For so many left rows a hash join pays to tell the right side its keys, if they are integers. The shards then leave
+/// out the other rows by a column of their blocks, which takes this part of the time to read and hash them.
+const FILTERING_ROWS: std::ops::RangeInclusive<f64> = 1_000.0..=400_000.0;
+const FILTERED_COST: f64 = 0.2;
+
 /// As many elements are expected in an array that is not known.
 const ARRAY_KEYS: f64 = 10.0;
 
@@ -118,7 +123,11 @@ impl PhysicalPlanner<'_> {
             };
         // Without an equality, the alternative is to compare all pairs.
         let alternative = table + if has_equality { 0.0 } else { outer.rows * table * PAIR_COST };
-        if outer.rows * start > alternative {
+        let is_filtered = FILTERING_ROWS.contains(&outer.rows)
+            && get.rows().is_some()
+            && matches!(outer.kind, JoinKind::Inner | JoinKind::Semi)
+            && on.iter().any(|part| sides.is_equality(part) && compares_integers(part));
+        if outer.rows * start > alternative * if is_filtered { FILTERED_COST } else { 1.0 } {
             return None;
         }
 
@@ -301,4 +310,11 @@ fn among_keys(
     let column = new_column(ty);
     let (arg, array) = (Box::new(right.clone()), Box::new(Expr::column(column, ty)));
     Some((Expr::new(ExprKind::AnyAll { op, arg, array, all: false }, SqlType::BOOL), column))
+}
+
+fn compares_integers(equality: &Expr) -> bool {
+    let mut all = true;
+    equality
+        .children(&mut |side| all &= matches!(side.ty.oid, types::oid::INT4 | types::oid::INT8));
+    all
 }

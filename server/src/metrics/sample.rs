@@ -57,6 +57,7 @@ pub(crate) struct ShardSample {
     pub(crate) storage_bytes: u64,
     /// Free bytes on that disk.
     pub(crate) storage_free_bytes: u64,
+    pub(crate) storage_column_block_bytes: u64,
     /// Keys that are locked now.
     pub(crate) locks_held: u64,
     /// Requests that wait for a lock now.
@@ -148,6 +149,7 @@ struct ShardMetrics {
     raft_syncs: Counter,
     storage_bytes: Gauge,
     storage_free_bytes: Gauge,
+    storage_column_block_bytes: Gauge,
     storage_damage_errors: Counter,
     locks_held: Gauge,
     lock_waiting: Gauge,
@@ -170,6 +172,11 @@ impl ShardMetrics {
             raft_syncs: counter(to, "raft_syncs", "Synced writes of the log"),
             storage_bytes: gauge(to, "storage_bytes", "Bytes on disk"),
             storage_free_bytes: gauge(to, "storage_free_bytes", "Free bytes on the disk"),
+            storage_column_block_bytes: gauge(
+                to,
+                "storage_column_block_bytes",
+                "Memory of column blocks",
+            ),
             storage_damage_errors: counter(to, "storage_damage_errors", "Reads of damaged data"),
             locks_held: gauge(to, "locks_held", "Keys that are locked now"),
             lock_waiting: gauge(to, "lock_waiting", "Requests that wait for a lock now"),
@@ -187,6 +194,7 @@ impl ShardMetrics {
         count(&self.raft_syncs, sample.raft_syncs);
         set(&self.storage_bytes, sample.storage_bytes);
         set(&self.storage_free_bytes, sample.storage_free_bytes);
+        set(&self.storage_column_block_bytes, sample.storage_column_block_bytes);
         set(&self.locks_held, sample.locks_held);
         set(&self.lock_waiting, sample.lock_waiting);
         count(&self.lock_waits, sample.lock_waits.begun);

@@ -55,6 +55,8 @@ impl Access {
             return Err(Failure::new(reason));
         }
 
+        local.follow_format(min)?;
+
         // Only a node that has known others in clear has to wait for their certificates.
         let has_certificate = credentials.is_some();
         let is_changing_over = has_certificate && !local.is_encrypted()? && local.knows_others()?;
@@ -114,7 +116,7 @@ impl Access {
     pub(super) fn raise_min(&self, version: Version) -> Result<(), Failure> {
         let min = storage::raise_format(&self.data_dir, version).map_err(failure)?;
         self.policy.change(|terms| terms.versions.min = min);
-        Ok(())
+        self.local.follow_format(min)
     }
 
     /// Ends the changeover to TLS, if one is under way.
@@ -150,8 +152,13 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let args = StartArgs { data_dir: Some(dir.path().into()), ..StartArgs::default() };
         let settings = Settings::load(&args, []).unwrap();
-        let local =
-            LocalState::new(storage::Engine::open(dir.path(), &Default::default()).unwrap());
+        let local = LocalState::new(
+            storage::Engine::open(
+                dir.path(),
+                &storage::EngineOptions { may_begin_own_log: true, ..Default::default() },
+            )
+            .unwrap(),
+        );
 
         let is_exposed = |address: &str| {
             let access = Access::open(&settings, local.clone(), None, address.parse().unwrap());

@@ -156,7 +156,10 @@ impl Foundation {
             router: plugs.clone(),
             coordinator: plugs,
             pushdown: Arc::new(FragmentHost),
-            config: shard::StoreConfig::default(),
+            config: shard::StoreConfig {
+                block_rows: self.settings.column_block_rows,
+                ..Default::default()
+            },
         })
     }
 

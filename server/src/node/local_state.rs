@@ -29,6 +29,14 @@ impl LocalState {
         LocalState { engine }
     }
 
+    /// Lets the store use what the format of its directory allows.
+    pub(crate) fn follow_format(&self, format: base::Version) -> Result<(), Failure> {
+        if format < base::Version::SPILL {
+            return Ok(());
+        }
+        self.engine.begin_own_log().map_err(failure)
+    }
+
     /// The identity of this process; `None` before it has joined a cluster.
     pub(crate) fn identity(&self) -> Result<Option<Identity>, Failure> {
         let Some(own) = storage::Identity::load(&self.engine).map_err(failure)? else {

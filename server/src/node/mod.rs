@@ -148,6 +148,7 @@ impl Foundation {
             cache_bytes: caches.block_bytes,
             scan_cache_bytes: caches.scan_bytes,
             reserve_bytes: settings.reserve_bytes,
+            may_begin_own_log: true,
             open_files_max: files.tables.min(defaults.open_files_max as usize) as i32,
             ..defaults
         };

@@ -63,6 +63,8 @@ pub(crate) struct Settings {
     pub cache_bytes: CacheSize,
     /// Most bytes of rows that large scans leave in memory for the next ones; 0: none.
     pub scan_cache_bytes: CacheSize,
+    /// Most rows of a column block.
+    pub column_block_rows: usize,
     /// Writes are refused when the disk has fewer bytes left than this.
     pub reserve_bytes: u64,
     /// Every so many seconds ANALYZE runs for tables that have changed much; 0: never.
@@ -200,6 +202,10 @@ impl Settings {
             return Err(SettingsError("zone must be one word of at most 63 bytes".into()));
         }
 
+        if !(1..=16_384).contains(&self.column_block_rows) {
+            return Err(SettingsError("column_block_rows must be from 1 to 16384".into()));
+        }
+
         if self.roles.is_empty() {
             return Err(SettingsError("roles must name at least one of meta, shard, proxy".into()));
         }
@@ -291,6 +297,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("memory_bytes", "0"),
     ("cache_bytes", "auto"),
     ("scan_cache_bytes", "auto"),
+    ("column_block_rows", "4096"),
     ("reserve_bytes", "67108864"),
     ("analyze_every_s", "10"),
     ("version_max", "0"),

@@ -9,6 +9,7 @@ mod backup;
 mod bad_start;
 mod bank;
 mod bench;
+mod column_blocks;
 mod commands;
 mod common;
 mod compare;

@@ -163,9 +163,12 @@ async fn run_all(url: &str, files: Vec<PathBuf>) {
     assert!(failures.is_empty(), "{} files fail:\n{}", failures.len(), failures.join("\n"));
 }
 
+/// The smallest tables are read by column blocks too.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_one_node() {
-    let cluster = Cluster::start(1).await;
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[("SHARDDB_COLUMN_BLOCK_ROWS", "3")]);
+    cluster.client(0).await;
     run_all(&cluster.url(0), files()).await;
 }
 

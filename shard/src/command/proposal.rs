@@ -9,7 +9,9 @@ use crate::command::effects::Effects;
 use crate::command::{Command, Trigger};
 use crate::locks::table::Reign;
 use crate::replica::Replica;
+use base::codec::Blob;
 use base::{BoxFuture, Clock, Key, KvError, KvResult, Span, Timestamp, TxnId};
+use futures::FutureExt;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -29,6 +31,8 @@ pub(crate) struct Plan {
     pub(crate) intents_removed: usize,
     /// The row locks that are released.
     pub(crate) unlock: Unlock,
+    /// The rows, with their new values, whose locks [`Unlock::All`] may pass on before the command is applied.
+    pub(crate) replaced: Vec<(Key, Blob)>,
     /// For a split: the remaining span. Its intents must be counted again.
     pub(crate) shrunk_to: Option<Span>,
 }
@@ -80,13 +84,23 @@ pub(crate) async fn replicate<L: Send + 'static>(
         replica.intents.add(term, added);
     }
 
-    let proposal = replica.replication.propose(command);
+    let mut proposal = replica.replication.propose(command);
     let (removed, unlock, max_ts) = (plan.intents_removed, plan.unlock, plan.max_ts);
-    let shrunk_to = plan.shrunk_to;
+    let (shrunk_to, replaced) = (plan.shrunk_to, plan.replaced);
+    if let (Unlock::All(txn), false) = (&unlock, replaced.is_empty()) {
+        // A command that is refused at once keeps its locks for the next attempt.
+        match (&mut proposal).now_or_never() {
+            Some(result) => proposal = Box::pin(std::future::ready(result)),
+            None => replica.with_locks(|locks| ((), locks.propose(*txn, max_ts, &replaced))),
+        }
+    }
 
     let owner = Arc::clone(replica);
     let run = async move {
         let result = proposal.await;
+        if !replaced.is_empty() {
+            owner.locks().decide(&replaced);
+        }
         match &result {
             Ok(()) => {
                 owner.saw(max_ts);

@@ -1,18 +1,24 @@
-//! Changes the replicas of a range. The range's Raft group carries it out. Touches no keys.
+//! Changes the replicas of a range. The range's Raft group carries it out. Waits for the writes that are running.
 //!
 //! A leader that is to go hands over first: if the group chose the moment, the row locks would be lost.
 
 use super::transfer_leader::hand_over;
 use crate::call::Call;
 use crate::conflict::dispatch::Dispatch;
+use crate::sequencer::latches::LatchSpans;
 use base::api::admin::ChangeReplicasRequest;
 use base::api::{RangeOp, RangeResponse};
 use base::{KvError, KvResult, NodeId, RangeDescriptor};
+use base::{Span, Timestamp};
 
 pub(super) async fn run(call: &Call, request: ChangeReplicasRequest) -> KvResult<RangeDescriptor> {
     call.leading().await?;
     let descriptor = call.descriptor()?;
     let ChangeReplicasRequest { add, remove } = request;
+
+    // The new epoch refuses commands that are under way. None of them may have passed its locks on.
+    let _changing = call.replica.member_changes.clone();
+    call.replica.sequencer.settle(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
 
     if remove.contains(&call.replica.env.node) {
         match descriptor.voters().find(|voter| !remove.contains(voter)) {

@@ -17,8 +17,13 @@ use crate::conflict::{Conflicts, Purpose};
 use crate::locks::wait::Taken;
 use base::api::Write;
 use base::api::commit_1pc::{Commit1PcRequest, Commit1PcResponse};
+use base::api::{WriteCondition, WriteOp};
+use base::codec::Blob;
 use base::{Key, KvError, KvResult, Timestamp};
 use storage::mvcc::Intent;
+
+/// The rows of a larger commit are not likely to be hot.
+const PASSING_WRITES_MAX: usize = 64;
 
 pub(super) async fn run(call: &Call, request: Commit1PcRequest) -> KvResult<Commit1PcResponse> {
     tracing::trace!(target: "statement", "commit_1pc::run");
@@ -224,7 +229,23 @@ fn plan(call: &Call, request: &Commit1PcRequest, ts: Timestamp, own_intents: Vec
         effects,
         max_ts: ts,
         intents_removed: own_intents.len(),
+        replaced: if own_intents.is_empty() { replaced(call, &request.writes) } else { Vec::new() },
         unlock: call.txn.map_or(Unlock::Nothing, Unlock::All),
         ..Plan::default()
     }
+}
+
+/// The locked rows that are there before the commit and after it.
+fn replaced(call: &Call, writes: &[Write]) -> Vec<(Key, Blob)> {
+    // A change of members would refuse the command, and the next holders would fail with it.
+    if writes.len() > PASSING_WRITES_MAX || call.replica.changes_members() {
+        return Vec::new();
+    }
+    let replaced = |write: &Write| match (&write.op, write.condition) {
+        (WriteOp::Put(value), WriteCondition::Locked { .. }) => {
+            Some((write.key.clone(), value.clone()))
+        }
+        _ => None,
+    };
+    writes.iter().filter_map(replaced).collect()
 }

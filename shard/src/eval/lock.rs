@@ -18,6 +18,7 @@ use crate::locks::probe::{has_ended, release_ended};
 use crate::locks::wait::Taken;
 use crate::sequencer::latches::LatchSpans;
 use base::api::lock::{LockRequest, LockResponse, LockWait, LockedValue};
+use base::codec::Since;
 use base::{Key, KvError, KvResult, Timestamp};
 use futures::future::{Either, select};
 use std::pin::pin;
@@ -41,9 +42,19 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
 
     // First the row locks, key by key. They may have to wait for other transactions.
     let mut taken = Taken::new(call, txn);
+    let accepts_proposed = request.accepts_proposed.0 && keys.len() == 1;
+    if accepts_proposed {
+        taken.accept_proposed();
+    }
     let mut claims = Vec::with_capacity(keys.len());
     for key in keys {
         claims.push(claim(call, &mut taken, term, key, &request).await?);
+    }
+    if accepts_proposed
+        && claims[0] == Claim::Held
+        && let Some(response) = proposed(call, &mut taken, &keys[0])
+    {
+        return Ok(response);
     }
 
     // Then wait for writes that were running already, and for intents of transactions that are
@@ -82,7 +93,7 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
 
             // COMMIT need not read these versions again.
             call.replica.locks().note_rows(locked::found(keys, &values), since);
-            return Ok(LockResponse { values, since: held_since });
+            return Ok(LockResponse { values, since: held_since, is_proposed: Since(false) });
         }
 
         drop(view);
@@ -114,6 +125,21 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
             }
         }
     }
+}
+
+/// The answer with the version that the last holder of the lock has proposed, if its outcome is still open.
+fn proposed(call: &Call, taken: &mut Taken, key: &Key) -> Option<LockResponse> {
+    let (moment, (observed, value)) = {
+        let locks = call.replica.locks();
+        (locks.moment(), locks.proposed(key)?)
+    };
+    let since = call.replica.seen().max(call.replica.safe_point()).max(observed);
+    let values = vec![LockedValue::Held { value: Some(value), observed }];
+    taken.try_keep(since, moment).then_some(LockResponse {
+        values,
+        since,
+        is_proposed: Since(true),
+    })
 }
 
 /// Locks one key, or finds out that there is no row to lock.
@@ -181,7 +207,7 @@ async fn until_empty(call: &Call, term: u64, key: &Key) -> KvResult<()> {
 /// now, and its client may know that already.
 async fn is_empty(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
     // Mostly the holder of the lock has found the row.
-    if call.replica.locks().row(key).is_some() {
+    if call.replica.locks().has_row(key) {
         return Ok(false);
     }
 

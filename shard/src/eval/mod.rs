@@ -44,6 +44,7 @@ mod recover;
 mod refresh;
 mod resolve;
 mod scan;
+mod scan_blocks;
 mod scan_page;
 mod snapshot;
 mod spill;

@@ -1,10 +1,10 @@
 //! Scan: one page of the live rows of a span, raw or through a plan fragment. Touches the span's
 //! part inside the range, as a read.
 
-use super::merged;
 use super::overlay::Overlay;
 use super::read::{self, ReadView};
 use super::scan_page::{Feed, Page};
+use super::{merged, scan_blocks};
 use crate::call::{Call, cut};
 use crate::conflict::Outcome;
 use crate::sequencer::latches::LatchSpans;
@@ -60,7 +60,17 @@ fn evaluate(
         (Some(rest), true) => span.start = rest.after(),
     }
 
-    let last = fill(read_view, &mut page, &span, &overlay, request.reverse)?;
+    // A page with a limit of rows has to end at any one of them.
+    if !request.reverse && request.limit_rows == 0 && page.fragment().is_some() {
+        let end = overlay.written.key(0).map_or_else(|| span.end.clone(), Key::copy_from);
+        span.start = scan_blocks::fill(call, read_view, &mut page, Span::new(span.start, end))?;
+    }
+    let mut last = None;
+    if page.goes_on() {
+        last = fill(read_view, &mut page, &span, &overlay, request.reverse)?;
+    } else {
+        span.end = span.start.clone();
+    }
 
     let wanted = &request.span;
     let resume = match (last, request.reverse) {

@@ -112,6 +112,30 @@ impl<'a> Page<'a> {
         (self.rows_max, self.call.config().page_bytes_max)
     }
 
+    pub(super) fn rows_read(&self) -> u64 {
+        self.rows_read
+    }
+
+    /// Its fragment, if that takes blocks.
+    pub(super) fn fragment(&mut self) -> Option<&mut dyn FragmentRun> {
+        let Sink::Fragment(run) = &mut self.sink else { return None };
+        if run.takes_blocks() { Some(&mut **run) } else { None }
+    }
+
+    /// The fragment was given so many rows.
+    pub(super) fn took(&mut self, rows: usize) {
+        self.ends.get_or_insert_with(|| end_of_page(self.call));
+        self.rows_read += rows as u64;
+        if let Sink::Fragment(run) = &self.sink {
+            self.bytes = run.output_bytes();
+        }
+    }
+
+    /// False once the page is full.
+    pub(super) fn goes_on(&self) -> bool {
+        self.flow(self.is_late()).is_continue()
+    }
+
     /// Takes a row; breaks when the page is full.
     pub(super) fn push(&mut self, key: &[u8], value: &[u8]) -> KvResult<ControlFlow<()>> {
         self.rows_read += 1;

@@ -101,7 +101,7 @@ fn bytes_for_split(engine: &Engine, span: &Span) -> u64 {
     for (keyspace, lower, upper) in &mvcc::range_parts(span) {
         let filed = engine.bytes_in_files(*keyspace, lower, upper);
         if engine.approximate_bytes(*keyspace, lower, upper) > filed + filed / TOLERANCE {
-            engine.start_flush(*keyspace);
+            engine.start_flush();
         }
         bytes += filed;
     }

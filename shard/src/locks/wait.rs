@@ -31,6 +31,11 @@ impl Taken {
         Taken { replica: Arc::clone(&call.replica), asker, keys: Vec::new() }
     }
 
+    /// See [`base::api::lock::LockRequest::accepts_proposed`].
+    pub(crate) fn accept_proposed(&mut self) {
+        self.asker.accepts_proposed = true;
+    }
+
     /// Takes one more lock. Returns false if another transaction holds it and `wait` says to skip
     /// such keys.
     pub(crate) async fn lock(

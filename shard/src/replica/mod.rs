@@ -88,6 +88,8 @@ pub(crate) struct Replica {
     seen: AtomicU64,
     /// No lock mark is younger. Only a leader knows it.
     newest_lock_mark: AtomicU64,
+    /// Each request that changes the members holds a reference.
+    pub(crate) member_changes: Arc<()>,
     pub(crate) probes: Probes,
     span: Mutex<Span>,
     pub(crate) reads: AtomicU64,
@@ -118,6 +120,7 @@ impl Replica {
             heartbeats: Heartbeats::default(),
             reservations: Heartbeats::default(),
             intent_cursor: Mutex::default(),
+            member_changes: Arc::default(),
             locks: Mutex::default(),
             inheritance: Mutex::default(),
             garbage: garbage::Garbage::default(),

@@ -16,6 +16,11 @@ impl Replica {
         result
     }
 
+    /// True while a request changes the members of the range.
+    pub(crate) fn changes_members(&self) -> bool {
+        std::sync::Arc::strong_count(&self.member_changes) > 1
+    }
+
     /// Locks the lock table, for reading or small changes.
     pub(crate) fn locks(&self) -> parking_lot::MutexGuard<'_, LockTable> {
         self.locks.lock()

@@ -261,7 +261,13 @@ impl Client {
         let (txn, _) = self.begin();
         let make = |_| {
             let (strength, wait) = (LockStrength::Exclusive, LockWait::Block);
-            RangeOp::Lock(LockRequest { keys: vec![key.clone()], strength, wait, rows_only: false })
+            RangeOp::Lock(LockRequest {
+                keys: vec![key.clone()],
+                strength,
+                wait,
+                rows_only: false,
+                accepts_proposed: Default::default(),
+            })
         };
         let Ok(RangeResponse::Lock(locked)) = self.send(Some(txn), &key, make).await else {
             return;

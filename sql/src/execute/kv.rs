@@ -46,6 +46,19 @@ impl Kv for Transaction {
         Kv::lock_free(&mut self.txn, keys, taken)
     }
 
+    fn lock_point(
+        &mut self,
+        key: Key,
+        strength: LockStrength,
+        is_blind: bool,
+    ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
+        Kv::lock_point(&mut self.txn, key, strength, is_blind)
+    }
+
+    fn confirm(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Kv::confirm(&mut self.txn)
+    }
+
     fn hold(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<()>> {
         Kv::hold(&mut self.txn, keys)
     }

@@ -97,7 +97,7 @@ fn can_repeat(
     };
 
     // What a procedure has committed cannot be done again.
-    is_passing && transaction.endings == 0 && attempt < ATTEMPTS_MAX
+    is_passing && !transaction.txn.is_doomed() && transaction.endings == 0 && attempt < ATTEMPTS_MAX
 }
 
 /// See [`Transaction::finish_spills`].

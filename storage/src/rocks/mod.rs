@@ -1,13 +1,14 @@
 //! The engine on RocksDB.
 //!
-//! All keyspaces share one write-ahead log, and every write goes through it. A synced write first
-//! appends to the log and then syncs it in a second step. So buffered writes of other threads need
-//! not wait for the disk.
+//! All keyspaces share one write-ahead log, and every write goes through it: our own ([`log`]), or RocksDB's while
+//! older programs may still open the directory. A synced write first appends to the log and then syncs it in a second
+//! step. So buffered writes of other threads need not wait for the disk.
 
 mod database;
 mod errors;
 mod late;
 mod listener;
+mod log;
 mod pages;
 mod pinned;
 mod recovery;
@@ -19,15 +20,18 @@ mod wal;
 
 use crate::damage::DamageLog;
 use crate::{BatchOp, DiskUsage, Durability, EngineOptions, Keyspace, Room};
-use crate::{StorageError, StorageResult, WriteBatch, directory};
+use crate::{StorageError, StorageResult, WriteBatch, blocks, directory};
 use bytes::Bytes;
 use database::Database;
 use errors::{read_error, sync_error, write_error};
+use log::Log;
 use pages::{AllPages, Writing};
 pub(crate) use pages::{Page, PageReader};
+use parking_lot::Mutex;
 pub(crate) use pinned::{RocksIter, RocksSnapshot, tombstones_passed};
 use recovery::Recovery;
 use rocksdb::properties::NUM_IMMUTABLE_MEM_TABLE;
+use rocksdb::{BottommostLevelCompaction, CompactOptions, ReadTier};
 use rocksdb::{ColumnFamily, DB};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -47,6 +51,10 @@ pub(crate) struct RocksEngine {
     pages: AllPages,
     path: PathBuf,
     sync_mark: SyncMark,
+    /// `None` while RocksDB's log is used. The lock keeps the log in the order of the store.
+    log: Mutex<Option<Log>>,
+    /// `None` if the store was not opened for a log of its own.
+    segment_bytes: Option<u64>,
     reserve_bytes: u64,
     /// Bytes that may be written before the free space is checked again. 0 while less than the
     /// reserve is free, so that freed space is noticed at once.
@@ -59,21 +67,48 @@ impl RocksEngine {
     pub(crate) fn open(path: &Path, options: &EngineOptions) -> StorageResult<RocksEngine> {
         let store = directory::prepare(path)?;
         let (synced, listener) = (Synced::read(path)?, Arc::default());
+        let has_log = synced.logged > 0 || path.join(log::FOLDER).exists();
+        let options = &EngineOptions {
+            may_begin_own_log: has_log || options.may_begin_own_log,
+            ..options.clone()
+        };
         let db = Recovery { path, store: &store, options, listener: &listener, synced }.run()?;
 
+        let log = has_log
+            .then(|| Log::open(path, &db, synced.logged, options.log_segment_bytes))
+            .transpose()?;
         let sync_mark = SyncMark::open(path, synced, &db)?;
 
         // Mostly there is no such folder.
         let _ = std::fs::remove_dir_all(path.join(INCOMING));
         Ok(RocksEngine {
             db: Arc::new(Database::new(db, listener)),
-            pages: AllPages::new(options.scan_cache_bytes, options.scan_page_bytes),
+            pages: AllPages::new(
+                options.scan_cache_bytes - blocks::share_of(options),
+                options.scan_page_bytes,
+            ),
             sync_mark,
+            log: Mutex::new(log),
+            segment_bytes: options.may_begin_own_log.then_some(options.log_segment_bytes),
             path: path.to_path_buf(),
             reserve_bytes: options.reserve_bytes,
             unchecked_bytes: AtomicU64::new(0),
             last_incoming: AtomicU64::new(0),
         })
+    }
+
+    pub(crate) fn begin_own_log(&self) -> StorageResult<()> {
+        let mut log = self.log.lock();
+        if log.is_none() {
+            let unprepared =
+                || StorageError::Io("the store was not opened for a log of its own".into());
+            let segment_bytes = self.segment_bytes.ok_or_else(unprepared)?;
+
+            // No batch of the new log may outlive one of the old.
+            self.db.flush_wal(true).map_err(sync_error)?;
+            *log = Some(Log::open(&self.path, &self.db, 0, segment_bytes)?);
+        }
+        Ok(())
     }
 
     pub(crate) fn snapshot(&self) -> Arc<RocksSnapshot> {
@@ -91,18 +126,24 @@ impl RocksEngine {
     }
 
     pub(crate) fn write(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
-        let native = self.native(batch);
-
         // Removes the entries' copies in memory before the store changes. The write ends when this is dropped.
         let mut writing = self.pages.begin(batch);
         for writing in writing.iter_mut().flatten() {
             writing.look(|keyspace, first, last| self.is_free(keyspace, first, last));
         }
-        let to_sync = match durability {
-            Durability::Buffered => self.db.write(native).map(|()| None),
-            Durability::Synced => self.sync_mark.write(&self.db, native).map(Some),
-        };
-        let to_sync = to_sync.map_err(write_error)?;
+
+        let (mut appended, mut in_wal) = (None, None);
+        match (&mut *self.log.lock(), durability) {
+            (Some(log), _) => appended = Some(log.write(&self.db, batch)?),
+            (None, Durability::Buffered) => {
+                self.db.write(native(&self.db, batch)).map_err(write_error)?
+            }
+            (None, Durability::Synced) => {
+                in_wal = Some(
+                    self.sync_mark.write(&self.db, native(&self.db, batch)).map_err(write_error)?,
+                );
+            }
+        }
         writing.into_iter().flatten().for_each(Writing::keep);
 
         let bytes = batch.bytes() as u64;
@@ -110,7 +151,11 @@ impl RocksEngine {
         let left = self.unchecked_bytes.load(Ordering::Relaxed);
         self.unchecked_bytes.store(left.saturating_sub(bytes), Ordering::Relaxed);
 
-        if let Some(synced) = to_sync {
+        if let (Some(appended), Durability::Synced) = (appended, durability) {
+            appended.sync()?;
+            self.sync_mark.advance_logged(appended.number);
+        }
+        if let Some(synced) = in_wal {
             self.db.flush_wal(true).map_err(sync_error)?;
             self.sync_mark.advance(synced);
         }
@@ -194,7 +239,7 @@ impl RocksEngine {
 
     pub(crate) fn stored_bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {
         let mut options = pinned::scan_options(lower, upper);
-        options.set_read_tier(rocksdb::ReadTier::Memtable);
+        options.set_read_tier(ReadTier::Memtable);
         let mut buffered = RocksIter::new(&self.db, None, keyspace, options);
 
         let mut bytes = self.bytes_in_files(keyspace, lower, upper);
@@ -206,11 +251,20 @@ impl RocksEngine {
         bytes
     }
 
-    pub(crate) fn start_flush(&self, keyspace: Keyspace) {
-        let mut options = rocksdb::FlushOptions::default();
-        options.set_wait(false);
-        // A flush that fails is reported by the listener, like those that RocksDB begins.
-        let _ = self.db.flush_cf_opt(column(&self.db, keyspace), &options);
+    pub(crate) fn start_flush(&self) {
+        flush_all(&self.db);
+    }
+
+    pub(crate) fn merge_files(&self, lower: &[u8], upper: &[u8]) {
+        let mut options = CompactOptions::default();
+        options.set_exclusive_manual_compaction(false);
+        options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
+        self.db.compact_range_cf_opt(
+            column(&self.db, Keyspace::Data),
+            Some(lower),
+            Some(upper),
+            &options,
+        );
     }
 
     pub(crate) fn compact(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) {
@@ -237,23 +291,36 @@ impl RocksEngine {
         // `f_bavail` leaves out the blocks that only root may use.
         Some(stat.f_bavail.saturating_mul(stat.f_frsize))
     }
+}
 
-    fn native(&self, batch: &WriteBatch) -> rocksdb::WriteBatch {
-        let mut native = rocksdb::WriteBatch::with_capacity_bytes(batch.bytes() + 16);
-        for (keyspace, op) in batch.iter() {
-            let column = column(&self.db, keyspace);
-            match op {
-                BatchOp::Put(key, value) => native.put_cf(column, key, value),
-                BatchOp::Delete(key) => native.delete_cf(column, key),
-                BatchOp::DeleteRange(lower, upper) if lower < upper => {
-                    native.delete_range_cf(column, lower, upper);
-                }
-                // An empty or reversed stretch has no keys, and RocksDB expects bounds in order.
-                BatchOp::DeleteRange(..) => {}
+fn native(db: &DB, batch: &WriteBatch) -> rocksdb::WriteBatch {
+    let mut native = rocksdb::WriteBatch::with_capacity_bytes(batch.bytes() + 16);
+    for (keyspace, op) in batch.iter() {
+        let column = column(db, keyspace);
+        match op {
+            BatchOp::Put(key, value) => native.put_cf(column, key, value),
+            BatchOp::Delete(key) => native.delete_cf(column, key),
+            BatchOp::DeleteRange(lower, upper) if lower < upper => {
+                native.delete_range_cf(column, lower, upper);
             }
+            // An empty or reversed stretch has no keys, and RocksDB expects bounds in order.
+            BatchOp::DeleteRange(..) => {}
         }
-        native
     }
+    native
+}
+
+/// Begins to write all write buffers to files. One keyspace alone would be ahead of the number of its last batch.
+fn flush_all(db: &DB) {
+    let names =
+        Keyspace::ALL.map(Keyspace::name).into_iter().chain([rocksdb::DEFAULT_COLUMN_FAMILY_NAME]);
+    let columns: Vec<&ColumnFamily> =
+        names.map(|name| db.cf_handle(name).expect("all were opened")).collect();
+    let mut options = rocksdb::FlushOptions::default();
+    options.set_wait(false);
+
+    // A flush that fails is reported by the listener, like those that RocksDB begins.
+    let _ = db.flush_cfs_opt(&columns, &options);
 }
 
 /// The column family of a keyspace. They exist, because the engine opens all of them or fails.

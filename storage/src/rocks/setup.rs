@@ -68,12 +68,17 @@ pub(crate) fn open_read_only(path: &Path, options: &EngineOptions) -> Result<DB,
     DB::open_cf_descriptors_read_only(&process, path, columns(options), false)
 }
 
-fn columns(options: &EngineOptions) -> [ColumnFamilyDescriptor; 4] {
+fn columns(options: &EngineOptions) -> Vec<ColumnFamilyDescriptor> {
     // All keyspaces share one cache, so the one that is read most gets the largest part.
     let cache = Cache::new_hyper_clock_cache(options.cache_bytes, 0);
-    Keyspace::ALL.map(|keyspace| {
+    let keyspaces = Keyspace::ALL.map(|keyspace| {
         ColumnFamilyDescriptor::new(keyspace.name(), keyspace_options(keyspace, options, &cache))
-    })
+    });
+
+    // It only counts batches, but gets a file with each flush, and must not slow down writes for that.
+    let counts = keyspace_options(Keyspace::Local, options, &cache);
+    let counts = ColumnFamilyDescriptor::new(rocksdb::DEFAULT_COLUMN_FAMILY_NAME, counts);
+    keyspaces.into_iter().chain([counts]).collect()
 }
 
 fn process_options(options: &EngineOptions, bad_record: BadRecord) -> Options {
@@ -88,6 +93,7 @@ fn process_options(options: &EngineOptions, bad_record: BadRecord) -> Options {
     }
     db.set_db_write_buffer_size(options.write_buffer_bytes);
     db.set_max_total_wal_size(LOG_BYTES_MAX);
+    db.set_atomic_flush(options.may_begin_own_log);
 
     // The end of the log may be torn by a crash. Any other damage means lost data.
     db.set_wal_recovery_mode(match bad_record {
@@ -141,7 +147,7 @@ fn keyspace_options(keyspace: Keyspace, options: &EngineOptions, cache: &Cache) 
 }
 
 /// Sets what differs between the keyspaces. Returns by how much the bytes of all write buffers are
-/// divided for this one: versions are the bulk, the log is written and soon dropped.
+/// divided for this one. The first buffer that is full has all of them flushed.
 fn tune(keyspace: Keyspace, column: &mut Options, table: &mut BlockBasedOptions) -> usize {
     match keyspace {
         Keyspace::Data => {
@@ -165,7 +171,7 @@ fn tune(keyspace: Keyspace, column: &mut Options, table: &mut BlockBasedOptions)
             // The entries of an idle range stay, and would keep the whole files in which they lie.
             keep_large_values_apart(column);
             column.set_enable_blob_gc(true);
-            6
+            3
         }
         Keyspace::Locks => {
             // A load leaves an intent for each row, which is deleted some seconds later.

@@ -36,6 +36,8 @@ pub(super) struct Synced {
     /// sequence number cannot show that the log's end is lost: every flush and compaction saves it
     /// in the manifest.
     pub(super) batches: u64,
+    /// The number of the last synced batch in the store's own log.
+    pub(super) logged: u64,
 }
 
 impl Synced {
@@ -46,7 +48,7 @@ impl Synced {
             read => read.map_err(|error| unusable(directory, &error))?,
         };
         let number = |at: usize| bytes.get(at..at + LEN).and_then(decode).unwrap_or(0);
-        Ok(Synced { change: number(0), batches: number(LEN) })
+        Ok(Synced { change: number(0), batches: number(LEN), logged: number(2 * LEN) })
     }
 
     /// Fails if changes behind `recovered` had been synced: then acknowledged writes are lost.
@@ -61,7 +63,7 @@ impl Synced {
     }
 
     fn write(&self, file: &File) -> io::Result<()> {
-        file.write_all_at([encode(self.change), encode(self.batches)].as_flattened(), 0)
+        file.write_all_at([self.change, self.batches, self.logged].map(encode).as_flattened(), 0)
     }
 }
 
@@ -93,16 +95,25 @@ impl SyncMark {
         batch.put(BATCHES_KEY, (*batches + 1).to_le_bytes());
         db.write(batch)?;
         *batches += 1;
-        Ok(Synced { change: db.latest_sequence_number(), batches: *batches })
+        Ok(Synced { change: db.latest_sequence_number(), batches: *batches, logged: 0 })
     }
 
     /// Records a successful sync.
     pub(super) fn advance(&self, synced: Synced) {
         let mut last = self.last.lock();
         if synced.batches > last.batches {
-            *last = synced;
+            *last = Synced { logged: last.logged, ..synced };
             // An older mark is true as well.
-            let _ = synced.write(&self.file);
+            let _ = last.write(&self.file);
+        }
+    }
+
+    /// The same for the store's own log.
+    pub(super) fn advance_logged(&self, number: u64) {
+        let mut last = self.last.lock();
+        if number > last.logged {
+            last.logged = number;
+            let _ = last.write(&self.file);
         }
     }
 }
@@ -112,7 +123,12 @@ fn stored_batches(db: &DB) -> StorageResult<u64> {
     Ok(value.and_then(|value| value.first_chunk().copied()).map_or(0, u64::from_le_bytes))
 }
 
-fn check(directory: &Path, unit: &str, recovered: u64, synced: u64) -> StorageResult<()> {
+pub(super) fn check(
+    directory: &Path,
+    unit: &str,
+    recovered: u64,
+    synced: u64,
+) -> StorageResult<()> {
     if recovered >= synced {
         return Ok(());
     }

@@ -97,6 +97,8 @@ pub(super) struct CommitJob {
     pub(super) deadline: Timestamp,
     /// A STAGING record was sent, so others may commit the transaction.
     pub(super) is_staged: bool,
+    /// The timestamp of the first attempt, if it is drawn already. It lies above all that the transaction has read.
+    pub(super) drawn: Option<Timestamp>,
 }
 
 impl CommitJob {
@@ -144,7 +146,10 @@ impl CommitJob {
 
     /// Draws a new commit timestamp, and proves that all reads would give the same result at it.
     async fn draw_and_refresh(&mut self) -> KvResult<Timestamp> {
-        let ts = self.core.oracle.now().await?;
+        let ts = match self.drawn.take() {
+            Some(ts) => ts,
+            None => self.core.oracle.now().await?,
+        };
         if !self.reads.is_empty() && !Bug::NoRefresh.is_planted() {
             let sending = SendOptions::new(Some(self.txn), self.core.env.config.outage);
             refresh::check(&self.core, sending, &self.reads, self.read_ts, ts).await?;

@@ -57,6 +57,7 @@ impl TxnClient {
             lease: None,
             deadline: Timestamp::ZERO,
             is_staged: false,
+            drawn: None,
         };
 
         // It goes on to its end even if the caller stops waiting.

@@ -130,6 +130,7 @@ impl Txn {
     ) -> KvResult<Done> {
         // The last statement may have read the newest state. The commit compares with the
         // transaction's own snapshot.
+
         self.read_snapshot();
         let locks = std::mem::take(&mut self.locks);
 
@@ -153,6 +154,7 @@ impl Txn {
             lease: self.lease.filter(|_| !Bug::DeadlineIgnored.is_planted()),
             deadline: Timestamp::ZERO,
             is_staged: false,
+            drawn: self.early_ts.take().filter(|_| self.view.ts().is_none()),
         };
 
         let clock = self.core.env.clock.clone();

@@ -22,6 +22,7 @@ impl Txn {
         if request.span.is_empty() {
             return Ok(TxnScanPage { more: request.also, ..TxnScanPage::default() });
         }
+        self.confirm().await?;
         let page = if request.scatter && !request.reverse {
             self.scan_scattered(request).await?
         } else {

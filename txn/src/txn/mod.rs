@@ -17,7 +17,7 @@ use crate::release;
 use crate::view::View;
 use crate::watch::TxnWatch;
 use base::meta_api::LeaseEpoch;
-use base::{KvResult, NodeId, RangeId, Span, TxnId};
+use base::{Key, KvResult, NodeId, RangeId, Span, Timestamp, TxnId};
 use bytes::Bytes;
 use savepoint::Savepoint;
 use std::sync::Arc;
@@ -101,6 +101,12 @@ pub struct Txn {
     /// For a reader: the transaction whose intents it sees.
     pub(crate) reads_for: Option<TxnId>,
     pub(crate) locks: LockSet,
+    /// Locked rows whose versions were only proposed when they were read ([`crate::lock_point`]).
+    pub(crate) unconfirmed: Vec<(Key, Timestamp)>,
+    /// One of them was not committed.
+    pub(crate) is_doomed: bool,
+    /// A commit timestamp that was drawn together with the only lock.
+    pub(crate) early_ts: Option<Timestamp>,
     pub(crate) kept: Option<KeptLocks>,
     pub(crate) reads: ReadSet,
     pub(crate) touched: TouchLog,
@@ -136,6 +142,9 @@ impl Txn {
             readers: None,
             reads_for: None,
             locks: LockSet::default(),
+            unconfirmed: Vec::new(),
+            is_doomed: false,
+            early_ts: None,
             kept: None,
             reads: ReadSet::default(),
             touched: TouchLog::default(),
@@ -185,6 +194,7 @@ impl Txn {
 
     /// A transaction that reads what the statement reads now, whatever this one does later: cursors.
     pub async fn reader(&mut self) -> KvResult<Txn> {
+        self.confirm().await?;
         self.settle_spilled().await?;
         let ts = self.snapshot().await?;
         let mut reader = Txn::new(self.core.clone(), self.isolation, true);

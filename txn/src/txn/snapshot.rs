@@ -13,6 +13,7 @@ impl Txn {
     pub fn begin_statement(&mut self, alone: bool) {
         self.read_snapshot();
         self.buffer.forget_callers();
+        self.early_ts = None;
         self.keeps_hidden = false;
         self.buffer.hide(false);
         self.touched = TouchLog::default();
@@ -50,6 +51,7 @@ impl Txn {
     /// newest state: constraints, and DDL behind its fence. Nothing is noted for the proof at
     /// COMMIT: the caller has made sure by locks that what it looks for cannot change.
     pub async fn read_newest(&mut self) -> KvResult<()> {
+        self.early_ts = None;
         let ts = self.core.oracle.now().await?;
         let newest = View::Drawn(self.core.snapshots.pin(ts));
         let view = std::mem::replace(&mut self.view, newest);

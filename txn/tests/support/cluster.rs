@@ -417,7 +417,11 @@ impl State {
                 }
             }
         }
-        Ok(RangeResponse::Lock(LockResponse { values, since: Timestamp(self.next_ts - 1) }))
+        Ok(RangeResponse::Lock(LockResponse {
+            values,
+            since: Timestamp(self.next_ts - 1),
+            is_proposed: Default::default(),
+        }))
     }
 
     fn check(&self, txn: Option<TxnId>, write: &Write) -> KvResult<()> {

@@ -22,11 +22,7 @@ pub(crate) struct BuildSide {
 
 impl BuildSide {
     /// Puts right rows into a table.
-    pub(in crate::op) fn new(
-        plan: &HashJoin,
-        batches: Vec<Batch>,
-        env: &Env<'_>,
-    ) -> SqlResult<BuildSide> {
+    pub(crate) fn new(plan: &HashJoin, batches: Vec<Batch>, env: &Env<'_>) -> SqlResult<BuildSide> {
         let rows = Batch::joined(batches, &plan.right.types);
         env.check_interrupted()?;
 
@@ -44,6 +40,11 @@ impl BuildSide {
     /// The right rows.
     pub(in crate::op) fn rows(&self) -> &Batch {
         &self.rows
+    }
+
+    /// True if no two rows have the same key.
+    pub(in crate::op) fn is_unique(&self) -> bool {
+        (0..self.rows.rows as u32).all(|row| self.table.after(row).is_none())
     }
 
     /// Bytes that the table takes beside the rows.

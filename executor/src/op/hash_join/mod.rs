@@ -7,6 +7,8 @@ mod probe;
 mod runtime_filter;
 
 pub(super) use batched::BatchedJoinOp;
+pub(crate) use probe::join_batch;
+pub(super) use runtime_filter::tell_left;
 
 use super::join::needs_partner;
 use super::{Operator, Step, mismatch};
@@ -19,7 +21,7 @@ use plan::expr::{Expr, ExprKind};
 use plan::physical::{HashJoin, Op, PhysicalPlan};
 use plan::volatility::is_volatile;
 use probe::{Probe, probe};
-use runtime_filter::{is_left_first, tell_left, tell_right};
+use runtime_filter::{is_left_first, tell_right};
 use std::collections::VecDeque;
 
 /// Left rows that are joined at once where the condition waits for subqueries: with each answer, all of them

@@ -25,7 +25,7 @@ const ROWS_PER_KEY: u64 = 4;
 
 /// Tells the scans on the left side the keys of the right rows, before the left side starts. `join` is the
 /// number of the join.
-pub(super) fn tell_left(
+pub(in crate::op) fn tell_left(
     join: usize,
     plan: &HashJoin,
     right: &Batch,

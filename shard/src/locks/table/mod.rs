@@ -26,6 +26,7 @@
 mod blockers;
 mod handover;
 mod lock;
+mod proposed;
 mod recent;
 mod release;
 mod rows;
@@ -58,6 +59,8 @@ type Ticket = u64;
 pub(crate) struct Requester {
     pub(crate) txn: TxnId,
     ticket: Ticket,
+    /// It need not wait for a holder whose commit is proposed.
+    pub(crate) accepts_proposed: bool,
 }
 
 /// The answer to a request for a lock.
@@ -98,7 +101,7 @@ impl LockTable {
     pub(crate) fn asker(&mut self, txn: TxnId, now: MonoTime) -> Requester {
         self.touch(txn, now);
         self.next += 1;
-        Requester { txn, ticket: self.next }
+        Requester { txn, ticket: self.next, accepts_proposed: false }
     }
 
     /// Requests a lock. Joins the queue if it is not free.
@@ -131,6 +134,9 @@ impl LockTable {
     ) -> bool {
         let fresh = || Lock::new(Row::unknown(self.next));
         let lock = self.locks.get_or_insert_with(key, fresh);
+        if asker.accepts_proposed && lock.queue.is_empty() {
+            lock.pass_on(key, &mut self.txns);
+        }
         let held = lock.holds(asker.txn);
 
         // `FOR UPDATE` after `FOR SHARE` needs a stronger lock.

@@ -97,7 +97,7 @@ impl LockTable {
 
         // Several shared locks may be granted at once.
         while let Some(waiter) = lock.next() {
-            let Requester { txn, ticket } = waiter.asker;
+            let Requester { txn, ticket, .. } = waiter.asker;
             lock.hold(txn, waiter.strength);
             self.txns.change(txn, |txn| {
                 txn.claim(key, ticket);

@@ -80,6 +80,11 @@ impl LockTable {
         self.recent = Default::default();
     }
 
+    /// True if the table knows that there is a row under a locked key, whatever becomes of a commit that is under way.
+    pub(crate) fn has_row(&self, key: &Key) -> bool {
+        self.locks.get(key).is_some_and(|lock| lock.row.newest.is_some() || lock.proposed.is_some())
+    }
+
     /// The time of the newest version under a locked key, if there is a row and the table knows it.
     pub(crate) fn row(&self, key: &Key) -> Option<Timestamp> {
         self.locks.get(key)?.row.newest

@@ -16,6 +16,9 @@ use consensus::{Entry, EntryKind};
 use std::sync::Arc;
 use storage::{Keyspace, WriteBatch};
 
+/// To find a smaller entry in the store costs more than to log its bytes again.
+const REFERRED_BYTES_MIN: usize = 4 << 10;
+
 impl Applier {
     /// Adds the effects of one entry to the batch. Skips entries that the state already contains
     /// because it came with a snapshot.
@@ -98,8 +101,13 @@ impl Applier {
             return Ok(Err(refused));
         }
 
-        put_effects(&mut self.batch, range, &command.effects)?;
         state.applied.max_ts = state.applied.max_ts.max(command.max_ts);
+        if !self.ingest(&command.effects, entry.data.len()) {
+            if entry.data.len() >= REFERRED_BYTES_MIN {
+                storage::raft_log::note_applied(&mut self.batch, range, entry.index);
+            }
+            put_effects(&mut self.batch, range, &command.effects)?;
+        }
 
         if let Some(trigger) = command.trigger.clone() {
             self.run_trigger(range, trigger, entry.term)?;

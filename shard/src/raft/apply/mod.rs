@@ -7,11 +7,13 @@
 pub(crate) mod change;
 pub(crate) mod command;
 pub(crate) mod flush;
+mod ingest;
 pub(crate) mod machine;
 mod short;
 pub(crate) mod state;
 
 use crate::raft::apply::flush::{AfterWrite, Notification};
+use crate::raft::apply::ingest::Ingestion;
 use crate::raft::apply::machine::Machine;
 use crate::raft::apply::state::{ApplyState, Service};
 use crate::raft::config::RaftStoreConfig;
@@ -52,6 +54,7 @@ pub struct Applier {
     pub(crate) exchanges: BTreeMap<RangeId, Exchange>,
     /// When their next batch may be written.
     pub(crate) pace: InstallPace,
+    ingestion: Ingestion,
     /// Meta's state machine, while this node has no replica of that group.
     pub(crate) idle_machine: Option<Machine>,
     host: Arc<dyn ReplicaHost>,
@@ -83,6 +86,7 @@ impl Applier {
             install_batch_bytes: config.install_batch_bytes,
             exchanges: BTreeMap::new(),
             pace: InstallPace::new(config.install_pace),
+            ingestion: Ingestion::new(config.ingested_bytes_min),
 
             states: BTreeMap::new(),
             idle_machine: None,

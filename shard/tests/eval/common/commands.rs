@@ -284,9 +284,10 @@ fn lock(args: &mut Words<'_>) -> (Key, RangeOp) {
         _ => LockWait::Block,
     };
     let rows_only = args.flag("rows");
+    let accepts_proposed = base::codec::Since(args.flag("blind"));
     let keys = args.keys();
     let at = keys.first().cloned().unwrap_or_default();
-    (at, RangeOp::Lock(LockRequest { keys, strength, wait, rows_only }))
+    (at, RangeOp::Lock(LockRequest { keys, strength, wait, rows_only, accepts_proposed }))
 }
 
 fn prewrite(args: &mut Words<'_>) -> (Key, RangeOp) {

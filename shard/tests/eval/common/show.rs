@@ -71,7 +71,8 @@ fn show(names: &Names, response: &RangeResponse) -> String {
                 LockedValue::Skipped => "skipped".into(),
                 LockedValue::Empty { observed } => format!("empty@{}", names.show(*observed)),
             });
-            format!("locked {}", shown.collect::<Vec<_>>().join(" "))
+            let mark = if answer.is_proposed.0 { " (proposed)" } else { "" };
+            format!("locked {}{mark}", shown.collect::<Vec<_>>().join(" "))
         }
         RangeResponse::Commit1Pc(Commit1PcResponse::Committed(ts)) => {
             format!("committed at {}", names.show(*ts))

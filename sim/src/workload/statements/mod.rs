@@ -3,17 +3,19 @@
 //! * `references`: children and their parents in other ranges; no child is lost, and none is an orphan.
 //! * `schema`: indexes are built and dropped and the table is rewritten, beside writers.
 //! * `locks`: counters that are read and written under a lock; no two holders at once.
+//! * `hot_rows`: increments of one row and sums of many; what a session sees is committed, and current.
 //! * `backups`: copies of the database, by backup and restore.
 
 pub(crate) mod backups;
 mod connection;
+mod hot_rows;
 mod locks;
 mod references;
 mod schema;
 
 use crate::clients::Clients;
 use crate::model::Fate;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Theme};
 use base::{BoxFuture, KvError};
 use connection::Connection;
 use std::collections::BTreeSet;
@@ -53,6 +55,7 @@ async fn connected_to(
 /// Makes the tables; false if that has to be tried again.
 pub(crate) async fn set_up(clients: &Clients) -> bool {
     let text = match clients.cluster.scenario() {
+        _ if clients.cluster.theme() == Theme::HotRows => hot_rows::TABLES,
         Scenario::References => references::TABLES,
         Scenario::Schema => schema::TABLES,
         _ => locks::TABLES,
@@ -64,12 +67,13 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
 
 /// One session with a few transactions; `id` is unique.
 pub(crate) async fn session(clients: &Clients, id: u64) {
-    let scenario = clients.cluster.scenario();
+    let (scenario, theme) = (clients.cluster.scenario(), clients.cluster.theme());
     let session = connected(clients, move |connection| {
         Box::pin(async move {
             for id in (0..TRANSACTIONS_MAX).map(|number| id * TRANSACTIONS_MAX + number) {
                 connection.begin_operation().await;
                 let (what, result) = match scenario {
+                    _ if theme == Theme::HotRows => hot_rows::one(connection, id).await,
                     Scenario::References => references::one(connection, id).await,
                     Scenario::Schema => schema::one(connection, id).await,
                     _ => locks::one(connection, id).await,
@@ -85,13 +89,14 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
 /// No client works any more: every lock can be had, and all that was acknowledged is there.
 pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
     let (world, scenario) = (clients.world(), clients.cluster.scenario());
-    let end = world.now() + limit.as_nanos() as u64;
+    let (theme, end) = (clients.cluster.theme(), world.now() + limit.as_nanos() as u64);
 
     while world.now() < end {
         let checked = connected(clients, move |connection| {
             Box::pin(async move {
                 connection.run("SET statement_timeout = '15s'").await?;
                 match scenario {
+                    _ if theme == Theme::HotRows => hot_rows::sum(connection).await.map(drop),
                     Scenario::References => references::check_at_end(connection).await,
                     Scenario::Schema => schema::check_at_end(connection).await,
                     _ => locks::check_at_end(connection).await,
