@@ -1,6 +1,7 @@
 # make run       installs what is missing (Debian), builds, starts one node in ./sharddb-data
 # make test      format, lints, import edges, all tests
 # make dist      a tarball and a .deb, in the folder dist of the build outputs
+# make dist-optimised  the same with link-time and profile-guided optimisation; takes hours on two cores
 # make console   bundles server/console; needs Node, as the tests do
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make simulate  the simulator's long run (docs/reliability.md)
@@ -15,7 +16,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: run build test check simulate placement s3 dist console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: run build test check simulate placement s3 dist dist-optimised console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -72,6 +73,10 @@ s3: deps rocksdb
 
 dist: build
 	dist/build $(SHARDDB) $(TARGET)/dist
+
+dist-optimised: deps rocksdb
+	dist/optimise $(TARGET)/optimised
+	dist/build $(TARGET)/optimised/release/sharddb $(TARGET)/dist
 
 CONSOLE := server/console
 

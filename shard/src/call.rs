@@ -119,6 +119,9 @@ impl Call {
         // intents.
         let is_free_of_intents = replica.intents.is_zero(term);
         let snapshot = replica.env.engine.snapshot();
+        if !is_free_of_intents && replica.intents.is_unknown(term) {
+            replica.recount_soon();
+        }
 
         match replica.replication.lead(self.now()) {
             Ok(leading) if leading == term => Some(self.view(snapshot, term, is_free_of_intents)),

@@ -99,6 +99,8 @@ pub struct StoreConfig {
     /// Most rows of a column block, and about the most bytes of stored rows that it is made of.
     pub block_rows: usize,
     pub block_bytes: usize,
+    /// A new leader, and a range that has split, counts at most this many intents.
+    pub intents_counted_max: usize,
     /// Bytes at which every page of rows ends, whatever was asked for.
     pub page_bytes_max: usize,
     /// Bytes of keys and values after which a command takes in no more intents that it resolves.
@@ -121,6 +123,7 @@ impl Default for StoreConfig {
             fragment_rows_max: 1 << 20,
             block_rows: 4_096,
             block_bytes: 1 << 20,
+            intents_counted_max: 65_536,
             fragment_time_max: Duration::from_millis(10),
             page_bytes_max: 8 << 20,
             command_bytes_max: 1 << 20,

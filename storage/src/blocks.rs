@@ -71,6 +71,20 @@ pub fn stretch(snapshot: &Snapshot, span: &Span, at: Timestamp) -> Stretch {
     if state.make_room(blocks.bytes_max) { Stretch::Free(end) } else { Stretch::Rows(end) }
 }
 
+/// Starts of blocks at which a span falls into up to `parts` stretches. `None` unless a block begins with the span.
+/// Another cut would lie within a block, whose rows both sides would have to read.
+pub fn cuts(snapshot: &Snapshot, span: &Span, parts: usize) -> Option<Vec<Key>> {
+    let state = snapshot.blocks().0.state.lock();
+    if span.is_empty() || !state.blocks.contains_key(&span.start[..]) {
+        return None;
+    }
+
+    let starts =
+        state.blocks.range::<[u8], _>((Included(&span.start[..]), Excluded(&span.end[..])));
+    let step = starts.clone().count().div_ceil(parts.max(1));
+    Some(starts.step_by(step).skip(1).map(|(start, _)| Key::copy_from(start)).collect())
+}
+
 /// Called before a scan reads the rows for a block.
 pub fn watch(snapshot: &Snapshot) {
     let state = &mut *snapshot.blocks().0.state.lock();
@@ -295,6 +309,10 @@ mod tests {
         assert_eq!(found(&snapshot, &span("c", "e"), 5), "rows to e");
         assert_eq!(found(&snapshot, &span("c", "z"), 4), "rows to f");
         assert_eq!(found(&older, &span("c", "z"), 5), "rows to f");
+
+        keep(&snapshot, span("f", "h"), Timestamp(5), Arc::new(Rows));
+        assert_eq!(cuts(&snapshot, &span("c", "z"), 2), Some(vec![Key::copy_from(b"f")]));
+        assert_eq!(cuts(&snapshot, &span("d", "z"), 2), None);
     }
 
     #[test]

@@ -189,6 +189,7 @@ fn table_files_may_be_ahead_of_the_log() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "waits for the threads of RocksDB")]
 fn the_log_does_not_grow_with_the_store() {
     let (directory, engine) = begin();
     write(&engine, 0..5_000);

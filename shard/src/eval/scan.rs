@@ -86,7 +86,10 @@ fn evaluate(
     let cuts = match &resume {
         Some(rest) if request.parts > 1 && !request.reverse => {
             let here = rest.intersect(&read_view.view.descriptor.span);
-            mvcc::cuts(snapshot, &here, request.parts as usize, has_many)?
+            match storage::blocks::cuts(snapshot, &here, request.parts as usize) {
+                Some(cuts) => cuts,
+                None => mvcc::cuts(snapshot, &here, request.parts as usize, has_many)?,
+            }
         }
         _ => Vec::new(),
     };

@@ -84,7 +84,8 @@ impl RaftStoreConfig {
             // And these two limit its installation to the same.
             install_batch_bytes: 1 << 20,
             install_pace: Duration::from_millis(32),
-            ingested_bytes_min: 512 << 10,
+            // A file costs three syncs. Index builds with files of 0.9 MB took half as long again as with batches.
+            ingested_bytes_min: 1_536 << 10,
             message_bytes_max: 1 << 20,
             command_bytes_max: COMMAND_BYTES_MAX,
 

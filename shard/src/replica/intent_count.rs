@@ -10,20 +10,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// Number of bits for the count. The bits above them hold the term.
 const COUNT_BITS: u32 = 32;
 const COUNT_MASK: u64 = (1 << COUNT_BITS) - 1;
-/// A count at or above this means "unknown" and does not change any more.
+/// A count at or above this means "unknown", until the intents are counted again ([`super::recount`]).
 const UNKNOWN: u64 = 1 << (COUNT_BITS - 1);
 
 /// See [`IntentCount::is_large`].
-const LARGE: u64 = 4_096;
+pub(super) const LARGE: u64 = 4_096;
 
 /// The count, and the term it belongs to.
 #[derive(Default)]
 pub(crate) struct IntentCount(AtomicU64);
 
 impl IntentCount {
-    /// A new leader counts at most this many intents. If there are more, the count is unknown.
-    pub(crate) const COUNTED_MAX: usize = 65_536;
-
     /// Starts a new term.
     pub(crate) fn set(&self, term: u64, count: Option<u64>) {
         let count = count.unwrap_or(UNKNOWN).min(UNKNOWN);
@@ -33,6 +30,16 @@ impl IntentCount {
     /// True if there certainly are no intents.
     pub(crate) fn is_zero(&self, term: u64) -> bool {
         self.0.load(Ordering::SeqCst) == tag(term)
+    }
+
+    /// True if there were too many to count.
+    pub(crate) fn is_unknown(&self, term: u64) -> bool {
+        self.0.load(Ordering::Relaxed) == tag(term) | UNKNOWN
+    }
+
+    /// Replaces a count that is unknown. No command with intents may be under way.
+    pub(super) fn learn(&self, term: u64, count: u64) {
+        self.update(term, |known| if known == UNKNOWN { count } else { known });
     }
 
     /// True if there may be so many that a large transaction has left them.

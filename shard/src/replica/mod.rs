@@ -11,6 +11,7 @@ pub(crate) mod load;
 pub(crate) mod observer;
 mod prepare;
 pub(crate) mod recent;
+mod recount;
 mod row_locks;
 mod waits;
 
@@ -66,6 +67,8 @@ pub(crate) struct Replica {
     pub(crate) leadership: Leadership,
     pub(crate) sequencer: Arc<Sequencer>,
     pub(crate) intents: IntentCount,
+    /// When they may be counted again, if their count is unknown.
+    next_recount: Mutex<base::MonoTime>,
     /// Transactions that have recently ended. Late copies of their requests must have no effect.
     pub(crate) finished: RecentTxns,
     /// When coordinators were last heard of.
@@ -116,6 +119,7 @@ impl Replica {
             sequencer,
             leadership: Leadership::default(),
             intents: IntentCount::default(),
+            next_recount: Mutex::new(base::MonoTime(0)),
             finished: RecentTxns::default(),
             heartbeats: Heartbeats::default(),
             reservations: Heartbeats::default(),

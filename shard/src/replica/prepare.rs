@@ -1,7 +1,6 @@
 //! Prepares a new leader for its term.
 
 use crate::replica::Replica;
-use crate::replica::intent_count::IntentCount;
 use base::Span;
 use base::zoo::Bug;
 use std::sync::Arc;
@@ -47,7 +46,7 @@ impl Replica {
 
     /// The number of intents in the span; `None` if there are too many to count.
     pub(crate) fn count_intents(&self, span: &Span) -> Option<u64> {
-        let limit = IntentCount::COUNTED_MAX;
+        let limit = self.env.config.intents_counted_max;
         // Count without reading the values: a bulk load may have left large ones.
         match mvcc::count_intents(&self.env.engine.snapshot(), span, limit) {
             Ok(found) if found < limit => Some(found as u64),

@@ -8,6 +8,8 @@ use std::path::Path;
 #[test]
 fn scripts() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/shard/eval");
-    let start = || Session::new(World::new(StoreConfig::default()));
+    let start = || {
+        Session::new(World::new(StoreConfig { intents_counted_max: 4, ..StoreConfig::default() }))
+    };
     testkit::run_scripts(&directory, start, |session: &mut Session, words| session.run(words));
 }

@@ -126,7 +126,12 @@ impl Node {
             router: Arc::new(FromTxn(client.clone())),
             coordinator: Arc::new(FromTxn(client.clone())),
             pushdown: Arc::new(FragmentHost),
-            config: site.limits.store(),
+            config: match site.theme {
+                Theme::Spills => {
+                    shard::StoreConfig { intents_counted_max: 2, ..site.limits.store() }
+                }
+                _ => site.limits.store(),
+            },
         });
 
         let (raft_bell, apply_bell) = (Bell::default(), Bell::default());

@@ -51,7 +51,7 @@ fn txn(unique: u64) -> TxnId {
 
 /// A transaction that sends one request at a time needs one name for them.
 fn asker(unique: u64) -> Requester {
-    Requester { txn: txn(unique), ticket: unique }
+    Requester { txn: txn(unique), ticket: unique, accepts_proposed: false }
 }
 
 fn fire(wakers: Vec<Waker>) {

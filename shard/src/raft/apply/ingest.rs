@@ -1,4 +1,4 @@
-//! Applies the commands of loads, index builds and rewrites as sorted files. Their rows then pass neither the write
+//! Applies the large commands of loads and restores as sorted files. Their rows then pass neither the write
 //! buffers nor the upper levels of the store.
 //!
 //! The file is visible, and durable, before the applied index says so. **That shows nothing early**: the entry is
@@ -14,7 +14,7 @@ use storage::{Engine, Keyspace, StorageResult};
 
 /// The files of one index are merged when they have so many times the least size. Nothing else would merge them in
 /// the last level.
-const MERGED_FILES: usize = 128;
+const MERGED_FILES: usize = 64;
 
 /// Indexes whose files are counted.
 const INDEXES_MAX: usize = 256;
