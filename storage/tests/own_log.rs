@@ -100,7 +100,7 @@ fn a_killed_store_has_the_batches_of_both_logs_and_of_its_files() {
     write(&engine, 300..500);
     engine.sync().unwrap();
 
-    // Again and again, without a flush in between.
+    // A store that has recovered is killed again.
     let mut left = killed(&directory);
     for rows in [500..510, 510..520] {
         let engine = reopen(&left).unwrap();

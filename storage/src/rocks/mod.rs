@@ -73,6 +73,7 @@ impl RocksEngine {
             ..options.clone()
         };
         let db = Recovery { path, store: &store, options, listener: &listener, synced }.run()?;
+        let db = Arc::new(Database::new(db, listener));
 
         let log = has_log
             .then(|| Log::open(path, &db, synced.logged, options.log_segment_bytes))
@@ -82,7 +83,7 @@ impl RocksEngine {
         // Mostly there is no such folder.
         let _ = std::fs::remove_dir_all(path.join(INCOMING));
         Ok(RocksEngine {
-            db: Arc::new(Database::new(db, listener)),
+            db,
             pages: AllPages::new(
                 options.scan_cache_bytes - blocks::share_of(options),
                 options.scan_page_bytes,
@@ -252,7 +253,7 @@ impl RocksEngine {
     }
 
     pub(crate) fn start_flush(&self) {
-        flush_all(&self.db);
+        flush_all(&self.db, false);
     }
 
     pub(crate) fn merge_files(&self, lower: &[u8], upper: &[u8]) {
@@ -310,14 +311,14 @@ fn native(db: &DB, batch: &WriteBatch) -> rocksdb::WriteBatch {
     native
 }
 
-/// Begins to write all write buffers to files. One keyspace alone would be ahead of the number of its last batch.
-fn flush_all(db: &DB) {
+/// Writes all write buffers to files, or begins to. One keyspace alone would be ahead of the number of its last batch.
+fn flush_all(db: &DB, waits: bool) {
     let names =
         Keyspace::ALL.map(Keyspace::name).into_iter().chain([rocksdb::DEFAULT_COLUMN_FAMILY_NAME]);
     let columns: Vec<&ColumnFamily> =
         names.map(|name| db.cf_handle(name).expect("all were opened")).collect();
     let mut options = rocksdb::FlushOptions::default();
-    options.set_wait(false);
+    options.set_wait(waits);
 
     // A flush that fails is reported by the listener, like those that RocksDB begins.
     let _ = db.flush_cfs_opt(&columns, &options);

@@ -69,13 +69,19 @@ impl Log {
     ) -> StorageResult<Log> {
         let folder = directory.join(FOLDER);
         let mut firsts = segment::list(&folder).map_err(failure)?;
-        let last = replay::run(&folder, &firsts, db, stored_number(db, ReadTier::All)?)?;
+        let flushed = stored_number(db, ReadTier::All)?;
+        let last = replay::run(&folder, &firsts, db, flushed)?;
         super::sync_mark::check(directory, "batch", last, synced)?;
 
         // What a process has left behind may still be in the system's cache only.
         if let Some(first) = firsts.back() {
             let file = File::open(segment::path(&folder, *first)).map_err(failure)?;
             file.sync_data().map_err(|error| StorageError::SyncFailed(error.to_string()))?;
+        }
+
+        // The next start need not replay the same.
+        if last > flushed {
+            flush_all(db, true);
         }
 
         // A torn end is never written to again.
@@ -138,7 +144,7 @@ impl Log {
             let _ = std::thread::Builder::new().name("log".into()).spawn(delete);
         }
         if self.firsts.len() > SEGMENTS_MAX {
-            flush_all(db);
+            flush_all(db, false);
         }
         Ok(())
     }
