@@ -27,6 +27,9 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// Pause between two looks of such work.
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 
+/// An evicted session may have freed everything between two judgements. For so long its pages may still be resident.
+const PURGE_TIME: Duration = Duration::from_secs(2);
+
 /// No estimate counts for more, so that sums of them cannot overflow.
 const BYTES_MAX: usize = usize::MAX >> 16;
 
@@ -74,6 +77,8 @@ pub(super) struct Pool {
     accounts: Mutex<Vec<Weak<Account>>>,
     /// When the accounts were last judged. One thread does so at a time.
     judged: Mutex<Option<Instant>>,
+    /// When a session was last ended.
+    evicted: Mutex<Option<Instant>>,
     /// Statements and requests that were refused.
     pub(super) refusals: AtomicU64,
     /// Sessions that were ended.
@@ -92,6 +97,7 @@ impl Pool {
             allowance: AtomicUsize::new(limits.budget),
             accounts: Mutex::default(),
             judged: Mutex::default(),
+            evicted: Mutex::default(),
             refusals: AtomicU64::new(0),
             evictions: AtomicU64::new(0),
         }
@@ -183,6 +189,7 @@ impl Pool {
     pub(super) fn note_eviction(&self, account: &Account) -> OutOfMemory {
         let needed = account.size();
         account.leave();
+        *self.evicted.lock() = Some(Instant::now());
         self.evictions.fetch_add(1, Relaxed);
         tracing::warn!(needed, used = self.used(), "out of memory: an idle session is ended");
         OutOfMemory { needed, budget: self.limits.budget }
@@ -242,7 +249,8 @@ impl Pool {
 
         // Pages stay resident until the last block in them is freed. Nobody else is to blame for them meanwhile.
         let leaving: usize = takers.iter().map(|(standing, _)| standing.leaving).sum();
-        let rest = if leaving.max(was_leaving) < SMALL_BYTES {
+        let has_left = self.evicted.lock().is_some_and(|evicted| evicted.elapsed() < PURGE_TIME);
+        let rest = if leaving.max(was_leaving) < SMALL_BYTES && !has_left {
             self.rest.load(Relaxed)
         } else {
             allocated
