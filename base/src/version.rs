@@ -15,7 +15,8 @@ impl Version {
     /// Ranges tell their changes: jobs, backups and logical replication.
     pub const FEED: Version = Version(5);
     /// Any large transaction turns its writes into intents as it goes, and readers cannot starve its commit.
-    /// Row locks pass on at proposal, and the store has a log of its own.
+    /// Row locks pass on at proposal, and the store has a log of its own. Transactions can be prepared, and the catalog has
+    /// collations, objects of text search, and GiST and vector indexes with entries.
     pub const SPILL: Version = Version(6);
     /// The highest version that this program knows.
     pub const LATEST: Version = Version::SPILL;

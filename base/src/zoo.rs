@@ -58,6 +58,8 @@ pub enum Bug {
     SavepointKeepsWrites,
     /// COMMIT does not wait for spilled writes.
     SpillNotAwaited,
+    /// A prepared transaction is taken for dead like any other silent one.
+    PreparedExpires,
     /// A late copy of a spill replaces a later intent of its transaction.
     LateSpillReplaces,
     /// A write leaves the dead span in which it lies as it is.

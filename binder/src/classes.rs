@@ -139,6 +139,7 @@ fn class_of_plain(ty: Oid) -> Class {
         // PostgreSQL can neither group nor sort these: `SELECT DISTINCT` over json is an error.
         oid::JSON
         | oid::JSONPATH
+        | oid::XML
         | oid::POINT
         | oid::LSEG
         | oid::PATH

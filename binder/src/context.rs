@@ -30,27 +30,17 @@ impl<'a> BindContext<'a> {
             None => Locator::new(self.sql),
         }
     }
-
-    /// False if the text cannot ask for the collation of a value.
-    pub(crate) fn asks_collation(&self) -> bool {
-        self.index.map_or_else(|| asks_collation(self.sql), |index| index.asks_collation)
-    }
 }
 
 /// What the binder needs to know of a whole query string. A migration may have thousands of
 /// statements in one string, and they share this.
 pub struct TextIndex {
     lines: LineIndex,
-    asks_collation: bool,
 }
 
 impl TextIndex {
     /// Reads the whole string.
     pub fn new(sql: &str) -> TextIndex {
-        TextIndex { lines: LineIndex::new(sql), asks_collation: asks_collation(sql) }
+        TextIndex { lines: LineIndex::new(sql) }
     }
-}
-
-fn asks_collation(sql: &str) -> bool {
-    ["ollation", "OLLATION"].iter().any(|word| sql.contains(word))
 }

@@ -21,7 +21,7 @@ type Condition = (String, Meaning);
 
 /// How a condition is evaluated.
 enum Meaning {
-    Plain(Expr),
+    Plain(Expr, String),
     /// It names something of the catalog.
     Text(String),
 }
@@ -40,7 +40,16 @@ pub fn check_domain_value(
     let row = std::slice::from_ref(value);
     for (name, condition) in conditions(domain)?.iter() {
         let holds = match condition {
-            Meaning::Plain(condition) => eval_row(condition, row, &Env::bare(settings))?,
+            // It was bound without a database, and so without its locale.
+            Meaning::Plain(_, text)
+                if let Some(names) =
+                    settings.names.as_ref().filter(|names| names.0.has_locale())
+                    && types::type_by_oid(types::base_oid(domain.base.oid))
+                        .is_some_and(|info| info.collation != 0) =>
+            {
+                names.0.domain_condition(domain.base, text, value)?
+            }
+            Meaning::Plain(condition, _) => eval_row(condition, row, &Env::bare(settings))?,
             // Only the session can look up what the text names.
             Meaning::Text(text) => match &settings.names {
                 Some(names) => names.0.domain_condition(domain.base, text, value)?,
@@ -78,7 +87,7 @@ fn conditions(domain: &'static Domain) -> SqlResult<Arc<Vec<Condition>>> {
     for (name, text) in &domain.checks {
         let ast = grammar::parse_expression(text)?;
         let meaning = match bind_plain_condition(&ast, text, domain.base) {
-            Ok(bound) => Meaning::Plain(bound),
+            Ok(bound) => Meaning::Plain(bound, text.clone()),
             // It was checked when it was made.
             Err(_) => Meaning::Text(text.clone()),
         };
@@ -108,7 +117,8 @@ pub fn bind_domain_condition(
     let mut binder = Binder::new(context);
     let scope = binder.domain_value(base);
     binder.push_level(Clause::Stored(Stored::Check));
-    let mut bound = binder.condition(ast, "CHECK", &scope)?;
+    let bound = binder.condition(ast, "CHECK", &scope)?;
+    let mut bound = binder.collate_stored(bound)?;
 
     // The only column is the value itself, which is in the first slot when the condition runs.
     bound.rewrite(&mut |expr| {

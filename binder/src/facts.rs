@@ -22,4 +22,6 @@ pub(crate) struct TableFacts {
     pub(crate) replaced: Vec<(ColId, ColId)>,
     /// The partitions that inserted rows went to, by the first column of the table reference.
     pub(crate) placed: Vec<(ColId, ColId)>,
+    /// Where the stamps of rows come from, by the columns of the table reference.
+    pub(crate) stamps: Vec<(Vec<ColId>, crate::stamps::Stamp)>,
 }

@@ -138,6 +138,7 @@ impl Binder<'_> {
             let column = self.new_column_of(&table.name, &wanted.name, wanted.ty);
             // Conditions of partial indexes know columns by their numbers.
             self.meta_mut(column).origin = Some((table.oid, table.columns[here].attnum));
+            self.meta_mut(column).collation = self.declared_collation(wanted.collation, wanted.ty);
             columns.push((column, here));
         }
         Ok(columns)

@@ -6,6 +6,7 @@
 pub mod access;
 mod classes;
 mod coerce;
+mod collations;
 mod columns;
 mod common;
 mod computed;
@@ -34,6 +35,7 @@ mod reg_constant;
 mod resolve;
 mod scope;
 mod security_quals;
+mod stamps;
 mod statement;
 mod stored;
 mod suggest;
@@ -47,6 +49,7 @@ mod uses;
 mod variables;
 
 pub use coerce::can_coerce;
+pub use collations::collation_of_stored;
 pub use context::{BindContext, TextIndex};
 pub use deparse::definition::{
     bind_view_query, print_expression, print_policy, print_view, view_origins,
@@ -101,8 +104,8 @@ pub struct Binder<'a> {
     bound_max: usize,
     /// Output literals of undecided type stay undecided.
     keep_unknown: bool,
-    /// The statement asks which collation an expression has: see `expr::collation`.
-    asks_collation: bool,
+    /// Collations matter to the statement: see `collations`.
+    has_collations: Cell<bool>,
     /// The row types of the statement's records: see `record`.
     row_types: Vec<Arc<RowType>>,
     facts: TableFacts,
@@ -185,7 +188,7 @@ impl<'a> Binder<'a> {
             bound: 0,
             bound_max: REPEATED_MAX + context.sql.len(),
             keep_unknown: false,
-            asks_collation: context.asks_collation(),
+            has_collations: Cell::new(context.catalog.has_locale()),
             row_types: Vec::new(),
             facts: TableFacts::default(),
             marks: Vec::new(),
@@ -243,7 +246,7 @@ impl<'a> Binder<'a> {
     /// The type that a type name stands for.
     pub fn data_type(&self, ty: &ast::DataType) -> SqlResult<SqlType> {
         self.note_type(ty);
-        self.data_type_of(ty)
+        self.data_type_of(ty).inspect(|ty| _ = self.declared_collation(0, *ty))
     }
 
     fn data_type_of(&self, ty: &ast::DataType) -> SqlResult<SqlType> {

@@ -98,7 +98,7 @@ pub(crate) fn sorted(rel: LogicalPlan, keys: Vec<SortKey>) -> LogicalPlan {
 }
 
 pub(crate) fn ascending(column: ColId, ty: SqlType) -> SortKey {
-    SortKey { expr: Expr::column(column, ty), desc: false, nulls_first: false }
+    SortKey { expr: Expr::column(column, ty), desc: false, nulls_first: false, rules: None }
 }
 
 /// Each left row with each right row. `lateral`: the right side reads the left row.

@@ -20,6 +20,8 @@ pub(crate) struct Mark {
     first: ColId,
     pub column: ColId,
     is_placed: bool,
+    /// It is the row's stamp (see `stamps`), which is asked for and placed in the same way.
+    is_stamp: bool,
 }
 
 impl Binder<'_> {
@@ -42,11 +44,25 @@ impl Binder<'_> {
 
     /// The mark of the table reference whose first column this is.
     pub(crate) fn mark(&mut self, first: ColId) -> ColId {
-        if let Some(known) = self.marks.iter().find(|mark| mark.first == first) {
+        self.mark_of_kind(first, false)
+    }
+
+    pub(crate) fn stamp_mark(&mut self, first: ColId) -> ColId {
+        self.mark_of_kind(first, true)
+    }
+
+    fn mark_of_kind(&mut self, first: ColId, is_stamp: bool) -> ColId {
+        if let Some(known) =
+            self.marks.iter().find(|mark| (mark.first, mark.is_stamp) == (first, is_stamp))
+        {
             return known.column;
         }
-        let column = self.new_column("*", SqlType::BYTEA);
-        self.marks.push(Mark { first, column, is_placed: false });
+        let column = if is_stamp {
+            self.new_column("xmin", SqlType::INT4)
+        } else {
+            self.new_column("*", SqlType::BYTEA)
+        };
+        self.marks.push(Mark { first, column, is_placed: false, is_stamp });
         column
     }
 
@@ -55,13 +71,18 @@ impl Binder<'_> {
         let is_visible = |(_, at): &&(ColId, usize)| get.table.columns[*at].is_visible();
         let first = get.columns.iter().find(is_visible).or(get.columns.first());
         if let Some((first, _)) = first {
-            self.marks.push(Mark { first: *first, column, is_placed: true });
+            self.marks.push(Mark { first: *first, column, is_placed: true, is_stamp: false });
         }
     }
 
     /// A table reference whose rows come from several tables: their keys are its mark.
     pub(crate) fn note_inherited(&mut self, rows: InheritanceSet) {
-        self.marks.push(Mark { first: rows.first, column: rows.row_key, is_placed: true });
+        self.marks.push(Mark {
+            first: rows.first,
+            column: rows.row_key,
+            is_placed: true,
+            is_stamp: false,
+        });
         self.facts.inherited.push(rows);
     }
 
@@ -73,17 +94,27 @@ impl Binder<'_> {
 
     /// Adds the marks that expressions have asked for to the scans that they belong to.
     pub(crate) fn place_marks(&mut self, rel: &mut LogicalPlan) {
-        for mark in self.marks.iter_mut().filter(|mark| !mark.is_placed) {
-            mark.is_placed = place(rel, mark);
+        for at in 0..self.marks.len() {
+            let mark = self.marks[at];
+            if !mark.is_placed
+                && let Some(rows) = table_reference(rel, mark.first)
+            {
+                if mark.is_stamp {
+                    self.add_stamp(rows, mark.column);
+                }
+                self.marks[at].is_placed = mark.is_stamp || place(rows, &mark);
+            }
         }
     }
 
     /// After everything is bound: a mark without a place belongs to rows that are not read, such as
     /// those that a statement writes.
     pub(crate) fn check_marks(&self) -> SqlResult<()> {
-        match self.marks.iter().all(|mark| mark.is_placed) {
-            true => Ok(()),
-            false => Err(unsupported_system_column("ctid")),
+        match self.marks.iter().find(|mark| !mark.is_placed) {
+            None => Ok(()),
+            Some(mark) => {
+                Err(unsupported_system_column(if mark.is_stamp { "xmin" } else { "ctid" }))
+            }
         }
     }
 }
@@ -97,32 +128,35 @@ fn keeps_key(update: &Update) -> bool {
 }
 
 /// Looks for the table reference in the FROM clause of a query, or in what a statement changes.
-fn place(rel: &mut LogicalPlan, mark: &Mark) -> bool {
+fn table_reference(rel: &mut LogicalPlan, first: ColId) -> Option<&mut LogicalPlan> {
+    if matches!(rel, LogicalPlan::Update(update) if update.target.new.contains(&first)) {
+        return Some(rel);
+    }
+
     match rel {
-        LogicalPlan::Join { left, right, .. } => place(left, mark) || place(right, mark),
+        LogicalPlan::Join { left, right, .. } => {
+            table_reference(left, first).or_else(|| table_reference(right, first))
+        }
         LogicalPlan::Filter { input, .. }
         | LogicalPlan::Extend { input, .. }
-        | LogicalPlan::Barrier { input } => place(input, mark),
+        | LogicalPlan::Barrier { input } => table_reference(input, first),
         // The old row, or one of the FROM list.
-        LogicalPlan::Update(update) if !update.target.new.contains(&mark.first) => {
-            place(&mut update.input, mark)
-        }
-        LogicalPlan::Delete(delete) => place(&mut delete.input, mark),
-        LogicalPlan::Merge(merge) => place(&mut merge.input, mark),
-        LogicalPlan::Get(get) if get.row_key.is_none() => {
-            let is_here = get.columns.iter().any(|(column, _)| *column == mark.first);
-            if is_here {
-                get.row_key = Some(mark.column);
-            }
-            is_here
-        }
-        other if other.columns().contains(&mark.first) => place_above(other, mark),
-        _ => false,
+        LogicalPlan::Update(update) => table_reference(&mut update.input, first),
+        LogicalPlan::Delete(delete) => table_reference(&mut delete.input, first),
+        LogicalPlan::Merge(merge) => table_reference(&mut merge.input, first),
+        other => other.columns().contains(&first).then_some(other),
     }
 }
 
-/// Adds a mark above rows that cannot hand it out themselves.
-fn place_above(rel: &mut LogicalPlan, mark: &Mark) -> bool {
+/// Has a table reference hand out its mark, or adds it above rows that cannot.
+fn place(rel: &mut LogicalPlan, mark: &Mark) -> bool {
+    if let LogicalPlan::Get(get) = rel
+        && get.row_key.is_none()
+    {
+        get.row_key = Some(mark.column);
+        return true;
+    }
+
     // A stored row whose key has a column already gives that one; all else a constant.
     let value = match rel {
         LogicalPlan::Get(Get { row_key: Some(key), .. }) => Expr::column(*key, SqlType::BYTEA),

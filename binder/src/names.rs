@@ -28,7 +28,12 @@ fn name_of(expr: &Expr) -> Option<(String, u8)> {
         Expr::Function(f) => {
             // `pg_catalog.now()` is called `now`.
             let name = last_name(&f.name)?;
-            strong(grammar::plain_name(&name))
+            match name.strip_prefix("xml.") {
+                // What the grammar makes of XMLELEMENT and its kin.
+                Some("is_document") => None,
+                Some(rest) => strong(&format!("xml{rest}")),
+                None => strong(grammar::plain_name(&name)),
+            }
         }
         Expr::Nested(inner) | Expr::Collate { expr: inner, .. } => name_of(inner),
         // `a::text` is called `a`, and `'1'::text` is called `text`.

@@ -199,6 +199,16 @@ impl Binder<'_> {
             self.note(span, span, || Meaning::Relation(relation));
         }
     }
+
+    /// A literal that names a user's configuration or dictionary is kept as types are.
+    pub(crate) fn note_search_object(&self, text: &str, object: Oid) {
+        if self.notes.is_some()
+            && object > types::BUILT_IN_MAX
+            && let Some(span) = self.literal_span(text)
+        {
+            self.note(span, span, || Meaning::Type(object, text.to_owned()));
+        }
+    }
 }
 
 /// True for types whose values are read as `DateStyle`, `IntervalStyle` and `TimeZone` say.

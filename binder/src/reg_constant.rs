@@ -19,6 +19,12 @@ pub fn resolve_reg_constant(
     if let Some(found) = catalog.reg_oid(reg_type, text) {
         return Ok(Datum::Oid(found));
     }
+    // The conditions of domains are bound without a catalog.
+    if matches!(reg_type, oid::REGCONFIG | oid::REGDICTIONARY)
+        && let Ok(found) = types::textsearch::config::find(text, reg_type)
+    {
+        return Ok(Datum::Oid(found));
+    }
     Err(no_such_object(catalog, reg_type, text))
 }
 
@@ -69,6 +75,8 @@ pub fn no_such_object(catalog: &dyn plan::CatalogView, reg_type: Oid, text: &str
         oid::REGCLASS => (sqlstate::UNDEFINED_TABLE, "relation"),
         oid::REGTYPE => (sqlstate::UNDEFINED_OBJECT, "type"),
         oid::REGROLE => (sqlstate::UNDEFINED_OBJECT, "role"),
+        oid::REGCONFIG => (sqlstate::UNDEFINED_OBJECT, "text search configuration"),
+        oid::REGDICTIONARY => (sqlstate::UNDEFINED_OBJECT, "text search dictionary"),
         oid::REGNAMESPACE => (sqlstate::UNDEFINED_SCHEMA, "schema"),
         // PostgreSQL names the encoding, as a collation may exist for some encodings only.
         oid::REGCOLLATION => return undefined_collation(&text),
@@ -86,7 +94,12 @@ fn shown_name(reg_type: Oid, text: &str) -> String {
     // These are shown as they were looked up, a type without its length: `'Nix(3)'` is `nix`.
     match reg_type {
         oid::REGTYPE => folded_name(&text[..unquoted(text, '(').unwrap_or(text.len())]),
-        oid::REGCLASS | oid::REGROLE | oid::REGNAMESPACE | oid::REGCOLLATION => folded_name(text),
+        oid::REGCLASS
+        | oid::REGROLE
+        | oid::REGNAMESPACE
+        | oid::REGCOLLATION
+        | oid::REGCONFIG
+        | oid::REGDICTIONARY => folded_name(text),
         _ => text.to_owned(),
     }
 }

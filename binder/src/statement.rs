@@ -53,6 +53,8 @@ impl<'a> Binder<'a> {
         // Only now is it known what the whole statement reads.
         self.check_marks()?;
 
+        self.apply_collations(&mut rel)?;
+
         // Conditions on indexed expressions read the columns that hold these.
         self.use_computed(&mut rel);
         self.add_security_quals(&mut rel);

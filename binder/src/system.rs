@@ -54,7 +54,11 @@ impl Binder<'_> {
 
         let value = match name {
             "tableoid" => oid_constant(table),
-            "xmin" => row_version(item),
+            // A number made of all that the row holds.
+            "xmin" => {
+                let args = item.values().chain([self.stamp(first)]).collect();
+                function_call(&ROW_VERSION, args, SqlType::new(oid::XID))
+            }
             "xmax" => Expr::constant(Datum::Oid(0), SqlType::new(oid::XID)),
             // Rows of the catalog are made anew for each query: they have no place.
             "ctid" => Expr::null(SqlType::new(oid::TID)),
@@ -129,9 +133,4 @@ impl Binder<'_> {
 
 fn is_system_name(name: &str) -> bool {
     matches!(name, "tableoid" | "ctid" | "xmin" | "xmax" | "cmin" | "cmax")
-}
-
-/// `xmin`: a number made of all that the row holds.
-fn row_version(item: &Item) -> Expr {
-    function_call(&ROW_VERSION, item.values().collect(), SqlType::new(oid::XID))
 }

@@ -259,7 +259,9 @@ fn custom(
     };
     if let Some(oid) = grammar::referenced_object(base) {
         // The type of a relation's rows is known when it is first asked for.
-        return Ok(SqlType::new(catalog.type_named(None, base).unwrap_or(oid)));
+        let oid = catalog.type_named(None, base).unwrap_or(oid);
+        let modifiers = modifiers.iter().map(modifier_value).collect::<Result<Vec<_>, _>>()?;
+        return Ok(SqlType::with_typmod(oid, types::typmod::encode(oid, &modifiers)?));
     }
     // Serial types make sense only as columns, where CREATE TABLE takes them apart.
     let found = named(schema, base, catalog)?;

@@ -59,6 +59,9 @@ impl Binder<'_> {
             if let (oid::REGCLASS, Datum::Oid(relation)) = (to.oid, &value) {
                 self.note_relation(text, *relation);
             }
+            if let (oid::REGCONFIG | oid::REGDICTIONARY, Datum::Oid(object)) = (to.oid, &value) {
+                self.note_search_object(text, *object);
+            }
             return Ok(Expr::constant(value, to));
         }
 

@@ -16,6 +16,8 @@ use types::SqlResult;
 pub struct BoundView {
     /// Its columns.
     pub output: Vec<OutputColumn>,
+    /// Of each column: see [`plan::ColumnMeta::collation`].
+    pub collations: Vec<Option<Oid>>,
     /// What the names in its text stand for, in order.
     pub places: Vec<(Range<usize>, Meaning)>,
     /// The relations that it names.
@@ -36,11 +38,14 @@ pub fn bind_view<'a>(
     let mut binder = Binder::new(context);
     binder.sources = sources;
     binder.notes = Some(Notes::default());
-    let bound = binder.top_query(query, &Scope::default())?;
+    let mut bound = binder.top_query(query, &Scope::default())?;
     binder.settle_params()?;
     let Uses { places, sources, operators, keys } = binder.uses(&bound.rel);
+
+    binder.apply_collations(&mut bound.rel)?;
+    let collations = bound.output.iter().map(|(id, _)| binder.meta(*id).collation).collect();
     let output = bound.output.into_iter().map(|(_, column)| column).collect();
-    Ok(BoundView { output, places, sources, operators, keys })
+    Ok(BoundView { output, collations, places, sources, operators, keys })
 }
 
 /// What the names in a text stand for.

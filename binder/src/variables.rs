@@ -72,7 +72,8 @@ pub fn bind_part(
 
     let ty = whole.ty;
     let column = binder.new_column("value", ty);
-    let rel = LogicalPlan::Project { input: Box::new(below), exprs: vec![(column, whole)] };
+    let mut rel = LogicalPlan::Project { input: Box::new(below), exprs: vec![(column, whole)] };
+    binder.apply_collations(&mut rel)?;
     let meta = OutputColumn::computed("value".to_owned(), ty);
 
     // Expressions in the target, such as subscripts, may need privileges too.

@@ -33,18 +33,15 @@ RELATIONS = {
     "pg_opfamily": f"oid < {FIRST_OF_USERS}",
     "pg_amop": f"oid < {FIRST_OF_USERS}",
     "pg_amproc": f"oid < {FIRST_OF_USERS}",
-    "pg_collation": f"oid < {FIRST_OF_INITDB}",
     "pg_conversion": f"oid < {FIRST_OF_USERS}",
-    # Of text search what `functions/src/textsearch` has.
-    "pg_ts_config": "cfgname in ('simple', 'english')",
-    "pg_ts_config_map": "mapcfg in (select oid from pg_ts_config where cfgname in ('simple', 'english'))",
-    "pg_ts_dict": "dictname in ('simple', 'english_stem')",
+    "pg_ts_config": f"oid < {FIRST_OF_USERS}",
+    "pg_ts_config_map": f"mapcfg < {FIRST_OF_USERS}",
+    "pg_ts_dict": f"oid < {FIRST_OF_USERS}",
     "pg_ts_parser": f"oid < {FIRST_OF_USERS}",
-    "pg_ts_template": f"tmplname in ('simple', 'snowball')",
+    "pg_ts_template": f"oid < {FIRST_OF_USERS}",
     # The schema `public` has its comment itself, as COMMENT ON may change it.
     "pg_description": f"objoid < {FIRST_OF_USERS} and objoid <> 2200 and not (classoid = 'pg_collation'::regclass "
-    f"and objoid >= {FIRST_OF_INITDB}) and (classoid::regclass::text !~ 'pg_ts' or description "
-    "~ 'simple|english|default|snowball stemmer$')",
+    f"and objoid >= {FIRST_OF_INITDB})",
 }
 
 # Columns that say something else than their plain text. Function bodies and defaults are SQL.
@@ -99,6 +96,14 @@ def record_unaccent():
         out.write(rules)
 
 
+def record_stop_words():
+    """The stop words of the Snowball project (BSD licence), as PostgreSQL brings them: in each line a language and its words."""
+    folder = pathlib.Path(psql("select setting from pg_config where name = 'SHAREDIR'").strip(), "tsearch_data")
+    with open("stop_words.txt", "w", encoding="utf-8") as out:
+        for path in sorted(folder.glob("*.stop")):
+            out.write(f"{path.stem}\t{' '.join(path.read_text(encoding='utf-8').split())}\n")
+
+
 if __name__ == "__main__":
     import os
 
@@ -106,3 +111,4 @@ if __name__ == "__main__":
     for relation, condition in RELATIONS.items():
         record(relation, condition)
     record_unaccent()
+    record_stop_words()

@@ -13,6 +13,7 @@ mod array_assign;
 mod attach;
 mod bit_string;
 mod catalog;
+pub mod collation;
 mod comparison;
 mod context;
 mod datetime;
@@ -56,6 +57,7 @@ mod text;
 mod textsearch;
 pub mod vector;
 mod waiter;
+mod xml;
 
 pub use aggregate::collect::{array_of_arrays, weight};
 pub use aggregate::hypothetical::{DESCENDING, NULLS_FIRST};
@@ -76,10 +78,11 @@ pub use partition_hash::{KeyHash, SEED as PARTITION_SEED, has_partition_hash, pa
 pub use range::{MULTIRANGE, RANGE};
 pub use registry::{
     aggregates, all_aggregates, all_functions, all_operators, function_by_oid, function_by_source,
-    is_known, lookup, operator, operators, taking_array,
+    is_known, lookup, operator, operators, taking_array, with_catalog,
 };
 pub use sample::{SAMPLE_SEED, SAMPLE_SHARE};
 pub use server::COLLATED;
-pub use system::{CURSOR_ROW, LABELLED, POSTGRES_VERSION, ROW_VERSION};
+pub use system::{CURSOR_ROW, LABELLED, POSTGRES_VERSION, ROW_VERSION, UPDATE_STAMP, update_stamp};
 pub use text::{Charset, like_matches, md5, quote_identifier};
+pub use textsearch::{Dictionary, KINDS as TOKEN_KINDS};
 pub use waiter::{BoxedCall, Waiter, waiter_interrupted, with_waiter};

@@ -49,6 +49,7 @@ const FUNCTIONS: &[&[&[Function]]] = &[
         hash::FUNCTIONS,
         enums::FUNCTIONS,
         bit_string::FUNCTIONS,
+        crate::collation::FUNCTIONS,
     ],
     geometry::FUNCTIONS,
     extension::FUNCTIONS,
@@ -57,6 +58,7 @@ const FUNCTIONS: &[&[&[Function]]] = &[
     datetime::FUNCTIONS,
     json::FUNCTIONS,
     textsearch::FUNCTIONS,
+    crate::xml::FUNCTIONS,
 ];
 /// The families of operators.
 const OPERATORS: &[&[&[Operator]]] = &[
@@ -154,6 +156,22 @@ pub fn taking_array(function: &'static Function) -> &'static Function {
     found.map_or(function, |(_, taking)| taking)
 }
 
+/// A function of text search as a call with a user's configuration means it: it reads the session's catalog.
+pub fn with_catalog(function: &'static Function) -> &'static Function {
+    static ALL: LazyLock<Vec<Function>> = LazyLock::new(|| {
+        let is_configured = |function: &&Function| {
+            matches!(
+                function.args.first(),
+                Some(&(types::oid::REGCONFIG | types::oid::REGDICTIONARY))
+            )
+        };
+        all_functions().filter(is_configured).map(|function| function.stable()).collect()
+    });
+    ALL.iter()
+        .find(|own| (own.name, own.args) == (function.name, function.args))
+        .unwrap_or(function)
+}
+
 /// The operators of this symbol, infix and prefix.
 pub fn operators(symbol: &str) -> &'static [&'static Operator] {
     INDEX.operators.get(symbol).map_or(&[], Vec::as_slice)
@@ -161,6 +179,9 @@ pub fn operators(symbol: &str) -> &'static [&'static Operator] {
 
 /// The operator declared for exactly these types; left is 0 for prefix operators.
 pub fn operator(symbol: &str, left: Oid, right: Oid) -> Option<&'static Operator> {
+    if (left, right) == (types::oid::ANY, types::oid::ANY) {
+        return crate::collation::operator(symbol);
+    }
     let candidates = operators(symbol);
     let symbol = candidates.first()?.symbol;
     INDEX.exact.get(&(symbol, left, right)).copied()

@@ -110,7 +110,7 @@ fn listening_channels(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRow
     one_column(channels.map(|channel| Datum::Text(channel.into())))
 }
 
-/// `value COLLATE "C"`, where a statement asks for collations: the value itself. The second argument is the OID of
+/// `value COLLATE "C"` until the binder has applied collations: the value itself. The second argument is the OID of
 /// the collation. Shards do not know it, so it is none of the functions that they run.
 pub static COLLATED: Function =
     Function::new("collate", &[ANY, OID], ANY, itself).null_aware().stable();

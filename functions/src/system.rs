@@ -108,8 +108,7 @@ fn format_type(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     })
 }
 
-/// A number made of all the values of a row, for the system column `xmin`: it changes when one of
-/// them does. Like the transaction ids that clients expect it is a positive int4 and none of the
+/// A number made of all the values of a row and its stamp, for the system column `xmin`. Like the transaction ids that clients expect it is a positive int4 and none of the
 /// first three, which have a meaning of their own.
 pub static ROW_VERSION: Function =
     Function::new("row_version", &[ANY], XID, row_version).variadic().null_aware();
@@ -122,6 +121,20 @@ fn row_version(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     state.write(&encoded);
     let number = state.finish() % (i32::MAX as u64 - FIRST) + FIRST;
     Ok(Datum::Oid(number as u32))
+}
+
+/// The stamp that the transaction gives to the rows that it updates, if both arguments are the same; else NULL.
+pub static UPDATE_STAMP: Function =
+    Function::new("update_stamp", &[OID, OID], INT4, stamp_if_same).stable();
+
+fn stamp_if_same(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    let is_same = matches!(args, [Datum::Oid(a), Datum::Oid(b)] if a == b);
+    Ok(if is_same { update_stamp(context.settings) } else { Datum::Null })
+}
+
+/// The microsecond at which the transaction began, as far as 32 bits tell it.
+pub fn update_stamp(settings: &types::Settings) -> Datum {
+    Datum::Int4(settings.transaction_timestamp as i32)
 }
 
 /// An argument with words in front of it, such as `days => 3`, in a call that is printed and never runs.

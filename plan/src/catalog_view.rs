@@ -2,7 +2,7 @@
 //! catalog snapshot; everything found through it stays valid for the life of a plan.
 
 use functions::Volatility;
-use schema::descriptor::{Policy, Sequence, Table, TriggerFiring, View};
+use schema::descriptor::{Collation, Policy, Sequence, Table, TriggerFiring, View};
 use schema::{Statistics, ViewSource};
 use std::sync::Arc;
 use types::cast::CastContext;
@@ -45,6 +45,28 @@ pub trait CatalogView: Send + Sync {
     /// How values of a type made at run time are compared.
     fn type_order(&self, _ty: Oid) -> TypeOrder {
         TypeOrder::Usual
+    }
+    /// Finds a collation by name; without a schema the search path decides.
+    fn collation_named(&self, _schema: Option<&str>, name: &str) -> Option<Arc<Collation>> {
+        Collation::built_in_named(name)
+            .filter(|found| found.oid != types::collation::DEFAULT)
+            .cloned()
+    }
+    /// A collation by OID. `default` has the locale of the database.
+    fn collation(&self, oid: Oid) -> Option<Arc<Collation>> {
+        Collation::built_in_by_oid(oid).cloned()
+    }
+    /// True if the database has another locale than C.
+    fn has_locale(&self) -> bool {
+        false
+    }
+    /// The collation that COLLATE gives a domain.
+    fn domain_collation(&self, _ty: Oid) -> Option<Oid> {
+        None
+    }
+    /// The type of the constants that name an object of text search, which stored texts know by its OID.
+    fn reg_type_of(&self, _object: Oid) -> Option<Oid> {
+        None
     }
     /// The type of the rows of a table or view that has one of its own.
     fn row_type(&self, _relation: Oid) -> Option<Oid> {

@@ -235,7 +235,7 @@ impl Edge {
 
 /// The type of the first part of a key: the values of LIST partitions have it.
 fn first_type(key: &PartitionKey) -> Oid {
-    key.parts.first().map_or(0, |part| part.ty.oid)
+    key.parts.first().map_or(0, |part| part.compared_as().oid)
 }
 
 /// Whether a HASH partition holds rows with this hash.
@@ -250,7 +250,7 @@ fn compare_edges(a: &[Edge], b: &[Edge], key: &PartitionKey) -> Ordering {
             (Edge::Min, Edge::Min) | (Edge::Max, Edge::Max) => return Ordering::Equal,
             (Edge::Min, _) | (_, Edge::Max) => Ordering::Less,
             (Edge::Max, _) | (_, Edge::Min) => Ordering::Greater,
-            (Edge::Value(a), Edge::Value(b)) => compare::cmp_as(part.ty.oid, a, b),
+            (Edge::Value(a), Edge::Value(b)) => compare::cmp_as(part.compared_as().oid, a, b),
         };
         if order != Ordering::Equal {
             return order;
@@ -291,7 +291,7 @@ impl Limits {
             // The hash is that of all key columns, so the first one alone decides nothing.
             Bound::Hash { .. } => return Ok(None),
         };
-        Ok(Some(Limits { ty: first.ty, allowed }))
+        Ok(Some(Limits { ty: first.compared_as(), allowed }))
     }
 
     /// False when no value that the column can hold satisfies `column operator value`.
@@ -370,6 +370,8 @@ mod tests {
 
     fn key(strategy: PartitionStrategy, parts: usize) -> PartitionKey {
         let part = PartitionKeyPart {
+            collation: 0,
+            order: Default::default(),
             column: 1,
             expression: None,
             ty: SqlType::INT4,

@@ -83,7 +83,7 @@ pub struct ColumnMeta {
     pub origin: Option<(Oid, i16)>,
     /// For a column of a partition: what it can hold at all.
     pub limits: Option<Arc<Limits>>,
-    /// The collation of a computed column, 0 if it has none. `None`: that of its origin or of its type.
+    /// Its collation, 0 if those of its sources conflict. `None`: that of its type.
     pub collation: Option<Oid>,
 }
 

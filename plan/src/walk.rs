@@ -429,7 +429,7 @@ impl LogicalPlan {
             if let LogicalPlan::Insert(insert) = self
                 && let Some(update) = insert.conflict.as_ref().and_then(|c| c.update.as_ref())
             {
-                made.extend(update.old.iter().chain(&update.excluded));
+                made.extend(update.old.iter().chain(&update.excluded).chain([&update.stamp]));
             }
         });
     }

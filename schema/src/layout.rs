@@ -48,6 +48,8 @@ pub const LARGE_OBJECT_TABLE: u32 = 13;
 pub const JOB_TABLE: u32 = 14;
 /// System table of replication slots, by their names.
 pub const SLOT_TABLE: u32 = 15;
+/// System table of prepared transactions, by their identifiers.
+pub const PREPARED_TABLE: u32 = 16;
 
 /// An entry of a secondary index.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,8 +79,17 @@ pub(crate) fn set_row_key(table: &Table, row: &[Datum], out: &mut Vec<u8>) -> Sq
 /// The value of a row. `row` holds a datum for each of [`Table::columns`]; those of dropped
 /// columns are not stored.
 pub fn row_value(table: &Table, row: &[Datum]) -> SqlResult<Bytes> {
+    stamped_row_value(table, row, None)
+}
+
+/// What an updated row holds behind its columns, so that its `xmin` differs even where its values do not.
+pub const STAMP: ColumnId = 2_000_000;
+
+/// The same with a [`STAMP`].
+pub fn stamped_row_value(table: &Table, row: &[Datum], stamp: Option<&Datum>) -> SqlResult<Bytes> {
     let columns = table.columns.iter().zip(row).filter(|(column, _)| !column.is_dropped);
-    let mut value = tuple::encode(columns.map(|(column, datum)| (column.id, datum)));
+    let columns = columns.map(|(column, datum)| (column.id, datum));
+    let mut value = tuple::encode(columns.chain(stamp.map(|stamp| (STAMP, stamp))));
     check_value(&value)?;
 
     // A transaction keeps it until COMMIT, and a long one may have as much room to spare as it has bytes.
@@ -169,17 +180,20 @@ pub fn put_key_prefix(
     out: &mut Vec<u8>,
 ) -> SqlResult<()> {
     for (column, value) in columns.iter().zip(values) {
-        types::key::put(value, column_type(table, column.column)?, column.direction, out);
+        types::key::put(value, key_type(table, column)?, column.direction, out);
     }
     Ok(())
 }
 
 /// Reads key columns back, for error messages (`Key (a)=(1) already exists.`).
 pub fn read_key(table: &Table, columns: &[IndexColumn], encoded: &[u8]) -> SqlResult<Vec<Datum>> {
+    if let Some(values) = crate::spellings::recall(table.oid, encoded) {
+        return Ok(values);
+    }
     let mut reader = KeyReader::new(encoded);
     columns
         .iter()
-        .map(|c| Ok(types::key::read(column_type(table, c.column)?, c.direction, &mut reader)?))
+        .map(|c| Ok(types::key::read(key_type(table, c)?, c.direction, &mut reader)?))
         .collect()
 }
 
@@ -219,10 +233,21 @@ pub(crate) fn put_columns(
     row: &[Datum],
     out: &mut Vec<u8>,
 ) -> SqlResult<()> {
+    let (start, mut has_sort_keys) = (out.len(), false);
     for column in columns {
         let position = position(table, column.column)?;
-        let ty = table.columns[position].ty;
+        let ty = match column.order {
+            0 => table.columns[position].ty,
+            _ => key_type(table, column)?,
+        };
+        has_sort_keys |= column.rules().is_some_and(|rules| !rules.is_deterministic());
         types::key::put(&row[position], ty, column.direction, out);
+    }
+
+    if has_sort_keys {
+        let values =
+            columns.iter().filter_map(|column| Some(row[table.position(column.column)?].clone()));
+        crate::spellings::note(table.oid, &out[start..], values.collect());
     }
     Ok(())
 }
@@ -267,8 +292,20 @@ pub(crate) fn position(table: &Table, id: ColumnId) -> SqlResult<usize> {
     table.position(id).ok_or_else(|| damaged(table, id))
 }
 
-fn column_type(table: &Table, id: ColumnId) -> SqlResult<SqlType> {
-    table.column(id).map(|c| c.ty).ok_or_else(|| damaged(table, id))
+/// Fails for sort keys of another version: they would be read and written in the wrong places.
+pub fn key_type(table: &Table, key: &IndexColumn) -> SqlResult<SqlType> {
+    let column = table.column(key.column).ok_or_else(|| damaged(table, key.column))?;
+    if !key.is_current() {
+        let message = format!(
+            "an index on column \"{}\" of table \"{}\" has sort keys of version {}",
+            column.name, table.name, key.key_version
+        );
+        let error = SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
+        return Err(error.with_hint(
+            "Give the column its type anew with ALTER TABLE, which builds its indexes again.",
+        ));
+    }
+    Ok(key.key_type(column.ty))
 }
 
 fn damaged(table: &Table, id: ColumnId) -> SqlError {

@@ -10,10 +10,12 @@ pub mod layout;
 pub mod map;
 mod membership;
 mod names;
+mod object_columns;
 pub mod record;
 mod row_writer;
 pub mod search_keys;
 mod snapshot;
+mod spellings;
 pub mod statistics;
 mod table_lock;
 pub mod wire;
@@ -24,17 +26,18 @@ pub use builtin_roles::{
 };
 pub use descriptor::{
     AclItem, Actions, Aggregate, Attribute, BaseBody, BoundKind, BoundValue, BuiltInAcl, Cast,
-    CastApplies, Check, CheckOption, CodedBody, Column, ColumnId, CompositeBody, Condition,
-    Database, DbRoleSetting, DdlEvent, DefaultAcl, Dependency, DependencyKind, Descriptor,
-    DomainBody, DomainCheck, EnumBody, EventTrigger, Extension, ForeignKey, ForeignKeyAction,
-    Function, FunctionKind, FunctionVolatility, Header, Identity, Index, IndexColumn, IndexMethod,
-    IndexState, Label, Materialized, Membership, MultirangeBody, Object, Oid, OnCommit, Operator,
-    OperatorClass, OwnedBy, Parallel, Parameter, ParameterMode, PartComment, PartitionBound,
-    PartitionKey, PartitionKeyPart, PartitionStrategy, Policy, PolicyCommand, Publication,
-    PublishedSchema, PublishedTable, RangeBody, Role, RoleSetting, Rule, RuleEvent, SYSTEM, Schema,
-    Sequence, Setting, SourceColumn, StatisticsExpression, StatisticsObject, Subscription, Table,
-    TableKind, Timing, Trigger, TriggerFiring, TriggerTiming, Type, TypeBody, Unknown, View,
-    ViewColumn, ViewSource,
+    CastApplies, Check, CheckOption, CodedBody, Collation, Column, ColumnId, CompositeBody,
+    Condition, Database, DbRoleSetting, DdlEvent, DefaultAcl, Dependency, DependencyKind,
+    Descriptor, DomainBody, DomainCheck, EnumBody, EventTrigger, Extension, ForeignKey,
+    ForeignKeyAction, Function, FunctionKind, FunctionVolatility, Header, Identity, Index,
+    IndexColumn, IndexMethod, IndexState, Label, Locale, Mapping, Materialized, Membership,
+    MultirangeBody, Object, Oid, OnCommit, Operator, OperatorClass, OwnedBy, Parallel, Parameter,
+    ParameterMode, PartComment, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy,
+    Policy, PolicyCommand, Publication, PublishedSchema, PublishedTable, RangeBody, Role,
+    RoleSetting, Rule, RuleEvent, SYSTEM, Schema, SearchConfiguration, SearchDictionary, Sequence,
+    Setting, SourceColumn, StatisticsExpression, StatisticsObject, Subscription, Table, TableKind,
+    Timing, Trigger, TriggerFiring, TriggerTiming, Type, TypeBody, Unknown, View, ViewColumn,
+    ViewSource,
 };
 pub use fence::{Fence, FenceOwner};
 pub use membership::Through;

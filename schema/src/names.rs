@@ -40,6 +40,10 @@ pub enum NameKind {
     Published = 15,
     /// Parent: the database.
     Subscription = 16,
+    /// Parent: the schema, as for the next two.
+    Collation = 17,
+    SearchConfiguration = 18,
+    SearchDictionary = 19,
 }
 
 /// A name that is taken. Names of one parent stand side by side in their order.

@@ -1,4 +1,4 @@
-//! The entries of GIN indexes: one for each search key in a row's columns.
+//! The entries of GIN, GiST, SP-GiST and bloom indexes: one for each search key in a row's columns.
 //!
 //! ```text
 //! key    prefix(storage id, id) | place of the column (u8) | search key | key columns of the row
@@ -6,13 +6,15 @@
 //! ```
 //!
 //! What the search keys of a value are, and which ones a condition asks for, is known to
-//! [`types::gin`]. NULL has none.
+//! [`types::gin`]. NULL has none. An index of vectors has one entry for a row, with a list and a code in the place of a search key
+//! ([`types::extension::quantizer`]).
 
 use crate::descriptor::{Index, Table};
 use crate::layout::{IndexEntry, check_key, position, put_columns};
 use base::codec::{KeyReader, put_bytes};
 use base::{Key, Span, layout};
 use bytes::Bytes;
+use types::extension::quantizer::Quantizer;
 use types::gin::{self, Class};
 use types::{Datum, SqlResult, SqlType};
 
@@ -23,7 +25,8 @@ pub fn class(
     place: usize,
 ) -> SqlResult<(&'static dyn Class, SqlType)> {
     let ty = table.columns[position(table, index.columns[place].column)?].ty;
-    Ok((gin::class(index.class(place), ty), ty))
+    let of = if index.method.is_tree() { gin::tree_class } else { gin::class };
+    Ok((of(index.class(place), ty), ty))
 }
 
 /// Gives the keys of all entries of a row, each once.
@@ -47,6 +50,15 @@ pub(crate) fn put(
             continue;
         }
         let (class, ty) = class(table, index, place)?;
+        if let Some(quantizer) = Quantizer::of(&index.quantizer) {
+            put_start(table, index, place, &mut out);
+            quantizer.put_entry(value, ty, &mut out)?;
+            out.extend_from_slice(&row_key);
+            check_key(&out, &index.name)?;
+            take(&out);
+            continue;
+        }
+
         class.keys(value, ty, &mut found);
 
         // A value may have the same key twice, as the array `{1,1}` does.
@@ -73,6 +85,14 @@ fn put_start(table: &Table, index: &Index, place: usize, out: &mut Vec<u8>) {
     out.extend(layout::index_prefix(table.storage_id, index.id));
     // An index has at most 32 columns.
     out.push(place as u8);
+}
+
+/// The entries in one list of an index of vectors.
+pub fn list_span(table: &Table, index: &Index, list: u16) -> Span {
+    let mut start = Vec::new();
+    put_start(table, index, 0, &mut start);
+    start.extend(list.to_be_bytes());
+    Span::prefix(start.into())
 }
 
 /// The entries with one search key.

@@ -8,6 +8,8 @@ use crate::scenario::Scenario;
 use crate::scenario::Theme;
 use crate::workload::{bank, bulk, counter, duty, fate_of, ledger, lists, spill, statements, tags};
 use base::KvResult;
+use base::api::TxnStatus;
+use futures::channel::oneshot;
 use rand::Rng;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -71,7 +73,9 @@ impl Clients {
     async fn one_of_all(&self, id: u64) {
         // The shares of the operations in percent.
         match self.world().random(|rng| rng.random_range(0..100)) {
-            0..20 => self.transfer().await,
+            0..4 if self.cluster.theme() == Theme::Prepared => self.prepare(id).await,
+4..10 if self.cluster.theme() == Theme::Prepared => self.find_spilled().await,
+0..20 => self.transfer().await,
             20..22 => self.spill(id).await,
             22..24 => self.find_spilled().await,
             24..36 => self.audit().await,
@@ -175,10 +179,53 @@ impl Clients {
 
     async fn spill(&self, id: u64) {
         self.model.with(|known| known.spills.insert(id, Fate::Unknown));
+        
         let world = self.world().clone();
         let result = self.run("spill", |client| Box::pin(spill::write(client, world, id))).await;
         self.model.with(|known| known.spills.insert(id, fate(&result)));
         self.ended("spill", result);
+    }
+
+    /// As a transaction manager: commits what was prepared, at any time and through any node, and rolls back all else.
+    async fn prepare(&self, id: u64) {
+        self.model.with(|known| known.spills.insert(id, Fate::Unknown));
+let (listing, listed) = oneshot::channel();
+        let result =
+            self.run("prepare", |client| Box::pin(spill::prepare(client, id, listing))).await;
+        let commits = fate(&result) == Fate::Done && self.world().chance(0.8);
+        self.ended("prepare", result);
+        let Ok(prepared) = listed.await else { return };
+        self.world().sleep(self.world().between(Duration::ZERO, Duration::from_secs(12))).await;
+
+        let mut may_have_ended = false;
+        let status = loop {
+            let prepared = prepared.clone();
+            let ending = self.through_some_node(|client| {
+                Box::pin(async move {
+                    let status = client.end_prepared(&prepared, commits).await?;
+                    if let Some(ended @ (TxnStatus::Committed(_) | TxnStatus::Aborted)) = status {
+                        client.forget_prepared(&prepared, ended);
+                    }
+                    Ok(status)
+                })
+            });
+            match ending.await {
+                Some(Ok(Some(TxnStatus::Pending))) => {}
+                Some(Ok(status)) => break status,
+                // A cluster that has lost its majority for good ends nothing.
+                _ if may_have_ended && self.is_over.load(Ordering::Relaxed) => return,
+                _ => may_have_ended = true,
+            }
+            self.world().sleep(Duration::from_millis(100)).await;
+        };
+
+        let is_kept =
+            matches!(status, Some(TxnStatus::Committed(_))) || (status.is_none() && may_have_ended);
+        if commits && !is_kept {
+            self.violation(format!("prepared transaction {id:x} has ended as {status:?}"));
+        }
+        self.model
+            .with(|known| known.spills.insert(id, if commits { Fate::Done } else { Fate::Failed }));
     }
 
     async fn find_spilled(&self) {

@@ -36,6 +36,8 @@ pub enum Theme {
     Jobs,
     /// Transfers and sessions turn their writes into intents as early as they can.
     Spills,
+    /// Transactions are prepared, and ended much later through any node.
+    Prepared,
     /// Sessions queue for one row, whose lock passes at proposal, and sum a table by its column blocks.
     HotRows,
 }

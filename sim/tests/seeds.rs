@@ -49,7 +49,7 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
 const THEME_SEEDS: u64 = 25;
 
 /// The bugs that those seeds find.
-const THEME_ZOO: [(Bug, Theme); 12] = [
+const THEME_ZOO: [(Bug, Theme); 13] = [
     (Bug::NewFormTooEarly, Theme::Upgrade),
     (Bug::ActiveBeforeAllAgree, Theme::Upgrade),
     (Bug::ReplicaRemovedFirst, Theme::Placement),
@@ -58,7 +58,7 @@ const THEME_ZOO: [(Bug, Theme); 12] = [
     (Bug::JournalOutlivesTerm, Theme::Jobs),
     (Bug::JobEpochIgnored, Theme::Jobs),
     (Bug::ProtectionIgnored, Theme::Jobs),
-    (Bug::LateSpillReplaces, Theme::Spills),
+    (Bug::LateSpillReplaces, Theme::Spills),(Bug::PreparedExpires, Theme::Prepared),
     (Bug::BlockOutlivesWrite, Theme::HotRows),
     (Bug::BlockTooYoung, Theme::HotRows),
     (Bug::ProposedVersionShown, Theme::HotRows),
@@ -223,6 +223,11 @@ fn seeds_with_spills() {
 }
 
 #[test]
+fn seeds_with_prepared_transactions() {
+    run_theme(Theme::Prepared);
+}
+
+#[test]
 fn seeds_with_hot_rows() {
     run_theme(Theme::HotRows);
 }
@@ -235,7 +240,7 @@ fn the_bugs_of_the_themes_are_found() {
         // Only the workloads on keys have the mirror, and only one has the transfers.
         let seeds = (1..).filter(|seed| match theme {
             Theme::Jobs => !Scenario::of(*seed).has_sql(),
-            Theme::Spills => Scenario::of(*seed) == Scenario::Mixed,
+            Theme::Spills | Theme::Prepared => Scenario::of(*seed) == Scenario::Mixed,
             Theme::HotRows => Scenario::of(*seed) == Scenario::Locks,
             _ => true,
         });

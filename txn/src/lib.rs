@@ -55,6 +55,7 @@ mod view;
 mod watch;
 
 pub use client::{Feed, TxnClient, TxnEnv};
+pub use commit::PreparedTxn;
 pub use config::TxnConfig;
 pub use look_back::SavedView;
 pub use moves::MoveError;

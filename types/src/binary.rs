@@ -2,6 +2,7 @@
 //! receive functions.
 
 use crate::extension::hstore;
+use crate::extension::{cube, vector};
 use crate::oid::{self, Oid};
 use crate::{
     Datum, Settings, Shape, SqlError, SqlResult, SqlType, array, bits, datetime, enums, geometry,
@@ -67,6 +68,9 @@ fn decode_special(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
         oid::PG_LSN => Datum::Int8(lsn::from_bits(u64::from_be_bytes(fixed(input)?))),
         oid::PG_SNAPSHOT | oid::TXID_SNAPSHOT => Datum::Text(snapshot::decode(input)?.into()),
         oid::HSTORE => Datum::Bytea(hstore::decode(input)?.into()),
+        oid::VECTOR | oid::HALFVEC => vector::decode(input, ty.oid)?,
+        oid::CUBE => cube::decode(input)?,
+        oid::XML => crate::xml::parse(utf8(input)?, false)?,
         // The layout's own version comes first.
         oid::LTREE | oid::LQUERY | oid::LTXTQUERY => match input.split_first() {
             Some((1, text)) => crate::text::parse(ty, utf8(text)?, &plain_settings())?,
@@ -95,7 +99,7 @@ fn decode_special(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
             Datum::Bytea(geometry::decode(input, other)?.into())
         }
         oid::TSVECTOR | oid::TSQUERY => Datum::Bytea(textsearch::decode(input, ty.oid)?.into()),
-        oid::REGCONFIG | oid::REGDICTIONARY => Datum::Oid(u32::from_be_bytes(fixed(input)?)),
+
         other if crate::reg::is_reg(other) => Datum::Oid(u32::from_be_bytes(fixed(input)?)),
         // The modifier of an array type is that of its elements.
         other => match crate::element_of(other) {
@@ -156,6 +160,10 @@ pub fn encode(value: &Datum, ty: SqlType, out: &mut Vec<u8>) {
         Datum::Float8(value) => out.extend_from_slice(&value.to_be_bytes()),
         Datum::Numeric(value) => numeric::encode(value, out),
         Datum::Text(value) => encode_text(value, ty.oid, out),
+        Datum::Bytea(value) if matches!(ty.oid, oid::VECTOR | oid::HALFVEC) => {
+            vector::encode(value, ty.oid, out)
+        }
+        Datum::Bytea(value) if ty.oid == oid::CUBE => cube::encode(value, out),
         Datum::Bytea(value) => encode_stored(value, ty.oid, out),
         Datum::Interval(value) => datetime::encode_interval(*value, out),
         Datum::Uuid(value) => out.extend_from_slice(value),

@@ -5,6 +5,7 @@
 //! value does not tell that it is a `char(n)`: use [`cmp_as`], [`eq_as`] and [`hash_as`] where a
 //! column may have this type.
 
+use crate::collation::Rules;
 use crate::oid::{self, Oid};
 use crate::{Array, Datum, record};
 use std::cmp::Ordering;
@@ -54,8 +55,19 @@ pub fn cmp_as(type_oid: Oid, a: &Datum, b: &Datum) -> Ordering {
         }
         // An `xid8` has no sign.
         (oid::XID8, Datum::Int8(a), Datum::Int8(b)) => (*a as u64).cmp(&(*b as u64)),
+        // By the keys, so that indexes and comparisons cannot disagree.
+        (oid::VECTOR | oid::HALFVEC | oid::CUBE, ..) => {
+            key_of(type_oid, a).cmp(&key_of(type_oid, b))
+        }
+        _ if Rules::of(type_oid).is_some() => key_of(type_oid, a).cmp(&key_of(type_oid, b)),
         _ => cmp(a, b),
     }
+}
+
+fn key_of(type_oid: Oid, value: &Datum) -> Vec<u8> {
+    let mut out = Vec::new();
+    crate::key::put(value, crate::SqlType::new(type_oid), crate::Direction::Asc, &mut out);
+    out
 }
 
 /// Equality under [`cmp`]: NULL equals NULL.
@@ -78,9 +90,9 @@ pub fn cmp_float(a: f64, b: f64) -> Ordering {
     a.partial_cmp(&b).unwrap_or_else(|| a.is_nan().cmp(&b.is_nan()))
 }
 
-/// Texts whose bytes tell nothing of their order: blanks or case do not count.
+/// Texts whose bytes tell nothing of their order: blanks or case do not count, or a locale decides.
 pub fn is_folded(type_oid: Oid) -> bool {
-    matches!(crate::base_oid(type_oid), oid::BPCHAR | oid::CITEXT)
+    matches!(crate::base_oid(type_oid), oid::BPCHAR | oid::CITEXT) || Rules::of(type_oid).is_some()
 }
 
 fn cmp_lists(element: Oid, a: &[Datum], b: &[Datum]) -> Ordering {
@@ -148,6 +160,8 @@ pub fn hash_as<H: Hasher>(type_oid: Oid, value: &Datum, state: &mut H) {
     match (crate::base_oid(type_oid), value) {
         (oid::BPCHAR, Datum::Text(text)) => trim_pad(text).hash(state),
         (oid::CITEXT, Datum::Text(text)) => text.to_ascii_lowercase().hash(state),
+        (oid::VECTOR | oid::HALFVEC | oid::CUBE, _) => key_of(type_oid, value).hash(state),
+        _ if Rules::of(type_oid).is_some() => key_of(type_oid, value).hash(state),
         _ => hash(value, state),
     }
 }

@@ -14,6 +14,7 @@ mod bits;
 mod boolean;
 pub mod bytea;
 pub mod cast;
+pub mod collation;
 pub mod compare;
 pub mod datetime;
 mod datum;
@@ -55,6 +56,7 @@ mod tid;
 pub mod tuple;
 pub mod typmod;
 mod uuid;
+pub mod xml;
 
 pub use array::{Array, ArrayDimension};
 pub use base::codec::Direction;

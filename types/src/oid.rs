@@ -389,3 +389,9 @@ pub const LTXTQUERY: Oid = 13_705;
 pub const QUERY_INT: Oid = 13_706;
 /// Types of index entries: `ghstore`, `gtrgm` and their kin. No value of them is ever seen.
 pub const INDEX_ENTRY: Oid = 13_707;
+/// `vector`
+pub const VECTOR: Oid = 13_708;
+/// `halfvec`
+pub const HALFVEC: Oid = 13_709;
+/// `cube`
+pub const CUBE: Oid = 13_710;

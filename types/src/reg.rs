@@ -19,6 +19,8 @@ pub fn is_reg(type_oid: Oid) -> bool {
             | oid::REGNAMESPACE
             | oid::REGROLE
             | oid::REGCOLLATION
+            | oid::REGCONFIG
+            | oid::REGDICTIONARY
     )
 }
 
@@ -58,7 +60,7 @@ pub(crate) fn format(value: u32, type_oid: Oid, settings: &Settings, out: &mut S
 
     match type_oid {
         oid::REGCONFIG | oid::REGDICTIONARY => match config::name_of(value, type_oid) {
-            Some(name) => out.push_str(name),
+            Some(name) => out.push_str(&name),
             None if value == 0 => out.push('-'),
             None => int::format(i64::from(value), out),
         },

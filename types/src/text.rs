@@ -1,5 +1,6 @@
 //! Text input and output of every type: the dispatch. The rules are in the type's own file.
 
+use crate::extension::{cube, vector};
 use crate::extension::{hstore, ltree, query_int};
 use crate::oid::{self, Oid};
 use crate::{
@@ -74,6 +75,9 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
         oid::XID | oid::CID => Datum::Oid(snapshot::parse_id(input) as u32),
         oid::PG_SNAPSHOT | oid::TXID_SNAPSHOT => Datum::Text(snapshot::parse(input)?.into()),
         oid::HSTORE => Datum::Bytea(hstore::parse(input)?.into()),
+        oid::VECTOR | oid::HALFVEC => vector::parse(input, ty.oid)?,
+        oid::CUBE => cube::parse(input)?,
+        oid::XML => crate::xml::parse(input, settings.xml_is_document)?,
         oid::LTREE => {
             ltree::check(input)?;
             Datum::Text(input.into())
@@ -92,7 +96,7 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
             Datum::Bytea(geometry::parse(input, other)?.into())
         }
         oid::TSVECTOR | oid::TSQUERY => Datum::Bytea(textsearch::parse(input, ty.oid)?.into()),
-        oid::REGCONFIG | oid::REGDICTIONARY => Datum::Oid(reg::parse(input, ty.oid)?),
+
         other if reg::is_reg(other) => Datum::Oid(reg::parse(input, other)?),
         other => match crate::element_of(other) {
             Some(element) => {
@@ -139,6 +143,7 @@ pub fn format(value: &Datum, ty: SqlType, settings: &Settings, out: &mut String)
     match value {
         Datum::Null => {}
         Datum::Bool(value) => out.push(if *value { 't' } else { 'f' }),
+        Datum::Text(value) if ty.oid == oid::XML => crate::xml::format(value, out),
         Datum::Int2(value) => int::format(i64::from(*value), out),
         Datum::Int4(value) => int::format(i64::from(*value), out),
         Datum::Int8(value) if ty.oid == oid::PG_LSN => lsn::format(*value, out),
@@ -150,6 +155,13 @@ pub fn format(value: &Datum, ty: SqlType, settings: &Settings, out: &mut String)
         Datum::Float8(value) => float::format_float8(*value, settings.extra_float_digits, out),
         Datum::Numeric(value) => numeric::format(value, out),
         Datum::Text(value) => out.push_str(value),
+        Datum::Bytea(value) if matches!(ty.oid, oid::VECTOR | oid::HALFVEC) => {
+            vector::format(value, ty.oid, out)
+        }
+        Datum::Bytea(value) if ty.oid == oid::CUBE => {
+            cube::format(value, settings.extra_float_digits, out)
+        }
+
         Datum::Bytea(value) => format_stored(value, ty.oid, settings, out),
         Datum::Date(value) => datetime::format_date(*value, settings, out),
         Datum::Time(value) => datetime::format_time(*value, out),

@@ -1,5 +1,6 @@
 //! Type modifiers: what they mean, how they are applied to a value, how they are printed.
 
+use crate::extension::vector;
 use crate::oid;
 use crate::{
     Array, Datum, SqlError, SqlResult, SqlType, bits, datetime, numeric, sqlstate, string,
@@ -35,6 +36,10 @@ pub(crate) fn apply(value: Datum, ty: SqlType, explicit: bool) -> SqlResult<Datu
         }
         (Datum::Interval(i), oid::INTERVAL) => {
             Ok(Datum::Interval(datetime::apply_interval_typmod(i, ty.typmod)?))
+        }
+        (Datum::Bytea(value), own) if is_vector(own) => {
+            vector::check_dimensions(&value, crate::code_of(own), ty.typmod)
+                .map(|()| Datum::Bytea(value))
         }
         (Datum::Array(array), _) => apply_to_elements(array, ty, explicit),
         (value, _) => Ok(value),
@@ -84,6 +89,7 @@ pub fn encode(type_oid: u32, arguments: &[i32]) -> SqlResult<i32> {
     }
 
     match (type_oid, arguments) {
+        _ if is_vector(type_oid) => vector::typmod(crate::code_of(type_oid), arguments),
         (oid::VARCHAR | oid::BPCHAR, [length]) => {
             // PostgreSQL's messages have these names, not `character varying`.
             let name = if type_oid == oid::VARCHAR { "varchar" } else { "char" };
@@ -194,7 +200,12 @@ pub(crate) fn display(type_oid: u32, typmod: i32) -> Option<(String, &'static st
         oid::TIME | oid::TIMESTAMP => Some((format!("({typmod})"), " without time zone")),
         oid::TIMETZ | oid::TIMESTAMPTZ => Some((format!("({typmod})"), " with time zone")),
         oid::BIT | oid::VARBIT => Some((format!("({typmod})"), "")),
+        _ if is_vector(type_oid) => Some((format!("({typmod})"), "")),
         oid::INTERVAL => Some((datetime::display_interval_typmod(typmod), "")),
         _ => None,
     }
+}
+
+fn is_vector(type_oid: u32) -> bool {
+    matches!(crate::code_of(type_oid), oid::VECTOR | oid::HALFVEC)
 }

@@ -12,29 +12,14 @@ use bytes::Bytes;
 use catalog::large_objects::LargeObject;
 use catalog::layout::{
     INDEX_NUMBER_TABLE, LARGE_OBJECT_TABLE, ROW_ID_TABLE, SEQUENCE_TABLE, counter_id, counter_key,
-    entry_columns,
 };
 use catalog::record::{get_field, record};
 use catalog::wire::Wire;
-use catalog::{
-    Catalog, CatalogSnapshot, Database, Descriptor, Oid, Table, TypeBody, UnknownFields,
-};
+use catalog::{Catalog, CatalogSnapshot, Database, Descriptor, Oid, Table, UnknownFields};
 use jobs::{JobError, JobResult};
 use std::collections::{BTreeMap, BTreeSet};
 use txn::{Isolation, TxnClient, TxnScan};
-use types::{oid, sqlstate};
-
-/// The types whose values name objects, and thus follow them to other OIDs.
-const REFERENCE_TYPES: [Oid; 8] = [
-    oid::REGPROC,
-    oid::REGPROCEDURE,
-    oid::REGOPER,
-    oid::REGOPERATOR,
-    oid::REGCLASS,
-    oid::REGTYPE,
-    oid::REGNAMESPACE,
-    oid::REGROLE,
-];
+use types::sqlstate;
 
 /// All OIDs here are those of the backup, but for the second ones in `numbers`. The lists ascend.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -155,10 +140,11 @@ impl Selection {
         let mut storages = Vec::new();
         for object in contents.objects_in(&self.databases) {
             let Descriptor::Table(table) = object else { continue };
-            let references = table
-                .stored_columns()
-                .filter(|column| is_renumbered && names_objects(&contents.catalog, column.ty.oid));
-            let references: Vec<u32> = references.map(|column| column.id).collect();
+            let references = if is_renumbered {
+                contents.catalog.columns_naming_objects(table)
+            } else {
+                Vec::new()
+            };
             check_not_indexed(table, &references)?;
 
             let has_types = table.stored_columns().any(|column| column.ty.oid >= FIRST_USER_OID);
@@ -342,30 +328,9 @@ async fn allocate(
     })
 }
 
-/// True if values of a type may name objects.
-fn names_objects(source: &CatalogSnapshot, ty: Oid) -> bool {
-    match source.object_with(ty).filter(|_| ty >= FIRST_USER_OID) {
-        Some(Descriptor::Table(table)) => {
-            table.visible_columns().any(|column| names_objects(source, column.ty.oid))
-        }
-        Some(Descriptor::Type(own)) => match &own.body {
-            TypeBody::Domain(body) => names_objects(source, body.base.oid),
-            TypeBody::Composite(body) => {
-                body.attributes.iter().any(|field| names_objects(source, field.ty.oid))
-            }
-            _ => false,
-        },
-        _ => REFERENCE_TYPES.iter().any(|own| *own == ty || types::array_of(*own) == Some(ty)),
-    }
-}
-
 /// Keys would need another order.
 fn check_not_indexed(table: &Table, references: &[u32]) -> JobResult<()> {
-    let is_indexed = |id: &&u32| {
-        table.is_key_column(**id)
-            || table.indexes.iter().any(|index| entry_columns(table, index).contains(id))
-    };
-    let Some(column) = references.iter().find(is_indexed).and_then(|id| table.column(*id)) else {
+    let Some(column) = table.first_indexed(references) else {
         return Ok(());
     };
     let message = format!(

@@ -42,6 +42,10 @@ pub enum EndTxnAction {
     /// `Heartbeat`, and for a moment later readers wait instead of passing the transaction. So it can check its reads
     /// for a timestamp, and still commit at it.
     Reserve { now: Timestamp, needs: Needs<{ Version::SPILL.0 }> },
+    /// Keeps a PENDING record without heartbeats, until `EndPrepared` and nothing else ends it. `spans` cover the intents.
+    Prepare { spans: Vec<Span>, needs: Needs<{ Version::SPILL.0 }> },
+    /// With a timestamp, `CommitBy` for a prepared transaction. Without one, `Abort`, also for one that is not yet prepared.
+    EndPrepared { commit: Option<Timestamp>, needs: Needs<{ Version::SPILL.0 }> },
 }
 
 /// The record's state afterwards.

@@ -28,7 +28,7 @@ impl Printer<'_> {
                 }
                 self.expr(value, true);
             }
-            args if self.in_words(name, args) => {}
+            args if self.in_words(name, args) || self.xml(name, args) => {}
             args => {
                 self.identifier(name);
                 self.arguments(args);

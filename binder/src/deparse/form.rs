@@ -46,7 +46,6 @@ impl Printer<'_> {
     }
 
     fn collated(&mut self, arg: &Expr, collation: &str) {
-        let collation = quoted(collation);
         self.enclosed(|printer| {
             printer.operand(arg);
             printer.out.push_str(&format!(" COLLATE {collation}"));

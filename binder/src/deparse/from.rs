@@ -57,6 +57,10 @@ impl Printer<'_> {
                 // A query in FROM must have a name.
                 is_named = true;
             }
+            Source::Function { calls, .. } if self.xml_table(calls) => {
+                self.alias(&name, true);
+                return self.column_names(reference);
+            }
             Source::Function { calls, has_ordinality, definitions } => {
                 self.function(calls, *has_ordinality);
                 self.alias(&name, true);

@@ -27,6 +27,7 @@ mod select;
 mod simple;
 pub(crate) mod tree;
 mod window;
+mod xml;
 
 pub(crate) use body::body_statement;
 pub(crate) use select::GROUPING_SETS;

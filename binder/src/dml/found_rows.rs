@@ -23,6 +23,7 @@ impl Binder<'_> {
             // Stored rows keep a place for dropped columns, so these need an id too.
             let id = self.new_column_of(alias, &column.name, column.ty);
             self.meta_mut(id).origin = column.is_visible().then_some((table.oid, column.attnum));
+            self.meta_mut(id).collation = self.declared_collation(column.collation, column.ty);
             ids.push(id);
             if column.is_visible() {
                 visible.push(ScopeColumn::new(column.name.clone(), id, column.ty));
@@ -76,6 +77,7 @@ impl Binder<'_> {
         // Expressions may ask for `ctid`, which is this key, or for a column that holds an indexed
         // expression.
         self.note_row_key(&get, key);
+        self.note_stamp(&item, crate::stamps::Stamp::Stored);
         self.note_computed(table, &item, &get.columns)?;
         Ok((get, item, key))
     }

@@ -120,6 +120,8 @@ impl Binder<'_> {
         let replaced = first.filter(|_| updates).map(|first| {
             let column = self.new_column("xmax", SqlType::new(types::oid::XID));
             self.facts.replaced.push((first, column));
+            let stamp = crate::stamps::Stamp::written(self.column_expr(column), 1);
+            self.facts.stamps.push((vec![first], stamp));
             column
         });
 

@@ -106,6 +106,7 @@ impl Binder<'_> {
 
         // `with_children` adds the columns for the key and the table of each row to `inherited`.
         let rel = self.with_children(get, &item)?;
+        self.note_stamp(&item, crate::stamps::Stamp::Stored);
         match self.facts.inherited.last() {
             Some(rows) if item.own_columns().next().is_some() => {
                 Ok((rel, item, rows.row_key, rows.table_oid))
@@ -166,7 +167,7 @@ impl Binder<'_> {
             merge.clauses.iter().any(|when| when.clause_kind != MergeClauseKind::Matched);
         let kind = if finds_none { JoinKind::Left } else { JoinKind::Inner };
         let (left, right) = (Box::new(source), Box::new(table));
-        let input = LogicalPlan::Join { kind, left, right, on, lateral: false };
+        let mut input = LogicalPlan::Join { kind, left, right, on, lateral: false };
 
         let mut clauses = Vec::with_capacity(merge.clauses.len());
         for when in &merge.clauses {
@@ -176,6 +177,7 @@ impl Binder<'_> {
             let clause = self.merge_when(when, written, scope);
             clauses.push(clause.map_err(|error| with_hidden(error, &both.items))?);
         }
+        self.place_marks(&mut input);
         Ok((input, clauses))
     }
 }

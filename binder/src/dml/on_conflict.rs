@@ -8,6 +8,7 @@ use crate::columns::sorted_once;
 use crate::errors::{syntax_error, undefined_column};
 use crate::query::Clause;
 use crate::scope::{Item, Scope, fold};
+use crate::stamps::Stamp;
 use crate::syntax::last_name;
 use grammar::node::arbiter_elements;
 use plan::expr::equal::same_expr;
@@ -71,6 +72,8 @@ impl Binder<'_> {
     ) -> SqlResult<ConflictUpdate> {
         // SET and WHERE see the row in the way by the table's name, the new one as `excluded`.
         let (scope, computed, [old, excluded]) = self.conflict_rows(written, alias)?;
+        let stamp = self.new_column("xmin", types::SqlType::INT4);
+        self.note_stamp(&scope.items[0], Stamp::Given(self.column_expr(stamp)));
         self.push_level(Clause::Set);
         let mut assignments = self.assignments(&update.assignments, written, &scope);
 
@@ -98,6 +101,7 @@ impl Binder<'_> {
             old_policies,
             new_policies,
             old,
+            stamp,
             excluded,
             assignments: assignments?,
             filter: filter.transpose()?,

@@ -16,7 +16,7 @@ impl Binder<'_> {
         let outer = std::mem::replace(&mut self.is_stored, true);
         self.view_depth += 1;
         self.accesses.get_mut().paused += 1;
-        let bound = self.expr(&ast, scope);
+        let bound = self.expr(&ast, scope).and_then(|bound| self.collate_stored(bound));
         self.accesses.get_mut().paused -= 1;
         self.view_depth -= 1;
         self.is_stored = outer;

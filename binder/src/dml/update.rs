@@ -4,8 +4,10 @@ use super::result_relation::{CommandType, ResultRelation};
 use super::statement::DmlStatement;
 use crate::Binder;
 use crate::columns::with_places;
+use crate::make::oid_constant;
 use crate::query::{BoundQuery, Clause};
 use crate::scope::{Item, Scope, fold};
+use crate::stamps::Stamp;
 use plan::expr::{ColId, Expr};
 use plan::logical::{LogicalPlan, Target, Update};
 use plan::routes::Routes;
@@ -86,6 +88,11 @@ impl Binder<'_> {
         // RETURNING has the columns in the order of the parent, which a partition need not share.
         let first = is_filtered.then(|| written.as_seen(new_item.clone()).first_id()).flatten();
         let placed = first.map(|first| self.placed_column(first));
+
+        // A row that moves is inserted there.
+        let table = written.table.oid;
+        let told = placed.map_or_else(|| oid_constant(table), |placed| self.column_expr(placed));
+        self.note_stamp(&new_item, Stamp::written(told, table));
 
         let update_rows = Update { target, input, row_key, old, assignments, moves, placed };
         let rel = LogicalPlan::Update(Box::new(update_rows));

@@ -18,7 +18,7 @@ use plan::expr::{Expr, ExprKind};
 use plan::logical::{FunctionSource, SortKey};
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments};
 use sqlparser::tokenizer::Span;
-use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn function(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Expr> {
@@ -128,11 +128,24 @@ impl Binder<'_> {
     ) -> SqlResult<Expr> {
         // The EXECUTE privilege of built-in functions can be revoked, too.
         self.note_called(function.proc.map_or(0, |proc| proc.oid));
-        if let ("pg_collation_for", [arg], false) =
-            (function.name, args.as_slice(), self.is_recording())
-        {
-            return self.collation_for(arg);
+        if function.name == "pg_collation_for" {
+            self.has_collations.set(true);
+            if args.first().is_some_and(|arg| arg.ty.oid == oid::UNKNOWN) && !self.is_recording() {
+                return Ok(Expr::null(SqlType::TEXT));
+            }
         }
+
+        // Shards know the built-in configurations of text search alone.
+
+        let function = match declared.first() {
+            Some(&(oid::REGCONFIG | oid::REGDICTIONARY)) if !self.checks_immutability => {
+                args[0] = self.implicit(args[0].clone(), SqlType::new(declared[0]))?;
+                let is_built_in =
+                    matches!(args[0].as_const(), Some(Datum::Oid(..=types::BUILT_IN_MAX)));
+                if is_built_in { function } else { functions::with_catalog(function) }
+            }
+            _ => function,
+        };
 
         if function.name == "satisfies_hash_partition" {
             (args, is_repeated) = self.hashed_key(args, is_repeated)?;
@@ -174,7 +187,7 @@ pub(super) fn spread_all<'f>(
 /// A sort key with PostgreSQL's default for NULLs.
 pub(crate) fn sort_key(expr: Expr, options: &ast::OrderByOptions) -> SortKey {
     let desc = matches!(options.sort, Some(ast::OrderBySort::Desc));
-    SortKey { expr, desc, nulls_first: options.nulls_first.unwrap_or(desc) }
+    SortKey { expr, desc, nulls_first: options.nulls_first.unwrap_or(desc), rules: None }
 }
 
 // The name of a called function, and what it says by itself.

@@ -100,6 +100,12 @@ impl Binder<'_> {
     }
 
     fn identifier(&mut self, ident: &ast::Ident, scope: &Scope<'_>) -> SqlResult<Expr> {
+        // A stored text names a configuration of text search.
+        if let Some(object) = grammar::referenced_object(&ident.value)
+            && let Some(ty) = self.context.catalog.reg_type_of(object)
+        {
+            return Ok(Expr::constant(types::Datum::Oid(object), SqlType::new(ty)));
+        }
         if let Some(found) = self.find_column(ident, scope)? {
             return self.or_variable(found, std::slice::from_ref(ident));
         }

@@ -314,7 +314,6 @@ pub(super) fn symbol(op: &B) -> Option<String> {
         B::And
         | B::Or
         | B::Xor
-        | B::Spaceship
         | B::Regexp
         | B::Glob
         | B::Match

@@ -113,6 +113,7 @@ impl Binder<'_> {
             return Ok(LogicalPlan::Rows(HostRows { relation, alias, columns, rows }));
         }
 
+        self.note_stamp(item, crate::stamps::Stamp::Stored);
         let get = Get {
             statistics: self.context.catalog.statistics(&table),
             expressions: self.analysed_expressions(&table, item),
@@ -317,6 +318,7 @@ impl Binder<'_> {
     fn table_column(&mut self, table: &Table, column: &Column, name: &str, alias: &str) -> ColId {
         let id = self.new_column_of(alias, name, column.ty);
         self.meta_mut(id).origin = (!column.is_hidden).then_some((table.oid, column.attnum));
+        self.meta_mut(id).collation = self.declared_collation(column.collation, column.ty);
         id
     }
 }

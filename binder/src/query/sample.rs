@@ -32,6 +32,9 @@ impl Binder<'_> {
         };
         let method = self.sample_method(sample.method)?;
         let percent = self.only_argument(&sample, method)?;
+        if method == "system_rows" {
+            return self.first_rows(rel, &sample, percent, scope);
+        }
 
         // The share may come from a table reference to the left, the seed from nowhere.
         let (shown, percent) =
@@ -56,6 +59,44 @@ impl Binder<'_> {
         let end = self.operator("*", share, all)?;
         let predicate = self.operator("<", number, end)?;
         Ok(LogicalPlan::Filter { input: Box::new(rel), predicate })
+    }
+
+    /// `SYSTEM_ROWS`.
+    fn first_rows(
+        &mut self,
+        rel: LogicalPlan,
+        sample: &grammar::Sample<'_>,
+        count: &ast::Expr,
+        scope: &Scope<'_>,
+    ) -> SqlResult<LogicalPlan> {
+        if sample.seed.is_some() {
+            let message = "tablesample method system_rows does not support REPEATABLE";
+            return Err(self.error_at(
+                start(sample.method),
+                sqlstate::FEATURE_NOT_SUPPORTED,
+                message,
+            ));
+        }
+        let (shown, count) = self.sample_argument("TABLESAMPLE", count, SqlType::INT8, scope)?;
+        self.record_sample(|| Sample { method: "system_rows".into(), percent: shown, seed: None });
+
+        if let plan::expr::ExprKind::Const(Datum::Int8(..0)) = count.kind {
+            return Err(SqlError::new(
+                sqlstate::INVALID_TABLESAMPLE_ARGUMENT,
+                "sample size must not be negative",
+            ));
+        }
+
+        // Rows lie in no pages that could be picked, so each draws a lot.
+        let (lot, random) = (
+            self.new_column("?lot?", SqlType::FLOAT8),
+            self.call_named("random", Vec::new(), Span::empty())?,
+        );
+        let rel = crate::make::sorted(
+            crate::make::extended(rel, vec![(lot, random)]),
+            vec![crate::make::ascending(lot, SqlType::FLOAT8)],
+        );
+        Ok(LogicalPlan::Limit { input: Box::new(rel), limit: Some(count), offset: None, ties: 0 })
     }
 
     fn only_argument<'s>(
@@ -96,9 +137,20 @@ impl Binder<'_> {
             [name] => Some(name),
             _ => None,
         };
+
         match own.map(String::as_str) {
             Some("bernoulli") => Ok("bernoulli"),
             Some("system") => Ok("system"),
+            _ if let [.., name] = &names[..]
+                && name == "system_rows"
+                && !self
+                    .context
+                    .catalog
+                    .host_functions(names.iter().rev().nth(1).map(String::as_str), name)
+                    .is_empty() =>
+            {
+                Ok("system_rows")
+            }
             _ => Err(self.error_at(
                 start(name),
                 sqlstate::UNDEFINED_OBJECT,

@@ -195,7 +195,7 @@ impl Binder<'_> {
 
             let id = self.new_column(&output.name, output.expr.ty);
             self.meta_mut(id).origin = origin;
-            self.note_collation(id, std::iter::once(&output.expr))?;
+
             let (table_oid, attnum) = origin.unwrap_or((0, 0));
             let column =
                 OutputColumn { name: output.name.clone(), ty: output.expr.ty, table_oid, attnum };

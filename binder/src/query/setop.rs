@@ -74,7 +74,7 @@ impl Binder<'_> {
             }
             types.push(ty);
             let (id, column) = self.new_output(&x.name, ty);
-            self.note_collation(id, pair.into_iter())?;
+
             output.push((id, column));
         }
         Ok((output, types))

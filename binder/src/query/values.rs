@@ -57,7 +57,7 @@ impl Binder<'_> {
             }
 
             let (id, column) = self.new_output(&format!("column{}", i + 1), ty);
-            self.note_collation(id, rows.iter().map(|row| &row[i]))?;
+
             output.push((id, column));
         }
         Ok(output)

@@ -98,6 +98,7 @@ impl<'a> Binder<'a> {
         inner.followed.clone_from(&self.followed);
         inner.is_definition = self.is_kept();
         inner.checks_immutability = self.checks_immutability;
+        inner.has_collations.set(self.has_collations.get());
 
         let bound = bind(&mut inner);
         self.accesses.get_mut().extend(inner.accesses.take());
@@ -106,6 +107,7 @@ impl<'a> Binder<'a> {
         self.marks = std::mem::take(&mut inner.marks);
         self.next_cte = inner.next_cte;
         self.bound = inner.bound;
+        self.has_collations.set(self.has_collations.get() || inner.has_collations.get());
         bound
     }
 

@@ -28,6 +28,9 @@ pub(super) fn show(expr: &Expr, names: &Names<'_>) -> String {
         ExprKind::Slot(at) => names.slots.get(*at).cloned().unwrap_or_else(|| format!("#{at}")),
         ExprKind::Column(id, _) => (names.column)(*id),
         ExprKind::Call(Callee::Operator(op), args) => operator(op.symbol, args, names),
+        ExprKind::Call(Callee::Function(f), args) if f.name == functions::collation::RELABEL => {
+            list(args, names)
+        }
         ExprKind::Call(Callee::Function(f), args) => format!("{}({})", f.name, list(args, names)),
         ExprKind::Cast { arg, .. } => format!("({})::{}", show(arg, names), expr.ty),
         ExprKind::And(parts) => joined(parts, " AND ", names),

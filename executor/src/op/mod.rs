@@ -14,6 +14,7 @@ mod lock;
 mod lookup_join;
 mod materialize;
 mod merge_append;
+mod nearest;
 mod nested_loop;
 mod portions;
 mod prefetch;

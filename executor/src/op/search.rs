@@ -56,6 +56,8 @@ enum Rows {
     Behind(Span),
     /// Those of an ordered index, or the rows themselves.
     Keyed(u16, KeySet),
+    /// Those whose vectors are nearest to one.
+    Nearest(super::nearest::Wanted),
     /// In at least so many of these sets.
     Some(usize, Vec<Rows>),
 }
@@ -105,14 +107,28 @@ impl Resolver<'_> {
     fn test(&self, test: &SearchTest) -> SqlResult<Rows> {
         let operands = eval_scalars(&test.operands, self.env)?;
         // The operators hold for no NULL.
+        // Without a limit or a value all rows are as near.
+        if has_null(&operands)
+            && self.table.index(test.index).is_some_and(|index| index.method.is_of_vectors())
+        {
+            return Ok(Rows::All);
+        }
         if has_null(&operands) {
             return Ok(Rows::Some(1, Vec::new()));
         }
         let Some(index) = self.table.index(test.index) else {
             return Err(SqlError::internal("the index of a search is missing"));
         };
+        if index.method.is_of_vectors() {
+            return super::nearest::Wanted::new(index, &operands, test.operands[0].ty, self.env)
+                .map(Rows::Nearest);
+        }
         let (class, ty) = class(self.table, index, test.place)?;
-        Ok(self.entries(index, test.place, &class.search(test.operator, &operands, ty)))
+        Ok(self.entries(
+            index,
+            test.place,
+            &class.search_typed(test.operator, &operands, ty, test.operands[0].ty),
+        ))
     }
 
     fn entries(&self, index: &Index, place: usize, search: &Search) -> Rows {
@@ -141,6 +157,7 @@ fn read<'a>(
         match rows {
             // Reading the whole table needs no index.
             Rows::All => Ok(None),
+            Rows::Nearest(wanted) => wanted.find(table, cx).await.map(Some),
             Rows::Behind(span) => {
                 let found = read_spans(std::slice::from_ref(span), most, cx).await?;
                 let malformed = || SqlError::internal("malformed entry of a GIN index").into();

@@ -45,6 +45,7 @@ impl Stage {
         let [left, right] = types.map(|types| PhysicalPlan { types, ..PhysicalPlan::empty() });
         let [left_keys, right_keys] = on;
         let (is_left_named, keeps_order, batch_keys) = (false, false, Vec::new());
+
         let join = HashJoin {
             kind,
             left,
@@ -124,6 +125,7 @@ impl RunningStages {
             if batch.rows == 0 {
                 return Ok(());
             }
+
             batch = match (&*stage, table) {
                 (Stage::Project(exprs), _) => {
                     Batch::new(eval_columns(exprs, &batch, env)?, batch.rows)

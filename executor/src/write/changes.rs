@@ -63,7 +63,7 @@ impl Changes {
     ) -> SqlResult<Key> {
         self.counts_of(target)[0] += 1;
         let key = layout::row_key(&target.table, row)?;
-        let value = row_value(&target.table, row, env)?;
+        let value = row_value(&target.table, row, None, env)?;
         self.bytes += ENTRY_BYTES + key.len() + value.len();
         self.new.push(match target.table.row_id() {
             Some(_) => NewEntry::Numbered(key.clone(), value),
@@ -110,7 +110,8 @@ impl Changes {
             true => key.clone(),
             false => layout::row_key(&target.table, new)?,
         };
-        let value = row_value(&target.table, new, env)?;
+        let value =
+            row_value(&target.table, new, Some(functions::update_stamp(env.settings)), env)?;
         self.bytes += ENTRY_BYTES + new_key.len() + value.len();
         if new_key == key {
             self.new.push(NewEntry::Put(key, value));
@@ -287,14 +288,19 @@ impl Changes {
 }
 
 /// A row as it is stored. Copying a large value takes long, so another thread does it.
-fn row_value(table: &Arc<Table>, row: &[Datum], env: &Env<'_>) -> SqlResult<Bytes> {
+fn row_value(
+    table: &Arc<Table>,
+    row: &[Datum],
+    stamp: Option<Datum>,
+    env: &Env<'_>,
+) -> SqlResult<Bytes> {
     if !row.iter().any(is_large) {
-        return layout::row_value(table, row);
+        return layout::stamped_row_value(table, row, stamp.as_ref());
     }
     let (table, row) = (table.clone(), row.to_vec());
     offload(env.functions, move || {
         let _reserved = types::memory::reserve_output(&row)?;
-        layout::row_value(&table, &row)
+        layout::stamped_row_value(&table, &row, stamp.as_ref())
     })
 }
 

@@ -374,9 +374,15 @@ impl Arbiter<'_> {
     ) -> ExecResult<Option<Vec<Datum>>> {
         let Some((assignments, filter)) = &self.conflict.update else { return mismatch() };
 
-        // SET and WHERE read the stored row, and the new one as `excluded`.
+        // SET and WHERE read the stored row, the new one as `excluded`, and the stamp for `xmin`.
         let mut both = old.clone();
         both.extend(excluded);
+        both.push(Datum::Null);
+        if let Some(Held::Taken(stored)) = self.held.get(&row_key) {
+            let last = both.len() - 1;
+            types::tuple::read_into(stored, &[(schema::layout::STAMP, last)], &mut both)
+                .map_err(|error| SqlError::internal(error.to_string()))?;
+        }
         if let Some(filter) = filter {
             let passes = |env: &Env<'_>| eval_condition(filter, both.as_slice(), env);
             if !cx.evaluate(passes).await? {

@@ -21,7 +21,7 @@ mod variance;
 
 use super::Aggregate;
 pub(crate) use states::Many;
-use states::start;
+pub(crate) use states::start;
 pub use states::{AggStates, Begin};
 use types::Oid;
 
@@ -30,6 +30,8 @@ pub(super) const AGGREGATES: &[&[Aggregate]] = &[
     count::AGGREGATES,
     sum::AGGREGATES,
     extreme::AGGREGATES,
+    crate::collation::AGGREGATES,
+    crate::xml::AGGREGATES,
     bits::AGGREGATES,
     collect::AGGREGATES,
     json::AGGREGATES,
@@ -41,7 +43,7 @@ pub(super) const AGGREGATES: &[&[Aggregate]] = &[
 ];
 
 /// An aggregate that skips NULLs and whose parts can be merged.
-const fn splittable(
+pub(crate) const fn splittable(
     name: &'static str,
     args: &'static [Oid],
     returns: Oid,
@@ -59,7 +61,7 @@ const fn splittable(
 }
 
 /// An aggregate that sees NULLs and keeps its input, whose order matters.
-const fn gathering(
+pub(crate) const fn gathering(
     name: &'static str,
     args: &'static [Oid],
     returns: Oid,

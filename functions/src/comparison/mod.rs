@@ -95,6 +95,15 @@ impl Comparator for Folded {
     }
 }
 
+/// Vectors and cubes, whose bytes are not in their order.
+struct Numbers<const TYPE: types::Oid>;
+
+impl<const TYPE: types::Oid> Comparator for Numbers<TYPE> {
+    fn cmp(a: &Datum, b: &Datum, _: &EvalContext<'_>) -> SqlResult<Ordering> {
+        Ok(compare::cmp_as(TYPE, a, b))
+    }
+}
+
 fn eq<C: Comparator>(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(C::cmp(&args[0], &args[1], context)?.is_eq()))
 }
@@ -182,7 +191,7 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
         Operator::test("*>", RECORD, RECORD, gt::<Images>),
         Operator::test("*>=", RECORD, RECORD, ge::<Images>),
     ],
-    // Byte order, which is the order of all texts here.
+    // Byte order, whatever the collation is.
     &[
         Operator::test("~<~", TEXT, TEXT, lt::<Same>),
         Operator::test("~<=~", TEXT, TEXT, le::<Same>),
@@ -205,6 +214,9 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
     &six!(BPCHAR, BPCHAR, Padded),
     &six!(CITEXT, CITEXT, Folded),
     &six!(LTREE),
+    &six!(VECTOR, VECTOR, Numbers<VECTOR>),
+    &six!(HALFVEC, HALFVEC, Numbers<HALFVEC>),
+    &six!(CUBE, CUBE, Numbers<CUBE>),
     &[
         Operator::test("=", HSTORE, HSTORE, eq::<Same>),
         Operator::test("<>", HSTORE, HSTORE, ne::<Same>),

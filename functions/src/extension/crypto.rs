@@ -105,7 +105,15 @@ fn random_bytes(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 fn crypt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let (password, salt) = (text_of(&args[0])?, text_of(&args[1])?);
     if !salt.starts_with("$2") {
-        return Err(SqlError::not_supported("crypt is only supported for salts of gen_salt('bf')"));
+        // MD5 and the two kinds of DES.
+        let hash = pwhash::unix::crypt(
+            password,
+            if salt.starts_with(['$', '_']) { salt } else { salt.get(..2).unwrap_or_default() },
+        );
+        let hash = hash.ok().filter(|_| !salt.starts_with('$') || salt.starts_with("$1$"));
+        return hash
+            .map(|hash| Datum::Text(hash.into()))
+            .ok_or_else(|| invalid_parameter("invalid salt"));
     }
 
     let invalid = || invalid_parameter("invalid salt");
@@ -133,8 +141,10 @@ fn salt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let invalid = |what: &str| invalid_parameter(format!("gen_salt: {what}"));
     match text_of(&args[0])?.to_lowercase().as_str() {
         "bf" => {}
-        "md5" | "des" | "xdes" => {
-            return Err(SqlError::not_supported("gen_salt is only supported for 'bf'"));
+        kind @ ("md5" | "des" | "xdes") => {
+            let rounds = args.get(1).map(int4_of).transpose()?;
+            return older_salt(kind, rounds, context.env.secret_u64())
+                .ok_or_else(|| invalid("Incorrect number of rounds"));
         }
         _ => return Err(invalid("Unknown salt algorithm")),
     }
@@ -149,6 +159,25 @@ fn salt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let words = [context.env.secret_u64(), context.env.secret_u64()];
     let bytes: Vec<u8> = words.into_iter().flat_map(u64::to_le_bytes).collect();
     Ok(Datum::Text(format!("$2a${cost:02}${}", bcrypt::encode(&bytes)).into()))
+}
+
+fn older_salt(kind: &str, rounds: Option<i32>, random: u64) -> Option<Datum> {
+    const DIGITS: &[u8] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+    let digits = |number: u64, count: u32| {
+        (0..count)
+            .map(|at| char::from(DIGITS[(number >> (6 * at)) as usize & 63]))
+            .collect::<String>()
+    };
+    let salt = match (kind, rounds) {
+        ("md5", None | Some(0 | 1000)) => format!("$1${}", digits(random, 8)),
+        ("des", None | Some(0 | 25)) => digits(random, 2),
+        ("xdes", None | Some(0)) => format!("_{}{}", digits(725, 4), digits(random, 4)),
+        ("xdes", Some(rounds @ 1..=0xff_ffff)) if rounds % 2 == 1 => {
+            format!("_{}{}", digits(rounds as u64, 4), digits(random, 4))
+        }
+        _ => return None,
+    };
+    Some(Datum::Text(salt.into()))
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

@@ -2,7 +2,9 @@
 //! functions in SQL that call these by names that have the extension's in front of them.
 
 mod bcrypt;
+mod cipher;
 mod crypto;
+mod cube;
 mod fuzzy;
 mod hstore;
 mod hstore_json;
@@ -10,9 +12,11 @@ mod hstore_rows;
 mod intarray;
 mod ltree;
 mod metaphone;
+mod pgp;
 mod trigram;
 mod unaccent;
 mod uuid;
+mod vector;
 
 pub(crate) use hstore_json::json_of as hstore_as_json;
 pub(crate) use unaccent::unaccented;
@@ -21,6 +25,9 @@ use super::Function;
 
 pub(super) const FUNCTIONS: &[&[Function]] = &[
     crypto::FUNCTIONS,
+    cipher::FUNCTIONS,
+    pgp::FUNCTIONS[0],
+    pgp::FUNCTIONS[1],
     fuzzy::FUNCTIONS,
     hstore::FUNCTIONS,
     hstore_rows::FUNCTIONS,
@@ -30,4 +37,8 @@ pub(super) const FUNCTIONS: &[&[Function]] = &[
     trigram::FUNCTIONS,
     unaccent::FUNCTIONS,
     uuid::FUNCTIONS,
+    cube::FUNCTIONS,
+    vector::FUNCTIONS,
+    vector::OF_VECTOR,
+    vector::OF_HALFVEC,
 ];

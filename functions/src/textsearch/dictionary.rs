@@ -1,87 +1,320 @@
-//! From tokens to lexemes: which dictionary a configuration asks about a kind of token, and what the
-//! dictionaries make of a word.
+//! Dictionaries, which make lexemes of words.
 
-use super::parser::{Kind, Token, Tokens};
+use super::ispell::Ispell;
+use super::stemmer;
+use super::thesaurus::Thesaurus;
+use crate::extension::unaccented;
 use crate::text::lower_case;
-use rust_stemmers::{Algorithm, Stemmer};
-use std::collections::HashSet;
-use std::sync::LazyLock;
-use types::textsearch::config::{ENGLISH, ENGLISH_DICTIONARY, SIMPLE, SIMPLE_DICTIONARY};
-use types::textsearch::{POSITION_MAX, WORD_MAX};
-use types::{Oid, SqlError, SqlResult, sqlstate};
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::{LazyLock, Mutex, PoisonError};
+use types::oid::REGDICTIONARY;
+use types::textsearch::config::{
+    self, Definition, ISPELL_TEMPLATE, LANGUAGES, SIMPLE_DICTIONARY, SIMPLE_TEMPLATE,
+    SNOWBALL_TEMPLATE, SYNONYM_TEMPLATE, THESAURUS_TEMPLATE, UNACCENT_DICTIONARY,
+};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
-/// English words that say nothing about a document: those that PostgreSQL leaves out.
-static STOP_WORDS: LazyLock<HashSet<&str>> =
-    LazyLock::new(|| include_str!("english_stop_words.txt").split_whitespace().collect());
+type StopWords = Option<Kept<HashSet<String>>>;
 
-static ENGLISH_STEMMER: LazyLock<Stemmer> = LazyLock::new(|| Stemmer::create(Algorithm::English));
+/// Those of the Snowball project, as PostgreSQL brings them: in each line a language and its words.
+static STOP_WORDS: LazyLock<HashMap<&str, HashSet<String>>> = LazyLock::new(|| {
+    let lists = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/data/stop_words.txt")).lines();
+    lists
+        .filter_map(|line| line.split_once('\t'))
+        .map(|(language, words)| (language, words.split(' ').map(str::to_owned).collect()))
+        .collect()
+});
 
 /// Longer words are not stemmed.
 const STEMMED_MAX: usize = 1000;
 
-/// What turns words into lexemes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Dictionary {
-    /// Small letters.
-    Simple,
-    /// The stem of an English word; nothing for stop words.
-    English,
+/// What the process keeps once, so that its address tells it from others.
+#[derive(Debug)]
+pub struct Kept<T: 'static>(&'static T);
+
+impl<T> Kept<T> {
+    fn new(value: T) -> Kept<T> {
+        Kept(Box::leak(Box::new(value)))
+    }
+}
+
+impl<T> std::ops::Deref for Kept<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        self.0
+    }
+}
+
+impl<T> Copy for Kept<T> {}
+
+impl<T> Clone for Kept<T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<T> Ord for Kept<T> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        std::ptr::from_ref(self.0).cmp(&std::ptr::from_ref(other.0))
+    }
+}
+
+impl<T> PartialOrd for Kept<T> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl<T> Eq for Kept<T> {}
+
+impl<T> PartialEq for Kept<T> {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Dictionary {
+    /// Small letters. Unless it accepts words, it leaves all but stop words to the next dictionary.
+    Simple {
+        stop_words: StopWords,
+        accepts: bool,
+    },
+    /// Stems, by the place of a language in [`LANGUAGES`].
+    Snowball {
+        language: usize,
+        stop_words: StopWords,
+    },
+    /// Hands the word on without its accents.
+    Unaccent,
+    Synonym {
+        words: Kept<HashMap<String, String>>,
+        keeps_case: bool,
+    },
+    Ispell {
+        words: Kept<Ispell>,
+        stop_words: StopWords,
+    },
+    Thesaurus(Kept<Thesaurus>),
+}
+
+/// A lexeme of a word.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Form {
+    pub(super) word: String,
+    /// Those of one variant belong together, as the parts of a compound word; the variants are alternatives.
+    pub(super) variant: u16,
+    /// So many positions behind the word's.
+    pub(super) offset: u16,
+    pub(super) is_prefix: bool,
+}
+
+/// What a dictionary says of a word.
+pub(super) enum Answer {
+    Unknown,
+    /// None for a stop word.
+    Forms(Vec<Form>),
+    /// The next dictionary gets this one in its place.
+    Filtered(String),
+}
+
+fn invalid(message: String) -> SqlError {
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+}
+
+/// The options of a definition, each with its value and its file.
+struct Options<'a>(Vec<(&'a str, &'a str, &'a str)>);
+
+impl<'a> Options<'a> {
+    fn of(definition: Definition<'a>) -> SqlResult<Options<'a>> {
+        let (kind, known): (&str, &[&str]) = match definition.template {
+            SIMPLE_TEMPLATE => ("simple dictionary", &["stopwords", "accept"]),
+            SNOWBALL_TEMPLATE => ("Snowball", &["stopwords", "language"]),
+            SYNONYM_TEMPLATE => ("synonym", &["synonyms", "casesensitive"]),
+            ISPELL_TEMPLATE => ("Ispell", &["stopwords", "dictfile", "afffile"]),
+            THESAURUS_TEMPLATE => ("Thesaurus", &["dictfile", "dictionary"]),
+            _ => ("Unaccent", &["rules"]),
+        };
+
+        let mut all = Vec::new();
+        for (option, file) in definition.options.iter().zip(definition.files) {
+            let (name, value) = option.split_once('=').unwrap_or((option, ""));
+            if !known.contains(&name) {
+                return Err(invalid(format!("unrecognized {kind} parameter: \"{name}\"")));
+            }
+            all.push((name, value, file.as_str()));
+        }
+        Ok(Options(all))
+    }
+
+    /// Its value and its file.
+    fn get(&self, name: &str) -> Option<(&'a str, &'a str)> {
+        self.0.iter().find(|own| own.0.eq_ignore_ascii_case(name)).map(|own| (own.1, own.2))
+    }
+
+    fn need(&self, name: &str) -> SqlResult<(&'a str, &'a str)> {
+        self.get(name).ok_or_else(|| invalid(format!("missing {name} parameter")))
+    }
+
+    fn truth(&self, name: &str, usual: bool) -> SqlResult<bool> {
+        match self
+            .get(name)
+            .map(|(value, _)| types::text::parse(SqlType::BOOL, value, &Settings::default()))
+        {
+            None => Ok(usual),
+            Some(Ok(Datum::Bool(truth))) => Ok(truth),
+            Some(_) => Err(SqlError::new(
+                sqlstate::SYNTAX_ERROR,
+                format!("{name} requires a Boolean value"),
+            )),
+        }
+    }
+
+    fn stop_words(&self) -> StopWords {
+        let (name, file) = self.get("stopwords")?;
+        let own = file.lines().filter_map(|line| line.split_whitespace().next()).map(lower_case);
+        Some(STOP_WORDS.get(name).map_or_else(|| Kept::new(own.collect()), Kept))
+    }
 }
 
 impl Dictionary {
-    pub(super) fn find(oid: Oid) -> SqlResult<Dictionary> {
+    pub(super) const SIMPLE: Dictionary = Dictionary::Simple { stop_words: None, accepts: true };
+
+    pub(super) fn of_language(language: usize) -> Dictionary {
+        Dictionary::Snowball { language, stop_words: STOP_WORDS.get(LANGUAGES[language]).map(Kept) }
+    }
+
+    /// True if this list needs no file.
+    pub fn has_stop_words(name: &str) -> bool {
+        STOP_WORDS.contains_key(name)
+    }
+
+    pub(super) fn find(oid: Oid, settings: &Settings) -> SqlResult<Dictionary> {
         match oid {
-            SIMPLE_DICTIONARY => Ok(Dictionary::Simple),
-            ENGLISH_DICTIONARY => Ok(Dictionary::English),
-            _ => Err(unknown("dictionary", oid)),
-        }
-    }
-
-    /// The lexeme of a word; `None` if it is not worth one.
-    pub(super) fn lexeme(self, word: &str) -> Option<String> {
-        let word = lower_case(word);
-        match self {
-            Dictionary::Simple => Some(word),
-            // A stop word like `the` is in nearly every document, so it finds nothing useful.
-            Dictionary::English if STOP_WORDS.contains(word.as_str()) => None,
-            Dictionary::English if word.len() > STEMMED_MAX => Some(word),
-            Dictionary::English => Some(ENGLISH_STEMMER.stem(&word).into_owned()),
-        }
-    }
-}
-
-/// A text search configuration.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Configuration {
-    Simple,
-    English,
-}
-
-impl Configuration {
-    pub(super) fn find(oid: Oid) -> SqlResult<Configuration> {
-        match oid {
-            SIMPLE => Ok(Configuration::Simple),
-            ENGLISH => Ok(Configuration::English),
-            _ => Err(unknown("configuration", oid)),
-        }
-    }
-
-    /// The dictionary for a kind of token; `None` if it is left out.
-    fn dictionary(self, kind: Kind) -> Option<Dictionary> {
-        match kind {
-            // These tokens say nothing about the content.
-            Kind::Space | Kind::Tag | Kind::Protocol | Kind::Entity => None,
-            Kind::AsciiWord
-            | Kind::Word
-            | Kind::Part
-            | Kind::AsciiPart
-            | Kind::AsciiHyphenated
-            | Kind::Hyphenated
-                if self == Configuration::English =>
-            {
-                Some(Dictionary::English)
+            SIMPLE_DICTIONARY => Ok(Dictionary::SIMPLE),
+            UNACCENT_DICTIONARY => Ok(Dictionary::Unaccent),
+            _ if let Some(language) = config::language_of(oid, REGDICTIONARY) => {
+                Ok(Dictionary::of_language(language))
             }
-            _ => Some(Dictionary::Simple),
+            _ => {
+                let found =
+                    settings.names.as_ref().and_then(|names| names.0.search_dictionary(oid));
+                Dictionary::new(found.ok_or_else(|| unknown("dictionary", oid))?, settings)
+            }
+        }
+    }
+
+    /// Each definition is read once by a process.
+    pub fn new(definition: Definition<'_>, settings: &Settings) -> SqlResult<Dictionary> {
+        type Key = (Vec<u8>, Option<Dictionary>);
+        static KEPT: Mutex<BTreeMap<Key, Dictionary>> = Mutex::new(BTreeMap::new());
+
+        let defined =
+            settings.names.as_ref().and_then(|names| names.0.search_dictionary(definition.base));
+        if defined.is_some_and(|base| base.template == THESAURUS_TEMPLATE) {
+            return Err(SqlError::not_supported("a thesaurus cannot read words by a thesaurus"));
+        }
+        let base = (definition.base != 0)
+            .then(|| Dictionary::find(definition.base, settings))
+            .transpose()?;
+
+        let (key, kept) = ((definition.digest.to_vec(), base), || {
+            KEPT.lock().unwrap_or_else(PoisonError::into_inner)
+        });
+        if let Some(known) = kept().get(&key) {
+            return Ok(*known);
+        }
+        let made = Dictionary::read(definition.template, &Options::of(definition)?, base)?;
+        Ok(*kept().entry(key).or_insert(made))
+    }
+
+    fn read(
+        template: Oid,
+        options: &Options<'_>,
+        base: Option<Dictionary>,
+    ) -> SqlResult<Dictionary> {
+        Ok(match template {
+            SIMPLE_TEMPLATE => Dictionary::Simple {
+                accepts: options.truth("accept", true)?,
+                stop_words: options.stop_words(),
+            },
+            SNOWBALL_TEMPLATE => {
+                let name = options.need("Language")?.0;
+                let language = LANGUAGES.iter().position(|known| known.eq_ignore_ascii_case(name)).ok_or_else(|| {
+                    let message = format!("no Snowball stemmer available for language \"{name}\" and encoding \"UTF8\"");
+                    SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
+                })?;
+                Dictionary::Snowball { language, stop_words: options.stop_words() }
+            }
+
+            SYNONYM_TEMPLATE => {
+                let keeps_case = options.truth("casesensitive", false)?;
+                let cased =
+                    |word: &str| if keeps_case { word.to_owned() } else { lower_case(word) };
+                let lines = options.need("Synonyms")?.1.lines().map(str::split_whitespace);
+                let pairs = lines
+                    .filter_map(|mut words| Some((cased(words.next()?), cased(words.next()?))));
+                Dictionary::Synonym { words: Kept::new(pairs.collect()), keeps_case }
+            }
+            ISPELL_TEMPLATE => {
+                let words = Ispell::new(options.need("AffFile")?.1, options.need("DictFile")?.1)?;
+                Dictionary::Ispell { words: Kept::new(words), stop_words: options.stop_words() }
+            }
+            THESAURUS_TEMPLATE => {
+                let (file, base) =
+                    (options.need("DictFile")?.1, options.need("Dictionary").map(|_| base)?);
+                Dictionary::Thesaurus(Kept::new(Thesaurus::new(
+                    file,
+                    base.unwrap_or(Dictionary::SIMPLE),
+                )?))
+            }
+
+            _ if options.need("Rules")?.0 == "unaccent" => Dictionary::Unaccent,
+            _ => {
+                return Err(SqlError::not_supported(
+                    "other rules than \"unaccent\" are not supported",
+                ));
+            }
+        })
+    }
+
+    pub(super) fn answer(self, word: &str) -> Answer {
+        let one = |word: String| Answer::Forms(vec![Form { word, ..Form::default() }]);
+        let stops = |list: StopWords, word: &str| {
+            word.is_empty() || list.is_some_and(|list| list.contains(word))
+        };
+        match self {
+            Dictionary::Simple { stop_words, .. } | Dictionary::Snowball { stop_words, .. } => {
+                match (self, lower_case(word)) {
+                    (_, word) if stops(stop_words, &word) => Answer::Forms(Vec::new()),
+                    (Dictionary::Simple { accepts: false, .. }, _) => Answer::Unknown,
+                    (Dictionary::Snowball { language, .. }, word) if word.len() <= STEMMED_MAX => {
+                        one(stemmer::stem(LANGUAGES[language], &word))
+                    }
+                    (_, word) => one(word),
+                }
+            }
+            Dictionary::Unaccent => Some(unaccented(word))
+                .filter(|plain| plain != word)
+                .map_or(Answer::Unknown, Answer::Filtered),
+
+            Dictionary::Synonym { words, keeps_case } => {
+                let found = if keeps_case { words.get(word) } else { words.get(&lower_case(word)) };
+                let Some(found) = found else { return Answer::Unknown };
+                let word = found.strip_suffix('*').unwrap_or(found).to_owned();
+                Answer::Forms(vec![Form { is_prefix: word != *found, word, ..Form::default() }])
+            }
+            Dictionary::Ispell { words, stop_words } => match words.forms(&lower_case(word)) {
+                forms if forms.is_empty() => Answer::Unknown,
+                forms => Answer::Forms(
+                    forms.into_iter().filter(|form| !stops(stop_words, &form.word)).collect(),
+                ),
+            },
+            Dictionary::Thesaurus(thesaurus) => thesaurus
+                .longest(word, std::iter::empty())
+                .map_or(Answer::Unknown, |(forms, _)| Answer::Forms(forms)),
         }
     }
 }
@@ -91,30 +324,6 @@ pub(super) fn unknown(kind: &str, oid: Oid) -> SqlError {
     SqlError::new(sqlstate::INTERNAL_ERROR, message)
 }
 
-/// A token, and what the configuration makes of it.
-pub(super) struct ParsedWord<'a> {
-    pub(super) token: Token<'a>,
-    /// The number of the word among those that have a dictionary, stop words included.
-    pub(super) position: u16,
-    pub(super) lexeme: Option<String>,
-}
-
-/// Cuts a text into tokens and looks each up. Positions go on behind `start`.
-pub(super) fn lexemes(
-    configuration: Configuration,
-    text: &str,
-    start: u16,
-) -> impl Iterator<Item = ParsedWord<'_>> {
-    let mut position = start;
-    // PostgreSQL leaves out what is too long for a lexeme.
-    let tokens = Tokens::new(text).filter(|token| token.text.len() < WORD_MAX);
-    tokens.map(move |token| {
-        let dictionary = configuration.dictionary(token.kind);
-        // Stop words have a position too: they count in the distances of phrases.
-        if dictionary.is_some() {
-            position = position.saturating_add(1).min(POSITION_MAX);
-        }
-        let lexeme = dictionary.and_then(|dictionary| dictionary.lexeme(token.text));
-        ParsedWord { token, position, lexeme }
-    })
+pub(super) fn bad_file(message: impl Into<String>) -> SqlError {
+    SqlError::new(sqlstate::CONFIG_FILE_ERROR, message.into())
 }

@@ -1,6 +1,6 @@
 //! `to_tsvector`: the lexemes of a document.
 
-use super::dictionary::{Configuration, lexemes};
+use super::configuration::{Configuration, ParsedWord, lexemes};
 use super::{Args, Context, configured, default_configuration, put_vector, text_at};
 use crate::Function;
 use types::oid::*;
@@ -16,14 +16,16 @@ pub(super) struct Document {
 
 impl Document {
     pub(super) fn add(&mut self, configuration: Configuration, text: &str) {
-        let start = self.position;
-        for found in lexemes(configuration, text, start) {
-            // A stop word moves the position too, so that phrases keep their distances.
-            self.position = found.position;
-            let Some(word) = found.lexeme.filter(|word| !word.is_empty()) else { continue };
-            let position = Position { at: found.position, weight: Weight::D };
-            self.lexemes.push(Lexeme { word, positions: vec![position] });
+        let mut words = lexemes(configuration, text, self.position);
+        for (at, form) in words.by_ref().flat_map(ParsedWord::into_new) {
+            self.lexemes.push(Lexeme {
+                word: form.word,
+                positions: vec![Position { at, weight: Weight::D }],
+            });
         }
+
+        // A stop word moves the position too, so that phrases keep their distances.
+        self.position = words.position;
     }
 
     /// The number of lexemes so far.

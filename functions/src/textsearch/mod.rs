@@ -4,12 +4,12 @@
 //! ```text
 //! text → parser (tokens) → dictionary (lexemes) → documents → matching, rank, headline
 //! ```
-//!
-//! There are the configurations `simple` and `english`.
 
+mod configuration;
 mod dictionary;
 mod documents;
 mod headline;
+mod ispell;
 mod json;
 mod locations;
 mod matching;
@@ -19,12 +19,16 @@ mod rank;
 mod rank_cover;
 mod rewrite;
 mod scripts;
+mod stemmer;
+mod thesaurus;
 mod tokens;
 mod vectors;
 
 use super::native::{bytes_of, text_of};
 use super::{EvalContext, Function, Operator};
-use dictionary::Configuration;
+use configuration::Configuration;
+pub use dictionary::Dictionary;
+pub use parser::KINDS;
 use types::oid::REGCONFIG;
 use types::textsearch::{TsQuery, TsVector, config};
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -78,14 +82,15 @@ fn configured<'a>(
     context: Context<'_, '_>,
 ) -> SqlResult<(Configuration, Args<'a>)> {
     match args {
-        [Datum::Oid(oid), rest @ ..] => Ok((Configuration::find(*oid)?, rest)),
-        rest => Ok((Configuration::find(default_configuration(context)?)?, rest)),
+        [Datum::Oid(oid), rest @ ..] => Ok((Configuration::find(*oid, context.settings)?, rest)),
+        rest => Ok((Configuration::find(default_configuration(context)?, context.settings)?, rest)),
     }
 }
 
 fn default_configuration(context: Context<'_, '_>) -> SqlResult<u32> {
     match context.env.setting("default_text_search_config") {
-        Some(name) => config::find(&name, REGCONFIG),
+        Some(name) => config::find(&name, REGCONFIG)
+            .or_else(|missing| context.env.reg_lookup(REGCONFIG, &name)?.ok_or(missing)),
         None => Ok(config::ENGLISH),
     }
 }

@@ -1,6 +1,6 @@
 //! Functions that make queries, and operators between them.
 
-use super::dictionary::{Configuration, lexemes};
+use super::configuration::{Configuration, lexemes};
 use super::{Args, Context, configured, put_query, query_of, text_at};
 use crate::errors::invalid_parameter;
 use crate::native::{int4_of, text as text_result};
@@ -29,27 +29,38 @@ fn condition(
 ) -> SqlResult<Option<Node>> {
     let mut whole: Option<(Node, u16)> = None;
     let mut words = 0;
-    for found in lexemes(configuration, operand.text, 0) {
-        // A stop word has no lexeme.
-        let Some(word) = found.lexeme.filter(|word| !word.is_empty()) else { continue };
-
+    let found =
+        lexemes(configuration, operand.text, 0).map(|word| word.into_new().collect::<Vec<_>>());
+    for forms in found
+        .flat_map(|forms| forms.chunk_by(|a, b| a.0 == b.0).map(<[_]>::to_vec).collect::<Vec<_>>())
+    {
         // Each word makes the tree deeper.
-        words += 1;
+        words += forms.len();
         if words > DEPTH_MAX {
             return Err(too_deep());
         }
 
-        let (weights, is_prefix) = (operand.weights, operand.is_prefix);
-        let node = Node::Word { word, weights, is_prefix };
+        // Any variant will do, with all of its parts.
+        let variants = forms.chunk_by(|a, b| a.1.variant == b.1.variant).filter_map(|parts| {
+            let nodes = parts.iter().map(|(_, form)| Node::Word {
+                word: form.word.clone(),
+                weights: operand.weights,
+                is_prefix: operand.is_prefix || form.is_prefix,
+            });
+            nodes.reduce(|a, b| Node::And(a.into(), b.into()))
+        });
+        let Some(node) = variants.reduce(|a, b| Node::Or(a.into(), b.into())) else { continue };
+
+        let at = forms[0].0;
         let node = match whole {
             None => node,
             Some((before, _)) if joint == Joint::All => Node::And(before.into(), node.into()),
             Some((before, position)) => {
                 // Stop words between the two count in the distance.
-                Node::Phrase(before.into(), node.into(), found.position - position)
+                Node::Phrase(before.into(), node.into(), at - position)
             }
         };
-        whole = Some((node, found.position));
+        whole = Some((node, at));
     }
     Ok(whole.map(|(node, _)| node))
 }

@@ -1,13 +1,13 @@
 //! What parser and dictionaries do, to look at: `ts_parse`, `ts_token_type`, `ts_lexize`.
 
-use super::dictionary::{Dictionary, unknown};
+use super::dictionary::{Answer, Dictionary, unknown};
 use super::parser::{KINDS, Tokens};
 use super::{Args, Context};
-use crate::extension::unaccented;
+
 use crate::native::{plain_array, text_of};
 use crate::{Function, SetRows};
 use types::oid::*;
-use types::textsearch::config::{DEFAULT_PARSER, UNACCENT_DICTIONARY};
+use types::textsearch::config::DEFAULT_PARSER;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// There is one parser.
@@ -41,20 +41,15 @@ fn kinds(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
     Ok(Box::new((1..).zip(KINDS).map(row)))
 }
 
-fn lexize(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn lexize(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Datum::Oid(dictionary) = args[0] else { return Ok(Datum::Null) };
-    if dictionary == UNACCENT_DICTIONARY {
-        return Ok(unaccent_lexemes(text_of(&args[1])?));
-    }
-    let lexeme = Dictionary::find(dictionary)?.lexeme(text_of(&args[1])?);
-    let values = lexeme.into_iter().map(|lexeme| Datum::Text(lexeme.into())).collect();
-    Ok(plain_array(TEXT, values))
-}
-
-fn unaccent_lexemes(word: &str) -> Datum {
-    let plain = unaccented(word);
-    // This dictionary only knows words that it changes.
-    if word == plain { Datum::Null } else { plain_array(TEXT, vec![Datum::Text(plain.into())]) }
+    Ok(match Dictionary::find(dictionary, context.settings)?.answer(text_of(&args[1])?) {
+        Answer::Unknown => Datum::Null,
+        Answer::Forms(forms) => {
+            plain_array(TEXT, forms.into_iter().map(|form| Datum::Text(form.word.into())).collect())
+        }
+        Answer::Filtered(word) => plain_array(TEXT, vec![Datum::Text(word.into())]),
+    })
 }
 
 const TOKENS: &[(&str, Oid)] = &[("tokid", INT4), ("token", TEXT)];

@@ -11,6 +11,7 @@ pub(crate) mod special;
 mod text;
 mod window;
 mod word;
+pub(crate) mod xml;
 
 pub(crate) use call::arguments;
 pub(crate) use window::named as named_window;

@@ -37,12 +37,15 @@ pub(super) fn is_predicate(parser: &mut Parser<'_>, left: Box<Expr>) -> Parsed<E
         });
     }
 
-    // `IS NFC NORMALIZED`; NFC goes without saying.
-    let form = parser.take_one(NORMAL_FORMS).unwrap_or("NFC");
-    parser.need("normalized")?;
-
-    // The function of this name does the same, so the tree needs no node for it.
-    let test = special::call_of(Ident::new("is_normalized"), vec![*left, form_argument(form)]);
+    // Functions do the same, so the tree needs no nodes for these.
+    let test = if parser.take("document") {
+        special::call_of(Ident::with_quote('"', "xml.is_document"), vec![*left])
+    } else {
+        // `IS NFC NORMALIZED`; NFC goes without saying.
+        let form = parser.take_one(NORMAL_FORMS).unwrap_or("NFC");
+        parser.need("normalized")?;
+        special::call_of(Ident::new("is_normalized"), vec![*left, form_argument(form)])
+    };
     Ok(match negated {
         true => Expr::UnaryOp { op: UnaryOperator::Not, expr: Box::new(test) },
         false => test,

@@ -25,6 +25,10 @@ pub(super) fn read(
     }
 
     // Columns may be called like many of these words, so a parenthesis has to follow.
+    if is_call && let Some(call) = super::xml::read(parser)? {
+        return Ok(Some(call));
+    }
+
     let expr = match keyword {
         Keyword::CASE => behind(parser, |parser| parser.parse_case_expr())?,
         Keyword::CAST if is_call => behind(parser, |p| p.parse_cast_expr(CastKind::Cast))?,

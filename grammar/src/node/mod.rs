@@ -16,7 +16,7 @@ mod with;
 use crate::parts::idents_of;
 use sqlparser::ast::{
     Expr, FunctionArg, Ident, ObjectName, ObjectNamePart, ObjectNamePartFunction, Statement,
-    TransactionIsolationLevel, TransactionMode, TransactionModifier,
+    TransactionIsolationLevel, TransactionMode,
 };
 
 pub use call::{CAST, ROWS_FROM, RowSource, executed, row_sources};
@@ -120,14 +120,21 @@ fn qualified_name_in(expr: &Expr) -> Option<ObjectName> {
     Some(ObjectName::from(names.clone()))
 }
 
-/// PREPARE TRANSACTION: a COMMIT whose second phase comes by another statement.
-pub(crate) fn first_phase() -> Statement {
-    Statement::Commit { chain: false, end: false, modifier: Some(TransactionModifier::Deferred) }
+/// PREPARE TRANSACTION: a return to a savepoint with AND CHAIN, which no text can say. The name is the identifier.
+pub(crate) fn first_phase(identifier: String) -> Statement {
+    Statement::Rollback { chain: true, savepoint: Some(Ident::with_quote('\'', identifier)) }
 }
 
-/// Whether a COMMIT is PREPARE TRANSACTION.
-pub fn is_first_phase(modifier: Option<&TransactionModifier>) -> bool {
-    modifier == Some(&TransactionModifier::Deferred)
+/// The identifier, if a statement is PREPARE TRANSACTION.
+pub fn first_phase_in(statement: &Statement) -> Option<&str> {
+    match statement {
+        Statement::Rollback { chain: true, savepoint: Some(name) }
+            if name.quote_style == Some('\'') =>
+        {
+            Some(&name.value)
+        }
+        _ => None,
+    }
 }
 
 /// The tree has no place for DEFERRABLE, and PostgreSQL has no isolation level SNAPSHOT. So that level

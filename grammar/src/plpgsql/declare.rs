@@ -213,8 +213,9 @@ impl Reader<'_> {
             Some("C" | "POSIX" | "default" | "ucs_basic") => Ok(()),
             _ => {
                 let name = name.join(".");
-                let message = format!("collation \"{name}\" for encoding \"UTF8\" does not exist");
-                Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message))
+                let message = format!("collation \"{name}\" is not supported for a variable");
+                Err(SqlError::not_supported(message)
+                    .with_hint("Apply COLLATE where the variable is compared."))
             }
         }
     }

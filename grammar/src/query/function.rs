@@ -22,6 +22,9 @@ pub(super) fn is_function(parser: &Parser<'_>) -> bool {
 
 /// `f(…) [WITH ORDINALITY] [alias]`.
 pub(super) fn function(parser: &mut Parser<'_>, lateral: bool) -> Parsed<TableFactor> {
+    if parser.is_ahead(0, "xmltable") {
+        return xml_table(parser);
+    }
     let (name, args) = call(parser)?;
     let with_ordinality = parser.take("with ordinality");
     let alias = function_alias(parser, &name)?;
@@ -84,4 +87,27 @@ pub(super) fn column_definition(parser: &mut Parser<'_>) -> Parsed<TableAliasCol
     let data_type = Some(parser.parse_data_type()?);
     parser.skip_collation()?;
     Ok(TableAliasColumnDef { name, data_type })
+}
+
+/// XMLTABLE, as a function with a list of column definitions. It may always read the tables in front of it.
+fn xml_table(parser: &mut Parser<'_>) -> Parsed<TableFactor> {
+    let word = parser.label()?;
+    let (args, mut columns) = parser.parenthesized(crate::expr::xml::table)?;
+    let (name, given) = alias(parser)?
+        .map_or_else(|| (word.clone(), Vec::new()), |alias| (alias.name, alias.columns));
+    if given.len() > columns.len() {
+        return parser.refuse(
+            parser.index(),
+            &format!(
+                "XMLTABLE function has {} columns available but {} columns specified",
+                columns.len(),
+                given.len()
+            ),
+        );
+    }
+    columns.iter_mut().zip(given).for_each(|(column, given)| column.name = given.name);
+
+    let alias = Some(TableAlias { explicit: true, name, columns, at: None });
+    let name = ObjectName::from(vec![Ident::with_quote_and_span('"', word.span, "xml.table")]);
+    Ok(TableFactor::Function { lateral: true, name, args, with_ordinality: false, alias })
 }

@@ -68,6 +68,11 @@ fn setting(parser: &mut Parser<'_>, scope: Option<ContextModifier>) -> Parsed<Se
         return Ok(Set::SetSessionAuthorization(SetSessionAuthorizationParam { scope, kind }));
     }
 
+    if parser.take("xml option") {
+        let (variable, values) = (name_of_word("xmloption"), vec![value(parser)?]);
+        return Ok(Set::SingleAssignment { scope, hivevar: false, variable, values });
+    }
+
     // `SET SCHEMA 'a'` sets a search path of one schema.
     if parser.take("schema") {
         let variable = name_of_word("search_path");

@@ -20,9 +20,9 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     if parser.take("start transaction") {
         return start(parser, false).map(Some);
     }
-    if parser.take("prepare transaction") {
-        parser.parse_value()?;
-        return Ok(Some(node::first_phase()));
+    // `PREPARE transaction AS …` names a statement.
+    if !parser.is_ahead(2, "as") && parser.take("prepare transaction") {
+        return Ok(Some(node::first_phase(parser.parse_literal_string()?)));
     }
 
     if parser.take("set transaction snapshot") {

@@ -9,7 +9,6 @@ use sqlparser::parser::Parser;
 /// Kinds of objects in DROP, longer names first.
 const KINDS: &[&str] = &[
     "ACCESS METHOD",
-    "COLLATION",
     "CONVERSION",
     "FOREIGN DATA WRAPPER",
     "FOREIGN TABLE",
@@ -17,8 +16,6 @@ const KINDS: &[&str] = &[
     "OPERATOR FAMILY",
     "SERVER",
     "TABLESPACE",
-    "TEXT SEARCH CONFIGURATION",
-    "TEXT SEARCH DICTIONARY",
     "TEXT SEARCH PARSER",
     "TEXT SEARCH TEMPLATE",
     "TRANSFORM",

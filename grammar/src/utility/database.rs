@@ -76,7 +76,7 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<Utility> {
         let to = parser.qualified_name()?;
         return Ok(Utility::RenameDatabase { name, to });
     }
-    // Collations have no versions here.
+    // Each index keeps the version of its sort keys, so there is none to refresh.
     if parser.take("refresh collation version") {
         return Ok(Utility::AlterDatabase { name, options: Vec::new() });
     }

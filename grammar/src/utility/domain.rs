@@ -29,6 +29,7 @@ impl DomainCommand {
 /// What a domain adds to its base type.
 #[derive(Clone, Debug, PartialEq)]
 pub enum DomainPart {
+    Collate(ObjectName),
     NotNull,
     Null,
     Default(Expr),
@@ -74,7 +75,6 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         let name = parser.qualified_name()?;
         parser.take("as");
         let base = parser.parse_data_type()?;
-        parser.skip_collation()?;
 
         let mut parts = Vec::new();
 
@@ -121,6 +121,9 @@ fn of_tables(parser: &mut Parser<'_>) -> Option<&'static str> {
 }
 
 fn part(parser: &mut Parser<'_>) -> Parsed<Option<DomainPart>> {
+    if let Some(collation) = parser.clause("collate", Words::qualified_name)? {
+        return Ok(Some(DomainPart::Collate(collation)));
+    }
     let name = parser.clause("constraint", Words::name)?;
     if parser.take("not null") {
         return Ok(Some(DomainPart::NotNull));

@@ -15,6 +15,7 @@ mod constraints;
 mod create_schema;
 mod data_type;
 mod database;
+pub mod definition;
 mod domain;
 pub mod event_trigger;
 mod extension;
@@ -28,6 +29,7 @@ mod maintain;
 mod nothing;
 mod pieces;
 pub mod policy;
+mod prepared;
 mod preset;
 mod refresh;
 mod reindex;
@@ -124,6 +126,8 @@ pub enum Utility {
     Policy(PolicyCommand),
     /// Rules of tables and views.
     Rule(RuleCommand),
+    /// Collations, and configurations and dictionaries of text search.
+    Definition(definition::Definition),
     /// DROP DATABASE. `force`: sessions that use it are ended.
     DropDatabase { name: ObjectName, if_exists: bool, force: bool },
     /// COMMENT ON for other objects.
@@ -184,6 +188,8 @@ pub enum Utility {
     DropAbsent { kind: &'static str, name: String, if_exists: bool },
     /// A command that is known and not supported.
     Unsupported(String),
+    /// COMMIT PREPARED or ROLLBACK PREPARED.
+    EndPrepared { identifier: String, commits: bool },
     /// CLUSTER, which marks the index.
     Cluster { table: Option<ObjectName>, index: Option<Ident> },
     /// Accepted without effect; the command tag.
@@ -198,6 +204,8 @@ impl Utility {
             Utility::Reindex(reindex) => reindex.needs_no_block(),
             Utility::CreateDatabase { .. } => Some("CREATE DATABASE"),
             Utility::DropDatabase { .. } => Some("DROP DATABASE"),
+            Utility::EndPrepared { commits: true, .. } => Some("COMMIT PREPARED"),
+            Utility::EndPrepared { .. } => Some("ROLLBACK PREPARED"),
             Utility::Preset { tag, of, .. } if of.is_system => Some(*tag),
             _ => None,
         }
@@ -214,6 +222,7 @@ impl Utility {
                 | Utility::SetConstraints { .. }
                 | Utility::Do { .. }
                 | Utility::Unsupported(_)
+                | Utility::EndPrepared { .. }
                 | Utility::Nothing(_)
         )
     }
@@ -222,6 +231,7 @@ impl Utility {
 type Reader = fn(&mut Parser<'_>) -> Parsed<Option<Utility>>;
 
 const READERS: &[Reader] = &[
+    definition::read,
     role::read,
     grant::read,
     policy::read,
@@ -231,6 +241,7 @@ const READERS: &[Reader] = &[
     function::read,
     maintain::read,
     sequence::read,
+    prepared::read,
     preset::read,
     database::read,
     comment::read,

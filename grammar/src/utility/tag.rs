@@ -21,6 +21,7 @@ impl Utility {
             Utility::Policy(command) => command.tag(),
             Utility::EventTrigger(command) => command.tag(),
             Utility::Rule(command) => command.tag(),
+            Utility::Definition(command) => return command.tag(),
             Utility::Replication(command) => command.tag(),
             // The tag does not tell what kind of object the comment is about.
             Utility::CommentOn { .. }
@@ -57,6 +58,8 @@ impl Utility {
             Utility::Cluster { .. } => "CLUSTER",
             Utility::DropAbsent { kind, .. } => return format!("DROP {kind}"),
             Utility::Unsupported(command) => command,
+            Utility::EndPrepared { commits: true, .. } => "COMMIT PREPARED",
+            Utility::EndPrepared { .. } => "ROLLBACK PREPARED",
             Utility::Preset { tag, .. }
             | Utility::SetSchema { tag, .. }
             | Utility::Nothing(tag) => tag,

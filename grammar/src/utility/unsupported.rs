@@ -44,14 +44,7 @@ const COMMENTED: &[&str] = &[
 ];
 
 /// Whole commands.
-const COMMANDS: &[&str] = &[
-    "COMMIT PREPARED",
-    "IMPORT FOREIGN SCHEMA",
-    "LOAD",
-    "ROLLBACK PREPARED",
-    "SECURITY LABEL",
-    "SET XML OPTION",
-];
+const COMMANDS: &[&str] = &["IMPORT FOREIGN SCHEMA", "LOAD", "SECURITY LABEL"];
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let Some(command) = command(parser) else { return Ok(None) };

@@ -4,6 +4,7 @@ use super::{Callee, ColId, Expr, ExprKind, Subquery};
 use crate::volatility::is_volatile;
 use crate::walk::deep;
 use functions::Operator;
+use functions::collation::RELABEL;
 use std::collections::{BTreeMap, BTreeSet};
 use types::{Datum, SqlType};
 
@@ -37,6 +38,24 @@ impl Expr {
         let ExprKind::Call(Callee::Operator(op), args) = &self.kind else { return None };
         let [left, right] = args.as_slice() else { return None };
         Some((op, left, right))
+    }
+
+    /// The same value as another type, which says how it is compared.
+    pub fn relabelled(self, ty: SqlType) -> Expr {
+        match functions::lookup(RELABEL).first() {
+            Some(function) => Expr::new(ExprKind::Call(Callee::Function(function), vec![self]), ty),
+            None => self,
+        }
+    }
+
+    /// The value that [`Expr::relabelled`] was given; any other expression is that itself.
+    pub fn without_label(&self) -> &Expr {
+        match &self.kind {
+            ExprKind::Call(Callee::Function(function), args) if function.name == RELABEL => {
+                &args[0]
+            }
+            _ => self,
+        }
     }
 
     /// The operands of `left = right`.

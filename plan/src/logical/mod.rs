@@ -19,6 +19,7 @@ use crate::statement::OutputColumn;
 use schema::descriptor::Table;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use types::collation::Rules;
 
 /// A relational operator with its inputs.
 #[derive(Clone, Debug)]
@@ -127,6 +128,8 @@ pub struct SortKey {
     pub desc: bool,
     /// NULLs before all others.
     pub nulls_first: bool,
+    /// The locale that orders its texts. Only [`LogicalPlan::Sort`] has one: elsewhere the type of `expr` tells it.
+    pub rules: Option<Rules>,
 }
 
 impl LogicalPlan {

@@ -101,6 +101,8 @@ pub struct ConflictUpdate {
     pub old: Vec<ColId>,
     /// Columns of the row proposed for insertion, by position.
     pub excluded: Vec<ColId>,
+    /// The stamp of the existing row, for its `xmin`.
+    pub stamp: ColId,
     /// New values by position; the others stay.
     pub assignments: Vec<(usize, Expr)>,
     /// WHERE.

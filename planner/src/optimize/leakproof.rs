@@ -32,7 +32,10 @@ pub fn leaks(expr: &Expr) -> bool {
         | ExprKind::Case { .. }
         | ExprKind::Coalesce(_)
         | ExprKind::Row(..) => false,
-        ExprKind::Call(Callee::Function(function), _) => !postgres::is_leakproof(function.oid()),
+        ExprKind::Call(Callee::Function(function), _) => {
+            function.name != functions::collation::RELABEL
+                && !postgres::is_leakproof(function.oid())
+        }
         ExprKind::Call(Callee::Operator(operator), _) => {
             !postgres::is_leakproof_operator(operator.oid)
         }

@@ -12,6 +12,7 @@ use plan::physical::ColumnFacts;
 use schema::descriptor::{Index, Table};
 use std::collections::BTreeSet;
 use std::slice::from_ref;
+use types::collation::Rules;
 
 /// Reading a whole table costs so many rows more than it has. In a small one a search by an index costs
 /// about the same and meets fewer writes of others.
@@ -114,8 +115,9 @@ fn covers(get: &Get, index: &Index, read: &BTreeSet<ColId>) -> bool {
     wanted.all(|(_, position)| stored.binary_search(&get.table.columns[*position].id).is_ok())
 }
 
-/// A key of ORDER BY over a column of a table: the column's id, whether it descends, and whether NULLs come first.
-pub(super) type ColumnOrder = (u32, bool, bool);
+/// A key of ORDER BY over a column of a table: the column's id, whether it descends, whether NULLs come first, and the
+/// locale that orders it.
+pub(super) type ColumnOrder = (u32, bool, bool, Option<Rules>);
 
 /// By how many of the wanted keys an index sorts its rows, and whether it has to be read backward for that.
 /// The direction is `None` if it does not matter.
@@ -132,7 +134,7 @@ pub(super) fn index_order(
     // A column does not change the order if it has one value, or if the rows are sorted by it already.
     let mut settled = facts.constant.clone();
     let mut reverse = None;
-    for (at, (id, desc, nulls_first)) in wanted.iter().enumerate() {
+    for (at, (id, desc, nulls_first, rules)) in wanted.iter().enumerate() {
         if settled.contains(id) {
             continue;
         }
@@ -145,12 +147,22 @@ pub(super) fn index_order(
         let backward = *desc != (column.direction == Direction::Desc);
         let has_nulls =
             !facts.not_null.contains(id) && table.column(*id).is_none_or(|c| !c.is_not_null);
-        if column.column != *id || (has_nulls && desc != nulls_first) || reverse == Some(!backward)
+        if column.column != *id
+            || column.rules() != *rules
+            || !column.is_current()
+            || (has_nulls && desc != nulls_first)
+            || reverse == Some(!backward)
         {
             return (at, reverse);
         }
         reverse = Some(backward);
         settled.push(*id);
+        // Equal sort keys do not make equal texts.
+        if rules.is_some_and(|rules| !rules.is_deterministic())
+            && wanted[at + 1..].iter().any(|key| key.0 == *id)
+        {
+            return (at + 1, reverse);
+        }
     }
     (wanted.len(), reverse)
 }

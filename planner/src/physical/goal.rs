@@ -409,7 +409,12 @@ impl DrivingTable<'_> {
     /// By how many of the wanted keys a path is sorted, and which share of it is read. `None` if its order is of no use.
     fn order_of(&self, path: &AccessPath, goal: Goal<'_>) -> Option<(usize, f64)> {
         let column = |key: &SortKey| {
-            Some((self.get.table_column(key.expr.as_column()?)?.id, key.desc, key.nulls_first))
+            Some((
+                self.get.table_column(key.expr.as_column()?)?.id,
+                key.desc,
+                key.nulls_first,
+                key.rules,
+            ))
         };
         let wanted: Vec<ColumnOrder> = goal.order.iter().map_while(column).collect();
         let (sorted, direction) = index_order(&self.get.table, path.index, &self.facts, &wanted);
@@ -447,12 +452,12 @@ fn renamed(keys: &[SortKey], column: &dyn Fn(ColId) -> Option<ColId>) -> Vec<Sor
 }
 
 fn ascending(expr: Expr) -> SortKey {
-    SortKey { expr, desc: false, nulls_first: false }
+    SortKey { expr, desc: false, nulls_first: false, rules: None }
 }
 
 /// How many leading keys two orders by columns have in common.
 pub(super) fn common_keys(a: &[SortKey], b: &[SortKey]) -> usize {
-    let plain = |key: &SortKey| Some((key.expr.as_column()?, key.desc, key.nulls_first));
+    let plain = |key: &SortKey| Some((key.expr.as_column()?, key.desc, key.nulls_first, key.rules));
     a.iter().zip(b).take_while(|(a, b)| plain(a).is_some() && plain(a) == plain(b)).count()
 }
 

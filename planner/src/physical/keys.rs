@@ -183,6 +183,7 @@ impl<'g> Conditions<'g> {
         for restriction in &self.restrictions {
             let id = self.get.table.columns[restriction.position].id;
             if matches!(&restriction.test, Test::Equal(values) | Test::Same(values) if values.len() == 1)
+                && restriction.rules.is_none()
             {
                 facts.constant.push(id);
             }
@@ -246,25 +247,25 @@ fn disjuncts(condition: &Expr) -> Vec<Vec<&Expr>> {
 
 /// An OR of equalities on one column as a list, which combines with the lists of other columns.
 fn as_list(part: usize, arms: &[Arm]) -> Option<Restriction> {
-    let position = arms.first()?.restrictions[0].position;
+    let Restriction { position, rules, .. } = arms.first()?.restrictions[0];
     let mut all = Vec::with_capacity(arms.len());
     for arm in arms {
         match &arm.restrictions[..] {
-            [Restriction { position: own, test: Test::Equal(values), .. }]
-                if *own == position && arm.conjuncts == 1 =>
+            [Restriction { position: own, test: Test::Equal(values), rules: same, .. }]
+                if *own == position && *same == rules && arm.conjuncts == 1 =>
             {
                 all.extend(values.iter().cloned());
             }
             _ => return None,
         }
     }
-    Some(Restriction { part, position, test: Test::Equal(all), is_exact: true })
+    Some(Restriction { part, position, test: Test::Equal(all), is_exact: true, rules })
 }
 
 /// `a >= 1` follows from `(a, b) > (1, 2)`. It narrows the keys of a second OR, as between two rows.
 fn leading_bound(part: usize, arms: &[Arm]) -> Option<Restriction> {
     let (first, others) = arms.split_first()?;
-    let Restriction { position, test, .. } = &first.restrictions[0];
+    let Restriction { position, test, rules, .. } = &first.restrictions[0];
     let (value, test) = match test {
         Test::Low(value, _) => (value, Test::Low(value.clone(), true)),
         Test::High(value, _) => (value, Test::High(value.clone(), true)),
@@ -272,11 +273,23 @@ fn leading_bound(part: usize, arms: &[Arm]) -> Option<Restriction> {
     };
 
     let is_equal = |r: &Restriction| {
+        let is_same = |own: &Expr| match (own.as_const(), value.as_const()) {
+            // A constant that a locale compares has the type of its rules.
+            (Some(a), Some(b)) if rules.is_some() => a == b,
+            _ => same_expr(own.without_label(), value.without_label()),
+        };
         r.position == *position
-            && matches!(&r.test, Test::Equal(own) if own.len() == 1 && same_expr(&own[0], value))
+            && (r.rules.is_none() || r.rules == *rules)
+            && matches!(&r.test, Test::Equal(own) if own.len() == 1 && is_same(&own[0]))
     };
     let follows = others.iter().all(|arm| arm.restrictions.iter().any(is_equal));
-    follows.then_some(Restriction { part, position: *position, test, is_exact: false })
+    follows.then_some(Restriction {
+        part,
+        position: *position,
+        test,
+        is_exact: false,
+        rules: *rules,
+    })
 }
 
 /// Matches restrictions with the columns of an index.
@@ -291,8 +304,9 @@ fn match_index(
     // An index helps up to the first column that has no equality.
     for column in columns {
         let Some(position) = get.table.position(column.column) else { break };
-        let (ty, direction) = (get.table.columns[position].ty, column.direction);
-        let here = || restrictions.iter().copied().filter(|r| r.position == position);
+        let (ty, direction) = (column.key_type(get.table.columns[position].ty), column.direction);
+        let here =
+            || restrictions.iter().copied().filter(|r| r.position == position && r.suits(column));
 
         // Of several restrictions, the first one counts that does not list too many keys.
         let equal = here().find_map(|restriction| {

@@ -15,6 +15,7 @@ use crate::optimize::restrict;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{AggregateCall, LogicalPlan, SetOp, SetOpKind, SortKey};
 use plan::volatility::is_pure;
+use types::collation::Rules;
 use types::{Datum, SqlType};
 
 impl PhysicalPlanner<'_> {
@@ -72,14 +73,18 @@ impl PhysicalPlanner<'_> {
     /// The order in which the first row has the result of a call.
     fn end_of(&self, call: &AggregateCall) -> Option<SortKey> {
         let desc = match call.function.name {
-            "min" => false,
-            "max" => true,
+            "min" | "collation.min" => false,
+            "max" | "collation.max" => true,
             _ => return None,
         };
-        let ([arg], None, []) = (&call.args[..], &call.filter, &call.order[..]) else {
+        let ([arg, more @ ..], None, []) = (&call.args[..], &call.filter, &call.order[..]) else {
             return None;
         };
         let column = column_of(arg)?;
+        let rules = more
+            .first()
+            .and_then(Expr::as_const)
+            .and_then(|rules| if let Datum::Oid(oid) = rules { Rules::of(*oid) } else { None });
 
         // A row with a NULL among its fields is no NULL to an aggregate.
         let expr = Expr::column(column, self.ty(column));
@@ -87,6 +92,7 @@ impl PhysicalPlanner<'_> {
             expr,
             desc,
             nulls_first: desc,
+            rules,
         })
     }
 }

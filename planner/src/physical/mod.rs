@@ -13,6 +13,7 @@ mod join;
 mod keys;
 mod materialize;
 mod min_max;
+mod nearest;
 mod order;
 mod prefix;
 mod presorted;

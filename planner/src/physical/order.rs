@@ -8,6 +8,7 @@ use crate::optimize::expected_rows;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, SortKey};
 use plan::physical::{LimitExprs, Op, PhysicalPlan, SortSlot};
+use types::collation::Rules;
 use types::{SqlError, SqlResult};
 
 impl PhysicalPlanner<'_> {
@@ -85,12 +86,14 @@ impl PhysicalPlanner<'_> {
         needed: &NeededColumns,
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
+        let mut input = input;
+        let is_approximate = self.find_nearest(&mut input, limit.as_ref(), offset.as_ref());
         let limit = self.optional_expr(limit, &[])?;
         let offset = self.optional_expr(offset, &[])?;
         let bounds = LimitExprs { limit, offset };
 
         let mut input = match expected_rows(bounds.limit.as_ref(), bounds.offset.as_ref()) {
-            Some(wanted) if driven_fraction(&input).is_none() => {
+            Some(wanted) if !is_approximate && driven_fraction(&input).is_none() => {
                 self.for_first_rows(input, wanted, needed)
             }
             _ => input,
@@ -150,7 +153,12 @@ fn sort_slot(key: &SortKey, layout: &[ColId]) -> SqlResult<SortSlot> {
     let id = key.expr.as_column().ok_or_else(|| SqlError::internal("sort key is not a column"))?;
     let slot =
         place(layout, id).ok_or_else(|| SqlError::internal("sort column is not in the input"))?;
-    Ok(SortSlot { slot, desc: key.desc, nulls_first: key.nulls_first, ty: key.expr.ty })
+    Ok(SortSlot {
+        slot,
+        desc: key.desc,
+        nulls_first: key.nulls_first,
+        ty: key.rules.map_or(key.expr.ty, Rules::sql_type),
+    })
 }
 
 /// The keys of the sort below. Projections in between hand on the columns of these keys.
@@ -184,7 +192,11 @@ pub(super) fn is_grouped(input: &LogicalPlan, on: &[ColId]) -> bool {
     // What is volatile is computed above the sort.
     let input = if let LogicalPlan::Project { input, .. } = input { input } else { input };
     let LogicalPlan::Sort { keys, .. } = input else { return false };
-    let sorted = keys.iter().map_while(|key| key.expr.as_column().filter(|id| on.contains(id)));
+    let sorted = keys.iter().map_while(|key| {
+        key.expr
+            .as_column()
+            .filter(|id| on.contains(id) && key.rules.is_none_or(Rules::is_deterministic))
+    });
     let sorted: Vec<ColId> = sorted.collect();
     on.iter().all(|id| sorted.contains(id))
 }

@@ -6,6 +6,7 @@ use plan::partition::Limits;
 use plan::physical::{Op, PhysicalPlan, Scan, SortSlot};
 use plan::walk::deep;
 use std::sync::Arc;
+use types::collation::Rules;
 
 /// A hash join that keeps an order cannot spill, so it may have no more right rows than this.
 const UNSPILLED_ROWS_MAX: f64 = 100_000.0;
@@ -85,7 +86,12 @@ impl Walk {
             return 0;
         }
         let column = |key: &SortSlot| {
-            Some((scan.columns.get(scan.emit[key.slot])?.id, key.desc, key.nulls_first))
+            Some((
+                scan.columns.get(scan.emit[key.slot])?.id,
+                key.desc,
+                key.nulls_first,
+                Rules::of(key.ty.oid),
+            ))
         };
         let wanted: Vec<ColumnOrder> = keys.iter().map_while(column).collect();
         let (sorted, reverse) = index_order(&scan.table, scan.index, &scan.facts, &wanted);
@@ -108,7 +114,7 @@ fn below(keys: &[SortSlot], slot: impl Fn(usize) -> Option<usize>) -> Vec<SortSl
 }
 
 fn common(a: &[SortSlot], b: &[SortSlot]) -> usize {
-    let plain = |key: &SortSlot| (key.slot, key.desc, key.nulls_first);
+    let plain = |key: &SortSlot| (key.slot, key.desc, key.nulls_first, Rules::of(key.ty.oid));
     a.iter().zip(b).take_while(|(a, b)| plain(a) == plain(b)).count()
 }
 
@@ -116,7 +122,8 @@ fn common(a: &[SortSlot], b: &[SortSlot]) -> usize {
 fn line_up(inputs: &mut Vec<PhysicalPlan>, key: SortSlot) -> bool {
     let limits: Option<Vec<Arc<Limits>>> =
         inputs.iter().map(|input| limits_of(input, key.slot)).collect();
-    let Some(limits) = limits else { return false };
+    let is_in_order = |limits: &Arc<Limits>| Rules::of(limits.ty().oid) == Rules::of(key.ty.oid);
+    let Some(limits) = limits.filter(|all| all.iter().all(is_in_order)) else { return false };
     let rank = |own: &Limits| limits.iter().filter(|other| other.precede(own)).count();
     let mut places: Vec<usize> = (0..limits.len()).collect();
     places.sort_by_cached_key(|at| rank(&limits[*at]));

@@ -8,6 +8,7 @@ use plan::logical::Get;
 use plan::physical::PartitionColumn;
 use plan::simplify::is_excluded;
 use schema::IndexColumn;
+use types::collation::Rules;
 use types::{Direction, SqlResult};
 
 impl PhysicalPlanner<'_> {
@@ -30,8 +31,10 @@ impl PhysicalPlanner<'_> {
 
             let parts: Vec<Expr> =
                 parts.iter().filter(|part| !part.any(&runs_each_time)).cloned().collect();
-            let found =
-                Conditions::new(get, &parts).keys(&[IndexColumn::new(id, Direction::Asc)], false);
+            let found = Conditions::new(get, &parts).keys(
+                &[IndexColumn::new(id, Direction::Asc).ordered_by(Rules::of(limits.ty().oid))],
+                false,
+            );
             out.push(PartitionColumn { id, limits, wanted: self.lower_keys(found.spec, &[])? });
         }
         Ok(out)

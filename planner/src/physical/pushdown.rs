@@ -7,6 +7,7 @@ use plan::expr::{Expr, ExprKind};
 use plan::physical::*;
 use plan::pushable::is_pushable;
 use types::SqlType;
+use types::collation::Rules;
 
 /// Tells the scans below that no more rows are needed.
 pub(super) fn push_limit(node: &mut PhysicalPlan, bounds: &LimitExprs) {
@@ -40,7 +41,11 @@ pub(super) fn push_top(node: &mut PhysicalPlan, keys: &[SortSlot], bounds: &Limi
     }
 
     // The scan needs the keys in its own slots.
-    let exprs = keys.iter().map(|key| Expr::slot(key.slot, key.ty)).collect();
+    let key_of = |key: &SortSlot| match Rules::of(key.ty.oid) {
+        Some(_) => Expr::slot(key.slot, node.types[key.slot]).relabelled(key.ty),
+        None => Expr::slot(key.slot, key.ty),
+    };
+    let exprs = keys.iter().map(key_of).collect();
     let Some((node, exprs)) = over_scan(node, exprs) else { return };
     let Op::Scan(scan) = &mut node.op else { return };
     let sorted = exprs.into_iter().zip(keys).map(|(e, key)| (e, key.desc, key.nulls_first));

@@ -7,8 +7,10 @@ use base::codec::Direction;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::logical::Get;
 use plan::physical::{KeyColumn, KeySpec};
+use schema::descriptor::IndexColumn;
 use schema::descriptor::Table;
 use std::collections::BTreeSet;
+use types::collation::Rules;
 use types::{Datum, Oid, SqlType, oid};
 
 /// What a conjunct says of one column.
@@ -20,6 +22,21 @@ pub struct Restriction {
     pub test: Test,
     /// The test says all that the conjunct does. If not, rows are checked against the conjunct as well.
     pub is_exact: bool,
+    /// The locale by which the test compares texts.
+    pub rules: Option<Rules>,
+}
+
+impl Restriction {
+    /// Whether the keys of an index column compare as the test does. Texts with equal bytes have equal sort keys.
+    pub(super) fn suits(&self, key: &IndexColumn) -> bool {
+        let agrees = match self.test {
+            _ if self.rules == key.rules() => true,
+            Test::Present => true,
+            Test::Low(..) | Test::High(..) => false,
+            _ => self.rules.is_none() && key.rules().is_some_and(Rules::is_deterministic),
+        };
+        agrees && key.is_current()
+    }
 }
 
 /// What a restriction says of the column's value.
@@ -51,13 +68,23 @@ pub fn restrictions<'e>(
         let Some(position) = subject(expr, own).and_then(column_at) else { continue };
         let ty = table.columns[position].ty;
 
+        let mut rules = None;
+        expr.children(&mut |operand| rules = rules.or(Rules::of(operand.ty.oid)));
         let (tests, is_exact) = match test(expr, own) {
+            // The binder has given both sides one type.
+            Some(test) if rules.is_some() => (vec![test], true),
             Some(test) if fits(ty, &test) => (vec![test], true),
             Some(test) => (near_time(ty, test), false),
             None if ty.oid == oid::INET => (network_bounds(expr, own).unwrap_or_default(), false),
             None => (prefix_bounds(expr, ty), false),
         };
-        out.extend(tests.into_iter().map(|test| Restriction { part, position, test, is_exact }));
+        out.extend(tests.into_iter().map(|test| Restriction {
+            part,
+            position,
+            test,
+            is_exact,
+            rules,
+        }));
     }
     out
 }
@@ -108,6 +135,7 @@ pub(super) fn by_row_key(get: &Get, parts: &[Expr], own: &BTreeSet<ColId>) -> Op
 pub(super) fn equalities(table: &Table, found: Vec<Restriction>) -> Vec<(usize, KeyColumn)> {
     let key = |restriction: Restriction| {
         let (values, is_array) = match restriction.test {
+            _ if restriction.rules.is_some() => return None,
             Test::Equal(values) => (values, false),
             Test::EqualAny(array) => (vec![array], true),
             _ => return None,
@@ -121,7 +149,7 @@ pub(super) fn equalities(table: &Table, found: Vec<Restriction>) -> Vec<(usize, 
 
 /// The column of the table that a condition is about, if it is the condition or one of its operands.
 fn subject(expr: &Expr, own: &BTreeSet<ColId>) -> Option<ColId> {
-    let of = |expr: &Expr| column_of(expr).filter(|column| own.contains(column));
+    let of = |expr: &Expr| compared_column(expr).filter(|column| own.contains(column));
     let mut found = of(expr);
     expr.children(&mut |operand| found = found.or_else(|| of(operand)));
     found
@@ -129,7 +157,7 @@ fn subject(expr: &Expr, own: &BTreeSet<ColId>) -> Option<ColId> {
 
 /// What a condition says of its [`subject`].
 fn test(expr: &Expr, own: &BTreeSet<ColId>) -> Option<Test> {
-    let is_subject = |e: &Expr| column_of(e).is_some_and(|column| own.contains(&column));
+    let is_subject = |e: &Expr| compared_column(e).is_some_and(|column| own.contains(&column));
     let known = |e: &Expr| is_known(e, own);
     let truth = |value: bool| Test::Equal(vec![Expr::bool(value)]);
 
@@ -152,7 +180,8 @@ fn test(expr: &Expr, own: &BTreeSet<ColId>) -> Option<Test> {
         {
             let Datum::Array(array) = array.as_const()? else { return None };
             let values = array.values.iter().filter(|value| !matches!(value, Datum::Null));
-            let order = |a: &&Datum, b: &&Datum| types::compare::cmp_as(array.element_oid, a, b);
+            let compared_as = Rules::of(arg.ty.oid).map_or(array.element_oid, Rules::oid);
+            let order = |a: &&Datum, b: &&Datum| types::compare::cmp_as(compared_as, a, b);
             let loosest = if op.symbol.starts_with('<') {
                 values.max_by(order)
             } else {
@@ -215,6 +244,11 @@ fn near_time(column: SqlType, test: Test) -> Vec<Test> {
     let fits = |value: &Expr| is_time(column) && is_time(value.ty);
     let low = low.filter(fits).map(|value| Test::Low(value, true));
     low.into_iter().chain(high.filter(fits).map(|value| Test::High(value, true))).collect()
+}
+
+/// The same as [`column_of`], also where a locale compares it.
+fn compared_column(expr: &Expr) -> Option<ColId> {
+    column_of(if Rules::of(expr.ty.oid).is_some() { expr.without_label() } else { expr })
 }
 
 /// A column, or one behind a cast that changes no bytes (varchar to text).

@@ -1,4 +1,4 @@
-//! Conditions that GIN indexes find rows for: `tags @> '{a}'`, `doc ? 'k'`, `name LIKE '%x%'`.
+//! Conditions that indexes with search keys find rows for: `tags @> '{a}'`, `doc ? 'k'`, `name LIKE '%x%'`.
 
 use super::access_path::AccessPath;
 use super::keys::ROWS_PER_POINT;
@@ -173,6 +173,29 @@ impl<'a> Finder<'a> {
                 in_column.or_else(|| self.any_of(arg, op.symbol, &listed(array)?))
             }
             ExprKind::InList { eq, arg, list, negated: false } => self.any_of(arg, eq.symbol, list),
+            ExprKind::Call(Callee::Function(function), args) => {
+                match (function.name, args.as_slice()) {
+                    ("ltree.isparent", [above, below]) => self
+                        .leaf(above, "@>", vec![below.clone()])
+                        .or_else(|| self.leaf(below, "<@", vec![above.clone()])),
+                    ("ltree.matches", [path, pattern]) => {
+                        self.leaf(path, "~", vec![pattern.clone()])
+                    }
+                    (super::nearest::NEAREST, [index, operands @ ..])
+                        if let Some(Datum::Int4(index)) = index.as_const() =>
+                    {
+                        // The column stands last.
+                        let operands = operands[..operands.len() - 1].to_vec();
+                        Some(SearchFor::Test(SearchTest {
+                            index: *index as u16,
+                            place: 0,
+                            operator: function.name,
+                            operands,
+                        }))
+                    }
+                    _ => None,
+                }
+            }
             ExprKind::Call(Callee::Operator(op), args) => {
                 let [left, right] = args.as_slice() else { return None };
                 if matches!(op.symbol, ">=" | ">")
@@ -235,14 +258,17 @@ impl<'a> Finder<'a> {
             let (class, ty) = found.ok()?;
             // A search that finds everything is worse than none.
             let helps = match constants(&operands) {
-                Some(values) => class.search(operator, &values, ty) != Search::Everything,
+                Some(values) => {
+                    class.search_typed(operator, &values, ty, operands[0].ty) != Search::Everything
+                }
                 None => true,
             };
             helps.then_some((index.id, index.class(place), place))
         };
 
         // The keys of this class say where in a document a value stands, so they are the rarest.
-        let places = self.indexes.iter().filter_map(place);
+        let places =
+            self.indexes.iter().filter(|index| !index.method.is_of_vectors()).filter_map(place);
         let (index, _, place) = places.max_by_key(|(_, class, _)| *class == gin::JSONB_PATH_OPS)?;
         Some(SearchFor::Test(SearchTest { index, place, operator, operands }))
     }
@@ -294,7 +320,11 @@ fn turned_search(operator: &'static str) -> Option<&'static str> {
         "@>" => Some("<@"),
         "<@" => Some("@>"),
         // These mean the same with their operands in either order.
-        "&&" | "@@" | "@@@" => Some(operator),
+        "&&" | "@@" | "@@@" | "~=" | "-|-" => Some(operator),
+        "<<" => Some(">>"),
+        ">>" => Some("<<"),
+        "<<=" => Some(">>="),
+        ">>=" => Some("<<="),
         _ => turned(operator),
     }
 }

@@ -64,6 +64,7 @@ impl PhysicalPlanner<'_> {
                 // The expressions see the existing row first and `excluded` behind it.
                 let mut layout = update.old.clone();
                 layout.extend(&update.excluded);
+                layout.push(update.stamp);
                 let assignments = self.with_exprs(update.assignments, &layout)?;
                 let filter = self.optional_expr(update.filter, &layout)?;
                 Some((assignments, filter))

@@ -16,7 +16,7 @@ pub struct Column {
     pub attnum: i16,
     pub name: String,
     pub ty: SqlType,
-    /// OID of the collation that COLLATE names; 0 is the type's own, which is `C`.
+    /// OID of the collation that COLLATE names; 0 is the type's own.
     pub collation: Oid,
     pub is_not_null: bool,
     /// DEFAULT, SQL text. For SERIAL `nextval('…'::regclass)`.

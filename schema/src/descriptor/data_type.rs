@@ -235,9 +235,11 @@ pub struct DomainBody {
     /// DEFAULT, SQL text.
     pub default: Option<String>,
     pub checks: Vec<DomainCheck>,
+    /// OID of the collation that COLLATE names; 0 is that of the base type.
+    pub collation: Oid,
     pub unknown: UnknownFields,
 }
-record!(DomainBody { 1: base, 2: is_not_null, 3: default, 4: checks });
+record!(DomainBody { 1: base, 2: is_not_null, 3: default, 4: checks, 5: collation });
 
 /// A condition on the values of a domain.
 #[derive(Clone, Debug, Default, PartialEq)]

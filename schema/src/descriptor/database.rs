@@ -1,7 +1,7 @@
 //! Databases.
 
 use super::object::kind_of;
-use super::{AclItem, Header, Object, Oid};
+use super::{AclItem, Header, Locale, Object, Oid};
 use crate::names::{Name, NameKind};
 use crate::record::{UnknownFields, record};
 
@@ -13,13 +13,22 @@ pub struct Database {
     pub connection_limit: Option<i32>,
     /// No session may begin in it.
     pub is_closed: bool,
-    /// Shown, and of no other use: new databases are all alike.
+    /// Every role that may make databases may copy it.
     pub is_template: bool,
     /// Privileges for functions, types and languages of the system, where they were changed.
     pub built_in: Vec<BuiltInAcl>,
+    /// What the collation `default` stands for.
+    pub locale: Locale,
     pub unknown: UnknownFields,
 }
-record!(Database { 1: header, 2: connection_limit, 3: is_closed, 4: is_template, 5: built_in });
+record!(Database {
+    1: header,
+    2: connection_limit,
+    3: is_closed,
+    4: is_template,
+    5: built_in,
+    6: locale
+});
 
 /// The privileges for an object of the system, which has no descriptor.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -4,6 +4,8 @@ use super::{Column, ColumnId, Oid, Table, Timing};
 use crate::record::{UnknownFields, plain_record, record};
 use crate::wire::wire_enum;
 use base::codec::Direction;
+use types::SqlType;
+use types::collation::{KEY_VERSION, Rules};
 
 /// An index of a table. It is part of the table's descriptor but has an OID and a name among the
 /// relations of the table's schema.
@@ -47,8 +49,10 @@ pub struct Index {
     /// An index of a partitioned table that was made for it alone: not all partitions have one that
     /// belongs to it.
     pub lacks_partitions: bool,
-    /// A GIN index with entries. Those of earlier programs are definitions only.
+    /// Its entries are search keys. GIN, GiST and SP-GiST indexes of earlier programs are definitions only.
     pub has_search_keys: bool,
+    /// For an index of vectors: the bytes of its [`types::extension::quantizer::Quantizer`].
+    pub quantizer: bytes::Bytes,
     /// CLUSTER ON, which is shown and changes nothing.
     pub is_clustered: bool,
     /// REPLICA IDENTITY USING INDEX.
@@ -78,6 +82,7 @@ record!(Index {
     19: exclusion,
     41: lacks_partitions,
     42: has_search_keys,
+    43: quantizer,
     80: is_clustered,
     81: is_replica_identity,
 });
@@ -93,12 +98,32 @@ pub enum IndexMethod {
     Gist,
     Spgist,
     Brin,
+    /// Of `pgvector`. Both keep vectors in lists around centres.
+    Hnsw,
+    Ivfflat,
+    /// Kept as a GIN index of plain values.
+    Bloom,
 }
-wire_enum!(IndexMethod { Btree = 1, Hash = 2, Gin = 3, Gist = 4, Spgist = 5, Brin = 6 });
+wire_enum!(IndexMethod { Btree = 1, Hash = 2, Gin = 3, Gist = 4, Spgist = 5, Brin = 6, Hnsw = 7, Ivfflat = 8, Bloom = 9 });
 
 impl IndexMethod {
-    /// True for methods whose indexes have an entry for each row. GIN indexes have any number, and the
-    /// others none: they are known, and no query uses them.
+    /// Those of extensions, each with the extension's name.
+    pub const OF_EXTENSIONS: [(IndexMethod, &str); 3] = [
+        (IndexMethod::Hnsw, "vector"),
+        (IndexMethod::Ivfflat, "vector"),
+        (IndexMethod::Bloom, "bloom"),
+    ];
+
+    pub fn is_tree(self) -> bool {
+        matches!(self, IndexMethod::Gist | IndexMethod::Spgist)
+    }
+
+    pub fn is_of_vectors(self) -> bool {
+        matches!(self, IndexMethod::Hnsw | IndexMethod::Ivfflat)
+    }
+
+    /// True for methods whose entries are the columns in their order. BRIN indexes have no entries, and the
+    /// others have search keys.
     pub fn is_stored(self) -> bool {
         matches!(self, IndexMethod::Btree | IndexMethod::Hash)
     }
@@ -112,6 +137,9 @@ impl IndexMethod {
             IndexMethod::Gist => "gist",
             IndexMethod::Spgist => "spgist",
             IndexMethod::Brin => "brin",
+            IndexMethod::Hnsw => "hnsw",
+            IndexMethod::Ivfflat => "ivfflat",
+            IndexMethod::Bloom => "bloom",
         }
     }
 
@@ -124,6 +152,9 @@ impl IndexMethod {
             IndexMethod::Gist => 783,
             IndexMethod::Spgist => 4000,
             IndexMethod::Brin => 3580,
+            IndexMethod::Hnsw => 13_591,
+            IndexMethod::Ivfflat => 13_592,
+            IndexMethod::Bloom => 13_593,
         }
     }
 }
@@ -133,18 +164,59 @@ impl IndexMethod {
 pub struct IndexColumn {
     pub column: ColumnId,
     pub direction: Direction,
-    /// OID of the collation that orders its texts; 0 is the type's own, which is `C`.
+    /// OID of the collation that orders its texts; 0 is the type's own.
     pub collation: Oid,
     /// NULLS FIRST of an ascending column, NULLS LAST of a descending one: kept to be shown. NULLs
     /// lie where they always do.
     pub has_nulls_apart: bool,
+    /// The [`Rules`] of the sort keys that stand for its texts; 0 where keys hold the bytes.
+    pub order: Oid,
+    /// The version of these sort keys.
+    pub key_version: u32,
 }
-plain_record!(IndexColumn { 1: column, 2: direction, 3: collation, 4: has_nulls_apart });
+plain_record!(IndexColumn {
+    1: column,
+    2: direction,
+    3: collation,
+    4: has_nulls_apart,
+    5: order,
+    6: key_version
+});
 
 impl IndexColumn {
     /// A column in the order of its type.
     pub fn new(column: ColumnId, direction: Direction) -> IndexColumn {
-        IndexColumn { column, direction, collation: 0, has_nulls_apart: false }
+        IndexColumn {
+            column,
+            direction,
+            collation: 0,
+            has_nulls_apart: false,
+            order: 0,
+            key_version: 0,
+        }
+    }
+
+    pub fn rules(&self) -> Option<Rules> {
+        Rules::of(self.order)
+    }
+
+    /// The same column with sort keys of these rules.
+    pub fn ordered_by(self, rules: Option<Rules>) -> IndexColumn {
+        IndexColumn {
+            order: rules.map_or(0, Rules::oid),
+            key_version: rules.map_or(0, |_| KEY_VERSION),
+            ..self
+        }
+    }
+
+    /// False for sort keys that this program cannot make.
+    pub fn is_current(&self) -> bool {
+        self.order == 0 || self.key_version == KEY_VERSION
+    }
+
+    /// The type as which values of this one are put into keys.
+    pub fn key_type(&self, own: SqlType) -> SqlType {
+        self.rules().map_or(own, Rules::sql_type)
     }
 }
 
@@ -185,6 +257,14 @@ impl Index {
     pub fn is_stored(&self) -> bool {
         (self.method.is_stored() || self.is_exclusion() || self.has_search_keys)
             && self.state != IndexState::Failed
+    }
+
+    /// True if REINDEX makes it better: it lacks search keys, or its lists are those of other rows.
+    pub fn gains_by_rebuild(&self) -> bool {
+        self.method.is_of_vectors()
+            || (!self.method.is_stored()
+                && self.method != IndexMethod::Brin
+                && !self.has_search_keys)
     }
 
     /// The operator class of a key column by its place; 0 for the type's default.

@@ -2,6 +2,7 @@
 //! MVCC row: its kind, the version of the layout, and a record of tagged fields.
 
 mod cast;
+mod collation;
 mod column;
 mod constraint;
 mod data_type;
@@ -27,11 +28,13 @@ mod sequence;
 mod statistics;
 mod subscription;
 mod table;
+mod text_search;
 mod trigger;
 mod unknown;
 mod view;
 
 pub use cast::{Cast, CastApplies};
+pub use collation::{Collation, Locale};
 pub use column::{Column, ColumnId, Identity};
 pub use constraint::{Check, ForeignKey, ForeignKeyAction, Timing};
 pub use data_type::{
@@ -64,6 +67,7 @@ pub use sequence::{OwnedBy, Sequence};
 pub use statistics::{StatisticsExpression, StatisticsObject};
 pub use subscription::Subscription;
 pub use table::{OnCommit, PartComment, Table, TableKind};
+pub use text_search::{Mapping, SearchConfiguration, SearchDictionary};
 pub use trigger::{Trigger, TriggerFiring, TriggerTiming};
 pub use unknown::Unknown;
 pub use view::{CheckOption, SourceColumn, View, ViewColumn, ViewSource};
@@ -145,6 +149,9 @@ kinds! {
     PublishedTable = 16,
     PublishedSchema = 17,
     Subscription = 18,
+    Collation = 19,
+    SearchConfiguration = 20,
+    SearchDictionary = 21,
 }
 
 #[cfg(test)]

@@ -40,9 +40,20 @@ pub struct PartitionKeyPart {
     pub ty: SqlType,
     /// The function of a user that hashes its values, from an operator class; 0 for the type's own.
     pub hash: Oid,
+    /// OID of the collation that COLLATE names; 0 without.
+    pub collation: Oid,
+    /// The rules by which a locale compares the values; 0 for the order of their type.
+    pub order: Oid,
     pub unknown: UnknownFields,
 }
-record!(PartitionKeyPart { 1: column, 2: expression, 3: ty, 4: hash });
+record!(PartitionKeyPart { 1: column, 2: expression, 3: ty, 4: hash, 5: collation, 6: order });
+
+impl PartitionKeyPart {
+    /// The type as which values are compared.
+    pub fn compared_as(&self) -> SqlType {
+        if self.order == 0 { self.ty } else { SqlType::new(self.order) }
+    }
+}
 
 /// FOR VALUES: which rows of the partitioned table a partition holds.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -55,7 +55,16 @@ impl Descriptor {
             Descriptor::Publication(publication) => _ = fields!(publication: database),
             Descriptor::PublishedSchema(schema) => _ = fields!(schema: publication, namespace),
             Descriptor::Subscription(subscription) => _ = fields!(subscription: database),
-            Descriptor::Unknown(_) => {}
+            Descriptor::SearchConfiguration(configuration) => {
+                places.all(
+                    Arc::make_mut(configuration)
+                        .mappings
+                        .iter_mut()
+                        .map(|mapping| &mut mapping.dictionary),
+                );
+            }
+            Descriptor::SearchDictionary(dictionary) => _ = fields!(dictionary: base),
+            Descriptor::Collation(_) | Descriptor::Unknown(_) => {}
         }
     }
 }
@@ -114,7 +123,7 @@ impl Places<'_> {
 
         for column in &mut table.columns {
             self.all(
-                [&mut column.ty.oid, &mut column.default_oid]
+                [&mut column.ty.oid, &mut column.default_oid, &mut column.collation]
                     .into_iter()
                     .chain(&mut column.sequence),
             );
@@ -128,7 +137,9 @@ impl Places<'_> {
                     .chain(&mut index.classes),
             );
             self.texts(&mut index.predicate);
+            self.all(index.columns.iter_mut().map(|key| &mut key.collation));
         }
+        self.all(table.key.iter_mut().map(|key| &mut key.collation));
         for check in &mut table.checks {
             self.all([&mut check.oid]);
             self.texts([&mut check.expr]);
@@ -141,7 +152,7 @@ impl Places<'_> {
         );
 
         for part in table.partition_key.iter_mut().flat_map(|key| &mut key.parts) {
-            self.all([&mut part.ty.oid, &mut part.hash]);
+            self.all([&mut part.ty.oid, &mut part.hash, &mut part.collation]);
             self.texts(&mut part.expression);
         }
         for policy in &mut table.policies {
@@ -194,7 +205,10 @@ impl Places<'_> {
             TypeBody::Enum(body) => self.all(body.labels.iter_mut().map(|label| &mut label.oid)),
             TypeBody::Domain(body) => {
                 self.all(
-                    body.checks.iter_mut().map(|check| &mut check.oid).chain([&mut body.base.oid]),
+                    body.checks
+                        .iter_mut()
+                        .map(|check| &mut check.oid)
+                        .chain([&mut body.base.oid, &mut body.collation]),
                 );
                 self.texts(
                     body.checks

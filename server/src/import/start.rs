@@ -191,7 +191,7 @@ fn notes() -> String {
     format!(
         "SELECT format('%s has no replica identity: its updates and deletions are not followed', {NAME}) \
          FROM {RELATIONS} AND relkind = 'r' AND relpersistence = 'p' AND NOT {HAS_IDENTITY} \
-         UNION ALL SELECT format('the source sorts text by %s, and ShardDB by bytes', datcollate) FROM pg_database \
+         UNION ALL SELECT format('the source sorts text by %s: make the database here with that locale, or it sorts by bytes', datcollate) FROM pg_database \
          WHERE datname = current_database() AND datcollate NOT IN ('C', 'POSIX') AND datcollate NOT LIKE 'C.%' \
          UNION ALL SELECT 'passwords are not copied, because the user is no superuser' WHERE NOT has_table_privilege('pg_authid', 'SELECT')"
     )

@@ -25,6 +25,7 @@ use rpc::{Pool, RpcConfig};
 use shard::Store;
 use sql::Engine as SqlEngine;
 use std::collections::BTreeMap;
+use std::io::Read;
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{TxnClient, TxnConfig, TxnEnv};
@@ -207,6 +208,12 @@ impl Foundation {
         });
 
         engine.set_stores(Arc::new(NodeStores(identity.cluster)));
+        let folder = self.settings.tsearch_dir.clone();
+        engine.set_search_files(Box::new(move |name, most| {
+            let mut bytes = Vec::new();
+            std::fs::File::open(folder.join(name))?.take(most).read_to_end(&mut bytes)?;
+            Ok(bytes)
+        }));
         engine.set_publishers(Arc::new(remote::Network));
         engine.jobs().register(
             ::replication::subscription::JOB,

@@ -45,6 +45,8 @@ pub(crate) struct Settings {
     pub sql_auth: Auth,
     /// A file of rules in the format of `pg_hba.conf`, in place of the two settings above; empty: none.
     pub hba_file: PathBuf,
+    /// Where CREATE TEXT SEARCH DICTIONARY finds its files.
+    pub tsearch_dir: PathBuf,
     /// The password that `postgres` gets if it has none; empty: none.
     pub first_password: Secret,
     /// A file with that password in its first line.
@@ -288,6 +290,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("sql_trust", "loopback"),
     ("sql_auth", "trust"),
     ("hba_file", ""),
+    ("tsearch_dir", "/usr/share/postgresql/15/tsearch_data"),
     ("first_password", ""),
     ("first_password_file", ""),
     ("authentication_timeout_s", "60"),

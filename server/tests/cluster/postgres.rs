@@ -43,6 +43,7 @@ impl Postgres {
             "unix_socket_directories=",
             "fsync=off",
             "wal_level=logical",
+            "max_prepared_transactions=10",
         ] {
             server.args(["-c", setting]);
         }

@@ -30,6 +30,13 @@ fn schema(size: usize) -> String {
         INSERT INTO events SELECT g, g / 2 FROM generate_series(1, {users}) g;
         CREATE INDEX ON events (device);
 
+        CREATE EXTENSION IF NOT EXISTS ltree SCHEMA public;
+        CREATE TABLE places (span int8range, at point, path public.ltree, net inet, name text COLLATE \"en-x-icu\");
+        INSERT INTO places SELECT int8range(g * 10, g * 10 + 25), point(g % 50, g / 50), ('r.a' || g / 20 || '.b' || g)::public.ltree,
+            set_masklen('10.0.0.0'::inet + g * 16, 28), 'Name' || g FROM generate_series(1, {users}) g;
+        CREATE INDEX ON places USING gist (span); CREATE INDEX ON places USING spgist (at); CREATE INDEX ON places USING gist (path);
+        CREATE INDEX ON places USING gist (net inet_ops); CREATE INDEX ON places (name);
+
         PREPARE optional (int) AS SELECT id FROM orders WHERE $1 IS NULL OR buyer = $1;
         PREPARE in_state (text) AS SELECT count(note) FROM orders WHERE state = $1;
         PREPARE named (text) AS SELECT id FROM users WHERE email LIKE $1;
@@ -58,6 +65,11 @@ const QUERIES: &[&str] = &[
     "SELECT * FROM orders WHERE seller < 5 OR seller IS NULL",
     "DELETE FROM orders WHERE ctid IN (SELECT ctid FROM orders ORDER BY made DESC LIMIT 10)",
     "DELETE FROM orders WHERE ctid = ANY (ARRAY(SELECT ctid FROM orders ORDER BY made DESC LIMIT 10))",
+    "SELECT * FROM places WHERE span && int8range(700, 750)",
+    "SELECT * FROM places WHERE at <@ box '((3,3),(5,5))'",
+    "SELECT * FROM places WHERE path OPERATOR(public.<@) 'r.a7'",
+    "SELECT * FROM places WHERE net >>= '10.0.7.7'",
+    "SELECT * FROM places WHERE name > 'name2' ORDER BY name LIMIT 5",
     // Order and LIMIT reach the scan.
     "SELECT * FROM orders o JOIN users u ON u.id = o.buyer ORDER BY o.made DESC LIMIT 10",
     "SELECT * FROM users u LEFT JOIN orders o ON u.id = o.buyer ORDER BY u.email LIMIT 5",
@@ -126,7 +138,7 @@ async fn ten_times_the_rows_are_not_read() {
             )
             .await
             .unwrap();
-        client.batch_execute("ANALYZE users, orders, events").await.unwrap();
+        client.batch_execute("ANALYZE users, orders, events, places").await.unwrap();
     }
 
     let mut wrong = Vec::new();

@@ -15,11 +15,17 @@ pub(super) struct Group {
 pub(crate) struct Alive {
     pub(crate) txn: TxnId,
     pub(crate) key: Key,
+    /// No coordinator runs it, and yet it has not ended.
+    pub(crate) is_prepared: bool,
 }
 
 impl Group {
     pub(super) fn alive(self) -> Alive {
-        Alive { txn: self.anchor.txn, key: self.keys.into_iter().next().unwrap_or_default() }
+        Alive {
+            txn: self.anchor.txn,
+            key: self.keys.into_iter().next().unwrap_or_default(),
+            is_prepared: false,
+        }
     }
 }
 

@@ -139,7 +139,7 @@ impl Conflicts {
                     self.learn(group.anchor.txn, Verdict::Above(at));
                     return Ok(None);
                 }
-                Purpose::Write => return Ok(Some(group.alive())),
+                Purpose::Write => return Ok(Some(Alive { is_prepared: true, ..group.alive() })),
             },
             PushResponse::Alive => return Ok(Some(group.alive())),
             // The coordinator is silent, but the transaction may be committed.
@@ -158,7 +158,7 @@ impl Conflicts {
     /// Waits until the transaction's intents are resolved on this replica, but at most for a short
     /// pause.
     pub(crate) async fn wait(&mut self, call: &Call, alive: Alive) -> KvResult<()> {
-        let Alive { txn, key } = alive;
+        let Alive { txn, key, .. } = alive;
         if call.now() >= call.deadline {
             return Err(KvError::Unavailable(format!("{txn} on {key} is not decided yet")));
         }

@@ -15,6 +15,7 @@ use crate::replica::record_slot;
 use crate::sequencer::latches::LatchSpans;
 use base::api::TxnStatus;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest, EndTxnResponse};
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use storage::mvcc::{self, TxnRecord};
 
@@ -38,10 +39,15 @@ pub(super) async fn run(call: &Call, mut request: EndTxnRequest) -> KvResult<End
     let latch = call.replica.sequencer.write(LatchSpans::keys(&touched), Timestamp::MAX).await;
 
     // Under the latch no reader can pass.
-    if let EndTxnAction::CommitBy { ts, deadline, .. } = &mut request.action {
+    let movable = match &mut request.action {
+        EndTxnAction::CommitBy { ts, deadline, .. } => Some((ts, *deadline)),
+        EndTxnAction::EndPrepared { commit: Some(ts), .. } => Some((ts, Timestamp::MAX)),
+        _ => None,
+    };
+    if let Some((ts, deadline)) = movable {
         let floor = call.replica.sequencer.floor([&record_slot(&request.anchor)], None);
         if let TimestampChoice::Take(drawn) =
-            write::choose(call, *ts, floor, false, *deadline).await?
+            write::choose(call, *ts, floor, false, deadline).await?
         {
             *ts = drawn;
         }
@@ -97,6 +103,7 @@ fn decide(call: &Call, view: &View, request: &EndTxnRequest, slot: &Key) -> KvRe
         check_not_forgotten(call, request.anchor.txn, request.begun, known.as_ref())?;
     }
 
+    let forgotten = KvError::TxnForgotten { txn: request.anchor.txn };
     Ok(match &request.action {
         EndTxnAction::Heartbeat { now } | EndTxnAction::Reserve { now, .. } => {
             heartbeat(known, *now)
@@ -105,7 +112,16 @@ fn decide(call: &Call, view: &View, request: &EndTxnRequest, slot: &Key) -> KvRe
         | EndTxnAction::CommitBy { ts, keys, spans, .. } => {
             commit(call, slot, known, *ts, keys).with_spans(spans)
         }
+        // Garbage collection may have found the record silent just before it was prepared.
+        EndTxnAction::Abort if known.as_ref().is_some_and(is_prepared) => {
+            Step::Stay(TxnStatus::Pending)
+        }
         EndTxnAction::Abort => abort(call, request, known),
+        EndTxnAction::Prepare { spans, .. } => prepare(request, known.ok_or(forgotten)?, spans),
+        EndTxnAction::EndPrepared { commit, .. } => {
+            let known = known.filter(|known| !is_bare(known)).ok_or(forgotten)?;
+            end_prepared(call, slot, known, *commit)
+        }
         EndTxnAction::Forget => forget(call, request, known),
     })
 }
@@ -119,16 +135,18 @@ pub(super) fn check_not_forgotten(
     begun: Timestamp,
     known: Option<&TxnRecord>,
 ) -> KvResult<()> {
-    // A push that meets the intent of a late prewrite writes such a record, also for a transaction that
-    // was committed and forgotten.
-    let is_bare =
-        |record: &TxnRecord| record.status == TxnStatus::Aborted && record.keys.is_empty();
     let may_be_forgotten =
         || begun < call.replica.safe_point() || call.replica.finished.contains(txn);
     if known.is_none_or(is_bare) && may_be_forgotten() {
         return Err(KvError::TxnForgotten { txn });
     }
     Ok(())
+}
+
+/// A push that meets the intent of a late prewrite writes such a record, also for a transaction that
+/// was committed and forgotten.
+fn is_bare(record: &TxnRecord) -> bool {
+    record.status == TxnStatus::Aborted && record.keys.is_empty()
 }
 
 /// The written keys in the record's own range. Their intents are resolved by the command that
@@ -218,6 +236,39 @@ fn abort(call: &Call, request: &EndTxnRequest, known: Option<TxnRecord>) -> Step
         None => {
             let last_sign = call.replica.seen().max(request.begun);
             Step::Write(record(TxnStatus::Aborted, last_sign, Vec::new()))
+        }
+    }
+}
+
+/// A prepared transaction has a heartbeat that never grows old, so no push and no collection takes it for dead.
+pub(super) fn is_prepared(record: &TxnRecord) -> bool {
+    record.status == TxnStatus::Pending && record.heartbeat == Timestamp::MAX
+}
+
+/// Prepares the transaction, unless it has ended.
+fn prepare(request: &EndTxnRequest, known: TxnRecord, spans: &[Span]) -> Step {
+    if known.status != TxnStatus::Pending {
+        return Step::Stay(known.status);
+    }
+    let keys = vec![request.anchor.anchor.clone()];
+    let heartbeat =
+        if Bug::PreparedExpires.is_planted() { known.heartbeat } else { Timestamp::MAX };
+    Step::Write(record(TxnStatus::Pending, heartbeat, keys)).with_spans(spans)
+}
+
+/// Commits a prepared transaction at a timestamp, or aborts it.
+fn end_prepared(call: &Call, slot: &Key, known: TxnRecord, ts: Option<Timestamp>) -> Step {
+    match ts {
+        _ if known.status != TxnStatus::Pending => Step::Stay(known.status),
+        // Only `prepare` gives a pending record a key.
+        Some(_) if known.keys.is_empty() => Step::Stay(known.status),
+        Some(ts) => {
+            let spans = known.spans.clone();
+            commit(call, slot, Some(known), ts, &[]).with_spans(&spans)
+        }
+        None => {
+            let heartbeat = call.replica.seen();
+            Step::Write(TxnRecord { status: TxnStatus::Aborted, heartbeat, ..known })
         }
     }
 }

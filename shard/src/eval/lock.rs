@@ -108,7 +108,8 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
 
         for alive in alive {
             // Its client may have the answer of COMMIT already. Then the intents are resolved in a moment.
-            let waits = wait == LockWait::Block || has_ended(call, alive.txn).await;
+            let waits =
+                wait == LockWait::Block || (!alive.is_prepared && has_ended(call, alive.txn).await);
             match wait {
                 _ if waits => {
                     conflicts.wait(call, alive).await.map_err(timed_out(&wanted))?;

@@ -109,6 +109,10 @@ fn decide(known: Option<TxnRecord>, request: &PushRequest, heard: Timestamp) -> 
             Decision::Abort(TxnRecord { status: TxnStatus::Aborted, heartbeat, ..record })
         }
         TxnStatus::Pending if request.push_above > Timestamp::ZERO => Decision::Pass,
+        // That is how a writer learns that the transaction is prepared: otherwise only readers get this answer.
+        TxnStatus::Pending if super::end_txn::is_prepared(&record) => {
+            Decision::Answer(PushResponse::Pushed)
+        }
         TxnStatus::Pending => Decision::Answer(PushResponse::Alive),
     }
 }

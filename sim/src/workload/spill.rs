@@ -6,10 +6,11 @@ use crate::executor::Executor;
 use crate::model::Fate;
 use crate::workload::bank::pages;
 use base::api::{Write, WriteCondition, WriteOp};
-use base::{Key, KvResult};
+use base::{Key, KvError, KvResult};
+use futures::channel::oneshot;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use txn::{Isolation, TxnClient, TxnScan};
+use txn::{Isolation, PreparedTxn, TxnClient, TxnScan};
 
 /// The table.
 pub const TABLE: u32 = 109;
@@ -33,6 +34,20 @@ pub async fn write(client: TxnClient, world: Executor, id: u64) -> KvResult<()> 
 
     txn.insert(key(ROWS - 1, id), number(id as i64));
     txn.commit().await.map(drop)
+}
+
+/// Writes the same rows as intents, and prepares them. `listed` learns first how they are ended.
+pub async fn prepare(
+    client: TxnClient,
+    id: u64,
+    listed: oneshot::Sender<PreparedTxn>,
+) -> KvResult<()> {
+    let mut txn = client.begin(Isolation::ReadCommitted, false);
+    txn.begin_statement(false);
+    (0..ROWS).for_each(|row| txn.insert(key(row, id), number(id as i64)));
+    let prepared = txn.write_intents(&key(0, id)).await?;
+    listed.send(prepared.clone()).map_err(|_| KvError::Cancelled)?;
+    txn.prepare(&prepared).await
 }
 
 /// Compares one snapshot with what was known before it. `Err` with what is wrong.

@@ -19,6 +19,9 @@ pub(crate) fn acl_kind(object: &Descriptor) -> Option<AclKind> {
         | Descriptor::Extension(_)
         | Descriptor::EventTrigger(_)
         | Descriptor::Operator(_)
+        | Descriptor::Collation(_)
+        | Descriptor::SearchConfiguration(_)
+        | Descriptor::SearchDictionary(_)
         | Descriptor::Cast(_)
         | Descriptor::OperatorClass(_)
         | Descriptor::Publication(_)
@@ -56,12 +59,16 @@ pub(crate) fn word(object: &Descriptor) -> &'static str {
             FunctionKind::Aggregate => "aggregate",
             _ => "function",
         },
+
         Descriptor::Role(_) => "role",
         Descriptor::DbRoleSetting(_) => "setting",
         Descriptor::Extension(_) => "extension",
         Descriptor::EventTrigger(_) => "event trigger",
         Descriptor::Operator(_) => "operator",
         Descriptor::Cast(_) => "cast",
+        Descriptor::Collation(_) => "collation",
+        Descriptor::SearchConfiguration(_) => "text search configuration",
+        Descriptor::SearchDictionary(_) => "text search dictionary",
         Descriptor::OperatorClass(_) => "operator class",
         Descriptor::Publication(_)
         | Descriptor::PublishedTable(_)

@@ -2,7 +2,6 @@
 
 use super::alter::missing_column;
 use super::alter_column::type_text;
-use super::collation::collation_of;
 use super::column_source::check_alterable;
 use super::columns::check_not_inside;
 use super::constraints::check_key_types;
@@ -94,7 +93,7 @@ impl Ddl<'_> {
 
         // With `ALTER a TYPE t`, rows of the table `t` would hold rows of the table `t`.
         check_not_inside(&before.name, before.row_type, ty)?;
-        let collation = collation.map_or(Ok(0), |collation| collation_of(&collation, ty))?;
+        let collation = collation.map_or(Ok(0), |collation| self.collation_of(&collation, ty))?;
         if let Some(sequence) = column.identity.and(column.sequence) {
             // It gives values of the column's type.
             let options = [SequenceOptions::DataType(data_type.clone())];
@@ -424,11 +423,34 @@ impl Ddl<'_> {
         }
 
         // Other sessions read the old rows until the commit, so the new ones get storage of their own.
-        if !changes.is_empty() {
+        for key in &table.foreign_keys {
+            self.check_deterministic(&table, &key.columns)?;
+        }
+        for child in self.view().tables_referring_to(oid) {
+            for key in child.foreign_keys.iter().filter(|key| key.references == oid) {
+                self.check_deterministic(&table, &key.referenced_columns)?;
+            }
+        }
+
+        // Another collation gives other keys.
+        let is_rewritten = self.reorder_keys(&mut table)? || !changes.is_empty();
+        for index in table.indexes.iter().filter(|index| index.method.is_of_vectors()) {
+            if index.columns.iter().any(|key| {
+                table.column(key.column).map(|own| own.ty)
+                    != old.column(key.column).map(|own| own.ty)
+            }) {
+                let error = SqlError::not_supported(format!(
+                    "cannot alter type of a column used by index \"{}\"",
+                    index.name
+                ));
+                return Err(error.with_hint("Drop the index, and make it again afterwards."));
+            }
+        }
+        if is_rewritten {
             self.move_storage(&mut table).await?;
         }
         let new = self.replace_table(&old, table).await?;
-        if !changes.is_empty() {
+        if is_rewritten {
             self.rewrite(&old, &new, &mut ColumnChanges(changes)).await?;
         }
 

@@ -1,7 +1,6 @@
 //! Column definitions: types, SERIAL, defaults, identity, and the constraints written beside them.
 
 use super::Ddl;
-use super::collation::collation_of;
 use super::messages::{column_named_twice, needs_integer_type};
 use super::names::{free_name, free_relation_name};
 use super::place::placed;
@@ -233,7 +232,7 @@ impl Ddl<'_> {
                 self.generated(plan, generated_as, sequence_options, generation_expr.as_ref())?;
             }
             ColumnOption::Collation(name) => {
-                plan.column.collation = collation_of(name, plan.column.ty)?;
+                plan.column.collation = self.collation_of(name, plan.column.ty)?;
             }
             // All texts are in UTF-8.
             ColumnOption::CharacterSet(_) => {}
@@ -244,7 +243,7 @@ impl Ddl<'_> {
     }
 
     /// DEFAULT, with the collation that may stand behind it.
-    fn default_option(&self, table: &str, plan: &mut ColumnPlan, expr: &Expr) -> SqlResult<()> {
+    fn default_option(&mut self, table: &str, plan: &mut ColumnPlan, expr: &Expr) -> SqlResult<()> {
         if plan.has_default() {
             let error = column_error("multiple default values specified", table, plan);
             // SERIAL's own default stands nowhere.
@@ -253,7 +252,7 @@ impl Ddl<'_> {
         // What follows the default is the column's collation.
         plan.default = Some(match expr {
             Expr::Collate { expr, collation } => {
-                plan.column.collation = collation_of(collation, plan.column.ty)?;
+                plan.column.collation = self.collation_of(collation, plan.column.ty)?;
                 (**expr).clone()
             }
             other => other.clone(),

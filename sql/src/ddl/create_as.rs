@@ -98,10 +98,21 @@ impl Ddl<'_> {
             ));
         }
 
+        let context = binder::BindContext::new(self.sql, &*view, &settings);
+        let bound = binder::bind_definition(&statement, &context).ok();
+        let collations = bound.iter().flat_map(|bound| {
+            bound.output.iter().map(|(id, _)| bound.columns[id.0 as usize].collation)
+        });
+        let collations: Vec<_> = collations.collect();
+
         for (at, field) in fields.iter().enumerate() {
             let name = names.get(at).map_or_else(|| field.name.clone(), |ident| fold(ident));
             let ty = column_type_for(field.ty);
-            self.place_column(&mut table, Column::new(0, 0, &name, ty))?;
+            let column = self.with_collation(
+                Column::new(0, 0, &name, ty),
+                collations.get(at).copied().flatten(),
+            )?;
+            self.place_column(&mut table, column)?;
         }
 
         // No key can be declared here, so the rows are stored by a hidden number.

@@ -6,7 +6,8 @@ use super::messages::{conflicting_options, invalid_connection_limit, no_database
 use crate::access::refused;
 use crate::state::errors::{self, name_taken};
 use crate::state::guc;
-use catalog::{Database, Descriptor, Header, NameKind, Oid, public_schema};
+use crate::transaction::prepared;
+use catalog::{Database, Descriptor, Header, Locale, NameKind, Oid, public_schema};
 use grammar::utility::DatabaseOption;
 use sqlparser::ast::ObjectName;
 use std::sync::Arc;
@@ -31,18 +32,36 @@ impl Ddl<'_> {
             return self.skip_if_not_exists(name_taken(NameKind::Database, &name), if_not_exists);
         }
 
+        let template = self.template_of(options)?;
         let header = Header::new(self.new_oid().await?, 0, name).owned_by(owner);
-        let mut database = Database { header, ..Database::default() };
+        let locale = locale_of(options, template.as_deref())?;
+        if locale != Locale::default() {
+            self.need_upgrade("database with a locale")?;
+        }
+        let built_in =
+            template.as_ref().map(|template| template.built_in.clone()).unwrap_or_default();
+        let mut database = Database { header, locale, built_in, ..Database::default() };
 
         // The other options can only ask for what each database has, so they are not kept.
         for (name, value) in options {
             set_option(&mut database, name, value.as_deref())?;
         }
 
-        // Each database begins with this schema, as in PostgreSQL.
-        let public = public_schema(self.new_oid().await?, database.oid);
+        let oid = database.oid;
         self.create_owned(Descriptor::Database(Arc::new(database))).await?;
-        self.create_owned(Descriptor::Schema(Arc::new(public))).await
+        match template {
+            Some(template) => {
+                self.check_not_in_use(&template, false).await.map_err(|mut error| {
+                    if error.code == sqlstate::OBJECT_IN_USE {
+                        error.message.insert_str(0, "source ");
+                    }
+                    error
+                })?;
+                Box::pin(self.copy_database(&template, oid)).await
+            }
+            // Each database begins with this schema, as in PostgreSQL.
+            None => self.create_owned(public_schema(self.new_oid().await?, oid).into()).await,
+        }
     }
 
     pub(super) async fn rename_database(
@@ -116,8 +135,7 @@ impl Ddl<'_> {
 // The options of CREATE and ALTER DATABASE.
 
 impl Ddl<'_> {
-    /// Checks the options of CREATE DATABASE; the owner. All databases are made alike: an option may
-    /// only ask for what they are.
+    /// Checks the options of CREATE DATABASE; the owner.
     fn check_options(&mut self, options: &[DatabaseOption]) -> SqlResult<Oid> {
         let mut owner = self.view().role;
         for (at, (name, value)) in options.iter().enumerate() {
@@ -131,23 +149,15 @@ impl Ddl<'_> {
                     owner = role.ok_or_else(|| no_object("role", value))?;
                 }
                 "encoding" => check_encoding(value)?,
-                "locale" | "lc_collate" | "lc_ctype" if !matches!(&**value, "C" | "POSIX") => {
-                    let message = format!("invalid locale name: \"{value}\"");
-                    return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
-                        .with_hint("The only locale is \"C\"."));
-                }
-                "template" if !matches!(&**value, "template0" | "template1") => {
-                    return Err(self.no_template(value));
-                }
                 "tablespace" if value != "pg_default" => {
                     return Err(no_object("tablespace", value));
                 }
-                // All databases have these values, so a statement may ask for them.
-                "locale" | "lc_collate" | "lc_ctype" | "template" | "tablespace" | "strategy" => {}
-                "locale_provider" if value == "libc" => {}
-                "connection limit" | "allow_connections" | "is_template" => {}
-                // These options have no effect here, so other values are refused.
-                "locale_provider" | "icu_locale" | "collation_version" | "oid" => {
+                "locale" | "lc_collate" | "lc_ctype" | "locale_provider" | "icu_locale"
+                | "template" => {}
+                "tablespace" | "strategy" | "connection limit" | "allow_connections"
+                | "is_template" => {}
+                // These options have no effect here, so they are refused.
+                "collation_version" | "oid" => {
                     let option = name.to_uppercase();
                     let message = format!("{option} {value} of a database is not supported");
                     return Err(SqlError::not_supported(message));
@@ -159,16 +169,85 @@ impl Ddl<'_> {
         Ok(owner)
     }
 
-    /// The error for a template other than the built-in ones.
-    fn no_template(&mut self, name: &str) -> SqlError {
-        match self.view().catalog.database_named(name) {
-            Some(_) => SqlError::not_supported("copying a database is not supported"),
-            None => SqlError::new(
+    /// The database to copy; `None` for the built-in templates, which are empty.
+    fn template_of(&mut self, options: &[DatabaseOption]) -> SqlResult<Option<Arc<Database>>> {
+        let (name, view) = (option_of(options, "template").unwrap_or("template1"), self.view());
+        match view.catalog.database_named(name) {
+            Some(found) if !found.is_template && view.need_owner(found.oid).is_err() => {
+                Err(refused(format!("permission denied to copy database \"{name}\"")))
+            }
+            Some(found) => Ok(Some(found.clone())),
+            None if matches!(name, "template0" | "template1") => Ok(None),
+            None => Err(SqlError::new(
                 sqlstate::UNDEFINED_DATABASE,
                 format!("template database \"{name}\" does not exist"),
-            ),
+            )),
         }
     }
+}
+
+fn option_of<'o>(options: &'o [DatabaseOption], name: &str) -> Option<&'o str> {
+    options.iter().find(|(own, _)| own == name)?.1.as_deref()
+}
+
+/// What is not said is as in the template. A copy keeps the order of its indexes, so it cannot have another locale.
+fn locale_of(options: &[DatabaseOption], template: Option<&Database>) -> SqlResult<Locale> {
+    let (given, before) = (
+        |name| option_of(options, name),
+        template.map(|own| own.locale.clone()).unwrap_or_default(),
+    );
+    let named = |name, before: &Option<String>| {
+        given(name).or(given("locale")).or(before.as_deref()).unwrap_or("C").to_owned()
+    };
+    let (collate, ctype) = (named("lc_collate", &before.collate), named("lc_ctype", &before.ctype));
+    let libc = Locale::of_libc(&collate, &ctype).map_err(|name| {
+        SqlError::new(sqlstate::WRONG_OBJECT_TYPE, format!("invalid locale name: \"{name}\""))
+    })?;
+
+    let invalid = |message: String| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
+    let provider = given("locale_provider").map_or(
+        if before.icu.is_some() { "icu" } else { "libc" }.to_owned(),
+        str::to_ascii_lowercase,
+    );
+    let locale = match (provider.as_str(), given("icu_locale")) {
+        ("libc", None) if (&*collate, &*ctype) == ("C", "C") => Locale::default(),
+        ("libc", None) => libc,
+        ("libc", Some(_)) => {
+            return Err(SqlError::new(
+                sqlstate::INVALID_OBJECT_DEFINITION,
+                "ICU locale cannot be specified unless locale provider is ICU",
+            ));
+        }
+        ("icu", name) => {
+            let name = name
+                .or(before.icu.as_deref())
+                .ok_or_else(|| invalid("ICU locale must be specified".to_owned()))?;
+            Locale { collate: libc.collate, ctype: libc.ctype, ..Locale::of_icu(name)? }
+        }
+        (other, _) => {
+            return Err(SqlError::new(
+                sqlstate::INVALID_OBJECT_DEFINITION,
+                format!("unrecognized locale provider: {other}"),
+            ));
+        }
+    };
+
+    if template.is_some()
+        && (locale.order, locale.case_rules()) != (before.order, before.case_rules())
+    {
+        let shown = |locale: &Locale| {
+            locale.icu.clone().or(locale.collate.clone()).unwrap_or_else(|| "C".to_owned())
+        };
+        let message = format!(
+            "new collation ({}) is incompatible with the collation of the template database ({})",
+            shown(&locale),
+            shown(&before)
+        );
+        return Err(invalid(message).with_hint(
+            "Use the same collation as in the template database, or use template0 as template.",
+        ));
+    }
+    Ok(locale)
 }
 
 /// A database with the options of ALTER DATABASE.
@@ -319,11 +398,14 @@ impl Ddl<'_> {
         let engine = &self.shared.engine;
         let mut looks = 0;
         loop {
-            let here = engine.sessions_in(database.oid, force);
+            // A session may copy the database that it is in.
+            let here = engine
+                .sessions_in(database.oid, force)
+                .saturating_sub(usize::from(database.oid == self.shared.database));
             let elsewhere = engine.catalog().sessions_elsewhere(database.oid, force).await;
             looks += 1;
             let users = match elsewhere {
-                Ok(0) if here == 0 => return Ok(()),
+                Ok(0) if here == 0 => return self.check_none_prepared(database).await,
                 _ if looks < END_LOOKS => {
                     engine.clock().sleep(END_PAUSE).await;
                     continue;
@@ -337,6 +419,17 @@ impl Ddl<'_> {
             let error = SqlError::new(sqlstate::OBJECT_IN_USE, message);
             return Err(error.with_detail(other_sessions(users)));
         }
+    }
+
+    async fn check_none_prepared(&self, database: &Database) -> SqlResult<()> {
+        let all = prepared::all(&self.shared.engine).await?;
+        let detail = match all.iter().filter(|entry| entry.database == database.oid).count() {
+            0 => return Ok(()),
+            1 => "There is 1 prepared transaction using the database.".to_owned(),
+            count => format!("There are {count} prepared transactions using the database."),
+        };
+        let message = format!("database \"{}\" is being accessed by other users", database.name);
+        Err(SqlError::new(sqlstate::OBJECT_IN_USE, message).with_detail(detail))
     }
 
     async fn drop_everything_in(&mut self, database: &Database) -> SqlResult<()> {

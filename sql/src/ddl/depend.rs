@@ -7,6 +7,7 @@ use crate::depend::{
     OPERATOR, OPERATOR_CLASS, POLICY, PUBLICATION, PUBLISHED_SCHEMA, PUBLISHED_TABLE, PartOf,
     RELATION, RULE, SCHEMA, STATISTICS, SUBSCRIPTION, TRIGGER, TYPE, Target, UNKNOWN, describe,
 };
+use crate::depend::{COLLATION, CONFIGURATION, DICTIONARY};
 use catalog::{Descriptor, Oid, Relation, Type, TypeBody, View};
 use rustc_hash::FxHashSet;
 use std::sync::Arc;
@@ -216,9 +217,8 @@ impl Ddl<'_> {
             }
             // Other than the parts above, these have descriptors of their own.
             SCHEMA | FUNCTION | OPERATOR | OPERATOR_CLASS | CAST | EVENT_TRIGGER | EXTENSION
-            | PUBLICATION | PUBLISHED_TABLE | PUBLISHED_SCHEMA | SUBSCRIPTION | UNKNOWN => {
-                self.remove_object(address.oid).await
-            }
+            | PUBLICATION | PUBLISHED_TABLE | PUBLISHED_SCHEMA | SUBSCRIPTION | UNKNOWN
+            | COLLATION | CONFIGURATION | DICTIONARY => self.remove_object(address.oid).await,
             TYPE => match view.catalog.get::<Type>(address.oid) {
                 Some(ty) if address.part > 0 => self.remove_attribute(ty, address.part).await,
                 Some(ty) => self.remove_object(ty.oid).await,

@@ -124,7 +124,7 @@ fn exclusion_method(constraint: &ExcludeConstraint) -> SqlResult<IndexMethod> {
     };
 
     // Indexes of these methods cannot look for single rows.
-    if matches!(method, IndexMethod::Gin | IndexMethod::Brin) {
+    if !method.is_stored() && !method.is_tree() {
         return Err(method_lacks(method, "exclusion constraints"));
     }
     Ok(method)

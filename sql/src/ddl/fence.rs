@@ -10,6 +10,7 @@ use crate::state::session_state::SessionState;
 use crate::system_views::partition_text::ancestors;
 use crate::transaction::Transaction;
 use crate::transaction::info::{AwaitedLock, Wait};
+use crate::transaction::prepared;
 use base::meta_api::LeaseEpoch;
 use base::{KvError, MonoTime, Timestamp};
 use catalog::{CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, TableLock, changes, fence};
@@ -150,7 +151,8 @@ impl Ddl<'_> {
 
         let drain = async {
             let announced = engine.catalog().announce(now, Some(Drain { table, lock })).await;
-            announced.map_err(|error| errors::from_catalog(error, &engine.catalog().current()))
+            announced.map_err(|error| errors::from_catalog(error, &engine.catalog().current()))?;
+            prepared::wait_for(engine, table, lock).await
         };
 
         // The transactions that are waited for may in turn wait for this one.

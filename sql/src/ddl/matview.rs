@@ -25,8 +25,10 @@ impl Ddl<'_> {
 
         let (query, bound) = self.bind_view(&create.query)?;
         let mut table = self.empty_table(schema.oid, name, false).await?;
-        for column in columns_of(create, &bound)? {
-            self.place_column(&mut table, Column::new(0, 0, &column.name, column.ty))?;
+        for (column, collation) in columns_of(create, &bound)?.into_iter().zip(&bound.collations) {
+            let column =
+                self.with_collation(Column::new(0, 0, &column.name, column.ty), *collation)?;
+            self.place_column(&mut table, column)?;
         }
 
         // Without a primary key the rows are stored by a hidden number.
@@ -72,6 +74,7 @@ impl Ddl<'_> {
             AlterViewOperation::SetSchema { schema_name } => {
                 self.move_to_schema(found, &simple(schema_name)).await
             }
+
             AlterViewOperation::SetOptions { options } => {
                 self.set_storage_options(found.oid(), options).await
             }

@@ -33,10 +33,14 @@ impl Ddl<'_> {
             _ => None,
         };
 
-        let is_meant =
-            |index: &&Index| !index.is_valid() && named.is_none_or(|oid| oid == index.oid);
+        let is_meant = |index: &&Index| {
+            (!index.is_valid() || index.gains_by_rebuild())
+                && named.is_none_or(|oid| oid == index.oid)
+        };
         for index in table.indexes.iter().filter(is_meant) {
-            if reindex.is_concurrent && named.is_none() {
+            if reindex.is_concurrent && index.is_exclusion() {
+                // The statement has told that it leaves these out.
+            } else if reindex.is_concurrent && named.is_none() && !index.is_valid() {
                 let name = format!("{}.{}", self.schema_name(&table), index.name);
                 let message =
                     format!("cannot reindex invalid index \"{name}\" concurrently, skipping");

@@ -196,6 +196,28 @@ fn of_index(method: IndexMethod) -> Parameters {
         IndexMethod::Hash | IndexMethod::Spgist => &[("fillfactor", FILL)],
         IndexMethod::Gist => &[("buffering", Word(&["on", "off", "auto"])), ("fillfactor", FILL)],
         IndexMethod::Gin => &[("fastupdate", Bool), ("gin_pending_list_limit", Int(64, MOST))],
+
+        IndexMethod::Hnsw => &[("ef_construction", Int(4, 1000)), ("m", Int(2, 100))],
+        IndexMethod::Ivfflat => &[("lists", Int(1, 32_768))],
+        IndexMethod::Bloom => &[
+            ("length", Int(1, 4096)),
+            ("col1", Int(1, 4095)),
+            ("col2", Int(1, 4095)),
+            ("col3", Int(1, 4095)),
+            ("col4", Int(1, 4095)),
+            ("col5", Int(1, 4095)),
+            ("col6", Int(1, 4095)),
+            ("col7", Int(1, 4095)),
+            ("col8", Int(1, 4095)),
+            ("col9", Int(1, 4095)),
+            ("col10", Int(1, 4095)),
+            ("col11", Int(1, 4095)),
+            ("col12", Int(1, 4095)),
+            ("col13", Int(1, 4095)),
+            ("col14", Int(1, 4095)),
+            ("col15", Int(1, 4095)),
+            ("col16", Int(1, 4095)),
+        ],
         IndexMethod::Brin => &[("autosummarize", Bool), ("pages_per_range", Int(1, 131_072))],
     }
 }

@@ -20,6 +20,7 @@ impl Ddl<'_> {
             Utility::EventTrigger(command) => self.event_trigger(command).await?,
             Utility::Replication(command) => Box::pin(self.replication_command(command)).await?,
             Utility::Rule(command) => self.rule_command(command).await?,
+            Utility::Definition(command) => Box::pin(self.definition(command)).await?,
             Utility::Preset { of, change, .. } => self.change_preset(of, change).await?,
             Utility::Reindex(reindex) => self.reindex(reindex).await?,
             Utility::Cluster { table: Some(table), index } => {

@@ -13,6 +13,7 @@ use catalog::{
     Cast, Descriptor, Oid, Operator, OperatorClass, Relation, StatisticsObject, Table, Type,
     TypeBody,
 };
+use grammar::utility::definition::DefinedKind;
 
 /// `column a of table t`, `constraint c on table t`, `view v`.
 pub(crate) fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Option<String> {
@@ -29,6 +30,10 @@ pub(crate) fn describe(view: &StatementContext, graph: &Graph, address: Address)
             let found = view.catalog.get::<OperatorClass>(address.oid)?;
             let method = found.method.name();
             Some(format!("operator class {} for access method {method}", found.name))
+        }
+        super::COLLATION | super::CONFIGURATION | super::DICTIONARY => {
+            let kind = defined_kind(address.class);
+            Some(format!("{} {}", kind.words(), view.shown_defined(kind, address.oid)?))
         }
         CAST => Some(cast(view.catalog.get::<Cast>(address.oid)?)),
         // Only a newer version of this program knows what kind of object it is.
@@ -168,4 +173,13 @@ pub(crate) fn statistics_object(
 ) -> Option<(&Table, &StatisticsObject)> {
     let Descriptor::Table(table) = view.catalog.object_with(oid)? else { return None };
     Some((table, table.statistics.iter().find(|object| object.oid == oid)?))
+}
+
+/// The kind of the objects of `pg_collation`, `pg_ts_config` or `pg_ts_dict`.
+pub(crate) fn defined_kind(class: Oid) -> DefinedKind {
+    match class {
+        super::COLLATION => DefinedKind::Collation,
+        super::CONFIGURATION => DefinedKind::Configuration,
+        _ => DefinedKind::Dictionary,
+    }
 }

@@ -61,6 +61,19 @@ impl Edges<'_> {
                 self.add(own, Auto, Address::new(PUBLICATION, entry.publication));
                 self.add(own, Auto, Address::new(SCHEMA, entry.namespace));
             }
+            Descriptor::SearchDictionary(dictionary) => {
+                self.in_schema(own, dictionary.schema);
+                self.uses(own, super::DICTIONARY, dictionary.base);
+            }
+            Descriptor::Collation(_) => self.in_schema(own, object.header().schema),
+            Descriptor::SearchConfiguration(configuration) => {
+                self.in_schema(own, configuration.schema);
+                let dictionaries: std::collections::BTreeSet<Oid> =
+                    configuration.mappings.iter().map(|own| own.dictionary).collect();
+                dictionaries
+                    .into_iter()
+                    .for_each(|dictionary| self.uses(own, super::DICTIONARY, dictionary));
+            }
             Descriptor::Unknown(object) => self.unknown(object),
             Descriptor::Database(_)
             | Descriptor::Schema(_)
@@ -72,7 +85,22 @@ impl Edges<'_> {
     }
 
     pub(super) fn add(&mut self, dependent: Address, kind: Kind, on: Address) {
-        self.out.push(Edge { dependent, on, kind });
+        // Stored texts name collations and objects of text search as they name types.
+        let class = self.catalog.object(on.oid).map(Descriptor::class).filter(|class| {
+            [super::COLLATION, super::CONFIGURATION, super::DICTIONARY].contains(class)
+        });
+        self.out.push(Edge {
+            dependent,
+            on: Address { class: class.unwrap_or(on.class), ..on },
+            kind,
+        });
+    }
+
+    /// Built-in objects cannot go.
+    fn uses(&mut self, dependent: Address, class: Oid, object: Oid) {
+        if object > BUILT_IN_MAX {
+            self.add(dependent, Normal, Address::new(class, object));
+        }
     }
 
     /// An entry goes with its publication and with its table, and needs the columns that it names.
@@ -166,6 +194,7 @@ impl Edges<'_> {
             }
             TypeBody::Domain(body) => {
                 self.column_type(own, body.base);
+                self.uses(own, super::COLLATION, body.collation);
                 let default = body.default.as_deref().map(References::of).unwrap_or_default();
                 self.named_in(own, &default);
                 for check in &body.checks {
@@ -257,6 +286,11 @@ impl Edges<'_> {
         // Hidden columns hold the values of indexes, which have edges of their own.
         for column in table.columns.iter().filter(|column| column.is_visible()) {
             self.column_type(Address::column(table.oid, column.attnum), column.ty);
+            self.uses(
+                Address::column(table.oid, column.attnum),
+                super::COLLATION,
+                column.collation,
+            );
             self.default(table, column);
         }
         for index in table.all_indexes() {
@@ -269,6 +303,7 @@ impl Edges<'_> {
 
         for part in table.partition_key.iter().flat_map(|key| &key.parts) {
             self.key_part(table, part);
+            self.uses(Address::relation(table.oid), super::COLLATION, part.collation);
         }
 
         for key in &table.foreign_keys {
@@ -399,6 +434,7 @@ impl Edges<'_> {
         let key = index.columns.iter().map(|column| column.column);
         let columns: Vec<ColumnId> = key.chain(index.include.iter().copied()).collect();
         self.own_columns(dependent, table, &columns);
+        index.columns.iter().for_each(|key| self.uses(own, super::COLLATION, key.collation));
 
         // One that holds expressions alone goes with the table, as in PostgreSQL.
         let is_plain = |id: &ColumnId| table.column(*id).is_some_and(|column| !column.is_hidden);

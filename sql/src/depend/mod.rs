@@ -45,6 +45,12 @@ pub(crate) const OPERATOR: Oid = 2617;
 pub(crate) const OPERATOR_CLASS: Oid = 2616;
 /// `pg_cast`.
 pub(crate) const CAST: Oid = 2605;
+/// `pg_collation`.
+pub(crate) const COLLATION: Oid = 3456;
+/// `pg_ts_config`.
+pub(crate) const CONFIGURATION: Oid = 3602;
+/// `pg_ts_dict`.
+pub(crate) const DICTIONARY: Oid = 3600;
 /// `pg_extension`.
 pub(crate) const EXTENSION: Oid = 3079;
 /// `pg_statistic_ext`: statistics objects.

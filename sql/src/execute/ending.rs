@@ -100,7 +100,10 @@ async fn finish(
 
 /// Runs what SET CONSTRAINTS DEFERRED has left for the end. Nothing has been promised yet: what it refuses fails the
 /// commit.
-async fn run_deferred(shared: &Arc<SessionState>, transaction: &mut Transaction) -> SqlResult<()> {
+pub(super) async fn run_deferred(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+) -> SqlResult<()> {
     while !transaction.deferred.is_empty() {
         // The checks look at the rows as they are now, not as they were when they were changed.
         transaction.txn.begin_statement(false);
@@ -224,7 +227,7 @@ async fn tell_others(
 }
 
 /// The error of a COMMIT for the client.
-fn commit_error(
+pub(super) fn commit_error(
     shared: &Arc<SessionState>,
     error: KvError,
     catalog: Arc<CatalogSnapshot>,
@@ -264,7 +267,7 @@ async fn prepare(
 
 /// Makes the commit depend on the node's lease, if the transaction has a right that others take from a node
 /// without one: pins, fences, advisory locks.
-fn require_lease(
+pub(super) fn require_lease(
     shared: &SessionState,
     transaction: &mut Transaction,
     has_ddl: bool,

@@ -10,3 +10,4 @@ pub(crate) mod pins;
 pub(crate) mod query;
 pub(crate) mod retry;
 mod savepoints;
+pub(crate) mod two_phase;

@@ -1,5 +1,6 @@
 //! Places in a transaction to go back to: SAVEPOINT, and blocks of code that handle errors.
 
+use crate::locks::advisory;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::{Savepoint, Transaction};
@@ -24,6 +25,7 @@ impl Savepoint {
             constraints: shared.constraints.lock().clone(),
             deferred: transaction.deferred.clone(),
             used: transaction.pins.tables().chain(transaction.fences.tables()).collect(),
+            advisory: shared.transaction.advisory.lock().of_transaction(),
             pending: shared.pending.lock().clone(),
             modes: *shared.modes.lock(),
             portal,
@@ -45,12 +47,16 @@ impl Savepoint {
         shared.guc.lock().rollback_to(&self.guc);
         self.restore_modes(shared, transaction);
         transaction.changed();
-        self.unlock_tables(transaction).await
+        self.unlock(shared, transaction).await
     }
 
-    /// Gives back the locks of tables that the transaction has used only since then: no other one has to
-    /// wait for them any more.
-    pub(crate) async fn unlock_tables(&self, transaction: &mut Transaction) -> SqlResult<()> {
+    /// Gives back the locks of tables and the advisory locks that the transaction has taken only since then.
+    pub(crate) async fn unlock(
+        &self,
+        shared: &Arc<SessionState>,
+        transaction: &mut Transaction,
+    ) -> SqlResult<()> {
+        advisory::return_to(shared, &self.advisory).await;
         transaction.pins.retain(&self.used);
         transaction.fences.retain(&self.used).await
     }

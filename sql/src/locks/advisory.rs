@@ -14,7 +14,7 @@ use base::zoo::Bug;
 use catalog::CatalogError;
 use catalog::advisory::{self, AdvisoryKey, Attempt, Grant};
 use futures::future::{Either, select};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -62,6 +62,11 @@ impl AdvisoryLocks {
         self.held.keys().copied().collect()
     }
 
+    /// Those that go with the transaction.
+    pub(crate) fn of_transaction(&self) -> BTreeSet<HeldLock> {
+        self.held.iter().filter(|(_, count)| count.by_transaction).map(|(held, _)| *held).collect()
+    }
+
     /// The epoch of the lease in which the oldest one was taken.
     pub(crate) fn epoch(&self) -> Option<LeaseEpoch> {
         let oldest = self.held.values().map(|count| count.grant.epoch()).min();
@@ -69,9 +74,9 @@ impl AdvisoryLocks {
     }
 
     /// Changes all counts; answers the locks that the session no longer needs.
-    fn end(&mut self, change: impl Fn(&mut Count)) -> Vec<Grant> {
-        let gone = self.held.extract_if(.., |_, count| {
-            change(count);
+    fn end(&mut self, change: impl Fn(&HeldLock, &mut Count)) -> Vec<Grant> {
+        let gone = self.held.extract_if(.., |held, count| {
+            change(held, count);
             count.by_session == 0 && !count.by_transaction
         });
         gone.map(|(_, count)| count.grant).collect()
@@ -160,13 +165,22 @@ pub(crate) async fn unlock(
 
 /// Gives back all that was taken for the session.
 pub(crate) async fn unlock_all(shared: &Arc<SessionState>) -> SqlResult<()> {
-    let gone = shared.transaction.advisory.lock().end(|count| count.by_session = 0);
+    let gone = shared.transaction.advisory.lock().end(|_, count| count.by_session = 0);
     give_back(shared, gone).await
 }
 
 /// A transaction has ended: what was taken for it goes. Answers at once if that is nothing.
 pub(crate) async fn end_transaction(shared: &Arc<SessionState>) {
-    let gone = shared.transaction.advisory.lock().end(|count| count.by_transaction = false);
+    return_to(shared, &BTreeSet::new()).await;
+}
+
+/// A transaction keeps only these, which it had at a savepoint.
+pub(crate) async fn return_to(shared: &Arc<SessionState>, kept: &BTreeSet<HeldLock>) {
+    let gone = shared
+        .transaction
+        .advisory
+        .lock()
+        .end(|held, count| count.by_transaction &= kept.contains(held));
     if gone.is_empty() {
         return;
     }

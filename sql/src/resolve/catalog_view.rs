@@ -41,6 +41,34 @@ impl CatalogView for StatementContext {
         self.type_in_sight(schema, name)
     }
 
+    fn collation_named(&self, schema: Option<&str>, name: &str) -> Option<Arc<catalog::Collation>> {
+        self.collation_by_oid(self.defined(
+            grammar::utility::definition::DefinedKind::Collation,
+            schema,
+            name,
+        )?)
+    }
+
+    fn collation(&self, oid: Oid) -> Option<Arc<catalog::Collation>> {
+        self.collation_by_oid(oid)
+    }
+
+    fn has_locale(&self) -> bool {
+        types::ObjectNames::has_locale(self)
+    }
+
+    fn domain_collation(&self, ty: Oid) -> Option<Oid> {
+        self.collation_of_domain(ty)
+    }
+
+    fn reg_type_of(&self, object: Oid) -> Option<Oid> {
+        match self.catalog.object(object)? {
+            catalog::Descriptor::SearchConfiguration(_) => Some(types::oid::REGCONFIG),
+            catalog::Descriptor::SearchDictionary(_) => Some(types::oid::REGDICTIONARY),
+            _ => None,
+        }
+    }
+
     fn row_type(&self, relation: Oid) -> Option<Oid> {
         self.type_of_rows(relation)
     }
@@ -243,7 +271,7 @@ impl StatementContext {
         readable(self.find(schema, name)?)
     }
 
-    fn tables_referring_to(&self, table: Oid) -> Vec<Arc<Table>> {
+    pub(crate) fn tables_referring_to(&self, table: Oid) -> Vec<Arc<Table>> {
         if let Some(notes) = &self.notes {
             notes.referencing(&self.catalog, table);
         }

@@ -1,6 +1,7 @@
 //! The catalog as one statement sees it: names are resolved through the session's search path.
 
 mod catalog_view;
+pub(crate) mod defined;
 mod object_names;
 pub(crate) mod plan_dependencies;
 pub(crate) mod reg;

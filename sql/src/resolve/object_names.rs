@@ -14,6 +14,22 @@ impl types::ObjectNames for StatementContext {
         crate::execute::domain_condition::holds(self, base, condition, value)
     }
 
+    fn has_locale(&self) -> bool {
+        self.locale().is_some_and(|locale| locale.order != 0 || locale.case_rules().is_some())
+    }
+
+    fn search_mappings(&self, configuration: Oid) -> Option<Vec<(u8, Oid)>> {
+        let found = self.catalog.get::<catalog::SearchConfiguration>(configuration)?;
+        Some(found.mappings.iter().map(|mapping| (mapping.token, mapping.dictionary)).collect())
+    }
+
+    fn search_dictionary(
+        &self,
+        dictionary: Oid,
+    ) -> Option<types::textsearch::config::Definition<'_>> {
+        self.catalog.get::<catalog::SearchDictionary>(dictionary).map(|found| found.definition())
+    }
+
     fn type_schema(&self, type_oid: Oid) -> Option<String> {
         let schema = self.catalog.object_with(type_oid)?.header().schema;
         self.catalog.schema(schema).map(|schema| schema.name.clone())

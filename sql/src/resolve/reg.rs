@@ -11,9 +11,6 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 use types::{SqlError, oid, sqlstate};
 
-/// The collations that there are.
-const COLLATIONS: [(&str, Oid); 3] = [("default", 100), ("C", 950), ("POSIX", 951)];
-
 /// The object that a text names for a reg type; `None` when there is none, or more than one.
 pub(super) fn find(view: &StatementContext, reg_type: Oid, text: &str) -> Option<Oid> {
     match reg_type {
@@ -25,10 +22,13 @@ pub(super) fn find(view: &StatementContext, reg_type: Oid, text: &str) -> Option
         oid::REGPROCEDURE => function_with_arguments(view, text),
         oid::REGOPER => by_symbol(view, text),
         oid::REGOPERATOR => by_signature(view, text),
-        oid::REGCOLLATION => {
-            // All collations are built in, so they are in this schema.
-            let name = built_in_name(text)?;
-            COLLATIONS.iter().find(|(known, _)| *known == name).map(|(_, oid)| *oid)
+
+        _ if let Some(kind) = super::defined::kind_of(reg_type) => {
+            match quote::split_qualified(text)?.as_slice() {
+                [name] => view.defined(kind, None, name),
+                [.., schema, name] => view.defined(kind, Some(schema), name),
+                [] => None,
+            }
         }
         _ => None,
     }
@@ -58,10 +58,7 @@ pub(crate) fn name(view: &StatementContext, reg_type: Oid, object: Oid) -> Optio
         oid::REGPROCEDURE => Some(routine::find(view, object)?.signature(view)),
         oid::REGOPER => operator_name(view, object),
         oid::REGOPERATOR => name_with_operands(view, object),
-        oid::REGCOLLATION => {
-            let found = COLLATIONS.iter().find(|(_, oid)| *oid == object);
-            found.map(|(name, _)| quote::identifier(name))
-        }
+        _ if let Some(kind) = super::defined::kind_of(reg_type) => view.shown_defined(kind, object),
         _ => None,
     }
 }
@@ -339,7 +336,16 @@ pub(crate) fn syntax_problem(reg_type: Oid, text: &str) -> Option<SqlError> {
 
     // Schemas and roles are in no schema; other names have up to three parts.
     match (names.len(), reg_type) {
-        (1, _) | (2 | 3, oid::REGCLASS | oid::REGPROC | oid::REGOPER | oid::REGCOLLATION) => None,
+        (1, _)
+        | (
+            2 | 3,
+            oid::REGCLASS
+            | oid::REGPROC
+            | oid::REGOPER
+            | oid::REGCOLLATION
+            | oid::REGCONFIG
+            | oid::REGDICTIONARY,
+        ) => None,
         (_, oid::REGNAMESPACE | oid::REGROLE) => Some(invalid()),
         _ => {
             let kind = if reg_type == oid::REGCLASS { "relation" } else { "qualified" };

@@ -4,10 +4,11 @@ use super::Session;
 use crate::common::names;
 use crate::common::sink::RowSink;
 use crate::execute::ending::{self, commit_within_budget};
+use crate::execute::two_phase;
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::Statement;
 use crate::state::guc::isolation;
-use crate::state::session_state::Modes;
+use crate::state::session_state::{Modes, SessionState};
 use crate::transaction::failed::Failed;
 use crate::transaction::misplaced::{NO_TRANSACTION, failed_block, outside_block, warning};
 use crate::transaction::{Savepoint, State, Transaction, begin};
@@ -16,6 +17,7 @@ use futures::channel::oneshot;
 use futures::future::{Either, select};
 use grammar::Utility;
 use sqlparser::ast::{self, TransactionMode, TransactionModifier};
+use std::sync::Arc;
 use std::time::Duration;
 use txn::Isolation;
 use types::{Severity, SqlError, SqlResult, sqlstate};
@@ -54,11 +56,8 @@ impl Session {
                 self.begin_block(modes)?;
                 if *begin { "BEGIN" } else { "START TRANSACTION" }
             }
-            // The parser has PREPARE TRANSACTION as a COMMIT with a modifier.
-            ast::Statement::Commit { modifier, .. }
-                if grammar::node::is_first_phase(modifier.as_ref()) =>
-            {
-                self.prepare_block().await?
+            _ if let Some(identifier) = grammar::node::first_phase_in(statement) => {
+                self.prepare_block(identifier).await?
             }
             ast::Statement::Commit { chain, modifier, .. } => {
                 refuse_modifier(modifier.as_ref())?;
@@ -219,23 +218,20 @@ impl Session {
         Ok(outcome)
     }
 
-    /// PREPARE TRANSACTION: there is no room for any, as in PostgreSQL with its own settings. The block
-    /// ends with the error.
-    async fn prepare_block(&mut self) -> SqlResult<&'static str> {
-        // Without a block, PREPARE TRANSACTION warns and answers ROLLBACK, as in PostgreSQL.
-        if !matches!(self.state, State::Block(_)) {
-            return self.roll_back_block(false).await;
+    async fn prepare_block(&mut self, identifier: &str) -> SqlResult<&'static str> {
+        match std::mem::take(&mut self.state) {
+            State::Block(transaction) => {
+                let prepared =
+                    Box::pin(two_phase::prepare(&self.shared, transaction, identifier)).await;
+                self.end_portals();
+                prepared.map(|()| "PREPARE TRANSACTION")
+            }
+            // Without a block it warns and answers ROLLBACK, as in PostgreSQL.
+            other => {
+                self.state = other;
+                self.roll_back_block(false).await
+            }
         }
-        // PostgreSQL looks at temporary objects first. Which ones a transaction has read is not known here.
-        let has_temporary = self.view().schema_named(&self.shared.temp_schema_name()).is_some();
-        self.roll_back_open().await;
-        if has_temporary {
-            let message = "cannot PREPARE a transaction that has operated on temporary objects";
-            return Err(SqlError::not_supported(message));
-        }
-        let message = "prepared transactions are disabled";
-        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-            .with_hint("Set max_prepared_transactions to a nonzero value."))
     }
 
     async fn roll_back_block(&mut self, chain: bool) -> SqlResult<&'static str> {
@@ -323,7 +319,7 @@ impl Session {
             State::Block(open) => {
                 let failed = match self.shared.interrupted() {
                     Some(_) => self.undo_spawned(open).await,
-                    None => Failed::AtSavepoint(Box::pin(undo(open)).await),
+                    None => Failed::AtSavepoint(Box::pin(undo(self.shared.clone(), open)).await),
                 };
                 self.state = State::Failed(failed);
             }
@@ -335,9 +331,10 @@ impl Session {
     /// should not wait while a million writes are undone or a range is silent.
     async fn undo_spawned(&mut self, open: Box<Transaction>) -> Failed {
         let (sender, undone) = oneshot::channel();
+        let shared = self.shared.clone();
         self.clock().spawn_long(Box::pin(async move {
             // If the session is gone, the drop of the transaction releases its locks.
-            let _ = sender.send(undo(open).await);
+            let _ = sender.send(undo(shared, open).await);
         }));
 
         match select(undone, self.clock().sleep(UNDO_WAIT)).await {
@@ -349,13 +346,13 @@ impl Session {
 
 /// Undoes the writes and releases the locks since the last savepoint. The block cannot keep them,
 /// so no other transaction should wait for them.
-async fn undo(mut open: Box<Transaction>) -> Box<Transaction> {
+async fn undo(shared: Arc<SessionState>, mut open: Box<Transaction>) -> Box<Transaction> {
     let Some(last) = open.savepoints.pop() else { return open };
 
     if let Err(error) = open.txn.rollback_to(last.id).await {
         tracing::debug!(%error, "locks of a failed block stay until its end");
     }
-    if let Err(error) = last.unlock_tables(&mut open).await {
+    if let Err(error) = last.unlock(&shared, &mut open).await {
         tracing::debug!(%error, "table locks of a failed block stay until its end");
     }
 

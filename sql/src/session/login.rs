@@ -115,6 +115,11 @@ pub(super) fn parameters(
     params: &ConnectParams,
 ) -> SqlResult<Guc> {
     let mut guc = Guc::new(role.oid, &role.name, role.is_superuser);
+    if let Some(locale) = catalog.database(database).map(|database| &database.locale) {
+        for (name, value) in [("lc_collate", &locale.collate), ("lc_ctype", &locale.ctype)] {
+            value.iter().for_each(|value| guc.store_initial(name.to_owned(), value.clone()));
+        }
+    }
     set_stored(&mut guc, catalog, role, database);
 
     // The client may ask for what its role may SET.

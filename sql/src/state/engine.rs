@@ -73,6 +73,7 @@ pub struct Engine {
     publishers: OnceLock<Arc<dyn Publishers>>,
     temp: Arc<dyn TempSpace>,
     pub(crate) hba_rules: OnceLock<Box<dyn Fn() -> Vec<HbaRule> + Send + Sync>>,
+    pub(crate) search_files: OnceLock<SearchFiles>,
 }
 
 impl Engine {
@@ -111,6 +112,7 @@ impl Engine {
             started_millis,
             temp: env.temp,
             hba_rules: OnceLock::new(),
+            search_files: OnceLock::new(),
         })
     }
 
@@ -150,6 +152,11 @@ impl Engine {
     /// Names the source of `pg_hba_file_rules`. Only the first call counts.
     pub fn show_hba_rules(&self, list: impl Fn() -> Vec<HbaRule> + Send + Sync + 'static) {
         let _ = self.hba_rules.set(Box::new(list));
+    }
+
+    /// Names the reader of the files of text search. Only the first call counts.
+    pub fn set_search_files(&self, read: SearchFiles) {
+        let _ = self.search_files.set(read);
     }
 
     /// Lets the process make and restore backups. Only the first call counts.
@@ -279,3 +286,6 @@ impl Engine {
         Ok(first)
     }
 }
+
+/// Reads at most so many bytes of a file, by its name without a folder.
+pub(crate) type SearchFiles = Box<dyn Fn(&str, u64) -> std::io::Result<Vec<u8>> + Send + Sync>;

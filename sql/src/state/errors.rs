@@ -35,6 +35,9 @@ pub(crate) fn name_taken(kind: NameKind, name: &str) -> SqlError {
         NameKind::Publication => (sqlstate::DUPLICATE_OBJECT, "publication"),
         NameKind::Published => (sqlstate::DUPLICATE_OBJECT, "member of publication"),
         NameKind::Subscription => (sqlstate::DUPLICATE_OBJECT, "subscription"),
+        NameKind::Collation => (sqlstate::DUPLICATE_OBJECT, "collation"),
+        NameKind::SearchConfiguration => (sqlstate::DUPLICATE_OBJECT, "text search configuration"),
+        NameKind::SearchDictionary => (sqlstate::DUPLICATE_OBJECT, "text search dictionary"),
         NameKind::Cast => (sqlstate::DUPLICATE_OBJECT, "cast"),
         NameKind::OperatorClass => (sqlstate::DUPLICATE_OBJECT, "operator class"),
         // Several functions may have this name, with other arguments.

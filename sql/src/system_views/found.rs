@@ -7,6 +7,7 @@ use crate::depend::is_visible_statistics;
 use crate::resolve::reg;
 use crate::resolve::statement_context::StatementContext;
 use catalog::{Descriptor, Oid, Relation};
+use grammar::utility::definition::DefinedKind;
 use plan::CatalogView;
 use types::{Datum, SqlResult, oid};
 
@@ -79,6 +80,16 @@ fn is_visible(view: &StatementContext, function: &str, object: Oid) -> Option<bo
             };
         }
         "pg_statistics_obj_is_visible" => return is_visible_statistics(view, object),
+        "pg_collation_is_visible" | "pg_ts_config_is_visible" | "pg_ts_dict_is_visible" => {
+            let kind = match function {
+                "pg_collation_is_visible" => DefinedKind::Collation,
+                "pg_ts_config_is_visible" => DefinedKind::Configuration,
+                _ => DefinedKind::Dictionary,
+            };
+            return view
+                .defined_name(kind, object)
+                .map(|(_, name)| view.defined(kind, None, &name) == Some(object));
+        }
         "pg_function_is_visible" => return is_visible_function(view, object),
         _ => {}
     }

@@ -48,7 +48,13 @@ pub(crate) fn identify(view: &StatementContext, address: Address) -> Option<Iden
         OPERATOR => operator(view, address.oid),
         OPERATOR_CLASS => operator_class(view, address.oid),
         CAST => cast(view, address.oid),
+        crate::depend::COLLATION | crate::depend::CONFIGURATION | crate::depend::DICTIONARY => {
+            let kind = crate::depend::describe::defined_kind(address.class);
+            view.defined_name(kind, address.oid)
+                .map(|(schema, name)| qualified(view, kind.words(), schema, &name))
+        }
         STATISTICS => statistics(view, address.oid),
+
         SCHEMA => Some(plain("schema", &catalog.schema(address.oid)?.name)),
         EXTENSION => Some(plain("extension", catalog.object(address.oid)?.name())),
         EVENT_TRIGGER => Some(plain("event trigger", catalog.object(address.oid)?.name())),

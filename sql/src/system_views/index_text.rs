@@ -8,6 +8,7 @@ use crate::ddl::operator_class_name;
 use crate::resolve::statement_context::StatementContext;
 use base::codec::Direction;
 use catalog::{Column, ColumnId, Index, Oid, Table};
+use grammar::utility::definition::DefinedKind;
 
 /// CREATE INDEX as `pg_get_indexdef` prints it; `pretty` for people: no schema and no parentheses
 /// where none are needed.
@@ -80,8 +81,13 @@ pub(super) fn key_element(
     let mut out = key_name(view, table, column, pretty);
 
     // A key has the collation of its column unless the index names another one.
-    if key.collation != column.collation {
-        out.push_str(&format!(" COLLATE {}", collation_name(key.collation)));
+    let is_written = column.is_hidden && column.name.contains(" COLLATE ");
+    if key.collation != column.collation && !is_written {
+        let shown = view.shown_defined(
+            DefinedKind::Collation,
+            view.effective_collation(key.collation, column.ty.oid),
+        );
+        out.push_str(&format!(" COLLATE {}", shown.unwrap_or_default()));
     }
 
     if let Some((class, extension)) = operator_class_name(index.class(place)) {
@@ -105,20 +111,6 @@ fn class_prefix(view: &StatementContext, extension: &str) -> String {
     let hidden = extension.filter(|extension| !view.path.contains(&extension.schema));
     let schema = hidden.map(|extension| own::schema_name(view, extension.schema));
     schema.map_or_else(String::new, |name| quote::identifier(name) + ".")
-}
-
-/// A collation as SQL writes it; 0 is that of the type.
-fn collation_name(collation: Oid) -> String {
-    quote::identifier(&collation_named(collation).unwrap_or_else(|| "default".to_owned()))
-}
-
-/// The name of a collation.
-pub(super) fn collation_named(collation: Oid) -> Option<String> {
-    let mut rows = functions::postgres::recorded("pg_collation")?;
-    let (oid, name) = (rows.column("oid")?, rows.column("collname")?);
-    let wanted = collation.to_string();
-    let row = rows.find(|row| row[oid].as_deref() == Some(&wanted))?;
-    row[name].as_deref().map(str::to_owned)
 }
 
 /// `fillfactor=70` as `fillfactor='70'`.

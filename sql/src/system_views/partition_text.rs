@@ -115,10 +115,16 @@ fn condition_of(
 /// A part of the key over the columns of another table.
 fn part_text(part: &PartitionKeyPart, parent: &Table, rows_of: &Table) -> Option<String> {
     let there = |number: i16| number_in(rows_of, parent, number);
-    match &part.expression {
-        Some(stored) => Some(format!("({})", renumbered(stored, there)?)),
-        None => Some(column_reference(there(parent.column(part.column)?.attnum)?)),
-    }
+    let value = match &part.expression {
+        Some(stored) => format!("({})", renumbered(stored, there)?),
+        None => column_reference(there(parent.column(part.column)?.attnum)?),
+    };
+    Some(match part.collation {
+        0 => value,
+        collation => {
+            format!("({value} COLLATE {})", grammar::type_reference(collation, "collation"))
+        }
+    })
 }
 
 /// The number that a column of `parent` has in another table, where it has the same name.

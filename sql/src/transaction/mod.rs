@@ -7,12 +7,14 @@ pub(crate) mod info;
 pub(crate) mod key_lines;
 pub(crate) mod misplaced;
 pub(crate) mod modes;
+pub(crate) mod prepared;
 pub(crate) mod referential;
 pub(crate) mod shared_snapshot;
 mod spill;
 mod uncommitted_types;
 
 use crate::depend::Address;
+use crate::locks::advisory::HeldLock;
 use crate::locks::fence::Fences;
 use crate::routine::language::{Cache, CodeStack, Transition};
 use crate::state::guc::{Guc, GucMark};
@@ -107,6 +109,8 @@ pub(crate) struct Savepoint {
     pub deferred: Deferred,
     /// Tables that the transaction had used or locked.
     pub used: BTreeSet<Oid>,
+    /// Advisory locks that it had.
+    pub advisory: BTreeSet<HeldLock>,
     /// What had been notified.
     pub pending: Pending,
     /// What SET TRANSACTION had said.

@@ -4,6 +4,7 @@
 use super::vacuum::run_vacuum;
 use crate::access::refused;
 use crate::ddl;
+use crate::execute::two_phase;
 use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::routine::language;
 use crate::state::notify;
@@ -52,6 +53,9 @@ pub(crate) async fn run(
             "language \"{language}\" does not support inline code execution"
         ))),
         // PostgreSQL has none either unless a module brings one.
+        Utility::EndPrepared { identifier, commits } => {
+            two_phase::finish(shared, identifier, *commits).await
+        }
         Utility::Unsupported(command) if command == "SECURITY LABEL" => {
             let message = "no security label providers have been loaded";
             Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message))

@@ -167,7 +167,7 @@ async fn finish(core: &Arc<Core>, record: Record, keys: &[Key], verdict: Verdict
     };
 
     resolve(core, record.anchor.txn, keys, status).await?;
-    resolve_spans(core, &record, status).await?;
+    resolve_spans(core, &record, status, PAUSE_AFTER_LOAD).await?;
 
     // No intent refers to the record any more.
     end_txn(core, &record, EndTxnAction::Forget).await?;
@@ -199,11 +199,16 @@ async fn resolve(core: &Arc<Core>, txn: TxnId, keys: &[Key], status: TxnStatus) 
 }
 
 /// Resolves the intents in the record's spans, page by page and with the same pauses.
-async fn resolve_spans(core: &Arc<Core>, record: &Record, status: TxnStatus) -> KvResult<()> {
+pub(super) async fn resolve_spans(
+    core: &Arc<Core>,
+    record: &Record,
+    status: TxnStatus,
+    pause: Duration,
+) -> KvResult<()> {
     let (clock, txn) = (&core.env.clock, record.anchor.txn);
     let sending = SendOptions::new(Some(txn), core.env.config.outage);
     if !record.spans.is_empty() {
-        clock.sleep(PAUSE_AFTER_LOAD).await;
+        clock.sleep(pause).await;
     }
 
     for span in &record.spans {

@@ -562,13 +562,16 @@ impl State {
                 return RangeResponse::EndTxn(EndTxnResponse { status: TxnStatus::Pending });
             }
             _ if decided => now.unwrap_or(TxnStatus::Pending),
-            EndTxnAction::Heartbeat { .. } | EndTxnAction::Reserve { .. } => {
-                now.unwrap_or(TxnStatus::Pending)
-            }
+            EndTxnAction::Heartbeat { .. }
+            | EndTxnAction::Reserve { .. }
+            | EndTxnAction::Prepare { .. } => now.unwrap_or(TxnStatus::Pending),
             EndTxnAction::Commit { ts, .. } | EndTxnAction::CommitBy { ts, .. } => {
                 TxnStatus::Committed(ts)
             }
             EndTxnAction::Abort => TxnStatus::Aborted,
+            EndTxnAction::EndPrepared { commit, .. } => {
+                commit.map_or(TxnStatus::Aborted, TxnStatus::Committed)
+            }
         };
         self.records.insert(txn, status);
         RangeResponse::EndTxn(EndTxnResponse { status })

@@ -89,6 +89,8 @@ fn operation(body: &RangeOp) -> String {
             }
             EndTxnAction::CommitBy { ts, .. } => format!("end commit from {}", ts.0),
             EndTxnAction::Reserve { .. } => "reserve".into(),
+            EndTxnAction::Prepare { .. } => "prepare".into(),
+            EndTxnAction::EndPrepared { .. } => "end prepared".into(),
             EndTxnAction::Abort => "end abort".into(),
             EndTxnAction::Forget => "end forget".into(),
         },

@@ -1,4 +1,4 @@
-//! What GIN indexes know of values: the search keys in a value, and the keys that a condition asks
+//! What GIN, GiST, SP-GiST and bloom indexes know of values: the search keys in a value, and the keys that a condition asks
 //! for.
 //!
 //! A key is a string of bytes that only its class understands. A search may find more rows than the
@@ -6,12 +6,15 @@
 
 mod array;
 mod hstore;
+mod interval;
 mod jsonb;
 mod jsonb_path;
 mod jsonpath;
+mod path;
 mod pattern;
 mod scalar;
 mod search;
+mod shape;
 mod textsearch;
 pub mod trigram;
 
@@ -38,6 +41,52 @@ pub trait Class: Sync {
     /// The keys that values have for which the condition holds. Operands are not NULL; `ty` is the
     /// type of the column.
     fn search(&self, operator: &str, operands: &[Datum], ty: SqlType) -> Search;
+
+    /// The same, given the type of the first operand too.
+    fn search_typed(
+        &self,
+        operator: &str,
+        operands: &[Datum],
+        ty: SqlType,
+        _operand: SqlType,
+    ) -> Search {
+        self.search(operator, operands, ty)
+    }
+}
+
+/// OID of the operator class `gist_trgm_ops`.
+const GIST_TRIGRAM_OPS: Oid = 13_602;
+
+/// For values that no index finds.
+struct Opaque;
+
+impl Class for Opaque {
+    fn finds(&self, _: &str, _: Oid, _: Oid) -> bool {
+        false
+    }
+
+    fn keys(&self, _: &Datum, _: SqlType, _: &mut Vec<Vec<u8>>) {}
+
+    fn search(&self, _: &str, _: &[Datum], _: SqlType) -> Search {
+        Search::Everything
+    }
+}
+
+/// [`class`] for a column of a GiST or SP-GiST index.
+pub fn tree_class(own: Oid, column: SqlType) -> &'static dyn Class {
+    let ty = crate::base_oid(column.oid);
+    match ty {
+        _ if own == GIST_TRIGRAM_OPS => &trigram::Trigrams,
+        _ if interval::is_network(ty)
+            || crate::subtype_of(ty).or(crate::range_of(ty)).is_some() =>
+        {
+            &interval::Intervals
+        }
+        _ if shape::is_shape(ty) => &shape::Shapes,
+        oid::LTREE => &path::Paths,
+        oid::TSQUERY | oid::CUBE => &Opaque,
+        _ => class(0, column),
+    }
 }
 
 /// The class of an index column: by its OID, or 0 for the default of the column's type.

@@ -35,7 +35,18 @@ pub fn read(
     direction: Direction,
     reader: &mut KeyReader<'_>,
 ) -> Result<Datum, CodecError> {
-    if reader.present(direction)? { read_value(ty, reader, 0) } else { Ok(Datum::Null) }
+    if !reader.present(direction)? {
+        return Ok(Datum::Null);
+    }
+    match crate::collation::Rules::of(ty.oid) {
+        None => read_value(ty, reader, 0),
+        // The text stands behind its sort key.
+        Some(rules) if rules.is_deterministic() => {
+            reader.bytes()?;
+            read_value(SqlType::TEXT, reader, 0)
+        }
+        Some(_) => Err(CodecError("a sort key does not tell its text")),
+    }
 }
 
 /// The deepest nesting of arrays and records that is read back.

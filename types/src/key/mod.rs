@@ -10,6 +10,7 @@ mod decode;
 
 pub use decode::read;
 
+use crate::collation::{self, Rules};
 use crate::oid::{self, Oid};
 use crate::{Array, Datum, Direction, Range, Record, SqlType, compare, jsonb, numeric};
 use base::codec::{put_bytes, put_f64, put_i16, put_i32, put_i64, put_null, put_present};
@@ -51,6 +52,8 @@ pub fn is_lossy(type_oid: Oid) -> bool {
 pub fn put(value: &Datum, ty: SqlType, direction: Direction, out: &mut Vec<u8>) {
     if matches!(value, Datum::Null) {
         put_null(out, direction);
+    } else if let Some(rules) = Rules::of(ty.oid) {
+        put_present(out, direction, |out| put_collated(value, rules, out));
     } else {
         put_present(out, direction, |out| put_value(value, crate::base_oid(ty.oid), out));
     }
@@ -78,6 +81,14 @@ fn put_value(value: &Datum, type_oid: Oid, out: &mut Vec<u8>) {
             put_bytes(out, value.to_ascii_lowercase().as_bytes());
         }
         Datum::Text(value) => put_bytes(out, value.as_bytes()),
+        Datum::Bytea(value)
+            if let Some(numbers) = crate::extension::numbers_of(value, type_oid) =>
+        {
+            numbers
+                .into_iter()
+                .for_each(|number| put_element(&Datum::Float8(number), oid::FLOAT8, out));
+            out.push(END);
+        }
         Datum::Bytea(value) => put_bytes(out, value),
         // By its length: one month equals 30 days.
         Datum::Interval(value) => put_i128(out, value.span_micros()),
@@ -88,6 +99,37 @@ fn put_value(value: &Datum, type_oid: Oid, out: &mut Vec<u8>) {
         Datum::Array(value) => put_array(value, type_oid, out),
         Datum::Range(range) => put_range(range, out),
         Datum::Record(record) => put_record(record, out),
+    }
+}
+
+/// A text, or the texts within a value, by the rules of a locale.
+fn put_collated(value: &Datum, rules: Rules, out: &mut Vec<u8>) {
+    let mut part = |value: &Datum, type_oid: Oid| {
+        let has_texts = crate::is_row_type(crate::element_of(type_oid).unwrap_or(type_oid))
+            || crate::type_by_oid(type_oid)
+                .is_some_and(|info| info.collation == collation::DEFAULT);
+        match value {
+            Datum::Text(_) | Datum::Array(_) | Datum::Record(_) if has_texts => {
+                out.push(ELEMENT);
+                put_collated(value, rules.for_type(type_oid), out);
+            }
+            _ => put_element(value, type_oid, out),
+        }
+    };
+
+    match value {
+        Datum::Text(text) => rules.put_key(text, out),
+        Datum::Array(array) => {
+            let element = crate::base_oid(array.element_oid);
+            let element = if element == oid::NAME { oid::TEXT } else { element };
+            array.values.iter().for_each(|value| part(value, element));
+            put_dimensions(array, out);
+        }
+        Datum::Record(record) => {
+            record.fields().for_each(|(field, value)| part(value, crate::base_oid(field.ty.oid)));
+            out.push(END);
+        }
+        other => put_value(other, oid::UNKNOWN, out),
     }
 }
 
@@ -102,7 +144,11 @@ fn put_array(array: &Array, type_oid: Oid, out: &mut Vec<u8>) {
         put_element(value, element, out);
     }
 
-    // The dimensions decide only between arrays with equal elements.
+    put_dimensions(array, out);
+}
+
+/// The dimensions decide only between arrays with equal elements.
+fn put_dimensions(array: &Array, out: &mut Vec<u8>) {
     out.push(END);
     out.push(array.dimensions.len() as u8);
     array.dimensions.iter().for_each(|dimension| put_i32(out, dimension.length));

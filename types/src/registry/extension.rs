@@ -16,6 +16,9 @@ const TYPES: &[TypeInfo] = &[
     row(oid::LTXTQUERY, "ltxtquery", "ltxtquery", -1, false, Base, 'U', false, 'i', 'p', 0, 0, 0),
     row(oid::QUERY_INT, "query_int", "query_int", -1, false, Base, 'U', false, 'i', 'p', 0, 0, 0),
     row(oid::INDEX_ENTRY, "ghstore", "ghstore", -1, false, Base, 'U', false, 'i', 'p', 0, 0, 0),
+    row(oid::VECTOR, "vector", "vector", -1, false, Base, 'U', false, 'i', 'e', 0, 0, 0),
+    row(oid::HALFVEC, "halfvec", "halfvec", -1, false, Base, 'U', false, 'i', 'e', 0, 0, 0),
+    row(oid::CUBE, "cube", "cube", -1, false, Base, 'U', false, 'd', 'p', 0, 0, 0),
 ];
 
 pub(super) fn find(oid: Oid) -> Option<&'static TypeInfo> {
@@ -24,7 +27,7 @@ pub(super) fn find(oid: Oid) -> Option<&'static TypeInfo> {
 
 /// True for the code of an extension's types: no catalog shows it.
 pub fn is_extension_code(type_oid: Oid) -> bool {
-    (oid::CITEXT..=oid::INDEX_ENTRY).contains(&type_oid)
+    (oid::CITEXT..=oid::CUBE).contains(&type_oid)
 }
 
 /// The code of a type that the script of an extension makes, by the type's name.

@@ -35,6 +35,10 @@ pub fn all_types() -> &'static [TypeInfo] {
 
 /// Finds a type by oid.
 pub fn type_by_oid(oid: Oid) -> Option<&'static TypeInfo> {
+    if crate::collation::Rules::of(oid).is_some() {
+        return None;
+    }
+
     if oid > BUILT_IN_MAX {
         return defined::find(oid);
     }
@@ -103,7 +107,7 @@ pub fn plain_type(ty: SqlType) -> SqlType {
 pub fn base_type(ty: SqlType) -> SqlType {
     let ty = plain_type(ty);
     match shape_of(ty.oid) {
-        Some(Shape::Coded(code)) => SqlType::new(*code),
+        Some(Shape::Coded(code)) => SqlType { oid: *code, ..ty },
         Some(Shape::Base(base)) if base.code != 0 => SqlType { oid: base.code, ..ty },
         _ => ty,
     }

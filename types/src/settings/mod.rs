@@ -34,6 +34,8 @@ pub struct Settings {
     /// A label of an enum may be given by a name that it had before ALTER TYPE … RENAME VALUE. The catalog keeps
     /// such texts, which are read under the default settings; what clients send is not.
     pub reads_former_labels: bool,
+    /// `xmloption`: a text has to be a document to become `xml`.
+    pub xml_is_document: bool,
 }
 
 /// Names of the objects of a catalog.
@@ -51,6 +53,23 @@ pub trait ObjectNames: Send + Sync {
     /// transaction has committed.
     fn is_new_label(&self, _type_oid: Oid, _label: &str) -> bool {
         false
+    }
+
+    /// True if the database has another locale than C.
+    fn has_locale(&self) -> bool {
+        false
+    }
+
+    /// The dictionaries of a user's configuration of text search, each with its kind of token.
+    fn search_mappings(&self, _configuration: Oid) -> Option<Vec<(u8, Oid)>> {
+        None
+    }
+
+    fn search_dictionary(
+        &self,
+        _dictionary: Oid,
+    ) -> Option<crate::textsearch::config::Definition<'_>> {
+        None
     }
 }
 
@@ -83,6 +102,7 @@ impl Default for Settings {
             statement_timestamp: 0,
             names: None,
             reads_former_labels: true,
+            xml_is_document: false,
         }
     }
 }

@@ -1,89 +1,103 @@
-//! The text search configurations and dictionaries that there are. `regconfig` and `regdictionary`
-//! name them without a catalog.
+//! The built-in configurations and dictionaries, and what the options of a dictionary mean.
 
 use crate::oid::{self, Oid};
 use crate::{SqlError, SqlResult, sqlstate};
 
+/// The configuration `simple`.
 pub const SIMPLE: Oid = 3748;
+/// The configuration `english`.
 pub const ENGLISH: Oid = 13_164;
+/// The dictionary `simple`.
 pub const SIMPLE_DICTIONARY: Oid = 3765;
-pub const ENGLISH_DICTIONARY: Oid = 13_163;
 /// The dictionary of the extension `unaccent`.
 pub const UNACCENT_DICTIONARY: Oid = 13_699;
-/// The parser of all configurations.
+/// The only parser.
 pub const DEFAULT_PARSER: Oid = 3722;
 
-const CONFIGURATIONS: &[(Oid, &str)] = &[(SIMPLE, "simple"), (ENGLISH, "english")];
-const DICTIONARIES: &[(Oid, &str)] = &[
-    (SIMPLE_DICTIONARY, "simple"),
-    (ENGLISH_DICTIONARY, "english_stem"),
-    (UNACCENT_DICTIONARY, "unaccent"),
+pub const SIMPLE_TEMPLATE: Oid = 3727;
+pub const SYNONYM_TEMPLATE: Oid = 3730;
+pub const ISPELL_TEMPLATE: Oid = 3733;
+pub const THESAURUS_TEMPLATE: Oid = 3742;
+pub const SNOWBALL_TEMPLATE: Oid = 13_150;
+pub const UNACCENT_TEMPLATE: Oid = 13_698;
+
+/// A user's dictionary.
+#[derive(Clone, Copy, Debug)]
+pub struct Definition<'a> {
+    pub template: Oid,
+    /// `language=german`.
+    pub options: &'a [String],
+    /// For each option, the text of the file that it names; else nothing.
+    pub files: &'a [String],
+    /// Tells all of the above from that of other dictionaries.
+    pub digest: &'a [u8],
+    /// The dictionary by which a thesaurus reads words; 0 for all others.
+    pub base: Oid,
+}
+
+/// Each has a dictionary and a configuration, whose OIDs follow one another from [`FIRST_STEMMER`] on.
+#[rustfmt::skip]
+pub const LANGUAGES: [&str; 28] = [
+    "arabic", "armenian", "basque", "catalan", "danish", "dutch", "english", "finnish", "french", "german", "greek", "hindi",
+    "hungarian", "indonesian", "irish", "italian", "lithuanian", "nepali", "norwegian", "portuguese", "romanian", "russian",
+    "serbian", "spanish", "swedish", "tamil", "turkish", "yiddish",
 ];
 
-/// PostgreSQL has them; here they have no stemmer yet.
-const OTHER_LANGUAGES: &[&str] = &[
-    "arabic",
-    "armenian",
-    "basque",
-    "catalan",
-    "danish",
-    "dutch",
-    "finnish",
-    "french",
-    "german",
-    "greek",
-    "hindi",
-    "hungarian",
-    "indonesian",
-    "irish",
-    "italian",
-    "lithuanian",
-    "nepali",
-    "norwegian",
-    "portuguese",
-    "romanian",
-    "russian",
-    "serbian",
-    "spanish",
-    "swedish",
-    "tamil",
-    "turkish",
-    "yiddish",
-];
+const FIRST_STEMMER: Oid = 13_151;
 
-fn objects(type_oid: Oid) -> (&'static [(Oid, &'static str)], &'static str) {
-    match type_oid {
-        oid::REGCONFIG => (CONFIGURATIONS, "configuration"),
-        _ => (DICTIONARIES, "dictionary"),
+/// The dictionary of a language, by its place in [`LANGUAGES`].
+pub fn stemmer_of(language: usize) -> Oid {
+    FIRST_STEMMER + 2 * language as Oid
+}
+
+/// The place in [`LANGUAGES`] of a configuration or a dictionary.
+pub fn language_of(object: Oid, type_oid: Oid) -> Option<usize> {
+    let offset =
+        object.checked_sub(FIRST_STEMMER + Oid::from(type_oid == oid::REGCONFIG))? as usize;
+    Some(offset / 2).filter(|at| offset.is_multiple_of(2) && *at < LANGUAGES.len())
+}
+
+/// The name of a built-in configuration or dictionary.
+pub fn name_of(object: Oid, type_oid: Oid) -> Option<String> {
+    let name = match (type_oid, object) {
+        (oid::REGCONFIG, SIMPLE) | (oid::REGDICTIONARY, SIMPLE_DICTIONARY) => "simple",
+        (oid::REGDICTIONARY, UNACCENT_DICTIONARY) => "unaccent",
+        (oid::REGCONFIG, _) => LANGUAGES[language_of(object, type_oid)?],
+        _ => return Some(format!("{}_stem", LANGUAGES[language_of(object, type_oid)?])),
+    };
+    Some(name.to_owned())
+}
+
+/// A built-in one by its name without a schema.
+pub fn named(name: &str, type_oid: Oid) -> Option<Oid> {
+    let language = |name: &str| LANGUAGES.iter().position(|known| *known == name).map(stemmer_of);
+    match (type_oid, name) {
+        (oid::REGCONFIG, "simple") => Some(SIMPLE),
+        (oid::REGCONFIG, _) => language(name).map(|stemmer| stemmer + 1),
+        (_, "simple") => Some(SIMPLE_DICTIONARY),
+        (_, "unaccent") => Some(UNACCENT_DICTIONARY),
+        _ => language(name.strip_suffix("_stem")?),
     }
 }
 
-/// The name of a configuration or dictionary.
-pub(crate) fn name_of(object: Oid, type_oid: Oid) -> Option<&'static str> {
-    objects(type_oid).0.iter().find(|(oid, _)| *oid == object).map(|(_, name)| *name)
-}
-
-/// Finds a configuration or dictionary by a name that may be quoted and have a schema.
+/// The same for the text of a `regconfig` or a `regdictionary`.
 pub fn find(input: &str, type_oid: Oid) -> SqlResult<Oid> {
-    let (known, kind) = objects(type_oid);
     let name = match input.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
         Some(quoted) => quoted.to_owned(),
         None => input.trim().to_ascii_lowercase(),
     };
 
-    // That of an extension is in the schema that it was made in.
-    let is_unaccent = name.ends_with(".unaccent") && type_oid == oid::REGDICTIONARY;
-    let bare = if is_unaccent { "unaccent" } else { &name };
-    let bare = bare.strip_prefix("pg_catalog.").unwrap_or(bare);
-    if let Some((oid, _)) = known.iter().find(|(_, known)| *known == bare) {
-        return Ok(*oid);
-    }
-
-    // PostgreSQL has these languages, so "does not exist" would be wrong.
-    if OTHER_LANGUAGES.contains(&bare.strip_suffix("_stem").unwrap_or(bare)) {
-        let message = format!("text search {kind} \"{bare}\" is not supported");
-        return Err(SqlError::not_supported(message));
-    }
-    let message = format!("text search {kind} \"{name}\" does not exist");
-    Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message))
+    // The extension may be in any schema.
+    let bare = if name.ends_with(".unaccent") {
+        "unaccent"
+    } else {
+        name.strip_prefix("pg_catalog.").unwrap_or(&name)
+    };
+    named(bare, type_oid).ok_or_else(|| {
+        let kind = if type_oid == oid::REGCONFIG { "configuration" } else { "dictionary" };
+        SqlError::new(
+            sqlstate::UNDEFINED_OBJECT,
+            format!("text search {kind} \"{name}\" does not exist"),
+        )
+    })
 }

@@ -61,6 +61,7 @@ impl Test<'_> {
                 }
                 nulls.iter().for_each(|nulls| packed::keep(nulls, rows, |is_null| is_null == 0));
             }
+            // Each distinct value is tested once.
             Column::Dictionary { values, codes } if values.len() < rows.len() => {
                 let mut passes = [false; 256];
                 self.passing(values.clone())?

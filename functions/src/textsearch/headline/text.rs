@@ -1,6 +1,6 @@
 //! A document as the words of which a headline is made.
 
-use super::super::dictionary::{Configuration, lexemes};
+use super::super::configuration::{Configuration, lexemes};
 use super::super::locations::locations;
 use super::super::matching::{Places, Ternary};
 use super::super::parser::Kind;
@@ -49,10 +49,11 @@ impl<'a> Text<'a> {
 
         let mut words = Vec::new();
         for found in lexemes(configuration, document, 0) {
-            let lexeme = found.lexeme.as_deref();
-
             // Several words of the query may find one token: `run & ru:*`.
-            let mut finders = nodes.iter().copied().filter(|node| finds(node, lexeme));
+            let mut finders = nodes
+                .iter()
+                .copied()
+                .filter(|node| found.forms.iter().any(|form| finds(node, &form.word)));
             let mut word = |node, is_repeated| {
                 words.push(Word {
                     text: found.token.text,
@@ -153,7 +154,7 @@ fn word_nodes<'a>(node: &'a Node, out: &mut Vec<&'a Node>) {
     }
 }
 
-fn finds(node: &Node, lexeme: Option<&str>) -> bool {
-    let (Node::Word { word, is_prefix, .. }, Some(lexeme)) = (node, lexeme) else { return false };
+fn finds(node: &Node, lexeme: &str) -> bool {
+    let Node::Word { word, is_prefix, .. } = node else { return false };
     if *is_prefix { lexeme.starts_with(word.as_str()) } else { lexeme == word }
 }

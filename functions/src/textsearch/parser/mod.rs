@@ -44,7 +44,7 @@ pub(super) enum Kind {
 }
 
 /// Name and description of each kind, in the order of their numbers.
-pub(super) const KINDS: [(&str, &str); 23] = [
+pub const KINDS: [(&str, &str); 23] = [
     ("asciiword", "Word, all ASCII"),
     ("word", "Word, all letters"),
     ("numword", "Word, letters and digits"),

@@ -33,6 +33,7 @@ impl Ddl<'_> {
         // Rows that are lost after a crash must not be referred to by rows that stay.
         check_kept_alike(table, &parent)?;
         let referenced = referenced_columns(&parent, &key.referred_columns)?;
+        self.check_deterministic(&parent, &referenced)?;
 
         // A role needs no right for its own new table.
         if !is_self {
@@ -342,7 +343,21 @@ impl Ddl<'_> {
         let view = self.view();
         let Some(parent) = view.catalog.table(key.references).cloned() else { return Ok(()) };
         let own = quoted_names(table, &key.columns);
-        let other = quoted_names(&parent, &key.referenced_columns);
+        let mut other = quoted_names(&parent, &key.referenced_columns);
+
+        // Two collations would conflict, and all that are allowed here take the same texts for equal.
+        let pairs = key
+            .columns
+            .iter()
+            .zip(&key.referenced_columns)
+            .map(|(a, b)| table.column(*a).zip(parent.column(*b)));
+        let collation =
+            |column: &catalog::Column| view.effective_collation(column.collation, column.ty.oid);
+        for (name, pair) in other.iter_mut().zip(pairs) {
+            if pair.is_some_and(|(a, b)| collation(b) != 0 && collation(a) != collation(b)) {
+                name.push_str(" COLLATE pg_catalog.\"C\"");
+            }
+        }
         let sql = lonely_rows(&view, (table, &own), (&parent, &other));
 
         // The query skips each row with a NULL, but MATCH FULL allows NULL in all columns or in none.

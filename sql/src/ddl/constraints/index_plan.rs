@@ -55,6 +55,7 @@ impl Ddl<'_> {
         }
 
         // The rows themselves are stored in the order of this key.
+        let columns = self.order_keys(table, &Index { columns, ..Index::default() })?;
         table.key.clone_from(&columns);
         table.indexes.insert(
             0,
@@ -89,7 +90,7 @@ impl Ddl<'_> {
         let id = self.index_number(table).await?;
         table.next_index = id.checked_add(1).ok_or_else(no_index_number)?;
 
-        table.indexes.push(Index {
+        let index = Index {
             id,
             oid,
             name: plan.name,
@@ -107,11 +108,21 @@ impl Ddl<'_> {
             is_deferrable: plan.is_deferrable,
             initially_deferred: plan.initially_deferred,
             exclusion: plan.exclusion,
-            has_search_keys: plan.method == IndexMethod::Gin,
+            has_search_keys: self.has_search_keys(plan.method),
             ..Index::default()
-        });
+        };
 
+        let columns = self.order_keys(table, &index)?;
+        let quantizer = Box::pin(self.train(table, &index)).await?;
+        table.indexes.push(Index { columns, quantizer, ..index });
         Ok(id)
+    }
+
+    /// A node of an earlier release would write other keys for GiST and SP-GiST, so there these wait for REINDEX.
+    pub(in crate::ddl) fn has_search_keys(&self, method: IndexMethod) -> bool {
+        !method.is_stored()
+            && method != IndexMethod::Brin
+            && (!method.is_tree() || self.need_upgrade("index").is_ok())
     }
 
     /// A number that no other index of the table ever had, those of rolled back DDL included.

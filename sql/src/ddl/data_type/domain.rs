@@ -54,6 +54,7 @@ impl Ddl<'_> {
             is_not_null: false,
             default,
             checks: Vec::new(),
+            collation: 0,
             unknown: Default::default(),
         };
 
@@ -72,6 +73,7 @@ impl Ddl<'_> {
         let mut is_nullable = false;
         for part in parts {
             match part {
+                DomainPart::Collate(name) => body.collation = self.collation_of(name, body.base)?,
                 DomainPart::NotNull => body.is_not_null = true,
                 DomainPart::Null => is_nullable = true,
                 DomainPart::Default(expr) => body.default = self.domain_default(expr, body.base)?,

@@ -1,7 +1,6 @@
 //! CREATE TYPE … AS RANGE.
 
 use super::super::Ddl;
-use super::super::collation::collation_of;
 use catalog::{Header, Oid, RangeBody, Type, TypeBody};
 use sqlparser::ast::{ObjectName, UserDefinedTypeRangeOption};
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -53,9 +52,12 @@ impl Ddl<'_> {
             None => 0,
         };
         let collation = match collation {
-            Some(name) => collation_of(name, SqlType::new(subtype))?,
+            Some(name) => self.collation_of(name, SqlType::new(subtype))?,
             None => 0,
         };
+        if collation != 0 && self.view().order_of(collation, SqlType::new(subtype)).is_some() {
+            return Err(SqlError::not_supported("ranges of texts with a locale are not supported"));
+        }
         Ok(RangeOptions { subtype, multirange, difference, collation })
     }
 

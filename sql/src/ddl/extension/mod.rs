@@ -7,7 +7,7 @@ use crate::access::refused;
 use crate::common::names::fold;
 use crate::depend::{Address, EXTENSION};
 use crate::state::errors::name_taken;
-use catalog::IndexMethod::{self, Btree, Gin, Gist, Hash};
+use catalog::IndexMethod::{self, Bloom, Btree, Gin, Gist, Hash, Hnsw, Ivfflat};
 use catalog::acl::right;
 use catalog::{
     CodedBody, Dependency, DependencyKind, Descriptor, Extension, Header, NameKind, Oid, TypeBody,
@@ -61,8 +61,23 @@ impl Ddl<'_> {
         view.need_of(database, right::CREATE)
             .map_err(|_| refused(format!("permission denied to create extension \"{name}\"")))?;
 
+        if matches!(available.name, "vector" | "cube" | "bloom") {
+            self.need_upgrade("type or index of this extension")?;
+        }
+        let required = if name == "earthdistance" {
+            Some(self.required_extension("cube", create).await?)
+        } else {
+            None
+        };
+
         // All objects of the extension are made in this schema.
         let schema = self.schema_to_fill(create.schema.as_ref().map(fold).as_deref())?;
+
+        if required.is_some_and(|other| other != schema.oid && !self.view().path.contains(&other)) {
+            return Err(SqlError::not_supported(format!(
+                "extension \"{name}\" needs the schema of \"cube\" in the search path"
+            )));
+        }
 
         let extension = Extension {
             header: Header::new(self.new_oid().await?, schema.oid, name.clone())
@@ -74,6 +89,30 @@ impl Ddl<'_> {
         let oid = extension.oid;
         self.create(extension.into()).await?;
         self.run_script(available.script, &schema.name, oid).await
+    }
+
+    /// The schema of an extension that another one needs. CASCADE installs it.
+    async fn required_extension(&mut self, name: &str, create: &CreateExtension) -> SqlResult<Oid> {
+        if self.installed_extension(name).is_none() && create.cascade {
+            self.notice(
+                sqlstate::SUCCESSFUL_COMPLETION,
+                format!("installing required extension \"{name}\""),
+            );
+            Box::pin(self.create_extension(&CreateExtension {
+                name: Ident::new(name),
+                version: None,
+                ..create.clone()
+            }))
+            .await?;
+        }
+
+        self.installed_extension(name).map(|found| found.schema).ok_or_else(|| {
+            SqlError::new(
+                sqlstate::UNDEFINED_OBJECT,
+                format!("required extension \"{name}\" is not installed"),
+            )
+            .with_hint("Use CREATE EXTENSION ... CASCADE to install required extensions too.")
+        })
     }
 
     /// Makes the objects of an extension in a schema.
@@ -256,6 +295,12 @@ pub(crate) struct Available {
 /// All of them.
 pub(crate) const AVAILABLE: &[Available] = &[
     Available {
+        name: "bloom",
+        release: "1.0",
+        comment: "bloom access method - signature file based index",
+        script: "",
+    },
+    Available {
         name: "btree_gin",
         release: "1.3",
         comment: "support for indexing common datatypes in GIN",
@@ -272,6 +317,18 @@ pub(crate) const AVAILABLE: &[Available] = &[
         release: "1.6",
         comment: "data type for case-insensitive character strings",
         script: include_str!("citext.sql"),
+    },
+    Available {
+        name: "cube",
+        release: "1.5",
+        comment: "data type for multidimensional cubes",
+        script: include_str!("cube.sql"),
+    },
+    Available {
+        name: "earthdistance",
+        release: "1.1",
+        comment: "calculate great-circle distances on the surface of the Earth",
+        script: include_str!("earthdistance.sql"),
     },
     Available {
         name: "fuzzystrmatch",
@@ -298,6 +355,12 @@ pub(crate) const AVAILABLE: &[Available] = &[
         script: include_str!("ltree.sql"),
     },
     Available {
+        name: "moddatetime",
+        release: "1.0",
+        comment: "functions for tracking last modification time",
+        script: include_str!("moddatetime.sql"),
+    },
+    Available {
         name: "pg_stat_statements",
         release: "1.10",
         comment: "track planning and execution statistics of all SQL statements executed",
@@ -322,6 +385,12 @@ pub(crate) const AVAILABLE: &[Available] = &[
         script: include_str!("tablefunc.sql"),
     },
     Available {
+        name: "tsm_system_rows",
+        release: "1.0",
+        comment: "TABLESAMPLE method which accepts number of rows as a limit",
+        script: include_str!("tsm_system_rows.sql"),
+    },
+    Available {
         name: "unaccent",
         release: "1.1",
         comment: "text search dictionary that removes accents",
@@ -332,6 +401,12 @@ pub(crate) const AVAILABLE: &[Available] = &[
         release: "1.1",
         comment: "generate universally unique identifiers (UUIDs)",
         script: include_str!("uuid-ossp.sql"),
+    },
+    Available {
+        name: "vector",
+        release: "0.8.0",
+        comment: "vector data type and ivfflat and hnsw access methods",
+        script: include_str!("vector.sql"),
     },
 ];
 
@@ -414,4 +489,19 @@ pub(super) const CLASSES: &[(&str, &[Class])] = &[
         (Gist, "gist__int_ops", INT4_ARRAY, true), (Gist, "gist__intbig_ops", INT4_ARRAY, false),
         (Gin, "gin__int_ops", INT4_ARRAY, false),
     ]),
+    ("vector", &[
+        (Hnsw, "vector_l2_ops", VECTOR, false), (Hnsw, "vector_ip_ops", VECTOR, false),
+        (Hnsw, "vector_cosine_ops", VECTOR, false), (Hnsw, "vector_l1_ops", VECTOR, false),
+        (Hnsw, "halfvec_l2_ops", HALFVEC, false), (Hnsw, "halfvec_ip_ops", HALFVEC, false),
+        (Hnsw, "halfvec_cosine_ops", HALFVEC, false), (Hnsw, "halfvec_l1_ops", HALFVEC, false),
+        (Ivfflat, "vector_l2_ops", VECTOR, true), (Ivfflat, "vector_ip_ops", VECTOR, false),
+        (Ivfflat, "vector_cosine_ops", VECTOR, false),
+        (Ivfflat, "halfvec_l2_ops", HALFVEC, false), (Ivfflat, "halfvec_ip_ops", HALFVEC, false),
+        (Ivfflat, "halfvec_cosine_ops", HALFVEC, false),
+        (Hnsw, "bit_hamming_ops", BIT, false), (Hnsw, "bit_jaccard_ops", BIT, false),
+        (Ivfflat, "bit_hamming_ops", BIT, false),
+        (Btree, "vector_ops", VECTOR, true), (Btree, "halfvec_ops", HALFVEC, true),
+    ]),
+    ("bloom", &[(Bloom, "int4_ops", INT4, true), (Bloom, "text_ops", TEXT, true)]),
+    ("cube", &[(Btree, "cube_ops", CUBE, true), (Gist, "gist_cube_ops", CUBE, true)]),
 ];

@@ -2,8 +2,8 @@
 
 mod backfill;
 mod concurrent;
+mod vectors;
 
-use super::collation::collation_of;
 use super::columns::is_system_column;
 use super::constraints::{
     IndexPlan, KEY_COLUMNS_MAX, column_names, include_columns, missing_key_column, too_many_columns,
@@ -36,6 +36,12 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 impl Ddl<'_> {
     pub(super) async fn create_index(&mut self, create: &CreateIndex) -> SqlResult<()> {
         let method = method(create.using.as_ref())?;
+        if let Some((_, extension)) =
+            IndexMethod::OF_EXTENSIONS.iter().find(|(own, _)| *own == method)
+            && self.installed_extension(extension).is_none()
+        {
+            return Err(no_object("access method", method.name()));
+        }
         check_abilities(method, create)?;
         let found = self.find_owned_stored(&create.table_name)?;
         self.view().need_of(found.schema, right::CREATE)?;
@@ -165,11 +171,11 @@ impl Ddl<'_> {
 // Invalid indexes are built anew.
 
 impl Ddl<'_> {
-    /// Builds an index anew if it is invalid, and keeps writers out meanwhile.
+    /// Builds an index anew if it is invalid or gains by it, and keeps writers out meanwhile.
     pub(super) async fn rebuild_index(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
         self.fence(table).await?;
         let old = self.lock_table(table).await?;
-        if old.index_by_oid(index).is_none_or(Index::is_valid) {
+        if old.index_by_oid(index).is_none_or(|own| own.is_valid() && !own.gains_by_rebuild()) {
             return Ok(());
         }
 
@@ -203,6 +209,8 @@ impl Ddl<'_> {
                 SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "all index numbers are used up")
             })?;
         table.next_index = id + 1;
+        index.has_search_keys = self.has_search_keys(index.method);
+        index.quantizer = Box::pin(self.train(table, &index)).await?;
         for known in table.indexes.iter_mut().filter(|known| known.oid == oid) {
             *known = Index { id, state, ..index.clone() };
         }
@@ -379,7 +387,11 @@ impl Ddl<'_> {
         let mut classes = Vec::with_capacity(elements.len());
         for element in elements {
             // `CREATE INDEX ON t (a COLLATE "C")`: the parser makes the collation a part of the expression.
-            let (expr, collation) = match &element.column.expr {
+            let plain = match &element.column.expr {
+                Expr::Nested(inner) if matches!(**inner, Expr::Collate { .. }) => inner,
+                other => other,
+            };
+            let (expr, collation) = match plain {
                 Expr::Collate { expr, collation } => (expr.as_ref(), Some(collation)),
                 expr => (expr, None),
             };
@@ -391,7 +403,10 @@ impl Ddl<'_> {
             let mut column = IndexColumn::new(id, direction_of(element));
             classes.push(self.class_of(method, ty, class.as_deref())?);
             column.collation = match collation {
-                Some(collation) => collation_of(collation, ty)?,
+                Some(collation) => self.collation_of(collation, ty)?,
+                None if table.column(id).is_some_and(|column| column.is_hidden) => {
+                    self.collation_of_expression(expr, table, "index")?
+                }
                 None => table.column(id).map_or(0, |column| column.collation),
             };
             column.has_nulls_apart = has_nulls_apart(element);
@@ -508,8 +523,10 @@ fn method(using: Option<&IndexType>) -> SqlResult<IndexMethod> {
 
 /// An access method by name.
 pub(super) fn named_method(name: &str) -> SqlResult<IndexMethod> {
-    use IndexMethod::{Brin, Btree, Gin, Gist, Hash, Spgist};
-    let found = [Btree, Hash, Gin, Gist, Spgist, Brin].into_iter().find(|m| m.name() == name);
+    use IndexMethod::{Bloom, Brin, Btree, Gin, Gist, Hash, Hnsw, Ivfflat, Spgist};
+    let found = [Btree, Hash, Gin, Gist, Spgist, Brin, Hnsw, Ivfflat, Bloom]
+        .into_iter()
+        .find(|m| m.name() == name);
     found.ok_or_else(|| no_object("access method", name))
 }
 
@@ -528,7 +545,10 @@ fn check_abilities(method: IndexMethod, create: &CreateIndex) -> SqlResult<()> {
             !create.include.is_empty() && !matches!(method, Btree | Gist | Spgist),
             "included columns",
         ),
-        (create.columns.len() > 1 && matches!(method, Hash | Spgist), "multicolumn indexes"),
+        (
+            create.columns.len() > 1 && (matches!(method, Hash | Spgist) || method.is_of_vectors()),
+            "multicolumn indexes",
+        ),
         (method != Btree && options().any(|o| o.sort.is_some()), "ASC/DESC options"),
         (method != Btree && options().any(|o| o.nulls_first.is_some()), "NULLS FIRST/LAST options"),
     ];

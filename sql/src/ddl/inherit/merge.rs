@@ -3,7 +3,7 @@
 use super::create::in_child;
 use crate::ddl::Ddl;
 use crate::ddl::alter_column::type_text;
-use crate::ddl::collation::collation_name;
+
 use crate::ddl::columns::ColumnPlan;
 use catalog::{Column, Table};
 use types::{SqlError, SqlResult, sqlstate};
@@ -163,7 +163,12 @@ fn check_kept_alike(what: &str, one: &Column, other: &Column, storage: u8) -> Sq
         Err(SqlError::new(code, message).with_detail(format!("{} versus {}", pair.0, pair.1)))
     };
     if one.collation != other.collation {
-        let name = |column: &Column| format!("\"{}\"", collation_name(column.collation));
+        let name = |column: &Column| match catalog::Collation::built_in_by_oid(
+            column.collation.max(types::collation::DEFAULT),
+        ) {
+            Some(found) => format!("\"{}\"", found.name),
+            None => column.collation.to_string(),
+        };
         let pair = (&*name(one), &*name(other));
         return conflict(sqlstate::COLLATION_MISMATCH, what, "collation", pair);
     }

@@ -47,6 +47,21 @@ impl Ddl<'_> {
             let mut part = self.key_part(table, element)?;
             check_pseudo_type(&part, element, at + 1)?;
 
+            // Only ranges need an order. Texts with equal sort keys would have to get one hash.
+            let is_deterministic = types::collation::Rules::of(part.order)
+                .is_none_or(|rules| rules.is_deterministic());
+            match strategy {
+                PartitionStrategy::Hash if !is_deterministic => {
+                    return Err(SqlError::not_supported(
+                        "nondeterministic collations are not supported for hash partitions",
+                    ));
+                }
+                PartitionStrategy::Hash | PartitionStrategy::List if is_deterministic => {
+                    part.order = 0
+                }
+                _ => {}
+            }
+
             // The strategy decides what the type needs: a hash function, or an order.
             let method = match strategy {
                 PartitionStrategy::Hash => IndexMethod::Hash,
@@ -88,13 +103,23 @@ impl Ddl<'_> {
     }
 
     fn key_part(&mut self, table: &Table, element: &Expr) -> SqlResult<PartitionKeyPart> {
-        let element = match element {
-            // Expressions stand in parentheses of their own: `RANGE ((a + b))`.
-            Expr::Nested(inner) => inner.as_ref(),
-            // Texts are ordered by their bytes whatever the collation is.
-            Expr::Collate { expr, .. } => expr.as_ref(),
-            other => other,
+        let (element, named) = match element {
+            Expr::Nested(inner) => (inner.as_ref(), None),
+            Expr::Collate { expr, collation } => (expr.as_ref(), Some(collation)),
+            other => (other, None),
         };
+        let part = self.key_value(table, element)?;
+
+        let collation = named.map(|name| self.collation_of(name, part.ty)).transpose()?;
+        let counted = match collation {
+            Some(collation) => collation,
+            None => self.collation_of_expression(element, table, "partition")?,
+        };
+        let order = self.view().order_of(counted, part.ty).map_or(0, |rules| rules.oid());
+        Ok(PartitionKeyPart { collation: collation.unwrap_or(0), order, ..part })
+    }
+
+    fn key_value(&mut self, table: &Table, element: &Expr) -> SqlResult<PartitionKeyPart> {
         if let Expr::Identifier(ident) = element {
             return key_column(table, &fold(ident));
         }
@@ -113,7 +138,15 @@ impl Ddl<'_> {
             return Err(invalid("cannot use constant expression as partition key"));
         }
         let unknown = UnknownFields::default();
-        Ok(PartitionKeyPart { column: 0, expression: Some(text), ty, hash: 0, unknown })
+        Ok(PartitionKeyPart {
+            column: 0,
+            expression: Some(text),
+            ty,
+            hash: 0,
+            collation: 0,
+            order: 0,
+            unknown,
+        })
     }
 }
 
@@ -161,7 +194,15 @@ fn key_column(table: &Table, name: &str) -> SqlResult<PartitionKeyPart> {
         return Err(invalid("cannot use generated column in partition key").with_detail(detail));
     }
     let unknown = UnknownFields::default();
-    Ok(PartitionKeyPart { column: column.id, expression: None, ty: column.ty, hash: 0, unknown })
+    Ok(PartitionKeyPart {
+        column: column.id,
+        expression: None,
+        ty: column.ty,
+        hash: 0,
+        collation: 0,
+        order: 0,
+        unknown,
+    })
 }
 
 fn names_no_column(part: &PartitionKeyPart) -> bool {

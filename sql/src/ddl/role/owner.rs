@@ -80,7 +80,7 @@ impl Ddl<'_> {
 
     /// Who gives something away has to own it, and to be a member of the new owner, who might have
     /// made it.
-    fn check_may_own(&mut self, oid: Oid, to: &Role) -> SqlResult<()> {
+    pub(in crate::ddl) fn check_may_own(&mut self, oid: Oid, to: &Role) -> SqlResult<()> {
         let view = self.view();
         let Some(object) = view.catalog.object(oid) else { return Ok(()) };
 

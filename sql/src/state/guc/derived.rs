@@ -171,12 +171,14 @@ fn type_settings(guc: &Guc) -> Settings {
     let (date_style, date_order) =
         parse_date_style(text("datestyle"), (DateStyle::Iso, DateOrder::Mdy))
             .unwrap_or((DateStyle::Iso, DateOrder::Mdy));
+
     Settings {
         time_zone: TimeZone::parse(text("timezone")).unwrap_or(TimeZone::UTC),
         date_style,
         date_order,
         interval_style: interval_style(text("intervalstyle")),
         extra_float_digits: text("extra_float_digits").parse().unwrap_or(1),
+        xml_is_document: text("xmloption") == "document",
         bytea_output: match text("bytea_output") {
             "escape" => ByteaOutput::Escape,
             _ => ByteaOutput::Hex,

@@ -195,7 +195,7 @@ pub(super) const TABLE: &[Parameter] = &[
     p("max_pred_locks_per_page", Int(0, 2147483647, ""), Sighup, "2", false, "Lock Management", "Sets the maximum number of predicate-locked tuples per page."),
     p("max_pred_locks_per_relation", Int(-2147483648, 2147483647, ""), Sighup, "-2", false, "Lock Management", "Sets the maximum number of predicate-locked pages and tuples per relation."),
     p("max_pred_locks_per_transaction", Int(10, 2147483647, ""), Postmaster, "64", false, "Lock Management", "Sets the maximum number of predicate locks per transaction."),
-    p("max_prepared_transactions", Int(0, 262143, ""), Postmaster, "0", false, "Resource Usage / Memory", "Sets the maximum number of simultaneously prepared transactions."),
+    p("max_prepared_transactions", Int(0, 262143, ""), Postmaster, "262143", false, "Resource Usage / Memory", "Sets the maximum number of simultaneously prepared transactions."),
     p("max_replication_slots", Int(0, 262143, ""), Postmaster, "100", false, "Replication / Sending Servers", "Sets the maximum number of simultaneously defined replication slots."),
     p("max_slot_wal_keep_size", Int(-1, 2147483647, "MB"), Sighup, "-1", false, "Replication / Sending Servers", "Sets the maximum WAL size that can be reserved by replication slots."),
     p("max_stack_depth", Int(100, 2147483647, "kB"), Superuser, "100", false, "Resource Usage / Memory", "Sets the maximum stack depth, in kilobytes."),

@@ -46,6 +46,10 @@ pub(crate) fn on_off(on: bool) -> String {
 fn text_search(name: &str) -> Option<String> {
     let name = binder::folded_name(name);
     let plain = name.strip_prefix("pg_catalog.").unwrap_or(&name);
+    // One of a user is looked for when it is used.
+    if plain.contains('.') {
+        return Some(name);
+    }
     let mut known = functions::postgres::recorded("pg_ts_config")?;
     let column = known.column("cfgname")?;
     let is_there = known.any(|row| row[column].as_deref() == Some(plain));

@@ -4,12 +4,12 @@ use super::parts::relations;
 use crate::resolve::statement_context::StatementContext;
 use crate::system_views::cell::{int4, opt_text, text, yes_no};
 use crate::system_views::describe::expression;
-use crate::system_views::index_text::collation_named;
 use crate::system_views::own::{self, schema_name};
 use crate::system_views::shape::is_view;
 use crate::system_views::source::{Items, ScanRequest, source};
 use crate::system_views::writable;
 use catalog::{Column, Descriptor, Header, Identity, Oid, ViewColumn};
+use grammar::utility::definition::DefinedKind;
 use std::sync::Arc;
 use types::{Datum, SqlType, oid};
 
@@ -74,8 +74,8 @@ source! {
         interval_precision => Datum::Null,
         maximum_cardinality => Datum::Null,
         collation_catalog => opt_text(found.collation().map(|_| &view.shared.database_name)),
-        collation_schema => opt_text(found.collation().map(|_| "pg_catalog")),
-        collation_name => opt_text(found.collation().and_then(collation_named)),
+        collation_schema => opt_text(found.collation().and_then(|own| Some(&view.catalog.schema(view.defined_name(DefinedKind::Collation, own)?.0)?.name))),
+        collation_name => opt_text(found.collation().and_then(|own| Some(view.defined_name(DefinedKind::Collation, own)?.1))),
         udt_catalog => text(&view.shared.database_name),
         domain_catalog => opt_text(found.domain().map(|_| &view.shared.database_name)),
         domain_schema => opt_text(found.domain().map(|domain| type_schema(view, domain))),

@@ -2,6 +2,7 @@
 
 pub(crate) mod comments;
 mod pg_aggregate;
+mod pg_am;
 mod pg_attrdef;
 mod pg_attribute;
 mod pg_auth_members;
@@ -10,6 +11,7 @@ mod pg_available_extension_versions;
 mod pg_available_extensions;
 mod pg_cast;
 pub(crate) mod pg_class;
+mod pg_collation;
 mod pg_config;
 mod pg_constraint;
 mod pg_cursors;
@@ -36,6 +38,7 @@ mod pg_partitioned_table;
 mod pg_policies;
 mod pg_policy;
 mod pg_prepared_statements;
+mod pg_prepared_xacts;
 mod pg_proc;
 mod pg_publication;
 mod pg_publication_namespace;
@@ -79,6 +82,9 @@ mod pg_tablespace;
 mod pg_timezone_abbrevs;
 mod pg_timezone_names;
 mod pg_trigger;
+mod pg_ts_config;
+mod pg_ts_config_map;
+mod pg_ts_dict;
 mod pg_type;
 mod pg_user;
 mod pg_views;
@@ -122,6 +128,7 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_policies::SOURCE,
     &pg_policy::SOURCE,
     &pg_prepared_statements::SOURCE,
+    &pg_prepared_xacts::SOURCE,
     &pg_publication::SOURCE,
     &pg_publication_namespace::SOURCE,
     &pg_publication_rel::SOURCE,

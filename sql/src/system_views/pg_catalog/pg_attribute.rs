@@ -125,7 +125,7 @@ source! {
         }),
         attcollation => {
             let named = attribute.own().map_or(0, |column| column.collation);
-            id(own::collation(named, attribute.ty().oid))
+            id(view.effective_collation(named, attribute.ty().oid))
         },
         attacl => acl_value(view, match &attribute.of {
             AttributeOwner::Table(table, place) => table.columns[*place].acl.as_ref(),

@@ -2,7 +2,7 @@
 
 use crate::access::acl_value;
 use crate::resolve::statement_context::StatementContext;
-use crate::system_views::cell::{id, int4, letter, text, yes};
+use crate::system_views::cell::{id, int4, letter, opt_text, text, yes};
 use crate::system_views::source::{Items, ScanRequest, source};
 use catalog::Database;
 use std::sync::Arc;
@@ -18,13 +18,15 @@ source! {
         datname => text(&database.name),
         datdba => id(database.owner),
         encoding => int4(UTF8),
-        datlocprovider => letter('c'),
+        datlocprovider => letter(if database.locale.icu.is_some() { 'i' } else { 'c' }),
         datistemplate => yes(database.is_template),
         datallowconn => yes(!database.is_closed),
         datconnlimit => int4(database.connection_limit.unwrap_or(-1)),
         dattablespace => id(PG_DEFAULT),
-        datcollate => text("C"),
-        datctype => text("C"),
+        datcollate => text(database.locale.collate.as_deref().unwrap_or("C")),
+        datctype => text(database.locale.ctype.as_deref().unwrap_or("C")),
+        daticulocale => opt_text(database.locale.icu.as_ref()),
+        datcollversion => opt_text(database.locale.version()),
         datacl => acl_value(view, database.acl.as_ref()),
     }
 }

@@ -7,7 +7,7 @@ use crate::system_views::describe::EXPRESSIONS_SEPARATOR;
 use crate::system_views::own;
 use crate::system_views::source::{Items, ScanRequest, source};
 use base::codec::Direction;
-use catalog::{Column, ColumnId, Index, IndexColumn, Oid, Table};
+use catalog::{ColumnId, Index, IndexColumn, Table};
 use std::sync::Arc;
 use types::{Datum, SqlType, oid};
 
@@ -51,10 +51,7 @@ source! {
         },
         indcollation => {
             let columns = found.index().columns.iter();
-            let collation = |key: &IndexColumn| match key.collation {
-                0 => found.table.column(key.column).map_or(0, collation_of),
-                collation => collation,
-            };
+            let collation = |key: &IndexColumn| found.table.column(key.column).map_or(0, |column| view.effective_collation(key.collation, column.ty.oid));
             vector(oid::OID, columns.map(|key| id(collation(key))).collect())
         },
         indclass => {
@@ -79,11 +76,6 @@ source! {
         indexprs => opt_text(expressions(found)),
         indpred => opt_text(found.index().predicate.as_deref()),
     }
-}
-
-/// The collation of a column, or that of its type.
-fn collation_of(column: &Column) -> Oid {
-    own::collation(column.collation, column.ty.oid)
 }
 
 /// The expressions among the keys, as `pg_get_expr` reads them.

@@ -156,7 +156,7 @@ source! {
         typnotnull => yes(types::domain_of(found.oid).is_some_and(|domain| domain.is_not_null)),
         typbasetype => id(found.base().map_or(0, |base| base.oid)),
         typtypmod => int4(found.base().map_or(-1, |base| base.typmod)),
-        typcollation => id(found.info().map_or(0, |info| info.collation)),
+        typcollation => id(found.info().map_or(0, |info| view.collation_of_domain(info.oid).unwrap_or(info.collation))),
         typacl => match &found.object {
             Descriptor::Type(ty) if !found.is_array => acl_value(view, ty.acl.as_ref()),
             _ => types::Datum::Null,

@@ -35,16 +35,17 @@ static PG_CAST: Builtin = with_written("pg_cast", &pg_cast::SOURCE);
 static PG_RANGE: Builtin = with_written("pg_range", &pg_range::SOURCE);
 static PG_DESCRIPTION: Builtin = with_written("pg_description", &pg_description::SOURCE);
 static PG_LANGUAGE: Builtin = builtin("pg_language");
-static PG_AM: Builtin = builtin("pg_am");
+static PG_AM: Builtin = with_written("pg_am", &super::pg_am::SOURCE);
 static PG_OPCLASS: Builtin = builtin("pg_opclass");
 static PG_OPFAMILY: Builtin = builtin("pg_opfamily");
 static PG_AMOP: Builtin = builtin("pg_amop");
 static PG_AMPROC: Builtin = builtin("pg_amproc");
-static PG_COLLATION: Builtin = builtin("pg_collation");
+
 static PG_CONVERSION: Builtin = builtin("pg_conversion");
-static PG_TS_CONFIG: Builtin = builtin("pg_ts_config");
-static PG_TS_CONFIG_MAP: Builtin = builtin("pg_ts_config_map");
-static PG_TS_DICT: Builtin = builtin("pg_ts_dict");
+static PG_TS_CONFIG: Builtin = with_written("pg_ts_config", &super::pg_ts_config::SOURCE);
+static PG_TS_CONFIG_MAP: Builtin =
+    with_written("pg_ts_config_map", &super::pg_ts_config_map::SOURCE);
+static PG_TS_DICT: Builtin = with_written("pg_ts_dict", &super::pg_ts_dict::SOURCE);
 static PG_TS_PARSER: Builtin = builtin("pg_ts_parser");
 static PG_TS_TEMPLATE: Builtin = builtin("pg_ts_template");
 
@@ -63,7 +64,7 @@ pub(in crate::system_views) const SOURCES: &[&dyn Source] = &[
     &PG_OPFAMILY,
     &PG_AMOP,
     &PG_AMPROC,
-    &PG_COLLATION,
+    &super::pg_collation::SOURCE,
     &PG_CONVERSION,
     &PG_TS_CONFIG,
     &PG_TS_CONFIG_MAP,

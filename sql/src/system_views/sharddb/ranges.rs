@@ -98,7 +98,7 @@ fn readable(view: &StatementContext, key: &Key) -> Option<String> {
             break;
         }
         let ty = table.column(column.column)?.ty;
-        let value = types::key::read(ty, column.direction, &mut reader).ok()?;
+        let value = types::key::read(column.key_type(ty), column.direction, &mut reader).ok()?;
         let value = match value {
             types::Datum::Null => "NULL".to_owned(),
             value => types::text::to_string(&value, ty, &settings),

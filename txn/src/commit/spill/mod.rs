@@ -212,6 +212,22 @@ impl Txn {
         }
     }
 
+    /// Turns all writes and locks into intents. `anchor`: where the record lies if there are none.
+    pub(super) async fn spill_all(&mut self, anchor: &Key) -> KvResult<Record> {
+        if let Some(key) = self.buffer.duplicate() {
+            return Err(KvError::KeyExists { key: key.clone() });
+        }
+        if self.spilled.is_none() {
+            self.spilled = Some(self.begin_spilling(anchor).await?);
+        }
+        self.spill_rest().await?;
+        match self.spilled.as_ref().filter(|spilled| spilled.listed.is_none()) {
+            Some(spilled) => Ok(spilled.record()),
+            // It began before the cluster's upgrade.
+            None => Err(KvError::TxnAborted { txn: self.ensure_id().await? }),
+        }
+    }
+
     /// Removes what was spilled. Does not wait for that.
     pub(crate) fn abandon_spilled(&mut self) {
         if let Some(spilled) = self.spilled.take() {

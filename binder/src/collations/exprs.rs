@@ -1,0 +1,256 @@
+//! The collations of expressions, and what comparisons and functions become under a locale.
+
+use super::{
+    Assigner, Derived, has_texts, is_collatable, not_collatable, not_deterministic, relabel,
+};
+use crate::make::{function_call, oid_constant};
+use functions::{COLLATED, Operator};
+use plan::expr::{Callee, Expr, ExprKind, SubqueryKind};
+use plan::walk::deep;
+use types::collation::Rules;
+use types::{Datum, SqlError, SqlResult, SqlType, oid};
+
+/// A call of one of the functions that stand in for others.
+fn own_call(name: &str, args: Vec<Expr>, ty: SqlType) -> SqlResult<Expr> {
+    let function = functions::lookup(&format!("collation.{name}")).first();
+    Ok(function_call(
+        function.ok_or_else(|| SqlError::internal(format!("no collated {name}")))?,
+        args,
+        ty,
+    ))
+}
+
+/// What a function or operator does that needs equal texts to have equal bytes.
+fn by_bytes(name: &str) -> Option<&'static str> {
+    Some(match name {
+        "~~" | "!~~" | "like" | "notlike" => "LIKE",
+        "~~*" | "!~~*" => "ILIKE",
+        "~" | "!~" | "~*" | "!~*" => "regular expressions",
+        _ if name.starts_with("regexp_") => "regular expressions",
+        "strpos" | "position" | "replace" | "split_part" | "starts_with" | "^@"
+        | "string_to_array" | "string_to_table" => "substring searches",
+        "@>" | "<@" | "&&" | "array_position" | "array_positions" | "array_remove"
+        | "array_replace" => "searches in arrays",
+        _ => return None,
+    })
+}
+
+impl Assigner<'_, '_> {
+    pub(super) fn expr(&mut self, expr: &mut Expr) -> SqlResult<Derived> {
+        deep(|| self.node(expr))
+    }
+
+    /// That of several together.
+    pub(super) fn all<'e>(
+        &mut self,
+        exprs: impl IntoIterator<Item = &'e mut Expr>,
+    ) -> SqlResult<Derived> {
+        exprs.into_iter().try_fold(Derived::Nothing, |all, expr| {
+            let own = self.expr(expr)?;
+            self.both(all, own)
+        })
+    }
+
+    fn node(&mut self, expr: &mut Expr) -> SqlResult<Derived> {
+        let ty = expr.ty;
+        let inputs = match &mut expr.kind {
+            ExprKind::Column(column, _) => {
+                let is_output = self.columns.get(column).is_some_and(|(_, is_output)| *is_output);
+                return Ok(if is_output {
+                    self.of_column(*column).weakened()
+                } else {
+                    self.of_column(*column)
+                });
+            }
+            ExprKind::Call(Callee::Function(function), _) if std::ptr::eq(*function, &COLLATED) => {
+                return self.written(expr);
+            }
+            ExprKind::Subquery(subquery) => {
+                self.rel(&mut subquery.rel)?;
+                let gives_rows =
+                    matches!(subquery.kind, SubqueryKind::Scalar | SubqueryKind::Array);
+                let first = subquery.columns.first().filter(|_| gives_rows);
+                let own =
+                    first.map_or(Derived::Nothing, |column| self.of_column(*column).weakened());
+                self.all(operands(expr))?;
+                own
+            }
+            // Each field keeps its own. Where the row is compared as a whole, the strongest counts for all.
+            ExprKind::Row(_, fields) => {
+                let all = fields
+                    .iter_mut()
+                    .map(|field| self.expr(field))
+                    .collect::<SqlResult<Vec<_>>>()?;
+                let given = all
+                    .iter()
+                    .filter_map(|own| own.collation())
+                    .find(|own| ![types::collation::DEFAULT, 950].contains(own));
+                given.map_or(Derived::Nothing, Derived::Implicit)
+            }
+            ExprKind::Field(row, _) => self.expr(row).map(|_| Derived::Nothing)?,
+            _ => self.all(operands(expr))?,
+        };
+
+        if inputs != Derived::Nothing {
+            self.follow(expr, inputs)?;
+        }
+        // `length(a)` has no collation, whatever that of its argument is. A domain's own wins over that of the value.
+        let is_domain = matches!(expr.kind, ExprKind::Cast { .. })
+            && self.binder.declared_collation(0, ty).is_some();
+        Ok(if inputs == Derived::Nothing || is_domain || !has_texts(ty) {
+            self.of_type(ty)
+        } else {
+            inputs
+        })
+    }
+
+    fn written(&mut self, expr: &mut Expr) -> SqlResult<Derived> {
+        let ExprKind::Call(_, args) = &mut expr.kind else { return Ok(Derived::Nothing) };
+        let Some(&Datum::Oid(collation)) = args[1].as_const() else { return Ok(Derived::Nothing) };
+        self.expr(&mut args[0])?;
+        if !self.keeps_written {
+            *expr = args.swap_remove(0);
+        }
+        Ok(Derived::Written(collation))
+    }
+
+    /// Makes a node follow the collation of its operands.
+    fn follow(&mut self, expr: &mut Expr, inputs: Derived) -> SqlResult<()> {
+        let ty = expr.ty;
+        match &mut expr.kind {
+            ExprKind::Call(Callee::Operator(op), args)
+                if functions::collation::operator(op.symbol).is_some() =>
+            {
+                self.compare(op, args.iter_mut().collect(), inputs)
+            }
+            ExprKind::Distinct { eq, args, .. } => {
+                self.compare(eq, args.iter_mut().collect(), inputs)
+            }
+            ExprKind::InList { eq, arg, list, .. } => {
+                self.compare(eq, std::iter::once(&mut **arg).chain(list).collect(), inputs)
+            }
+            ExprKind::AnyAll { op, arg, .. }
+                if functions::collation::operator(op.symbol).is_some() =>
+            {
+                self.compare(op, vec![arg], inputs)
+            }
+            ExprKind::AnyAll { op, .. } => self.check_by_bytes(op.symbol, inputs),
+            ExprKind::NullIf(eq, args) => self.compare(eq, args.iter_mut().collect(), inputs),
+
+            ExprKind::Extreme(..) => {
+                if let Some(rules) = self.order(inputs, ty) {
+                    expr.ty = rules.sql_type();
+                    *expr = std::mem::replace(expr, Expr::bool(true)).relabelled(ty);
+                }
+                Ok(())
+            }
+            ExprKind::Call(..) => self.call(expr, inputs),
+            _ => Ok(()),
+        }
+    }
+
+    fn compare(
+        &mut self,
+        op: &mut &'static Operator,
+        mut args: Vec<&mut Expr>,
+        inputs: Derived,
+    ) -> SqlResult<()> {
+        let ty = args[0].ty;
+        if !has_texts(ty) {
+            return Ok(());
+        }
+        if let Derived::Conflict(..) = inputs {
+            return fail_without_collation(args[0], "string comparison");
+        }
+
+        let rules = if matches!(op.symbol, "=" | "<>") {
+            self.equality(inputs, ty)
+        } else {
+            self.order(inputs, ty)
+        };
+        if let (Some(_), Some(collated)) = (rules, functions::collation::operator(op.symbol)) {
+            *op = collated;
+            args.iter_mut().for_each(|arg| relabel(arg, rules));
+        }
+        Ok(())
+    }
+
+    fn check_by_bytes(&mut self, name: &str, inputs: Derived) -> SqlResult<()> {
+        let what = by_bytes(name).filter(|_| self.equality(inputs, SqlType::TEXT).is_some());
+        what.map_or(Ok(()), |what| Err(not_deterministic(what)))
+    }
+
+    fn call(&mut self, expr: &mut Expr, inputs: Derived) -> SqlResult<()> {
+        let ty = expr.ty;
+        let ExprKind::Call(callee, args) = &mut expr.kind else { return Ok(()) };
+        let (name, first) = (callee.name(), args[0].ty);
+        if name == "pg_collation_for" {
+            let shown = self.collation(inputs).map(|found| self.binder.shown_collation(&found));
+            if !is_collatable(first) {
+                return Err(not_collatable(first));
+            }
+            *expr =
+                Expr::constant(shown.map_or(Datum::Null, |shown| Datum::Text(shown.into())), ty);
+            return Ok(());
+        }
+        if !is_collatable(first) {
+            return Ok(());
+        }
+        self.check_by_bytes(name, inputs)?;
+
+        let case = self.collation(inputs).and_then(|found| found.locale.case_rules());
+        let mapped = |name: &str, arg: &Expr, rules: Rules| {
+            own_call(name, vec![arg.clone(), oid_constant(rules.oid())], SqlType::TEXT)
+        };
+        match (name, case) {
+            ("lower" | "upper" | "initcap", None) if matches!(inputs, Derived::Conflict(..)) => {
+                fail_without_collation(&mut args[0], &format!("{name}() function"))?;
+            }
+            ("lower" | "upper" | "initcap", Some(rules)) => *expr = mapped(name, &args[0], rules)?,
+            ("~~*" | "!~~*", Some(rules)) if rules.has_dotless_i() => {
+                let like = functions::operator(name.trim_end_matches('*'), oid::TEXT, oid::TEXT);
+                *args =
+                    args.iter().map(|arg| mapped("lower", arg, rules)).collect::<SqlResult<_>>()?;
+                *callee = like.map_or(*callee, Callee::Operator);
+            }
+            ("bttextcmp" | "bpcharcmp" | "btnamecmp", _)
+                if let Some(rules) = self.order(inputs, first) =>
+            {
+                args.iter_mut().for_each(|arg| relabel(arg, Some(rules)));
+                *expr = own_call("compare", std::mem::take(args), ty)?;
+            }
+            // The functions behind the operators.
+            _ if let Some(mut op) = operator_of(name) => {
+                self.compare(&mut op, args.iter_mut().collect(), inputs)?;
+                if op.left == oid::ANY {
+                    *callee = Callee::Operator(op);
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+fn operator_of(function: &str) -> Option<&'static Operator> {
+    let test = function.strip_prefix("text").or_else(|| function.strip_prefix("bpchar"))?;
+    let symbols = [("eq", "="), ("ne", "<>"), ("lt", "<"), ("le", "<="), ("gt", ">"), ("ge", ">=")];
+    let (_, symbol) = symbols.iter().find(|(own, _)| *own == test.trim_start_matches('_'))?;
+    functions::operator(symbol, oid::TEXT, oid::TEXT)
+}
+
+fn operands(expr: &mut Expr) -> Vec<&mut Expr> {
+    let mut all = Vec::new();
+    expr.children_mut(&mut |operand| all.push(operand));
+    all
+}
+
+/// As in PostgreSQL, the error comes with the first value.
+fn fail_without_collation(arg: &mut Expr, what: &str) -> SqlResult<()> {
+    *arg = own_call(
+        "conflict",
+        vec![arg.clone(), Expr::constant(Datum::Text(what.into()), SqlType::TEXT)],
+        arg.ty,
+    )?;
+    Ok(())
+}

@@ -1,0 +1,272 @@
+//! The collations of the columns that operators compute, and the rules by which they sort and group.
+
+use super::{Assigner, Derived, not_deterministic, relabel};
+use crate::make::{add_columns, oid_constant};
+use functions::Aggregate;
+use plan::expr::{ColId, Expr};
+use plan::logical::{
+    AggregateCall, Aggregation, LogicalPlan, Recursive, SetOp, SortKey, WindowCall, WindowFunction,
+};
+use plan::walk::deep;
+use types::collation::Rules;
+use types::{SqlError, SqlResult};
+
+impl Assigner<'_, '_> {
+    /// Inputs come first: expressions read their columns.
+    pub(super) fn rel(&mut self, rel: &mut LogicalPlan) -> SqlResult<()> {
+        deep(|| match rel {
+            LogicalPlan::With { ctes, body } => {
+                for cte in ctes {
+                    self.rel(&mut cte.rel)?;
+                    self.ctes.insert(
+                        cte.cte,
+                        cte.columns.iter().map(|column| self.of_column(*column)).collect(),
+                    );
+                }
+                self.rel(body)
+            }
+            LogicalPlan::Recursive(recursive) => self.recursive(recursive),
+
+            _ => {
+                let mut inputs = Vec::new();
+                rel.inputs_mut(&mut |input| inputs.push(input));
+                inputs.into_iter().try_for_each(|input| self.rel(input))?;
+                self.operator(rel)
+            }
+        })
+    }
+
+    fn operator(&mut self, rel: &mut LogicalPlan) -> SqlResult<()> {
+        let is_output = matches!(rel, LogicalPlan::Project { .. });
+        match rel {
+            LogicalPlan::Get(get) => {
+                for expr in
+                    get.predicates.iter_mut().map(|(_, expr)| expr).chain(&mut get.expressions)
+                {
+                    self.expr(expr)?;
+                }
+            }
+            LogicalPlan::Project { exprs, .. } | LogicalPlan::Extend { exprs, .. } => {
+                for (column, expr) in exprs {
+                    let derived = self.expr(expr)?;
+                    self.note(*column, derived, is_output);
+                }
+            }
+            LogicalPlan::Values { columns, rows } => {
+                for (at, column) in columns.iter().enumerate() {
+                    let derived = self.all(rows.iter_mut().map(|row| &mut row[at]))?;
+                    self.note(*column, derived, true);
+                }
+            }
+            LogicalPlan::Function(scan) => {
+                let derived = self.all(&mut scan.args)?;
+                scan.columns.iter().for_each(|column| self.note(*column, derived, true));
+            }
+            LogicalPlan::ProjectSet { calls, .. } => {
+                for (column, _, args) in calls {
+                    let derived = self.all(args)?;
+                    self.note(*column, derived, false);
+                }
+            }
+            LogicalPlan::CteRef { cte, columns, .. } => {
+                let all = self.ctes.get(cte).cloned().unwrap_or_default();
+                columns.iter().for_each(|(column, at)| {
+                    self.note(
+                        *column,
+                        all.get(*at).map_or(Derived::Nothing, |own| own.weakened()),
+                        true,
+                    )
+                });
+            }
+
+            LogicalPlan::Sort { keys, .. } => {
+                for key in keys {
+                    key.rules = self.sorted(&mut key.expr)?;
+                }
+            }
+            LogicalPlan::Distinct { input, on } => {
+                on.iter_mut().try_for_each(|column| self.compared(input, column))?
+            }
+            LogicalPlan::Aggregate(aggregation) => self.aggregation(aggregation)?,
+            LogicalPlan::Window { calls, .. } => {
+                calls.iter_mut().try_for_each(|call| self.window(call))?
+            }
+            LogicalPlan::SetOp(op) => {
+                if let Some(exprs) = self.set_op(op)? {
+                    *rel = LogicalPlan::Project { input: Box::new(rel.take()), exprs };
+                }
+            }
+            _ => {
+                let mut exprs = Vec::new();
+                rel.own_exprs_mut(&mut |expr| exprs.push(expr));
+                exprs.into_iter().try_for_each(|expr| self.expr(expr).map(|_| ()))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn sorted(&mut self, key: &mut Expr) -> SqlResult<Option<Rules>> {
+        let derived = self.expr(key).and_then(|derived| self.needed(derived))?;
+        Ok(self.order(derived, key.ty))
+    }
+
+    fn sort_keys(&mut self, keys: &mut [SortKey]) -> SqlResult<()> {
+        keys.iter_mut().try_for_each(|key| {
+            self.sorted(&mut key.expr).map(|rules| relabel(&mut key.expr, rules))
+        })
+    }
+
+    fn grouped(&mut self, key: &mut Expr) -> SqlResult<Derived> {
+        let derived = self.expr(key).and_then(|derived| self.needed(derived))?;
+        let rules = self.equality(derived, key.ty);
+        relabel(key, rules);
+        Ok(derived)
+    }
+
+    /// A column whose equal values become one.
+    fn compared(&mut self, input: &mut LogicalPlan, column: &mut ColId) -> SqlResult<()> {
+        let derived = self.needed(self.of_column(*column))?;
+        if let Some(rules) = self.equality(derived, self.binder.meta(*column).ty) {
+            self.retype(input, column, rules);
+        }
+        Ok(())
+    }
+
+    /// Puts a column of the type of these rules in the place of another.
+    fn retype(&mut self, input: &mut LogicalPlan, column: &mut ColId, rules: Rules) {
+        let value = self.binder.column_expr(*column).relabelled(rules.sql_type());
+        *column = self.binder.new_column("?order?", value.ty);
+        add_columns(input, vec![(*column, value)]);
+    }
+
+    fn aggregation(&mut self, aggregation: &mut Aggregation) -> SqlResult<()> {
+        for (column, group) in &mut aggregation.groups {
+            let derived = self.grouped(group)?;
+            self.note(*column, derived, false);
+        }
+        for (column, call) in &mut aggregation.calls {
+            let derived = self.aggregate(call)?;
+            self.note(*column, derived, false);
+        }
+        Ok(())
+    }
+
+    fn aggregate(&mut self, call: &mut AggregateCall) -> SqlResult<Derived> {
+        let derived = self.all(&mut call.args)?;
+        self.all(&mut call.filter)?;
+        self.sort_keys(&mut call.order)?;
+        if self.extreme(&mut call.function, &mut call.args, derived) {
+            return Ok(derived);
+        }
+
+        let rules: Vec<Option<Rules>> =
+            call.args.iter().map(|arg| self.order(derived, arg.ty)).collect();
+        let is_hypothetical =
+            matches!(call.function.name, "rank" | "dense_rank" | "percent_rank" | "cume_dist");
+        if is_hypothetical && rules.iter().any(Option::is_some) {
+            return Err(SqlError::not_supported(
+                "hypothetical-set aggregates are not supported for texts with a locale",
+            ));
+        }
+
+        // DISTINCT gives its values in their order.
+        if call.distinct
+            && call.order.is_empty()
+            && call.function.name != "count"
+            && rules.iter().any(Option::is_some)
+        {
+            call.order = call
+                .args
+                .iter()
+                .map(|arg| SortKey {
+                    expr: arg.clone(),
+                    desc: false,
+                    nulls_first: false,
+                    rules: None,
+                })
+                .collect();
+            call.order
+                .iter_mut()
+                .zip(&rules)
+                .for_each(|(key, rules)| relabel(&mut key.expr, *rules));
+        }
+        for (arg, rules) in call.args.iter_mut().zip(rules).filter(|_| call.distinct) {
+            relabel(arg, rules.filter(|rules| !rules.is_deterministic()));
+        }
+        Ok(derived)
+    }
+
+    /// True if it is `min` or `max` under a locale.
+    fn extreme(
+        &mut self,
+        function: &mut &'static Aggregate,
+        args: &mut Vec<Expr>,
+        derived: Derived,
+    ) -> bool {
+        let collated = functions::aggregates(&format!("collation.{}", function.name)).first();
+        let (Some(collated), Some(rules)) =
+            (collated, args.first().and_then(|arg| self.order(derived, arg.ty)))
+        else {
+            return false;
+        };
+        *function = collated;
+        args.push(oid_constant(rules.oid()));
+        true
+    }
+
+    fn window(&mut self, call: &mut WindowCall) -> SqlResult<()> {
+        let derived = self.all(&mut call.args)?;
+        self.all(&mut call.filter)?;
+        self.sort_keys(&mut call.order)?;
+        call.partition.iter_mut().try_for_each(|key| self.grouped(key).map(|_| ()))?;
+        if let WindowFunction::Aggregate(function) = &mut call.function {
+            self.extreme(function, &mut call.args, derived);
+        }
+        self.note(call.column, derived, false);
+        Ok(())
+    }
+
+    /// Answers what gives the columns their types back, if some have got another one.
+    fn set_op(&mut self, op: &mut SetOp) -> SqlResult<Option<Vec<(ColId, Expr)>>> {
+        let (mut exprs, mut is_changed) = (Vec::new(), false);
+        for at in 0..op.columns.len() {
+            let (column, ty) = (op.columns[at], self.binder.meta(op.columns[at]).ty);
+            let derived = self
+                .both(self.of_column(op.left_columns[at]), self.of_column(op.right_columns[at]))?;
+            self.note(column, derived.weakened(), true);
+            if op.is_union_all() {
+                continue;
+            }
+
+            let derived = self.needed(derived)?;
+            let Some(rules) = self.equality(derived, ty) else {
+                exprs.push((column, Expr::column(column, ty)));
+                continue;
+            };
+            self.retype(&mut op.left, &mut op.left_columns[at], rules);
+            self.retype(&mut op.right, &mut op.right_columns[at], rules);
+            op.columns[at] = self.binder.new_column("?order?", rules.sql_type());
+            exprs.push((column, self.binder.column_expr(op.columns[at]).relabelled(ty)));
+            is_changed = true;
+        }
+        Ok(is_changed.then_some(exprs))
+    }
+
+    fn recursive(&mut self, recursive: &mut Recursive) -> SqlResult<()> {
+        self.rel(&mut recursive.base)?;
+        let all: Vec<Derived> = recursive
+            .base_columns
+            .iter()
+            .map(|column| self.of_column(*column).weakened())
+            .collect();
+        for (column, derived) in recursive.columns.iter().zip(&all) {
+            if recursive.distinct && self.equality(*derived, self.binder.meta(*column).ty).is_some()
+            {
+                return Err(not_deterministic("UNION in WITH RECURSIVE"));
+            }
+            self.note(*column, *derived, true);
+        }
+        self.ctes.insert(recursive.cte, all);
+        self.rel(&mut recursive.step)
+    }
+}

@@ -1,0 +1,125 @@
+//! What the binder puts in the place of comparisons and functions that follow a locale. The arguments' types, or a last
+//! argument, are [`Rules`].
+
+use crate::aggregate::{splittable, start};
+use crate::native::{text, text_of};
+use crate::{AggState, Aggregate, EvalContext, Function, Operator};
+use std::cmp::Ordering;
+use types::collation::Rules;
+use types::oid::*;
+use types::{Datum, Direction, SqlError, SqlResult, compare, sqlstate, tuple};
+
+type Args<'a> = &'a [Datum];
+type Context<'a, 'b> = &'a EvalContext<'b>;
+
+/// The name of the function that gives its argument the type of the call.
+pub const RELABEL: &str = "collation.relabel";
+
+fn rules_in(args: Args<'_>) -> SqlResult<Rules> {
+    let rules = if let Some(Datum::Oid(oid)) = args.last() { Rules::of(*oid) } else { None };
+    rules.ok_or_else(|| SqlError::internal("a call without the rules of its collation"))
+}
+
+fn order(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Ordering> {
+    let rules = context.arg_types.first().and_then(|ty| Rules::of(ty.oid));
+    let rules = rules
+        .ok_or_else(|| SqlError::internal("a comparison without the rules of its collation"))?;
+    Ok(compare::cmp_as(rules.oid(), &args[0], &args[1]))
+}
+
+/// With the OID of the operator for `text`, whose properties it has.
+macro_rules! comparison {
+    ($symbol:literal, $oid:literal, $test:ident) => {
+        Operator {
+            oid: $oid,
+            ..Operator::test($symbol, ANY, ANY, |args, context| {
+                Ok(Datum::Bool(order(args, context)?.$test()))
+            })
+        }
+    };
+}
+
+/// No name in a statement finds these.
+static OPERATORS: [Operator; 6] = [
+    comparison!("=", 98, is_eq),
+    comparison!("<>", 531, is_ne),
+    comparison!("<", 664, is_lt),
+    comparison!("<=", 665, is_le),
+    comparison!(">", 666, is_gt),
+    comparison!(">=", 667, is_ge),
+];
+
+/// The comparison of values whose type is [`Rules`].
+pub fn operator(symbol: &str) -> Option<&'static Operator> {
+    OPERATORS.iter().find(|operator| operator.symbol == symbol)
+}
+
+/// Fails as PostgreSQL does once it has values without a collation. The last argument tells what needs one.
+fn conflict(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    let message = format!("could not determine which collation to use for {}", text_of(&args[1])?);
+    Err(SqlError::new(sqlstate::INDETERMINATE_COLLATION, message)
+        .with_hint("Use the COLLATE clause to set the collation explicitly."))
+}
+
+pub(crate) const FUNCTIONS: &[Function] = &[
+    Function::new(RELABEL, &[ANY], ANY, |args, _| Ok(args[0].clone())),
+    Function::new("collation.conflict", &[ANY, TEXT], ANY, conflict),
+    Function::new("collation.lower", &[TEXT, OID], TEXT, |args, _| {
+        text(rules_in(args)?.lower(text_of(&args[0])?))
+    }),
+    Function::new("collation.upper", &[TEXT, OID], TEXT, |args, _| {
+        text(rules_in(args)?.upper(text_of(&args[0])?))
+    }),
+    Function::new("collation.initcap", &[TEXT, OID], TEXT, |args, _| {
+        text(rules_in(args)?.title(text_of(&args[0])?))
+    }),
+    Function::new("collation.compare", &[ANY, ANY], INT4, |args, context| {
+        Ok(Datum::Int4(order(args, context)? as i32))
+    }),
+];
+
+/// `min` or `max`: the best value so far, behind its key.
+#[derive(Default)]
+struct Extreme<const LARGEST: bool>(Option<(Vec<u8>, Datum)>);
+
+impl<const LARGEST: bool> Extreme<LARGEST> {
+    fn offer(&mut self, key: Vec<u8>, value: &Datum) {
+        if self.0.as_ref().is_none_or(|(best, _)| if LARGEST { key >= *best } else { key <= *best })
+        {
+            self.0 = Some((key, value.clone()));
+        }
+    }
+}
+
+impl<const LARGEST: bool> AggState for Extreme<LARGEST> {
+    fn update(&mut self, args: &[Datum], _: &EvalContext<'_>) -> SqlResult<()> {
+        let mut key = Vec::new();
+        types::key::put(&args[0], rules_in(args)?.sql_type(), Direction::Asc, &mut key);
+        self.offer(key, &args[0]);
+        Ok(())
+    }
+
+    fn merge(&mut self, mut encoded: &[u8]) -> SqlResult<()> {
+        if !encoded.is_empty() {
+            let key = tuple::take_sized(&mut encoded)?.to_vec();
+            self.offer(key, &tuple::take_value(&mut encoded)?);
+        }
+        Ok(())
+    }
+
+    fn encode(&self, out: &mut Vec<u8>) {
+        if let Some((key, best)) = &self.0 {
+            tuple::put_sized(out, key);
+            tuple::put_value(out, best);
+        }
+    }
+
+    fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
+        Ok(self.0.as_ref().map_or(Datum::Null, |(_, best)| best.clone()))
+    }
+}
+
+pub(crate) const AGGREGATES: &[Aggregate] = &[
+    splittable("collation.min", &[ANY, OID], ANY, start::<Extreme<false>>),
+    splittable("collation.max", &[ANY, OID], ANY, start::<Extreme<true>>),
+];

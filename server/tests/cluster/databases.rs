@@ -1,0 +1,93 @@
+//! Databases with a locale, and copies of databases. Scripts run on PostgreSQL too, whose answers are the expected ones.
+
+use crate::common::{Cluster, connect_to, rows};
+use crate::postgres::Postgres;
+
+/// What each step answers. A step is the name of a database and a statement; each has a session of its own.
+async fn answers(url: &str, steps: &[(&str, &str)]) -> Vec<String> {
+    let (server, _) = url.rsplit_once('/').expect("URL with a database");
+    let mut all = Vec::new();
+    for (database, sql) in steps {
+        let client = connect_to(&format!("{server}/{database}")).await.expect("connects");
+        all.push(match sql.strip_prefix('!') {
+            Some(sql) => format!("{:?}", client.batch_execute(sql).await.expect_err(sql).code()),
+            None => format!("{:?}", rows(&client, sql).await),
+        });
+    }
+    all
+}
+
+/// A `!` marks a statement that has to fail.
+async fn as_in_postgres(steps: &[(&str, &str)]) {
+    let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
+    let cluster = Cluster::start(3).await;
+    let (theirs, ours) =
+        (answers(&postgres.url(), steps).await, answers(&cluster.url(1), steps).await);
+    for ((step, theirs), ours) in steps.iter().zip(theirs).zip(ours) {
+        assert_eq!(ours, theirs, "{step:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_database_sorts_by_its_locale() {
+    let sorted = "SELECT x FROM unnest(ARRAY['Zebra', 'apple', 'Äpfel']) x ORDER BY x";
+    let by_key = "SELECT name FROM t WHERE name > 'b' ORDER BY name";
+    as_in_postgres(&[
+        ("postgres", "CREATE DATABASE en TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'"),
+        ("postgres", "CREATE DATABASE sv TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'sv'"),
+        ("postgres", "CREATE DATABASE bytes TEMPLATE template0 LOCALE 'C.UTF-8'"),
+        ("postgres", "!CREATE DATABASE other TEMPLATE template0 LOCALE 'xx_XX'"),
+        ("postgres", "!CREATE DATABASE other TEMPLATE en ICU_LOCALE 'sv'"),
+        ("postgres", sorted),
+        ("en", sorted),
+        ("sv", sorted),
+        ("bytes", sorted),
+        ("sv", "CREATE TABLE t (name text PRIMARY KEY, c text COLLATE \"C\", v varchar(9), p char(9)); CREATE INDEX ON t (v text_pattern_ops)"),
+        ("sv", "INSERT INTO t SELECT x, x, x, x FROM unnest(ARRAY['Zebra', 'apple', 'Äpfel', 'Bee']) x"),
+        ("sv", by_key),
+        ("sv", "SELECT min(name), min(c), min(v), min(p), count(*) FILTER (WHERE v LIKE 'Z%') FROM t"),
+        ("sv", "SELECT v FROM t WHERE v > 'b' ORDER BY v"),
+        ("sv", "DO $$ DECLARE a text := 'a'; BEGIN ASSERT a < 'B'; END $$"),
+        ("postgres", "CREATE DATABASE twin TEMPLATE sv"),
+        ("twin", by_key),
+        ("twin", "SELECT datlocprovider, daticulocale FROM pg_database WHERE datname = current_database()"),
+    ])
+    .await;
+}
+
+const APPLICATION: &str = "
+    CREATE EXTENSION citext; CREATE SCHEMA app;
+    CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE TYPE pair AS (m mood, n int); CREATE DOMAIN positive AS int CHECK (VALUE > 0);
+    CREATE TABLE users (id serial PRIMARY KEY, mail citext UNIQUE, m mood DEFAULT 'glad', moods mood[], p pair, n positive);
+    CREATE INDEX ON users (m); CREATE INDEX ON users (lower(mail)); CREATE INDEX ON users USING gin (moods);
+    CREATE TABLE app.log (id int REFERENCES users ON DELETE CASCADE, what text) PARTITION BY HASH (id);
+    CREATE TABLE app.log0 PARTITION OF app.log FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+    CREATE TABLE app.log1 PARTITION OF app.log FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+    CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO app.log VALUES (NEW.id, NEW.mail); RETURN NULL; END';
+    CREATE TRIGGER note AFTER INSERT ON users FOR EACH ROW EXECUTE FUNCTION note();
+    INSERT INTO users (mail, moods, p, n) SELECT 'U' || g, '{sad}', ROW('sad', g)::pair, g FROM generate_series(1, 2000) g;
+    CREATE VIEW glad AS SELECT id, p FROM users WHERE m = 'glad'; CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM users;
+    COMMENT ON TABLE users IS 'people'; SELECT lo_from_bytea(77, 'large')";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_has_all_of_its_template_and_a_life_of_its_own() {
+    let counts = "SELECT (SELECT count(*) FROM glad), (SELECT count(*) FROM app.log), * FROM total";
+    as_in_postgres(&[
+        ("postgres", "CREATE DATABASE original"),
+        ("original", APPLICATION),
+        ("postgres", "CREATE DATABASE copy TEMPLATE original"),
+        ("copy", "INSERT INTO users (mail) VALUES ('new') RETURNING *"),
+        ("copy", "!INSERT INTO users (mail) VALUES ('u7')"),
+        ("copy", "!UPDATE users SET n = 0"),
+        ("copy", "DELETE FROM users WHERE id < 10"),
+        ("original", counts),
+        ("postgres", "DROP DATABASE original WITH (FORCE)"),
+        ("copy", counts),
+        ("copy", "SELECT *, (p).m FROM users WHERE lower(mail) = 'u77'"),
+        ("copy", "SET enable_seqscan = off; SELECT count(*) FROM users WHERE moods @> '{sad}' UNION ALL SELECT count(*) FROM users WHERE m = 'glad'"),
+        ("copy", "SELECT obj_description('users'::regclass), lo_get(77), pg_get_viewdef('glad'), pg_get_serial_sequence('users', 'id')"),
+        ("copy", "!DROP TYPE mood"),
+        ("postgres", "!CREATE DATABASE other TEMPLATE original"),
+    ])
+    .await;
+}

@@ -1,0 +1,102 @@
+//! Prepared transactions outlast their session, their node and a restart of the whole cluster.
+
+use crate::common::{Cluster, eventually, value};
+use tokio_postgres::Client;
+
+const BALANCES: &str = "SELECT string_agg(balance::text, ' ' ORDER BY id) FROM accounts";
+const LISTED: &str =
+    "SELECT coalesce(string_agg(gid, ' ' ORDER BY gid), '') FROM pg_prepared_xacts";
+
+/// The SQLSTATE of a statement; empty if it succeeds.
+async fn state(client: &Client, sql: &str) -> String {
+    let error = client.batch_execute(sql).await.err();
+    error.map(|error| error.code().expect("an error of SQL").code().to_owned()).unwrap_or_default()
+}
+
+async fn accounts(cluster: &Cluster) -> Client {
+    let client = cluster.client(0).await;
+    for sql in [
+        "CREATE TABLE accounts (id int PRIMARY KEY, balance int)",
+        "INSERT INTO accounts SELECT g, 100 FROM generate_series(1, 5) g",
+        "SELECT sharddb.split_table('accounts', 3)",
+    ] {
+        assert_eq!(state(&client, sql).await, "", "{sql}");
+    }
+    client
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn another_node_ends_what_a_dead_one_has_prepared() {
+    let mut cluster = Cluster::start(3).await;
+    let client = accounts(&cluster).await;
+    for sql in [
+        "BEGIN; UPDATE accounts SET balance = balance + 10 * sign(id - 3) WHERE id IN (1, 4);
+         SELECT FROM accounts WHERE id = 5 FOR UPDATE; PREPARE TRANSACTION 'kept'",
+        "BEGIN; DELETE FROM accounts WHERE id = 2; PREPARE TRANSACTION 'undone'",
+    ] {
+        assert_eq!(state(&client, sql).await, "", "{sql}");
+    }
+
+    // Any other transaction would be aborted by a writer that waits so long.
+    cluster.kill(0);
+    let other = cluster.client(1).await;
+    eventually("the others answer", async || state(&other, BALANCES).await.is_empty()).await;
+    assert_eq!(
+        state(&other, "SET lock_timeout = '7s'; UPDATE accounts SET balance = 0 WHERE id = 4")
+            .await,
+        "55P03"
+    );
+
+    (1..3).for_each(|node| cluster.kill(node));
+    (0..3).for_each(|node| cluster.restart(node));
+    let other = cluster.client(2).await;
+    eventually("the cluster answers", async || state(&other, BALANCES).await.is_empty()).await;
+    assert_eq!(value(&other, LISTED).await, "kept undone");
+    assert_eq!(value(&other, BALANCES).await, "100 100 100 100 100");
+    assert_eq!(state(&other, "SELECT FROM accounts WHERE id = 5 FOR UPDATE NOWAIT").await, "55P03");
+
+    assert_eq!(state(&other, "COMMIT PREPARED 'kept'").await, "");
+    assert_eq!(state(&other, "ROLLBACK PREPARED 'undone'").await, "");
+    assert_eq!(state(&other, "UPDATE accounts SET balance = balance + 1").await, "");
+    assert_eq!(value(&cluster.client(0).await, BALANCES).await, "91 101 101 111 101");
+    assert_eq!(value(&other, LISTED).await, "");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn of_a_commit_and_a_rollback_at_once_only_one_succeeds() {
+    let cluster = Cluster::start(3).await;
+    let (client, committer, aborter) =
+        (accounts(&cluster).await, cluster.client(1).await, cluster.client(2).await);
+
+    let mut balance = 100;
+    for _ in 0..20 {
+        let prepare =
+            "BEGIN; UPDATE accounts SET balance = balance + 1; PREPARE TRANSACTION 'raced'";
+        assert_eq!(state(&client, prepare).await, "");
+        let (commit, abort) = tokio::join!(
+            state(&committer, "COMMIT PREPARED 'raced'"),
+            state(&aborter, "ROLLBACK PREPARED 'raced'")
+        );
+        assert_ne!(commit.is_empty(), abort.is_empty(), "{commit} {abort}");
+
+        balance += i32::from(commit.is_empty());
+        assert_eq!(value(&client, BALANCES).await, vec![balance.to_string(); 5].join(" "));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_could_not_be_kept_is_refused_and_rolled_back() {
+    let cluster = Cluster::start(1).await;
+    let client = accounts(&cluster).await;
+    for work in [
+        "CREATE TABLE more (a int)",
+        "LOCK TABLE accounts",
+        "SELECT pg_advisory_xact_lock(1)",
+        "NOTIFY channel",
+    ] {
+        let sql = format!("BEGIN; DELETE FROM accounts; {work}; PREPARE TRANSACTION 'refused'");
+        assert_eq!(state(&client, &sql).await, "0A000", "{work}");
+        assert_eq!(value(&client, LISTED).await, "", "{work}");
+        assert_eq!(value(&client, BALANCES).await, "100 100 100 100 100", "{work}");
+    }
+}

@@ -1,0 +1,62 @@
+//! Small and capital letters by a locale.
+
+use super::Rules;
+use icu_casemap::CaseMapper;
+use icu_casemap::options::TitlecaseOptions;
+use icu_locale_core::LanguageIdentifier;
+
+impl Rules {
+    /// True for the languages in which `I` is not the capital of `i`.
+    pub fn has_dotless_i(self) -> bool {
+        matches!(self.language(), "tr" | "az")
+    }
+
+    pub fn lower(self, text: &str) -> String {
+        match text.is_ascii() && !self.has_dotless_i() {
+            true => text.to_ascii_lowercase(),
+            false => CaseMapper::new().lowercase_to_string(text, &self.identifier()).into_owned(),
+        }
+    }
+
+    pub fn upper(self, text: &str) -> String {
+        match text.is_ascii() && !self.has_dotless_i() {
+            true => text.to_ascii_uppercase(),
+            false => CaseMapper::new().uppercase_to_string(text, &self.identifier()).into_owned(),
+        }
+    }
+
+    /// Each word begins with a capital.
+    pub fn title(self, text: &str) -> String {
+        let (language, mut out) = (self.identifier(), String::with_capacity(text.len()));
+        let mut add = |word: &str| {
+            out.push_str(&CaseMapper::new().titlecase_segment_with_only_case_data_to_string(
+                word,
+                &language,
+                TitlecaseOptions::default(),
+            ));
+        };
+
+        // As Unicode divides words: `o'clock`, `a.b` and `a_b` are one each.
+        let (mut start, mut before) = (0, ' ');
+        let mut rest = text.char_indices().peekable();
+        while let Some((at, c)) = rest.next() {
+            let is_inside =
+                before.is_alphabetic() && rest.peek().is_some_and(|(_, next)| next.is_alphabetic());
+            let joins = c.is_alphanumeric()
+                || matches!(c, '_' | '\u{300}'..='\u{36f}')
+                || (is_inside && matches!(c, '\'' | '’' | '.' | '·'));
+            if !joins {
+                add(&text[start..at]);
+                start = at + c.len_utf8();
+                add(&text[at..start]);
+            }
+            before = c;
+        }
+        add(&text[start..]);
+        out
+    }
+
+    fn identifier(self) -> LanguageIdentifier {
+        self.language().parse().unwrap_or(LanguageIdentifier::UNKNOWN)
+    }
+}

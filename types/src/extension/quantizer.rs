@@ -1,0 +1,327 @@
+//! What an index of vectors stores (`docs/decisions/0043-search-keys-for-all.md`).
+//!
+//! ```text
+//! code        scale (f32) | squared length (f32) | a signed byte for each dimension
+//! quantizer   metric (u8) | dimensions (u16) | the code of each list's centre
+//! entry       list (u16) | code
+//! ```
+//!
+//! Every node must find the same entry for a row, so all arithmetic here has a fixed order, and no function of a library.
+
+use super::vector;
+use crate::{Datum, SqlResult, SqlType};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Metric {
+    Euclidean,
+    InnerProduct,
+    Cosine,
+    Taxicab,
+    Hamming,
+    Jaccard,
+}
+
+/// By their stored numbers: with the end of their operator classes' names, and the function that measures them.
+const METRICS: [(Metric, &str, &str); 6] = [
+    (Metric::Euclidean, "l2_ops", "vector.l2_distance"),
+    (Metric::InnerProduct, "ip_ops", "vector.negative_inner_product"),
+    (Metric::Cosine, "cosine_ops", "vector.cosine_distance"),
+    (Metric::Taxicab, "l1_ops", "vector.l1_distance"),
+    (Metric::Hamming, "hamming_ops", "vector.hamming_distance"),
+    (Metric::Jaccard, "jaccard_ops", "vector.jaccard_distance"),
+];
+
+const HEAD_BYTES: usize = 8;
+
+/// A vector in a byte for each dimension.
+pub struct Code(Vec<u8>);
+
+fn parts(code: &[u8]) -> (f32, f32, &[u8]) {
+    let number =
+        |at: usize| f32::from_le_bytes([code[at], code[at + 1], code[at + 2], code[at + 3]]);
+    (number(0), number(4), &code[HEAD_BYTES..])
+}
+
+/// The compiler makes vector instructions of it. 60,000 products cannot overflow.
+fn dot(a: &[u8], b: &[u8]) -> i32 {
+    a.iter().zip(b).fold(0, |sum: i32, (a, b)| {
+        sum.wrapping_add(i32::from(i16::from(*a as i8).wrapping_mul(i16::from(*b as i8))))
+    })
+}
+
+impl Code {
+    fn of(numbers: &[f32]) -> Code {
+        let scale =
+            numbers.iter().fold(0.0f32, |largest, number| largest.max(number.abs())) / 127.0;
+        let mut bytes = vec![0; HEAD_BYTES];
+        bytes.extend(
+            numbers.iter().map(|number| (number / scale + 0.5f32.copysign(*number)) as i8 as u8),
+        );
+        let length = dot(&bytes[HEAD_BYTES..], &bytes[HEAD_BYTES..]) as f32 * scale * scale;
+        bytes[..4].copy_from_slice(&scale.to_le_bytes());
+        bytes[4..HEAD_BYTES].copy_from_slice(&length.to_le_bytes());
+        Code(bytes)
+    }
+}
+
+impl Metric {
+    /// The default is the Euclidean one.
+    pub fn of_class(name: &str) -> Metric {
+        METRICS
+            .iter()
+            .find(|(_, end, _)| name.ends_with(end))
+            .map_or(Metric::Euclidean, |(metric, ..)| *metric)
+    }
+
+    pub fn function(self) -> &'static str {
+        METRICS[self as usize].2
+    }
+
+    /// A number that rises with the distance of two codes; never NaN.
+    pub fn between(self, a: &Code, b: &[u8]) -> f32 {
+        let ((a_scale, a_length, a), (b_scale, b_length, b)) = (parts(&a.0), parts(b));
+        let product = || dot(a, b) as f32 * a_scale * b_scale;
+        let distance = match self {
+            Metric::Euclidean | Metric::Hamming | Metric::Cosine => b_length - 2.0 * product(),
+            Metric::InnerProduct => -product(),
+            Metric::Jaccard => -product() / (a_length + b_length - product()),
+            Metric::Taxicab => a
+                .iter()
+                .zip(b)
+                .map(|(a, b)| (f32::from(*a as i8) * a_scale - f32::from(*b as i8) * b_scale).abs())
+                .sum(),
+        };
+        if distance.is_nan() { f32::INFINITY } else { distance }
+    }
+
+    /// `None` for NULL.
+    fn numbers(self, value: &Datum, ty: SqlType) -> Option<Vec<f32>> {
+        let mut numbers = match value {
+            Datum::Bytea(bytes) => vector::read(bytes, crate::base_oid(ty.oid)),
+            Datum::Text(bits) => bits.bytes().map(|bit| f32::from(u8::from(bit == b'1'))).collect(),
+            _ => return None,
+        };
+        let length = numbers
+            .iter()
+            .map(|number| f64::from(*number) * f64::from(*number))
+            .sum::<f64>()
+            .sqrt();
+        if self == Metric::Cosine && length > 0.0 {
+            numbers.iter_mut().for_each(|number| *number = (f64::from(*number) / length) as f32);
+        }
+        Some(numbers)
+    }
+}
+
+/// The list whose centre is nearest; the only one without centres.
+fn list_of(code: &Code, centres: &[u8]) -> usize {
+    let distances =
+        centres.chunks_exact(code.0.len()).map(|centre| Metric::Euclidean.between(code, centre));
+    distances.enumerate().min_by(|a, b| a.1.total_cmp(&b.1)).map_or(0, |(list, _)| list)
+}
+
+#[derive(Clone, Copy)]
+pub struct Quantizer<'a> {
+    metric: Metric,
+    dimensions: usize,
+    centres: &'a [u8],
+}
+
+impl<'a> Quantizer<'a> {
+    pub fn of(bytes: &'a [u8]) -> Option<Quantizer<'a>> {
+        let [metric, high, low, centres @ ..] = bytes else { return None };
+        Some(Quantizer {
+            metric: METRICS.get(usize::from(*metric))?.0,
+            dimensions: u16::from_be_bytes([*high, *low]).into(),
+            centres,
+        })
+    }
+
+    pub fn metric(self) -> Metric {
+        self.metric
+    }
+
+    pub fn code_bytes(self) -> usize {
+        HEAD_BYTES + self.dimensions
+    }
+
+    pub fn lists(self) -> usize {
+        (self.centres.len() / self.code_bytes()).max(1)
+    }
+
+    pub fn code(self, value: &Datum, ty: SqlType) -> SqlResult<Code> {
+        match self.metric.numbers(value, ty).unwrap_or_default() {
+            numbers if numbers.len() == self.dimensions => Ok(Code::of(&numbers)),
+            other => Err(vector::bad_data(format!(
+                "different {} dimensions {} and {}",
+                vector::name(crate::base_oid(ty.oid)),
+                self.dimensions,
+                other.len()
+            ))),
+        }
+    }
+
+    pub fn put_entry(self, value: &Datum, ty: SqlType, out: &mut Vec<u8>) -> SqlResult<()> {
+        let code = self.code(value, ty)?;
+        out.extend((list_of(&code, self.centres) as u16).to_be_bytes());
+        out.extend(code.0);
+        Ok(())
+    }
+
+    /// All lists, the most promising first.
+    pub fn lists_near(self, code: &Code) -> Vec<u16> {
+        let metric =
+            if self.metric == Metric::InnerProduct { self.metric } else { Metric::Euclidean };
+        let mut lists: Vec<(f32, u16)> = self
+            .centres
+            .chunks_exact(self.code_bytes())
+            .map(|centre| metric.between(code, centre))
+            .zip(0..)
+            .collect();
+        lists.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));
+        if lists.is_empty() { vec![0] } else { lists.into_iter().map(|(_, list)| list).collect() }
+    }
+}
+
+/// Centres are a part of the table's descriptor, and a sample is in memory.
+const CENTRE_BYTES_MAX: usize = 1 << 20;
+const SAMPLE_BYTES_MAX: usize = 32 << 20;
+const SAMPLES_PER_LIST: usize = 40;
+const ROUNDS: usize = 8;
+
+/// Fewer rows are one list.
+pub const TRAINED_FROM: usize = 1000;
+
+/// Finds centres by k-means, in steps of about a millisecond.
+pub struct Trainer {
+    metric: Metric,
+    dimensions: u16,
+    /// Every `stride`th of the vectors that were `seen`.
+    sample: Vec<Code>,
+    stride: usize,
+    seen: usize,
+    centres: Vec<u8>,
+    /// For each list, the sum of its vectors in this round, and their number.
+    sums: Vec<(Vec<f32>, f32)>,
+    /// Vectors that all rounds have assigned so far.
+    done: usize,
+}
+
+impl Trainer {
+    pub fn new(metric: Metric, dimensions: u16) -> Trainer {
+        Trainer {
+            metric,
+            dimensions,
+            sample: Vec::new(),
+            stride: 1,
+            seen: 0,
+            centres: Vec::new(),
+            sums: Vec::new(),
+            done: 0,
+        }
+    }
+
+    fn code_bytes(&self) -> usize {
+        HEAD_BYTES + usize::from(self.dimensions)
+    }
+
+    pub fn offer(&mut self, value: &Datum, ty: SqlType) {
+        self.seen += usize::from(!matches!(value, Datum::Null));
+        let numbers =
+            self.seen.is_multiple_of(self.stride).then(|| self.metric.numbers(value, ty)).flatten();
+        self.sample.extend(
+            numbers
+                .filter(|numbers| numbers.len() == usize::from(self.dimensions))
+                .map(|numbers| Code::of(&numbers)),
+        );
+        if self.sample.len() * (self.code_bytes() + 32) > SAMPLE_BYTES_MAX {
+            self.sample = std::mem::take(&mut self.sample).into_iter().step_by(2).collect();
+            self.stride *= 2;
+        }
+    }
+
+    /// Chooses the first centres. Without a number of lists, it is twice the root of the rows.
+    pub fn begin(&mut self, lists: Option<usize>) {
+        let lists = lists
+            .unwrap_or(2 * self.seen.isqrt())
+            .min(self.sample.len() / 4)
+            .min(CENTRE_BYTES_MAX / self.code_bytes())
+            .min(u16::MAX.into());
+        if self.seen < TRAINED_FROM || lists < 2 {
+            return self.sample.clear();
+        }
+
+        // In an order that has nothing to do with that of the rows.
+        let mut sample: Vec<(u64, Code)> = (0u64..)
+            .map(|at| at.wrapping_mul(0x9e37_79b9_7f4a_7c15))
+            .zip(std::mem::take(&mut self.sample))
+            .collect();
+        sample.sort_unstable_by_key(|(place, _)| *place);
+        self.sample =
+            sample.into_iter().map(|(_, code)| code).take(lists * SAMPLES_PER_LIST).collect();
+        self.centres =
+            self.sample[..lists].iter().flat_map(|code| code.0.iter().copied()).collect();
+        self.sums = vec![(vec![0.0; self.dimensions.into()], 0.0); lists];
+    }
+
+    /// False when there is no more to do.
+    pub fn step(&mut self) -> bool {
+        for _ in 0..(8 * CENTRE_BYTES_MAX / self.centres.len().max(1)).min(1024) {
+            if self.done >= ROUNDS * self.sample.len() {
+                return false;
+            }
+            let code = &self.sample[self.done % self.sample.len()];
+            let ((scale, _, values), (sum, count)) =
+                (parts(&code.0), &mut self.sums[list_of(code, &self.centres)]);
+            sum.iter_mut()
+                .zip(values)
+                .for_each(|(sum, value)| *sum += f32::from(*value as i8) * scale);
+            *count += 1.0;
+
+            self.done += 1;
+            if self.done.is_multiple_of(self.sample.len()) {
+                self.move_centres();
+            }
+        }
+        true
+    }
+
+    fn move_centres(&mut self) {
+        let bytes = self.code_bytes();
+        for (centre, (sum, count)) in
+            self.centres.chunks_exact_mut(bytes).zip(&mut self.sums).filter(|(_, own)| own.1 > 0.0)
+        {
+            let mean: Vec<f32> = sum.iter_mut().map(|sum| std::mem::take(sum) / *count).collect();
+            centre.copy_from_slice(&Code::of(&mean).0);
+            *count = 0.0;
+        }
+    }
+
+    /// The bytes of a [`Quantizer`].
+    pub fn finish(self) -> Vec<u8> {
+        [&[self.metric as u8][..], &self.dimensions.to_be_bytes(), &self.centres].concat()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::oid;
+
+    /// Entries are stored: a row is removed from its index by making its entry again.
+    #[test]
+    fn an_entry_has_its_kept_bytes() {
+        let centres = [Code::of(&[0.0, 1.0, 0.0]).0, Code::of(&[1.0, -1.0, 0.0]).0].concat();
+        let bytes = [&[0, 0, 3][..], &centres].concat();
+        let mut entry = Vec::new();
+        let value = vector::make(&[127.0, -63.6, 0.4], oid::VECTOR).unwrap();
+        Quantizer::of(&bytes)
+            .unwrap()
+            .put_entry(&value, SqlType::new(oid::VECTOR), &mut entry)
+            .unwrap();
+        assert_eq!(
+            entry,
+            [&[0, 1][..], &1f32.to_le_bytes(), &20_225f32.to_le_bytes(), &[127, 192, 0]].concat()
+        );
+    }
+}

@@ -1,0 +1,122 @@
+//! Points, boxes, polygons and circles in GiST and SP-GiST indexes.
+//!
+//! The key of a shape is the order of magnitude of its bounding box, and then the box's low corner along a Z-order curve.
+//! A search covers its own box with a few cells of that curve, for each magnitude.
+
+use super::interval::{LEVEL_MAX, level_of, reach};
+use super::{Class, Search};
+use crate::geometry::{Circle, Point, Polygon, Rectangle, Shape};
+use crate::{Datum, Oid, SqlType, oid};
+
+pub(super) struct Shapes;
+
+/// Smaller boxes are not told apart by their size.
+const LEVEL_MIN: u8 = 7;
+
+/// PostgreSQL's operators take numbers for equal that differ by 1e-6.
+const TOLERANCE: f64 = 1e-5;
+
+/// Low and high end, for x and for y.
+type Bounds = [(u64, u64); 2];
+
+/// A number that does not fall when the coordinate rises. Near zero its steps are even, unlike those of floats.
+fn number(coordinate: f64) -> u64 {
+    const EVEN_BELOW: f64 = 256.0;
+    let distance = (coordinate.abs() + EVEN_BELOW).to_bits() - EVEN_BELOW.to_bits();
+    if coordinate < 0.0 { (1 << 63) - distance } else { (1 << 63) + distance }
+}
+
+/// All of the plane for what is not a number.
+fn bounds(value: &Datum, type_oid: Oid, margin: f64) -> Bounds {
+    let points = match (value, type_oid) {
+        (Datum::Bytea(bytes), oid::POINT) => Point::read(bytes).map(|point| vec![point]),
+        (Datum::Bytea(bytes), oid::BOX) => {
+            Rectangle::read(bytes).map(|own| vec![own.low, own.high])
+        }
+        (Datum::Bytea(bytes), oid::POLYGON) => Polygon::read(bytes).map(|own| own.points),
+        (Datum::Bytea(bytes), oid::CIRCLE) => {
+            Circle::read(bytes).map(|Circle { center, radius }| {
+                [-radius, radius].map(|by| Point::new(center.x + by, center.y + by)).to_vec()
+            })
+        }
+        _ => None,
+    };
+    let Some(points) = points.filter(|all| {
+        !all.is_empty() && all.iter().all(|point| point.x.is_finite() && point.y.is_finite())
+    }) else {
+        return [(0, u64::MAX); 2];
+    };
+
+    let axes: [fn(&Point) -> f64; 2] = [|point| point.x, |point| point.y];
+    axes.map(|of| {
+        let (low, high) = points
+            .iter()
+            .map(of)
+            .fold((f64::MAX, f64::MIN), |(low, high), at| (low.min(at), high.max(at)));
+        let slack = margin * (1.0 + (low.abs().max(high.abs())) * 1e-9);
+        (number(low - slack), number(high + slack))
+    })
+}
+
+fn key(level: u8, x: u64, y: u64) -> Vec<u8> {
+    let place = (0..64).fold(0u128, |place, bit| {
+        place | u128::from(x >> bit & 1) << (2 * bit + 1) | u128::from(y >> bit & 1) << (2 * bit)
+    });
+    [&[level][..], &place.to_be_bytes()].concat()
+}
+
+/// The smallest cells of which no more than `most` cover an area.
+fn cells(level: u8, [x, y]: Bounds, most: u128) -> Vec<Search> {
+    let across =
+        |(low, high): (u64, u64), bits: u32| u128::from((high >> bits) - (low >> bits)) + 1;
+    let bits = (0..63)
+        .find(|bits| across(x, *bits).saturating_mul(across(y, *bits)) <= most)
+        .unwrap_or(63);
+    let (starts, rest) = (
+        |(low, high): (u64, u64)| (low >> bits..=high >> bits).map(move |cell| cell << bits),
+        (1u64 << bits) - 1,
+    );
+    starts(x)
+        .flat_map(|x| {
+            starts(y)
+                .map(move |y| Search::Range(key(level, x, y), Some(key(level, x | rest, y | rest))))
+        })
+        .collect()
+}
+
+pub(super) fn is_shape(type_oid: Oid) -> bool {
+    matches!(crate::base_oid(type_oid), oid::POINT | oid::BOX | oid::POLYGON | oid::CIRCLE)
+}
+
+impl Class for Shapes {
+    fn finds(&self, operator: &str, column: Oid, operand: Oid) -> bool {
+        // Two circles are the same by `~=` within a tolerance for each number, which the margin covers.
+        is_shape(column) && is_shape(operand) && matches!(operator, "&&" | "@>" | "<@" | "~=")
+    }
+
+    fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>) {
+        let [x, y] = bounds(value, crate::base_oid(ty.oid), 0.0);
+        out.push(key(level_of((x.1 - x.0).max(y.1 - y.0)).max(LEVEL_MIN), x.0, y.0));
+    }
+
+    fn search_typed(&self, _: &str, operands: &[Datum], ty: SqlType, operand: SqlType) -> Search {
+        let area = bounds(&operands[0], crate::base_oid(operand.oid), TOLERANCE);
+        let is_point = crate::base_oid(ty.oid) == oid::POINT;
+        let levels = (LEVEL_MIN..LEVEL_MAX).filter(|level| !is_point || *level == LEVEL_MIN);
+
+        // The low corner of a box that meets the area lies in it, or at most the box's size before it.
+        let corners = |level| {
+            area.map(|(low, high)| {
+                (low.saturating_sub(if is_point { 0 } else { reach(level) }), high)
+            })
+        };
+        let found =
+            levels.flat_map(|level| cells(level, corners(level), if is_point { 16 } else { 4 }));
+        Search::any(found.chain([Search::Range(vec![LEVEL_MAX], None)]))
+    }
+
+    /// The bytes of a shape do not tell its type.
+    fn search(&self, _: &str, _: &[Datum], _: SqlType) -> Search {
+        Search::Everything
+    }
+}
