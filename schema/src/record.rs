@@ -80,7 +80,14 @@ pub fn or_absent<T: Wire>(found: Option<T>, name: &'static str) -> Result<T, Mal
 /// The byte form of a struct that has a field `unknown: UnknownFields`.
 #[macro_export]
 macro_rules! record {
-    ($name:ident { $($tag:literal: $field:ident),* $(,)? }) => {
+    ($name:ident $fields:tt) => {
+        $crate::record!($name $fields, None, |_| false);
+    };
+    // As a field it is left out while it has its default.
+    ($name:ident $fields:tt or default) => {
+        $crate::record!($name $fields, Some($name::default()), |own| *own == $name::default());
+    };
+    ($name:ident { $($tag:literal: $field:ident),* $(,)? }, $absent:expr, $is_absent:expr) => {
         impl $crate::wire::Wire for $name {
             fn put(&self, out: &mut Vec<u8>) {
                 $( $crate::record::put_field($tag, &self.$field, out); )*
@@ -104,11 +111,12 @@ macro_rules! record {
             }
 
             fn absent() -> Option<Self> {
-                None
+                $absent
             }
 
             fn is_absent(&self) -> bool {
-                false
+                let is_absent: fn(&Self) -> bool = $is_absent;
+                is_absent(self)
             }
         }
     };

@@ -74,8 +74,8 @@ impl Clients {
         // The shares of the operations in percent.
         match self.world().random(|rng| rng.random_range(0..100)) {
             0..4 if self.cluster.theme() == Theme::Prepared => self.prepare(id).await,
-4..10 if self.cluster.theme() == Theme::Prepared => self.find_spilled().await,
-0..20 => self.transfer().await,
+            4..10 if self.cluster.theme() == Theme::Prepared => self.find_spilled().await,
+            0..20 => self.transfer().await,
             20..22 => self.spill(id).await,
             22..24 => self.find_spilled().await,
             24..36 => self.audit().await,
@@ -179,7 +179,7 @@ impl Clients {
 
     async fn spill(&self, id: u64) {
         self.model.with(|known| known.spills.insert(id, Fate::Unknown));
-        
+
         let world = self.world().clone();
         let result = self.run("spill", |client| Box::pin(spill::write(client, world, id))).await;
         self.model.with(|known| known.spills.insert(id, fate(&result)));
@@ -189,7 +189,7 @@ impl Clients {
     /// As a transaction manager: commits what was prepared, at any time and through any node, and rolls back all else.
     async fn prepare(&self, id: u64) {
         self.model.with(|known| known.spills.insert(id, Fate::Unknown));
-let (listing, listed) = oneshot::channel();
+        let (listing, listed) = oneshot::channel();
         let result =
             self.run("prepare", |client| Box::pin(spill::prepare(client, id, listing))).await;
         let commits = fate(&result) == Fate::Done && self.world().chance(0.8);

@@ -88,6 +88,14 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
 
         let (ids, fault) = (cluster.ids(), world.pick(&trouble.kinds));
         let node = world.pick(&ids);
+
+        // A leader that is cut off until another is elected loses what it has proposed, and passed locks on for.
+        if cluster.theme() == Theme::HotRows && world.chance(0.5) {
+            world.note(|| format!("fault Isolation at {node}"));
+            isolate(&cluster, node, world.between(Duration::from_secs(2), Duration::from_secs(4)))
+                .await;
+            continue;
+        }
         world.note(|| format!("fault {fault:?} at {node}"));
 
         match fault {

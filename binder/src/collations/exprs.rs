@@ -97,7 +97,7 @@ impl Assigner<'_, '_> {
         // `length(a)` has no collation, whatever that of its argument is. A domain's own wins over that of the value.
         let is_domain = matches!(expr.kind, ExprKind::Cast { .. })
             && self.binder.declared_collation(0, ty).is_some();
-        Ok(if inputs == Derived::Nothing || is_domain || !has_texts(ty) {
+        Ok(if inputs == Derived::Nothing || is_domain || !has_texts(ty) || super::is_jsonb(ty) {
             self.of_type(ty)
         } else {
             inputs

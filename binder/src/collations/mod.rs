@@ -150,7 +150,8 @@ impl<'b, 'a> Assigner<'b, 'a> {
         if !has_texts(ty) {
             return;
         }
-        let derived = if derived == Derived::Nothing { self.of_type(ty) } else { derived };
+        let derived =
+            if derived == Derived::Nothing || is_jsonb(ty) { self.of_type(ty) } else { derived };
         self.columns.insert(column, (derived, is_output));
         if is_collatable(ty) {
             self.binder.meta_mut(column).collation = Some(derived.collation().unwrap_or(0));
@@ -220,7 +221,12 @@ pub(crate) fn is_collatable(ty: SqlType) -> bool {
 /// Rows cannot be given a collation, but the texts in them have one.
 fn has_texts(ty: SqlType) -> bool {
     let own = types::base_oid(ty.oid);
-    is_collatable(ty) || types::is_row_type(types::element_of(own).unwrap_or(own))
+    is_collatable(ty) || is_jsonb(ty) || types::is_row_type(types::element_of(own).unwrap_or(own))
+}
+
+/// Its texts have the collation of the database, wherever they came from.
+fn is_jsonb(ty: SqlType) -> bool {
+    matches!(types::base_oid(ty.oid), types::oid::JSONB | types::oid::JSONB_ARRAY)
 }
 
 pub(crate) fn not_collatable(ty: SqlType) -> SqlError {

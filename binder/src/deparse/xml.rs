@@ -29,6 +29,12 @@ fn elements(expr: &Expr) -> &[Expr] {
     match &expr.kind {
         ExprKind::Array(items, _) => items,
         ExprKind::Cast { arg, .. } => elements(arg),
+        // `VARIADIC array`
+        ExprKind::Call(plan::expr::Callee::Function(function), args)
+            if function.name == functions::LABELLED.name =>
+        {
+            elements(&args[1])
+        }
         _ => &[],
     }
 }

@@ -80,7 +80,9 @@ impl Binder<'_> {
         let (shown, count) = self.sample_argument("TABLESAMPLE", count, SqlType::INT8, scope)?;
         self.record_sample(|| Sample { method: "system_rows".into(), percent: shown, seed: None });
 
-        if let plan::expr::ExprKind::Const(Datum::Int8(..0)) = count.kind {
+        let mut known = count.clone();
+        plan::simplify::fold_expr(&mut known, self.context.settings);
+        if let ExprKind::Const(Datum::Int8(..0)) = known.kind {
             return Err(SqlError::new(
                 sqlstate::INVALID_TABLESAMPLE_ARGUMENT,
                 "sample size must not be negative",

@@ -188,12 +188,12 @@ impl<'a> Iterator for Lexemes<'a> {
         self.position =
             position.saturating_add(forms.last().map_or(0, |form| form.offset)).min(POSITION_MAX);
         for token in self.ahead.drain(..more) {
-            let forms = if self.mappings[token.kind as usize].is_empty() {
-                Vec::new()
-            } else {
-                forms.clone()
-            };
-            self.repeated.push_back(ParsedWord { token, position, forms, is_repeated: true });
+            self.repeated.push_back(ParsedWord {
+                token,
+                position,
+                forms: forms.clone(),
+                is_repeated: true,
+            });
         }
         Some(ParsedWord { token, position, forms, is_repeated: false })
     }

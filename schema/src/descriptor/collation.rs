@@ -38,7 +38,7 @@ pub struct Locale {
     pub order: Oid,
     pub unknown: UnknownFields,
 }
-record!(Locale { 1: collate, 2: ctype, 3: icu, 4: order });
+record!(Locale { 1: collate, 2: ctype, 3: icu, 4: order } or default);
 
 impl Locale {
     /// With the provider `libc`. The error is the name that no locale has.

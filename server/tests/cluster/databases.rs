@@ -45,6 +45,8 @@ async fn a_database_sorts_by_its_locale() {
         ("sv", "CREATE TABLE t (name text PRIMARY KEY, c text COLLATE \"C\", v varchar(9), p char(9)); CREATE INDEX ON t (v text_pattern_ops)"),
         ("sv", "INSERT INTO t SELECT x, x, x, x FROM unnest(ARRAY['Zebra', 'apple', 'Äpfel', 'Bee']) x"),
         ("sv", by_key),
+        ("sv", "CREATE TABLE j AS SELECT jsonb_build_object('k', c) AS d FROM t; CREATE INDEX ON j (d); ANALYZE j"),
+        ("sv", r#"SET enable_seqscan = off; SELECT d FROM j WHERE d > '{"k": "b"}' ORDER BY d LIMIT 9"#),
         ("sv", "SELECT min(name), min(c), min(v), min(p), count(*) FILTER (WHERE v LIKE 'Z%') FROM t"),
         ("sv", "SELECT v FROM t WHERE v > 'b' ORDER BY v"),
         ("sv", "DO $$ DECLARE a text := 'a'; BEGIN ASSERT a < 'B'; END $$"),

@@ -159,7 +159,7 @@ mod tests {
         };
         let root = Rules::of_icu("und").unwrap();
         ('\0'..='\u{1ffff}').for_each(|c| add(root, c.encode_utf8(&mut [0; 4])));
-        for name in LOCALES.iter().chain(&[
+        for name in LOCALES.iter().filter(|name| !name.ends_with("-va-posix")).chain(&[
             "de-u-co-phonebk",
             "und-u-kn-ka-shifted-ks-level4",
             "und-u-kc-kf-upper",

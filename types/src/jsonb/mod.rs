@@ -13,7 +13,7 @@ mod write;
 
 pub use limits::check_limits;
 pub use ordered::{cmp, hash};
-pub(crate) use ordered::{put_key, read_key};
+pub(crate) use ordered::{put_key, put_key_by, read_key};
 pub use parser::{check, parse};
 
 pub use write::{escape, format, pretty};

@@ -78,6 +78,16 @@ pub fn hash<H: Hasher>(value: &Jsonb, state: &mut H) {
 
 /// Appends the key form.
 pub(crate) fn put_key(value: &Jsonb, top: bool, out: &mut Vec<u8>) {
+    put_key_by(value, top, &|text, out| put_bytes(out, text.as_bytes()), out);
+}
+
+/// The same with another key for texts.
+pub(crate) fn put_key_by(
+    value: &Jsonb,
+    top: bool,
+    put_text: &impl Fn(&str, &mut Vec<u8>),
+    out: &mut Vec<u8>,
+) {
     // This array alone is lower than all other values.
     if top && matches!(value, Jsonb::Array(list) if list.is_empty()) {
         return out.push(EMPTY_TOP_ARRAY);
@@ -87,17 +97,17 @@ pub(crate) fn put_key(value: &Jsonb, top: bool, out: &mut Vec<u8>) {
     match value {
         Jsonb::Null | Jsonb::Bool(_) => {}
         Jsonb::Number(value) => numeric::put_key(value, out),
-        Jsonb::String(value) => put_bytes(out, value.as_bytes()),
+        Jsonb::String(value) => put_text(value, out),
         Jsonb::Array(values) => {
             // The number of members decides the order before the members do.
             out.extend_from_slice(&(values.len() as u32).to_be_bytes());
-            values.iter().for_each(|value| put_key(value, false, out));
+            values.iter().for_each(|value| put_key_by(value, false, put_text, out));
         }
         Jsonb::Object(pairs) => {
             out.extend_from_slice(&(pairs.len() as u32).to_be_bytes());
             for (key, value) in pairs {
-                put_bytes(out, key.as_bytes());
-                put_key(value, false, out);
+                put_text(key, out);
+                put_key_by(value, false, put_text, out);
             }
         }
     }

@@ -105,6 +105,7 @@ fn read_other(type_oid: Oid, reader: &mut KeyReader<'_>, depth: u32) -> Result<D
         | oid::PG_NODE_TREE
         | oid::JSON
         | oid::JSONPATH
+        | oid::XML
         | oid::ACLITEM
         | oid::PG_SNAPSHOT
         | oid::TXID_SNAPSHOT
@@ -120,6 +121,7 @@ fn read_other(type_oid: Oid, reader: &mut KeyReader<'_>, depth: u32) -> Result<D
         | oid::TIMETZ
         | oid::TSVECTOR
         | oid::TSQUERY => Datum::Bytea(reader.bytes()?.into()),
+        oid::VECTOR | oid::HALFVEC | oid::CUBE => read_numbers(type_oid, reader)?,
         other if crate::is_row_type(other) => {
             // The key does not say which types the fields have.
             return Err(CodecError("key: a record is not read back"));
@@ -135,6 +137,28 @@ fn read_other(type_oid: Oid, reader: &mut KeyReader<'_>, depth: u32) -> Result<D
             None => return Err(CodecError("key: a value of an unknown type")),
         },
     })
+}
+
+fn read_numbers(type_oid: Oid, reader: &mut KeyReader<'_>) -> Result<Datum, CodecError> {
+    let values = read_elements(reader, |reader| Ok(Datum::Float8(reader.f64()?)))?;
+    let numbers: Vec<f64> = values
+        .iter()
+        .filter_map(|value| if let Datum::Float8(own) = value { Some(*own) } else { None })
+        .collect();
+
+    // A cube has its low corner first.
+    let (low, high) = numbers.split_at(numbers.len() / 2);
+    let made = match type_oid {
+        oid::CUBE => {
+            crate::extension::cube::Cube(low.iter().copied().zip(high.iter().copied()).collect())
+                .value()
+        }
+        _ => crate::extension::vector::make(
+            &numbers.iter().map(|own| *own as f32).collect::<Vec<_>>(),
+            type_oid,
+        ),
+    };
+    made.map_err(|_| CodecError("key: malformed numbers"))
 }
 
 fn read_str(reader: &mut KeyReader<'_>) -> Result<String, CodecError> {

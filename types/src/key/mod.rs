@@ -45,6 +45,9 @@ pub fn is_lossy(type_oid: Oid) -> bool {
                 | oid::RECORD
                 | oid::BPCHAR
                 | oid::CITEXT
+                | oid::VECTOR
+                | oid::HALFVEC
+                | oid::CUBE
         )
 }
 
@@ -109,6 +112,10 @@ fn put_collated(value: &Datum, rules: Rules, out: &mut Vec<u8>) {
             || crate::type_by_oid(type_oid)
                 .is_some_and(|info| info.collation == collation::DEFAULT);
         match value {
+            Datum::Jsonb(_) if rules.is_deterministic() => {
+                out.push(ELEMENT);
+                put_collated(value, rules, out);
+            }
             Datum::Text(_) | Datum::Array(_) | Datum::Record(_) if has_texts => {
                 out.push(ELEMENT);
                 put_collated(value, rules.for_type(type_oid), out);
@@ -119,6 +126,9 @@ fn put_collated(value: &Datum, rules: Rules, out: &mut Vec<u8>) {
 
     match value {
         Datum::Text(text) => rules.put_key(text, out),
+        Datum::Jsonb(value) => {
+            jsonb::put_key_by(value, true, &|text, out| rules.put_key(text, out), out)
+        }
         Datum::Array(array) => {
             let element = crate::base_oid(array.element_oid);
             let element = if element == oid::NAME { oid::TEXT } else { element };
