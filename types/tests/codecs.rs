@@ -292,3 +292,26 @@ proptest! {
         }
     }
 }
+
+/// Indexes store these keys. See `KEY_VERSION` before you change the number.
+#[test]
+fn sort_keys_are_those_of_their_version() {
+    use types::collation::{KEY_VERSION, LOCALES, Rules};
+
+    let mut hash = 0u64;
+    let mut add = |rules: Rules, text: &str| {
+        let key = put(&Datum::Text(text.into()), rules.sql_type(), Direction::Asc);
+        hash = key
+            .iter()
+            .fold(hash, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3));
+    };
+    let root = Rules::of_icu("und").unwrap();
+    ('\0'..='\u{1ffff}').for_each(|c| add(root, c.encode_utf8(&mut [0; 4])));
+
+    // The one variant among the locales is refused.
+    let options = ["de-u-co-phonebk", "und-u-kn-ka-shifted-ks-level4", "und-u-kc-kf-upper"];
+    for name in LOCALES.iter().filter(|name| !name.ends_with("-va-posix")).chain(&options) {
+        add(Rules::of_icu(name).unwrap(), "aÄ-å 10 ch llıİñőšß Ωя 中文 あア 한 ก");
+    }
+    assert_eq!((KEY_VERSION, hash), (1, 305_477_930_732_664_599));
+}

@@ -128,12 +128,6 @@ impl Rules {
 mod tests {
     use super::*;
 
-    fn key(rules: Rules, text: &str) -> Vec<u8> {
-        let mut out = Vec::new();
-        rules.put_key(text, &mut out);
-        out
-    }
-
     #[test]
     fn both_spellings_of_options_mean_the_same() {
         let rules = |name| Rules::of_icu(name).unwrap();
@@ -146,26 +140,5 @@ mod tests {
         assert_eq!(Rules::of_libc("en_US.UTF-8"), Some(rules("en-US")));
         assert_eq!(Rules::of_libc("xx_XX"), None);
         assert!(Rules::of_icu("en-u-kr-latn-digit").is_err());
-    }
-
-    /// If this fails, stored indexes are in another order than new ones: see [`KEY_VERSION`].
-    #[test]
-    fn sort_keys_are_those_of_their_version() {
-        let mut hash = 0u64;
-        let mut add = |rules, text: &str| {
-            hash = key(rules, text)
-                .iter()
-                .fold(hash, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3));
-        };
-        let root = Rules::of_icu("und").unwrap();
-        ('\0'..='\u{1ffff}').for_each(|c| add(root, c.encode_utf8(&mut [0; 4])));
-        for name in LOCALES.iter().filter(|name| !name.ends_with("-va-posix")).chain(&[
-            "de-u-co-phonebk",
-            "und-u-kn-ka-shifted-ks-level4",
-            "und-u-kc-kf-upper",
-        ]) {
-            add(Rules::of_icu(name).unwrap(), "aÄ-å 10 ch llıİñőšß Ωя 中文 あア 한 ก");
-        }
-        assert_eq!((KEY_VERSION, hash), (1, 0));
     }
 }
