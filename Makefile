@@ -1,7 +1,8 @@
 # make run       installs what is missing (Debian), builds, starts one node in ./sharddb-data
 # make test      format, lints, import edges, all tests
-# make dist      a tarball and a .deb, in the folder dist of the build outputs
-# make dist-optimised  the same with link-time and profile-guided optimisation; takes hours on two cores
+# make dist      a tarball and a .deb with profile-guided optimisation, in the folder dist of the build outputs; an hour on two cores
+# make dist-optimised  the same with link-time optimisation too; takes hours on two cores
+# make dist-plain      the same from the binary of make run
 # make console   bundles server/console; needs Node, as the tests do
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make simulate  the simulator's long run (docs/reliability.md)
@@ -16,7 +17,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: run build test check simulate placement s3 dist dist-optimised console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: run build test check simulate placement s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -71,12 +72,14 @@ placement: deps rocksdb
 s3: deps rocksdb
 	.ci/s3 cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored from_s3
 
-dist: build
-	dist/build $(SHARDDB) $(TARGET)/dist
-
-dist-optimised: deps rocksdb
-	dist/optimise $(TARGET)/optimised
+dist: LTO ?= false
+dist-optimised: LTO ?= thin
+dist dist-optimised: deps rocksdb
+	LTO=$(LTO) dist/optimise $(TARGET)/optimised
 	dist/build $(TARGET)/optimised/release/sharddb $(TARGET)/dist
+
+dist-plain: build
+	dist/build $(SHARDDB) $(TARGET)/dist
 
 CONSOLE := server/console
 
