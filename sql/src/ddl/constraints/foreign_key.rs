@@ -345,7 +345,7 @@ impl Ddl<'_> {
         let own = quoted_names(table, &key.columns);
         let mut other = quoted_names(&parent, &key.referenced_columns);
 
-        // Two collations would conflict, and all that are allowed here take the same texts for equal.
+        // Two collations would conflict. The referenced one is deterministic, so bytes decide.
         let pairs = key
             .columns
             .iter()
