@@ -106,6 +106,8 @@ pub struct Binder<'a> {
     keep_unknown: bool,
     /// Collations matter to the statement: see `collations`.
     has_collations: Cell<bool>,
+    /// Those that the code around the statement gives its parameters.
+    param_collations: Vec<(usize, Oid)>,
     /// The row types of the statement's records: see `record`.
     row_types: Vec<Arc<RowType>>,
     facts: TableFacts,
@@ -189,6 +191,7 @@ impl<'a> Binder<'a> {
             bound_max: REPEATED_MAX + context.sql.len(),
             keep_unknown: false,
             has_collations: Cell::new(context.catalog.has_locale()),
+            param_collations: Vec::new(),
             row_types: Vec::new(),
             facts: TableFacts::default(),
             marks: Vec::new(),

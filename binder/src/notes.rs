@@ -174,7 +174,8 @@ impl Binder<'_> {
             ast::DataType::Array(
                 ast::ArrayElemTypeDef::SquareBracket(element, _)
                 | ast::ArrayElemTypeDef::Qualified(element, _),
-            ) => self.note_type(element),
+            )
+            | ast::DataType::Collate(element, _) => self.note_type(element),
             ast::DataType::Custom(name, _) => {
                 let Ok(found) = self.data_type_of(ty) else { return };
                 let idents: Vec<&ast::Ident> = idents(name).collect();

@@ -207,6 +207,9 @@ impl Binder<'_> {
         };
         let ty = types::plain_type(record.ty).oid;
         self.note(name.span, name.span, || Meaning::Field(ty, wanted));
+
+        // The statement has to follow collations if this has one.
+        _ = self.field_collation(ty, at);
         Ok(field_at(record, &row_type, at))
     }
 

@@ -37,6 +37,9 @@ pub fn bind_in_function<'a>(
 ) -> SqlResult<BoundStatement> {
     let mut binder = Binder::new(context);
     binder.sources = sources;
+    for (at, value) in parameters.values.iter().enumerate() {
+        binder.collate_param(at, value.ty, parameters.collation);
+    }
     binder.parameters = Some(parameters);
     binder.statement(statement)
 }

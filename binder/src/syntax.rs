@@ -72,3 +72,11 @@ pub(crate) fn deleted_from(delete: &ast::Delete) -> &[ast::TableWithJoins] {
     let (FromTable::WithFromKeyword(from) | FromTable::WithoutKeyword(from)) = &delete.from;
     from
 }
+
+/// What COLLATE names in the definition of a column.
+pub(crate) fn collate_clause(column: &TableAliasColumnDef) -> Option<&ObjectName> {
+    match &column.data_type {
+        Some(ast::DataType::Collate(_, name)) => Some(name),
+        _ => None,
+    }
+}

@@ -14,7 +14,7 @@ use plan::logical::LogicalPlan;
 use plan::{Access, BoundStatement, Command, OutputColumn};
 use sqlparser::ast::{self, Ident, Statement};
 use std::sync::Arc;
-use types::{RowType, SqlError, SqlResult, SqlType, oid};
+use types::{Oid, RowType, SqlError, SqlResult, SqlType, oid};
 
 /// The variables that a statement may name.
 pub trait Variables: Send + Sync {
@@ -35,6 +35,10 @@ pub struct Variable {
     pub row_type: Option<Arc<RowType>>,
     /// How many of the names it takes; fields are left.
     pub names: usize,
+    /// 0 leaves it that of its type, or of its column.
+    pub collation: Oid,
+    /// For a field: the type of its row, and its place there.
+    pub field_of: Option<(Oid, usize)>,
 }
 
 /// Binds a statement in which variables may stand.
@@ -99,7 +103,7 @@ struct Assignment {
     rel: LogicalPlan,
     value: Expr,
     accesses: Vec<Access>,
-    functions: Vec<types::Oid>,
+    functions: Vec<Oid>,
 }
 
 impl Binder<'_> {
@@ -175,6 +179,9 @@ impl Binder<'_> {
         };
         self.param(found.parameter);
         self.params[found.parameter] = found.ty;
+
+        let of_column = found.field_of.and_then(|(row, at)| self.field_collation(row, at));
+        self.collate_param(found.parameter, ty, of_column.unwrap_or(found.collation));
         Expr::new(ExprKind::Param(found.parameter), ty)
     }
 

@@ -116,7 +116,10 @@ pub static ROW_VERSION: Function =
 fn row_version(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     const FIRST: u64 = 3;
     let mut encoded = Vec::new();
-    args.iter().for_each(|value| types::tuple::put_value(&mut encoded, value));
+
+    // A row without a stamp keeps the number that it had before there were any.
+    let values = if let [values @ .., Datum::Null] = args { values } else { args };
+    values.iter().for_each(|value| types::tuple::put_value(&mut encoded, value));
     let mut state = Fnv::new();
     state.write(&encoded);
     let number = state.finish() % (i32::MAX as u64 - FIRST) + FIRST;

@@ -45,8 +45,6 @@ pub(crate) trait Phrases {
     fn digits_behind(&mut self, sign: &str) -> Parsed<String>;
     /// Goes past so many tokens.
     fn skip(&mut self, count: usize);
-    /// Goes past `COLLATE name` where the collation has no effect.
-    fn skip_collation(&mut self) -> Parsed<()>;
     /// Goes past the value of an option in parentheses, if it has one.
     fn skip_option_value(&mut self);
     /// Goes past the rest of the statement.
@@ -139,11 +137,6 @@ impl Phrases for Parser<'_> {
 
     fn skip(&mut self, count: usize) {
         (0..count).for_each(|_| self.advance_token());
-    }
-
-    fn skip_collation(&mut self) -> Parsed<()> {
-        self.clause("collate", Words::qualified_name)?;
-        Ok(())
     }
 
     fn skip_option_value(&mut self) {

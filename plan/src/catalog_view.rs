@@ -218,6 +218,8 @@ pub struct HostFunction {
     pub columns: Vec<(String, SqlType)>,
     /// For scalar functions: the name of the only output, which the column in FROM has.
     pub result_name: Option<String>,
+    /// The collation that the arguments of this call give its parameters and variables; 0 leaves them their types'.
+    pub collation: Oid,
     /// What a user has written; `None` for the session's own functions.
     pub code: Option<Arc<Code>>,
 }
@@ -276,6 +278,7 @@ impl HostFunction {
             returns_set: false,
             columns: Vec::new(),
             result_name: None,
+            collation: 0,
             code: None,
         }
     }

@@ -5,9 +5,11 @@ use super::{
 };
 use crate::make::{function_call, oid_constant};
 use functions::{COLLATED, Operator};
+use plan::HostFunction;
 use plan::expr::{Callee, Expr, ExprKind, SubqueryKind};
 use plan::walk::deep;
-use types::collation::Rules;
+use std::sync::Arc;
+use types::collation::{DEFAULT, Rules};
 use types::{Datum, SqlError, SqlResult, SqlType, oid};
 
 /// A call of one of the functions that stand in for others.
@@ -84,10 +86,19 @@ impl Assigner<'_, '_> {
                 let given = all
                     .iter()
                     .filter_map(|own| own.collation())
-                    .find(|own| ![types::collation::DEFAULT, 950].contains(own));
+                    .find(|own| ![DEFAULT, 950].contains(own));
                 given.map_or(Derived::Nothing, Derived::Implicit)
             }
-            ExprKind::Field(row, _) => self.expr(row).map(|_| Derived::Nothing)?,
+            ExprKind::Field(row, at) => {
+                self.expr(row)?;
+                let own = self.binder.field_collation(row.ty.oid, *at);
+                own.map_or(Derived::Nothing, Derived::Implicit)
+            }
+            ExprKind::Param(at) => {
+                let own = self.binder.param_collations.iter().find(|(own, _)| own == at);
+                own.map_or(Derived::Nothing, |(_, own)| Derived::Implicit(*own))
+            }
+            ExprKind::Host(function, args) => self.host_call(function, args)?,
             _ => self.all(operands(expr))?,
         };
 
@@ -102,6 +113,29 @@ impl Assigner<'_, '_> {
         } else {
             inputs
         })
+    }
+
+    /// Tells the code of a function the collation of its arguments, and answers it.
+    pub(super) fn host_call(
+        &mut self,
+        function: &mut Arc<HostFunction>,
+        args: &mut [Expr],
+    ) -> SqlResult<Derived> {
+        let mut all = Derived::Nothing;
+        for arg in args {
+            // An aggregate gets its arguments within rows.
+            let own = self.expr(arg)?;
+            if is_collatable(arg.ty) || function.is_aggregate() {
+                all = self.both(all, own)?;
+            }
+        }
+
+        if let Some(collation) = all.collation().filter(|own| *own != DEFAULT)
+            && function.code.is_some()
+        {
+            Arc::make_mut(function).collation = collation;
+        }
+        Ok(all)
     }
 
     fn written(&mut self, expr: &mut Expr) -> SqlResult<Derived> {

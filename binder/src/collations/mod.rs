@@ -6,7 +6,9 @@ mod operators;
 
 use crate::query::Clause;
 use crate::{BindContext, Binder, Stored};
-use plan::expr::{ColId, Expr};
+use functions::COLLATED;
+use plan::Relation;
+use plan::expr::{Callee, ColId, Expr, ExprKind};
 use plan::logical::LogicalPlan;
 use schema::descriptor::{Collation, Table};
 use sqlparser::ast;
@@ -192,6 +194,37 @@ impl Binder<'_> {
         let found = Some(own).filter(|own| *own != 0).or_else(of_domain);
         self.has_collations.set(self.has_collations.get() || found.is_some());
         found
+    }
+
+    /// The same for a field of a table's rows, by its place.
+    pub(crate) fn field_collation(&self, row: Oid, at: usize) -> Option<Oid> {
+        let row = Some(types::base_oid(row)).filter(|row| *row > types::BUILT_IN_MAX)?;
+        let Relation::Table(table) = self.context.catalog.relation_of_rows(row)? else {
+            return None;
+        };
+        let column = table.visible_columns().nth(at)?;
+        self.declared_collation(column.collation, column.ty)
+    }
+
+    /// Gives a parameter of this type a collation, unless that is 0 or the type has none.
+    pub(crate) fn collate_param(&mut self, at: usize, ty: SqlType, collation: Oid) {
+        if collation != 0 && is_collatable(ty) && !self.param_collations.contains(&(at, collation))
+        {
+            self.param_collations.push((at, collation));
+            self.has_collations.set(true);
+        }
+    }
+
+    /// True if the body of a function has to run under one collation that these arguments do not all have by themselves.
+    pub(crate) fn needs_call_collation(&self, args: &[Expr]) -> bool {
+        let texts = args.iter().filter(|arg| is_collatable(arg.ty));
+        let are_several = texts.clone().count() > 1;
+        let is_given = |part: &Expr| match &part.kind {
+            ExprKind::Call(Callee::Function(function), _) => std::ptr::eq(*function, &COLLATED),
+            ExprKind::Column(column, _) => are_several && self.meta(*column).collation.is_some(),
+            _ => false,
+        };
+        self.has_collations.get() && texts.into_iter().any(|arg| arg.any(&is_given))
     }
 }
 

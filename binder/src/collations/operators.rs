@@ -5,7 +5,8 @@ use crate::make::{add_columns, oid_constant};
 use functions::Aggregate;
 use plan::expr::{ColId, Expr};
 use plan::logical::{
-    AggregateCall, Aggregation, LogicalPlan, Recursive, SetOp, SortKey, WindowCall, WindowFunction,
+    AggregateCall, Aggregation, FunctionScan, FunctionSource, LogicalPlan, Recursive, SetOp,
+    SortKey, WindowCall, WindowFunction,
 };
 use plan::walk::deep;
 use types::collation::Rules;
@@ -58,13 +59,10 @@ impl Assigner<'_, '_> {
                     self.note(*column, derived, true);
                 }
             }
-            LogicalPlan::Function(scan) => {
-                let derived = self.all(&mut scan.args)?;
-                scan.columns.iter().for_each(|column| self.note(*column, derived, true));
-            }
+            LogicalPlan::Function(scan) => self.function_scan(scan)?,
             LogicalPlan::ProjectSet { calls, .. } => {
-                for (column, _, args) in calls {
-                    let derived = self.all(args)?;
+                for (column, source, args) in calls {
+                    let derived = self.arguments(source, args)?;
                     self.note(*column, derived, false);
                 }
             }
@@ -101,6 +99,29 @@ impl Assigner<'_, '_> {
                 rel.own_exprs_mut(&mut |expr| exprs.push(expr));
                 exprs.into_iter().try_for_each(|expr| self.expr(expr).map(|_| ()))?;
             }
+        }
+        Ok(())
+    }
+
+    fn arguments(&mut self, source: &mut FunctionSource, args: &mut [Expr]) -> SqlResult<Derived> {
+        match source {
+            FunctionSource::Host(function) => self.host_call(function, args),
+            _ => self.all(args),
+        }
+    }
+
+    /// A plain value has the collation of the arguments. Fields have their own.
+    fn function_scan(&mut self, scan: &mut FunctionScan) -> SqlResult<()> {
+        let derived = self.arguments(&mut scan.source, &mut scan.args)?;
+        let has_fields =
+            matches!(&scan.source, FunctionSource::Host(function) if !function.columns.is_empty());
+        for column in &scan.columns {
+            let derived = match self.binder.meta(*column).collation {
+                Some(own) if own != 0 => Derived::Implicit(own),
+                _ if has_fields => Derived::Nothing,
+                _ => derived,
+            };
+            self.note(*column, derived, true);
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use functions::quote_identifier as quoted;
 use plan::expr::{Callee, Expr, ExprKind};
 use plan::logical::JoinKind;
 use std::slice::from_ref;
-use types::{Oid, SqlType};
+use types::Oid;
 
 const ORDINALITY: &str = " WITH ORDINALITY";
 
@@ -169,7 +169,7 @@ impl Printer<'_> {
         }
     }
 
-    fn definitions(&mut self, definitions: &[(String, SqlType)]) {
+    fn definitions(&mut self, definitions: &[(String, String)]) {
         self.out.push('(');
         self.list(definitions, |printer, (name, ty)| {
             let name = quoted(name);

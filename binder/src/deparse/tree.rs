@@ -219,7 +219,7 @@ pub(crate) enum Source {
         calls: Vec<Expr>,
         has_ordinality: bool,
         /// `AS t(a int, b text)`.
-        definitions: Vec<(String, SqlType)>,
+        definitions: Vec<(String, String)>,
     },
     /// ROWS FROM.
     Functions {
@@ -232,7 +232,7 @@ pub(crate) enum Source {
 #[derive(Clone, Debug)]
 pub(crate) struct RowSource {
     pub(crate) calls: Vec<Expr>,
-    pub(crate) definitions: Vec<(String, SqlType)>,
+    pub(crate) definitions: Vec<(String, String)>,
 }
 
 #[derive(Clone, Debug)]

@@ -15,9 +15,9 @@ use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr};
 use plan::logical::{Conflict, ConflictUpdate, PolicyCheck, Target};
 use plan::simplify::{fold_expr, is_implied_by};
-use schema::descriptor::{ColumnId, Index, Table};
+use schema::descriptor::{ColumnId, Index, IndexColumn, Table};
 use sqlparser::ast;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// ON CONFLICT: the indexes that it is about, and what happens to the row in the way. `target` has
@@ -72,7 +72,7 @@ impl Binder<'_> {
     ) -> SqlResult<ConflictUpdate> {
         // SET and WHERE see the row in the way by the table's name, the new one as `excluded`.
         let (scope, computed, [old, excluded]) = self.conflict_rows(written, alias)?;
-        let stamp = self.new_column("xmin", types::SqlType::INT4);
+        let stamp = self.new_column("xmin", SqlType::INT4);
         self.note_stamp(&scope.items[0], Stamp::Given(self.column_expr(stamp)));
         self.push_level(Clause::Set);
         let mut assignments = self.assignments(&update.assignments, written, &scope);
@@ -209,16 +209,22 @@ impl Binder<'_> {
 
         // The parser's tree has no place for `ON CONFLICT (lower(a))`, so expressions come
         // with the WHERE.
-        let (wanted, predicate) = match arbiter_elements(predicate) {
+        let ((wanted, collations), predicate) = match arbiter_elements(predicate) {
             Some((elements, predicate)) => {
                 (self.conflict_elements(written, elements, alias)?, predicate)
             }
-            None => (self.conflict_columns(written, columns)?, predicate),
+            None => ((self.conflict_columns(written, columns)?, Vec::new()), predicate),
         };
 
         // PostgreSQL takes any unique index of these columns, in whatever order.
         let unique = table.indexes.iter().filter(|index| index.is_unique && index.is_valid());
-        let candidates: Vec<&Index> = unique.filter(|index| indexed(index) == wanted).collect();
+        let mut candidates: Vec<&Index> = unique.filter(|index| indexed(index) == wanted).collect();
+        for (column, collation) in collations {
+            let is_meant = |key: &IndexColumn| {
+                key.column == column && self.key_collation(table, key) == collation
+            };
+            candidates.retain(|index| index.columns.iter().any(is_meant));
+        }
         let found = self.inferred(&candidates, predicate, written, alias)?;
 
         let deferrable = table.indexes.iter().filter(|index| index.is_deferrable);
@@ -230,6 +236,12 @@ impl Binder<'_> {
             return Err(no_matching_constraint());
         }
         Ok(found)
+    }
+
+    fn key_collation(&self, table: &Table, key: &IndexColumn) -> Oid {
+        let ty = table.column(key.column).map_or(SqlType::TEXT, |column| column.ty);
+        let own = types::type_by_oid(types::base_oid(ty.oid)).map_or(0, |info| info.collation);
+        self.declared_collation(key.collation, ty).unwrap_or(own.max(types::collation::DEFAULT))
     }
 
     /// The columns of `ON CONFLICT (a, b)`, in the order of their ids.
@@ -251,30 +263,39 @@ impl Binder<'_> {
         Ok(sorted_once(wanted))
     }
 
-    /// The columns of `ON CONFLICT (a, lower(b))`; an expression has one if it has an index.
+    /// The columns of `ON CONFLICT (a, lower(b))`, and the collations that it names for some. An expression has a column
+    /// if it has an index.
     fn conflict_elements(
         &mut self,
         written: &ResultRelation,
         elements: &[ast::Expr],
         alias: &str,
-    ) -> SqlResult<Vec<ColumnId>> {
+    ) -> SqlResult<(Vec<ColumnId>, Vec<(ColumnId, Oid)>)> {
         let table = &written.table;
         let scope = self.row_scope(written, alias)?;
-        let mut wanted = Vec::with_capacity(elements.len());
+        let (mut wanted, mut collations) = (Vec::new(), Vec::new());
         let mut is_complete = true;
         for element in elements {
-            if let ast::Expr::Identifier(name) = element {
-                wanted.extend(self.conflict_columns(written, std::slice::from_ref(name))?);
-                continue;
-            }
+            let (element, collation) = match element {
+                ast::Expr::Collate { expr, collation } => {
+                    (&**expr, Some(self.collation_named(collation)?.oid))
+                }
+                plain => (plain, None),
+            };
+            let found = match element {
+                ast::Expr::Identifier(name) => {
+                    self.conflict_columns(written, std::slice::from_ref(name))?
+                }
+                _ => self.columns_for(element, table, &scope)?,
+            };
 
-            let found = self.columns_for(element, table, &scope)?;
             is_complete &= !found.is_empty();
+            collations.extend(found.iter().filter_map(|column| Some((*column, collation?))));
             wanted.extend(found);
         }
 
         // No index can match an element without a column.
-        Ok(if is_complete { sorted_once(wanted) } else { Vec::new() })
+        Ok((if is_complete { sorted_once(wanted) } else { Vec::new() }, collations))
     }
 
     /// What the conflict target sees: a row of the table.

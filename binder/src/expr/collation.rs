@@ -14,7 +14,7 @@ use plan::expr::Expr;
 use schema::descriptor::Collation;
 use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
-use types::{SqlResult, oid};
+use types::{SqlResult, SqlType, oid};
 
 impl Binder<'_> {
     /// `a COLLATE "C"`.
@@ -40,7 +40,18 @@ impl Binder<'_> {
         Ok(function_call(&COLLATED, vec![arg, oid_constant(collation.oid)], ty))
     }
 
-    fn collation_named(&self, name: &ast::ObjectName) -> SqlResult<Arc<Collation>> {
+    /// The collation that COLLATE gives values of a type.
+    pub(crate) fn collation_for(
+        &self,
+        name: &ast::ObjectName,
+        ty: SqlType,
+    ) -> SqlResult<Arc<Collation>> {
+        let found = self.collation_named(name)?;
+        self.has_collations.set(true);
+        if is_collatable(ty) { Ok(found) } else { Err(not_collatable(ty)) }
+    }
+
+    pub(crate) fn collation_named(&self, name: &ast::ObjectName) -> SqlResult<Arc<Collation>> {
         let (catalog, parts) = (self.context.catalog, folded_parts(name));
         let found = match parts.as_slice() {
             [name] if let Some(stored) = grammar::referenced_object(name) => {

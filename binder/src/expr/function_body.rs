@@ -66,6 +66,7 @@ impl Binder<'_> {
             function: body.name.to_owned(),
             names: body.names.clone(),
             values: args.to_vec(),
+            collation: 0,
         };
 
         // A function that calls itself would be replaced without end.

@@ -19,7 +19,7 @@ use plan::{HostFunction, OutputColumn};
 use sqlparser::ast::Ident;
 use std::sync::Arc;
 use types::cast::CastContext;
-use types::{SqlResult, SqlType, oid};
+use types::{Oid, SqlResult, SqlType, oid};
 
 /// What an argument may cost that is computed more than once: PostgreSQL's limit.
 const PRICE_MAX: usize = 10;
@@ -33,6 +33,8 @@ pub struct Parameters {
     pub names: Vec<String>,
     /// Their values.
     pub values: Vec<Expr>,
+    /// See [`HostFunction::collation`].
+    pub collation: Oid,
 }
 
 impl Binder<'_> {
@@ -65,7 +67,8 @@ impl Binder<'_> {
         args: &[Expr],
     ) -> SqlResult<Option<Expr>> {
         // Who prints a query wants to see the call.
-        let is_plain = is_inlinable(function) && !self.is_recording();
+        let is_plain =
+            is_inlinable(function) && !self.is_recording() && !self.needs_call_collation(args);
         if !is_plain || function.returns_set || !function.columns.is_empty() {
             return Ok(None);
         }
@@ -175,6 +178,7 @@ impl Binder<'_> {
     ) -> SqlResult<Option<BoundQuery>> {
         let is_plain = is_inlinable(function)
             && !self.is_recording()
+            && !self.needs_call_collation(args)
             && function.returns_set
             && !function.strict
             && function.volatility != Volatility::Volatile

@@ -9,7 +9,7 @@ use crate::expr::call::{CallName, call_name};
 use crate::make::{ascending, sorted};
 use crate::names::output_name;
 use crate::scope::{Item, Scope, ScopeColumn, fold};
-use crate::syntax::{alias_columns, first_definition, is_marked};
+use crate::syntax::{alias_columns, collate_clause, first_definition, is_marked};
 use functions::UNNEST_SEVERAL;
 use grammar::node::{CAST, RowSource, row_sources};
 use plan::HostFunction;
@@ -54,7 +54,8 @@ impl Binder<'_> {
 
         // An SQL function gives way to the query of its body, which does not number its rows. A view reads
         // columns of the function's, whatever its body does.
-        let gives_way = !ordinality && self.notes.is_none();
+        let is_collated = aliases.iter().any(|alias| collate_clause(alias).is_some());
+        let gives_way = !ordinality && self.notes.is_none() && !is_collated;
         if let (FunctionSource::Host(function), true) = (&called.source, gives_way)
             && let Some(query) = self.inlined_rows(function, &called.args)?
         {
@@ -66,6 +67,7 @@ impl Binder<'_> {
         let ordinal = ordinality.then(|| ("ordinality".to_owned(), SqlType::INT8));
         let shape = called.shape.into_iter().chain(ordinal);
         let (mut columns, visible) = self.function_columns(shape, &shown, aliases);
+        self.collate_columns(&columns, aliases, rows_of.filter(|_| !called.is_plain))?;
 
         // In `SELECT f FROM f()` the name `f` means the value, not a record with one field.
         if is_plain {
@@ -101,6 +103,22 @@ impl Binder<'_> {
             visible.push(ScopeColumn::new(name, id, ty));
         }
         (columns, visible)
+    }
+
+    /// Gives the columns the collations of their definitions, or of the table whose rows the function returns.
+    fn collate_columns(
+        &mut self,
+        columns: &[ColId],
+        aliases: &[ast::TableAliasColumnDef],
+        rows_of: Option<Oid>,
+    ) -> SqlResult<()> {
+        for (at, column) in columns.iter().enumerate() {
+            self.meta_mut(*column).collation = match aliases.get(at).and_then(collate_clause) {
+                Some(name) => Some(self.collation_for(name, self.meta(*column).ty)?.oid),
+                None => rows_of.and_then(|row| self.field_collation(row, at)),
+            };
+        }
+        Ok(())
     }
 
     /// The query of a function's body in place of the function.

@@ -4,7 +4,7 @@ use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Cursor, Variable};
 use crate::locate::chars_before;
-use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What may stand behind a type.
 const TYPE_ENDS: &[&str] = &["collate", "not", "=", ":=", "default", ";"];
@@ -48,9 +48,9 @@ impl Reader<'_> {
 
         // `a CONSTANT int NOT NULL := 1` has its parts in this order.
         let is_constant = self.take("constant");
-        let ty = self.declared_type(TYPE_ENDS)?;
+        let (ty, mut collation) = self.declared_type(TYPE_ENDS)?;
         if self.take("collate") {
-            self.collation(ty)?;
+            collation = self.collation(ty)?;
         }
 
         let null_at = self.start();
@@ -65,8 +65,13 @@ impl Reader<'_> {
         }
 
         check_type(&name, ty)?;
-        let variable =
-            Variable { is_constant, is_not_null, value, ..Variable::new(name, line, ty) };
+        let variable = Variable {
+            collation,
+            is_constant,
+            is_not_null,
+            value,
+            ..Variable::new(name, line, ty)
+        };
         Ok(Some(self.declare(variable)))
     }
 
@@ -121,13 +126,13 @@ impl Reader<'_> {
     fn cursor_parameter(&mut self) -> SqlResult<usize> {
         let (line, name) = (self.line(), self.word()?);
         self.note_shadowing(&name);
-        let ty = self.declared_type(&[",", ")"])?;
+        let (ty, collation) = self.declared_type(&[",", ")"])?;
         check_type(&name, ty)?;
-        Ok(self.declare(Variable::new(name, line, ty)))
+        Ok(self.declare(Variable { collation, ..Variable::new(name, line, ty) }))
     }
 
-    /// A type as declarations write it.
-    fn declared_type(&mut self, ends: &[&str]) -> SqlResult<SqlType> {
+    /// A type as declarations write it, and the collation that comes with `%TYPE`.
+    fn declared_type(&mut self, ends: &[&str]) -> SqlResult<(SqlType, Oid)> {
         let (start, first, path) = (self.start(), self.at, self.path_ahead());
 
         // `t.a%TYPE`, `t%ROWTYPE`
@@ -156,7 +161,7 @@ impl Reader<'_> {
         }
 
         let text = &self.text[start..self.last_end()];
-        self.host.named(text).map_err(|mut error| {
+        self.host.named(text).map(|ty| (ty, 0)).map_err(|mut error| {
             // The error tells a place in the type; here it has to be one in the code.
             let before = chars_before(self.text, start);
             error.position = Some(before + error.position.unwrap_or(1));
@@ -188,36 +193,33 @@ impl Reader<'_> {
     }
 
     /// The type of another variable.
-    fn variable_type(&self, path: &[String], is_row: bool) -> Option<SqlType> {
+    fn variable_type(&self, path: &[String], is_row: bool) -> Option<(SqlType, Oid)> {
         let (number, used) = self.names.find(path)?;
         let variable = &self.variables[number];
         if path.len() == used {
-            return (!is_row || variable.is_row()).then_some(variable.ty);
+            return (!is_row || variable.is_row()).then_some((variable.ty, variable.collation));
         }
         let fields = types::fields_of(types::base_oid(variable.ty.oid))?;
-        Some(fields.fields[fields.position(path.get(used)?)?].ty)
+        Some((fields.fields[fields.position(path.get(used)?)?].ty, 0))
     }
 
-    fn collation(&mut self, ty: SqlType) -> SqlResult<()> {
+    fn collation(&mut self, ty: SqlType) -> SqlResult<Oid> {
         let start = self.start();
         let name = self.path_ahead();
         self.skip_names(name.len());
 
         // Only types of strings have a collation.
-        if !has_category(types::base_oid(ty.oid), 'S') {
+        let own = types::base_oid(ty.oid);
+        if !has_category(types::element_of(own).map_or(own, types::base_oid), 'S') {
             let message = format!("collations are not supported by type {ty}");
             return Err(self.mismatch_at(start, message));
         }
 
-        match name.last().map(String::as_str) {
-            Some("C" | "POSIX" | "default" | "ucs_basic") => Ok(()),
-            _ => {
-                let name = name.join(".");
-                let message = format!("collation \"{name}\" is not supported for a variable");
-                Err(SqlError::not_supported(message)
-                    .with_hint("Apply COLLATE where the variable is compared."))
-            }
-        }
+        self.host.collation(&name).ok_or_else(|| {
+            let message =
+                format!("collation \"{}\" for encoding \"UTF8\" does not exist", name.join("."));
+            self.place(SqlError::new(sqlstate::UNDEFINED_OBJECT, message), start)
+        })
     }
 }
 

@@ -32,7 +32,7 @@ pub use tree::*;
 
 use crate::Parsed;
 use reader::Reader;
-use types::{SqlError, SqlResult, SqlType};
+use types::{Oid, SqlError, SqlResult, SqlType};
 
 /// What the code of a function is read for.
 pub struct Header {
@@ -71,8 +71,10 @@ pub enum Returning {
 pub trait Host {
     /// The type of a declaration as it is written: `numeric(10, 2)`, `t.a%TYPE`, `t%ROWTYPE`.
     fn named(&self, text: &str) -> SqlResult<SqlType>;
-    /// The type of `name%TYPE`, or the row of `name%ROWTYPE`. `None` if there is no such thing.
-    fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<SqlType>>;
+    /// The type and collation of `name%TYPE`, or the row of `name%ROWTYPE`. `None` if there is no such thing.
+    fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<(SqlType, Oid)>>;
+    /// The collation of a name.
+    fn collation(&self, names: &[String]) -> Option<Oid>;
     /// The error to stop with, once the statement is cancelled or has timed out.
     fn interrupted(&self) -> Option<SqlError>;
     /// Parses a piece of SQL. A host may do that on another thread, so that it can be interrupted.

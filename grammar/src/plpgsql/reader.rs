@@ -250,7 +250,16 @@ impl Variable {
     /// A variable without anything special.
     pub(super) fn new(name: String, line: u32, ty: SqlType) -> Variable {
         let (is_constant, is_not_null) = (false, false);
-        Variable { name, line, ty, is_constant, is_not_null, value: None, cursor: None }
+        Variable {
+            name,
+            line,
+            ty,
+            collation: 0,
+            is_constant,
+            is_not_null,
+            value: None,
+            cursor: None,
+        }
     }
 
     /// Whether it holds a row.

@@ -15,8 +15,12 @@ impl Host for BuiltIn {
         found.ok_or_else(|| SqlError::internal(format!("no type {text}")))
     }
 
-    fn copied(&self, _: &[String], _: bool) -> SqlResult<Option<SqlType>> {
+    fn copied(&self, _: &[String], _: bool) -> SqlResult<Option<(SqlType, Oid)>> {
         Ok(None)
+    }
+
+    fn collation(&self, _: &[String]) -> Option<Oid> {
+        None
     }
 
     fn interrupted(&self) -> Option<SqlError> {

@@ -39,6 +39,8 @@ pub struct Variable {
     pub name: String,
     pub line: u32,
     pub ty: SqlType,
+    /// That of COLLATE or `%TYPE`; 0 for that of the call.
+    pub collation: types::Oid,
     pub is_constant: bool,
     pub is_not_null: bool,
     pub value: Option<Sql>,

@@ -8,7 +8,7 @@ use crate::parts::{ident_or_empty, last_ident, plain_argument};
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{
-    FunctionArg, Ident, ObjectName, TableAlias, TableAliasColumnDef, TableFactor,
+    DataType, FunctionArg, Ident, ObjectName, TableAlias, TableAliasColumnDef, TableFactor,
 };
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
@@ -84,9 +84,11 @@ fn function_alias(parser: &mut Parser<'_>, function: &ObjectName) -> Parsed<Opti
 
 pub(super) fn column_definition(parser: &mut Parser<'_>) -> Parsed<TableAliasColumnDef> {
     let name = parser.name()?;
-    let data_type = Some(parser.parse_data_type()?);
-    parser.skip_collation()?;
-    Ok(TableAliasColumnDef { name, data_type })
+    let mut data_type = parser.parse_data_type()?;
+    if let Some(collation) = parser.clause("collate", Words::qualified_name)? {
+        data_type = DataType::Collate(Box::new(data_type), collation);
+    }
+    Ok(TableAliasColumnDef { name, data_type: Some(data_type) })
 }
 
 /// XMLTABLE, as a function with a list of column definitions. It may always read the tables in front of it.

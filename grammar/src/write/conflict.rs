@@ -37,9 +37,12 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<OnConflict> {
 
 /// A column, a call, or an expression in parentheses, with collation and operator class.
 fn element(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    let element = indexed(parser)?;
-    // The index is found by its columns and expressions alone.
-    parser.skip_collation()?;
+    let mut element = indexed(parser)?;
+    if let Some(collation) = parser.clause("collate", Words::qualified_name)? {
+        element = Expr::Collate { expr: Box::new(element), collation };
+    }
+
+    // All operator classes of a type find the same values equal.
     if matches!(parser.ahead(0), Token::Word(_)) {
         parser.qualified_name()?;
     }

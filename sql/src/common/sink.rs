@@ -17,12 +17,14 @@ pub struct Field {
     pub attnum: i16,
     /// Its type.
     pub ty: SqlType,
+    /// Its collation; 0 where the statement has had no need to find it.
+    pub collation: Oid,
 }
 
 impl Field {
     /// A column that comes from no table.
     pub(crate) fn computed(name: &str, ty: SqlType) -> Field {
-        Field { name: name.to_owned(), table_oid: 0, attnum: 0, ty }
+        Field { name: name.to_owned(), table_oid: 0, attnum: 0, ty, collation: 0 }
     }
 }
 

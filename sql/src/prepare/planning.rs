@@ -233,7 +233,11 @@ fn fields_of(bound: &BoundStatement) -> Option<Arc<[Field]>> {
     if bound.output.is_empty() && bound.command != Command::Select {
         return None;
     }
-    Some(bound.output.iter().map(|(_, column)| field_of(column)).collect())
+    let fields = bound.output.iter().map(|(id, column)| Field {
+        collation: bound.columns[id.0 as usize].collation.unwrap_or(0),
+        ..field_of(column)
+    });
+    Some(fields.collect())
 }
 
 /// A column as clients are told of it.
@@ -242,6 +246,7 @@ pub(crate) fn field_of(column: &plan::OutputColumn) -> Field {
         name: column.name.clone(),
         table_oid: column.table_oid,
         attnum: column.attnum,
+        collation: 0,
         // The modifier of a record's type means something to the binder alone.
         ty: if column.ty.oid == types::oid::RECORD { SqlType::RECORD } else { column.ty },
     }

@@ -7,6 +7,7 @@ use crate::deparse::tree::{
 };
 use crate::scope::{Item, fold};
 use crate::syntax::alias_columns;
+use crate::syntax::collate_clause;
 use plan::expr::{ColId, Expr};
 use plan::logical::JoinKind;
 use schema::{Sequence, Table, View};
@@ -225,7 +226,12 @@ impl Binder<'_> {
         let mut definitions = Vec::new();
         for column in alias_columns(alias) {
             if let Some(ty) = &column.data_type {
-                definitions.push((fold(&column.name), self.data_type(ty)?));
+                let mut shown = self.data_type(ty)?.to_string();
+                if let Some(name) = collate_clause(column) {
+                    let collation = self.collation_named(name)?;
+                    shown = format!("{shown} COLLATE {}", self.shown_collation(&collation));
+                }
+                definitions.push((fold(&column.name), shown));
             }
         }
         let source = Source::Function { calls, has_ordinality, definitions };

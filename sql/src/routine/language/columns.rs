@@ -1,14 +1,57 @@
 //! Columns by their names and types, and the other forms that they come in.
 
 use crate::common::sink::Field;
-use types::{RowType, SqlType};
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+use types::{Oid, RowType, SqlType};
 
 /// Names and types.
-pub(super) type Columns = Vec<(String, SqlType)>;
+#[derive(Clone, Default)]
+pub(super) struct Columns {
+    list: Vec<(String, SqlType)>,
+    pub collations: Collations,
+}
+
+/// Those of some columns. Mostly none has one.
+#[derive(Clone, Default)]
+pub(super) struct Collations(Option<Arc<[Oid]>>);
+
+impl Collations {
+    /// 0 for the type's own.
+    pub(super) fn of(&self, at: usize) -> Oid {
+        self.0.as_ref().and_then(|all| all.get(at)).copied().unwrap_or(0)
+    }
+}
+
+impl Deref for Columns {
+    type Target = Vec<(String, SqlType)>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.list
+    }
+}
+
+impl DerefMut for Columns {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.list
+    }
+}
+
+impl FromIterator<(String, SqlType)> for Columns {
+    fn from_iter<I: IntoIterator<Item = (String, SqlType)>>(columns: I) -> Columns {
+        Columns { list: columns.into_iter().collect(), collations: Collations::default() }
+    }
+}
 
 /// The columns of a result.
 pub(super) fn of_fields(fields: &[Field]) -> Columns {
-    fields.iter().map(|field| (field.name.clone(), field.ty)).collect()
+    let collations = fields.iter().map(|field| field.collation);
+    Columns {
+        list: fields.iter().map(|field| (field.name.clone(), field.ty)).collect(),
+        collations: Collations(
+            collations.clone().any(|own| own != 0).then(|| collations.collect()),
+        ),
+    }
 }
 
 /// The fields of a record as columns.

@@ -23,8 +23,8 @@ use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 /// What a transaction keeps of the functions that it has called.
 #[derive(Default)]
 pub(crate) struct Cache {
-    /// Bodies and plans by function and types of the arguments.
-    known: FxHashMap<(Oid, Vec<Oid>), Arc<Cached>>,
+    /// Bodies and plans by function, types of the arguments, and their collation.
+    known: FxHashMap<(Oid, Vec<Oid>, Oid), Arc<Cached>>,
     view: Option<(ViewKey, Arc<StatementContext>)>,
 }
 
@@ -45,7 +45,7 @@ impl Cached {
     /// The body of the function that is called.
     pub(super) async fn of(call: &mut Call<'_>) -> SqlResult<Arc<Cached>> {
         // A polymorphic function has other plans for other types of arguments.
-        let key = (call.function.oid, call.function.args.clone());
+        let key = (call.function.oid, call.function.args.clone(), call.function.collation);
         let text = call.body();
         let known = &mut call.transaction.functions.known;
 
@@ -150,6 +150,7 @@ pub(super) fn parameters(function: &HostFunction, args: &[Oid]) -> Parameters {
         function: function.name.clone(),
         names: function.names.clone(),
         values: args.iter().enumerate().map(value).collect(),
+        collation: function.collation,
     }
 }
 

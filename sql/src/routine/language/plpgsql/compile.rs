@@ -5,7 +5,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::is_pseudo;
 use crate::state::offload::{self, Trees};
 use crate::system_views::routine::Routine;
-use catalog::{Function, FunctionKind};
+use catalog::{Function, FunctionKind, Oid};
 use grammar::Parsed;
 use grammar::plpgsql::{self, Given, Header, Host, Misread, Returning};
 use plan::{CatalogView, HostFunction};
@@ -37,7 +37,7 @@ impl Host for CatalogHost<'_> {
         binder::data_type(&grammar::parse_data_type(text)?, self.0)
     }
 
-    fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<SqlType>> {
+    fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<(SqlType, Oid)>> {
         // `t.c%TYPE` is the type of a column, `t%ROWTYPE` that of a whole row.
         let (path, column) = match (names, is_row) {
             (path, true) => (path, None),
@@ -62,14 +62,21 @@ impl Host for CatalogHost<'_> {
                 SqlError::new(sqlstate::UNDEFINED_TABLE, message)
             })?;
             // The rows of relations that the server makes up have no type of their own.
-            return Ok(Some(row.map_or(SqlType::RECORD, SqlType::new)));
+            return Ok(Some((row.map_or(SqlType::RECORD, SqlType::new), 0)));
         };
         let own = relation.as_ref().and_then(|relation| column_type(relation, column));
 
         // A composite type has fields, but no table.
         let fields = || self.0.fields_of(self.0.type_named(schema, name)?);
-        let field = || fields().and_then(|row| Some(row.fields[row.position(column)?].ty));
-        Ok(own.or_else(field))
+        let field = || fields().and_then(|row| Some((row.fields[row.position(column)?].ty, 0)));
+        let found = own.or_else(field);
+        Ok(found.map(|(ty, collation)| (ty, self.0.effective_collation(collation, ty.oid))))
+    }
+
+    fn collation(&self, names: &[String]) -> Option<Oid> {
+        let (name, before) = names.split_last()?;
+        let found = CatalogView::collation_named(self.0, before.last().map(String::as_str), name);
+        found.map(|found| found.oid)
     }
 
     fn interrupted(&self) -> Option<SqlError> {
@@ -90,10 +97,10 @@ pub(crate) fn type_of_column(
     view: &StatementContext,
     path: &[String],
 ) -> SqlResult<Option<SqlType>> {
-    CatalogHost(view).copied(path, false)
+    Ok(CatalogHost(view).copied(path, false)?.map(|(ty, _)| ty))
 }
 
-fn relation_oid(relation: &plan::Relation) -> catalog::Oid {
+fn relation_oid(relation: &plan::Relation) -> Oid {
     match relation {
         plan::Relation::Table(table) => table.oid,
         plan::Relation::View(view) => view.oid,
@@ -101,13 +108,15 @@ fn relation_oid(relation: &plan::Relation) -> catalog::Oid {
     }
 }
 
-fn column_type(relation: &plan::Relation, name: &str) -> Option<SqlType> {
+/// With the collation that COLLATE has given it.
+fn column_type(relation: &plan::Relation, name: &str) -> Option<(SqlType, Oid)> {
     match relation {
-        plan::Relation::Table(table) => {
-            table.visible_columns().find(|column| column.name == name).map(|column| column.ty)
-        }
+        plan::Relation::Table(table) => table
+            .visible_columns()
+            .find(|column| column.name == name)
+            .map(|column| (column.ty, column.collation)),
         plan::Relation::View(view) => {
-            view.columns.iter().find(|column| column.name == name).map(|column| column.ty)
+            view.columns.iter().find(|column| column.name == name).map(|column| (column.ty, 0))
         }
         plan::Relation::Sequence(_) => None,
     }
@@ -122,7 +131,11 @@ pub(super) fn function(
     // The notes tell later whether the program still holds.
     let noting = view.noting();
     let (header, inputs, outputs) = header(called, function);
-    let code = plpgsql::read(&function.body, &header, &CatalogHost(&noting))?;
+    let mut code = plpgsql::read(&function.body, &header, &CatalogHost(&noting))?;
+    for variable in code.variables.iter_mut().filter(|variable| variable.collation == 0) {
+        variable.collation = called.collation;
+    }
+
     let name = Routine::from(function).signature(view);
     let mut program = Program::new(code, Some(name), Some(function.clone()), &noting);
     (program.inputs, program.outputs) = (inputs, outputs);

@@ -88,7 +88,11 @@ impl Interpreter<'_> {
 
     /// Keeps an open cursor as a portal of the session.
     fn put_cursor(&mut self, name: &str, parsed: Parsed, rows: Rows, scroll: Option<bool>) {
-        let fields = rows.columns.iter().map(|(name, ty)| Field::computed(name, *ty)).collect();
+        let fields = rows.columns.iter().enumerate().map(|(at, (name, ty))| Field {
+            collation: rows.columns.collations.of(at),
+            ..Field::computed(name, *ty)
+        });
+        let fields = fields.collect();
 
         let Rows { reading, waiting, current, .. } = rows;
 

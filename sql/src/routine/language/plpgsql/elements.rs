@@ -51,7 +51,7 @@ impl Interpreter<'_> {
         // Several variables take the fields of each row.
         let rows = match target {
             Target::Places(places) if places.len() > 1 && is_row(element) => fields(rows),
-            _ => Rows::known(vec![(String::new(), ty)], rows),
+            _ => Rows::known([(String::new(), ty)].into_iter().collect(), rows),
         };
         self.each(label, target, rows, body).await
     }
@@ -90,7 +90,7 @@ fn slices(array: &Array, dimensions: usize) -> Vec<Vec<Datum>> {
 
 /// Rows as values, taken apart.
 fn fields(rows: Vec<Vec<Datum>>) -> Rows {
-    let mut columns = Vec::new();
+    let mut columns = columns::Columns::default();
     let mut out = Vec::with_capacity(rows.len());
     for value in rows.into_iter().flatten() {
         let Datum::Record(record) = value else {

@@ -4,6 +4,7 @@ use super::null_not_allowed;
 use super::program::VariableUse;
 use super::row_value::{nulls, row_value, whole_row};
 use crate::common::values::needs_no_cast;
+use crate::routine::language::columns::{Collations, Columns};
 use functions::{NoEnv, cast_value};
 use grammar::plpgsql::{Code, Place, Target, is_row};
 use std::sync::Arc;
@@ -19,6 +20,8 @@ pub(super) struct Slot {
     pub row_type: Option<Arc<RowType>>,
     /// The named type of the row that a record holds: `r := NEW` makes it that of the table.
     pub held: Option<SqlType>,
+    /// Those of the query that has given a record its row.
+    pub collations: Collations,
 }
 
 /// All variables by their numbers.
@@ -28,7 +31,13 @@ pub(super) struct Frame {
 
 impl Slot {
     fn null(ty: SqlType) -> Slot {
-        Slot { ty, value: Datum::Null, row_type: None, held: None }
+        Slot {
+            ty,
+            value: Datum::Null,
+            row_type: None,
+            held: None,
+            collations: Collations::default(),
+        }
     }
 
     /// The type that SQL sees.
@@ -126,6 +135,7 @@ impl Frame {
             let is_named = slot.ty.oid == oid::RECORD && types::fields_of(from.oid).is_some();
             let holds_row = matches!(value, Datum::Record(_));
             slot.held = (is_named && holds_row).then(|| SqlType::new(from.oid));
+            slot.collations = Collations::default();
             slot.value = value;
             return Ok(());
         };
@@ -138,7 +148,7 @@ impl Frame {
         &mut self,
         code: &Code,
         target: &Target,
-        columns: &[(String, SqlType)],
+        columns: &Columns,
         row: Option<Vec<Datum>>,
         settings: &Settings,
     ) -> SqlResult<()> {
@@ -146,7 +156,11 @@ impl Frame {
             Target::Row(variable) => {
                 // A record gets the columns as its fields. A row type keeps its own fields.
                 let (value, from) = whole_row(self.slots[*variable].ty, columns, row, settings)?;
-                self.assign(code, &Place::Variable(*variable), value, from, settings)
+                self.assign(code, &Place::Variable(*variable), value, from, settings)?;
+                if self.slots[*variable].ty.oid == oid::RECORD {
+                    self.slots[*variable].collations = columns.collations.clone();
+                }
+                Ok(())
             }
             Target::Places(places) => {
                 let mut values = row.unwrap_or_default().into_iter();

@@ -64,7 +64,15 @@ impl Variables for VariableScope<'_> {
             let row_type = None;
             let used = VariableUse { variable, field: None, ty, row_type };
             let parameter = self.number(used);
-            return Ok(Some(Variable { parameter, ty, row_type: None, names: taken }));
+            let collation = self.code.variables[variable].collation;
+            return Ok(Some(Variable {
+                parameter,
+                ty,
+                row_type: None,
+                names: taken,
+                collation,
+                field_of: None,
+            }));
         }
 
         let name = &self.code.variables[variable].name;
@@ -75,7 +83,14 @@ impl Variables for VariableScope<'_> {
             let ty = self.frame.slots[variable].seen_type();
             let used = VariableUse { variable, field: None, ty, row_type: kept };
             let parameter = self.number(used);
-            return Ok(Some(Variable { parameter, ty, row_type, names: taken }));
+            return Ok(Some(Variable {
+                parameter,
+                ty,
+                row_type,
+                names: taken,
+                collation: 0,
+                field_of: None,
+            }));
         };
 
         // The plan gets this field alone, not the whole row.
@@ -84,7 +99,10 @@ impl Variables for VariableScope<'_> {
         let ty = row_type.fields[at].ty;
         let used = VariableUse { variable, field: Some(field.clone()), ty, row_type: None };
         let parameter = self.number(used);
-        Ok(Some(Variable { parameter, ty, row_type: None, names: taken + 1 }))
+
+        let slot = &self.frame.slots[variable];
+        let (collation, field_of) = (slot.collations.of(at), Some((slot.seen_type().oid, at)));
+        Ok(Some(Variable { parameter, ty, row_type: None, names: taken + 1, collation, field_of }))
     }
 
     fn prefers_variables(&self) -> Option<bool> {

@@ -5,6 +5,7 @@ use super::program::VariableUse;
 use super::run::StatementResult;
 use crate::common::quote;
 use crate::common::values::first_value;
+use crate::routine::language::columns::Columns;
 use crate::routine::language::statement::planned_node;
 use grammar::plpgsql::{Into, Place, Sql, Target};
 use types::{Datum, Severity, SqlError, SqlResult, SqlType, sqlstate};
@@ -134,7 +135,7 @@ impl Interpreter<'_> {
     pub(super) fn put(
         &mut self,
         target: &Target,
-        columns: &[(String, SqlType)],
+        columns: &Columns,
         row: Option<Vec<Datum>>,
     ) -> SqlResult<()> {
         let check = self.shared.extra_checks().strict_multi_assignment;

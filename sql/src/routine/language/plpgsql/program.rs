@@ -65,6 +65,7 @@ struct ProgramKey {
     function: Oid,
     args: Vec<Oid>,
     returns: Oid,
+    collation: Oid,
     /// The table that a trigger belongs to.
     table: Oid,
     /// Settings and search path.
@@ -144,6 +145,7 @@ impl Programs {
             function: function.oid,
             args: called.args.clone(),
             returns: called.returns.oid,
+            collation: called.collation,
             table,
             surroundings: hasher.finish(),
         };

@@ -166,7 +166,8 @@ impl Interpreter<'_> {
                 let mut rows = rows.map_err(|error| in_prepared(error, &prepared))?;
 
                 // The code does not see the columns with the keys.
-                rows.columns.truncate(rows.columns.len() - current.hidden_columns());
+                let shown = rows.columns.len() - current.hidden_columns();
+                rows.columns.truncate(shown);
                 rows.current = Some(Arc::new(current));
                 Ok(rows)
             }

@@ -235,7 +235,8 @@ impl StatementResult {
 
     /// The values of the first row, each with its type.
     pub(super) fn into_first_row(self) -> impl Iterator<Item = (Datum, SqlType)> {
-        let types = self.columns.unwrap_or_default().into_iter().map(|(_, ty)| ty);
+        let types: Vec<SqlType> =
+            self.columns.unwrap_or_default().iter().map(|(_, ty)| *ty).collect();
         self.rows.into_iter().next().unwrap_or_default().into_iter().zip(types)
     }
 }
