@@ -17,6 +17,15 @@ pub trait Kv: Send {
     /// The rows of many short spans, which are in order and apart from each other: in the order of their
     /// keys.
     fn probe(&mut self, spans: Vec<Span>) -> BoxFuture<'_, KvResult<Vec<(Key, Bytes)>>>;
+    /// The same for spans that may be long; `None` if they may hold more than so many rows.
+    fn probe_within(
+        &mut self,
+        spans: Vec<Span>,
+        _rows_max: usize,
+    ) -> BoxFuture<'_, KvResult<Option<Vec<(Key, Bytes)>>>> {
+        let rows = self.probe(spans);
+        Box::pin(async move { rows.await.map(Some) })
+    }
     /// Locks the rows under keys, in the given order, and reads what they hold now. Empty keys stay
     /// unlocked.
     fn lock(
@@ -144,6 +153,14 @@ impl Kv for Txn {
 
     fn probe(&mut self, spans: Vec<Span>) -> BoxFuture<'_, KvResult<Vec<(Key, Bytes)>>> {
         Box::pin(Txn::probe(self, spans))
+    }
+
+    fn probe_within(
+        &mut self,
+        spans: Vec<Span>,
+        rows_max: usize,
+    ) -> BoxFuture<'_, KvResult<Option<Vec<(Key, Bytes)>>>> {
+        Box::pin(Txn::probe_within(self, spans, rows_max))
     }
 
     fn lock(

@@ -28,8 +28,17 @@ impl Txn {
     /// The rows of all spans in the order of their keys, own buffered writes merged in. The spans must
     /// be in order and apart from each other.
     pub async fn probe(&mut self, spans: Vec<Span>) -> KvResult<Vec<(Key, Bytes)>> {
+        Ok(self.probe_within(spans, usize::MAX).await?.unwrap_or_default())
+    }
+
+    /// The same for spans that may be long; `None` if there is more to read after so many rows.
+    pub async fn probe_within(
+        &mut self,
+        spans: Vec<Span>,
+        rows_max: usize,
+    ) -> KvResult<Option<Vec<(Key, Bytes)>>> {
         let (Some(first), Some(last)) = (spans.first(), spans.last()) else {
-            return Ok(Vec::new());
+            return Ok(Some(Vec::new()));
         };
         let all = Span::new(first.start.clone(), last.end.clone());
 
@@ -38,6 +47,9 @@ impl Txn {
         let mut rows = Vec::new();
         let mut left = spans.clone();
         while !left.is_empty() {
+            if rows.len() > rows_max {
+                return Ok(None);
+            }
             let mut found = Vec::new();
             let asked = std::mem::take(&mut left);
             for (part, sent) in self.send_probes(asked, plan).await.complete()? {
@@ -69,7 +81,7 @@ impl Txn {
         }
         let visibility = self.visibility();
         let mut own = spans.iter().flat_map(|span| self.buffer.range(span, visibility)).peekable();
-        Ok(if own.peek().is_some() { merge(rows, own, false) } else { rows })
+        Ok(Some(if own.peek().is_some() { merge(rows, own, false) } else { rows }))
     }
 
     /// Sends the spans to their ranges.

@@ -62,3 +62,4 @@ mod start;
 mod tls;
 mod two_phase;
 mod upgrade;
+mod vectors;

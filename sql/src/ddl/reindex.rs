@@ -1,4 +1,4 @@
-//! REINDEX. A valid index is always whole, so only invalid ones are built anew. Names are looked up and rights
+//! REINDEX. A valid index is always whole, so it is built anew only if it gains by that. Names are looked up and rights
 //! checked, as PostgreSQL does it.
 
 use super::messages::not_of_kind;
@@ -25,7 +25,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// Builds those of a table's invalid indexes anew that are meant.
+    /// Builds those of a table's indexes anew that are meant and have work to do.
     async fn rebuild_invalid(&mut self, reindex: &Reindex, table: Oid) -> SqlResult<()> {
         let Some(table) = self.view().catalog.table(table).cloned() else { return Ok(()) };
         let named = match reindex.of {
@@ -33,10 +33,7 @@ impl Ddl<'_> {
             _ => None,
         };
 
-        let is_meant = |index: &&Index| {
-            (!index.is_valid() || index.gains_by_rebuild())
-                && named.is_none_or(|oid| oid == index.oid)
-        };
+        let is_meant = |index: &&Index| has_work(index) && named.is_none_or(|oid| oid == index.oid);
         for index in table.indexes.iter().filter(is_meant) {
             if reindex.is_concurrent && index.is_exclusion() {
                 // The statement has told that it leaves these out.
@@ -67,7 +64,7 @@ impl Ddl<'_> {
                 let tables = view.catalog.tables().filter(|table| table.schema == schema);
                 tables.map(|table| table.oid).collect()
             }
-            // Only tables with an invalid index have work to do.
+            // Few tables have work to do.
             ReindexOf::Database => {
                 let (view, database) = (self.view(), self.shared.database);
                 let is_here = |table: &Table| {
@@ -75,7 +72,7 @@ impl Ddl<'_> {
                 };
                 let tables = view.catalog.tables().filter(|table| is_here(table));
                 tables
-                    .filter(|table| !table.indexes.iter().all(Index::is_valid))
+                    .filter(|table| table.indexes.iter().any(has_work))
                     .map(|table| table.oid)
                     .collect()
             }
@@ -191,6 +188,10 @@ impl Ddl<'_> {
         let message = format!("{command} cannot {place}");
         Err(SqlError::new(sqlstate::ACTIVE_SQL_TRANSACTION, message))
     }
+}
+
+fn has_work(index: &Index) -> bool {
+    !index.is_valid() || index.gains_by_rebuild()
 }
 
 fn catalogs() -> SqlError {

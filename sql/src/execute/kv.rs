@@ -29,6 +29,14 @@ impl Kv for Transaction {
         Kv::probe(&mut self.txn, spans)
     }
 
+    fn probe_within(
+        &mut self,
+        spans: Vec<Span>,
+        rows_max: usize,
+    ) -> BoxFuture<'_, KvResult<Option<Vec<(Key, Bytes)>>>> {
+        Kv::probe_within(&mut self.txn, spans, rows_max)
+    }
+
     fn lock(
         &mut self,
         keys: Vec<Key>,

@@ -7,10 +7,11 @@
 use super::guc::parse_bool;
 use crate::common::quote;
 use base::MonoTime;
-use catalog::{Catalog, CatalogSnapshot, Oid, Table, TableKind};
+use catalog::{Catalog, CatalogSnapshot, Index, IndexMethod, Oid, Table, TableKind};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use std::time::Duration;
+use types::extension::quantizer::Quantizer;
 
 /// Fewer changed rows than this make no difference to plans.
 const CHANGED_MIN: u64 = 50;
@@ -38,6 +39,7 @@ pub(crate) struct Changes {
 
 /// A table whose statistics are out of date.
 pub struct StaleTable {
+    oid: Oid,
     /// The database that it is in.
     pub database: String,
     /// Its name with the schema, as SQL wants it.
@@ -108,7 +110,39 @@ impl StaleTable {
         let table = catalog.table(table).filter(|table| has_autovacuum(table))?;
         let schema = catalog.schema(table.schema)?;
         let database = catalog.database(schema.database)?.name.clone();
-        Some(StaleTable { database, name: quote::qualified(&schema.name, &table.name) })
+        Some(StaleTable {
+            oid: table.oid,
+            database,
+            name: quote::qualified(&schema.name, &table.name),
+        })
+    }
+
+    /// The names of its `hnsw` indexes that have too few lists for its rows, as SQL wants them.
+    pub fn outgrown_indexes(&self, catalog: &Catalog) -> Vec<String> {
+        let (snapshot, statistics) = (catalog.current(), catalog.statistics(self.oid));
+
+        // Another node may be at it.
+        let table = snapshot.table(self.oid).filter(|_| snapshot.fences().get(&self.oid).is_none());
+        let Some((table, statistics)) = table.zip(statistics) else { return Vec::new() };
+        let vectors = |index: &Index| {
+            let id = index.columns.first()?.column;
+            let column = statistics.columns.iter().find(|column| column.column == id)?;
+            Some((statistics.rows as f64 * (1.0 - column.share_of_nulls())) as usize)
+        };
+
+        let is_outgrown = |index: &&Index| {
+            let found = Quantizer::of(&index.quantizer).zip(vectors(index));
+            index.method == IndexMethod::Hnsw
+                && index.is_valid()
+                && found.is_some_and(|(quantizer, vectors)| quantizer.is_outgrown_by(vectors))
+        };
+        let schema = snapshot.schema(table.schema).map_or("", |schema| &schema.name);
+        table
+            .indexes
+            .iter()
+            .filter(is_outgrown)
+            .map(|index| quote::qualified(schema, &index.name))
+            .collect()
     }
 }
 

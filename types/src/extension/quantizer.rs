@@ -149,6 +149,11 @@ impl<'a> Quantizer<'a> {
         (self.centres.len() / self.code_bytes()).max(1)
     }
 
+    /// True if an index of so many vectors would get twice the lists.
+    pub fn is_outgrown_by(self, vectors: usize) -> bool {
+        vectors >= OUTGROWN_FROM && lists_for(vectors, self.code_bytes()) >= 2 * self.lists()
+    }
+
     pub fn code(self, value: &Datum, ty: SqlType) -> SqlResult<Code> {
         match self.metric.numbers(value, ty).unwrap_or_default() {
             numbers if numbers.len() == self.dimensions => Ok(Code::of(&numbers)),
@@ -191,6 +196,14 @@ const ROUNDS: usize = 8;
 
 /// Fewer rows are one list.
 pub const TRAINED_FROM: usize = 1000;
+
+/// So few are read quickly from one list.
+const OUTGROWN_FROM: usize = 5000;
+
+/// With more lists a search reads fewer entries, and each write compares with more centres.
+fn lists_for(vectors: usize, code_bytes: usize) -> usize {
+    (4 * vectors.isqrt()).min(CENTRE_BYTES_MAX / code_bytes)
+}
 
 /// Finds centres by k-means, in steps of about a millisecond.
 pub struct Trainer {
@@ -240,10 +253,10 @@ impl Trainer {
         }
     }
 
-    /// Chooses the first centres. Without a number of lists, it is twice the root of the rows.
+    /// Chooses the first centres.
     pub fn begin(&mut self, lists: Option<usize>) {
         let lists = lists
-            .unwrap_or(2 * self.seen.isqrt())
+            .unwrap_or(lists_for(self.seen, self.code_bytes()))
             .min(self.sample.len() / 4)
             .min(CENTRE_BYTES_MAX / self.code_bytes())
             .min(u16::MAX.into());

@@ -12,6 +12,7 @@
 //! that fence. If it ends early, an invalid index stays, as in PostgreSQL.
 
 use crate::ddl::Ddl;
+use crate::ddl::names::{free_relation_name, object_name};
 use crate::depend::{Address, RELATION};
 use crate::state::errors::{self, catalog_changed};
 use crate::system_views::partition_text::ancestors;
@@ -23,6 +24,8 @@ use catalog::{
 };
 use futures::channel::oneshot;
 use sqlparser::ast::CreateIndex;
+use std::collections::BTreeSet;
+use std::mem::swap;
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{Isolation, Txn};
@@ -34,12 +37,19 @@ const STEP_AGAIN: Duration = Duration::from_millis(10);
 /// How long a step waits for its announcement, if that has failed at first.
 const ANNOUNCE_PATIENCE: Duration = Duration::from_secs(10);
 
+/// The end of the name of an index that is built to replace another one, as in PostgreSQL.
+const TWIN: &str = "ccnew";
+
 /// A change of an index.
 #[derive(Clone, Copy)]
 enum Step<'a> {
     Create(&'a CreateIndex),
     /// An invalid index begins anew, without entries.
     Renew(Oid),
+    /// A valid index gets a twin without entries, which the step answers.
+    Copy(Oid),
+    /// An index and its twin exchange their entries.
+    Swap(Oid, Oid),
     Enter(Oid, IndexState),
     Remove(Oid),
 }
@@ -62,24 +72,49 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         self.fence_as(table, TableLock::ShareUpdateExclusive).await?;
         if let Some(index) = self.step(table, Step::Create(create)).await? {
-            self.complete(table, index).await?;
+            self.complete(table, index, Step::Enter(index, IndexState::Public)).await?;
         }
         self.unfence().await
     }
 
-    /// Builds an index anew if it is invalid.
+    /// Builds an index anew if it is invalid or gains by it.
     pub(in crate::ddl) async fn reindex_concurrently(
         &mut self,
         table: Oid,
         index: Oid,
     ) -> SqlResult<()> {
         self.fence_as(table, TableLock::ShareUpdateExclusive).await?;
-        if !self.committed(table, index)?.1.is_valid() {
+        let (_, found) = self.committed(table, index)?;
+        if !found.is_valid() {
             self.retire(table, index, TableLock::AccessExclusive).await?;
             self.step(table, Step::Renew(index)).await?;
-            self.complete(table, index).await?;
+            self.complete(table, index, Step::Enter(index, IndexState::Public)).await?;
+        } else if found.gains_by_rebuild() {
+            self.replace_by_twin(table, index).await?;
         }
         self.unfence().await
+    }
+
+    /// Queries use the old entries until the new ones are complete.
+    async fn replace_by_twin(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        // An earlier attempt may have left its twin.
+        let (found, own) = self.committed(table, index)?;
+        let name = object_name(&own.name, "", TWIN);
+        if let Some(left) =
+            found.indexes.iter().find(|other| other.name == name && !other.is_valid())
+        {
+            self.discard(table, left.oid).await?;
+        }
+
+        let twin = self.step(table, Step::Copy(index)).await?.ok_or_else(catalog_changed)?;
+        self.complete(table, twin, Step::Swap(index, twin)).await?;
+        self.discard(table, twin).await
+    }
+
+    /// Removes an invalid index. As in PostgreSQL, readers are waited for as well: their plans may use it.
+    async fn discard(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        self.retire(table, index, TableLock::AccessExclusive).await?;
+        self.step(table, Step::Remove(index)).await.map(drop)
     }
 
     pub(in crate::ddl) async fn drop_concurrently(
@@ -98,17 +133,15 @@ impl Ddl<'_> {
             self.step(table, Step::Enter(index, IndexState::Incomplete)).await?;
         }
 
-        // As in PostgreSQL, readers are waited for as well: their plans may use the index.
-        self.retire(table, index, TableLock::AccessExclusive).await?;
-        self.step(table, Step::Remove(index)).await?;
+        self.discard(table, index).await?;
         self.unfence().await
     }
 
-    /// Takes an index from `DeleteOnly` to `Public`.
-    async fn complete(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+    /// Fills an index that is `DeleteOnly`. The last step lets queries use its entries.
+    async fn complete(&mut self, table: Oid, index: Oid, last: Step<'_>) -> SqlResult<()> {
         let filled = self.fill_beside_writers(table, index).await;
         let Err(error) = filled else {
-            return self.step(table, Step::Enter(index, IndexState::Public)).await.map(drop);
+            return self.step(table, last).await.map(drop);
         };
 
         // If rows do not fit the index, it must not fail their writers as well.
@@ -243,6 +276,13 @@ impl Ddl<'_> {
                 self.renew_index(&mut new, index, IndexState::DeleteOnly).await?;
                 (index, Some(IndexState::DeleteOnly))
             }
+            Step::Copy(index) => {
+                (self.add_twin(&mut new, index).await?, Some(IndexState::DeleteOnly))
+            }
+            Step::Swap(index, twin) => {
+                swap_entries(&mut new, index, twin)?;
+                (twin, Some(IndexState::Incomplete))
+            }
             Step::Enter(index, state) => (index, Some(state)),
             Step::Remove(index) => (index, None),
         };
@@ -259,6 +299,29 @@ impl Ddl<'_> {
         self.replace_table(&old, new).await?;
         Ok(Some(index))
     }
+
+    /// Adds an index that is defined like another one; its OID.
+    async fn add_twin(&mut self, table: &mut Table, index: Oid) -> SqlResult<Oid> {
+        let own = table.index_by_oid(index).cloned().ok_or_else(catalog_changed)?;
+        let parts = (own.name.as_str(), "", TWIN);
+        let name = free_relation_name(&self.view().catalog, table.schema, &BTreeSet::new(), parts);
+        let oid = self.new_oid().await?;
+
+        let twin = Index { oid, name, parent: 0, comment: None, is_clustered: false, ..own };
+        let twin = self.without_entries(table, twin, IndexState::DeleteOnly).await?;
+        table.indexes.push(twin);
+        Ok(oid)
+    }
+}
+
+/// Writers add entries to both, before and afterwards.
+fn swap_entries(table: &mut Table, index: Oid, twin: Oid) -> SqlResult<()> {
+    let mut both = table.indexes.iter_mut().filter(|own| own.oid == index || own.oid == twin);
+    let (a, b) = both.next().zip(both.next()).ok_or_else(catalog_changed)?;
+    swap(&mut a.id, &mut b.id);
+    swap(&mut a.has_search_keys, &mut b.has_search_keys);
+    swap(&mut a.quantizer, &mut b.quantizer);
+    Ok(())
 }
 
 /// Commits a change of the catalog, and returns when every process knows it or has no lease.

@@ -202,6 +202,22 @@ impl Ddl<'_> {
             }
         }
 
+        let index = self.without_entries(table, index, state).await?;
+        table
+            .indexes
+            .iter_mut()
+            .filter(|known| known.oid == oid)
+            .for_each(|known| known.clone_from(&index));
+        Ok(index.id)
+    }
+
+    /// An index as it would be made now.
+    async fn without_entries(
+        &mut self,
+        table: &mut Table,
+        mut index: Index,
+        state: IndexState,
+    ) -> SqlResult<Index> {
         // A number is used once: the old entries stay for a while.
         let id = next_index_number(self.shared.engine.client(), table).await;
         let id =
@@ -211,10 +227,7 @@ impl Ddl<'_> {
         table.next_index = id + 1;
         index.has_search_keys = self.has_search_keys(index.method);
         index.quantizer = Box::pin(self.train(table, &index)).await?;
-        for known in table.indexes.iter_mut().filter(|known| known.oid == oid) {
-            *known = Index { id, state, ..index.clone() };
-        }
-        Ok(id)
+        Ok(Index { id, state, ..index })
     }
 }
 
