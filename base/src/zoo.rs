@@ -60,6 +60,10 @@ pub enum Bug {
     SpillNotAwaited,
     /// A prepared transaction is taken for dead like any other silent one.
     PreparedExpires,
+    /// A prepared transaction leaves its fences to its session.
+    PreparedLosesFences,
+    /// A SERIALIZABLE commit does not ask what prepared transactions have read.
+    PreparedReadsIgnored,
     /// A late copy of a spill replaces a later intent of its transaction.
     LateSpillReplaces,
     /// A write leaves the dead span in which it lies as it is.

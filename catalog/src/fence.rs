@@ -99,6 +99,21 @@ pub async fn take(
     Ok(None)
 }
 
+/// Gives a fence to another owner, in its place in the queue; false if it is gone.
+pub async fn hand_over(
+    txn: &mut Txn,
+    table: Oid,
+    fence: Fence,
+    heir: FenceOwner,
+) -> Result<bool, CatalogError> {
+    let key = counter_key(FENCE_TABLE, table);
+    let mut fences = fences(txn, key.clone()).await?;
+    let Some(own) = fences.iter_mut().find(|own| **own == fence) else { return Ok(false) };
+    own.owner = heir;
+    txn.put(key, encode(&fences).into());
+    Ok(true)
+}
+
 /// The owner of a fence in conflict that stands before this one.
 pub fn ahead_of(catalog: &CatalogSnapshot, table: Oid, fence: Fence) -> Option<FenceOwner> {
     let mut before = catalog.fences().get(&table)?.iter().take_while(|other| **other != fence);

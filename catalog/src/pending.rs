@@ -109,7 +109,7 @@ impl CatalogChanges {
     }
 
     /// Objects that were made, changed or dropped.
-    pub(crate) fn changed(&self) -> Vec<Oid> {
+    pub fn changed(&self) -> Vec<Oid> {
         self.objects.iter().map(|(oid, _)| *oid).collect()
     }
 

@@ -29,6 +29,15 @@ impl FenceOwner {
     /// Length of its byte form.
     pub const BYTES: usize = 25;
 
+    /// A prepared transaction, by the halves of its id. It is on no node.
+    pub fn prepared((session, process_started): (u64, u64)) -> FenceOwner {
+        FenceOwner { node: NodeId(0), session, process_started }
+    }
+
+    pub fn is_prepared(self) -> bool {
+        self.node == NodeId(0)
+    }
+
     pub fn encode(self) -> Vec<u8> {
         let mut out = vec![VERSION];
         out.extend_from_slice(&self.node.0.to_le_bytes());

@@ -15,6 +15,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
+/// How long a transaction manager goes on trying after the end of a run.
+const RECOVERY_MAX: Duration = Duration::from_secs(40);
+
 /// What the clients of a run share.
 #[derive(Clone)]
 pub struct Clients {
@@ -197,7 +200,7 @@ impl Clients {
         let Ok(prepared) = listed.await else { return };
         self.world().sleep(self.world().between(Duration::ZERO, Duration::from_secs(12))).await;
 
-        let mut may_have_ended = false;
+        let (mut may_have_ended, mut over_since) = (false, None);
         let status = loop {
             let prepared = prepared.clone();
             let ending = self.through_some_node(|client| {
@@ -212,9 +215,15 @@ impl Clients {
             match ending.await {
                 Some(Ok(Some(TxnStatus::Pending))) => {}
                 Some(Ok(status)) => break status,
-                // A cluster that has lost its majority for good ends nothing.
-                _ if may_have_ended && self.is_over.load(Ordering::Relaxed) => return,
                 _ => may_have_ended = true,
+            }
+
+            // A cluster that has lost its majority for good ends nothing. One that was silent needs a moment.
+            if self.is_over.load(Ordering::Relaxed) {
+                let now = self.world().now();
+                if Duration::from_nanos(now - *over_since.get_or_insert(now)) > RECOVERY_MAX {
+                    return;
+                }
             }
             self.world().sleep(Duration::from_millis(100)).await;
         };

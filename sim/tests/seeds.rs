@@ -49,7 +49,7 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
 const THEME_SEEDS: u64 = 25;
 
 /// The bugs that those seeds find.
-const THEME_ZOO: [(Bug, Theme); 13] = [
+const THEME_ZOO: [(Bug, Theme); 15] = [
     (Bug::NewFormTooEarly, Theme::Upgrade),
     (Bug::ActiveBeforeAllAgree, Theme::Upgrade),
     (Bug::ReplicaRemovedFirst, Theme::Placement),
@@ -60,6 +60,8 @@ const THEME_ZOO: [(Bug, Theme); 13] = [
     (Bug::ProtectionIgnored, Theme::Jobs),
     (Bug::LateSpillReplaces, Theme::Spills),
     (Bug::PreparedExpires, Theme::Prepared),
+    (Bug::PreparedLosesFences, Theme::Prepared),
+    (Bug::PreparedReadsIgnored, Theme::Prepared),
     (Bug::BlockOutlivesWrite, Theme::HotRows),
     (Bug::BlockTooYoung, Theme::HotRows),
     (Bug::ProposedVersionShown, Theme::HotRows),
@@ -245,6 +247,8 @@ fn the_bugs_of_the_themes_are_found() {
 
         // Only the workloads on keys have the mirror, and only one has the transfers.
         let seeds = (1..).filter(|seed| match theme {
+            _ if bug == Bug::PreparedLosesFences => Scenario::of(*seed) == Scenario::Locks,
+            _ if bug == Bug::PreparedReadsIgnored => Scenario::of(*seed) == Scenario::References,
             Theme::Jobs => !Scenario::of(*seed).has_sql(),
             Theme::Spills | Theme::Prepared => Scenario::of(*seed) == Scenario::Mixed,
             Theme::HotRows => Scenario::of(*seed) == Scenario::Locks,

@@ -63,6 +63,42 @@ async fn another_node_ends_what_a_dead_one_has_prepared() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fences_and_reads_outlast_the_node_that_has_prepared_them() {
+    let mut cluster = Cluster::start(3).await;
+    let client = accounts(&cluster).await;
+    for sql in [
+        "CREATE TABLE duty AS SELECT g AS id, true AS is_on FROM generate_series(1, 2) g",
+        "BEGIN; CREATE INDEX ON accounts (balance); CREATE TABLE copy AS TABLE accounts;
+         ALTER TABLE accounts ALTER balance TYPE bigint USING balance + id; PREPARE TRANSACTION 'ddl'",
+        "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM duty WHERE is_on;
+         UPDATE duty SET is_on = false WHERE id = 1; PREPARE TRANSACTION 'skew'",
+    ] {
+        assert_eq!(state(&client, sql).await, "", "{sql}");
+    }
+
+    (0..3).for_each(|node| cluster.kill(node));
+    (1..3).for_each(|node| cluster.restart(node));
+    let (other, third) = (cluster.client(1).await, cluster.client(2).await);
+    eventually("the others answer", async || state(&other, BALANCES).await.is_empty()).await;
+
+    // In this time the fence of a dead session would be removed, and what it has written would be swept.
+    let update = "UPDATE accounts SET balance = balance + 1";
+    assert_eq!(state(&other, &format!("SET lock_timeout = '13s'; {update}")).await, "55P03");
+    let skew = "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM duty WHERE is_on;
+                UPDATE duty SET is_on = false WHERE id = 2; COMMIT";
+    assert_eq!(state(&other, skew).await, "40001");
+    assert_eq!(state(&other, "TABLE copy").await, "42P01");
+
+    assert_eq!(state(&third, "COMMIT PREPARED 'ddl'").await, "");
+    assert_eq!(state(&third, "ROLLBACK PREPARED 'skew'").await, "");
+    assert_eq!(state(&other, update).await, "");
+    assert_eq!(state(&other, skew).await, "");
+    assert_eq!(value(&other, BALANCES).await, "102 103 104 105 106");
+    assert_eq!(value(&other, "SELECT id FROM accounts WHERE balance = 104").await, "3");
+    assert_eq!(value(&other, "SELECT sum(balance) FROM copy").await, "500");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn of_a_commit_and_a_rollback_at_once_only_one_succeeds() {
     let cluster = Cluster::start(3).await;
     let (client, committer, aborter) =
@@ -88,12 +124,9 @@ async fn of_a_commit_and_a_rollback_at_once_only_one_succeeds() {
 async fn what_could_not_be_kept_is_refused_and_rolled_back() {
     let cluster = Cluster::start(1).await;
     let client = accounts(&cluster).await;
-    for work in [
-        "CREATE TABLE more (a int)",
-        "LOCK TABLE accounts",
-        "SELECT pg_advisory_xact_lock(1)",
-        "NOTIFY channel",
-    ] {
+    for work in
+        ["CREATE TEMP TABLE more (a int)", "SELECT pg_advisory_xact_lock(1)", "NOTIFY channel"]
+    {
         let sql = format!("BEGIN; DELETE FROM accounts; {work}; PREPARE TRANSACTION 'refused'");
         assert_eq!(state(&client, &sql).await, "0A000", "{work}");
         assert_eq!(value(&client, LISTED).await, "", "{work}");

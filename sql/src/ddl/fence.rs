@@ -375,7 +375,9 @@ impl<'a> FenceWaiter<'a> {
 
         if engine.clock().now() >= self.next_check {
             self.next_check = engine.clock().now() + LOOK_AFTER;
-            if fence::is_abandoned(engine.catalog(), table, owner).await {
+            if owner.is_prepared() {
+                Box::pin(prepared::release_if_ended(engine, table, owner)).await?;
+            } else if fence::is_abandoned(engine.catalog(), table, owner).await {
                 return release(engine, &[table], owner).await;
             }
             check_deadlock_again(engine, self.shared.session_id, &mut self.cycles).await?;

@@ -15,10 +15,11 @@ use crate::state::session_state::{CopyCheckpoint, Modes, SessionState};
 use crate::transaction::id::{Outcome, TransactionId};
 use crate::transaction::misplaced::warning;
 use crate::transaction::referential::{self, ConstraintModes};
-use crate::transaction::{Transaction, begin};
+use crate::transaction::{Transaction, begin, prepared, prepared_reads};
 use base::{KvError, Timestamp};
 use catalog::{CatalogChanges, CatalogSnapshot, changes};
 use std::sync::Arc;
+use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// A transaction under the session's defaults. `started` is what `now()` gives in it.
@@ -217,13 +218,16 @@ async fn tell_others(
     let Some((draw, at)) = changed_at else { return };
     if let Err(error) = Box::pin(ddl::publish(shared, draw, at)).await {
         tracing::warn!(%error, "a committed change of the catalog could not be announced");
-
-        // After an error the client would do all of it again. PostgreSQL, too, only warns of a commit that no standby
-        // has confirmed.
-        let warning = warning(sqlstate::WARNING, "other nodes may not know yet what has changed")
-            .with_detail("The transaction is committed.");
-        shared.notice(warning);
+        warn_of_unannounced(shared);
     }
+}
+
+/// After an error the client would do all of it again. PostgreSQL, too, only warns of a commit that no standby has
+/// confirmed.
+pub(super) fn warn_of_unannounced(shared: &SessionState) {
+    let warning = warning(sqlstate::WARNING, "other nodes may not know yet what has changed")
+        .with_detail("The transaction is committed.");
+    shared.notice(warning);
 }
 
 /// The error of a COMMIT for the client.
@@ -246,6 +250,14 @@ async fn prepare(
     transaction: &mut Transaction,
     has_ddl: bool,
 ) -> SqlResult<Option<Timestamp>> {
+    if transaction.txn.isolation() == Isolation::Serializable
+        && transaction.txn.has_writes()
+        && prepared_reads::pin_list(shared, transaction)
+    {
+        let writes = prepared::stored(&transaction.txn.written_spans());
+        Box::pin(prepared_reads::check_writes(&shared.engine, writes)).await?;
+    }
+
     require_lease(shared, transaction, has_ddl)?;
     let released = match has_ddl {
         true => transaction.fences.release_with(&mut transaction.txn).await?,
@@ -310,7 +322,7 @@ fn sweep(shared: &SessionState, has_garbage: bool) {
     }
 }
 
-async fn release_fences(mut fences: Fences) {
+pub(super) async fn release_fences(mut fences: Fences) {
     if let Err(error) = fences.release().await {
         // Tried once more in the background, when they are dropped.
         tracing::warn!(%error, "fences could not be released");

@@ -1,15 +1,22 @@
 //! PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED.
 
-use super::ending::{commit_error, require_lease, roll_back, run_deferred};
+use super::ending::{
+    commit_error, release_fences, require_lease, roll_back, run_deferred, warn_of_unannounced,
+};
+use crate::ddl;
 use crate::portal::cursors;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::id::Outcome;
 use crate::transaction::prepared::{self, Entry};
+use crate::transaction::prepared_reads;
 use base::api::TxnStatus;
-use base::{KvError, Version};
+use base::{KvError, Timestamp, Version};
+use catalog::changes;
+use catalog::layout::PREPARED_TABLE;
 use std::sync::Arc;
+use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Identifiers have fewer bytes.
@@ -29,9 +36,12 @@ pub(crate) async fn prepare(
         }
     };
 
-    let Transaction { txn, pins, id, .. } = *transaction;
+    let Transaction { txn, pins, fences, id, .. } = *transaction;
     let result = txn.prepare(&entry.txn()).await;
     drop(pins);
+
+    // The session has only those left that it was not granted.
+    release_fences(fences).await;
     let id = id.lock().take();
     let Err(error) = result else {
         id.into_iter().for_each(|id| id.end(Outcome::Unknown));
@@ -41,7 +51,7 @@ pub(crate) async fn prepare(
 
     shared.guc.lock().rollback();
     let error = match prepared::end(&shared.engine, &entry, false).await {
-        Ok(Some(TxnStatus::Aborted)) => KvError::TxnAborted { txn: entry.txn().anchor.txn },
+        Ok((Some(TxnStatus::Aborted), _)) => KvError::TxnAborted { txn: entry.txn().anchor.txn },
         _ => error,
     };
     Err(commit_error(shared, error, shared.engine.catalog().current()))
@@ -60,38 +70,83 @@ async fn list(
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     }
 
-    let (engine, catalog) = (&shared.engine, shared.engine.catalog().current());
+    if !transaction.new_storages.is_empty() {
+        Box::pin(ddl::mark_rewritten_changes(shared, transaction)).await?;
+    }
+
+    let (engine, fences) = (&shared.engine, transaction.fences.taken());
     let lease = engine.catalog().lease_epoch();
     require_lease(shared, transaction, false)?;
-    let written = transaction.txn.write_intents(&prepared::key(identifier)).await;
-    let txn = written.map_err(|error| commit_error(shared, error, catalog.clone()))?;
+    let entry = write_intents(shared, transaction, identifier).await?;
+    let listed = async {
+        let fenced_at = prepared::add(engine, &entry, &fences, lease).await?;
+        match fenced_at {
+            Some(at) if !entry.reads.is_empty() => prepared_reads::drain(engine, at).await?,
+            Some(at) => ddl::publish(shared, None, at).await?,
+            None => {}
+        }
+        prepared_reads::check_listed(engine, &entry, &mut transaction.txn).await
+    };
+
+    // Others would find the entry of an aborted transaction only after a wait.
+    if let Err(error) = Box::pin(listed).await {
+        _ = prepared::end(engine, &entry, false).await;
+        return Err(error);
+    }
+    Ok(entry)
+}
+
+/// Answers the entry by which the transaction is to be listed.
+async fn write_intents(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    identifier: &str,
+) -> SqlResult<Entry> {
+    let catalog = transaction.changes.over(&shared.engine.catalog().current());
+    let failed = |error| commit_error(shared, error, catalog.clone());
+    let mut draw = Timestamp::ZERO;
+    if !transaction.changes.is_empty() {
+        draw = shared.engine.client().now().await.map_err(failed)?;
+        changes::note(&mut transaction.txn, &transaction.changes, &[], draw);
+    }
+
+    let reads = prepared::stored(&transaction.txn.checked_reads());
+    let writes = match transaction.txn.isolation() {
+        Isolation::Serializable => prepared::stored(&transaction.txn.written_spans()),
+        _ => Vec::new(),
+    };
+    let list = (!reads.is_empty()).then_some(PREPARED_TABLE);
+    let fenced = list.into_iter().chain(transaction.fences.tables()).collect();
+    let txn = transaction.txn.write_intents(&prepared::key(identifier)).await.map_err(failed)?;
 
     let pins = transaction.pins.iter();
-    let entry = Entry {
+    Ok(Entry {
         identifier: identifier.to_owned(),
         owner: StatementContext::new(shared.clone(), catalog, Vec::new()).role,
         database: shared.database,
         prepared: shared.guc.lock().derived().types.statement_timestamp,
         number: transaction.id.lock().as_ref().map_or(txn.begun.0, |id| id.number),
         tables: pins.map(|pin| (pin.table(), pin.lock().number().into())).collect(),
+        fenced,
+        draw: draw.0,
+        reads,
+        writes,
         ..Entry::of(&txn)
-    };
-    prepared::add(engine, &entry, lease).await?;
-    Ok(entry)
+    })
 }
 
 /// Refuses what only a living session can hold or finish.
 fn check_can_prepare(shared: &Arc<SessionState>, transaction: &Transaction) -> SqlResult<()> {
-    let view = StatementContext::new(
-        shared.clone(),
-        transaction.changes.over(&shared.engine.catalog().current()),
-        Vec::new(),
-    );
-    let temporary = view.schema_named(&shared.temp_schema_name()).map(|schema| schema.oid);
-    let is_temporary =
-        |table| view.catalog.table(table).is_some_and(|table| Some(table.schema) == temporary);
+    let committed = shared.engine.catalog().current();
+    let catalogs = [transaction.changes.over(&committed), committed];
+    let temporary = catalogs[0].schema_named(shared.database, &shared.temp_schema_name());
+    let is_temporary = |oid| {
+        let mut found = catalogs.iter().filter_map(|catalog| catalog.object(oid));
+        found.any(|object| temporary.as_ref().is_some_and(|own| own.oid == object.header().schema))
+    };
 
-    let what = if transaction.pins.tables().chain(transaction.fences.tables()).any(is_temporary) {
+    let used = transaction.pins.tables().chain(transaction.fences.tables());
+    let what = if used.chain(transaction.changes.changed()).any(is_temporary) {
         "has operated on temporary objects"
     } else if !cursors::to_hold(shared).is_empty() {
         "has created a cursor WITH HOLD"
@@ -99,12 +154,8 @@ fn check_can_prepare(shared: &Arc<SessionState>, transaction: &Transaction) -> S
         "has exported snapshots"
     } else if !shared.pending.lock().is_empty() {
         "has executed LISTEN, UNLISTEN, or NOTIFY"
-    } else if !transaction.changes.is_empty() || !transaction.fences.is_empty() {
-        "has changed definitions or executed LOCK TABLE"
     } else if !shared.transaction.advisory.lock().of_transaction().is_empty() {
         "holds transaction-level advisory locks"
-    } else if !transaction.txn.can_prepare() {
-        "has read and written at the isolation level SERIALIZABLE"
     } else if shared.is_in_past() {
         "reads the past"
     } else if shared.engine.client().active_version() < Version::SPILL {
@@ -143,8 +194,14 @@ pub(crate) async fn finish(
             ));
     }
 
-    match prepared::end(&shared.engine, &entry, commits).await? {
-        Some(TxnStatus::Committed(_)) if commits => Ok(()),
+    let (status, is_removed) = prepared::end(&shared.engine, &entry, commits).await?;
+    match status {
+        Some(TxnStatus::Committed(_)) if commits => {
+            if !is_removed && entry.draw != 0 {
+                warn_of_unannounced(shared);
+            }
+            Ok(())
+        }
         Some(TxnStatus::Aborted) if !commits => Ok(()),
         Some(TxnStatus::Pending) => {
             Err(fail(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, "is busy"))

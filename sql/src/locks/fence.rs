@@ -5,7 +5,7 @@ use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
-use catalog::{CatalogChanges, Claim, FenceOwner, Oid, TableLock, changes, fence};
+use catalog::{CatalogChanges, Claim, Fence, FenceOwner, Oid, TableLock, changes, fence};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use txn::{Isolation, Txn};
@@ -60,6 +60,13 @@ impl Fences {
     pub(crate) fn locks_on(&self, table: Oid) -> impl Iterator<Item = TableLock> {
         let of_table = (table, TableLock::AccessShare)..=(table, TableLock::Definition);
         self.held.range(of_table).filter(|(_, is_taken)| **is_taken).map(|((_, lock), _)| *lock)
+    }
+
+    /// All that are granted, in the order of their tables.
+    pub(crate) fn taken(&self) -> Vec<(Oid, Fence)> {
+        let owner = self.shared.fence_owner();
+        let taken = self.held.iter().filter(|(_, is_taken)| **is_taken);
+        taken.map(|(&(table, lock), _)| (table, Fence { owner, lock })).collect()
     }
 
     /// The tables that have one, or may have.

@@ -8,6 +8,7 @@ pub(crate) mod key_lines;
 pub(crate) mod misplaced;
 pub(crate) mod modes;
 pub(crate) mod prepared;
+pub(crate) mod prepared_reads;
 pub(crate) mod referential;
 pub(crate) mod shared_snapshot;
 mod spill;

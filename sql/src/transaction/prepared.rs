@@ -2,25 +2,39 @@
 //!
 //! **A transaction is listed before it is prepared, and until it has ended.** Its record decides about it, so an entry
 //! counts only while that says "pending". Whoever finds another entry removes it.
+//!
+//! **Its fences become its own in the commit that lists it, and go in the commit that removes the entry.** What it has changed
+//! in the catalog is announced before that.
 
 use crate::state::engine::Engine;
-use crate::state::errors::{from_job, from_kv};
+use crate::state::errors::{from_catalog, from_job, from_kv};
 use base::api::{TxnAnchor, TxnStatus};
 use base::codec::{Direction, put_bytes, put_present};
 use base::meta_api::LeaseEpoch;
+use base::zoo::Bug;
 use base::{Key, KvError, Span, Timestamp, TxnId, layout};
 use bytes::Bytes;
 use catalog::layout::PREPARED_TABLE;
 use catalog::record::UnknownFields;
 use catalog::wire::Wire;
-use catalog::{Oid, TableLock, record};
+use catalog::{
+    CatalogChanges, CatalogError, Fence, FenceOwner, Oid, TableLock, changes, fence, record,
+};
 use jobs::rows;
 use std::time::Duration;
-use txn::PreparedTxn;
+use txn::{PreparedTxn, Txn};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// How often DDL looks whether a transaction has ended.
 const POLL: Duration = Duration::from_millis(50);
+
+/// Starts and ends.
+pub(crate) type Spans = Vec<(Bytes, Bytes)>;
+
+pub(crate) fn stored(spans: &[Span]) -> Spans {
+    let bytes = |key: &Key| Bytes::copy_from_slice(key);
+    spans.iter().map(|span| (bytes(&span.start), bytes(&span.end))).collect()
+}
 
 /// A prepared transaction.
 #[derive(Clone, Debug, Default)]
@@ -38,7 +52,14 @@ pub(crate) struct Entry {
     pub txn: (u64, u64),
     pub anchor: Bytes,
     pub begun: u64,
-    pub spans: Vec<(Bytes, Bytes)>,
+    pub spans: Spans,
+    /// The tables on which it has fences.
+    pub fenced: Vec<Oid>,
+    /// Under this draw its changes of the catalog are noted; 0 without any.
+    pub draw: u64,
+    /// At SERIALIZABLE: see [`super::prepared_reads`].
+    pub reads: Spans,
+    pub writes: Spans,
     pub unknown: UnknownFields,
 }
 
@@ -53,17 +74,20 @@ record!(Entry {
     8: anchor,
     9: begun,
     10: spans,
+    11: fenced,
+    12: draw,
+    13: reads,
+    14: writes,
 });
 
 impl Entry {
     /// One with no more than what ends the transaction.
     pub(crate) fn of(txn: &PreparedTxn) -> Entry {
-        let bytes = |key: &Key| Bytes::copy_from_slice(key);
         Entry {
             txn: ((txn.anchor.txn.0 >> 64) as u64, txn.anchor.txn.0 as u64),
-            anchor: bytes(&txn.anchor.anchor),
+            anchor: Bytes::copy_from_slice(&txn.anchor.anchor),
             begun: txn.begun.0,
-            spans: txn.spans.iter().map(|span| (bytes(&span.start), bytes(&span.end))).collect(),
+            spans: stored(&txn.spans),
             ..Entry::default()
         }
     }
@@ -81,6 +105,10 @@ impl Entry {
         }
     }
 
+    fn fence_owner(&self) -> FenceOwner {
+        FenceOwner::prepared(self.txn)
+    }
+
     fn is_in_the_way(&self, table: Oid, lock: TableLock) -> bool {
         let locks = self.tables.iter().filter(|(used, _)| *used == table);
         locks
@@ -95,13 +123,25 @@ pub(crate) fn key(identifier: &str) -> Key {
     out.into()
 }
 
-fn kv(engine: &Engine, error: KvError) -> SqlError {
+pub(super) fn kv(engine: &Engine, error: KvError) -> SqlError {
     from_kv(error, &engine.catalog().current())
+}
+
+pub(super) fn of_catalog(engine: &Engine, error: CatalogError) -> SqlError {
+    from_catalog(error, &engine.catalog().current())
 }
 
 /// All that have not ended.
 pub(crate) async fn all(engine: &Engine) -> SqlResult<Vec<Entry>> {
-    pending_in(engine, layout::table_span(PREPARED_TABLE), |_| true).await
+    pending(engine, |_| true).await
+}
+
+/// Some of them.
+pub(super) async fn pending(
+    engine: &Engine,
+    is_meant: impl Fn(&Entry) -> bool,
+) -> SqlResult<Vec<Entry>> {
+    pending_in(engine, layout::table_span(PREPARED_TABLE), is_meant).await
 }
 
 /// The one with this identifier, unless it has ended.
@@ -133,16 +173,32 @@ async fn has_ended(engine: &Engine, entry: &Entry) -> SqlResult<bool> {
     Ok(has_ended)
 }
 
-/// Lists a transaction while its node has this lease: so DDL finds either its pins or its entry.
-pub(crate) async fn add(engine: &Engine, entry: &Entry, lease: LeaseEpoch) -> SqlResult<()> {
+/// Lists a transaction while its node has this lease: so DDL finds either its pins or its entry. `fences`: those that it
+/// takes over from its session. If it has any now, answers the time from which on a load of the catalog finds them.
+pub(crate) async fn add(
+    engine: &Engine,
+    entry: &Entry,
+    fences: &[(Oid, Fence)],
+    lease: LeaseEpoch,
+) -> SqlResult<Option<Timestamp>> {
     let mut value = Vec::new();
     entry.put(&mut value);
     loop {
         let mut txn = rows::begin(engine.client());
         txn.require_lease(lease);
+        let stand = take_fences(&mut txn, entry, fences).await;
+        if !stand.map_err(|error| of_catalog(engine, error))? {
+            return Err(kv(engine, KvError::LeaseRevoked));
+        }
+
+        let draw = note_fences(engine, &mut txn, &entry.fenced).await?;
         txn.insert(key(&entry.identifier), value.clone().into());
         match txn.commit().await {
-            Ok(_) => return Ok(()),
+            Ok(at) => {
+                let Some((draw, at)) = draw.zip(at) else { return Ok(None) };
+                let settled = engine.catalog().settle(draw, at).await;
+                return settled.map(Some).map_err(|error| of_catalog(engine, error));
+            }
             Err(KvError::KeyExists { .. }) if find(engine, &entry.identifier).await?.is_none() => {}
             Err(KvError::KeyExists { .. }) => {
                 let message =
@@ -154,41 +210,113 @@ pub(crate) async fn add(engine: &Engine, entry: &Entry, lease: LeaseEpoch) -> Sq
     }
 }
 
-/// Removes the entry of a transaction that has ended. Another one may have its identifier by now.
-async fn remove(engine: &Engine, entry: &Entry) -> SqlResult<()> {
-    let mut txn = rows::begin(engine.client());
-    txn.begin_statement(false);
-    let listed: Option<Entry> =
-        rows::lock_key(&mut txn, key(&entry.identifier)).await.map_err(from_job)?;
-    if listed.is_some_and(|listed| listed.txn == entry.txn) {
-        txn.delete(key(&entry.identifier));
+/// False if one that the session had is gone.
+async fn take_fences(
+    txn: &mut Txn,
+    entry: &Entry,
+    fences: &[(Oid, Fence)],
+) -> Result<bool, CatalogError> {
+    let owner = entry.fence_owner();
+    if !entry.reads.is_empty() {
+        fence::take(txn, PREPARED_TABLE, Fence { owner, lock: TableLock::AccessShare }, &[])
+            .await?;
     }
-    txn.commit().await.map(drop).map_err(|error| kv(engine, error))
+    for (table, own) in fences.iter().filter(|_| !Bug::PreparedLosesFences.is_planted()) {
+        if !fence::hand_over(txn, *table, *own, owner).await? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
-/// Commits or aborts a transaction; see [`txn::TxnClient::end_prepared`].
+/// Notes that a transaction changes the fences of these tables. Answers the draw, unless there are none.
+async fn note_fences(
+    engine: &Engine,
+    txn: &mut Txn,
+    tables: &[Oid],
+) -> SqlResult<Option<Timestamp>> {
+    if tables.is_empty() {
+        return Ok(None);
+    }
+    let draw = engine.client().now().await.map_err(|error| kv(engine, error))?;
+    changes::note(txn, &CatalogChanges::default(), tables, draw);
+    Ok(Some(draw))
+}
+
+async fn publish(engine: &Engine, draw: Timestamp, at: Timestamp) -> SqlResult<()> {
+    engine.catalog().publish(draw, at).await.map_err(|error| of_catalog(engine, error))
+}
+
+/// Removes the entry of a transaction that has ended. Another one may have its identifier by now.
+async fn remove(engine: &Engine, entry: &Entry) -> SqlResult<()> {
+    if entry.draw != 0 {
+        let now = engine.client().now().await.map_err(|error| kv(engine, error))?;
+        publish(engine, Timestamp(entry.draw), now).await?;
+    }
+
+    let mut txn = rows::begin(engine.client());
+    txn.begin_statement(false);
+    for table in &entry.fenced {
+        let released = fence::release(&mut txn, *table, entry.fence_owner()).await;
+        released.map_err(|error| of_catalog(engine, error))?;
+    }
+    let listed: Option<Entry> =
+        rows::lock_key(&mut txn, key(&entry.identifier)).await.map_err(from_job)?;
+    if listed.is_none_or(|listed| listed.txn != entry.txn) {
+        txn.rollback().await;
+        return Ok(());
+    }
+
+    txn.delete(key(&entry.identifier));
+    let draw = note_fences(engine, &mut txn, &entry.fenced).await?;
+    let at = txn.commit().await.map_err(|error| kv(engine, error))?;
+    if entry.draw != 0 {
+        engine.catalog().sweeper().wake();
+    }
+    match draw.zip(at) {
+        Some((draw, at)) => publish(engine, draw, at).await,
+        None => Ok(()),
+    }
+}
+
+/// Commits or aborts a transaction; see [`txn::TxnClient::end_prepared`]. Also answers whether its entry is gone.
 pub(crate) async fn end(
     engine: &Engine,
     entry: &Entry,
     commits: bool,
-) -> SqlResult<Option<TxnStatus>> {
+) -> SqlResult<(Option<TxnStatus>, bool)> {
     let txn = entry.txn();
     let status =
         engine.client().end_prepared(&txn, commits).await.map_err(|error| kv(engine, error))?;
 
     // The record stays as long as the entry. The outcome holds whether or not they go.
-    if let Some(ended @ (TxnStatus::Committed(_) | TxnStatus::Aborted)) = status
-        && remove(engine, entry).await.is_ok()
-    {
+    let has_ended = matches!(status, None | Some(TxnStatus::Committed(_) | TxnStatus::Aborted));
+    let is_removed = has_ended && remove(engine, entry).await.is_ok();
+    if let Some(ended) = status.filter(|_| is_removed) {
         engine.client().forget_prepared(&txn, ended);
     }
-    Ok(status)
+    Ok((status, is_removed))
+}
+
+/// For who waits for the fence of a transaction: the node that has ended it may have died before it could release that.
+pub(crate) async fn release_if_ended(
+    engine: &Engine,
+    table: Oid,
+    owner: FenceOwner,
+) -> SqlResult<()> {
+    let has_ended = pending(engine, |entry| entry.fence_owner() == owner).await?.is_empty();
+    let catalog = engine.catalog().current();
+    if has_ended && catalog.fences().get(&table).into_iter().flatten().any(|own| own.owner == owner)
+    {
+        engine.catalog().publish_all().await.map_err(|error| of_catalog(engine, error))?;
+    }
+    Ok(())
 }
 
 /// Waits for those that have used a table so far in a way that a lock does not allow.
 pub(crate) async fn wait_for(engine: &Engine, table: Oid, lock: TableLock) -> SqlResult<()> {
     let is_meant = |entry: &Entry| entry.is_in_the_way(table, lock);
-    for entry in pending_in(engine, layout::table_span(PREPARED_TABLE), is_meant).await? {
+    for entry in pending(engine, is_meant).await? {
         while find(engine, &entry.identifier).await?.is_some_and(|found| found.txn == entry.txn) {
             engine.clock().sleep(POLL).await;
         }

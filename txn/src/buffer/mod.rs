@@ -213,6 +213,10 @@ impl WriteBuffer {
         self.slots.values().any(|slot| slot.change.value().is_some() || removes(slot))
     }
 
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &Key> {
+        self.slots.keys()
+    }
+
     /// All writes in key order, as COMMIT sends them.
     pub(crate) fn writes(&self) -> Vec<Write> {
         self.slots.iter().map(|(key, slot)| slot.to_write(key)).collect()

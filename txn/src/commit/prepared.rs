@@ -6,6 +6,8 @@
 use super::cleanup::{Record, end_txn, resolve_spans};
 use crate::client::TxnClient;
 use crate::meta_client::mismatch;
+use crate::read_set::ReadSet;
+use crate::refresh;
 use crate::sender::SendOptions;
 use crate::txn::{Isolation, Txn};
 use base::api::end_txn::EndTxnAction;
@@ -32,10 +34,31 @@ impl PreparedTxn {
 }
 
 impl Txn {
-    /// False if a commit would have to check reads, which a later writer can make fail.
-    pub fn can_prepare(&self) -> bool {
+    /// The reads that a commit would check, sorted. Those of a transaction that writes nothing hold at its snapshot.
+    pub fn checked_reads(&self) -> Vec<Span> {
         let writes = self.spilled.is_some() || self.buffer.has_effect();
-        !(writes && self.isolation == Isolation::Serializable && !self.reads.is_empty())
+        if writes && self.isolation == Isolation::Serializable {
+            self.reads.spans()
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// Spans that cover what it has written, sorted.
+    pub fn written_spans(&self) -> Vec<Span> {
+        let mut all = ReadSet::default();
+        self.spilled.iter().flat_map(|spilled| spilled.spans()).for_each(|span| all.add(&span));
+        self.buffer.keys().for_each(|key| all.add(&Span::new(key.clone(), key.after())));
+        all.spans()
+    }
+
+    /// Fails if what it has read has changed until now. The caller keeps later writers out: the commit does not look again.
+    pub async fn refresh_reads(&mut self) -> KvResult<()> {
+        self.read_snapshot();
+        let (from, now) =
+            (self.view.ts().unwrap_or(Timestamp::ZERO), self.core.oracle.now().await?);
+        let sending = SendOptions::new(self.id, self.core.env.config.outage);
+        refresh::check(&self.core, sending, &self.reads, from, now).await
     }
 
     /// Writes the intents, and a record at `anchor` unless it has another place. The caller stores the answer before

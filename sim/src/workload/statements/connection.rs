@@ -1,5 +1,6 @@
 //! A client's session, with what the server's connection would do for it.
 
+use super::two_phase;
 use crate::clients::Clients;
 use crate::executor::Executor;
 use crate::model::{Fate, Model};
@@ -37,7 +38,17 @@ impl Connection {
             let set = connection.run("SET sharddb.transaction_spill_bytes = 1").await;
             set.map_err(|_| KvError::Shutdown)?;
         }
+
+        // Only a later session ends what a dead one has prepared, so none waits for ever.
+        if connection.theme() == Theme::Prepared {
+            connection.run("SET lock_timeout = '3s'").await.map_err(|_| KvError::Shutdown)?;
+            two_phase::recover(&mut connection).await.map_err(|_| KvError::Shutdown)?;
+        }
         Ok(connection)
+    }
+
+    pub(super) fn theme(&self) -> Theme {
+        self.clients.cluster.theme()
     }
 
     pub(super) async fn close(self) {

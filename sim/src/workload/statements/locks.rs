@@ -2,6 +2,7 @@
 //! a kind of lock. No two increments end at the same value, and none passes a reader that shares the lock.
 
 use super::connection::{Connection, fate};
+use super::two_phase;
 use types::SqlResult;
 
 pub(super) const TABLES: &str = "
@@ -86,7 +87,11 @@ async fn increment(connection: &mut Connection, counter: u32) -> SqlResult<()> {
     connection.run(&format!("UPDATE counter SET n = {value} WHERE id = {counter}")).await?;
 
     connection.model().begin_increment(counter);
-    let result = connection.run("COMMIT").await;
+    let result = match counter > SESSION_LOCK {
+        true => two_phase::commit(connection).await,
+        // A prepared transaction keeps no advisory lock.
+        false => connection.run("COMMIT").await,
+    };
     connection.model().end_increment(counter, fate(&result));
     result?;
 

@@ -4,6 +4,7 @@
 //! * `schema`: indexes are built and dropped and the table is rewritten, beside writers.
 //! * `locks`: counters that are read and written under a lock; no two holders at once.
 //! * `hot_rows`: increments of one row and sums of many; what a session sees is committed, and current.
+//! * `two_phase`: write skew among prepared transactions; also the commits of `schema` and `locks` in two steps.
 //! * `backups`: copies of the database, by backup and restore.
 
 pub(crate) mod backups;
@@ -12,6 +13,7 @@ mod hot_rows;
 mod locks;
 mod references;
 mod schema;
+mod two_phase;
 
 use crate::clients::Clients;
 use crate::model::Fate;
@@ -56,6 +58,7 @@ async fn connected_to(
 pub(crate) async fn set_up(clients: &Clients) -> bool {
     let text = match clients.cluster.scenario() {
         _ if clients.cluster.theme() == Theme::HotRows => hot_rows::TABLES,
+        Scenario::References if clients.cluster.theme() == Theme::Prepared => two_phase::TABLES,
         Scenario::References => references::TABLES,
         Scenario::Schema => schema::TABLES,
         _ => locks::TABLES,
@@ -74,6 +77,9 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                 connection.begin_operation().await;
                 let (what, result) = match scenario {
                     _ if theme == Theme::HotRows => hot_rows::one(connection, id).await,
+                    Scenario::References if theme == Theme::Prepared => {
+                        two_phase::one(connection).await
+                    }
                     Scenario::References => references::one(connection, id).await,
                     Scenario::Schema => schema::one(connection, id).await,
                     _ => locks::one(connection, id).await,
@@ -97,6 +103,9 @@ pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
                 connection.run("SET statement_timeout = '15s'").await?;
                 match scenario {
                     _ if theme == Theme::HotRows => hot_rows::sum(connection).await.map(drop),
+                    Scenario::References if theme == Theme::Prepared => {
+                        two_phase::outbid(connection).await
+                    }
                     Scenario::References => references::check_at_end(connection).await,
                     Scenario::Schema => schema::check_at_end(connection).await,
                     _ => locks::check_at_end(connection).await,

@@ -2,7 +2,7 @@
 //! same rows through an index as without it, a valid unique index has no duplicates, and no acknowledged row is lost.
 
 use super::connection::Connection;
-use super::{check_ledger, insert_for_good};
+use super::{check_ledger, insert_for_good, two_phase};
 use rand::Rng;
 use types::SqlResult;
 
@@ -65,7 +65,7 @@ async fn change_table(connection: &mut Connection) -> SqlResult<()> {
     }
     connection.run_all(&[connection.begin_at_any_level(), statement.into()]).await?;
     connection.think().await;
-    connection.run("COMMIT").await
+    two_phase::commit(connection).await
 }
 
 /// Whatever ends one of these early leaves an invalid index, which a later one finds.

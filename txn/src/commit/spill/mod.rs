@@ -243,6 +243,11 @@ impl Spilled {
         Record { anchor: self.anchor.clone(), begun: self.begun.ts, spans }
     }
 
+    /// Cover its keys.
+    pub(super) fn spans(&self) -> Vec<Span> {
+        self.cover.spans()
+    }
+
     /// The keys that are listed, sorted.
     pub(super) fn keys(&self) -> Vec<Key> {
         self.listed.as_ref().map(ListedKeys::sorted).unwrap_or_default()
