@@ -5,6 +5,7 @@ use super::histogram::part_below;
 use crate::optimize::distinct::is_unique;
 use crate::optimize::estimate::{leads_index, table_rows};
 use crate::physical::{column_of, key_compatible};
+use base::codec::KeyReader;
 use plan::eval::values::as_key_value;
 use plan::expr::Expr;
 use plan::expr::equal::same_expr;
@@ -25,6 +26,9 @@ const UNINDEXED_DISTINCT: f64 = 10.0;
 /// A column is skewed if one value has more rows than this, and so many times those of another one.
 const SKEWED_ROWS_MIN: f64 = 500.0;
 const SKEW: f64 = 20.0;
+
+/// Longer patterns of LIKE are not tried on the known values.
+const PATTERN_BYTES_MAX: usize = 256;
 
 /// What is known of a column or an expression.
 pub(in crate::optimize) struct Variable<'a> {
@@ -130,6 +134,8 @@ impl<'a> Variable<'a> {
             // Rows with a NULL satisfy neither `=` nor `<>`.
             "<>" => 1.0 - self.equal_to(value) - self.nulls(),
             "<" | "<=" | ">" | ">=" => self.beside(symbol, value).unwrap_or(UNKNOWN_BOUND),
+            "~~" => self.like(value?)?,
+            "!~~" => 1.0 - self.like(value?)? - self.nulls(),
             _ => return None,
         };
         Some(share.clamp(0.0, 1.0))
@@ -161,6 +167,28 @@ impl<'a> Variable<'a> {
         let others = (self.distinct() - self.common().count() as f64).max(1.0);
         let share = (present - common).clamp(0.0, 1.0) / others;
         self.common().last().map_or(share, |(_, least)| share.min(least))
+    }
+
+    /// The share of rows that match a pattern, by the frequent values and the bounds. `None` if no bound does, which only
+    /// says that they are few.
+    fn like(&self, pattern: &Datum) -> Option<f64> {
+        let (known, Datum::Text(pattern)) = (self.known?, pattern) else { return None };
+        if !matches!(self.ty.oid, oid::TEXT | oid::VARCHAR)
+            || pattern.len() > PATTERN_BYTES_MAX
+            || pattern.contains(['_', '\\'])
+        {
+            return None;
+        }
+        let matches = |key: &[u8]| text_of(key).is_some_and(|text| is_like(&text, pattern));
+        let common: f64 =
+            self.common().filter(|(key, _)| matches(key)).map(|(_, share)| share).sum();
+
+        // The lowest and the highest value are no samples.
+        let inner = known.bounds.get(1..known.bounds.len().saturating_sub(1)).unwrap_or_default();
+        let found = inner.iter().filter(|key| matches(key)).count();
+        let rest = 1.0 - self.nulls() - self.share_of_all_common();
+        (found > 0 || common > 0.0)
+            .then(|| common + rest * found as f64 / inner.len().max(1) as f64)
     }
 
     /// The share of rows above or below a value, if that is known.
@@ -229,6 +257,23 @@ impl<'a> Variable<'a> {
     }
 }
 
+/// `None` for a key that was cut.
+fn text_of(key: &[u8]) -> Option<String> {
+    let mut reader = KeyReader::new(key);
+    reader.present(Direction::Asc).ok()?;
+    String::from_utf8(reader.bytes().ok()?).ok()
+}
+
+/// For patterns whose only wildcard is `%`, in linear time: planning cannot be cancelled here.
+fn is_like(text: &str, pattern: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('%') else { return text == pattern };
+    let (inner, last) = rest.rsplit_once('%').unwrap_or(("", rest));
+    let middle = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
+    middle.is_some_and(|middle| {
+        inner.split('%').try_fold(middle, |text, part| Some(text.split_once(part)?.1)).is_some()
+    })
+}
+
 /// PostgreSQL keeps shares with single precision. Rows are rounded, so that counts.
 fn single(share: f64) -> f64 {
     f64::from(share as f32)
@@ -248,4 +293,22 @@ fn of_expression<'a>(get: &'a Get, expr: &Expr) -> Option<&'a ColumnStatistics> 
         }
     }
     None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patterns_are_tried_on_the_texts_of_keys() {
+        let mut key = Vec::new();
+        types::key::put(&Datum::Text("dark green".into()), SqlType::TEXT, Direction::Asc, &mut key);
+        let text = text_of(&key).unwrap();
+        for pattern in ["%green%", "d%", "%n", "%", "d%k%%g%n", "dark green"] {
+            assert!(is_like(&text, pattern), "{pattern}");
+        }
+        for pattern in ["green%", "%dark", "%green%dark%", "dark g%green", "dark"] {
+            assert!(!is_like(&text, pattern), "{pattern}");
+        }
+    }
 }
