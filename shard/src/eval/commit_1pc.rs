@@ -150,7 +150,7 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
 
     // Look for an earlier attempt before checking conditions: after its success they may not be met
     // any more.
-    let newest = write::newest(call, view, writes)?;
+    let newest = write::newest(call, view, writes, request.commit_ts)?;
     if let Some(ts) = write::version_of(view, writes, &newest, request.commit_ts)? {
         return Ok(Evaluated::Committed(ts));
     }

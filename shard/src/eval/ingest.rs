@@ -40,7 +40,7 @@ pub(super) async fn run(call: &Call, request: IngestRequest) -> KvResult<()> {
         }
 
         // Like every write, the new versions must lie above all reads and versions of their keys.
-        let newest = write::newest(call, &view, &writes)?;
+        let newest = write::newest(call, &view, &writes, ts)?;
         let newest = newest.into_iter().flatten().map(|version| version.ts).max();
         let floor = call.replica.sequencer.floor(&keys, call.txn).max(newest.unwrap_or_default());
 

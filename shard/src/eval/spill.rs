@@ -84,7 +84,10 @@ fn evaluate<'a>(
 
     // Versions at or below the safe point may have been collected, and a late copy must lie above them too.
     let (mut writes, mut floor) = (Vec::with_capacity(intents.len()), call.replica.safe_point());
-    for ((write, intent), newest) in both().zip(write::newest(call, view, &request.writes)?) {
+
+    // Another draw costs less than the reads that could spare it.
+    let newest = write::newest(call, view, &request.writes, Timestamp::MAX)?;
+    for ((write, intent), newest) in both().zip(newest) {
         if is_fresh(write, intent.as_ref(), newest.as_ref(), request.ts)? {
             floor = floor.max(newest.map(|newest| newest.ts).unwrap_or_default());
             writes.push(write);

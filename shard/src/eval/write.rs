@@ -24,25 +24,47 @@ impl Newest {
 }
 
 /// The newest committed version under each key. The caller holds the latches of the keys.
-pub(super) fn newest(call: &Call, view: &View, writes: &[Write]) -> KvResult<Vec<Option<Newest>>> {
+///
+/// Of a write without a condition, as that of an index entry, it only matters that it lies above that version. So if all
+/// versions of the range lie below `wanted`, the highest timestamp among them stands in, and nothing is read.
+pub(super) fn newest(
+    call: &Call,
+    view: &View,
+    writes: &[Write],
+    wanted: Timestamp,
+) -> KvResult<Vec<Option<Newest>>> {
+    let bound =
+        Some(Newest { ts: call.replica.seen(), is_row: false }).filter(|bound| bound.ts < wanted);
+    let stand_in = |write: &Write| {
+        bound.filter(|_| write.condition == WriteCondition::NotNewerThan(Timestamp::MAX))
+    };
+
     // The table of locks knows it for most rows that the transaction has locked.
     let mut newest: Vec<Option<Newest>> = {
         let locks = call.replica.locks();
         let row = |write: &Write| locks.row(&write.key).map(|ts| Newest { ts, is_row: true });
-        writes.iter().map(row).collect()
+        writes.iter().map(|write| stand_in(write).or_else(|| row(write))).collect()
     };
 
     let is_unknown = |(write, known): (_, &Option<Newest>)| known.is_none().then_some(write);
     let unknown: Vec<&Key> = keys(writes).into_iter().zip(&newest).filter_map(is_unknown).collect();
-    if unknown.is_empty() {
-        debug_assert_eq!(newest, read_newest(view, &keys(writes))?, "an outdated row is known");
-        return Ok(newest);
+    if !unknown.is_empty() {
+        let places = newest.iter_mut().filter(|known| known.is_none());
+        places.zip(read_newest(view, &unknown)?).for_each(|(place, read)| *place = read);
     }
 
-    let read = read_newest(view, &unknown)?;
-    let places = newest.iter_mut().filter(|known| known.is_none());
-    places.zip(read).for_each(|(place, read)| *place = read);
-    debug_assert_eq!(newest, read_newest(view, &keys(writes))?, "an outdated row is known");
+    if cfg!(debug_assertions) {
+        for ((write, known), stored) in
+            writes.iter().zip(&newest).zip(read_newest(view, &keys(writes))?)
+        {
+            match stand_in(write) {
+                Some(bound) => {
+                    assert!(stored.is_none_or(|own| own.ts <= bound.ts), "a version was not seen")
+                }
+                None => assert_eq!(*known, stored, "an outdated row is known"),
+            }
+        }
+    }
     Ok(newest)
 }
 

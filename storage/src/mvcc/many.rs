@@ -15,6 +15,10 @@ use std::ops::ControlFlow;
 /// Fewer keys than this are read one by one: filters make such reads cheap.
 const WALK_KEYS_MIN: usize = 16;
 
+/// When a walk through intents pauses, and for how many keys: see [`Walk::if_worth_it`].
+const SEEKS_MAX: usize = 16;
+const PAUSE_KEYS: usize = 256;
+
 /// The newest committed version of each key, in the order of the keys.
 pub fn newest_of(snapshot: &Snapshot, keys: &[&Key]) -> StorageResult<Vec<Option<Version>>> {
     let mut out = Vec::with_capacity(keys.len());
@@ -85,7 +89,7 @@ pub fn visit_intents_of(
         };
 
         for key in keys {
-            let flow = match &mut walk {
+            let flow = match walk.as_mut().and_then(Walk::if_worth_it) {
                 Some(walk) => take(key, walk.intent(key)?),
                 None => take(key, intent(snapshot, key)?.as_ref().map(RawIntent::of)),
             };
@@ -132,12 +136,26 @@ struct Walk {
     is_valid: bool,
     /// Of the last intent.
     head: Head,
+    /// Rises with each seek, and falls with each target that has needed none.
+    seeks: usize,
+    /// So many of the next keys are read one by one.
+    pause: usize,
 }
 
 impl Walk {
     fn new(mut iter: Iter) -> StorageResult<Walk> {
         let is_valid = iter.seek_to_first()?;
-        Ok(Walk { iter, is_valid, head: Head::default() })
+        Ok(Walk { iter, is_valid, head: Head::default(), seeks: 0, pause: 0 })
+    }
+
+    /// `None` for a while if the keys lie far apart among the entries. A seek moves in every file, where the filters of a
+    /// single read leave out nearly all.
+    fn if_worth_it(&mut self) -> Option<&mut Walk> {
+        if self.seeks >= SEEKS_MAX {
+            (self.seeks, self.pause) = (0, PAUSE_KEYS);
+        }
+        self.pause = self.pause.saturating_sub(1);
+        (self.pause == 0).then_some(self)
     }
 
     /// The intent of a key. Only for a walk through intents.
@@ -153,6 +171,7 @@ impl Walk {
     fn to(&mut self, target: &[u8]) -> StorageResult<bool> {
         for _ in 0..STEPS_BEFORE_SEEK {
             if !self.is_valid || self.iter.key() >= target {
+                self.seeks = self.seeks.saturating_sub(1);
                 return Ok(self.is_valid);
             }
             self.is_valid = self.iter.next()?;
@@ -160,6 +179,7 @@ impl Walk {
 
         // They were not enough, so many entries may lie before the target.
         if self.is_valid && self.iter.key() < target {
+            self.seeks += 2;
             self.is_valid = self.iter.seek(target)?;
         }
         Ok(self.is_valid)
@@ -182,7 +202,7 @@ mod tests {
     fn filled() -> Engine {
         let engine = Engine::in_memory(MemDisk::default());
         let mut batch = WriteBatch::new();
-        for n in (0..300).filter(|n| n % 7 != 0) {
+        for n in (0..3000).filter(|n| n % 7 != 0) {
             for ts in 1..=(u64::from(n) % 4) {
                 put_version(&mut batch, &key(n), Timestamp(ts), Some(b"v"), None);
             }
@@ -199,8 +219,8 @@ mod tests {
     #[test]
     fn many_keys_read_as_one_by_one() {
         let snapshot = filled().snapshot();
-        for step in [1, 3, 11] {
-            let keys: Vec<Key> = (0..330).step_by(step).map(key).collect();
+        for step in [1, 3, 11, 50] {
+            let keys: Vec<Key> = (0..3300).step_by(step).map(key).collect();
             let mut refs: Vec<&Key> = keys.iter().collect();
             for _ in 0..2 {
                 let newest = newest_of(&snapshot, &refs).expect("reads");

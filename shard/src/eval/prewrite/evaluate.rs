@@ -68,7 +68,7 @@ pub(super) fn evaluate(call: &Call, view: &View, request: &PrewriteRequest) -> K
         return Ok(Evaluated::Blocked(foreign));
     }
 
-    let newest = write::newest(call, view, writes)?;
+    let newest = write::newest(call, view, writes, request.ts)?;
 
     let is_bare = intents.iter().all(Option::is_none);
     if is_bare && write::version_of(view, writes, &newest, request.ts)?.is_some() {
