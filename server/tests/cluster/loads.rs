@@ -49,6 +49,36 @@ async fn an_index_of_several_sorted_runs_has_every_row_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_that_sorts_its_entries_leaves_all_of_them_or_none() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(1).await;
+    run(&client, "CREATE TABLE t (id int PRIMARY KEY, n int, w text); CREATE INDEX wide ON t (w); CREATE INDEX ON t (n)").await;
+
+    // 30 MB of entries, in no order.
+    let line = |id: u32| format!("{id}\t{}\t{:01000}\n", id % 7, id * 7919 % 15_000);
+    let lines: String = (0..15_000).map(line).collect();
+    let copy = async |last: &'static str| {
+        let mut sink = Box::pin(client.copy_in("COPY t FROM STDIN").await.expect("begins"));
+        sink.send(bytes::Bytes::from(lines.clone() + last)).await.expect("sends");
+        sink.as_mut().finish().await.ok()
+    };
+    let through = "SELECT count(*) || ' ' || (SELECT count(*) FROM t WHERE n = 3) FROM (SELECT FROM t ORDER BY w LIMIT 20000) s";
+    run(&client, "SET enable_sort = off; SET enable_seqscan = off").await;
+    let plan = rows(&client, &format!("EXPLAIN {through}")).await.concat().join("\n");
+    assert!(plan.contains("using wide"), "{plan}");
+
+    assert_eq!(copy("14999\t0\tagain\n").await, None);
+    assert_eq!(value(&client, through).await, "0 0");
+    assert_eq!(copy("").await, Some(15_000));
+    assert_eq!(value(&client, through).await, "15000 2143");
+
+    // Nor does it need a file.
+    run(&client, "TRUNCATE t; SET temp_file_limit = '1MB'").await;
+    assert_eq!(copy("").await, Some(15_000));
+    assert_eq!(value(&client, through).await, "15000 2143");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_copy_finds_that_a_parent_went_while_it_ran_and_keeps_the_others() {
     let cluster = Cluster::start(3).await;
     let (client, other) = (cluster.client(1).await, cluster.client(2).await);

@@ -5,6 +5,7 @@
 use super::parents::Parents;
 use super::place::write_error;
 use crate::ddl::load::{self, Load, LoadMode};
+use crate::ddl::sorted_load::Sorters;
 use crate::ddl::write_entry;
 use crate::execute::pins;
 use crate::resolve::statement_context::StatementContext;
@@ -44,6 +45,8 @@ pub(super) struct DirectLoad {
     bytes: usize,
     /// The rows, if they may be written before the commit.
     load: Option<Load>,
+    /// For the entries of its indexes, but for unique ones: a duplicate should not be found only at the end.
+    sorters: Option<Sorters>,
     /// If the table has foreign keys.
     parents: Option<Parents>,
 }
@@ -68,6 +71,8 @@ impl DirectLoad {
             writer: RowWriter::new(table),
             bytes: 0,
             load: (mode != LoadMode::Inside).then(|| Load::new(shared, mode)),
+            // In PostgreSQL no COPY fails for `temp_file_limit`.
+            sorters: shared.limits().file_limit.is_none().then(Sorters::default),
             table: table.clone(),
             parents,
         }
@@ -147,9 +152,12 @@ impl DirectLoad {
             if let Some(keys) = tx.copied_keys.as_mut().filter(|_| entry.is_unique) {
                 keys.note(&entry.key);
             }
-            match &mut self.load {
-                Some(load) => load.put(index, entry),
-                None => write_entry(&mut tx.txn, entry),
+            match (&mut self.load, &mut self.sorters) {
+                (Some(load), Some(sorters)) if index != PRIMARY_INDEX && !entry.is_unique => {
+                    sorters.put(index, entry, load)
+                }
+                (Some(load), _) => load.put(index, entry),
+                (None, _) => write_entry(&mut tx.txn, entry),
             }
         };
         take(PRIMARY_INDEX, row);
@@ -166,10 +174,43 @@ impl DirectLoad {
     /// Whether many rows wait that may be written before the commit.
     pub(super) fn is_full(&self) -> bool {
         self.load.as_ref().is_some_and(Load::is_full)
+            || self.sorters.as_ref().is_some_and(Sorters::is_full)
     }
 
     /// Sends rows on their way.
     pub(super) async fn send(
+        &mut self,
+        shared: &Arc<SessionState>,
+        tx: &mut Transaction,
+        view: &StatementContext,
+    ) -> SqlResult<()> {
+        self.send_sorted(shared, tx, view, false).await?;
+        self.send_gathered(shared, tx, view).await
+    }
+
+    async fn send_sorted(
+        &mut self,
+        shared: &Arc<SessionState>,
+        tx: &mut Transaction,
+        view: &StatementContext,
+        is_end: bool,
+    ) -> SqlResult<()> {
+        while let Some(sorters) = &mut self.sorters
+            && let Some((index, mut entries)) = sorters.next_due(shared, is_end).await?
+        {
+            while let Some(load) = &mut self.load
+                && let Some(entry) = entries.next().await?
+            {
+                load.put(index, entry);
+                if load.is_full() {
+                    self.send_gathered(shared, tx, view).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn send_gathered(
         &mut self,
         shared: &Arc<SessionState>,
         tx: &mut Transaction,
@@ -188,6 +229,7 @@ impl DirectLoad {
         tx: &mut Transaction,
         view: &StatementContext,
     ) -> SqlResult<()> {
+        Box::pin(self.send_sorted(shared, tx, view, true)).await?;
         if let Some(mut load) = self.load.take() {
             load::announce(shared, tx, &self.table, &mut load).await?;
             let finished = load.finish(&mut tx.txn).await;

@@ -243,13 +243,13 @@ impl PartialEq for Head {
 impl Eq for Head {}
 
 /// The entries of all runs.
-pub(super) struct Merge {
+pub(crate) struct Merge {
     file: Option<RunFile>,
     heads: BinaryHeap<Box<Head>>,
 }
 
 impl Merge {
-    pub(super) async fn next(&mut self) -> SqlResult<Option<IndexEntry>> {
+    pub(crate) async fn next(&mut self) -> SqlResult<Option<IndexEntry>> {
         let Some(mut head) = self.heads.peek_mut() else { return Ok(None) };
         Ok(Some(match head.run.next(self.file.as_ref()).await? {
             Some(next) => std::mem::replace(&mut head.entry, next),

@@ -63,7 +63,7 @@ mod schema;
 mod schema_for;
 mod select_rule;
 mod sequence;
-mod sorted_load;
+pub(crate) mod sorted_load;
 mod statement;
 mod statistics;
 mod storage_options;

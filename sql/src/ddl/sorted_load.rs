@@ -2,8 +2,9 @@
 //! each few of them into all earlier ones.
 
 use super::Ddl;
-use super::entry_sorter::EntrySorter;
+use super::entry_sorter::{EntrySorter, Merge};
 use super::load::{Load, LoadMode};
+use crate::state::session_state::SessionState;
 use base::Key;
 use catalog::Table;
 use catalog::layout::IndexEntry;
@@ -18,13 +19,9 @@ const RUN_BYTES_MIN: usize = 1 << 20;
 /// A merge holds a block of each run. Beyond so many, the keys so far are written, and later ones merged into them.
 const RUNS_MAX: usize = 512;
 
-/// Keys on their way into storage that the statement has made.
-pub(super) struct SortedLoad {
-    load: Load,
-    /// False if the keys go into the transaction's buffer, which sorts them itself.
-    is_sorting: bool,
-    indexes: Vec<(u16, Order)>,
-}
+/// Keeps back the keys that do not come in their order.
+#[derive(Default)]
+pub(crate) struct Sorters(Vec<(u16, Order)>);
 
 enum Order {
     /// The keys have come in their order up to this one, and need no sort.
@@ -32,19 +29,19 @@ enum Order {
     Mixed(EntrySorter),
 }
 
-impl SortedLoad {
+impl Sorters {
     /// Takes a row, as an entry of the primary index, or an entry of another one.
-    pub(super) fn put(&mut self, index: u16, entry: IndexEntry) {
-        let at = self.indexes.iter().position(|(id, _)| *id == index).unwrap_or_else(|| {
-            self.indexes.push((index, Order::Ascending(Key::MIN)));
-            self.indexes.len() - 1
+    pub(crate) fn put(&mut self, index: u16, entry: IndexEntry, load: &mut Load) {
+        let at = self.0.iter().position(|(id, _)| *id == index).unwrap_or_else(|| {
+            self.0.push((index, Order::Ascending(Key::MIN)));
+            self.0.len() - 1
         });
 
-        match &mut self.indexes[at].1 {
+        match &mut self.0[at].1 {
             Order::Mixed(sorter) => sorter.push(&entry),
-            Order::Ascending(last) if !self.is_sorting || *last < entry.key => {
+            Order::Ascending(last) if *last < entry.key => {
                 *last = entry.key.clone();
-                self.load.put(index, entry);
+                load.put(index, entry);
             }
             order => {
                 let mut sorter = EntrySorter::default();
@@ -53,13 +50,69 @@ impl SortedLoad {
             }
         }
     }
+
+    fn mixed(&self) -> impl Iterator<Item = &EntrySorter> {
+        self.0.iter().filter_map(|(_, order)| match order {
+            Order::Mixed(sorter) => Some(sorter),
+            Order::Ascending(_) => None,
+        })
+    }
+
+    fn run_bytes(&self) -> usize {
+        (SORTED_BYTES / self.mixed().count().max(1)).max(RUN_BYTES_MIN)
+    }
+
+    /// True when [`Sorters::next_due`] should be called.
+    pub(crate) fn is_full(&self) -> bool {
+        let run_bytes = self.run_bytes();
+        self.mixed().any(|sorter| sorter.bytes() >= run_bytes)
+    }
+
+    /// Moves keys out of memory if they are many. Answers those of an index that have to be written now: at the end all.
+    pub(crate) async fn next_due(
+        &mut self,
+        shared: &SessionState,
+        is_end: bool,
+    ) -> SqlResult<Option<(u16, Merge)>> {
+        let (clock, run_bytes) = (&**shared.engine.clock(), self.run_bytes());
+        for (id, order) in &mut self.0 {
+            let Order::Mixed(sorter) = order else { continue };
+            if sorter.bytes() >= run_bytes && !is_end {
+                sorter.end_run(clock, &shared.limits()).await?;
+            }
+            if sorter.runs() >= RUNS_MAX || is_end {
+                let merge = std::mem::take(sorter).merge(clock).await?;
+                *order = Order::Ascending(Key::MIN);
+                return Ok(Some((*id, merge)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Keys on their way into storage that the statement has made.
+pub(super) struct SortedLoad {
+    load: Load,
+    /// False if the keys go into the transaction's buffer, which sorts them itself.
+    is_sorting: bool,
+    sorters: Sorters,
+}
+
+impl SortedLoad {
+    /// See [`Sorters::put`].
+    pub(super) fn put(&mut self, index: u16, entry: IndexEntry) {
+        match self.is_sorting {
+            true => self.sorters.put(index, entry, &mut self.load),
+            false => self.load.put(index, entry),
+        }
+    }
 }
 
 impl Ddl<'_> {
     pub(super) fn sorted_load(&self) -> SortedLoad {
         let mode = self.fill_mode();
         let load = Load::new(self.shared, mode);
-        SortedLoad { load, is_sorting: mode != LoadMode::Inside, indexes: Vec::new() }
+        SortedLoad { load, is_sorting: mode != LoadMode::Inside, sorters: Sorters::default() }
     }
 
     /// Moves keys out of memory if they are many. `index`: the one that is new, unless the whole storage is.
@@ -69,50 +122,34 @@ impl Ddl<'_> {
         table: &Table,
         index: Option<u16>,
     ) -> SqlResult<()> {
-        let SortedLoad { load, indexes, .. } = sorted;
-        let sorters = indexes.iter().filter(|(_, order)| matches!(order, Order::Mixed(_))).count();
-        let run_bytes = (SORTED_BYTES / sorters.max(1)).max(RUN_BYTES_MIN);
-
-        for (id, order) in indexes {
-            let Order::Mixed(sorter) = order else { continue };
-            if sorter.bytes() >= run_bytes {
-                sorter.end_run(&**self.shared.engine.clock(), &self.shared.limits()).await?;
-            }
-            if sorter.runs() >= RUNS_MAX {
-                self.send_merged((*id, std::mem::take(sorter)), load, table, index).await?;
-            }
-        }
-        self.send(load, table, index).await
+        self.send_due(sorted, table, index, false).await?;
+        self.send(&mut sorted.load, table, index).await
     }
 
     /// Writes the rest, and waits until all keys are written.
     pub(super) async fn finish_sorted(
         &mut self,
-        sorted: SortedLoad,
+        mut sorted: SortedLoad,
         table: &Table,
         index: Option<u16>,
     ) -> SqlResult<()> {
-        let SortedLoad { mut load, indexes, .. } = sorted;
-        for (id, order) in indexes {
-            if let Order::Mixed(sorter) = order {
-                self.send_merged((id, sorter), &mut load, table, index).await?;
-            }
-        }
-        self.finish(load, table, index).await
+        self.send_due(&mut sorted, table, index, true).await?;
+        self.finish(sorted.load, table, index).await
     }
 
-    async fn send_merged(
+    async fn send_due(
         &mut self,
-        (id, sorter): (u16, EntrySorter),
-        load: &mut Load,
+        SortedLoad { load, sorters, .. }: &mut SortedLoad,
         table: &Table,
         index: Option<u16>,
+        is_end: bool,
     ) -> SqlResult<()> {
-        let mut entries = sorter.merge(&**self.shared.engine.clock()).await?;
-        while let Some(entry) = entries.next().await? {
-            load.put(id, entry);
-            if load.is_full() {
-                self.send(load, table, index).await?;
+        while let Some((id, mut entries)) = sorters.next_due(self.shared, is_end).await? {
+            while let Some(entry) = entries.next().await? {
+                load.put(id, entry);
+                if load.is_full() {
+                    self.send(load, table, index).await?;
+                }
             }
         }
         Ok(())
