@@ -202,6 +202,8 @@ impl DirectLoad {
                 && let Some(entry) = entries.next().await?
             {
                 load.put(index, entry);
+
+                // The merge must not get far ahead of the writes.
                 if load.is_full() {
                     self.send_gathered(shared, tx, view).await?;
                 }

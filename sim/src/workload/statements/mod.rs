@@ -89,6 +89,7 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
             Ok(())
         })
     });
+
     session.await;
 }
 
