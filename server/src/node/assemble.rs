@@ -159,6 +159,9 @@ impl Foundation {
             pushdown: Arc::new(FragmentHost),
             config: shard::StoreConfig {
                 block_rows: self.settings.column_block_rows,
+                page_bytes_max: self.settings.scan_page_bytes,
+                // Rows that a filter drops count too, at 8 bytes each.
+                fragment_rows_max: self.settings.scan_page_bytes.div_ceil(8) as u64,
                 ..Default::default()
             },
         })

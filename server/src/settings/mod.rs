@@ -67,6 +67,8 @@ pub(crate) struct Settings {
     pub scan_cache_bytes: CacheSize,
     /// Most rows of a column block.
     pub column_block_rows: usize,
+    /// A page of a scan ends with the row that brings it to so many bytes.
+    pub scan_page_bytes: usize,
     /// Writes are refused when the disk has fewer bytes left than this.
     pub reserve_bytes: u64,
     /// Every so many seconds ANALYZE runs for tables that have changed much; 0: never.
@@ -207,6 +209,9 @@ impl Settings {
         if !(1..=16_384).contains(&self.column_block_rows) {
             return Err(SettingsError("column_block_rows must be from 1 to 16384".into()));
         }
+        if !(1..=8 << 20).contains(&self.scan_page_bytes) {
+            return Err(SettingsError("scan_page_bytes must be from 1 to 8388608".into()));
+        }
 
         if self.roles.is_empty() {
             return Err(SettingsError("roles must name at least one of meta, shard, proxy".into()));
@@ -301,6 +306,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("cache_bytes", "auto"),
     ("scan_cache_bytes", "auto"),
     ("column_block_rows", "4096"),
+    ("scan_page_bytes", "8388608"),
     ("reserve_bytes", "67108864"),
     ("analyze_every_s", "10"),
     ("version_max", "0"),
