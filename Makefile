@@ -6,6 +6,8 @@
 # make console   bundles server/console; needs Node, as the tests do
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make simulate  the simulator's long run (docs/reliability.md)
+# make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
+# make deny compose   checks licences and docker-compose.yml, with tools that micromamba installs; CI runs both
 # make s3        backup and restore against a real server of S3, which micromamba installs
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
@@ -17,7 +19,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: run build test check simulate placement s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: crossed compose run build test check simulate placement s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -31,7 +33,7 @@ deps:
 rocksdb: deps
 	@.ci/rocksdb
 
-test: deps rocksdb fmt clippy edges deny tests console-tests
+test: deps rocksdb fmt clippy edges tests console-tests
 
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml
@@ -55,9 +57,12 @@ clippy:
 edges:
 	cargo test $(QUICKER) --release --locked --workspace --test edges
 
-# Licences, sources and banned crates (deny.toml), where cargo-deny is installed.
+# Licences, sources and banned crates (deny.toml).
 deny:
-	if command -v cargo-deny > /dev/null; then cargo deny check bans licenses sources; fi
+	.ci/with-tool cargo-deny cargo deny check bans licenses sources
+
+compose: deps rocksdb
+	.ci/with-tool docker-compose cargo test $(QUICKER) --release --locked --workspace --test compose -- --ignored
 
 tests:
 	cargo test $(QUICKER) --release --locked --workspace
@@ -65,6 +70,9 @@ tests:
 simulate: deps rocksdb
 	SEEDS=$(or $(SEEDS),5000) cargo test $(QUICKER) --release --locked --workspace --test seeds -- --exact seeds
 	SEEDS=500 cargo test $(QUICKER) --release --locked --workspace --test seeds -- seeds_with
+
+crossed: deps rocksdb
+	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture --test-threads 1 slt::crossed
 
 placement: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test suite -- --ignored --nocapture a_large_cluster

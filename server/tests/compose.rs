@@ -60,18 +60,17 @@ fn is_accepted(command: &[String]) -> Result<(), String> {
     Err(String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
-/// `docker compose config`, where Docker Compose is installed; it needs no engine.
+/// `docker-compose config` needs no engine.
 #[test]
+#[ignore = "needs Docker Compose: make compose"]
 fn compose_reads_it_without_a_complaint() {
     let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../docker-compose.yml");
-    let compose = |args: &[&str]| {
-        Command::new("docker").arg("compose").arg("--file").arg(&file).args(args).output()
-    };
-    if !compose(&["version"]).is_ok_and(|output| output.status.success()) {
-        println!("Docker Compose is not installed");
-        return;
-    }
-    let output = compose(&["config", "--quiet"]).expect("it runs");
+    let output = Command::new("docker-compose")
+        .arg("--file")
+        .arg(&file)
+        .args(["config", "--quiet"])
+        .output();
+    let output = output.expect("Docker Compose is installed");
     let complaints = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(output.status.success() && complaints.is_empty(), "{complaints}");
 }

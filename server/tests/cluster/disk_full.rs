@@ -72,10 +72,8 @@ async fn a_full_disk_refuses_growth_only_and_writes_go_on_when_there_is_space() 
     cluster.kill(0);
     std::fs::remove_dir_all(&cluster.nodes[0].dir).expect("an empty place");
     std::fs::create_dir_all(&cluster.nodes[0].dir).expect("an empty place");
-    let Some(disk) = SmallDisk::mount(&cluster.nodes[0].dir) else {
-        eprintln!("SKIPPED, NOTHING WAS TESTED: only root can mount a small disk");
-        return;
-    };
+    let disk = SmallDisk::mount(&cluster.nodes[0].dir)
+        .expect("the right to mount a tmpfs: run as root, or pass `--skip disk_full`");
     let reserve = RESERVE_BYTES.to_string();
     cluster.restart_with(0, &[("SHARDDB_RESERVE_BYTES", &reserve)]);
     let client = cluster.client(0).await;

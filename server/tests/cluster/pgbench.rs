@@ -6,10 +6,7 @@ use std::process::Command;
 
 async fn run(nodes: usize) {
     let is_installed = Command::new("pgbench").arg("--version").output().is_ok();
-    if !is_installed {
-        eprintln!("SKIPPED, NOTHING WAS TESTED: pgbench is not installed (see .ci/install)");
-        return;
-    }
+    assert!(is_installed, "pgbench is not installed (see .ci/install)");
     let cluster = Cluster::start(nodes).await;
     let address = format!("127.0.0.1:{}", cluster.nodes[nodes - 1].sql);
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/perf/pgbench.sh");

@@ -47,10 +47,7 @@ fn compare(ports: [u16; 2]) -> (Vec<Finding>, Tally) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn random_statements_get_postgresqls_answers() {
-    let Some(postgres) = Postgres::start() else {
-        eprintln!("SKIPPED, NOTHING WAS TESTED: PostgreSQL 15 is not installed (see .ci/install)");
-        return;
-    };
+    let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
     let cluster = Cluster::start(1).await;
     let ports = [postgres.port, cluster.nodes[0].sql];
     let (findings, tally) = tokio::task::block_in_place(|| compare(ports));
