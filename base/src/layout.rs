@@ -14,6 +14,8 @@ use crate::{Key, Span};
 pub const TABLE_DATA: u8 = 0x08;
 /// The primary index of every table.
 pub const PRIMARY_INDEX: u16 = 1;
+/// No index: its keys tell where rows have moved, and are never more than tombstones.
+pub const FORWARDING_INDEX: u16 = 0;
 /// First OID for objects that users create, as in PostgreSQL.
 pub const FIRST_USER_OID: u32 = 16384;
 

@@ -102,6 +102,8 @@ pub enum Bug {
     BlockTooYoung,
     /// A transaction reads what it has made of a proposed version, before that is committed.
     ProposedVersionShown,
+    /// A statement that has waited for a row takes it for deleted if its primary key has changed.
+    MovedRowSkipped,
 }
 
 #[cfg(feature = "zoo")]
