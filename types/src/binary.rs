@@ -7,7 +7,7 @@ use crate::oid::{self, Oid};
 use crate::{
     Datum, Settings, Shape, SqlError, SqlResult, SqlType, array, bits, datetime, enums, geometry,
     inet, json, jsonb, jsonpath, lsn, macaddr, numeric, range, record, snapshot, sqlstate, string,
-    textsearch, typmod,
+    textsearch, tid, typmod,
 };
 use bytes::Bytes;
 use std::sync::Arc;
@@ -42,7 +42,8 @@ fn decode_plain(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
         }
         oid::JSONB => Datum::Jsonb(Arc::new(decode_jsonb(input)?)),
         oid::CHAR => Datum::Char(fixed::<1>(input)?[0]),
-        oid::BYTEA | oid::TID => Datum::Bytea(Bytes::copy_from_slice(input)),
+        oid::BYTEA => Datum::Bytea(Bytes::copy_from_slice(input)),
+        oid::TID => Datum::Bytea(tid::decode(input).into()),
         oid::DATE => Datum::Date(datetime::check_date(i32::from_be_bytes(fixed(input)?))?),
         oid::TIME => Datum::Time(datetime::check_time(i64::from_be_bytes(fixed(input)?))?),
         oid::TIMETZ => Datum::Bytea(datetime::decode_timetz(input)?.to_bytes().into()),
@@ -209,6 +210,7 @@ fn encode_stored(value: &[u8], type_oid: Oid, out: &mut Vec<u8>) {
             }
         }
         oid::HSTORE => hstore::encode(value, out),
+        oid::TID => tid::encode(value, out),
         oid::TSVECTOR | oid::TSQUERY => textsearch::encode(value, type_oid, out),
         other if geometry::is_geometric(other) => geometry::encode(value, other, out),
         // Clients get the label of an enum.

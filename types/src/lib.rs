@@ -52,7 +52,7 @@ pub mod sqlstate;
 pub mod string;
 pub mod text;
 pub mod textsearch;
-mod tid;
+pub mod tid;
 pub mod tuple;
 pub mod typmod;
 mod uuid;

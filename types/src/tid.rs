@@ -1,11 +1,29 @@
 //! `tid`, the type of `ctid`: the key of a stored row, shown in hexadecimal between parentheses. It
 //! finds the row again as PostgreSQL's page and line do, and looks like them from afar. Pages and
-//! lines can be written as well, but no row is there.
+//! lines can be written as well. No row equals one, and for ranges all rows lie between `(0,1)` and `(0,2)`.
 
 use crate::{SqlError, SqlResult, bytea};
+use std::cmp::Ordering;
 
 /// In front of a page and a line. No key begins like this.
 const PAGE: [u8; 2] = [0xff, 0xff];
+
+/// The order of the comparison operators. Tools read a table in consecutive ranges of pages, and find all rows in the first.
+pub fn compare(a: &[u8], b: &[u8]) -> Ordering {
+    let is_behind_start = |tid: &[u8]| !matches!(tid, [0xff, 0xff, 0, 0, 0, 0, 0, 0 | 1]);
+    (is_behind_start(a), a).cmp(&(is_behind_start(b), b))
+}
+
+/// Binary input: a page and a line have six bytes, and every key is longer.
+pub(crate) fn decode(input: &[u8]) -> Vec<u8> {
+    if input.len() == 6 { [&PAGE[..], input].concat() } else { input.to_vec() }
+}
+
+pub(crate) fn encode(tid: &[u8], out: &mut Vec<u8>) {
+    out.extend_from_slice(
+        tid.strip_prefix(&PAGE[..]).filter(|rest| rest.len() == 6).unwrap_or(tid),
+    );
+}
 
 /// `(page,line)`.
 fn page_and_line(digits: &str) -> Option<Vec<u8>> {

@@ -86,6 +86,15 @@ impl Comparator for Padded {
     }
 }
 
+/// Keys of rows, and pages with lines.
+struct Tids;
+
+impl Comparator for Tids {
+    fn cmp(a: &Datum, b: &Datum, _: &EvalContext<'_>) -> SqlResult<Ordering> {
+        Ok(types::tid::compare(bytes_of(a)?, bytes_of(b)?))
+    }
+}
+
 /// `citext`: case does not count.
 struct Folded;
 
@@ -204,7 +213,7 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
     ],
     &six!(OIDVECTOR),
     &six!(PG_LSN),
-    &six!(TID),
+    &six!(TID, TID, Tids),
     &six!(INET),
     &six!(MACADDR),
     &six!(MACADDR8),

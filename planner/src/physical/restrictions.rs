@@ -220,6 +220,8 @@ fn compared(symbol: &str, value: &Expr) -> Option<Test> {
         ("=", _) => Test::Equal(vec![own()]),
         ("<>", Some(Datum::Bool(value))) => Test::Equal(vec![Expr::bool(!value)]),
         ("~", _) => Test::Equal(vec![whole_pattern(value)?]),
+        // An index has the keys of rows before `(0,0)`, and the operators behind it.
+        _ if types::base_oid(value.ty.oid) == oid::TID => return None,
         ("<" | "~<~", _) => Test::High(own(), false),
         ("<=" | "~<=~", _) => Test::High(own(), true),
         (">" | "~>~", _) => Test::Low(own(), false),
