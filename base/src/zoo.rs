@@ -28,6 +28,16 @@ pub enum Bug {
     NoDrain,
     /// A statement reads storage that was abandoned since it was planned.
     StalePlanReads,
+    /// A snapshot reads storage and indexes that are younger than it.
+    YoungStorageRead,
+    /// DDL abandons storage in which others hold row locks.
+    RowLocksAbandoned,
+    /// A DELETE does not pin the tables in which it looks for referencing rows.
+    ReferencingNotPinned,
+    /// SERIALIZABLE commits although the storage that it has read was abandoned.
+    AbandonedReadsPass,
+    /// A copy of a template is loaded without a fence, and the sweeper trusts its list.
+    LiveStorageSwept,
     /// Reads leave no trace in the timestamp cache.
     ReadsNotRecorded,
     /// A new leader starts with an empty timestamp cache.

@@ -85,6 +85,19 @@ impl Txn {
         self.aside.as_ref().unwrap_or(&self.view).ts()
     }
 
+    /// The same, unless a leader has picked it: such a snapshot may still move up.
+    pub fn drawn_snapshot(&self) -> Option<Timestamp> {
+        match self.aside.as_ref().unwrap_or(&self.view) {
+            View::Drawn(snapshot) => Some(snapshot.ts),
+            View::Open | View::Picked { .. } => None,
+        }
+    }
+
+    /// The timestamp of the next read, also after [`Txn::read_newest`].
+    pub fn read_ts(&self) -> Option<Timestamp> {
+        self.view.ts()
+    }
+
     /// True while the newest state is read instead of the snapshot.
     pub(crate) fn reads_newest(&self) -> bool {
         self.aside.is_some()
