@@ -112,6 +112,12 @@ pub enum Bug {
     BlockTooYoung,
     /// A transaction reads what it has made of a proposed version, before that is committed.
     ProposedVersionShown,
+    /// A request holds the locks of later keys while it waits for an intent.
+    LocksAheadOfIntent,
+    /// A transaction takes its own intent for a lock of any strength.
+    OwnIntentIsAnyLock,
+    /// A merge raises the epoch of a range beside running commits.
+    MergeRefusesCommits,
     /// A statement that has waited for a row takes it for deleted if its primary key has changed.
     MovedRowSkipped,
 }

@@ -33,7 +33,12 @@ pub fn to_message<T: Encode>(message: &T) -> Vec<u8> {
 
 /// Appends a message, version byte first.
 pub fn put_message<T: Encode>(message: &T, out: &mut Vec<u8>) {
-    let (start, outer) = (out.len(), VERSION.replace(Version::FIRST));
+    put_message_at(Version::FIRST, message, out);
+}
+
+/// The same for a message that is known to need this version, which saves encoding it twice.
+pub fn put_message_at<T: Encode>(needed: Version, message: &T, out: &mut Vec<u8>) {
+    let (start, outer) = (out.len(), VERSION.replace(needed));
     loop {
         let version = VERSION.get();
         out.push(if version == Version::FIRST { MESSAGE_VERSION } else { version.0 });

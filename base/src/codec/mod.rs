@@ -11,7 +11,8 @@ mod message;
 pub use blob::Blob;
 pub(crate) use blob::{decode_bytes, encode_bytes};
 pub use message::{
-    MESSAGE_VERSION, Needs, Since, from_message, message_version, put_message, to_message,
+    MESSAGE_VERSION, Needs, Since, from_message, message_version, put_message, put_message_at,
+    to_message,
 };
 
 /// Marker of a present value; lower than [`NULL`].
