@@ -1,9 +1,11 @@
 //! `xml`: a text that is well-formed, as a document or as content.
 
+mod cost;
+
 use crate::{Datum, SqlError, SqlResult, sqlstate};
 use roxmltree::{Document, Error, ParsingOptions};
 
-/// As in libxml2. The parser and XPath recurse.
+/// As in libxml2. XPath recurses.
 const DEPTH_MAX: usize = 256;
 
 /// Prefixes without a namespace that one value may have.
@@ -70,47 +72,43 @@ pub fn is_name_character(c: char) -> bool {
     c.is_alphanumeric() || matches!(c, '.' | '-' | '_' | ':')
 }
 
-/// At least the depth of the elements.
-fn depth(text: &str) -> usize {
-    let (mut rest, mut depth, mut deepest) = (text, 0usize, 0);
-    while let Some((_, tag)) = rest.split_once('<') {
-        let skipped = [("!--", "-->"), ("![CDATA[", "]]>"), ("?", "?>")]
-            .into_iter()
-            .find(|(start, _)| tag.starts_with(start));
-        rest = skipped.map_or(tag, |(_, end)| tag.split_once(end).map_or("", |(_, behind)| behind));
-        if skipped.is_some() || tag.starts_with('!') {
-            continue;
-        }
+/// Why a text has no tree.
+#[derive(Debug)]
+pub enum ParseError {
+    Syntax(Error),
+    Limit(&'static str),
+}
 
-        // Values of attributes may hold `>`, and never `<`.
-        let mut quote = None;
-        let end = tag.find(|c: char| {
-            quote = if quote == Some(c) {
-                None
-            } else {
-                quote.or(matches!(c, '"' | '\'').then_some(c))
-            };
-            c == '<' || (c == '>' && quote.is_none())
-        });
-        match tag.starts_with('/') {
-            true => depth = depth.saturating_sub(1),
-            false => depth += usize::from(!end.is_some_and(|end| tag[..=end].ends_with("/>"))),
+impl std::fmt::Display for ParseError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            ParseError::Syntax(error) => write!(f, "{error}"),
+            ParseError::Limit(message) => f.write_str(message),
         }
-        deepest = deepest.max(depth);
     }
-    deepest
+}
+
+fn is_too_deep(document: &Document<'_>) -> bool {
+    let mut path = Vec::new();
+    document.descendants().filter(|node| node.is_element()).any(|node| {
+        while path.pop_if(|last| Some(*last) != node.parent()).is_some() {}
+        path.push(node);
+        path.len() > DEPTH_MAX
+    })
 }
 
 /// The tree of a document without its declaration. Nothing outside of the text is ever read.
-pub fn tree(text: &str) -> Result<Document<'_>, Error> {
-    // Entities are nested ten deep at most, each with the depth that it has in the text.
-    if depth(text) > if text.contains("<!ENTITY") { DEPTH_MAX / 4 } else { DEPTH_MAX } {
-        return Err(Error::NodesLimitReached);
+pub fn tree(text: &str) -> Result<Document<'_>, ParseError> {
+    if !cost::is_affordable(text) {
+        return Err(ParseError::Limit("Excessive entities, namespaces or attributes in document."));
     }
-    Document::parse_with_options(
-        text,
-        ParsingOptions { allow_dtd: true, ..ParsingOptions::default() },
-    )
+
+    let options = ParsingOptions { allow_dtd: true, ..ParsingOptions::default() };
+    let document = Document::parse_with_options(text, options).map_err(ParseError::Syntax)?;
+    match is_too_deep(&document) {
+        true => Err(ParseError::Limit("Excessive depth in document.")),
+        false => Ok(document),
+    }
 }
 
 /// What is wrong with a text, if anything.
@@ -121,7 +119,8 @@ fn problem(text: &str, is_document: bool) -> Option<String> {
     if text.contains("<!DOCTYPE") {
         match tree(text) {
             Ok(_) => return None,
-            Err(Error::UnknownEntityReference(..))
+            Err(ParseError::Limit(message)) => return Some(message.to_owned()),
+            Err(ParseError::Syntax(Error::UnknownEntityReference(..)))
                 if text.contains("SYSTEM") || text.contains("PUBLIC") =>
             {
                 return None;
@@ -144,11 +143,8 @@ fn problem(text: &str, is_document: bool) -> Option<String> {
                     .then(|| "A document has one root element, and no text beside it.".to_owned());
             }
             Ok(_) => return None,
-            Err(Error::UnknownNamespace(prefix, _)) => {
+            Err(ParseError::Syntax(Error::UnknownNamespace(prefix, _))) => {
                 declared.push_str(&format!(" xmlns:{prefix}='urn:{prefix}'"))
-            }
-            Err(Error::NodesLimitReached) => {
-                return Some("Excessive depth in document.".to_owned());
             }
             // Its places are those of the wrapped text.
             Err(error) => {
