@@ -133,13 +133,13 @@ fn collation(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 /// `oidvectortypes(oidvector)`: `integer, text`.
-fn vector_types(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn vector_types(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Datum::Array(array) = &args[0] else { return Ok(Datum::Null) };
-    let names = array.values.iter().map(|value| match value {
-        Datum::Oid(oid) => types::sql_name(*oid),
-        _ => String::new(),
-    });
-    text_result(names.collect::<Vec<_>>().join(", "))
+    let name = |oid: &Datum| -> SqlResult<String> {
+        let name = crate::system::format_type(&[oid.clone(), Datum::Null], context)?;
+        Ok(crate::native::text_of(&name)?.to_owned())
+    };
+    text_result(array.values.iter().map(name).collect::<SqlResult<Vec<_>>>()?.join(", "))
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

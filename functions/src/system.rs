@@ -81,13 +81,18 @@ fn type_of(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 /// `format_type(oid, typmod)`.
-fn format_type(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+pub(crate) fn format_type(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Datum::Oid(type_oid) = args[0] else { return Ok(Datum::Null) };
 
     // The catalog knows whether the path finds a type without its schema.
     let names = context.settings.names.as_ref();
     if let Some(name) = names.and_then(|names| names.0.object_name(REGTYPE, type_oid)) {
-        return text_result(name);
+        // `regtype` shows a type that the database does not have as a number.
+        return text_result(if name.starts_with(|c: char| c.is_ascii_digit()) {
+            "???".to_owned()
+        } else {
+            name
+        });
     }
 
     // Without a modifier PostgreSQL shows `character`, with -1 it shows `bpchar`.

@@ -3,6 +3,7 @@
 mod catalog_view;
 pub(crate) mod defined;
 mod object_names;
+mod other_databases;
 pub(crate) mod plan_dependencies;
 pub(crate) mod reg;
 mod search_path;

@@ -19,7 +19,10 @@ impl types::ObjectNames for StatementContext {
     }
 
     fn search_mappings(&self, configuration: Oid) -> Option<Vec<(u8, Oid)>> {
-        let found = self.catalog.get::<catalog::SearchConfiguration>(configuration)?;
+        let found = self
+            .catalog
+            .get::<catalog::SearchConfiguration>(configuration)
+            .filter(|_| !self.is_in_other_database(configuration))?;
         Some(found.mappings.iter().map(|mapping| (mapping.token, mapping.dictionary)).collect())
     }
 
@@ -27,7 +30,10 @@ impl types::ObjectNames for StatementContext {
         &self,
         dictionary: Oid,
     ) -> Option<types::textsearch::config::Definition<'_>> {
-        self.catalog.get::<catalog::SearchDictionary>(dictionary).map(|found| found.definition())
+        self.catalog
+            .get::<catalog::SearchDictionary>(dictionary)
+            .filter(|_| !self.is_in_other_database(dictionary))
+            .map(|found| found.definition())
     }
 
     fn type_schema(&self, type_oid: Oid) -> Option<String> {

@@ -43,6 +43,9 @@ pub(crate) fn name(view: &StatementContext, reg_type: Oid, object: Oid) -> Optio
     }
 
     match reg_type {
+        // Without an answer, the name of a type would be looked up among those of the process.
+        oid::REGTYPE if view.is_in_other_database(object) => Some(object.to_string()),
+        _ if view.is_in_other_database(object) => None,
         oid::REGCLASS => match view.catalog.relation_by_oid(object) {
             Some(_) => Some(view.display_name(object)),
             None => {

@@ -131,7 +131,7 @@ impl Session {
                 is_plain: proc.kind == ProcKind::Function && !proc.returns_set,
             });
         }
-        let found = view.catalog.function(oid)?;
+        let found = view.catalog.function(oid).filter(|_| !view.is_in_other_database(oid))?;
         Some(Callee {
             call: quote::qualified(&schema(found.schema)?, &found.name),
             name: found.name.clone(),

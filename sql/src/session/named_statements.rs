@@ -71,10 +71,13 @@ impl Session {
             return Err(errors::duplicate_statement(name));
         }
 
-        for ty in params.iter().filter(|ty| **ty != 0 && types::type_by_oid(**ty).is_none()) {
+        for ty in params.iter().filter(|ty| **ty != 0) {
             // The type of a relation's rows is not known before something uses it.
-            self.view().define_rows(*ty);
-            if types::type_by_oid(*ty).is_none() {
+            let is_known = types::type_by_oid(*ty).is_some() || {
+                self.view().define_rows(*ty);
+                types::type_by_oid(*ty).is_some()
+            };
+            if !is_known || (*ty > types::BUILT_IN_MAX && self.view().is_in_other_database(*ty)) {
                 return Err(SqlError::internal(format!("cache lookup failed for type {ty}")));
             }
         }

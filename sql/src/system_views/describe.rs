@@ -32,6 +32,8 @@ pub(crate) fn call(
         return Some(Ok(Datum::Null));
     }
 
+    let hiding = view.hiding_other_databases(args);
+    let view = hiding.as_deref().unwrap_or(view);
     if let Some(answer) = found::ask(view, name, args).or_else(|| inquire(view, name, args)) {
         return Some(answer);
     }

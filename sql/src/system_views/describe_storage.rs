@@ -31,9 +31,9 @@ pub(super) fn of_storage(view: &StatementContext, name: &str, args: &[Datum]) ->
             let storage = catalog.relation_by_oid(first).map(|relation| storage_of(&relation));
             storage.filter(|storage| *storage != 0).map_or(Datum::Null, Datum::Oid)
         }
-        "pg_filenode_relation" => {
-            relation_stored_as(catalog, oid_of(args.get(1))).map_or(Datum::Null, Datum::Oid)
-        }
+        "pg_filenode_relation" => relation_stored_as(catalog, oid_of(args.get(1)))
+            .filter(|oid| !view.is_in_other_database(*oid))
+            .map_or(Datum::Null, Datum::Oid),
         "pg_tablespace_location" => text(""),
         "pg_tablespace_databases" => {
             // All of them are in `pg_default`.

@@ -91,6 +91,8 @@ pub(crate) async fn call(
         return Err(denied("function", &function.name));
     }
 
+    let hiding = view.hiding_other_databases(&args);
+    let view = hiding.as_deref().unwrap_or(view);
     match function.name.as_str() {
         "nextval" => sequence::nextval(view, oid_arg(&args, 0)?).await,
         "currval" => sequence::currval(view, oid_arg(&args, 0)?),

@@ -7,7 +7,7 @@ use crate::system_views::pg_catalog::may_read;
 use crate::system_views::source::{Items, ScanRequest, source};
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{BoxFuture, Key, ReplicaKind, layout};
-use catalog::Table;
+use catalog::{PG_READ_ALL_STATS, Table};
 use std::sync::Arc;
 use types::{Datum, SqlResult, oid};
 
@@ -17,7 +17,8 @@ source! {
         start_key => text(shown_key(view, &found.descriptor.span.start)),
         end_key => text(shown_key(view, &found.descriptor.span.end)),
         database_name => {
-            let schema = table_of(view, found).and_then(|table| view.catalog.schema(table.schema));
+            let table = layout::table_of(&found.descriptor.span.start).and_then(|id| view.catalog.table_by_storage(id));
+            let schema = table.and_then(|table| view.catalog.schema(table.schema));
             let database = schema.and_then(|schema| view.catalog.database(schema.database));
             opt_text(database.map(|database| &database.name))
         },
@@ -50,7 +51,14 @@ fn ranges<'a>(
 
 /// The table that a range begins in.
 fn table_of<'v>(view: &'v StatementContext, found: &RangeStatus) -> Option<&'v Arc<Table>> {
-    view.catalog.table_by_storage(layout::table_of(&found.descriptor.span.start)?)
+    named_table(view, layout::table_of(&found.descriptor.span.start)?)
+}
+
+/// The tables of other databases have names only for those who monitor the cluster.
+fn named_table(view: &StatementContext, storage: u32) -> Option<&Arc<Table>> {
+    let table = view.catalog.table_by_storage(storage)?;
+    (view.current().has(PG_READ_ALL_STATS) || !view.is_in_other_database(table.oid))
+        .then_some(table)
 }
 
 fn nodes(found: &RangeStatus, kind: ReplicaKind) -> Datum {
@@ -78,7 +86,7 @@ fn readable(view: &StatementContext, key: &Key) -> Option<String> {
     let (storage, id, rest) = layout::split_key(key)?;
 
     // Some keys belong to no table, such as those of the catalog.
-    let table: &Arc<Table> = view.catalog.table_by_storage(storage)?;
+    let table = named_table(view, storage)?;
     let columns = match table.index(id) {
         Some(index) => &index.columns,
         // The primary index has no descriptor.
@@ -87,7 +95,10 @@ fn readable(view: &StatementContext, key: &Key) -> Option<String> {
     };
 
     let mut shown = format!("/{}/{id}", table.name);
-    if !may_read(view, table) {
+    let is_out_of_reach = view.is_in_other_database(table.oid)
+        || !view.may_use(table.schema)
+        || view.shared.is_in_past();
+    if !view.is_superuser && (is_out_of_reach || !may_read(view, table)) {
         return Some(shown);
     }
     let mut reader = base::codec::KeyReader::new(rest);
