@@ -21,10 +21,14 @@ pub const PG_READ_ALL_STATS: Oid = 3375;
 /// The role that may run CHECKPOINT.
 pub const PG_CHECKPOINT: Oid = 4544;
 
-/// PostgreSQL's own roles, which are in no row: the privileges that they stand for are granted with
+/// The role that may read the past of tables that it does not own. PostgreSQL has none like it, and releases no OID in
+/// this range.
+pub const PG_READ_HISTORY: Oid = 9900;
+
+/// The predefined roles, which are in no row: the privileges that they stand for are granted with
 /// them.
 pub fn builtin_roles() -> impl Iterator<Item = Role> {
-    const ROLES: [(Oid, &str, &[Oid]); 12] = [
+    const ROLES: [(Oid, &str, &[Oid]); 13] = [
         // OID, name, and the roles that it is a member of.
         (PG_DATABASE_OWNER, "pg_database_owner", &[]),
         (PG_READ_ALL_DATA, "pg_read_all_data", &[]),
@@ -38,6 +42,7 @@ pub fn builtin_roles() -> impl Iterator<Item = Role> {
         (4571, "pg_execute_server_program", &[]),
         (PG_SIGNAL_BACKEND, "pg_signal_backend", &[]),
         (PG_CHECKPOINT, "pg_checkpoint", &[]),
+        (PG_READ_HISTORY, "pg_read_history", &[]),
     ];
 
     let member =

@@ -19,15 +19,16 @@ impl Catalog {
     }
 }
 
-/// An earlier catalog as a role may see it now. **The past gives back no privilege that was taken away.** The result
-/// is private, so no other session gets its plans.
+/// An earlier catalog with the roles, owners and privileges of now, for a session of `login` that acts as `reader`. The
+/// result is private, so no other session gets its plans.
 pub fn with_present_privileges(
     then: &CatalogSnapshot,
     now: &CatalogSnapshot,
     login: Oid,
+    reader: Oid,
 ) -> CatalogSnapshot {
-    let is_superuser = now.role(login).is_some_and(|role| role.is_superuser);
-    let roles = now.roles().filter(|role| !is_superuser || role.oid == login);
+    let is_superuser = now.role(reader).is_some_and(|role| role.is_superuser);
+    let roles = now.roles().filter(|role| !is_superuser || [login, reader].contains(&role.oid));
     let mut changes: BTreeMap<Oid, Option<Descriptor>> =
         roles.map(|role| (role.oid, Some(Descriptor::Role(role.clone())))).collect();
 
@@ -61,7 +62,6 @@ fn restricted(mut old: Descriptor, new: Option<&Descriptor>) -> Descriptor {
             if let Some(new) = new {
                 (old.row_security, old.force_row_security) =
                     (new.row_security, new.force_row_security);
-                old.policies.retain(|_| !new.force_row_security);
             }
 
             let open = new.filter(|new| !new.row_security);

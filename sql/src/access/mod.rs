@@ -7,6 +7,7 @@
 mod asked_object;
 pub(crate) mod built_in;
 mod columns;
+pub(crate) mod history;
 mod inquire;
 mod object;
 mod policy;
@@ -22,8 +23,8 @@ pub(crate) use text::{Granted, acl_value, default_value, exploded};
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::{self, right};
 use catalog::{
-    AclItem, Descriptor, Oid, PG_READ_ALL_DATA, PG_WRITE_ALL_DATA, Relation, Schema, TableKind,
-    Through,
+    AclItem, CatalogSnapshot, Descriptor, Oid, PG_READ_ALL_DATA, PG_WRITE_ALL_DATA, Relation,
+    Schema, TableKind, Through,
 };
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -36,6 +37,14 @@ pub(crate) struct EffectiveRole {
 }
 
 impl EffectiveRole {
+    fn of(catalog: &CatalogSnapshot, database: Oid, role: Oid) -> EffectiveRole {
+        EffectiveRole {
+            role,
+            is_superuser: catalog.role(role).is_some_and(|role| role.is_superuser),
+            roles: catalog.roles_of(role, database, Through::Inheritance),
+        }
+    }
+
     /// A role without any membership: what PUBLIC has.
     pub(crate) fn everybody() -> EffectiveRole {
         EffectiveRole { role: acl::EVERYBODY, is_superuser: false, roles: Vec::new() }
@@ -65,11 +74,7 @@ impl EffectiveRole {
 impl StatementContext {
     /// Any role, as it may act in the session's database.
     pub(crate) fn acting(&self, role: Oid) -> EffectiveRole {
-        EffectiveRole {
-            role,
-            is_superuser: self.catalog.role(role).is_some_and(|role| role.is_superuser),
-            roles: self.catalog.roles_of(role, self.shared.database, Through::Inheritance),
-        }
+        EffectiveRole::of(&self.catalog, self.shared.database, role)
     }
 
     /// The role that the session acts as.

@@ -38,9 +38,9 @@ impl RequiredPrivileges {
         RequiredPrivileges::new(vec![access], Vec::new())
     }
 
-    /// True for roles whose runs need no look.
+    /// True for roles whose runs need no look. In the past a superuser's function may run for another role.
     pub(crate) fn is_free_for(&self, view: &StatementContext) -> bool {
-        view.is_superuser && !self.has_views
+        view.is_superuser && !self.has_views && !view.catalog.is_private()
     }
 }
 
@@ -58,10 +58,12 @@ impl StatementContext {
     }
 
     fn check_access(&self, access: &Access, acting: &EffectiveRole) -> SqlResult<()> {
-        let Some(object) = self.catalog.object(access.relation).filter(|_| !acting.is_superuser)
-        else {
+        let Some(object) = self.catalog.object(access.relation) else { return Ok(()) };
+        self.check_history(object, acting)?;
+        if acting.is_superuser {
             return Ok(());
-        };
+        }
+
         let missing = access.privileges & !self.held(acting, object, access.privileges);
         let by_column = [
             (right::SELECT, &access.read),

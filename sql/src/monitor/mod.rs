@@ -12,7 +12,9 @@ pub use statements::StatementReport;
 
 use crate::state::engine::Engine;
 use crate::state::session_state::SessionState;
-use base::{BoxFuture, NodeId, RangeId};
+use crate::transaction::shared_snapshot::is_exported;
+use base::codec::Needs;
+use base::{BoxFuture, NodeId, RangeId, Timestamp, Version};
 use bincode::{Decode, Encode};
 use catalog::Oid;
 use types::{Severity, SqlError, sqlstate};
@@ -42,6 +44,8 @@ pub enum Question {
     Sizes(Vec<(u32, u16)>),
     Samples,
     Requests,
+    /// Whether a session of the database exports this snapshot.
+    Exports(Needs<{ Version::INTEGRITY.0 }>, Oid, Timestamp),
 }
 
 /// A node's part.
@@ -57,6 +61,7 @@ pub enum Answer {
     Samples(Vec<Sample>),
     /// The reads and writes that each replica has served.
     Requests(Vec<(RangeId, u64, u64)>),
+    Exported(Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// A node's load in some seconds.
@@ -100,6 +105,9 @@ impl Engine {
             }
             Question::Counters => return Answer::Counters(counters::of_node(self)),
             Question::Statements => return self.statement_statistics.reports(),
+            Question::Exports(_, database, at) if is_exported(self, database, at) => {
+                return Answer::Exported(Needs);
+            }
 
             Question::Signal { pid, terminates: true } => {
                 with_pid(pid).iter().for_each(|session| session.cancel.terminate())
@@ -115,7 +123,8 @@ impl Engine {
             Question::ResetStatements(role, database, id) => {
                 self.statement_statistics.reset((role, database, id))
             }
-            Question::Sizes(_) | Question::Samples | Question::Requests => {}
+            Question::Sizes(_) | Question::Samples | Question::Requests | Question::Exports(..) => {
+            }
         }
         Answer::Done
     }

@@ -2,7 +2,7 @@
 //! transaction, under a small number like a file.
 
 use super::functions::{int_arg, text_arg, void};
-use crate::access::refused;
+use crate::access::{history, refused};
 use crate::common::values::has_null;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
@@ -12,6 +12,7 @@ use catalog::acl::{AclKind, held, right};
 use catalog::large_objects::{Address, LargeObject, SIZE_MAX};
 use catalog::{CatalogError, Oid, large_objects as store};
 use executor::{ExecError, Kv};
+use txn::Isolation;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// What `lo_open` is asked for.
@@ -323,7 +324,21 @@ impl Objects<'_> {
     async fn found(&mut self, oid: Oid, wanted: u32) -> SqlResult<LargeObject> {
         let at = self.address(oid);
         let found = store::find(&mut self.transaction.txn, at).await;
-        let object = self.checked(found)?.ok_or_else(|| missing(oid))?;
+        let mut object = self.checked(found)?.ok_or_else(|| missing(oid))?;
+
+        // In the past, the owner and the privileges of now count.
+        if let Some(past) = self.view.shared.past().filter(|_| wanted != 0) {
+            let mut present =
+                self.view.shared.engine.client().begin(Isolation::RepeatableRead, true);
+            let now = store::find(&mut present, at).await;
+            let now = self.checked(now)?;
+            if !past.access.allows(now.as_ref().map(|now| now.owner)) {
+                return Err(history::denied(&format!("large object {oid}")));
+            }
+            (object.owner, object.acl) =
+                now.map_or((object.owner, None), |now| (now.owner, now.acl));
+        }
+
         let acting = self.view.current();
         let default = AclKind::LargeObject.default(object.owner);
         let acl = object.acl.as_ref().unwrap_or(&default);

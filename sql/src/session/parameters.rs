@@ -10,6 +10,7 @@ use crate::state::guc::{self, on_off};
 use crate::state::identity::set_parameter;
 use crate::transaction::State;
 use crate::transaction::modes::{set_deferrable, set_modes};
+use crate::transaction::shared_snapshot::may_import;
 use crate::utility::set::{assignment_of, characteristic};
 use crate::utility::show::{fields_of_all, show_name, text, text_fields, title};
 use base::Timestamp;
@@ -189,6 +190,15 @@ impl Session {
             SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
         };
         let at = timestamp(identifier).ok_or_else(unknown)?;
+
+        // A read above the last draw would push all writers.
+        let drawn = client.now().await;
+        let drawn =
+            drawn.map_err(|e| errors::from_kv(e, &self.shared.engine.catalog().current()))?;
+        if at > drawn || !Box::pin(may_import(&self.shared, at)).await {
+            return Err(unknown());
+        }
+
         // From here on it is kept, unless the exporting transaction has ended long ago.
         open.txn.set_snapshot(at);
 

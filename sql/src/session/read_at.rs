@@ -31,9 +31,11 @@ impl Session {
                 None => None,
             };
             self.move_to(next);
-        } else if let Some(past) =
-            past.filter(|past| past.present != self.engine().catalog().current_id())
-        {
+        } else if let Some(past) = past.filter(|past| {
+            !past
+                .access
+                .is_for(self.engine().catalog().current_id(), self.shared.identity().current)
+        }) {
             *self.shared.past.lock() = Some(Arc::new(past.renewed(&self.shared)));
         }
         Ok(())

@@ -89,7 +89,7 @@ impl Session {
             Command::CreateSlot { name, is_temporary, plugin, snapshot } => {
                 self.check_place_for(snapshot)?;
                 let at = create_slot(&self.shared, &name, &plugin, is_temporary).await?;
-                let identifier = shared_snapshot::identifier(at);
+                let identifier = shared_snapshot::export_slot(&self.shared, at);
                 if snapshot == SnapshotUse::Use {
                     self.import_snapshot(&identifier).await?;
                 }

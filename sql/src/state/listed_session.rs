@@ -5,6 +5,7 @@ use crate::common::api::{ConnectParams, TlsInfo};
 use crate::monitor::counters::Counters;
 use crate::monitor::sessions::Progress;
 use crate::transaction::info::TransactionInfo;
+use crate::transaction::shared_snapshot::Exports;
 use base::NodeId;
 use bytestring::ByteString;
 use catalog::Oid;
@@ -38,6 +39,7 @@ pub struct SessionInfo {
     pub(crate) secret: Option<i32>,
     pub(crate) is_untracked: bool,
     pub(crate) counters: Mutex<Counters>,
+    pub(crate) exports: Mutex<Exports>,
     /// The role that has logged in. It may get another name meanwhile.
     pub role: Oid,
     pub database: Oid,
@@ -118,6 +120,7 @@ impl Engine {
             secret: params.secret,
             is_untracked: params.is_untracked,
             counters: Mutex::default(),
+            exports: Mutex::default(),
             role,
             database,
             started_millis: self.clock.wall_millis(),

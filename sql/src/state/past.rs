@@ -5,6 +5,7 @@
 
 use super::errors;
 use super::session_state::{EPOCH_MICROS, SessionState};
+use crate::access::history::HistoryAccess;
 use base::layout::FIRST_USER_OID;
 use base::oracle_time::snapshot_at;
 use base::{KvResult, Timestamp, Version};
@@ -28,8 +29,7 @@ pub(crate) struct Past {
     pub is_imported: bool,
     /// What the session sees.
     pub catalog: Arc<CatalogSnapshot>,
-    /// The id of the present catalog whose privileges that has.
-    pub present: u64,
+    pub access: HistoryAccess,
     stored: Arc<CatalogSnapshot>,
 }
 
@@ -57,6 +57,10 @@ impl Past {
     /// The moment of a timestamp.
     pub(crate) async fn at(shared: &SessionState, text: &str, at: Timestamp) -> SqlResult<Past> {
         let catalog = shared.engine.catalog();
+        let access =
+            HistoryAccess::new(catalog.current(), shared.database, shared.identity().current);
+        access.check_any()?;
+
         let stored = catalog.as_of(at).await;
         let stored =
             Arc::new(stored.map_err(|error| errors::from_catalog(error, &catalog.current()))?);
@@ -67,15 +71,15 @@ impl Past {
         }
 
         let text = text.to_owned();
-        Ok(Past { text, at, is_imported: false, catalog: stored.clone(), present: 0, stored }
+        Ok(Past { text, at, is_imported: false, catalog: stored.clone(), access, stored }
             .renewed(shared))
     }
 
     /// The same moment, under the privileges of now.
     pub(crate) fn renewed(&self, shared: &SessionState) -> Past {
-        let now = shared.engine.catalog().current();
-        let catalog = Arc::new(with_present_privileges(&self.stored, &now, shared.login));
-        Past { catalog, present: now.id(), ..self.clone() }
+        let (now, reader) = (shared.engine.catalog().current(), shared.identity().current);
+        let catalog = Arc::new(with_present_privileges(&self.stored, &now, shared.login, reader));
+        Past { catalog, access: HistoryAccess::new(now, shared.database, reader), ..self.clone() }
     }
 
     /// A type of users as it was then.

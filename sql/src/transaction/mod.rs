@@ -72,7 +72,7 @@ pub(crate) struct Transaction {
     /// With one snapshot for all statements: the catalog before it was drawn.
     pub first_catalog: Option<Arc<CatalogSnapshot>>,
     /// Keep the snapshots that it has exported.
-    pub exported: Vec<Txn>,
+    pub exported: Vec<shared_snapshot::Export>,
     /// `now()` in it, microseconds since 2000.
     pub started: i64,
     /// Its number, once it was asked for.

@@ -3,6 +3,8 @@
 use super::super::Ddl;
 use super::for_superusers;
 use crate::access::refused;
+use base::Version;
+use catalog::builtin_roles::PG_READ_HISTORY;
 use catalog::{Membership, Oid, PG_DATABASE_OWNER, Role, Through};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -56,6 +58,17 @@ impl Ddl<'_> {
         // GRANTED BY names another role, which only a superuser may do.
         if grantor != self.view().role && !self.view().is_superuser {
             return Err(for_superusers("set grantor"));
+        }
+
+        // An older program would show a membership in no role.
+        if role.oid == PG_READ_HISTORY
+            && self.shared.engine.client().active_version() < Version::INTEGRITY
+        {
+            let message = format!(
+                "role \"{}\" cannot be granted before the cluster's upgrade is complete",
+                role.name
+            );
+            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         }
 
         // The owner of each database is a member of this role without a grant.
