@@ -245,4 +245,8 @@ fn the_image_has_the_stages_and_the_command_that_it_names() {
     };
     assert_eq!(list("ENTRYPOINT"), ["sharddb"]);
     is_accepted(&list("CMD")).unwrap_or_else(|error| panic!("CMD: {error}"));
+
+    // Without certificates an open RPC port would lead around the password.
+    let settings = lines.iter().filter(|line| line.first().is_some_and(|word| word != "#"));
+    assert!(settings.flatten().all(|word| !word.to_lowercase().contains("rpc")));
 }
