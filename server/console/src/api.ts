@@ -33,6 +33,8 @@ export interface Options {
   params?: string[];
   database?: string;
   typed?: boolean;
+  /** Nothing runs unless the text is a single statement. */
+  single?: boolean;
   /** The text is a statement of this role, and is only planned. */
   explain_as?: string;
   signal?: AbortSignal;

@@ -149,6 +149,20 @@ test("a query shows its rows, its plan and its error", async () => {
   await page.getByRole("option", { name: "accounts" }).waitFor();
 });
 
+test("Explain plans one statement and runs none", async () => {
+  sql(0, "CREATE TABLE keep AS SELECT generate_series(1, 5) AS id");
+  for (const button of ["Explain", "Explain analyze"]) {
+    await type("SELECT 1; DELETE FROM keep;", button);
+    await see("the text has several statements");
+    await type("DELETE FROM keep WHERE ';' <> ''; -- all", "Explain");
+    await page.getByRole("list", { name: "Plan" }).getByText("on keep").first().waitFor();
+  }
+  await type("ANALYZE DELETE FROM keep", "Explain");
+  await see("syntax error");
+  assert.equal(sql(0, "SELECT count(*) FROM keep"), "5");
+  sql(0, "DROP TABLE keep");
+});
+
 test("a running query is cancelled", async () => {
   const running = () => sql(1, "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'");
   await type("SELECT pg_sleep(600)");

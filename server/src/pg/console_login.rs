@@ -29,6 +29,11 @@ pub(crate) enum Proof<'a> {
 }
 
 impl PgServer {
+    /// True if a caller at this address may get in without a password.
+    pub(crate) fn trusts(&self, peer: IpAddr) -> bool {
+        self.security.hba.trusts(peer)
+    }
+
     /// Answers the stored password that was proved, if one was needed. A password takes milliseconds to check.
     pub(crate) fn admit_to_console(
         &self,

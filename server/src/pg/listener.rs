@@ -1,6 +1,7 @@
 //! Accepts the connections of PostgreSQL clients, up to a limit, and ends them at shutdown.
 
 use super::connection;
+use super::connection_slots::{ConnectionSlot, ConnectionSlots};
 use super::throttle::Throttle;
 use crate::metrics::Metrics;
 use crate::open_files::{Gate, OpenFiles};
@@ -10,8 +11,9 @@ use sql::Engine;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
+use wire::ErrorFields;
 
 /// Pause after a failed accept. The usual cause is a lack of file descriptors, which takes time to
 /// end.
@@ -27,9 +29,8 @@ pub(crate) struct PgServer {
     /// A secret of the process: see [`sql::auth::scram::Exchange::begin`].
     pub(super) seed: [u8; 32],
     /// What SHOW says of the server.
-    pub(super) parameters: [(&'static str, String); 3],
-    slots: Arc<Semaphore>,
-    sessions_max: usize,
+    pub(super) parameters: [(&'static str, String); 4],
+    slots: ConnectionSlots,
     /// Bounds all sockets, with or without a session.
     gate: Arc<Gate>,
     /// Bounds those that have not logged in.
@@ -48,36 +49,44 @@ impl PgServer {
         let hba = security.hba.clone();
         engine.show_hba_rules(move || hba.rows());
 
+        let slots =
+            ConnectionSlots::new(files.sessions, settings.superuser_reserved_connections as usize);
         let parameters = [
             // The setting, or less if the process may not open as many files.
             ("max_connections", files.sessions.to_string()),
+            ("superuser_reserved_connections", slots.reserved.to_string()),
             ("authentication_timeout", settings.authentication_timeout_s.to_string()),
             ("ssl", if security.certificates.is_some() { "on" } else { "off" }.to_owned()),
         ];
 
         PgServer {
             engine,
-            sessions_max: files.sessions,
             metrics,
             security,
             throttle: Throttle::new(settings.login_failures_per_minute),
             authentication_timeout: Duration::from_secs(settings.authentication_timeout_s.into()),
             seed: rand::random(),
             parameters,
-            slots: Arc::new(Semaphore::new(files.sessions)),
+            slots,
             gate: Gate::new(files.sessions + files.logins),
             pending: Gate::new(settings.max_pending_logins as usize),
         }
     }
 
-    /// Takes one of the slots for sessions; `None` if there are too many sessions.
-    pub(crate) fn admit(&self) -> Option<OwnedSemaphorePermit> {
-        self.slots.clone().try_acquire_owned().ok()
+    /// Takes a slot for a session of a role that has logged in.
+    pub(crate) fn admit(
+        &self,
+        user: &str,
+        is_replication: bool,
+    ) -> Result<ConnectionSlot, Box<ErrorFields>> {
+        let catalog = self.engine.catalog().current();
+        self.slots
+            .take(!is_replication && catalog.role_named(user).is_some_and(|role| role.is_superuser))
     }
 
     /// Number of connected sessions.
     pub(crate) fn sessions(&self) -> usize {
-        self.sessions_max - self.slots.available_permits()
+        self.slots.taken()
     }
 
     /// Ends all sessions, and the statements that they run, with error 57P01.

@@ -10,6 +10,7 @@ mod auth;
 mod charset;
 mod client;
 mod connection;
+mod connection_slots;
 mod console_login;
 mod dispatch;
 mod errors;

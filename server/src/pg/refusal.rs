@@ -8,6 +8,9 @@ use wire::{ErrorFields, Severity, WireError};
 /// SQLSTATE of a client that is refused for another reason than its password.
 pub(super) const INVALID_AUTHORIZATION: &str = "28000";
 
+/// Most bytes of a refusal in the log.
+const LOGGED_BYTES_MAX: usize = 400;
+
 pub(super) enum Refusal {
     /// It has disconnected, or wanted no session. psql does so before it asks for a password.
     Gone,
@@ -41,7 +44,8 @@ impl Refusal {
         metrics.login_failed(reason);
 
         // The client chooses the names in the text, which must not begin a new line.
-        let text = text.replace(char::is_control, " ");
+        let text =
+            text[..text.floor_char_boundary(LOGGED_BYTES_MAX)].replace(char::is_control, " ");
         match self {
             Refusal::Password(_) => tracing::warn!(%peer, reason, "login refused: {text}"),
             _ => tracing::info!(%peer, reason, "login refused: {text}"),

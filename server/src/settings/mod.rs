@@ -59,6 +59,8 @@ pub(crate) struct Settings {
     pub login_failures_per_minute: u32,
     /// Most SQL connections at a time.
     pub max_connections: u32,
+    /// So many of them are kept for superusers.
+    pub superuser_reserved_connections: u32,
     /// The memory budget of the process; 0: three quarters of what its control group or the machine has.
     pub memory_bytes: u64,
     /// Bytes of RocksDB block cache.
@@ -302,6 +304,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("max_pending_logins", "1000"),
     ("login_failures_per_minute", "20"),
     ("max_connections", "1000"),
+    ("superuser_reserved_connections", "3"),
     ("memory_bytes", "0"),
     ("cache_bytes", "auto"),
     ("scan_cache_bytes", "auto"),

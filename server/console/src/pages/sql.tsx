@@ -105,9 +105,13 @@ export function Sql(): JSX.Element {
     if (!view.current || running) return;
     const [{ text, from }, stop, begun] = [chosenText(view.current), new AbortController(), performance.now()];
     setRunning(stop);
-    const answer = await run(prefix + text, { database, typed: true, signal: stop.signal }).catch(
-      (error: Error) => error,
-    );
+    // EXPLAIN covers the first statement only: the others would run.
+    const answer = await run(prefix + text, {
+      database,
+      typed: true,
+      single: prefix !== "",
+      signal: stop.signal,
+    }).catch((error: Error) => error);
     setLast({ answer, millis: performance.now() - begun });
     setRunning(undefined);
 

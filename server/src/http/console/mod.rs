@@ -8,13 +8,13 @@ mod query;
 use super::guard::{header, is_own_name};
 use super::{HttpState, Refusal};
 use crate::pg::{Caller, PgServer, Proof};
-use axum::extract::{ConnectInfo, State};
+use axum::extract::{ConnectInfo, DefaultBodyLimit, Request, State};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use parking_lot::Mutex;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
@@ -54,6 +54,9 @@ const HEADERS: [(HeaderName, &str); 4] = [
 const LOGIN_TIME: Duration = Duration::from_secs(12 * 3600);
 const LOGINS_MAX: usize = 100;
 
+/// Most bytes of a request from a caller that has not logged in.
+const ANONYMOUS_BYTES_MAX: usize = 64 << 10;
+
 struct Console {
     node: Arc<dyn HttpState>,
     /// The threads of SQL sessions.
@@ -71,26 +74,48 @@ struct Login {
 /// Who a request is of.
 #[derive(Deserialize)]
 struct Credentials {
+    #[serde(deserialize_with = "name")]
     user: String,
+    #[serde(deserialize_with = "name")]
     database: String,
     password: Option<String>,
 }
 
+/// A name is truncated as in a startup packet, before the log or the throttle keep it.
+fn name<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+    Ok(types::string::truncate_name(&String::deserialize(from)?).to_owned())
+}
+
 pub(super) fn router(node: Arc<dyn HttpState>, sessions: Handle) -> Router {
+    let console = Arc::new(Console { node, sessions, logins: Mutex::default() });
+    let limit = axum::middleware::map_request_with_state(console.clone(), limit_anonymous);
     let requests = Router::new()
-        .route("/console/login", post(log_in))
+        .route("/console/login", post(log_in).layer(DefaultBodyLimit::max(ANONYMOUS_BYTES_MAX)))
         .route("/console/logout", post(log_out))
-        .route("/console/query", post(query::run));
+        .route("/console/query", post(query::run).layer(limit));
+
     let all = FILES.into_iter().fold(requests, |router, (path, kind, bytes)| {
         router.route(path, get(async move || ([(header::CONTENT_TYPE, kind)], bytes)))
     });
     let with_headers =
         axum::middleware::map_response(async |response: Response| (HEADERS, response));
-    all.layer(with_headers).with_state(Arc::new(Console {
-        node,
-        sessions,
-        logins: Mutex::default(),
-    }))
+    all.layer(with_headers).with_state(console)
+}
+
+/// The role is named in the body, so that is read before the caller is known.
+async fn limit_anonymous(
+    State(console): State<Arc<Console>>,
+    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    mut request: Request,
+) -> Request {
+    let has_login =
+        token(request.headers()).is_some_and(|token| console.logins.lock().contains_key(&token));
+    if !has_login
+        && !console.node.sql().is_some_and(|server| server.trusts(peer.ip().to_canonical()))
+    {
+        DefaultBodyLimit::max(ANONYMOUS_BYTES_MAX).apply(&mut request);
+    }
+    request
 }
 
 impl Console {

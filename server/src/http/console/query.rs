@@ -30,6 +30,9 @@ pub(super) struct Request {
     /// With some, the text is a single statement.
     #[serde(default)]
     params: Vec<String>,
+    /// Nothing runs unless the text is a single statement.
+    #[serde(default)]
+    single: bool,
     /// A user has typed it: it counts in the statistics, and its results are short.
     #[serde(default)]
     typed: bool,
@@ -160,9 +163,9 @@ pub(super) async fn run(
     Json(request): Json<Request>,
 ) -> Result<Json<Answer>, Refusal> {
     let (server, _) = console.admit(peer, &headers, &request.who)?;
-    let permit = server.admit().ok_or_else(|| {
-        Refusal(StatusCode::SERVICE_UNAVAILABLE, "sorry, too many clients already".into())
-    })?;
+    let permit = server
+        .admit(&request.who.user, false)
+        .map_err(|fields| Refusal(StatusCode::SERVICE_UNAVAILABLE, fields.message.to_string()))?;
     let mut session = match &request.explain_as {
         Some(author) => connect_as(&server, peer, &request.who, author).await?,
         None => connect(&server, peer, &request.who, !request.typed).await?,
@@ -198,11 +201,18 @@ async fn execute(session: &mut Session, request: Request, answer: &mut Answer) -
     if request.explain_as.is_some() {
         return Box::pin(explain(session, &request.sql, answer)).await;
     }
-    if request.params.is_empty() {
+    if request.params.is_empty() && !request.single {
         return Box::pin(session.simple_query(&request.sql.into(), answer)).await;
     }
     let params = request.params.into_iter().map(|value| Some(value.into())).collect();
-    session.parse("", &request.sql.into(), &[]).await?;
+    session.parse("", &request.sql.into(), &[]).await.map_err(|error| {
+        match request.single && error.message.starts_with("cannot insert multiple commands") {
+            true => SqlError::new(error.code, "the text has several statements")
+                .with_hint("Select one of them."),
+            false => error,
+        }
+    })?;
+
     session
         .bind("", "", BindParams { params, param_formats: Vec::new(), result_formats: Vec::new() })
         .await?;

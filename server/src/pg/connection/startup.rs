@@ -7,7 +7,7 @@ use crate::pg::client::Client;
 use crate::pg::dispatch::status;
 use crate::pg::errors;
 use crate::pg::listener::PgServer;
-use crate::pg::refusal::{Refusal, too_many_clients};
+use crate::pg::refusal::Refusal;
 use crate::pg::tls::Negotiation;
 use crate::tls::HANDSHAKE_RECORD;
 use sql::monitor::Question;
@@ -80,8 +80,11 @@ pub(super) async fn converse(
     mut stop: watch::Receiver<bool>,
 ) -> io::Result<()> {
     // The end of this function frees the place for another client.
-    let Some(_permit) = server.admit() else {
-        return refuse(client, too_many_clients()).await;
+    let is_replication =
+        startup.parameters.iter().any(|(name, value)| name == "replication" && value == "database");
+    let _slot = match server.admit(&startup.user, is_replication) {
+        Ok(slot) => slot,
+        Err(fields) => return refuse(client, *fields).await,
     };
 
     let secret = rand::random();

@@ -17,6 +17,7 @@ use parking_lot::RwLock;
 pub(super) use rule::{Applicant, ClientCert, Method};
 use rule::{Name, Rule, Transport};
 use sql::HbaRule;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 /// The rules in force.
@@ -66,6 +67,16 @@ impl Hba {
             fields.hint = Some(hint.to_owned());
         }
         Err(Refusal::Rule(fields))
+    }
+
+    /// True if some role needs no proof at this address.
+    pub(super) fn trusts(&self, peer: IpAddr) -> bool {
+        let rules = self.rules.read();
+        rules.iter().any(|rule| {
+            rule.method == Method::Trust
+                && rule.client_cert.is_none()
+                && rule.network.contains(peer)
+        })
     }
 
     /// The rows of `pg_hba_file_rules`.
