@@ -18,13 +18,13 @@ const CANCELLED: f64 = 0.1;
 const CANCELLED_AFTER_MAX: Duration = Duration::from_millis(1500);
 
 /// A session. All values that it reads are whole numbers; NULL counts as 0.
-pub(super) struct Connection {
+pub(crate) struct Connection {
     session: Session,
     clients: Clients,
 }
 
 impl Connection {
-    pub(super) async fn open(
+    pub(crate) async fn open(
         engine: &Arc<Engine>,
         database: String,
         clients: Clients,
@@ -128,7 +128,7 @@ impl Connection {
         result.map(|()| sink.0)
     }
 
-    pub(super) async fn run(&mut self, text: &str) -> SqlResult<()> {
+    pub(crate) async fn run(&mut self, text: &str) -> SqlResult<()> {
         self.rows(text).await.map(drop)
     }
 

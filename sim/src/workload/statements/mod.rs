@@ -8,7 +8,7 @@
 //! * `backups`: copies of the database, by backup and restore.
 
 pub(crate) mod backups;
-mod connection;
+pub(crate) mod connection;
 mod hot_rows;
 mod locks;
 mod references;

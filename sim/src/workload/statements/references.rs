@@ -4,6 +4,7 @@
 
 use super::connection::Connection;
 use super::{check_ledger, insert_for_good};
+use crate::scenario::Theme;
 use rand::Rng;
 use types::SqlResult;
 
@@ -21,6 +22,9 @@ pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, 
     let world = connection.world();
     let (any, passing) = (world.pick(&[1, 2, 3, 4, 4, 5, 5]), world.pick(&[4, 5]));
     match world.random(|rng| rng.random_range(0..100)) {
+        0..10 if connection.theme() == Theme::Spills => {
+            ("parent", update_slowly(connection, any).await)
+        }
         0..50 => ("child", add_child(connection, id, any).await),
         50..58 => (
             "parent",
@@ -46,6 +50,16 @@ pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, 
         80..90 => ("orphans", audit(connection).await),
         _ => ("children", check_ledger(connection, LASTING).await),
     }
+}
+
+/// New children share the intent of the update, and a DELETE of the same transaction has to wait for them.
+async fn update_slowly(connection: &mut Connection, parent: i32) -> SqlResult<()> {
+    connection.run(&format!("BEGIN; UPDATE parent SET n = n + 1 WHERE id = {parent}")).await?;
+    connection.think().await;
+    if parent > 3 {
+        connection.run(&format!("DELETE FROM parent WHERE id = {parent}")).await?;
+    }
+    connection.run("COMMIT").await
 }
 
 async fn add_child(connection: &mut Connection, id: u64, parent: i32) -> SqlResult<()> {
