@@ -8,6 +8,8 @@
 # make simulate  the simulator's long run (docs/reliability.md)
 # make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
 # make deny compose   checks licences and docker-compose.yml, with tools that micromamba installs; CI runs both
+# make torture   real processes under faults, for TIME seconds (docs/reliability.md)
+# make upgrade   a rolling upgrade under load from the last release, which it builds unless OLD names its binary
 # make s3        backup and restore against a real server of S3, which micromamba installs
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
@@ -19,7 +21,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: crossed compose run build test check simulate placement s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: crossed compose run build test check simulate torture upgrade python-lints placement s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -73,6 +75,35 @@ simulate: deps rocksdb
 
 crossed: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture --test-threads 1 slt::crossed
+
+VENV := $(TARGET)/venv
+TORTURE := $(VENV)/bin/python -m torture $(SHARDDB) --seed $(or $(SEED),1)
+
+$(VENV)/installed: torture/requirements.txt
+	@.ci/install python
+	python3 -m venv $(VENV)
+	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
+	touch $@
+
+python-lints: $(VENV)/installed
+	$(VENV)/bin/ruff format --no-cache --check torture
+	$(VENV)/bin/ruff check --no-cache torture
+	$(VENV)/bin/mypy --strict --cache-dir $(VENV)/mypy torture
+
+torture: build $(VENV)/installed
+	$(TORTURE) --time $(or $(TIME),1800) $(ARGS)
+
+RELEASED := cd3c2558
+OLD ?= $(TARGET)/$(RELEASED)/sharddb
+
+$(TARGET)/$(RELEASED)/sharddb:
+	mkdir -p $(@D)/source
+	git archive $(RELEASED) | tar -x -C $(@D)/source
+	$(MAKE) -C $(@D)/source build CARGO_TARGET_DIR=target
+	cp $(@D)/source/target/release/sharddb $@
+
+upgrade: build $(VENV)/installed $(OLD)
+	$(TORTURE) --upgrade-from $(OLD) --nodes 3 --faults kill,power --time $(or $(TIME),30) $(ARGS)
 
 placement: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test suite -- --ignored --nocapture a_large_cluster

@@ -1,0 +1,92 @@
+"""The faults."""
+
+import itertools
+import random
+import shutil
+import signal
+import time
+
+from torture.log import log
+from torture.network import Link, Network
+from torture.node import Node
+from torture.options import FAULTS
+from torture.run import Run
+
+
+class Nemesis:
+    def __init__(self, run: Run) -> None:
+        self.run, self.random = run, random.Random(run.options.seed)
+        self.kinds: list[str] = list(run.options.faults)
+        self.struck: dict[Node, tuple[str, float]] = {}  # The fault, and when it ends.
+        self.count = 0
+        self.network = Network(run.nodes)
+        self.partition_ends = 0.0
+
+    def rage(self) -> None:
+        end, due = time.monotonic() + self.run.options.time, time.monotonic() + 5
+        while (now := time.monotonic()) < end or self.struck or self.network.cut_links:
+            if self.kinds and due <= now < end:
+                self.strike()
+                due = now + self.random.choice([0.1, 0.3, 1, 1, 2.6]) * self.run.options.gap
+            for node, (kind, until) in list(self.struck.items()):
+                if until <= now:
+                    self.heal(node, kind, now - until)
+            if self.partition_ends <= now:
+                self.network.cut(set())
+            self.run.watch([node for node in self.run.nodes if node not in self.struck])
+            time.sleep(0.1)
+
+    def strike(self) -> None:
+        [kind] = self.random.choices(self.kinds, [FAULTS[kind] for kind in self.kinds])
+        chosen, seconds = self.random.choice(self.run.nodes), self.random.choice([0.2, 1, 3, 7, 12])
+        if kind == "partition":
+            self.partition(seconds)
+            return
+        if kind.endswith("-all"):
+            nodes, seconds = self.run.nodes, min(seconds, 1)
+        elif chosen in self.struck:
+            return
+        else:
+            nodes = [chosen]
+
+        self.count += 1
+        log(f"{kind} {' '.join(node.folder.name for node in nodes)} for {seconds} s")
+        for node in nodes:
+            node.send({"pause": signal.SIGSTOP, "restart": signal.SIGTERM}.get(kind, signal.SIGKILL))
+            self.struck[node] = (kind, time.monotonic() + seconds)
+        for node in nodes if kind.startswith("power") else []:
+            node.kill()
+            node.lose_unsynced_writes()
+        if kind == "wipe":
+            self.kinds.remove(kind)  # A second one could take a majority.
+            chosen.kill()
+            shutil.rmtree(chosen.folder)
+
+    def partition(self, seconds: float) -> None:
+        """Cuts off one node, half of them or a single pair; in one direction or in both. Clients reach all nodes."""
+        nodes = self.random.sample(self.run.nodes, len(self.run.nodes))
+        some, others = self.random.choice([(nodes[:1], nodes[1:]), (nodes[:2], nodes[2:]), (nodes[:1], nodes[1:2])])
+        arrow = self.random.choice(["<->", "<->", "->", "<-"])
+        links: set[Link] = set()
+        if arrow.endswith(">"):
+            links.update(itertools.product(some, others))
+        if arrow.startswith("<"):
+            links.update(itertools.product(others, some))
+
+        left, right = (" ".join(node.folder.name for node in side) for side in (some, others))
+        log(f"partition {left} {arrow} {right} for {seconds} s")
+        self.count += 1
+        self.network.cut(links)
+        self.partition_ends = time.monotonic() + seconds
+
+    def heal(self, node: Node, kind: str, overdue: float) -> None:
+        if kind == "restart" and not node.has_exited():
+            if overdue < 45:
+                return
+            self.run.check(False, "process", f"{node.folder.name} does not end after SIGTERM")
+        if kind == "pause":
+            node.send(signal.SIGCONT)
+        else:
+            node.kill()
+            node.start()
+        del self.struck[node]
