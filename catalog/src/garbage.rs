@@ -7,11 +7,14 @@
 //! rewritten one) it notes beforehand, in a transaction that commits at once, and takes the note
 //! back in its own. So the note outlives a rollback, a failure and the end of the process. As long
 //! as the table's fence stands the work may still be under way; note and fence go in one commit.
+//!
+//! **A note alone deletes nothing**: keys are garbage only while it stands and no descriptor names them ([`confirm`]).
 
-use crate::{CatalogError, fence};
+use crate::{CatalogError, fence, store};
 use base::codec::{CodecError, Direction, KeyReader, put_i64, put_present};
+use base::zoo::Bug;
 use base::{Key, KvError, Span, Timestamp, layout};
-use schema::descriptor::Oid;
+use schema::descriptor::{IndexState, Object, Oid, Table};
 use schema::layout::GARBAGE_TABLE;
 use std::collections::BTreeSet;
 use txn::{Isolation, Txn, TxnClient, TxnScan};
@@ -37,7 +40,13 @@ impl Garbage {
         }
     }
 
-    fn key(&self) -> Key {
+    /// True if a table keeps rows or entries under these keys.
+    pub(crate) fn is_named_by(&self, table: &Table) -> bool {
+        let is_live = |id| table.index(id).is_some_and(|index| index.state != IndexState::Failed);
+        table.storage_id == self.storage && self.index.is_none_or(is_live)
+    }
+
+    pub(crate) fn key(&self) -> Key {
         let mut out = layout::index_prefix(GARBAGE_TABLE, layout::PRIMARY_INDEX);
         put_present(&mut out, Direction::Asc, |out| put_i64(out, i64::from(self.storage)));
         // No index has the number 0, so it stands for the whole storage.
@@ -115,8 +124,27 @@ pub async fn list(client: &TxnClient, at: Timestamp) -> Result<Vec<Garbage>, Cat
         }
         next = page.resume;
     }
-    txn.rollback().await;
-    Ok(out)
+    confirm(&mut txn, &out).await
+}
+
+/// Those of some listed pieces that are garbage at the transaction's snapshot. They stay so, because numbers of storage and
+/// of indexes are never used again.
+pub(crate) async fn confirm(
+    txn: &mut Txn,
+    listed: &[Garbage],
+) -> Result<Vec<Garbage>, CatalogError> {
+    if Bug::LiveStorageSwept.is_planted() {
+        return Ok(listed.to_vec());
+    }
+    let notes = txn.get(&listed.iter().map(Garbage::key).collect::<Vec<_>>()).await?;
+    let tables = store::read(txn, &listed.iter().map(|garbage| garbage.table).collect()).await?;
+
+    let is_named = |garbage: &Garbage| {
+        let table = tables.get(&garbage.table).and_then(Option::as_ref).and_then(Table::of);
+        table.is_some_and(|table| garbage.is_named_by(table))
+    };
+    let standing = listed.iter().zip(notes).filter_map(|(garbage, note)| note.map(|_| *garbage));
+    Ok(standing.filter(|garbage| !is_named(garbage)).collect())
 }
 
 #[cfg(test)]

@@ -2,9 +2,12 @@
 //!
 //! Every process sweeps when it starts and after DDL of its own has ended; each sweep takes all
 //! there is, from any process. Several may be at it at once: deleting twice does no harm.
+//!
+//! A list of garbage is seconds or hours old when its turn comes, so each piece is confirmed just before it is deleted.
 
 use crate::garbage::{self, Garbage};
 use crate::{Catalog, CatalogError};
+use base::zoo::Bug;
 use base::{Key, KvResult, Timestamp, Version};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
@@ -20,7 +23,7 @@ const DELETE_BATCH: u64 = 2000;
 /// Notes deleted in one transaction: a schema may have had thousands of tables.
 const NOTES_BATCH: usize = 100;
 /// How long keys stay after all processes know that they are garbage. No answer rests on it
-/// ([`Catalog::has_abandoned`]): the delay lets what follows the DDL run first.
+/// ([`Catalog::table_at`]): the delay lets what follows the DDL run first.
 const DELETE_DELAY: Duration = Duration::from_secs(10);
 /// Pause between batches: clearing away is in no hurry.
 const DELETE_PAUSE: Duration = Duration::from_millis(20);
@@ -80,7 +83,7 @@ impl Sweeper {
         self.client.clock().sleep(DELETE_DELAY).await;
         for some in found.chunks(NOTES_BATCH) {
             let mut deleted = Vec::new();
-            for garbage in some {
+            for garbage in &confirmed(&catalog, some).await? {
                 match self.delete(garbage).await? {
                     true => deleted.push(*garbage),
                     false => self.clear_later(*garbage, dead_since),
@@ -99,9 +102,10 @@ impl Sweeper {
             return;
         }
 
+        let catalog = self.catalog.clone();
         self.client.clock().spawn(Box::pin(async move {
             while let Some(left) =
-                clear(&client, garbage, dead_since).await.unwrap_or(Some(Duration::ZERO))
+                clear(&catalog, garbage, dead_since).await.unwrap_or(Some(Duration::ZERO))
             {
                 client.clock().sleep((left / 4).clamp(SAFE_POINT_POLL, 30 * SAFE_POINT_POLL)).await;
             }
@@ -135,18 +139,38 @@ impl Sweeper {
     }
 }
 
+/// Those of some pieces that are garbage now.
+async fn confirmed(catalog: &Catalog, listed: &[Garbage]) -> Result<Vec<Garbage>, CatalogError> {
+    let mut txn = catalog.client().begin(Isolation::RepeatableRead, true);
+    let mut found = garbage::confirm(&mut txn, listed).await?;
+
+    // The notes of a restore do not know their tables.
+    let current = catalog.current();
+    found.retain(|garbage| {
+        let table = current.table_by_storage(garbage.storage);
+        !table.is_some_and(|table| garbage.is_named_by(table)) || Bug::LiveStorageSwept.is_planted()
+    });
+    Ok(found)
+}
+
 /// If it is too early, answers by how much.
 async fn clear(
-    client: &TxnClient,
+    catalog: &Weak<Catalog>,
     garbage: Garbage,
     dead_since: Timestamp,
-) -> KvResult<Option<Duration>> {
+) -> Result<Option<Duration>, CatalogError> {
+    let Some(catalog) = catalog.upgrade() else { return Ok(None) };
+    let client = catalog.client();
     let safe_point = client.safe_point().await?;
     if safe_point <= dead_since {
         return Ok(Some(Duration::from_millis(dead_since.millis() - safe_point.millis())));
     }
-    client.clear(garbage.span(), safe_point).await?;
-    forget(client, &[garbage]).await.map(|()| None)
+
+    if !confirmed(&catalog, &[garbage]).await?.is_empty() {
+        client.clear(garbage.span(), safe_point).await?;
+        forget(client, &[garbage]).await?;
+    }
+    Ok(None)
 }
 
 /// The notes go last: if the process ends before, a later sweep finds the keys that are left.
