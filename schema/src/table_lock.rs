@@ -3,6 +3,8 @@
 //! Statements take the weak ones, up to ROW EXCLUSIVE: each process knows those of its own sessions
 //! (`catalog::Pin`). The others stand in a row that all processes know (`catalog::fence`).
 
+use base::zoo::Bug;
+
 /// How a table is locked: PostgreSQL's eight modes, and one for changes of definitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TableLock {
@@ -14,7 +16,7 @@ pub enum TableLock {
     ShareRowExclusive,
     Exclusive,
     AccessExclusive,
-    /// DDL keeps writers out, while readers go on with the definition that they know.
+    /// DDL keeps out writers and those who lock rows, while readers go on with the definition that they know.
     Definition,
 }
 
@@ -57,7 +59,8 @@ impl TableLock {
         match weaker {
             // SELECT waits only for locks such as that of TRUNCATE.
             AccessShare => stronger == AccessExclusive,
-            RowShare => matches!(stronger, Exclusive | AccessExclusive),
+            RowShare if stronger == Definition => !Bug::RowLocksAbandoned.is_planted(),
+            RowShare => stronger >= Exclusive,
             // INSERT, UPDATE and DELETE do not wait for each other.
             RowExclusive => stronger >= Share,
             // PostgreSQL runs one VACUUM or ANALYZE at a time on a table.

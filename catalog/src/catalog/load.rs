@@ -48,6 +48,11 @@ impl Catalog {
 
         {
             let mut current = self.current.write();
+            let mut history = self.history.lock();
+            history.note(&current.snapshot, &next.snapshot, at);
+            history.trim(self.client.oldest_snapshot().min(at));
+            self.last_change.store(history.last_change().0, Ordering::Release);
+
             self.current_id.store(next.snapshot.id(), Ordering::Release);
             *current = next;
             self.counts_id.fetch_add(u64::from(has_counts), Ordering::AcqRel);

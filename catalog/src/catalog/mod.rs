@@ -11,11 +11,12 @@
 //! TABLE) the announcement asks to *drain* the table: it is answered when no transaction is left that
 //! pinned the table under an older version with a lock in the way.
 
-mod abandoned;
 mod broadcast;
 mod claim;
 mod drain;
+mod history;
 mod lease;
+mod lifetime;
 mod load;
 mod past;
 mod pin;
@@ -32,6 +33,7 @@ use crate::sweeper::Sweeper;
 use crate::{CatalogError, bootstrap};
 use base::{Clock, Timestamp};
 use claim::Claims;
+use history::History;
 use lease::Lease;
 use load::{LoadedCatalog, with_builtin};
 use parking_lot::{Mutex, RwLock};
@@ -52,6 +54,9 @@ pub struct Catalog {
     current: RwLock<LoadedCatalog>,
     /// Id of the current snapshot, to be compared without a lock.
     current_id: AtomicU64,
+    history: Mutex<History>,
+    /// [`History::last_change`], to be compared without a lock.
+    last_change: AtomicU64,
     lease: Lease,
     claims: Arc<Claims>,
     advisory: advisory::Tables,
@@ -91,6 +96,8 @@ impl Catalog {
                 at: Timestamp::ZERO,
                 statistics: Map::default(),
             }),
+            history: Mutex::default(),
+            last_change: AtomicU64::new(0),
             lease: Lease::default(),
             claims: Arc::default(),
             advisory: advisory::Tables::default(),

@@ -30,6 +30,11 @@ impl Pin {
         self.lock
     }
 
+    /// The version of the catalog under which it was made.
+    pub fn at(&self) -> Timestamp {
+        self.at
+    }
+
     /// The epoch of the lease in which it was made. Drains that end the epoch do not wait for the pin.
     pub fn epoch(&self) -> LeaseEpoch {
         self.epoch

@@ -4,7 +4,7 @@ use super::messages::{action_refused, not_of_kind, system_catalog, unsupported_f
 use super::passes::{Step, steps};
 use super::related::tables_needing;
 use super::table_facts::refers_to;
-use super::writers::lets_others_write;
+use super::writers::{lets_others_lock_rows, lets_others_write};
 use super::{Ddl, fence, typed, view_options};
 use crate::common::missing::missing_relation;
 use crate::common::names::{fold, simple};
@@ -68,13 +68,19 @@ impl Ddl<'_> {
 
         self.check_family_settled(&table, alter.only)?;
 
-        let is_light = |change: &TableChange| matches!(change, TableChange::Plain(operation) if lets_others_write(operation));
-        match changes.iter().all(is_light) {
+        let all = |holds: fn(&AlterTableOperation) -> bool| {
+            changes.iter().all(|change| matches!(change, TableChange::Plain(plain) if holds(plain)))
+        };
+        let lock = match all(lets_others_lock_rows) {
+            true => TableLock::ShareRowExclusive,
+            false => TableLock::Definition,
+        };
+        match all(lets_others_write) {
             // Another session may have the table's fence, and change the table.
-            true => fence::wait(self.shared, self.tx, table.oid, TableLock::Definition).await?,
+            true => fence::wait(self.shared, self.tx, table.oid, lock).await?,
             // From the first change on: a later one must not wait for writers that wait for this transaction.
-            false if alter.only => self.keep_writers_out(&table).await?,
-            false => self.keep_writers_out_below(&table).await?,
+            false if alter.only => self.keep_writers_out(&table, lock).await?,
+            false => self.keep_writers_out_below(&table, lock).await?,
         }
 
         self.run_steps(alter, changes, table.oid).await

@@ -87,9 +87,12 @@ impl Ddl<'_> {
         change: impl FnOnce(&mut Vec<T>),
     ) -> SqlResult<()> {
         // Who writes to the table has to know its triggers and rules. Partitions have those of the whole table.
+        let lock = catalog::TableLock::ShareRowExclusive;
         match self.view().catalog.table(relation).cloned() {
-            Some(table) if table.is_partitioned() => self.keep_writers_out_below(&table).await?,
-            Some(table) => self.keep_writers_out(&table).await?,
+            Some(table) if table.is_partitioned() => {
+                self.keep_writers_out_below(&table, lock).await?
+            }
+            Some(table) => self.keep_writers_out(&table, lock).await?,
             None => {}
         }
 

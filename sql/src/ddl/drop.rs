@@ -102,7 +102,7 @@ impl Ddl<'_> {
         // Rows that others write from now on belong into a table that may take the place of a dropped one.
         for relation in found {
             if let Relation::Table(table) = relation {
-                self.keep_writers_out_below(table).await?;
+                self.keep_writers_out_below(table, catalog::TableLock::Definition).await?;
             }
         }
 

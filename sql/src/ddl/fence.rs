@@ -5,6 +5,7 @@
 use super::Ddl;
 use crate::locks::deadlock::{LOOK_AFTER, check_deadlock_again};
 use crate::locks::fence::release;
+use crate::resolve::snapshot_catalog::has_storage_of;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::system_views::partition_text::ancestors;
@@ -13,7 +14,9 @@ use crate::transaction::info::{AwaitedLock, Wait};
 use crate::transaction::prepared;
 use base::meta_api::LeaseEpoch;
 use base::{KvError, MonoTime, Timestamp};
-use catalog::{CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, TableLock, changes, fence};
+use catalog::{
+    CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, Table, TableLock, changes, fence,
+};
 use futures::future::{Either, select};
 use std::pin::pin;
 use std::sync::Arc;
@@ -24,9 +27,23 @@ use types::{SqlError, SqlResult, sqlstate};
 // How a DDL statement gets a fence: it is taken, then other transactions are waited for.
 
 impl Ddl<'_> {
-    /// From now on to the end of the transaction no other session writes to the table.
+    /// From now on to the end of the transaction no other session writes to the table. Nor does one lock its rows, unless a
+    /// weaker lock keeps writers out already: that is enough up to [`Ddl::fence_abandoned`].
     pub(super) async fn fence(&mut self, table: Oid) -> SqlResult<()> {
-        self.fence_as(table, TableLock::Definition).await
+        let lock = match self.tx.fences.has(table) {
+            true => TableLock::ShareRowExclusive,
+            false => TableLock::Definition,
+        };
+        self.fence_as(table, lock).await
+    }
+
+    /// Before a change that abandons keys of a fenced table: row locks and foreign key checks on those would protect nothing.
+    pub(super) async fn fence_abandoned(&mut self, old: &Table, new: &Table) -> SqlResult<()> {
+        let is_kept = has_storage_of(new, old) && new.children.len() >= old.children.len();
+        match is_kept || !self.tx.fences.has(old.oid) {
+            true => Ok(()),
+            false => Box::pin(self.fence_as(old.oid, TableLock::Definition)).await,
+        }
     }
 
     /// Locks a table unless the transaction has made it or has locked it already, and waits for
@@ -39,7 +56,11 @@ impl Ddl<'_> {
         };
 
         // Other partitions may be read.
-        let above = if lock.is_alone() { TableLock::Definition } else { lock };
+        let above = match lock {
+            TableLock::Exclusive => TableLock::ShareRowExclusive,
+            TableLock::AccessExclusive => TableLock::Definition,
+            _ => lock,
+        };
         for table in ancestors(&view.catalog, found).iter().rev() {
             let lock = if table.oid == found.oid { lock } else { above };
             self.fence_one(table.oid, lock).await?;
@@ -48,25 +69,32 @@ impl Ddl<'_> {
     }
 
     /// The same for all tables that hold the table's rows.
-    pub(super) async fn fence_all_below(&mut self, table: Oid) -> SqlResult<()> {
+    pub(super) async fn fence_all_below(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
         let mut tables = vec![table];
         let mut at = 0;
         while let Some(table) = tables.get(at).copied() {
             at += 1;
-            self.fence(table).await?;
+            self.fence_as(table, lock).await?;
             let view = self.view();
             tables.extend(view.catalog.table(table).iter().flat_map(|found| &found.children));
         }
         Ok(())
     }
 
+    /// True if the transaction's fences of a table keep out all that this lock would.
+    pub(super) fn has_fenced(&self, table: Oid, lock: TableLock) -> bool {
+        let fences = &self.tx.fences;
+        match lock {
+            TableLock::Exclusive | TableLock::AccessExclusive => fences.has_taken(table, lock),
+            TableLock::Definition => {
+                fences.locks_on(table).any(|held| held >= TableLock::Exclusive)
+            }
+            _ => fences.has(table) || fences.has_taken(table, lock),
+        }
+    }
+
     async fn fence_one(&mut self, table: Oid, mut lock: TableLock) -> SqlResult<()> {
-        // The two strongest modes keep out more than writers, so another fence does not replace them.
-        let has_enough = match lock {
-            TableLock::Exclusive | TableLock::AccessExclusive => false,
-            _ => self.tx.fences.has(table),
-        };
-        if self.is_own(table) || has_enough || self.tx.fences.has_taken(table, lock) {
+        if self.is_own(table) || self.has_fenced(table, lock) {
             return Ok(());
         }
 

@@ -5,6 +5,7 @@ use super::view::columns_of;
 use crate::common::names::{fold, simple};
 use crate::execute::internal;
 use crate::prepare::planning::plan_view;
+use crate::resolve::statement_context::statement_view;
 use crate::state::guc::GucMark;
 use catalog::{Column, Index, IndexColumn, Materialized, Oid, Relation, Table, View, ViewColumn};
 use sqlparser::ast::{AlterViewOperation, CreateTableOptions, CreateView, ObjectName, SqlOption};
@@ -189,7 +190,8 @@ impl Ddl<'_> {
 
     async fn fill_from(&mut self, table: &Arc<Table>, definition: &View) -> SqlResult<u64> {
         let settings = self.shared.settings();
-        let planned = plan_view(&self.view(), definition, &settings)?;
+        let view = Arc::new(statement_view(self.shared, Some(self.tx)));
+        let planned = plan_view(&view, definition, &settings)?;
         self.copy_rows(table, Arc::new(planned)).await
     }
 

@@ -96,6 +96,8 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         }
 
+        self.fence_abandoned(old, &new).await?;
+
         // The hidden column of an expression goes with the last index that needs it.
         new.drop_unused_computed();
         match self.put(&Descriptor::Table(old.clone()), new.into()).await? {

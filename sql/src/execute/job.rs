@@ -1,13 +1,13 @@
 //! One statement's work inside a transaction, for everything that reads or writes.
 
 use super::notices::sending_notices;
-use super::{pins, query};
+use super::{pins, query, storage_checks};
 use crate::common::sink::{Format, RowSink};
 use crate::copy;
 use crate::prepare::classify::Class;
 use crate::prepare::planning::{CachedPlan, Run};
 use crate::prepare::prepared::Statement;
-use crate::resolve::statement_context::statement_view;
+use crate::resolve::statement_context::view_at;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -50,7 +50,7 @@ pub(crate) enum Job<'a> {
         snapshot: Option<Box<txn::Txn>>,
     },
     /// Begin to read a plan piece by piece.
-    Open { planned: &'a Arc<CachedPlan>, params: &'a Arc<[Datum]> },
+    Open { statement: &'a Statement, planned: Option<Arc<CachedPlan>>, params: &'a Arc<[Datum]> },
     /// Read on, one batch.
     Part { reading: Option<Box<Reading>> },
     /// Everything else that needs a transaction.
@@ -77,7 +77,7 @@ pub(crate) struct Reading {
 impl Job<'_> {
     /// Another attempt sees another catalog, so it needs another plan.
     pub(crate) fn plan_again(&mut self) {
-        if let Job::Plan { planned, .. } = self {
+        if let Job::Plan { planned, .. } | Job::Open { planned, .. } = self {
             *planned = None;
         }
     }
@@ -94,7 +94,8 @@ pub(crate) async fn work<S: RowSink>(
 ) -> SqlResult<JobResult> {
     match job {
         Job::Plan { statement, planned, params, output, snapshot } => {
-            let planned = plan_of(shared, transaction, statement, planned.take())?;
+            let planned =
+                plan_of(shared, transaction, statement, planned.take(), snapshot.as_deref())?;
             let run = planned.start((*params).clone(), shared.settings())?;
 
             // A cursor locks the rows that it has seen when it was declared. If others have changed one that was
@@ -112,8 +113,9 @@ pub(crate) async fn work<S: RowSink>(
             end_reading(transaction, present);
             done.map(JobResult::Tag)
         }
-        Job::Open { planned, params } => {
-            open(shared, transaction, planned, params).await.map(JobResult::Open)
+        Job::Open { statement, planned, params } => {
+            let planned = plan_of(shared, transaction, statement, planned.take(), None)?;
+            open(shared, transaction, &planned, params).await.map(JobResult::Open)
         }
         Job::Part { reading } => {
             let Some(mut reading) = reading.take() else {
@@ -128,17 +130,19 @@ pub(crate) async fn work<S: RowSink>(
     }
 }
 
-/// The plan of a statement, made now where the job has none.
+/// The plan of a statement, made now where the job has none. `declared`: the snapshot of its cursor.
 fn plan_of(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     statement: &Statement,
     known: Option<Arc<CachedPlan>>,
+    declared: Option<&txn::Txn>,
 ) -> SqlResult<Arc<CachedPlan>> {
     if let Some(planned) = known {
         return Ok(planned);
     }
-    let view = Arc::new(statement_view(shared, Some(transaction)));
+    let snapshot = declared.map_or_else(|| transaction.old_snapshot(shared), txn::Txn::snapshot_ts);
+    let view = Arc::new(view_at(shared, Some(transaction), snapshot));
     statement.plan(&view, &shared.settings())
 }
 
@@ -172,14 +176,15 @@ pub(crate) async fn open(
     planned: &Arc<CachedPlan>,
     params: &Arc<[Datum]>,
 ) -> SqlResult<Box<Reading>> {
-    let had_snapshot = transaction.txn.snapshot_ts().is_some();
     pins::prepare_write(shared, transaction, planned).await?;
+    let had_snapshot = transaction.txn.read_ts().is_some();
 
     // The plan reads on through this, whatever the transaction does meanwhile.
     let reader = transaction.txn.reader().await;
     let reader = reader.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
-    let drawn = reader.snapshot_ts().filter(|_| !had_snapshot);
-    pins::check_storage(shared, &transaction.changes, planned, drawn).await?;
+    if !had_snapshot {
+        storage_checks::after_first_read(shared, transaction, planned).await?;
+    }
     let run = planned.start(params.clone(), shared.settings())?;
     Ok(Box::new(Reading { run, reader }))
 }

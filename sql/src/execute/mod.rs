@@ -10,4 +10,5 @@ pub(crate) mod pins;
 pub(crate) mod query;
 pub(crate) mod retry;
 mod savepoints;
+mod storage_checks;
 pub(crate) mod two_phase;

@@ -1,15 +1,15 @@
 //! Before a plan runs: its tables are pinned in the catalog, and what it writes is checked.
 
+use super::storage_checks::{self, concurrent_ddl};
 use crate::ddl::fence;
 use crate::prepare::planning::CachedPlan;
+use crate::resolve::snapshot_catalog::{has_storage_of, is_superseded};
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
-use base::Timestamp;
 use base::api::lock::LockStrength;
-use base::zoo::Bug;
-use catalog::{CatalogChanges, CatalogSnapshot, Fence, Oid, Table, TableLock};
+use catalog::{CatalogSnapshot, Fence, Oid, Table, TableLock};
 pub(crate) use executor::transaction_too_large as too_large;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -28,57 +28,52 @@ pub(crate) async fn prepare_write(
         check_read_only(shared, planned)?;
     }
 
-    // Until the transaction ends, no other session may change the definition of these tables.
-    for (table, lock) in &planned.read {
-        pin_to_read(shared, transaction, *table, *lock).await?;
-    }
-
-    // A leader would pick the time of its last write. In abandoned storage that lies before the DDL, and
-    // `check_storage` would pass rows that were out of date when the statement began.
-    let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
-    let may_pick = !planned.read.is_empty() && transaction.txn.snapshot_ts().is_none();
-    if may_pick && !catalog.is_undisturbed(known) {
-        transaction.txn.snapshot().await.map_err(|error| errors::from_kv(error, known))?;
-    }
-
-    if !planned.is_write() {
-        return Ok(());
-    }
-
+    // The strongest locks first: a transaction that waits for one of them should not hold a weaker one on the table.
+    let known = &planned.view.catalog;
     for table in &planned.written {
         refuse_materialized(planned, *table)?;
-        pin_table(shared, transaction, &planned.view.catalog, *table).await?;
+        pin_table(shared, transaction, known, *table).await?;
     }
-    Ok(())
+    for (table, lock) in &planned.read {
+        pin_to_read(shared, transaction, *table, *lock).await?;
+        if *lock == TableLock::RowShare {
+            check_current(shared, transaction, known, *table)?;
+        }
+    }
+    storage_checks::before_reading(shared, transaction, planned).await
 }
 
-/// After a plan has read at a snapshot that was drawn for it: fails if DDL had abandoned its tables or indexes
-/// by then.
-pub(crate) async fn check_storage(
+/// Row locks and foreign keys go by the newest rows, so the table must not have changed between the plan and its pin.
+fn check_current(
     shared: &SessionState,
-    changes: &CatalogChanges,
-    planned: &CachedPlan,
-    snapshot: Option<Timestamp>,
+    transaction: &Transaction,
+    known: &CatalogSnapshot,
+    table: Oid,
 ) -> SqlResult<()> {
-    let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
-    let Some(at) = snapshot.filter(|_| !catalog.is_undisturbed(known) && !shared.is_in_past())
-    else {
-        return Ok(());
-    };
-
-    // No other session can change a table that this one has made or changed.
-    let is_own = |oid: Oid| changes.has_created(oid) || changes.has_changed(oid);
-    let read = planned.read.iter().filter(|(oid, _)| !is_own(*oid));
-    let tables: Vec<&Table> =
-        read.filter_map(|(oid, _)| known.table(*oid).map(Arc::as_ref)).collect();
-    if tables.is_empty() || Bug::StalePlanReads.is_planted() {
+    refuse_superseded(known, table)?;
+    let catalog = shared.engine.catalog();
+    if catalog.current_id() == known.base_id()
+        || transaction.changes.has_changed(table)
+        || shared.is_in_past()
+    {
         return Ok(());
     }
 
-    match Box::pin(catalog.has_abandoned(&tables, at)).await {
-        Ok(false) => Ok(()),
-        Ok(true) => Err(catalog_changed()),
-        Err(error) => Err(errors::from_catalog(error, known)),
+    match (known.table(table), catalog.current().table(table)) {
+        (Some(planned), Some(now))
+            if has_storage_of(now, planned) && now.children == planned.children =>
+        {
+            Ok(())
+        }
+        (None, _) => Ok(()),
+        _ => Err(catalog_changed()),
+    }
+}
+
+fn refuse_superseded(known: &CatalogSnapshot, table: Oid) -> SqlResult<()> {
+    match known.is_private().then(|| known.table(table)).flatten() {
+        Some(table) if is_superseded(table) => Err(concurrent_ddl(&table.name)),
+        _ => Ok(()),
     }
 }
 
@@ -141,6 +136,7 @@ pub(crate) async fn pin_table(
     snapshot: &CatalogSnapshot,
     table: Oid,
 ) -> SqlResult<()> {
+    refuse_superseded(snapshot, table)?;
     transaction.written.insert(table);
     let is_own = transaction.changes.has_created(table);
     let lock = TableLock::RowExclusive;
@@ -159,8 +155,11 @@ pub(crate) async fn pin_table(
         return Err(catalog_changed());
     }
 
-    // There is no pin if the catalog has changed since the statement was planned.
-    let pin = catalog.pin(table, snapshot.base_id());
+    // There is no pin if the catalog has changed since the statement was planned. A read-only transaction keeps its first
+    // one, and writes only to temporary tables.
+    let planned_under =
+        if transaction.is_read_only { catalog.current_id() } else { snapshot.base_id() };
+    let pin = catalog.pin(table, planned_under);
     transaction.pins.push(pin.ok_or_else(catalog_changed)?);
     if snapshot.in_the_way(table, wanted).is_some() {
         transaction.pins.rest_on_earlier(table);
@@ -168,8 +167,7 @@ pub(crate) async fn pin_table(
     Ok(())
 }
 
-/// A transaction is about to read a table. Its definition may change meanwhile, but no other session
-/// locks the table against readers before the transaction has ended.
+/// A transaction is about to read a table, or to lock rows of it. Only the latter keeps DDL out.
 pub(crate) async fn pin_to_read(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
@@ -192,6 +190,9 @@ pub(crate) async fn pin_to_read(
     match shared.engine.catalog().pin_to_read(table, wanted, &held) {
         Ok(pin) => {
             transaction.pins.push(pin);
+            if lock == TableLock::RowShare && !held.is_empty() {
+                transaction.pins.rest_on_earlier(table);
+            }
             Ok(())
         }
         // The table may be another one by then.

@@ -2,7 +2,8 @@
 
 use super::job::{Output, Reading};
 use super::notices::sending_notices;
-use super::pins::{self, check_size, prepare_write};
+use super::pins::{check_size, prepare_write};
+use super::storage_checks::after_first_read;
 use crate::common::sink::RowSink;
 use crate::prepare::planning::{CachedPlan, Run, field_of};
 use crate::state::errors;
@@ -24,7 +25,6 @@ pub(crate) async fn run_plan<S: RowSink>(
     is_alone: bool,
     sink: &mut S,
 ) -> SqlResult<String> {
-    let had_snapshot = transaction.txn.snapshot_ts().is_some();
     prepare_write(shared, transaction, &run.planned).await?;
     let has_rows = run.planned.fields.is_some();
 
@@ -32,11 +32,16 @@ pub(crate) async fn run_plan<S: RowSink>(
         sink.begin_rows(fields, output.formats, &run.settings, output.announce);
     }
     loop {
+        let snapshot = transaction.txn.read_ts();
         let next = sending_notices(shared, sink, pin!(run.execution.next_batch(transaction))).await;
         let batch = match next {
             Ok(batch) => batch,
             Err(error) => return Err(Box::pin(first_error(error, transaction, &run.planned)).await),
         };
+
+        if transaction.txn.read_ts() != snapshot {
+            after_first_read(shared, transaction, &run.planned).await?;
+        }
 
         // A transaction that writes too much fails here, before it has used up the memory.
         check_size(shared, transaction)?;
@@ -50,9 +55,6 @@ pub(crate) async fn run_plan<S: RowSink>(
             run.rows_sent += batch.rows as u64;
         }
     }
-
-    let drawn = transaction.txn.snapshot_ts().filter(|_| !had_snapshot);
-    pins::check_storage(shared, &transaction.changes, &run.planned, drawn).await?;
 
     // Deferred constraints are checked at the end of the transaction.
     put_off(shared, transaction, run.execution.take_deferred())?;
@@ -143,10 +145,14 @@ pub(crate) async fn next_rows_unchecked(
     if run.rows_sent == 0 {
         prepare_write(shared, transaction, &run.planned).await?;
     }
+    let snapshot = transaction.txn.read_ts();
     let batch = match run.execution.next_batch(transaction).await {
         Ok(batch) => batch,
         Err(error) => return Err(Box::pin(first_error(error, transaction, &run.planned)).await),
     };
+    if transaction.txn.read_ts() != snapshot {
+        after_first_read(shared, transaction, &run.planned).await?;
+    }
     check_size(shared, transaction)?;
 
     match batch {

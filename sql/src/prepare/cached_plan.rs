@@ -1,5 +1,6 @@
 //! A plan with what the session has to know about it, and a run of it.
 
+use super::foreign_key_tables;
 use super::planning::state_of;
 use crate::access::RequiredPrivileges;
 use crate::common::sink::Field;
@@ -289,7 +290,7 @@ pub(super) fn runs_code(rel: &LogicalPlan) -> bool {
 }
 
 /// Tables from which rows come, or whose rows foreign keys look for.
-pub(super) fn read_tables(rel: &LogicalPlan) -> Vec<(Oid, TableLock)> {
+pub(super) fn read_tables(view: &StatementContext, rel: &LogicalPlan) -> Vec<(Oid, TableLock)> {
     let mut out: Vec<(Oid, TableLock)> = Vec::new();
 
     // A table that is used in several ways needs the strongest of its locks.
@@ -303,14 +304,9 @@ pub(super) fn read_tables(rel: &LogicalPlan) -> Vec<(Oid, TableLock)> {
         LogicalPlan::Lock { targets, .. } => {
             targets.iter().for_each(|(table, _)| add(table.oid, TableLock::RowShare));
         }
-        // The rows that new foreign keys point to are looked up, and locked.
-        LogicalPlan::Insert(_) | LogicalPlan::Update(_) | LogicalPlan::Merge(_) => {
-            for target in node.targets() {
-                let keys = target.table.foreign_keys.iter();
-                keys.for_each(|key| add(key.references, TableLock::RowShare));
-            }
-        }
-        _ => {}
+        _ => foreign_key_tables::of(view, node)
+            .into_iter()
+            .for_each(|table| add(table, TableLock::RowShare)),
     };
 
     visit_all(rel, &mut look);

@@ -3,6 +3,7 @@
 mod cached_plan;
 pub(crate) mod classify;
 pub(crate) mod executed;
+mod foreign_key_tables;
 pub(crate) mod normalize;
 pub(crate) mod planning;
 pub(crate) mod prepared;

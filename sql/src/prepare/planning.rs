@@ -152,7 +152,7 @@ fn plan_bound(
     // EXPLAIN without ANALYZE writes nothing.
     let is_explain = bound.explain.is_some_and(|options| !options.analyze);
     let written = if is_explain { Vec::new() } else { written_tables(noting, &bound.rel) };
-    let read = read_tables(&bound.rel);
+    let read = read_tables(noting, &bound.rel);
     let locked = if is_explain { Vec::new() } else { locked_tables(&bound.rel) };
     let runs_code = runs_code(&bound.rel);
     let refusal = super::published::check(&view.catalog, &bound.rel).err();

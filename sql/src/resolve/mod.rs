@@ -7,6 +7,7 @@ mod other_databases;
 pub(crate) mod plan_dependencies;
 pub(crate) mod reg;
 mod search_path;
+pub(crate) mod snapshot_catalog;
 pub(crate) mod statement_context;
 pub(crate) mod stored;
 pub(crate) mod type_names;

@@ -2,18 +2,16 @@
 
 use super::plan_dependencies::{Notes, PlanDependencies};
 use super::search_path::{find_schema, on_path};
+use super::snapshot_catalog;
 use crate::access::EffectiveRole;
 use crate::routine::language::Transition;
 use crate::state::identity::is_superuser_role;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
-use base::layout::PRIMARY_INDEX;
+use base::Timestamp;
+use base::zoo::Bug;
 use catalog::acl::right;
-use catalog::{
-    CatalogSnapshot, Descriptor, Index, IndexState, Oid, PG_CATALOG, PendingStatistics, Statistics,
-    Table,
-};
-use std::collections::BTreeMap;
+use catalog::{CatalogSnapshot, Oid, PG_CATALOG, PendingStatistics, Statistics};
 use std::sync::{Arc, OnceLock};
 use types::Datum;
 
@@ -265,59 +263,39 @@ impl StatementContext {
 
 // The view that a statement has of the catalog.
 
-/// [`make_view`] for statements that read at the transaction's snapshot: an index that is younger
-/// has no entries there for the rows that are.
+/// [`make_view`] for the next statement, which reads at the transaction's snapshot if that stays.
 pub(crate) fn statement_view(
     shared: &Arc<SessionState>,
     transaction: Option<&Transaction>,
 ) -> StatementContext {
-    let mut view = make_view(shared, transaction);
+    view_at(shared, transaction, transaction.and_then(|open| open.old_snapshot(shared)))
+}
+
+/// [`make_view`] for a statement that reads at a snapshot; `None` for one that is not drawn yet.
+pub(crate) fn view_at(
+    shared: &Arc<SessionState>,
+    transaction: Option<&Transaction>,
+    snapshot: Option<Timestamp>,
+) -> StatementContext {
+    let (mut view, catalog) = (make_view(shared, transaction), shared.engine.catalog());
     let Some(transaction) = transaction.filter(|_| !shared.is_in_past()) else { return view };
-    let Some(first) = &transaction.first_catalog else { return view };
 
     // Relations of the catalog show what was there at the snapshot.
-    if !transaction.is_read_only && first.id() != shared.engine.catalog().current_id() {
+    if let Some(first) = &transaction.first_catalog
+        && !transaction.is_read_only
+        && first.id() != catalog.current_id()
+    {
         let before = transaction.changes.over(first);
         let path = view.path_names.clone();
         view.before = Some(Arc::new(StatementContext::new(shared.clone(), before, path)));
     }
-    if let Some(known) = without_young_indexes(&view.catalog, first) {
-        view.catalog = Arc::new(known);
+
+    if let Some(at) = snapshot.filter(|_| !Bug::YoungStorageRead.is_planted())
+        && let Some(fitted) = snapshot_catalog::fit(catalog, &view.catalog, transaction, at)
+    {
+        view.catalog = Arc::new(fitted);
     }
     view
-}
-
-/// The catalog with indexes that `first` did not have in use kept for writes alone; `None` when
-/// there are none.
-fn without_young_indexes(
-    catalog: &CatalogSnapshot,
-    first: &CatalogSnapshot,
-) -> Option<CatalogSnapshot> {
-    if catalog.id() == first.id() {
-        return None;
-    }
-
-    // Such an index has no entries for older rows.
-    let is_young = |index: &Index| {
-        index.id != PRIMARY_INDEX
-            && index.is_readable()
-            && !first
-                .index(index.oid)
-                .is_some_and(|(_, known)| known.is_readable() && known.id == index.id)
-    };
-
-    let mut changes = BTreeMap::new();
-    let tables = catalog.changed_since(first).filter_map(<Table as catalog::Object>::of);
-    for table in tables.filter(|table| table.indexes.iter().any(is_young)) {
-        let mut table = Table::clone(table);
-        for index in table.indexes.iter_mut().filter(|index| is_young(index)) {
-            index.state = IndexState::WriteOnly;
-        }
-        // No committed table has this version: no plan for one fits.
-        table.header.version = 0;
-        changes.insert(table.oid, Some(Descriptor::Table(Arc::new(table))));
-    }
-    (!changes.is_empty()).then(|| catalog.with_changes(&changes))
 }
 
 /// The catalog that a statement sees, through the search path.

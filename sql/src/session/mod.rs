@@ -125,6 +125,7 @@ struct ViewKey {
     catalog: u64,
     changes: u64,
     first: u64,
+    snapshot: Option<base::Timestamp>,
     path: u64,
 }
 
@@ -244,6 +245,7 @@ impl Session {
             },
             changes: transaction.map_or(0, |t| t.changes_version),
             first: transaction.and_then(|t| t.first_catalog.as_ref()).map_or(0, |c| c.id()),
+            snapshot: transaction.and_then(|t| t.old_snapshot(&self.shared)),
             path: self.shared.guc.lock().path_version(),
         };
 

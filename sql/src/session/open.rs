@@ -122,7 +122,13 @@ impl Session {
             state: State::Idle,
             rows: 0,
             view,
-            view_key: ViewKey { catalog: catalog.id(), changes: 0, first: 0, path: path_version },
+            view_key: ViewKey {
+                catalog: catalog.id(),
+                changes: 0,
+                first: 0,
+                snapshot: None,
+                path: path_version,
+            },
             unreachable_past: None,
         })
     }

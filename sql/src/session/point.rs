@@ -35,7 +35,9 @@ impl Session {
         };
         planned.check()?;
 
-        if !self.may_read_point(planned) {
+        if !self.may_read_point(planned)
+            || open.is_some_and(|open| open.old_snapshot(&self.shared).is_some())
+        {
             return Ok(false);
         }
 

@@ -184,7 +184,7 @@ impl Session {
         if statement.class == Class::Plan {
             let planned = statement.plan(&self.view(), &self.settings())?;
             if planned.only_reads() {
-                let open = Job::Open { planned: &planned, params };
+                let open = Job::Open { statement, planned: Some(planned), params };
                 if let JobResult::Open(reading) = self.run_job(open, false, &mut NoSink).await? {
                     suspended.reading = Some(reading);
                 }
@@ -209,9 +209,8 @@ impl Session {
         params: &Arc<[Datum]>,
         snapshot: Box<Txn>,
     ) -> SqlResult<Box<Suspended>> {
-        let planned = Some(statement.plan(&self.view(), &self.settings())?);
         let (output, snapshot) = (Output::SIMPLE, Some(snapshot));
-        let job = Job::Plan { statement, planned, params, output, snapshot };
+        let job = Job::Plan { statement, planned: None, params, output, snapshot };
         let mut keeper = RowKeeper::default();
         if let JobResult::Tag(tag) = self.run_job(job, false, &mut keeper).await? {
             keeper.tag = tag;
@@ -237,7 +236,7 @@ impl Session {
 
         // The snapshot is taken now, whenever the rows are read.
         if planned.opens_at_declare() {
-            let open = Job::Open { planned: &planned, params };
+            let open = Job::Open { statement: &portal.statement, planned: Some(planned), params };
             if let JobResult::Open(reading) = self.run_job(open, false, &mut NoSink).await? {
                 portal.progress = Progress::of_cursor(reading);
             }

@@ -163,8 +163,7 @@ impl Session {
 
         let shared = self.shared.clone();
 
-        // An index that is younger than the snapshot has no entries for its rows, so the catalog of
-        // now is kept.
+        // The system catalogs have one snapshot, too.
         if !transaction.has_run && transaction.isolation != Isolation::ReadCommitted {
             transaction.first_catalog = Some(shared.engine.catalog().current());
         }

@@ -84,7 +84,7 @@ impl Drop for Wait {
 pub(crate) struct Pins {
     pins: Vec<Pin>,
     info: Arc<TransactionInfo>,
-    /// The epoch of the first pin for writing. It stays when a fence takes the place of the pin.
+    /// The epoch of the first pin for writes or row locks. It stays when a fence takes the place of the pin.
     write_epoch: Option<LeaseEpoch>,
 }
 
@@ -95,7 +95,7 @@ impl Pins {
 
     pub(crate) fn push(&mut self, pin: Pin) {
         self.info.tables.lock().push((pin.table(), pin.lock()));
-        if pin.lock() >= TableLock::RowExclusive {
+        if pin.lock() >= TableLock::RowShare {
             self.write_epoch.get_or_insert(pin.epoch());
         }
         self.pins.push(pin);

@@ -17,10 +17,12 @@ mod uncommitted_types;
 use crate::depend::Address;
 use crate::locks::advisory::HeldLock;
 use crate::locks::fence::Fences;
+use crate::resolve::snapshot_catalog::StoredCatalog;
 use crate::routine::language::{Cache, CodeStack, Transition};
 use crate::state::guc::{Guc, GucMark};
 use crate::state::notify::Pending;
 use crate::state::session_state::{Modes, SessionState};
+use base::Timestamp;
 use catalog::{CatalogChanges, CatalogSnapshot, Oid, Pin, TableLock};
 use executor::Deferred;
 use failed::Failed;
@@ -71,6 +73,10 @@ pub(crate) struct Transaction {
     pub has_run: bool,
     /// With one snapshot for all statements: the catalog before it was drawn.
     pub first_catalog: Option<Arc<CatalogSnapshot>>,
+    /// What it has read of the catalog at its snapshot.
+    pub stored: StoredCatalog,
+    /// The innermost function is not volatile, so it reads at its caller's snapshot.
+    pub is_in_stable_function: bool,
     /// Keep the snapshots that it has exported.
     pub exported: Vec<shared_snapshot::Export>,
     /// `now()` in it, microseconds since 2000.
@@ -166,6 +172,8 @@ impl Transaction {
             has_garbage: false,
             has_run: false,
             first_catalog: None,
+            stored: StoredCatalog::default(),
+            is_in_stable_function: false,
             exported: Vec::new(),
             started,
             id: TransactionIdSlot::default(),
@@ -185,6 +193,17 @@ impl Transaction {
     pub(crate) fn changed(&mut self) {
         self.changes_version = NEXT_CHANGES.fetch_add(1, Ordering::Relaxed);
         self.uncommitted_types.follow(&self.changes);
+    }
+
+    /// The snapshot of its next statement, if that is taken already and DDL may have run since.
+    pub(crate) fn old_snapshot(&self, shared: &SessionState) -> Option<Timestamp> {
+        let stays = self.isolation != Isolation::ReadCommitted
+            || self.is_in_stable_function && shared.code_depth.load(Ordering::Relaxed) > 0;
+        let at = self.txn.drawn_snapshot().filter(|_| stays)?;
+
+        let has_own_ddl = self.isolation != Isolation::ReadCommitted && !self.changes.is_empty();
+        let is_old = has_own_ddl || !shared.engine.catalog().is_unchanged_since(at);
+        (is_old || self.stored.catalog_at(at).is_some()).then_some(at)
     }
 
     /// Reads go through this from now on, until [`Transaction::read_itself`].

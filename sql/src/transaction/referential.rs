@@ -116,7 +116,7 @@ pub(crate) fn add_acting(view: &StatementContext, table: Oid, written: &mut Vec<
 }
 
 /// False for a key that only refuses changes.
-fn changes_rows(key: &ForeignKey) -> bool {
+pub(crate) fn changes_rows(key: &ForeignKey) -> bool {
     let is_check =
         |action| matches!(action, ForeignKeyAction::NoAction | ForeignKeyAction::Restrict);
     !(is_check(key.on_delete) && is_check(key.on_update))

@@ -40,7 +40,7 @@ impl Ddl<'_> {
             self.view().need_of(parent.oid, right::REFERENCES)?;
 
             // Who deletes referenced rows has to know that there may be references to them.
-            self.keep_writers_out_below(&parent).await?;
+            self.keep_writers_out_below(&parent, catalog::TableLock::ShareRowExclusive).await?;
         }
 
         // For example `t_a_b_fkey`.

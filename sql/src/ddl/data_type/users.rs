@@ -32,7 +32,7 @@ impl Ddl<'_> {
         change: &TypeChange,
     ) -> SqlResult<()> {
         for table in self.typed_tables(ty.oid) {
-            self.keep_writers_out(&table).await?;
+            self.keep_writers_out(&table, catalog::TableLock::Definition).await?;
 
             // A typed table refuses changes of its own. For the moment it has no type.
             let old = self.lock_table(table.oid).await?;

@@ -60,8 +60,18 @@ impl Ddl<'_> {
             return Box::pin(self.create_concurrently(create, found.oid)).await;
         }
 
-        // Rows that are written during the build would be missing in the index.
-        self.fence(found.oid).await?;
+        // Rows that are written during the build would be missing in the index. An expression rewrites the table.
+        let is_plain =
+            create.columns.iter().all(|key| matches!(key.column.expr, Expr::Identifier(_)));
+        let lock = if is_plain {
+            catalog::TableLock::ShareRowExclusive
+        } else {
+            catalog::TableLock::Definition
+        };
+        match found.is_partitioned() && !node::is_on_only(create) {
+            true => self.fence_all_below(found.oid, lock).await?,
+            false => self.fence_as(found.oid, lock).await?,
+        }
         let old = self.lock_table(found.oid).await?;
         let mut table = (*old).clone();
         let id = self.declare_index(&mut table, create).await?;

@@ -39,7 +39,7 @@ impl Ddl<'_> {
         table.foreign_keys.push(own.clone());
 
         // The referenced rows must not go while the references to them are looked at.
-        self.fence_all_below(own.references).await?;
+        self.fence_all_below(own.references, catalog::TableLock::ShareRowExclusive).await?;
         let table = self.replace_table(&old, table).await?;
         self.validate_foreign_key(&table, &own).await
     }

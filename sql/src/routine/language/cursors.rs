@@ -10,6 +10,7 @@ use crate::portal::suspended::{Advances, Batch, Progress, Suspended};
 use crate::prepare::classify::Class;
 use crate::prepare::planning::CachedPlan;
 use crate::prepare::prepared::Statement;
+use crate::resolve::statement_context::view_at;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -132,7 +133,13 @@ impl Advances for NestedReader<'_> {
 
             // The query of another cursor may have called this function.
             let outer = self.transaction.read_itself();
-            let view = current_view(self.shared, self.transaction);
+            let mut view = current_view(self.shared, self.transaction);
+            if let Some(declared) = &snapshot {
+                let mut fitted =
+                    view_at(self.shared, Some(self.transaction), declared.snapshot_ts());
+                fitted.transition.clone_from(&view.transition);
+                view = Arc::new(fitted);
+            }
             let planned = statement.plan(&view, &self.shared.settings());
             let rows = match (planned, snapshot) {
                 (Ok(planned), Some(declared)) if planned.has_locks() => {

@@ -35,6 +35,7 @@ pub(super) struct CallerState {
     /// Parameters as they were, and the names of those that the function has for itself.
     settings: Option<(GucMark, Vec<String>)>,
     could_end: bool,
+    was_stable: bool,
     functions_running: u32,
     endings: u32,
     /// Counted for as long as this lives.
@@ -101,6 +102,7 @@ impl Entry<'_> {
             reader,
             settings,
             could_end,
+            was_stable: std::mem::replace(&mut transaction.is_in_stable_function, !self.is_fresh),
             functions_running,
             endings,
             _running: running,
@@ -124,6 +126,7 @@ impl CallerState {
     /// The code has returned.
     pub(super) fn restore(self, shared: &SessionState, transaction: &mut Transaction) {
         transaction.can_end = self.could_end;
+        transaction.is_in_stable_function = self.was_stable;
         transaction.functions_running = self.functions_running;
         if transaction.endings == self.endings {
             transaction.txn.leave_function(self.caller);

@@ -10,6 +10,7 @@ use crate::resolve::statement_context::{StatementContext, statement_view};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::utility::{Code, Command, Language};
+use base::Timestamp;
 use binder::{Parameters, TextIndex};
 use grammar::{Parsed, function_body};
 use parking_lot::Mutex;
@@ -28,8 +29,8 @@ pub(crate) struct Cache {
     view: Option<(ViewKey, Arc<StatementContext>)>,
 }
 
-/// Catalog, own changes of it, search path, tables of a trigger.
-type ViewKey = (u64, u64, u64, usize);
+/// Catalog, own changes of it, search path, tables of a trigger, old snapshot.
+type ViewKey = (u64, u64, u64, usize, Option<Timestamp>);
 
 /// The statements of a function with their plans.
 pub(super) struct Cached {
@@ -165,6 +166,7 @@ pub(super) fn current_view(
         transaction.changes_version,
         shared.guc.lock().path_version(),
         transaction.transition.as_ref().map_or(0, |tables| Arc::as_ptr(tables) as usize),
+        transaction.old_snapshot(shared),
     );
 
     // Most statements see the same catalog as the one before.
