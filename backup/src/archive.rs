@@ -7,6 +7,7 @@
 //! ```
 
 use crate::{Store, Stores};
+use base::ClusterId;
 use bytes::Bytes;
 use catalog::UnknownFields;
 use catalog::record::{get_field, record};
@@ -15,6 +16,7 @@ use jobs::{JobError, JobResult};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::digest::{self, SHA256, SHA256_OUTPUT_LEN};
 use ring::{hmac, pbkdf2};
+use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use types::sqlstate;
@@ -40,6 +42,21 @@ pub struct Location {
     unknown: UnknownFields,
 }
 record!(Location { 1: url, 2: key });
+
+impl Location {
+    /// True if the URLs differ at most in their credentials.
+    pub fn is_same_place(&self, other: &Location) -> bool {
+        self.place() == other.place()
+    }
+
+    fn place(&self) -> (&str, BTreeSet<&str>) {
+        let (path, options) = self.url.split_once('?').unwrap_or((&self.url, ""));
+        let credentials =
+            ["", "access_key_id", "secret_access_key", "session_token", "credentials"];
+        let counts = |option: &&str| !credentials.contains(&option.split('=').next().unwrap_or(""));
+        (path.trim_end_matches('/'), options.split('&').filter(counts).collect())
+    }
+}
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Header {
@@ -97,10 +114,7 @@ impl Archive {
             return Ok(Archive { store, key });
         }
 
-        if in_clear.read_record::<Header>(HEADER).await?.cluster != cluster {
-            let message = "this place holds the backup of another cluster";
-            return Err(JobError::new(sqlstate::DUPLICATE_FILE, message));
-        }
+        in_clear.read_record::<Header>(HEADER).await?.check_cluster(stores.cluster())?;
         Archive::open(store, passphrase).await
     }
 
@@ -111,13 +125,35 @@ impl Archive {
 
     /// Opens it on the node of a job, which may see other files under the same name.
     pub(crate) async fn at(stores: &dyn Stores, location: &Location) -> JobResult<Archive> {
-        let store = stores.open(&location.url)?;
-        if store.get(HEADER).await?.is_none() {
-            let message =
-                "a node does not see backup file \"HEADER\": all nodes have to share the folder";
-            return Err(JobError::new(sqlstate::UNDEFINED_FILE, message));
+        let archive = Archive { store: stores.open(&location.url)?, key: location.key.clone() };
+        archive.header().await?;
+        Ok(archive)
+    }
+
+    /// Fails if the folder has vanished or holds another backup by now.
+    pub(crate) async fn check_header(&self, cluster: ClusterId) -> JobResult<()> {
+        self.header().await?.check_cluster(cluster)
+    }
+
+    async fn header(&self) -> JobResult<Header> {
+        let in_clear = Archive { store: self.store.clone(), key: Bytes::new() };
+        match in_clear.read_record::<Header>(HEADER).await {
+            Err(JobError::Sql(error)) if error.code == sqlstate::UNDEFINED_FILE => {
+                let message = "a node does not see backup file \"HEADER\": all nodes have to share the folder";
+                Err(JobError::new(sqlstate::UNDEFINED_FILE, message))
+            }
+            Ok(header) if header.key_check != key_check(&self.key) => {
+                let message = "this place now holds a backup with another passphrase";
+                Err(JobError::new(sqlstate::INVALID_PASSWORD, message))
+            }
+            other => other,
         }
-        Ok(Archive { store, key: location.key.clone() })
+    }
+
+    /// Fails if the credentials only allow reading.
+    pub async fn check_writable(&self) -> JobResult<()> {
+        let file = self.store.get(HEADER).await?.ok_or_else(|| missing(HEADER))?;
+        self.put(HEADER, file).await.map(drop)
     }
 
     /// The name of a file of rows. With a key it tells nothing about them.
@@ -142,6 +178,11 @@ impl Archive {
         let failed = |what| {
             JobError::new(sqlstate::IO_ERROR, format!("could not {what} backup file \"{name}\""))
         };
+        if plain.len() as u64 > PLAIN_BYTES_MAX {
+            let message = format!("backup file \"{name}\" would be too large to be restored");
+            return Err(JobError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message));
+        }
+
         let mut body = zstd::bulk::compress(plain, 1).map_err(|_| failed("compress"))?;
         if let Some(cipher) = self.cipher() {
             // The nonce follows from all that is encrypted, so it is never used for anything else.
@@ -183,7 +224,11 @@ impl Archive {
 
     /// What a file holds.
     pub(crate) async fn read(&self, name: &str) -> JobResult<Bytes> {
-        let mut body = self.check(name).await?;
+        self.unseal(name, self.check(name).await?)
+    }
+
+    /// Decrypts and decompresses what [`Archive::check`] has returned.
+    pub(crate) fn unseal(&self, name: &str, mut body: Bytes) -> JobResult<Bytes> {
         if let Some(cipher) = self.cipher() {
             let (sealed, nonce) = body.split_last_chunk().ok_or_else(|| damaged(name))?;
             let (mut frame, nonce) = (sealed.to_vec(), Nonce::assume_unique_for_key(*nonce));
@@ -213,6 +258,14 @@ impl Archive {
 }
 
 impl Header {
+    fn check_cluster(&self, cluster: ClusterId) -> JobResult<()> {
+        if self.cluster[..] == cluster.0.to_be_bytes() {
+            return Ok(());
+        }
+        let message = "this place holds the backup of another cluster";
+        Err(JobError::new(sqlstate::DUPLICATE_FILE, message))
+    }
+
     fn key(&self, passphrase: &str) -> Bytes {
         let rounds = NonZeroU32::new(self.rounds.min(ROUNDS_MAX)).unwrap_or(NonZeroU32::MIN);
         let mut key = vec![0; SHA256_OUTPUT_LEN];
@@ -250,11 +303,25 @@ pub(crate) fn damaged(name: &str) -> JobError {
     JobError::new(sqlstate::DATA_CORRUPTED, format!("backup file \"{name}\" is damaged"))
 }
 
+/// True if a file is missing or damaged, as opposed to out of reach.
+pub(crate) fn is_damage(error: &JobError) -> bool {
+    let codes = [sqlstate::UNDEFINED_FILE, sqlstate::DATA_CORRUPTED];
+    matches!(error, JobError::Sql(error) if codes.contains(&error.code))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::MemoryStore;
     use futures::executor::block_on;
+
+    #[test]
+    fn the_endpoint_belongs_to_a_place_and_the_credentials_do_not() {
+        let at = |url: &str| Location { url: url.to_owned(), ..Location::default() };
+        let first = at("s3://b/p?endpoint=one&access_key_id=a&region=r");
+        assert!(first.is_same_place(&at("s3://b/p/?region=r&endpoint=one&access_key_id=b")));
+        assert!(!first.is_same_place(&at("s3://b/p?endpoint=two&access_key_id=a&region=r")));
+    }
 
     #[test]
     fn every_cut_and_every_changed_byte_is_noticed() {

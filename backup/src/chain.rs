@@ -4,9 +4,12 @@ use crate::archive::missing;
 use crate::{Archive, Layer};
 use base::Timestamp;
 use base::oracle_time::snapshot_at;
+use bytes::Bytes;
 use catalog::UnknownFields;
 use catalog::record::record;
+use catalog::wire::Wire;
 use jobs::{JobError, JobResult};
+use ring::digest::{SHA256, digest};
 use types::{Datum, Settings, SqlType, sqlstate};
 
 /// Microseconds from 1970 to 2000.
@@ -43,6 +46,11 @@ impl Chain {
         }
     }
 
+    /// Tells it from another chain to the same moment.
+    pub(crate) fn digest(&self) -> Bytes {
+        Bytes::copy_from_slice(digest(&SHA256, &self.to_bytes()).as_ref())
+    }
+
     /// The versions of a layer that count lie above this.
     pub(crate) fn floor(&self, place: usize) -> Timestamp {
         place.checked_sub(1).map_or(Timestamp::ZERO, |before| self.layers[before].upto)
@@ -60,9 +68,14 @@ impl Archive {
         };
         let time = time.unwrap_or(last.time);
         let uncovered = || {
-            let [time, first, last] = [time, first.time, last.time].map(shown);
-            let message =
-                format!("the backup does not cover {time}: it has moments from {first} to {last}");
+            let spans = covered(&layers);
+            let nearest = spans.partition_point(|(from, _)| *from <= time).saturating_sub(1);
+            let mut message = format!("the backup does not cover {}", shown(time));
+            for (lead, (from, to)) in
+                [": the nearest moments are", " and"].iter().zip(&spans[nearest..])
+            {
+                message += &format!("{lead} from {} to {}", shown(*from), shown(*to));
+            }
             JobError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
         };
 
@@ -99,6 +112,23 @@ impl Archive {
     }
 }
 
+/// The spans of time that sorted layers can restore, with both ends.
+pub fn covered(layers: &[Layer]) -> Vec<(u64, u64)> {
+    let mut spans: Vec<(&Layer, &Layer)> = Vec::new();
+    for layer in layers {
+        let mut first = layer.is_full().then_some(layer);
+
+        // An incremental layer joins all spans that it reaches.
+        while let Some((from, _)) =
+            spans.pop_if(|(_, to)| !layer.is_full() && to.upto >= layer.after)
+        {
+            first = Some(from);
+        }
+        spans.extend(first.map(|first| (first, layer)));
+    }
+    spans.iter().map(|(from, to)| (from.time, to.time)).collect()
+}
+
 /// A time in microseconds since 1970 as SQL shows it, in UTC.
 pub fn shown(micros: u64) -> String {
     let time = Datum::Timestamptz((micros as i64).saturating_sub(EPOCH_MICROS));
@@ -108,6 +138,13 @@ pub fn shown(micros: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn gaps_are_not_covered() {
+        let layers = [(0, 10), (10, 20), (0, 30), (20, 30), (35, 40), (0, 50), (50, 60)]
+            .map(|(after, upto)| Layer::new(Timestamp(after), Timestamp(upto), upto));
+        assert_eq!(covered(&layers), [(10, 30), (50, 60)]);
+    }
 
     #[test]
     fn a_chain_begins_with_the_newest_full_layer_and_has_no_gap() {

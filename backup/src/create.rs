@@ -1,13 +1,14 @@
 //! The job that makes a backup: one layer, and for a continuous backup another one every few seconds.
 
-use crate::chain::Chain;
-use crate::export::{Export, Exported, LayerWriter};
+use crate::archive::is_damage;
+use crate::export::{self, Export, LayerWriter};
 use crate::manifest::{DataFile, Manifest};
+use crate::scrub::Scrubber;
 use crate::{Archive, EXPORT, Env, Layer, Location};
 use base::layout::{FIRST_USER_OID, table_span};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::oracle_time::wall_at;
-use base::{Key, NodeId, Span, Timestamp};
+use base::{Key, NodeId, Span, Timestamp, Version};
 use catalog::layout::{
     DESCRIPTOR_TABLE, INDEX_NUMBER_TABLE, LARGE_OBJECT_TABLE, ROW_ID_TABLE, SEQUENCE_TABLE,
     STATISTICS_TABLE,
@@ -45,15 +46,23 @@ pub struct Backup {
 }
 record!(Backup { 1: location, 2: is_continuous, 3: is_full });
 
+impl Backup {
+    fn wants_full(&self, claim: &Claim) -> bool {
+        self.is_full && claim.job.as_of == 0
+    }
+}
+
 /// The checkpoint.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Progress {
     /// The layer that the parts work on, and the name of the one before.
     layer: Option<Layer>,
     previous: String,
+    /// The store has failed, so the next layer checks all that it would depend on.
+    needs_check: bool,
     unknown: UnknownFields,
 }
-record!(Progress { 1: layer, 2: previous });
+record!(Progress { 1: layer, 2: previous, 3: needs_check });
 
 pub(crate) async fn run(env: Env, claim: Claim) -> JobResult<()> {
     let backup: Backup = get_field(&claim.job.argument)?;
@@ -70,7 +79,8 @@ pub(crate) async fn run(env: Env, claim: Claim) -> JobResult<()> {
         Err(error) if backup.is_continuous && !error.is_transient() => {
             let mut has_worked = false;
             let give_up = |job: &mut jobs::Job| {
-                job.checkpoint.clear();
+                job.checkpoint = Progress { needs_check: true, ..Progress::default() }.to_bytes();
+                job.note(&error);
                 has_worked = job.as_of > 0;
             };
             claim.share(EXPORT, Vec::new(), give_up).await?;
@@ -82,54 +92,127 @@ pub(crate) async fn run(env: Env, claim: Claim) -> JobResult<()> {
 
 async fn make(env: &Env, claim: &Claim, backup: &Backup) -> JobResult<()> {
     let archive = Archive::at(&*env.stores, &backup.location).await?;
+    archive.check_header(env.stores.cluster()).await?;
     let mut progress: Progress = claim.job.checkpoint()?;
     if progress.layer.is_none() {
-        progress = begin(claim, &archive, backup).await?;
+        progress = begin(claim, &archive, backup, progress.needs_check).await?;
     }
 
-    let mut files = Vec::new();
-    for part in claim.gather(0).await? {
-        files.append(&mut part.checkpoint::<Exported>()?.files);
+    let (mut layer, mut lists) = gather(env, claim, &archive, progress).await?;
+    if backup.wants_full(claim) && !layer.is_full() {
+        let progress = share(claim, &archive, backup, (None, layer.upto), None).await?;
+        let (full, more) = gather(env, claim, &archive, progress).await?;
+        layer = full;
+        lists.extend(more);
     }
-    archive.check_listed(&files).await?;
-    let mut layer =
-        finish(claim, &archive, progress.layer.unwrap_or_default(), progress.previous, files)
-            .await?;
     let complete = |job: &mut jobs::Job| {
         job.checkpoint.clear();
         (job.as_of, job.total) = (layer.time, job.done);
     };
     claim.share(EXPORT, Vec::new(), complete).await?;
 
+    // The credentials may not allow this. Then `prune` does it.
+    for name in &lists {
+        if archive.store.delete(name).await.is_err() {
+            break;
+        }
+    }
     if !backup.is_continuous {
         return Ok(());
     }
 
     let clock = claim.client.clock();
-    let mut begun = clock.now();
+    let (mut begun, mut scrubber) = (clock.now(), Scrubber::default());
     loop {
         clock.sleep(INTERVAL.saturating_sub(clock.now().since(begun))).await;
         begun = clock.now();
-        layer = follow(claim, &archive, &layer).await?;
+        archive.check_header(env.stores.cluster()).await?;
+        scrubber.step(&archive, &layer).await?;
+        layer = follow(env, claim, &archive, &layer).await?;
     }
 }
 
-/// Chooses the next layer, and gives each node the ranges that it leads.
-async fn begin(claim: &Claim, archive: &Archive, backup: &Backup) -> JobResult<Progress> {
+/// Chooses the next layer, and starts its parts.
+async fn begin(
+    claim: &Claim,
+    archive: &Archive,
+    backup: &Backup,
+    needs_check: bool,
+) -> JobResult<Progress> {
     let (client, layers) = (&claim.client, archive.layers().await?);
-    let pinned = client.pin_now().await?;
-    let may_reuse = !backup.is_full || claim.job.as_of > 0;
+    let (pinned, wants_full) = (client.pin_now().await?, backup.wants_full(claim));
 
-    // An incremental layer needs the history since the last one.
+    // Even a full layer is preceded by an incremental one, which has the moments up to it.
     let mut previous =
-        layers.last().filter(|last| may_reuse && Chain::to(&layers, last.upto).is_ok());
-    protect(client, claim.job.id, previous.map_or(pinned.ts(), |last| last.upto)).await?;
-    if previous.is_some() && Some(client.safe_point().await?) > previous.map(|last| last.upto) {
-        previous = None;
+        layers.last().filter(|_| !wants_full || client.active_version() >= Version::INTEGRITY);
+    if let Some(last) = previous {
+        protect(client, claim.job.id, last.upto).await?;
+        let reads_files = !wants_full && (needs_check || claim.job.as_of == 0);
+        if let Some(reason) = obstacle(claim, archive, &layers, last, reads_files).await? {
+            let (job, since) = (claim.job.id, crate::shown(last.time));
+            tracing::warn!(
+                job,
+                since,
+                reason,
+                "a backup has a gap and continues with a full layer"
+            );
+            previous = None;
+        }
+    }
+    if previous.is_none() {
         protect(client, claim.job.id, pinned.ts()).await?;
     }
 
-    let layer = Layer::new(previous.map_or(Timestamp::ZERO, |last| last.upto), pinned.ts(), 0);
+    let base =
+        layers.iter().rfind(|old| old.is_full()).filter(|_| !wants_full && previous.is_none());
+    share(claim, archive, backup, (previous, pinned.ts()), base.cloned()).await
+}
+
+/// Why no incremental layer can follow the last one.
+async fn obstacle(
+    claim: &Claim,
+    archive: &Archive,
+    layers: &[Layer],
+    last: &Layer,
+    reads_files: bool,
+) -> JobResult<Option<String>> {
+    if claim.client.safe_point().await? > last.upto {
+        return Ok(Some("the history since its last layer has been collected".to_owned()));
+    }
+
+    let checked = match archive.chain_to(layers, last.upto).await {
+        Ok(chain) if reads_files => archive.check_layers(&chain.layers).await,
+        other => other.map(drop),
+    };
+    match checked {
+        Err(error) if is_damage(&error) => Ok(Some(error.to_string())),
+        other => other.map(|()| None),
+    }
+}
+
+/// Waits for the parts, and publishes their layer. Also returns the names of the lists that they have left.
+async fn gather(
+    env: &Env,
+    claim: &Claim,
+    archive: &Archive,
+    progress: Progress,
+) -> JobResult<(Layer, Vec<String>)> {
+    let (files, lists) = export::collect(archive, claim.gather(0).await?).await?;
+    archive.check_listed(&files).await?;
+    let layer = progress.layer.unwrap_or_default();
+    Ok((finish(env, claim, archive, layer, progress.previous, files).await?, lists))
+}
+
+/// Gives each node the ranges that it leads. The layer is full unless it follows another one.
+async fn share(
+    claim: &Claim,
+    archive: &Archive,
+    backup: &Backup,
+    (previous, upto): (Option<&Layer>, Timestamp),
+    base: Option<Layer>,
+) -> JobResult<Progress> {
+    let client = &claim.client;
+    let layer = Layer::new(previous.map_or(Timestamp::ZERO, |last| last.upto), upto, 0);
     let mut spans = spans();
     if layer.is_full() {
         garbage::list(client, layer.upto)
@@ -139,17 +222,18 @@ async fn begin(claim: &Claim, archive: &Archive, backup: &Backup) -> JobResult<P
     }
 
     let (pieces, total) = pieces(claim, &spans).await?;
-    let base =
-        layers.iter().rfind(|old| old.is_full()).filter(|_| may_reuse && layer.is_full()).cloned();
     let export = Export {
         location: backup.location.clone(),
         layer: layer.clone(),
         base,
         ..Export::default()
     };
-    let parts = pieces
-        .into_iter()
-        .map(|(node, pieces)| (node, Export { pieces, ..export.clone() }.to_bytes()));
+    let mut parts = Vec::new();
+    for (node, pieces) in pieces {
+        let mut part = Export { pieces, ..export.clone() };
+        part.spill(client, archive).await?;
+        parts.push((node, part.to_bytes()));
+    }
 
     let total = if layer.is_full() { total } else { 0 };
     let progress = Progress {
@@ -158,7 +242,7 @@ async fn begin(claim: &Claim, archive: &Archive, backup: &Backup) -> JobResult<P
         ..Progress::default()
     };
     claim
-        .share(EXPORT, parts.collect(), |job| {
+        .share(EXPORT, parts, |job| {
             (job.checkpoint, job.done, job.total) = (progress.to_bytes(), 0, total)
         })
         .await?;
@@ -208,12 +292,12 @@ async fn pieces(
 }
 
 /// Adds the changes since a layer.
-async fn follow(claim: &Claim, archive: &Archive, previous: &Layer) -> JobResult<Layer> {
+async fn follow(env: &Env, claim: &Claim, archive: &Archive, previous: &Layer) -> JobResult<Layer> {
     let layer = Layer::new(previous.upto, claim.client.now().await?, 0);
     let mut writer = LayerWriter::new(&claim.client, archive.clone());
     let (files, bytes) = writer.write(&layer, spans(), |_| async { Ok(()) }).await?;
 
-    let layer = finish(claim, archive, layer, previous.name(), files).await?;
+    let layer = finish(env, claim, archive, layer, previous.name(), files).await?;
     claim
         .save(|job| {
             (job.as_of, job.done, job.total) = (layer.time, job.done + bytes, job.done + bytes)
@@ -224,6 +308,7 @@ async fn follow(claim: &Claim, archive: &Archive, previous: &Layer) -> JobResult
 
 /// Writes the manifest. From then on the history up to the layer's end is not needed.
 async fn finish(
+    env: &Env,
     claim: &Claim,
     archive: &Archive,
     mut layer: Layer,
@@ -240,6 +325,9 @@ async fn finish(
     samples.drain(..before.unwrap_or(0));
     files.sort_by(|a, b| a.span.start.cmp(&b.span.start));
     archive.publish(&layer, &Manifest { files, previous, samples, ..Manifest::default() }).await?;
+
+    // A write into a folder that has vanished creates it anew.
+    archive.check_header(env.stores.cluster()).await?;
     protect(&claim.client, claim.job.id, layer.upto).await?;
     Ok(layer)
 }

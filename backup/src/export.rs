@@ -1,14 +1,15 @@
 //! Writes the files of a layer.
 
-use crate::manifest::DataFile;
+use crate::archive::is_damage;
+use crate::manifest::{DataFile, Manifest};
 use crate::rows::{Life, RowWriter};
 use crate::{Archive, Env, Layer, Location};
 use base::layout::{FIRST_USER_OID, table_of};
-use base::{Key, Span, Timestamp};
+use base::{Key, Span, Timestamp, Version};
 use catalog::UnknownFields;
 use catalog::record::{get_field, record};
 use catalog::wire::Wire;
-use jobs::{Claim, JobResult};
+use jobs::{Claim, Job, JobResult};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use txn::{Isolation, Spawned, TxnClient, TxnScan};
@@ -22,6 +23,9 @@ const WRITES_MAX: usize = 3;
 /// Bytes of a page that is read.
 const PAGE_BYTES: u64 = 1 << 20;
 
+/// A longer list goes to the store, because the row of a job is rewritten at each checkpoint.
+const LIST_MAX: usize = 16;
+
 /// What one node exports.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Export {
@@ -31,9 +35,11 @@ pub(crate) struct Export {
     pub base: Option<Layer>,
     /// The spans in each range. There is a checkpoint behind each.
     pub pieces: Vec<Vec<Span>>,
+    /// The file that has the pieces instead. Since [`Version::INTEGRITY`].
+    pub list: String,
     pub unknown: UnknownFields,
 }
-record!(Export { 1: location, 2: layer, 3: base, 4: pieces });
+record!(Export { 1: location, 2: layer, 3: base, 4: pieces, 5: list });
 
 /// How far it has got.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -41,9 +47,54 @@ pub(crate) struct Exported {
     pub pieces: u64,
     pub files: Vec<DataFile>,
     pub bytes: u64,
+    /// A [`Manifest`] with earlier files, which names the list before it. Since [`Version::INTEGRITY`].
+    pub list: String,
     pub unknown: UnknownFields,
 }
-record!(Exported { 1: pieces, 2: files, 3: bytes });
+record!(Exported { 1: pieces, 2: files, 3: bytes, 4: list });
+
+fn is_long<T>(client: &TxnClient, list: &[T]) -> bool {
+    list.len() > LIST_MAX && client.active_version() >= Version::INTEGRITY
+}
+
+impl Export {
+    /// Moves a long list of pieces to the store.
+    pub(crate) async fn spill(&mut self, client: &TxnClient, archive: &Archive) -> JobResult<()> {
+        if is_long(client, &self.pieces) {
+            self.list = self.write_list(archive, &self.pieces.to_bytes()).await?;
+            self.pieces.clear();
+        }
+        Ok(())
+    }
+
+    async fn write_list(&self, archive: &Archive, plain: &[u8]) -> JobResult<String> {
+        let Layer { upto, after, .. } = self.layer;
+        let name = format!("{}-{:x}-{:x}.list", archive.name_for(plain), upto.0, after.0);
+        archive.write(&name, plain).await?;
+        Ok(name)
+    }
+}
+
+/// The files that finished parts have written, and the names of their lists.
+pub(crate) async fn collect(
+    archive: &Archive,
+    parts: Vec<Job>,
+) -> JobResult<(Vec<DataFile>, Vec<String>)> {
+    let (mut files, mut lists) = (Vec::new(), Vec::new());
+    for part in parts {
+        let (export, done): (Export, Exported) = (get_field(&part.argument)?, part.checkpoint()?);
+        lists.extend(Some(export.list).filter(|name| !name.is_empty()));
+        files.extend(done.files);
+
+        let mut next = done.list;
+        while !next.is_empty() {
+            let earlier: Manifest = archive.read_record(&next).await?;
+            files.extend(earlier.files);
+            lists.push(std::mem::replace(&mut next, earlier.previous));
+        }
+    }
+    Ok((files, lists))
+}
 
 pub(crate) async fn run_part(env: Env, claim: Claim) -> JobResult<()> {
     let (export, mut done): (Export, Exported) =
@@ -51,15 +102,27 @@ pub(crate) async fn run_part(env: Env, claim: Claim) -> JobResult<()> {
     let archive = Archive::at(&*env.stores, &export.location).await?;
     let mut writer = LayerWriter::new(&claim.client, archive.clone());
     if let Some(base) = &export.base {
-        writer.reuse(archive.manifest(base).await?.files);
+        match archive.manifest(base).await {
+            Err(error) if is_damage(&error) => {}
+            manifest => writer.reuse(manifest?.files),
+        }
     }
 
-    for spans in export.pieces.into_iter().skip(done.pieces as usize) {
+    let pieces: Vec<Vec<Span>> = match export.list.as_str() {
+        "" => export.pieces.clone(),
+        name => archive.read_record(name).await?,
+    };
+    for spans in pieces.into_iter().skip(done.pieces as usize) {
         let before = done.bytes;
         let progress = |bytes| claim.save(move |job| job.done = before + bytes);
         let (files, bytes) = writer.write(&export.layer, spans, progress).await?;
 
         done.files.extend(files);
+        if is_long(&claim.client, &done.files) {
+            let files = std::mem::take(&mut done.files);
+            let list = Manifest { files, previous: done.list.clone(), ..Manifest::default() };
+            done.list = export.write_list(&archive, &list.to_bytes()).await?;
+        }
         (done.pieces, done.bytes) = (done.pieces + 1, before + bytes);
         claim.save(|job| (job.checkpoint, job.done) = (done.to_bytes(), done.bytes)).await?;
     }
@@ -197,15 +260,21 @@ impl LayerWriter {
         let sealed = Spawned::compute(&**self.client.clock(), move || {
             let name = archive.name_for(&plain);
             let file = (!known.contains_key(&name)).then(|| archive.seal(&name, &plain));
-            (name, file)
+            (name, file.ok_or(plain))
         });
 
         let (archive, known) = (self.archive.clone(), self.known.clone());
         let write = async move {
             let (name, file) = sealed.answer().await?;
             let bytes = match file {
-                Some(file) => archive.put(&name, file?).await?,
-                None => known[&name],
+                Ok(file) => archive.put(&name, file?).await?,
+                Err(plain) => match archive.check(&name).await {
+                    Err(error) if is_damage(&error) => {
+                        tracing::warn!(%error, "a backup writes an earlier file again");
+                        archive.write(&name, &plain).await?
+                    }
+                    checked => checked.map(|_| known[&name])?,
+                },
             };
             Ok(DataFile { name, span, bytes, ..DataFile::default() })
         };

@@ -8,26 +8,31 @@
 //! LATEST                         the name of the newest manifest
 //! layers/UPTO-AFTER-TIME         a manifest: the files of one layer
 //! data/DIGEST                    rows, named by their content
+//! data/DIGEST-UPTO-AFTER.list    while a layer is written: a list that is too long for the row of a job
 //! ```
 //!
 //! **A manifest is written after its files, and no file ever gets another content.** So a worker that has lost its job
 //! can only add what is true, and whatever is listed is complete.
+//!
+//! **A job reports a layer only if it has written or read every file that the layer depends on.**
 
 mod archive;
 mod chain;
 mod create;
 mod export;
 mod manifest;
+mod reader;
 mod restore;
 mod rows;
+mod scrub;
 mod store;
 mod upkeep;
 
 pub use archive::{Archive, Location};
-pub use chain::shown;
+pub use chain::{covered, shown};
 pub use create::Backup;
 pub use manifest::Layer;
-pub use restore::Restore;
+pub use restore::{Restore, created_roles};
 pub use store::{Listed, MemoryStore, Store, Stores};
 pub use upkeep::Pruned;
 

@@ -2,10 +2,11 @@
 
 use crate::archive::{damaged, missing};
 use crate::manifest::DataFile;
+use crate::reader::{FileReader, in_order};
 use crate::rows::RowReader;
 use crate::{Archive, Layer};
 use futures::{StreamExt, TryStreamExt, stream};
-use jobs::JobResult;
+use jobs::{JobError, JobResult};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Files that are read or deleted at once.
@@ -22,6 +23,15 @@ pub struct Pruned {
 }
 
 impl Archive {
+    /// Fails unless all files of these layers are as they were written.
+    pub(crate) async fn check_layers(&self, layers: &[Layer]) -> JobResult<()> {
+        let files = self.files(layers).await?;
+        let files = in_order(&files);
+        let mut reader = FileReader::new(self, &files);
+        while reader.next().await?.is_some() {}
+        Ok(())
+    }
+
     /// The bytes of each layer's files.
     pub async fn sizes(&self, layers: &[Layer]) -> JobResult<Vec<u64>> {
         Ok(self
@@ -66,11 +76,22 @@ impl Archive {
     pub async fn prune(&self, time: u64, now: u64) -> JobResult<Pruned> {
         let layers = self.layers_to_end().await?;
         let base = layers.iter().rfind(|layer| layer.is_full() && layer.time <= time);
-        let is_old =
-            |layer: &Layer| base.is_some_and(|base| layer.upto <= base.upto && layer != base);
+        let is_old = |layer: &Layer| base.is_some_and(|base| layer.upto < base.upto);
         let (old, kept): (Vec<Layer>, Vec<Layer>) = layers.iter().cloned().partition(is_old);
         let needed: BTreeSet<String> =
             self.files(&kept).await?.into_iter().flatten().map(|file| file.name).collect();
+
+        // The old layers may be the only whole ones.
+        if !old.is_empty() {
+            let oldest = kept.partition_point(|layer| layer.upto == kept[0].upto);
+            self.check_layers(&kept[..oldest]).await.map_err(|error| {
+                JobError::new(error.code(), format!("nothing was removed: {error}"))
+            })?;
+        }
+        let manifests = self.store.list("layers").await?;
+        let names: BTreeSet<String> = old.iter().map(Layer::name).collect();
+        let written = manifests.iter().filter(|file| names.contains(&file.name));
+        let written = written.map(|file| file.modified).max().unwrap_or(0);
 
         // The manifests go first, newest first: whatever is still listed after a crash is whole.
         let mut unneeded = BTreeSet::new();
@@ -86,10 +107,12 @@ impl Archive {
             self.store.delete(&layer.name()).await?;
         }
 
+        // A file that is newer than its manifest has been written again, by a backup under way.
         let mut files = self.store.list("data").await?;
         files.retain(|file| !needed.contains(&file.name));
         files.retain(|file| {
-            unneeded.contains(&file.name) || file.modified.saturating_add(ORPHAN_AGE) < now
+            (unneeded.contains(&file.name) && file.modified <= written)
+                || file.modified.saturating_add(ORPHAN_AGE) < now
         });
         for file in &files {
             self.store.delete(&file.name).await?;

@@ -50,7 +50,8 @@ impl JobError {
         }
     }
 
-    pub(crate) fn code(&self) -> SqlState {
+    /// Its SQLSTATE.
+    pub fn code(&self) -> SqlState {
         match self {
             JobError::Sql(error) => error.code,
             _ if self.is_too_old() => sqlstate::SNAPSHOT_TOO_OLD,

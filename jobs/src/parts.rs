@@ -64,7 +64,11 @@ impl Claim {
             let is_done = parts.iter().all(|part| part.state == JobState::Succeeded);
             if is_done || looks % LOOKS_A_SAVE == 0 {
                 let done = before + parts.iter().map(|part| part.done).sum::<u64>();
-                self.save(|job| (job.done, job.total) = (done, job.total.max(done))).await?;
+                let error = parts.iter().find_map(|part| part.error.clone());
+                self.save(|job| {
+                    (job.done, job.total, job.error) = (done, job.total.max(done), error)
+                })
+                .await?;
             }
             if is_done {
                 return Ok(parts);

@@ -135,7 +135,7 @@ async fn carry_out(worker: &dyn Worker, claim: &Claim) -> JobResult<()> {
             Ok(()) => JobState::Succeeded,
             Err(error) if error.is_transient() => return Err(error),
             Err(error) => {
-                tracing::warn!(job = claim.job.id, %error, "a job has failed");
+                tracing::warn!(job = claim.job.id, kind = claim.job.kind, %error, "a job has failed");
                 let state = if is_part { JobState::Failed } else { JobState::Reverting };
                 let fail = |job: &mut Job| {
                     job.note(&error);
@@ -158,7 +158,14 @@ async fn note_retry(claim: &Claim, error: &JobError) {
     if matches!(error, JobError::Lost) {
         return;
     }
-    tracing::info!(job = claim.job.id, %error, "a job will go on from its checkpoint");
+
+    // An outage gets one warning, however long it lasts.
+    let Job { id, kind, error: last, .. } = &*claim.job;
+    if last.as_ref().is_some_and(|(code, _)| code == error.code().0) {
+        tracing::debug!(job = id, kind, %error, "a job is still interrupted");
+    } else {
+        tracing::warn!(job = id, kind, %error, "a job is interrupted and will try again");
+    }
 
     // A job that is reverting keeps the error that has made it so. The note is for people, and may get lost.
     if claim.job.state == JobState::Running {

@@ -4,7 +4,7 @@ use crate::cli::ServerArgs;
 use crate::exit::{Failure, print_line};
 use crate::remote::{Address, literal};
 use crate::stores;
-use backup::{Archive, Layer, shown};
+use backup::{Archive, Layer, covered, created_roles, shown};
 use clap::{Args, Subcommand};
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 use std::path::PathBuf;
@@ -156,8 +156,15 @@ async fn list(archive: &Archive) -> Result<(), Failure> {
     let layers = archive.layers().await?;
     let sized: Vec<(&Layer, u64)> = layers.iter().zip(archive.sizes(&layers).await?).collect();
     print_line(&format!("{:<31}{:<31}{:>7}{:>13}", "from", "to", "layers", "size"));
+
+    let (spans, mut next) = (covered(&layers), 0);
     for chain in sized.chunk_by(|_, (next, _)| !next.is_full()) {
-        let (from, to) = (shown(chain[0].0.time), shown(chain[chain.len() - 1].0.time));
+        next += chain.len();
+        let (from, limit) = (chain[0].0.time, layers.get(next).map_or(u64::MAX, |full| full.time));
+        let (from, to) = match spans.iter().find(|span| (span.0..=span.1).contains(&from)) {
+            Some((_, to)) => (shown(from), shown(limit.min(*to))),
+            None => ("no full layer".to_owned(), String::new()),
+        };
         let size = HumanBytes(chain.iter().map(|(_, bytes)| bytes).sum()).to_string();
         print_line(&format!("{from:<31}{to:<31}{:>7}{size:>13}", chain.len()));
     }
@@ -187,20 +194,23 @@ async fn watch(
     let mut connection = address.connect(&[], "sharddb backup").await?;
     let job = connection.value(call).await?;
     let look = format!(
-        "SELECT state, bytes_done, (bytes_done / nullif(progress, 0))::int8, as_of, error FROM sharddb.jobs WHERE job_id = {}",
+        "SELECT state, bytes_done, (bytes_done / nullif(progress, 0))::int8, as_of, error, description FROM sharddb.jobs WHERE job_id = {}",
         literal(&job)
     );
 
     let (bar, mut seen) = (bar(), tokio::time::Instant::now());
     loop {
         match connection.rows(&look).await.map(|mut rows| rows.pop().unwrap_or_default()) {
-            Ok([state, done, total, time, error]) => {
+            Ok([state, done, total, time, error, description]) => {
                 seen = tokio::time::Instant::now();
                 show(&bar, done.parse().unwrap_or(0), total.parse().unwrap_or(0));
                 bar.set_message(if state == "paused" { state.clone() } else { error.clone() });
                 if state == "succeeded" || (is_continuous && state == "running" && !time.is_empty())
                 {
                     bar.finish_and_clear();
+                    if let Some(roles) = created_roles(&description) {
+                        print_line(&format!("note: {roles}"));
+                    }
                     return Ok((job, time));
                 }
                 if !["running", "paused", "reverting"].contains(&state.as_str()) {

@@ -148,10 +148,25 @@ impl Store for Folder {
 /// A job waits for a server that does not answer, and fails for one that says no.
 fn failed(verb: &str, name: &str, error: &Error) -> SqlError {
     let code = match error {
-        Error::Generic { store: "S3", .. } => sqlstate::CONNECTION_FAILURE,
+        Error::Generic { store: "S3", source } if !is_refusal(&source.to_string()) => {
+            sqlstate::CONNECTION_FAILURE
+        }
         _ => sqlstate::IO_ERROR,
     };
     SqlError::new(code, format!("could not {verb} backup file \"{name}\": {error}"))
+}
+
+/// `object_store` keeps the type of these errors private, so only the text has the status.
+fn is_refusal(error: &str) -> bool {
+    let status =
+        error.split_once("status code: ").and_then(|(_, rest)| rest.get(..3)?.parse::<u16>().ok());
+    match status {
+        Some(408 | 429 | 500 | 502..) => false,
+        Some(_) => !error.contains("<Code>RequestTimeout<"),
+        None => ["redirect without LOCATION", "invalid list response"]
+            .iter()
+            .any(|text| error.contains(text)),
+    }
 }
 
 #[cfg(test)]

@@ -4,17 +4,26 @@ use super::contents::Contents;
 use super::selection::{Selection, is_of_cluster, system_key};
 use super::{Progress, Restore, Stage};
 use crate::Env;
-use base::Span;
 use base::layout::PRIMARY_INDEX;
+use base::{Span, Version};
 use catalog::layout::LARGE_OBJECT_TABLE;
+use catalog::wire::Wire;
 use catalog::{
     Catalog, CatalogChanges, Descriptor, Garbage, Role, changes, garbage, statistics, store,
 };
 use futures::channel::oneshot;
-use jobs::{Claim, JobError, JobResult, JobState, rows};
+use jobs::{Claim, Job, JobError, JobResult, JobState, rows};
 use std::sync::Arc;
 use txn::{Txn, TxnScan};
 use types::sqlstate;
+
+/// In the description of a job, the names of the roles follow this.
+const CREATED_ROLES: &str = "roles created without login, password or attributes: ";
+
+/// The notice about roles in the description of a restore that has ended.
+pub fn created_roles(description: &str) -> Option<&str> {
+    description.find(CREATED_ROLES).map(|at| &description[at..])
+}
 
 pub(super) async fn run(
     env: Env,
@@ -26,8 +35,12 @@ pub(super) async fn run(
     let (client, mut changes) = (&claim.client, CatalogChanges::default());
     env.catalog.adopt(client.now().await?, None).await?;
     let mut txn = rows::begin(client);
+    let mut created = Vec::new();
     for (old, object) in objects(&contents, &restore, &selection) {
         let is_there = selection.existing.contains(&old);
+        if !is_there && restore.database.is_some() && matches!(object, Descriptor::Role(_)) {
+            created.push(format!("\"{}\"", object.name()));
+        }
         put(&env.catalog, &mut txn, &mut changes, object, (is_there, restore.database.is_none()))
             .await?;
     }
@@ -40,9 +53,23 @@ pub(super) async fn run(
             statistics::put(&mut txn, &mut changes, selection.number(table), found);
         }
     }
-    claim.save_in(&mut txn, |job| (job.state, job.done) = (JobState::Succeeded, job.total)).await?;
 
-    // The commit ends the job, and with it this future. All nodes still have to hear of the objects.
+    let end = |job: &mut Job| {
+        job.done = job.total;
+        if !created.is_empty() {
+            job.description += &format!("; {CREATED_ROLES}{}", created.join(", "));
+        }
+        match client.active_version() >= Version::INTEGRITY {
+            true => {
+                job.checkpoint =
+                    Progress { stage: Stage::Committed, ..Progress::default() }.to_bytes()
+            }
+            false => job.state = JobState::Succeeded,
+        }
+    };
+    claim.save_in(&mut txn, end).await?;
+
+    // All nodes have to hear of the objects, even if this future is dropped.
     let (sender, outcome) = oneshot::channel();
     client.clock().spawn(Box::pin(async move {
         drop(sender.send(commit(&env.catalog, txn, &changes).await))
@@ -91,6 +118,9 @@ fn objects(
             }
             (Descriptor::Role(role), _) => {
                 let role = Arc::make_mut(role);
+                if restore.database.is_some() {
+                    *role = unprivileged(role, selection);
+                }
                 role.default_acls.retain(|own| selection.databases.contains(&own.database));
                 role.settings
                     .retain(|own| own.database == 0 || selection.databases.contains(&own.database));
@@ -106,6 +136,26 @@ fn objects(
         (old.oid(), object)
     };
     objects.map(adapted).collect()
+}
+
+/// A role that a single database needs may have been dropped on purpose. It gets no way in, and no rights beyond that
+/// database.
+fn unprivileged(role: &Role, selection: &Selection) -> Role {
+    let mut memberships = role.memberships.clone();
+    memberships.retain(|own| {
+        selection.roles.contains(&own.role) && !selection.existing.contains(&own.role)
+    });
+    Role {
+        is_superuser: false,
+        can_login: false,
+        can_create_db: false,
+        can_create_role: false,
+        can_replicate: false,
+        bypasses_policies: false,
+        password: None,
+        memberships,
+        ..role.clone()
+    }
 }
 
 async fn put(
@@ -155,6 +205,12 @@ pub(crate) async fn revert(env: Env, claim: Claim) -> JobResult<()> {
     let Progress { stage, selection, .. } = claim.job.checkpoint()?;
     if stage < Stage::Loading {
         return Ok(());
+    }
+
+    // It is too late to cancel it.
+    if stage == Stage::Committed {
+        env.catalog.publish_all().await?;
+        return claim.save(|job| (job.state, job.error) = (JobState::Succeeded, None)).await;
     }
 
     for database in &selection.databases {

@@ -3,6 +3,7 @@
 use crate::Archive;
 use crate::chain::Chain;
 use crate::manifest::DataFile;
+use crate::reader::{FileReader, in_order};
 use crate::rows::RowReader;
 use base::codec::{Direction, KeyReader};
 use base::layout::{PRIMARY_INDEX, index_span, split_key};
@@ -41,14 +42,11 @@ impl Contents {
         let (mut descriptors, mut statistics) = (BTreeMap::new(), BTreeMap::new());
         let mut large_objects: BTreeMap<Oid, LargeObjects> = BTreeMap::new();
 
-        let files = files
-            .iter()
-            .enumerate()
-            .flat_map(|(place, files)| files.iter().map(move |file| (place, file)));
-        let files: Vec<_> =
-            files.filter(|(_, file)| spans.iter().any(|span| span.overlaps(&file.span))).collect();
-        for (place, file) in files {
-            let mut rows = RowReader::new(archive.read(&file.name).await?);
+        let mut files = in_order(files);
+        files.retain(|(_, file)| spans.iter().any(|span| span.overlaps(&file.span)));
+        let mut reader = FileReader::new(archive, &files);
+        while let Some(((place, file), body)) = reader.next().await? {
+            let mut rows = RowReader::new(archive.unseal(&file.name, body)?);
             while let Some((key, life, value)) = rows.next()? {
                 if !life.counts(chain.floor(place), chain.at)
                     || !spans.iter().any(|span| span.contains(key))

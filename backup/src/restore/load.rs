@@ -1,12 +1,14 @@
 //! Checks files, and writes their rows.
 
 use super::selection::Selection;
+use crate::archive::damaged;
 use crate::manifest::DataFile;
 use crate::rows::RowReader;
 use crate::upkeep::AT_ONCE;
-use crate::{Archive, Env, Location};
+use crate::{Archive, Env, Layer, Location};
 use base::api::{Write, WriteCondition, WriteOp};
 use base::{Timestamp, yield_if_due};
+use bytes::Bytes;
 use catalog::UnknownFields;
 use catalog::record::{get_field, record};
 use catalog::wire::Wire;
@@ -25,10 +27,23 @@ pub(super) struct Load {
     pub location: Location,
     /// `None` if the files are only checked.
     pub selection: Option<Selection>,
+    /// Only before [`base::Version::INTEGRITY`].
     pub files: Vec<DataFile>,
+    /// Since then the files are ranges of positions in the manifest of a layer.
+    pub layer: Option<Layer>,
+    pub positions: Vec<(u64, u64)>,
     pub unknown: UnknownFields,
 }
-record!(Load { 1: location, 2: selection, 3: files });
+record!(Load { 1: location, 2: selection, 3: files, 4: layer, 5: positions });
+
+impl Load {
+    async fn files(&self, archive: &Archive) -> JobResult<Vec<DataFile>> {
+        let Some(layer) = &self.layer else { return Ok(self.files.clone()) };
+        let all = archive.manifest(layer).await?.files;
+        let ranges = self.positions.iter().map(|(from, to)| all.get(*from as usize..*to as usize));
+        Ok(ranges.collect::<Option<Vec<_>>>().ok_or_else(|| damaged(&layer.name()))?.concat())
+    }
+}
 
 pub(crate) async fn run_part(env: Env, claim: Claim) -> JobResult<()> {
     let (load, mut count): (Load, u64) = (get_field(&claim.job.argument)?, claim.job.checkpoint()?);
@@ -36,13 +51,14 @@ pub(crate) async fn run_part(env: Env, claim: Claim) -> JobResult<()> {
     let one = async |file: &DataFile| match &load.selection {
         None => archive.check(&file.name).await.map(drop),
         Some(selection) => {
-            let mut loader = Loader::new(&claim, &archive, selection);
-            loader.add(file, Timestamp::ZERO, Timestamp::MAX).await?;
+            let mut loader = Loader::new(&claim, selection);
+            loader.add(archive.read(&file.name).await?, Timestamp::ZERO, Timestamp::MAX).await?;
             loader.flush().await
         }
     };
 
-    for files in load.files[count as usize..].chunks(AT_ONCE) {
+    let files = load.files(&archive).await?;
+    for files in files[count as usize..].chunks(AT_ONCE) {
         let mut all = Vec::new();
         for file in files {
             all.push(one(file));
@@ -58,29 +74,23 @@ pub(crate) async fn run_part(env: Env, claim: Claim) -> JobResult<()> {
 /// Gathers the rows of files, and writes them.
 pub(super) struct Loader<'a> {
     claim: &'a Claim,
-    archive: &'a Archive,
     selection: &'a Selection,
     writes: Vec<Write>,
     bytes: usize,
 }
 
 impl<'a> Loader<'a> {
-    pub(super) fn new(
-        claim: &'a Claim,
-        archive: &'a Archive,
-        selection: &'a Selection,
-    ) -> Loader<'a> {
-        Loader { claim, archive, selection, writes: Vec::new(), bytes: 0 }
+    pub(super) fn new(claim: &'a Claim, selection: &'a Selection) -> Loader<'a> {
+        Loader { claim, selection, writes: Vec::new(), bytes: 0 }
     }
 
     /// Takes the newest versions at `at` that lie above `floor`. True when it is time to write.
     pub(super) async fn add(
         &mut self,
-        file: &DataFile,
+        plain: Bytes,
         floor: Timestamp,
         at: Timestamp,
     ) -> JobResult<bool> {
-        let plain = self.archive.read(&file.name).await?;
         self.bytes += plain.len();
         let mut rows = RowReader::new(plain);
 

@@ -3,21 +3,28 @@
 //! 1. It reads the catalog of the moment, and gives what is to be restored OIDs of this cluster ([`selection`]).
 //! 2. All nodes check files. Nothing has changed so far.
 //! 3. All nodes load the full layer into storage that no descriptor names; then the job applies the later layers.
-//! 4. One transaction writes the descriptors and ends the job ([`commit`]).
+//! 4. One transaction writes the descriptors ([`commit`]). The job ends when all nodes know them.
 //!
 //! **A restore is there as a whole or not at all.** Rows are written on the condition of [`Claim::fence`].
+//!
+//! The rows of the job are rewritten at each checkpoint, so they list neither layers nor files.
 
 mod commit;
 mod contents;
 mod load;
 mod selection;
 
+pub use commit::created_roles;
 pub(crate) use commit::revert;
 pub(crate) use load::run_part;
 
+use crate::archive::missing;
 use crate::chain::Chain;
 use crate::manifest::DataFile;
+use crate::reader::{ChainFile, FileReader, in_order};
 use crate::{Archive, Env, LOAD, Location};
+use base::Version;
+use bytes::Bytes;
 use catalog::UnknownFields;
 use catalog::record::{get_field, record};
 use catalog::wire::{Wire, wire_enum};
@@ -25,6 +32,9 @@ use contents::Contents;
 use jobs::{Claim, JobResult};
 use load::{Load, Loader};
 use selection::Selection;
+
+/// Incremental layers get a checkpoint at least after so many files.
+const CHECKPOINT_FILES: u64 = 1_000;
 
 /// The argument of the job.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -47,8 +57,10 @@ enum Stage {
     Checking,
     Loading,
     Applying,
+    /// Since [`Version::INTEGRITY`].
+    Committed,
 }
-wire_enum!(Stage { New = 1, Checking = 2, Loading = 3, Applying = 4 });
+wire_enum!(Stage { New = 1, Checking = 2, Loading = 3, Applying = 4, Committed = 5 });
 
 /// The checkpoint.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -58,33 +70,47 @@ struct Progress {
     selection: Selection,
     /// The files of incremental layers that are applied.
     applied: u64,
+    /// That of the whole chain, if `chain` has only the full layer. Since [`Version::INTEGRITY`].
+    digest: Bytes,
+    /// The files of incremental layers that are checked.
+    checked: u64,
     unknown: UnknownFields,
 }
-record!(Progress { 1: stage, 2: chain, 3: selection, 4: applied });
+record!(Progress { 1: stage, 2: chain, 3: selection, 4: applied, 5: digest, 6: checked });
 
 pub(crate) async fn run(env: Env, claim: Claim) -> JobResult<()> {
     let (restore, mut progress): (Restore, Progress) =
         (get_field(&claim.job.argument)?, claim.job.checkpoint()?);
+    if progress.stage == Stage::Committed {
+        return Ok(env.catalog.publish_all().await?);
+    }
+
     let archive = Archive::at(&*env.stores, &restore.location).await?;
     let mut time = claim.job.as_of;
     if progress.stage == Stage::New {
         (progress.chain, time) = archive.chain(restore.time).await?;
     }
-    let mut files = archive.files(&progress.chain.layers).await?;
-    let contents = Contents::read(&archive, &progress.chain, &files).await?;
+    let chain = progress.whole_chain(&claim, &archive).await?;
+    let files = archive.files(&chain.layers).await?;
+    let contents = Contents::read(&archive, &chain, &files).await?;
     if progress.stage == Stage::New {
         progress.selection = Selection::choose(&env.catalog, &contents, &restore).await?;
     }
 
+    let mut later = in_order(&files);
+    later.retain(|(_, file)| progress.selection.needs(&file.span));
+    let all = bytes(later.iter().map(|(_, file)| *file));
+    later.retain(|(place, _)| *place > 0);
+    let full = all - bytes(later.iter().map(|(_, file)| *file));
+
     // Each file is checked, and then loaded.
-    files.iter_mut().for_each(|files| files.retain(|file| progress.selection.needs(&file.span)));
-    let (all, full) = (bytes(files.iter().flatten()), bytes(&files[0]));
     if progress.stage == Stage::New {
-        claim.save(|job| (job.as_of, job.total) = (time, 2 * all)).await?;
-        progress.share(&claim, &restore, Stage::Checking, &files.concat()).await?;
+        claim.save(|job| (job.as_of, job.total) = (time, all.saturating_mul(2))).await?;
+        progress.share(&claim, &restore, Stage::Checking, &files[0]).await?;
     }
     if progress.stage == Stage::Checking {
-        claim.gather(0).await?;
+        progress.check(&claim, &archive, &later).await?;
+        claim.gather(all - full).await?;
         progress.share(&claim, &restore, Stage::Loading, &files[0]).await?;
     }
     if progress.stage == Stage::Loading {
@@ -92,16 +118,43 @@ pub(crate) async fn run(env: Env, claim: Claim) -> JobResult<()> {
         progress.share(&claim, &restore, Stage::Applying, &[]).await?;
     }
 
-    progress.apply(&claim, &archive, &files, all + full).await?;
+    progress.apply(&claim, &archive, &chain, &later).await?;
     commit::run(env, claim, contents, restore, progress.selection).await
 }
 
 fn bytes<'a>(files: impl IntoIterator<Item = &'a DataFile>) -> u64 {
-    files.into_iter().map(|file| file.bytes).sum()
+    files.into_iter().fold(0, |sum, file| sum.saturating_add(file.bytes))
 }
 
 impl Progress {
-    /// Begins a stage, in which each node gets a stretch of the files.
+    /// Returns the chain, of which the checkpoint keeps only the full layer and a digest.
+    async fn whole_chain(&mut self, claim: &Claim, archive: &Archive) -> JobResult<Chain> {
+        if self.digest.is_empty() {
+            let chain = self.chain.clone();
+            if claim.client.active_version() >= Version::INTEGRITY {
+                self.digest = chain.digest();
+                self.chain.layers.truncate(1);
+            }
+            return Ok(chain);
+        }
+
+        let (mut layers, full) = (archive.layers().await?, &self.chain.layers[0]);
+        layers.retain(|layer| !layer.is_full() || layer == full);
+        if !layers.contains(full) {
+            return Err(missing(&full.name()));
+        }
+        let chain = archive.chain_to(&layers, self.chain.at).await?;
+
+        // A slow backup may have added an overlapping layer. To apply all changes again gives the same rows.
+        let digest = chain.digest();
+        if digest != self.digest {
+            (self.digest, self.applied, self.checked) = (digest, 0, 0);
+            claim.save(|job| job.checkpoint = self.to_bytes()).await?;
+        }
+        Ok(chain)
+    }
+
+    /// Begins a stage, in which each node gets a stretch of the needed files of the full layer.
     async fn share(
         &mut self,
         claim: &Claim,
@@ -113,38 +166,77 @@ impl Progress {
         let selection = (stage == Stage::Loading).then(|| self.selection.clone());
         let load = Load { location: restore.location.clone(), selection, ..Load::default() };
 
-        let stretches = files.chunks(files.len().div_ceil(nodes.len()).max(1));
-        let parts =
-            stretches.map(|files| Load { files: files.to_vec(), ..load.clone() }.to_bytes());
-        let parts = nodes.into_iter().zip(parts).collect();
+        let needed: Vec<usize> =
+            (0..files.len()).filter(|at| self.selection.needs(&files[*at].span)).collect();
+        let mut parts = Vec::new();
+        for (node, stretch) in
+            nodes.iter().zip(needed.chunks(needed.len().div_ceil(nodes.len()).max(1)))
+        {
+            let mut part = load.clone();
+            if claim.client.active_version() >= Version::INTEGRITY {
+                let runs = stretch.chunk_by(|a, b| a + 1 == *b);
+                part.positions =
+                    runs.map(|run| (run[0] as u64, (run[0] + run.len()) as u64)).collect();
+                part.layer = self.chain.layers.first().cloned();
+            } else {
+                part.files = stretch.iter().map(|at| files[*at].clone()).collect();
+            }
+            parts.push((*node, part.to_bytes()));
+        }
+
         self.stage = stage;
         claim.share(LOAD, parts, |job| job.checkpoint = self.to_bytes()).await
     }
 
-    /// Applies the incremental layers in their order.
+    /// Checks the files of the incremental layers.
+    async fn check(
+        &mut self,
+        claim: &Claim,
+        archive: &Archive,
+        files: &[ChainFile<'_>],
+    ) -> JobResult<()> {
+        let (mut reader, mut bytes) =
+            (FileReader::new(archive, &files[self.checked as usize..]), 0);
+        while let Some((_, body)) = reader.next().await? {
+            (self.checked, bytes) = (self.checked + 1, bytes + body.len() as u64);
+            if self.checked.is_multiple_of(CHECKPOINT_FILES) {
+                self.save(claim, std::mem::take(&mut bytes)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Applies them in their order.
     async fn apply(
         &mut self,
         claim: &Claim,
         archive: &Archive,
-        files: &[Vec<DataFile>],
-        mut done: u64,
+        chain: &Chain,
+        files: &[ChainFile<'_>],
     ) -> JobResult<()> {
         let selection = self.selection.clone();
-        let mut loader = Loader::new(claim, archive, &selection);
-        let later = files.iter().enumerate().skip(1);
-        let later: Vec<_> =
-            later.flat_map(|(place, files)| files.iter().map(move |file| (place, file))).collect();
+        let mut loader = Loader::new(claim, &selection);
+        let (mut reader, mut bytes) =
+            (FileReader::new(archive, &files[self.applied as usize..]), 0);
 
-        for (count, (place, file)) in (1..).zip(later) {
-            done += file.bytes;
-            if count > self.applied
-                && loader.add(file, self.chain.floor(place), self.chain.at).await?
+        while let Some(((place, file), body)) = reader.next().await? {
+            (self.applied, bytes) = (self.applied + 1, bytes + body.len() as u64);
+            let plain = archive.unseal(&file.name, body)?;
+            if loader.add(plain, chain.floor(place), chain.at).await?
+                || self.applied.is_multiple_of(CHECKPOINT_FILES)
             {
                 loader.flush().await?;
-                self.applied = count;
-                claim.save(|job| (job.checkpoint, job.done) = (self.to_bytes(), done)).await?;
+                self.save(claim, std::mem::take(&mut bytes)).await?;
             }
         }
         loader.flush().await
+    }
+
+    async fn save(&self, claim: &Claim, bytes: u64) -> JobResult<()> {
+        claim
+            .save(|job| {
+                (job.checkpoint, job.done) = (self.to_bytes(), job.done.saturating_add(bytes))
+            })
+            .await
     }
 }

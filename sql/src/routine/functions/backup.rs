@@ -6,12 +6,13 @@ use crate::state::engine::Engine;
 use backup::{Archive, BACKUP, Backup, RESTORE, Restore};
 use base::BoxFuture;
 use bytes::Bytes;
+use catalog::record::get_field;
 use catalog::wire::Wire;
 use jobs::{Job, JobError, JobResult, JobState, Order, rows};
 use plan::catalog_view::HostFunction;
 use replication::{EPOCH_MICROS, subscription};
 use txn::Spawned;
-use types::{Datum, Oid, SqlType, oid, sqlstate};
+use types::{Datum, Oid, Severity, SqlError, SqlType, oid, sqlstate};
 
 /// Longest name of a database, in bytes.
 const NAME_BYTES_MAX: usize = 63;
@@ -95,20 +96,46 @@ pub(super) async fn backup(view: &StatementContext, args: &[Datum]) -> JobResult
         ..Backup::default()
     };
 
-    // A script that starts a continuous backup may run again.
     let description =
         format!("{}{}", shown(&url), if *is_continuous { ", continuous" } else { "" });
-    let is_same = |job: &Job| {
-        *is_continuous && job.description == description && job.state == JobState::Running
-    };
-    let id = match rows::active(engine.client()).await?.into_iter().find(is_same) {
-        Some(running) => running.id,
+    let id = match restart(engine, &archive, &backup).await? {
+        Some(running) => running,
         None => start(engine, BACKUP, description, backup.to_bytes()).await?,
     };
     if !matches!(args[4], Datum::Bool(true)) {
         jobs::wait(engine.client(), id, |job| *is_continuous && job.as_of > 0).await?;
     }
     Ok(Datum::Int8(id as i64))
+}
+
+/// A script that starts a continuous backup may run again. The job of that place then begins anew with the given
+/// options and credentials, so that the call waits for a layer of its own.
+async fn restart(engine: &Engine, archive: &Archive, backup: &Backup) -> JobResult<Option<u64>> {
+    let is_same = |job: &Job| {
+        (job.kind.as_str(), job.state) == (BACKUP, JobState::Running)
+            && get_field(&job.argument).is_ok_and(|own: Backup| {
+                own.is_continuous
+                    && backup.is_continuous
+                    && own.location.is_same_place(&backup.location)
+            })
+    };
+    let (client, argument) = (engine.client(), backup.to_bytes());
+    let Some(running) = rows::active(client).await?.into_iter().find(is_same) else {
+        return Ok(None);
+    };
+
+    // The work on a first layer is not thrown away for nothing.
+    if running.as_of > 0 || running.argument != argument {
+        archive.check_writable().await?;
+        let mut txn = rows::begin(client);
+        let reset = |job: &mut Job| {
+            (job.argument, job.checkpoint, job.as_of) = (argument, Bytes::new(), 0);
+            Ok(())
+        };
+        jobs::give(client, &mut txn, running.id, Order::Resume, reset).await?;
+        txn.commit().await?;
+    }
+    Ok(Some(running.id))
 }
 
 pub(super) async fn restore(view: &StatementContext, args: &[Datum]) -> JobResult<Datum> {
@@ -146,7 +173,11 @@ pub(super) async fn restore(view: &StatementContext, args: &[Datum]) -> JobResul
 
     // The caller may go on through any node.
     if !matches!(args[5], Datum::Bool(true)) {
-        jobs::wait(engine.client(), id, |_| false).await?;
+        let job = jobs::wait(engine.client(), id, |_| false).await?;
+        if let Some(roles) = backup::created_roles(&job.description) {
+            let notice = SqlError::new(sqlstate::SUCCESSFUL_COMPLETION, roles);
+            view.shared.notice(notice.with_severity(Severity::Notice));
+        }
         engine.catalog().publish_all().await?;
     }
     Ok(Datum::Int8(id as i64))

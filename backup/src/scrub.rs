@@ -1,0 +1,69 @@
+//! A continuous backup slowly rereads the files that it depends on, so that it does not build on lost ones for ever.
+
+use crate::archive::{is_damage, missing};
+use crate::manifest::DataFile;
+use crate::{Archive, Layer};
+use jobs::JobResult;
+
+/// Bytes that a step reads on average, and the least that a file counts for.
+const STEP_BYTES: u64 = 256 << 10;
+const FILE_BYTES_MIN: u64 = 32 << 10;
+
+/// One pass after the other over the newest chain.
+#[derive(Default)]
+pub(crate) struct Scrubber {
+    /// What is left of this pass, the next one last.
+    layers: Vec<Layer>,
+    /// The layer that is being read, and its remaining files.
+    layer: Layer,
+    files: Vec<DataFile>,
+    /// Bytes that earlier steps have read beyond their share.
+    debt: u64,
+}
+
+impl Scrubber {
+    /// Reads the manifest of `last`, which the next layer follows, and a few older files.
+    pub(crate) async fn step(&mut self, archive: &Archive, last: &Layer) -> JobResult<()> {
+        if self.layers.is_empty() && self.files.is_empty() {
+            self.begin_pass(archive, last).await?;
+        }
+        let (outcome, layer) = match archive.check(&last.name()).await {
+            Ok(_) => (self.read_some(archive).await, self.layer.clone()),
+            Err(error) => (Err(error), last.clone()),
+        };
+
+        // A layer that a newer full one has replaced may have been pruned.
+        if outcome.as_ref().is_err_and(is_damage) {
+            self.begin_pass(archive, last).await?;
+            if !self.layers.contains(&layer) {
+                return Ok(());
+            }
+        }
+        outcome
+    }
+
+    async fn begin_pass(&mut self, archive: &Archive, last: &Layer) -> JobResult<()> {
+        let layers = archive.layers().await?;
+        let newest = layers.last().filter(|newest| newest.upto >= last.upto);
+        let upto = newest.ok_or_else(|| missing(&last.name()))?.upto;
+        self.layers = archive.chain_to(&layers, upto).await?.layers;
+        self.layers.reverse();
+        self.files.clear();
+        Ok(())
+    }
+
+    async fn read_some(&mut self, archive: &Archive) -> JobResult<()> {
+        self.debt = self.debt.saturating_sub(STEP_BYTES);
+        while self.debt < STEP_BYTES {
+            if let Some(file) = self.files.pop() {
+                self.debt += FILE_BYTES_MIN.max(archive.check(&file.name).await?.len() as u64);
+            } else if let Some(layer) = self.layers.pop() {
+                (self.layer, self.debt) = (layer, self.debt + FILE_BYTES_MIN);
+                self.files = archive.manifest(&self.layer).await?.files;
+            } else {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
