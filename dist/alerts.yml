@@ -52,3 +52,28 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations: {summary: "The RPC port of {{ $labels.instance }} is open without certificates."}
+      - alert: ShardDBBackupOld
+        expr: time() - max(sharddb_backup_timestamp_seconds{backup="newest"} > 0) > 26 * 3600
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "The newest backup is more than a day old."}
+      - alert: ShardDBContinuousBackupBehind
+        expr: time() - max(sharddb_backup_timestamp_seconds{backup="continuous"} > 0) > 300
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "A continuous backup is more than five minutes behind."}
+      - alert: ShardDBJobRetrying
+        expr: max by (kind) (sharddb_jobs{state="retrying"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A {{ $labels.kind }} keeps failing; sharddb.jobs has the error."}
+      - alert: ShardDBJobFailed
+        expr: time() - max by (kind) (sharddb_job_failure_timestamp_seconds) < 3600
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "A {{ $labels.kind }} has failed; sharddb.jobs has the error."}
+      - alert: ShardDBReplicationSlotUnused
+        expr: max by (state) (sharddb_replication_slots{state!="active"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "A replication slot is {{ $labels.state }}."}

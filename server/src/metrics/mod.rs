@@ -11,6 +11,7 @@
 
 mod histogram;
 mod history;
+mod jobs;
 mod operation;
 mod proxy;
 mod requests;
@@ -44,6 +45,7 @@ pub(crate) struct Metrics {
     meta: RequestMetrics,
     samples: SampleMetrics,
     pub(crate) history: Arc<History>,
+    pub(crate) jobs: jobs::JobMetrics,
 }
 
 impl Metrics {
@@ -56,7 +58,9 @@ impl Metrics {
         role(&mut registry, "node").register_collector(Box::new(crate::memory::MemoryMetrics));
         let history = Arc::<History>::default();
         role(&mut registry, "node").register_collector(Box::new(history::ProcessorTime));
-        Metrics { registry, proxy, shard, meta, samples, history }
+        let jobs = jobs::JobMetrics::default();
+        role(&mut registry, "proxy").register_collector(Box::new(jobs.clone()));
+        Metrics { registry, proxy, shard, meta, samples, history, jobs }
     }
 
     /// A statement has been answered; `error` is its SQLSTATE.

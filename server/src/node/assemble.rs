@@ -89,6 +89,7 @@ impl Foundation {
         if let Some(engine) = &engine {
             open_catalog(engine).await?;
             tokio::spawn(engine.clone().run_jobs());
+            tokio::spawn(self.metrics.jobs.clone().watch(engine.client().clone()));
         }
         Ok(node)
     }

@@ -1,5 +1,6 @@
 //! What statements have in common that differ only in constants, blanks, comments and the case of keywords.
 
+use super::statements::redaction::has_secret;
 use std::hash::Hasher;
 
 /// Most bytes of a text that are kept.
@@ -14,7 +15,7 @@ pub(crate) struct Fingerprint {
 }
 
 #[derive(PartialEq)]
-enum Kind {
+pub(super) enum Kind {
     Blank,
     Constant,
     /// In dollar quotes: the body of a function, or a constant.
@@ -31,7 +32,8 @@ impl Fingerprint {
         while !rest.is_empty() {
             let (kind, length) = token(rest.as_bytes());
             let (own, behind) = rest.split_at(rest.ceil_char_boundary(length));
-            let is_constant = kind == Kind::Constant || (kind == Kind::Body && is_query);
+            let is_constant =
+                kind == Kind::Constant || (kind == Kind::Body && (is_query || has_secret(own)));
             match kind {
                 Kind::Blank => {}
                 _ if is_constant => hasher.write_u16(u16::MAX),
@@ -56,7 +58,7 @@ impl Fingerprint {
 }
 
 /// The first token of a text that is not empty, and its length.
-fn token(text: &[u8]) -> (Kind, usize) {
+pub(super) fn token(text: &[u8]) -> (Kind, usize) {
     let run = |from: usize, is: &dyn Fn(u8) -> bool| {
         from + text[from..].iter().take_while(|byte| is(**byte)).count()
     };

@@ -115,7 +115,7 @@ fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {
         state_changed: activity.state_change_millis,
         transaction_started: transaction.began(),
         state: activity.state.to_owned(),
-        query: activity.shown_query().to_owned(),
+        query: super::statements::redaction::redacted(activity.shown_query()),
         txn: transaction.rows.txn(),
         wait: wait_of(engine, session),
         progress: activity.progress,

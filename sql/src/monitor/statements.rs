@@ -1,11 +1,14 @@
 //! Calls and times of statements, by their fingerprints.
 
+pub(crate) mod redaction;
+
 use super::fingerprint::TEXT_BYTES_MAX;
 use super::{Answer, Fingerprint, Question, gather};
 use crate::state::session_state::SessionState;
 use bincode::{Decode, Encode};
 use catalog::Oid;
 use parking_lot::Mutex;
+use redaction::has_secret;
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -87,7 +90,9 @@ impl StatementStatistics {
         }
 
         let first = || {
-            let sample = sample.filter(|text| text.len() <= TEXT_BYTES_MAX).map(str::to_owned);
+            let sample = sample
+                .filter(|text| text.len() <= TEXT_BYTES_MAX && !has_secret(text))
+                .map(str::to_owned);
             (
                 StatementReport {
                     key,

@@ -5,6 +5,7 @@ use crate::common::sink::RowSink;
 use crate::execute::job::Output;
 use crate::monitor::counters::Counter;
 use crate::monitor::sessions::{self, Wait};
+use crate::monitor::statements::redaction::{has_secret, redacted};
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::Statement;
 use crate::state::guc::{LogStatement, Logging};
@@ -142,6 +143,11 @@ impl Session {
             true => (self.info.activity.lock().query.clone(), &[][..]),
             false => (statement.text.clone(), params),
         };
+        let (text, params) = match has_secret(&text) {
+            true => (redacted(&text).into(), &[][..]),
+            false => (text, params),
+        };
+
         let settings = self.settings();
         let shown = |(value, ty): (&Datum, catalog::Oid)| match value {
             _ if functions::is_large(value) => "…".to_owned(),
@@ -191,7 +197,7 @@ async fn log_lock_waits(shared: Arc<SessionState>, after: Duration) -> Infallibl
             Wait::Table(table, _) => format!("relation {table}"),
             Wait::Advisory(..) => "an advisory lock".to_owned(),
         };
-        let statement = shared.info.activity.lock().shown_query().to_owned();
+        let statement = redacted(shared.info.activity.lock().shown_query());
         tracing::info!(target: "query", pid, user = user_of(&shared), ?blockers, statement, "still waiting for {lock} after {} ms", after.as_millis());
         is_logged = true;
     }

@@ -14,7 +14,7 @@ source! {
         database_id => id(found.0.key.1),
         query_id => if may_watch(view, found.0.key.0) { Datum::Int8(found.0.key.2) } else { Datum::Null },
         query => text(if may_watch(view, found.0.key.0) { &found.0.text } else { HIDDEN }),
-        sample => opt_text(found.0.sample.as_ref().filter(|_| may_watch(view, found.0.key.0))),
+        sample => opt_text(found.0.sample.as_ref().filter(|_| view.current().has(found.0.key.0))),
         calls => int8(found.0.calls),
         rows => int8(found.0.rows),
         total_ms => Datum::Float8(found.0.total),

@@ -1,0 +1,135 @@
+//! Metrics of the cluster's jobs and replication slots. Every node that serves SQL reports the same.
+
+use base::Version;
+use jobs::{Job, JobResult, JobState, rows};
+use parking_lot::Mutex;
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::gauge::ConstGauge;
+use replication::{slot, subscription};
+use std::sync::Arc;
+use std::time::Duration;
+use txn::TxnClient;
+
+/// Time between two readings. A request for metrics does not wait for the cluster.
+const EVERY: Duration = Duration::from_secs(5);
+
+const KINDS: [&str; 3] = [backup::BACKUP, backup::RESTORE, subscription::JOB];
+const MICROS: u64 = 1_000_000;
+
+/// The last reading.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct JobMetrics(Arc<Mutex<Reading>>);
+
+#[derive(Debug, Default)]
+struct Reading {
+    jobs: Vec<Job>,
+    slots: Vec<SlotReading>,
+}
+
+#[derive(Debug)]
+struct SlotReading {
+    name: String,
+    state: &'static str,
+    lag_seconds: u64,
+}
+
+impl JobMetrics {
+    /// Never returns.
+    pub(crate) async fn watch(self, client: TxnClient) {
+        loop {
+            if client.active_version() >= Version::FEED
+                && let Err(error) = self.read(&client).await
+            {
+                tracing::debug!(%error, "the metrics of jobs and slots are not current");
+            }
+            client.clock().sleep(EVERY).await;
+        }
+    }
+
+    async fn read(&self, client: &TxnClient) -> JobResult<()> {
+        let (jobs, safe_point) = (rows::all(client).await?, client.safe_point().await?);
+        let (slots, now) = (slot::list(client).await?, client.now().await?);
+        let reading = |slot: slot::Slot| SlotReading {
+            state: match slot.active(now) {
+                _ if slot.confirmed < safe_point => "lost",
+                Some(_) => "active",
+                None => "inactive",
+            },
+            lag_seconds: now.millis().saturating_sub(slot.confirmed.millis()) / 1000,
+            name: slot.name,
+        };
+        let slots: Vec<SlotReading> = slots.into_iter().map(reading).collect();
+
+        let mut last = self.0.lock();
+        for slot in slots.iter().filter(|slot| slot.state == "lost") {
+            if !last.slots.iter().any(|old| old.name == slot.name && old.state == slot.state) {
+                tracing::warn!(slot = slot.name, "a replication slot has lost its history");
+            }
+        }
+        *last = Reading { jobs, slots };
+        Ok(())
+    }
+}
+
+/// Labels, and the value.
+type Series = (Vec<(&'static str, String)>, u64);
+
+fn series(labels: &[(&'static str, &str)], value: u64) -> Series {
+    (labels.iter().map(|(name, text)| (*name, (*text).to_owned())).collect(), value)
+}
+
+fn state(job: &Job) -> &'static str {
+    if job.state == JobState::Running && job.error.is_some() {
+        "retrying"
+    } else {
+        job.state.name()
+    }
+}
+
+impl Collector for JobMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
+        let mut put = |name: &str, help: &str, all: &[Series]| -> std::fmt::Result {
+            let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
+            for (labels, value) in all {
+                ConstGauge::new(*value as i64).encode(family.encode_family(labels)?)?;
+            }
+            Ok(())
+        };
+        let reading = self.0.lock();
+        let Reading { jobs, slots } = &*reading;
+
+        let (mut counts, mut failures) = (Vec::new(), Vec::new());
+        for kind in KINDS {
+            let own = jobs.iter().filter(|job| job.kind == kind);
+            for name in ["running", "retrying", "paused", "reverting"] {
+                let count = own.clone().filter(|job| state(job) == name).count();
+                counts.push(series(&[("kind", kind), ("state", name)], count as u64));
+            }
+            let failed = own.filter(|job| job.state == JobState::Failed).map(|job| job.finished);
+            failures.push(series(&[("kind", kind)], failed.max().unwrap_or(0) / MICROS));
+        }
+        put("jobs", "Jobs that have not ended.", &counts)?;
+        put("job_failure_timestamp_seconds", "When a job last failed.", &failures)?;
+
+        let backups = jobs.iter().filter(|job| job.kind == backup::BACKUP && job.as_of > 0);
+        let newest = backups.clone().map(|job| job.as_of).max().unwrap_or(0);
+        let slowest =
+            backups.filter(|job| !job.state.is_final()).map(|job| job.as_of).min().unwrap_or(0);
+        let times = [("newest", newest), ("continuous", slowest)]
+            .map(|(which, time)| series(&[("backup", which)], time / MICROS));
+        put("backup_timestamp_seconds", "The last moment that a backup can restore.", &times)?;
+
+        let counts = ["active", "inactive", "lost"].map(|name| {
+            series(
+                &[("state", name)],
+                slots.iter().filter(|slot| slot.state == name).count() as u64,
+            )
+        });
+        put("replication_slots", "Replication slots.", &counts)?;
+        let lags: Vec<Series> =
+            slots.iter().map(|slot| series(&[("slot", &slot.name)], slot.lag_seconds)).collect();
+        put("replication_slot_lag_seconds", "The age of a slot's confirmed position.", &lags)
+    }
+}

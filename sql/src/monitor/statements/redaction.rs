@@ -1,0 +1,78 @@
+//! Keeps passphrases, keys and passwords in statements out of the views and the log.
+
+use crate::monitor::Fingerprint;
+use crate::monitor::fingerprint::{Kind, token};
+
+/// How many levels of quoted code are searched, as in `DO $$ … EXECUTE '…' … $$`.
+const DEPTH_MAX: usize = 3;
+
+/// The text, without its constants if one of them may be secret.
+pub(crate) fn redacted(sql: &str) -> String {
+    if has_secret(sql) { Fingerprint::of(sql, true).text } else { sql.to_owned() }
+}
+
+/// True for a call of `sharddb.backup` or `sharddb.restore`, a URL with a key, `PASSWORD '…'` and `CONNECTION '…'`. The
+/// text may be cut or invalid.
+pub(crate) fn has_secret(sql: &str) -> bool {
+    sql.contains("secret_access_key=") || search(sql, DEPTH_MAX)
+}
+
+fn search(mut rest: &str, depth: usize) -> bool {
+    let is_any = |word: &str, all: &[&str]| all.iter().any(|own| own.eq_ignore_ascii_case(word));
+    let mut before = [""; 3];
+    while !rest.is_empty() {
+        let (kind, length) = token(rest.as_bytes());
+        let own;
+        (own, rest) = rest.split_at(rest.ceil_char_boundary(length));
+
+        let is_secret = match kind {
+            Kind::Blank => continue,
+            Kind::Constant | Kind::Body => {
+                let inner = own.splitn(3, '$').nth(2).filter(|_| kind == Kind::Body);
+                let inner = inner.or_else(|| Some(own.split_once('\'')?.1));
+                is_any(before[2], &["password", "connection"])
+                    || inner.is_some_and(|inner| depth > 0 && search(inner, depth - 1))
+            }
+            // The schema may come from the search path. A table may have the same name.
+            _ if own == "(" && is_any(before[2], &["backup", "restore"]) => match before[1] {
+                "." => is_any(before[0], &["sharddb"]),
+                word => !is_any(word, &["into", "table", "copy", "references"]),
+            },
+            _ => false,
+        };
+        if is_secret {
+            return true;
+        }
+        before = [before[1], before[2], own.trim_matches('"')];
+    }
+    false
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_statements_with_secrets_lose_their_constants() {
+        for sql in [
+            "SELECT sharddb.backup('file:///a', passphrase => 'hush')",
+            "SELECT \"sharddb\" . RESTORE /* */ ('a', NULL, NULL, NULL, $$hush$$)",
+            "SELECT backup('a', true, true, 'hush",
+            "DO $a$ BEGIN EXECUTE 'SELECT sharddb.backup(''hush'')'; END $a$",
+            "EXECUTE nightly('s3://b?secret_access_key=hush')",
+            "ALTER ROLE r PASSWORD E'hush'",
+            "CREATE SUBSCRIPTION s CONNECTION 'password=hush' PUBLICATION p",
+        ] {
+            assert!(!redacted(sql).contains("hush"), "{sql}");
+            assert!(
+                !Fingerprint::of(sql, sql.starts_with("SELECT")).text.contains("hush"),
+                "{sql}"
+            );
+        }
+
+        for sql in ["INSERT INTO backup (a) VALUES ('b')", "SELECT app.restore(1), password = 'a'"]
+        {
+            assert_eq!(redacted(sql), sql);
+        }
+    }
+}
