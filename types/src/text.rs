@@ -97,7 +97,13 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
         }
         oid::TSVECTOR | oid::TSQUERY => Datum::Bytea(textsearch::parse(input, ty.oid)?.into()),
 
-        other if reg::is_reg(other) => Datum::Oid(reg::parse(input, other)?),
+        other if reg::is_reg(other) => {
+            let names = settings.names.as_ref().filter(|_| input != "-");
+            match names.and_then(|names| names.0.object_named(other, input)) {
+                Some(found) => found?,
+                None => Datum::Oid(reg::parse(input, other)?),
+            }
+        }
         other => match crate::element_of(other) {
             Some(element) => {
                 // The modifier of `numeric(10,2)[]` belongs to the elements.

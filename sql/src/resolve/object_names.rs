@@ -10,6 +10,10 @@ impl types::ObjectNames for StatementContext {
         FunctionEnv::reg_name(self, reg_type, object)
     }
 
+    fn object_named(&self, reg_type: Oid, name: &str) -> Option<SqlResult<Datum>> {
+        Some(binder::resolve_reg_constant(self, reg_type, name))
+    }
+
     fn domain_condition(&self, base: SqlType, condition: &str, value: &Datum) -> SqlResult<Datum> {
         crate::execute::domain_condition::holds(self, base, condition, value)
     }

@@ -105,7 +105,13 @@ impl Session {
         types: &[SqlType],
         bind: &BindParams,
     ) -> SqlResult<Arc<[Datum]>> {
-        let settings = self.settings();
+        // Arrays, domains and rows may hold the names of objects.
+        let may_name = |ty: &SqlType| {
+            ty.oid >= base::layout::FIRST_USER_OID
+                || (ty.oid > oid::TEXT && types::element_of(ty.oid).is_some_and(types::is_reg))
+        };
+        let settings =
+            if types.iter().any(may_name) { self.output_settings() } else { self.settings() };
         let mut out = Vec::with_capacity(types.len());
         for (i, (ty, value)) in types.iter().zip(&bind.params).enumerate() {
             let format = bind.param_format(i);

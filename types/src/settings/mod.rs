@@ -42,6 +42,10 @@ pub struct Settings {
 pub trait ObjectNames: Send + Sync {
     /// The name of an object as this type shows it. `None` if there is no such object.
     fn object_name(&self, reg_type: Oid, object: Oid) -> Option<String>;
+    /// The inverse. `None` if only the built-in objects are known.
+    fn object_named(&self, _reg_type: Oid, _name: &str) -> Option<SqlResult<Datum>> {
+        None
+    }
     /// Whether a condition of a domain holds for a value of the base type: an SQL text that names
     /// functions of users.
     fn domain_condition(&self, base: SqlType, condition: &str, value: &Datum) -> SqlResult<Datum>;
