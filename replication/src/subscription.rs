@@ -19,9 +19,20 @@ pub struct Progress {
     pub tables: Vec<(Oid, Option<u64>)>,
     /// When the publisher was last heard of, in microseconds since 1970.
     pub heard: u64,
+    /// For `pg_stat_subscription_stats`: errors in the stream and in first copies, and when they were reset.
+    pub apply_errors: u64,
+    pub sync_errors: u64,
+    pub stats_reset: u64,
     pub unknown: UnknownFields,
 }
-record!(Progress { 1: applied, 2: tables, 3: heard });
+record!(Progress {
+    1: applied,
+    2: tables,
+    3: heard,
+    4: apply_errors,
+    5: sync_errors,
+    6: stats_reset
+});
 
 /// Rows of an answer, as text.
 pub type Rows = Vec<Vec<Option<String>>>;

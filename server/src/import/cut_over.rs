@@ -1,9 +1,10 @@
 //! The end of an import.
 
-use super::{Import, NAME, RELATIONS};
+use super::{Import, NAME, RELATIONS, dump};
 use crate::exit::{Failure, print_line};
 use crate::remote::{identifier, literal};
-use types::{SqlResult, sqlstate};
+use std::collections::BTreeSet;
+use types::SqlResult;
 
 impl Import {
     pub(super) async fn cut_over(&mut self) -> Result<(), Failure> {
@@ -21,15 +22,27 @@ impl Import {
         differing.iter().for_each(|line| print_line(&format!("differs: {line}")));
         if !differing.is_empty() {
             return Err(Failure::new(format!(
-                "{} of {tables} tables differ, so the import goes on; are all writers of the source stopped?",
+                "{} of {tables} tables differ, so the import goes on; are all writers of the source stopped? --recopy copies a table again",
                 differing.len()
             )));
         }
 
         let sequences = self.set_sequences().await?;
-        self.refresh_views().await?;
-        self.target.query(&format!("DROP SUBSCRIPTION {name}")).await?;
-        self.drop_publications().await?;
+        for view in self.filled_views().await? {
+            match self.refresh(&view).await {
+                Err(failure) if self.skips_unsupported => {
+                    print_line(&format!("unsupported: {failure}"))
+                }
+                other => other?,
+            }
+        }
+        self.complete_definitions().await?;
+        self.clean_source().await.map_err(|error| {
+            Failure::new(format!(
+                "all is moved, but the source keeps slot {name}, which --abort drops: {}",
+                error.message
+            ))
+        })?;
         self.target.query("ANALYZE").await?;
         print_line(&format!(
             "the import is complete; tables with equal checksums: {tables}, sequences set: {sequences}"
@@ -37,13 +50,37 @@ impl Import {
         Ok(())
     }
 
+    /// One commit ends the subscription, and adds the definitions that have waited for the rows.
+    async fn complete_definitions(&mut self) -> Result<(), Failure> {
+        let mut deferred = dump::schema(&self.from).await?;
+        deferred.retain(|statement| dump::is_deferred(statement));
+        let begin = format!(
+            "BEGIN; SET LOCAL session_replication_role = replica; {}; SAVEPOINT trial",
+            self.unsubscribe()
+        );
+        self.target.query(&begin).await?;
+        self.pin_search_paths(false).await?;
+
+        // An import that an earlier release has begun has them already. What is refused has been skipped at the start.
+        for what in self.define(&deferred, true).await? {
+            print_line(&format!("unsupported: {what}"));
+        }
+        self.target.query("COMMIT").await?;
+        Ok(())
+    }
+
     /// Answers how many tables there are, and a line for each one that differs.
-    async fn compare(&mut self) -> SqlResult<(usize, Vec<String>)> {
+    pub(super) async fn compare(&mut self) -> SqlResult<(usize, Vec<String>)> {
         let columns = "(SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)";
         let tables = self.source.rows(&format!("SELECT {NAME}, {columns} FROM {RELATIONS} AND relkind = 'r' AND relpersistence = 'p' ORDER BY 1")).await?;
         let (mut compared, mut differing) = (0, Vec::new());
+        let present = self.target.column(&format!("SELECT {NAME} FROM {RELATIONS}")).await?;
+        let present: BTreeSet<String> = present.into_iter().collect();
 
         for [table, columns] in &tables {
+            if self.skips_unsupported && !present.contains(table) {
+                continue;
+            }
             let hash = format!(
                 "('x' || left(md5(convert_to(ROW({columns})::text, 'UTF8')), 15))::bit(60)::int8"
             );
@@ -52,11 +89,6 @@ impl Import {
             );
             let (there, here) = tokio::join!(self.source.value(&query), self.target.value(&query));
             match (there?, here) {
-                (_, Err(error))
-                    if error.code == sqlstate::UNDEFINED_TABLE && self.skips_unsupported =>
-                {
-                    continue;
-                }
                 (_, Err(error)) => differing.push(format!("{table}: {}", error.message)),
                 (there, Ok(here)) if there != here => {
                     differing.push(format!("{table}: {there} at the source, {here} here"))
@@ -94,7 +126,7 @@ impl Import {
     }
 
     /// `pg_dump` has made each view after those that it reads.
-    async fn refresh_views(&mut self) -> SqlResult<()> {
+    pub(super) async fn filled_views(&mut self) -> SqlResult<Vec<String>> {
         let filled = self
             .source
             .column(&format!("SELECT {NAME} FROM {RELATIONS} AND relkind = 'm' AND relispopulated"))
@@ -103,9 +135,16 @@ impl Import {
             .target
             .column(&format!("SELECT {NAME} FROM {RELATIONS} AND relkind = 'm' ORDER BY c.oid"))
             .await?;
-        for name in views.iter().filter(|name| filled.contains(name)) {
-            self.target.query(&format!("REFRESH MATERIALIZED VIEW {name}")).await?;
-        }
-        Ok(())
+        Ok(views.into_iter().filter(|name| filled.contains(name)).collect())
+    }
+
+    pub(super) async fn refresh(&mut self, view: &str) -> Result<(), Failure> {
+        // It runs as the view's owner, to whom policies apply.
+        let statement = format!(
+            "SET row_security = on; REFRESH MATERIALIZED VIEW {view}; SET row_security = off"
+        );
+        self.target.query(&statement).await.map(drop).map_err(|error| {
+            Failure::new(format!("materialized view {view} cannot be refreshed: {}", error.message))
+        })
     }
 }

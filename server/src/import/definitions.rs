@@ -1,107 +1,122 @@
-//! The source's roles and schema, as statements.
+//! Runs the source's definitions here, in a transaction that has the savepoint `trial`.
 
-use crate::exit::Failure;
-use crate::remote::{Address, Connection, literal};
-use tokio::process::Command;
-use types::SqlResult;
+use super::dump::{masked, translate};
+use super::{Import, is_transient};
+use crate::exit::{Failure, print_line};
+use types::{SqlError, SqlResult, sqlstate};
 
-/// The roles that the target lacks, with their memberships and settings, and the settings of the database.
-pub(super) async fn roles(
-    source: &mut Connection,
-    target: &mut Connection,
-) -> SqlResult<Vec<String>> {
-    let known: Vec<String> = target
-        .column("SELECT rolname FROM pg_roles")
-        .await?
-        .iter()
-        .map(|name| literal(name))
-        .collect();
-    let is_new = format!("r.rolname NOT IN ({}) AND r.rolname NOT LIKE 'pg\\_%'", known.join(", "));
-    let flags = [
-        ("super", "SUPERUSER"),
-        ("inherit", "INHERIT"),
-        ("createrole", "CREATEROLE"),
-        ("createdb", "CREATEDB"),
-        ("canlogin", "LOGIN"),
-        ("replication", "REPLICATION"),
-        ("bypassrls", "BYPASSRLS"),
-    ];
-    let flags = flags
-        .map(|(column, word)| format!("CASE WHEN rol{column} THEN '{word}' ELSE 'NO{word}' END"))
-        .join(", ");
+impl Import {
+    /// Runs statements, and says why some were refused. Fails if leaving one out would widen a right.
+    pub(super) async fn define(
+        &mut self,
+        statements: &[String],
+        may_exist: bool,
+    ) -> Result<Vec<String>, Failure> {
+        let mut unsupported = Vec::new();
+        for statement in statements {
+            let head = statement.split(" PASSWORD ").next().and_then(|text| text.lines().next());
+            let head = head.unwrap_or_default().trim_end_matches([' ', '(']);
+            let mut refusal = self.try_out(statement).await?;
+            if refusal.is_some()
+                && let Some(translation) = translate(statement)
+            {
+                refusal = self.try_out(&translation.sql).await?;
+                for note in translation.notes.iter().filter(|_| refusal.is_none()) {
+                    print_line(&format!("note: {head}: {note}"));
+                }
+            }
+            let Some(error) =
+                refusal.filter(|error| !may_exist || error.code != sqlstate::DUPLICATE_OBJECT)
+            else {
+                continue;
+            };
 
-    // Only superusers read passwords.
-    let reads_passwords =
-        source.value("SELECT has_table_privilege('pg_authid', 'SELECT')").await? == "t";
-    let (table, password) =
-        if reads_passwords { ("pg_authid", "rolpassword") } else { ("pg_roles", "NULL::text") };
-    let database = literal(&target.value("SELECT quote_ident(current_database())").await?);
-    let queries = [
-        format!(
-            "SELECT concat_ws(' ', 'CREATE ROLE', quote_ident(rolname), {flags}, 'CONNECTION LIMIT', rolconnlimit, \
-             'PASSWORD ' || quote_literal({password}), 'VALID UNTIL ' || quote_literal(rolvaliduntil)) FROM {table} r WHERE {is_new} ORDER BY oid"
-        ),
-        format!(
-            "SELECT format('GRANT %I TO %I%s', g.rolname, r.rolname, CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END) \
-             FROM pg_auth_members JOIN pg_roles g ON g.oid = roleid JOIN pg_roles r ON r.oid = member WHERE {is_new}"
-        ),
-        format!(
-            "SELECT format('ALTER DATABASE %s OWNER TO %I', {database}, pg_get_userbyid(datdba)) FROM pg_database WHERE datname = current_database()"
-        ),
-        // A list is stored as it is written; any other value needs quotes.
-        format!(
-            "SELECT format('ALTER %s SET %I = %s', CASE WHEN setrole = 0 THEN 'DATABASE ' || {database} \
-                 ELSE 'ROLE ' || quote_ident(r.rolname) || CASE WHEN setdatabase = 0 THEN '' ELSE ' IN DATABASE ' || {database} END END, \
-               name, CASE WHEN name IN ('search_path', 'temp_tablespaces') AND value <> '\"\"' THEN value ELSE quote_literal(value) END) \
-             FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) item, \
-               LATERAL (SELECT split_part(item, '=', 1) AS name, substr(item, strpos(item, '=') + 1) AS value) parts \
-             WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database()) OR (setdatabase = 0 AND {is_new})"
-        ),
-    ];
-    source.column(&queries.join("; ")).await
-}
-
-/// What `pg_dump` writes.
-pub(super) async fn schema(from: &Address) -> Result<Vec<String>, Failure> {
-    // Other users of the machine can read a command line.
-    let (mut address, mut command) = (from.clone(), Command::new("pg_dump"));
-    address.set("password", "");
-    address.set("user", from.user());
-    command.envs(from.get("password").map(|password| ("PGPASSWORD", password)));
-    command.args([
-        "--schema-only",
-        "--no-publications",
-        "--no-subscriptions",
-        "--no-tablespaces",
-        "--no-password",
-        "--encoding=UTF8",
-    ]);
-
-    let output = command.arg(format!("--dbname={address}")).output().await;
-    let output = output.map_err(|error| {
-        Failure::new(format!("cannot run pg_dump, which must be as new as the source: {error}"))
-    })?;
-    if !output.status.success() {
-        return Err(Failure::new(String::from_utf8_lossy(&output.stderr).trim()));
+            let mut line = format!("{head}: {}", error.message);
+            if let Some(policy) = denying_policy(statement)
+                && self.try_out(&policy).await?.is_none()
+            {
+                line += "; without its condition the policy denies all rows";
+            } else if restricts(statement) && !is_about_missing_object(&error) {
+                unsupported.iter().for_each(|what| print_line(&format!("unsupported: {what}")));
+                return Err(Failure::new(format!(
+                    "{line}; this cannot be skipped, because roles would gain rights"
+                )));
+            }
+            unsupported.push(line);
+        }
+        Ok(unsupported)
     }
 
-    let script = String::from_utf8_lossy(&output.stdout);
-    let statements = grammar::split(without_restriction(&script))?;
+    /// Runs a statement, and returns its error if it is refused.
+    pub(super) async fn try_out(&mut self, statement: &str) -> SqlResult<Option<SqlError>> {
+        self.target.query("RELEASE trial; SAVEPOINT trial").await?;
+        let Err(error) = self.target.query(statement).await else { return Ok(None) };
+        if is_transient(&error) || error.code.0.starts_with("53") {
+            return Err(error);
+        }
+        self.target.query("ROLLBACK TO trial").await?;
+        Ok(Some(error))
+    }
 
-    // Later versions of `pg_dump` switch off a limit that PostgreSQL 15 does not have.
-    Ok(statements
-        .into_iter()
-        .filter(|statement| *statement != "SET transaction_timeout = 0")
-        .map(str::to_owned)
-        .collect())
+    /// Checks, indexes and materialized views may call functions that rely on the search path, and a subscription has
+    /// none. So during the move such functions have that of the source's database, followed by their own schema.
+    pub(super) async fn pin_search_paths(&mut self, is_pinned: bool) -> SqlResult<()> {
+        let query = "SELECT p.oid::regprocedure, coalesce(( \
+              SELECT nullif(substr(item, 13), '\"\"') FROM pg_db_role_setting s JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) item \
+              WHERE setrole = 0 AND datname = current_database() AND starts_with(item, 'search_path=')), 'public') || ', ' || pronamespace::regnamespace \
+            FROM pg_proc p JOIN pg_language l ON l.oid = prolang \
+            WHERE p.oid >= 16384 AND lanname IN ('sql', 'plpgsql') AND prosrc <> '' AND prokind = 'f' \
+              AND prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype) \
+              AND NOT EXISTS (SELECT FROM unnest(proconfig) item WHERE starts_with(item, 'search_path=')) \
+              AND EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND refobjid = p.oid) \
+              AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'e')";
+
+        // A function that is missing here has been named before.
+        for [function, path] in self.source.rows(query).await? {
+            let change = if is_pinned {
+                format!("SET search_path = {path}")
+            } else {
+                "RESET search_path".to_owned()
+            };
+            self.try_out(&format!("ALTER FUNCTION {function} {change}")).await?;
+        }
+        Ok(())
+    }
 }
 
-/// What stands between psql's `\restrict KEY` and `\unrestrict KEY`, if the script has them.
-fn without_restriction(script: &str) -> &str {
-    let inner = || {
-        let (head, rest) = script.split_once("\n\\restrict ")?;
-        let (key, rest) = rest.split_once('\n').filter(|_| !head.contains(';'))?;
-        Some(rest.rsplit_once(&format!("\n\\unrestrict {key}"))?.0)
-    };
-    inner().unwrap_or(script)
+/// A restrictive policy for the same commands and roles that no row passes.
+fn denying_policy(statement: &str) -> Option<String> {
+    let text = masked(statement);
+    let at = text.find(" AS RESTRICTIVE").filter(|_| text.starts_with("CREATE POLICY "))?;
+    let end = at + text[at..].find('(')?;
+    Some(format!("{}(false)", &statement[..end]))
+}
+
+/// True if some role could do more without the statement. Without its owner an object belongs to a superuser.
+fn restricts(statement: &str) -> bool {
+    let text = masked(statement);
+    let words: Vec<&str> = text.split_whitespace().collect();
+    match words[..] {
+        // These kinds of objects cannot exist here.
+        _ if ["FOREIGN", "SERVER", "LARGE"].iter().any(|word| words.contains(word)) => false,
+        ["REVOKE", ..] => !text.contains(" pg_catalog."),
+        ["ALTER", "DEFAULT", ..] => words.contains(&"REVOKE"),
+        ["CREATE", "ROLE", ..]
+        | ["ALTER", .., "OWNER", "TO", _]
+        | ["ALTER", .., "LEVEL", "SECURITY"]
+        | ["ALTER", .., "SECURITY", "INVOKER"]
+        | ["ALTER", .., "(security_invoker", _, _] => true,
+        _ => false,
+    }
+}
+
+/// The object has been refused before.
+fn is_about_missing_object(error: &SqlError) -> bool {
+    [
+        sqlstate::UNDEFINED_TABLE,
+        sqlstate::UNDEFINED_FUNCTION,
+        sqlstate::UNDEFINED_OBJECT,
+        sqlstate::UNDEFINED_SCHEMA,
+    ]
+    .contains(&error.code)
 }

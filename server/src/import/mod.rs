@@ -1,22 +1,28 @@
 //! `sharddb import`: moves one database of a running PostgreSQL (`docs/replication.md`).
 //!
 //! Roles, schema and the subscription commit together, and the cluster follows by itself from then on. So the command
-//! may be stopped and run again at any time.
+//! may be stopped and run again at any time. What it creates at the source has a name that follows from both ends, so a
+//! later run finds what an earlier one has left.
 
 mod cut_over;
+mod database;
 mod definitions;
+mod dump;
+mod rehearsal;
+mod roles;
+mod source;
 mod start;
 
 use crate::cli::ServerArgs;
 use crate::exit::{Failure, print_line};
-use crate::remote::{Address, Connection, literal};
+use crate::remote::{Address, Connection, identifier, literal};
 use clap::Args;
 use indicatif::HumanBytes;
 use std::time::Duration;
-use types::SqlResult;
+use types::{SqlError, SqlResult};
 
 /// The beginning of the names of the subscription, its slot and its publications.
-const PREFIX: &str = "sharddb_import_";
+pub(crate) const PREFIX: &str = "sharddb_import_";
 
 /// Both servers write values alike.
 const FORMATS: [(&str, &str); 2] = [("TimeZone", "UTC"), ("bytea_output", "hex")];
@@ -32,15 +38,27 @@ const RELATIONS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespac
 /// The name of such a relation.
 const NAME: &str = "format('%I.%I', n.nspname, c.relname)";
 
+/// The target's advisory lock against two commands that begin or end an import at once.
+const LOCK: &str = "hashtext('sharddb import')";
+
 /// The arguments of `sharddb import`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ImportArgs {
     /// The source, as this command and all nodes reach it. Its database keeps its name, unless --url has one.
     #[arg(long, value_name = "URL", env = "SHARDDB_FROM", hide_env_values = true)]
     from: String,
-    /// Only name what cannot be moved.
+    /// Only name what cannot be moved. All definitions and rows are tried, and rolled back.
     #[arg(long, conflicts_with = "cut_over")]
     check: bool,
+    /// Check the definitions, and read no rows.
+    #[arg(long, requires = "check")]
+    schema_only: bool,
+    /// Copy this table again, such as public.log. May be repeated.
+    #[arg(long, value_name = "TABLE", conflicts_with = "check")]
+    recopy: Vec<String>,
+    /// Give up: remove the subscription, and the slot and publications at the source.
+    #[arg(long, conflicts_with_all = ["check", "cut_over", "recopy"])]
+    abort: bool,
     /// Go on without what cannot be moved.
     #[arg(long)]
     skip_unsupported: bool,
@@ -57,6 +75,8 @@ struct Import {
     to: Address,
     source: Connection,
     target: Connection,
+    /// The major version of the source.
+    version: u32,
     /// Of the subscription.
     name: String,
     skips_unsupported: bool,
@@ -72,7 +92,24 @@ struct Standing {
 }
 
 async fn connect(address: &Address) -> SqlResult<Connection> {
-    address.connect(&FORMATS, "sharddb import").await
+    let mut connection = address.connect(&FORMATS, "sharddb import").await?;
+    connection.lift_timeouts().await?;
+    Ok(connection)
+}
+
+async fn connect_to_source(address: &Address) -> SqlResult<Connection> {
+    let mut source = connect(address).await?;
+
+    // Event triggers ignore the import, and the session ends with the command. Not every source allows these.
+    for setting in ["session_replication_role = replica", "client_connection_check_interval = '1s'"]
+    {
+        let _ = source.query(&format!("SET {setting}")).await;
+    }
+    Ok(source)
+}
+
+fn is_transient(error: &SqlError) -> bool {
+    jobs::JobError::Sql(error.clone()).is_transient()
 }
 
 pub(crate) async fn run(args: &ImportArgs) -> Result<(), Failure> {
@@ -80,38 +117,43 @@ pub(crate) async fn run(args: &ImportArgs) -> Result<(), Failure> {
         Address::of_command(&args.from, None)?,
         Address::of_command(&args.server.url, args.server.tls_dir.as_deref())?,
     );
-    let mut source = connect(&from).await?;
+    let mut source = connect_to_source(&from).await?;
     if to.get("dbname").is_none() {
         to.set("dbname", &source.value("SELECT current_database()").await?);
     }
 
-    let created = start::create_database(&to).await?;
+    let version =
+        source.value("SHOW server_version_num").await?.parse::<u32>().unwrap_or(0) / 10_000;
+    if version < 12 {
+        return Err(Failure::new("the source must be PostgreSQL 12 or later"));
+    }
+
+    let created = database::create(&mut source, &to).await?;
     let mut import = Import {
         target: connect(&to).await?,
         from,
         to,
         source,
+        version,
         name: String::new(),
         skips_unsupported: args.skip_unsupported,
     };
-    let begun = format!(
-        "SELECT subname FROM pg_subscription s JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database() AND starts_with(subname, '{PREFIX}')"
-    );
-    import.name = import.target.value(&begun).await?;
-    if import.name.is_empty() {
-        let outcome = import.start(args).await;
-        if let Some(created) = created.filter(|_| !matches!(outcome, Ok(true))) {
-            import.target.close().await;
+    let outcome = import.attach(args, created.is_some()).await;
+    if !matches!(outcome, Ok(true)) {
+        import.source.close().await;
+        import.target.close().await;
+        if let Some(created) = created {
             created.remove().await;
-            return outcome.map(drop);
         }
-        outcome?;
+        return outcome.map(drop);
     }
 
-    match (args.check, args.cut_over) {
-        (true, _) => Ok(()),
-        (_, true) => import.cut_over().await,
-        _ => {
+    for table in &args.recopy {
+        import.recopy(table).await?;
+    }
+    match args.cut_over {
+        true => import.cut_over().await,
+        false => {
             print_line(
                 "The cluster follows the source, also when this command is stopped. To finish, stop the source's writers and run it with --cut-over.",
             );
@@ -121,6 +163,37 @@ pub(crate) async fn run(args: &ImportArgs) -> Result<(), Failure> {
 }
 
 impl Import {
+    /// Finds the import, or begins it. False if there is nothing to follow.
+    async fn attach(&mut self, args: &ImportArgs, is_new_database: bool) -> Result<bool, Failure> {
+        self.target.query(&format!("SELECT pg_advisory_lock({LOCK})")).await?;
+        let begun = format!(
+            "SELECT subname FROM pg_subscription s JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database() AND starts_with(subname, '{PREFIX}')"
+        );
+        self.name = self.target.value(&begun).await?;
+        let has_begun = !self.name.is_empty();
+        if !has_begun {
+            self.name = self.derive_name().await?;
+        }
+
+        if args.abort {
+            if has_begun {
+                self.target.query(&format!("BEGIN; {}; COMMIT", self.unsubscribe())).await?;
+            }
+            self.clean_source().await?;
+            print_line("the import is aborted; what it has copied stays here");
+        } else if !has_begun {
+            self.start(args, is_new_database).await?;
+        }
+        self.target.query(&format!("SELECT pg_advisory_unlock({LOCK})")).await?;
+        Ok(!args.abort && !args.check)
+    }
+
+    /// The statements that drop the subscription inside of a transaction. They leave its slot.
+    fn unsubscribe(&self) -> String {
+        let own = format!("SUBSCRIPTION {}", identifier(&self.name));
+        format!("ALTER {own} DISABLE; ALTER {own} SET (slot_name = NONE); DROP {own}")
+    }
+
     /// Shows the lag, until a position of the source has arrived.
     async fn follow(&mut self, upto: Option<&str>) -> Result<(), Failure> {
         let mut shown = String::new();
@@ -129,12 +202,15 @@ impl Import {
                 Ok(now) if upto.is_some() && now.copied == now.tables && now.lag_bytes == 0 => {
                     return Ok(());
                 }
-                Ok(now) if !now.error.is_empty() => format!("waiting: {}", now.error),
+                Ok(now) if !now.error.is_empty() => format!(
+                    "waiting: {}; the source keeps its log until this is resolved, or until --abort",
+                    now.error
+                ),
                 Ok(now) if now.copied < now.tables => {
                     format!("copying: {} of {} tables are done", now.copied, now.tables)
                 }
                 Ok(now) => format!("following: {} behind", HumanBytes(now.lag_bytes)),
-                Err(error) if jobs::JobError::Sql(error.clone()).is_transient() => {
+                Err(error) if is_transient(&error) => {
                     self.reconnect().await;
                     format!("waiting: {}", error.message)
                 }
@@ -150,7 +226,9 @@ impl Import {
     }
 
     async fn reconnect(&mut self) {
-        if let (Ok(source), Ok(target)) = (connect(&self.from).await, connect(&self.to).await) {
+        if let (Ok(source), Ok(target)) =
+            (connect_to_source(&self.from).await, connect(&self.to).await)
+        {
             (self.source, self.target) = (source, target);
         }
     }
@@ -172,7 +250,7 @@ impl Import {
             "SELECT greatest({end} - confirmed_flush_lsn, 0) FROM pg_replication_slots WHERE slot_name = {name}"
         );
         let gone = |_| {
-            types::SqlError::new(
+            SqlError::new(
                 types::sqlstate::UNDEFINED_OBJECT,
                 format!("the source has no replication slot {name}"),
             )

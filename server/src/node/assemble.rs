@@ -83,13 +83,15 @@ impl Foundation {
             access: self.access.clone(),
         };
 
+        let job_metrics = self.metrics.jobs.clone();
+
         // The heartbeats must run before the catalog is opened: they tell meta which ranges hold
         // it.
         self.spawn_background(&node, peers);
         if let Some(engine) = &engine {
             open_catalog(engine).await?;
             tokio::spawn(engine.clone().run_jobs());
-            tokio::spawn(self.metrics.jobs.clone().watch(engine.client().clone()));
+            tokio::spawn(job_metrics.watch(engine.client().clone()));
         }
         Ok(node)
     }

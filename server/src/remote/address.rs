@@ -21,11 +21,11 @@ const OPTIONS: &[&str] = &[
     "sslrootcert",
     "sslcert",
     "sslkey",
+    "channel_binding",
 ];
 
 /// Options of libpq that have no effect here, with the values that ask for none.
 const OTHERS: &[(&str, &[&str])] = &[
-    ("channel_binding", &["disable", "prefer"]),
     ("client_encoding", &["UTF8"]),
     ("fallback_application_name", &[]),
     ("gssencmode", &["disable", "prefer"]),
@@ -214,7 +214,7 @@ mod tests {
             ("a=1", "42601"),
             ("host='a", "42601"),
             ("postgres://a/%ff", "42601"),
-            ("channel_binding=require", "0A000"),
+            ("gssencmode=require", "0A000"),
         ] {
             assert_eq!(Address::parse(text).unwrap_err().code.0, code, "{text}");
         }

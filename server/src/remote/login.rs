@@ -1,9 +1,11 @@
 //! From an address to a session.
 
-use super::{Address, Connection, SETTINGS, Socket, lost, tls, unexpected};
+use super::{Address, Connection, SETTINGS, lost, tls, unexpected};
 use bytes::{Buf, BytesMut};
 use postgres_protocol::authentication::md5_hash;
-use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256};
+use postgres_protocol::authentication::sasl::{
+    ChannelBinding, SCRAM_SHA_256, SCRAM_SHA_256_PLUS, ScramSha256,
+};
 use postgres_protocol::message::frontend;
 use socket2::{SockRef, TcpKeepalive};
 use std::time::Duration;
@@ -39,9 +41,10 @@ impl Address {
             let port =
                 given(&ports).or(self.get("port").filter(|_| ports.len() == 1)).unwrap_or("5432");
             let attempt = async {
-                let socket = self.socket(host, given(&numbers).unwrap_or(host), port).await?;
+                let (socket, binding) =
+                    self.socket(host, given(&numbers).unwrap_or(host), port).await?;
                 let mut connection = Connection { socket, input: BytesMut::new() };
-                self.log_in(&mut connection, parameters, name).await.map(|()| connection)
+                self.log_in(&mut connection, binding, parameters, name).await.map(|()| connection)
             };
 
             match tokio::time::timeout(limit, attempt)
@@ -62,13 +65,13 @@ impl Address {
         Err(types::SqlError::new(codes[0], reasons.join("; ")))
     }
 
-    async fn socket(&self, host: &str, number: &str, port: &str) -> SqlResult<Box<dyn Socket>> {
+    async fn socket(&self, host: &str, number: &str, port: &str) -> SqlResult<tls::Channel> {
         let port: u16 =
             port.parse().map_err(|_| lost(format!("invalid port number: \"{port}\"")))?;
         if number.starts_with('/') {
-            return Ok(Box::new(
-                UnixStream::connect(format!("{number}/.s.PGSQL.{port}")).await.map_err(lost)?,
-            ));
+            let stream =
+                UnixStream::connect(format!("{number}/.s.PGSQL.{port}")).await.map_err(lost)?;
+            return Ok((Box::new(stream), None));
         }
 
         let stream = TcpStream::connect((number, port)).await.map_err(lost)?;
@@ -81,9 +84,17 @@ impl Address {
     async fn log_in(
         &self,
         connection: &mut Connection,
+        mut binding: Option<Vec<u8>>,
         parameters: &[(&str, &str)],
         name: &str,
     ) -> SqlResult<()> {
+        let mode = self.get("channel_binding").unwrap_or("prefer");
+        if !["disable", "prefer", "require"].contains(&mode) {
+            return Err(lost(format!("invalid channel_binding value: \"{mode}\"")));
+        }
+        binding.take_if(|_| mode == "disable");
+        let mut needs_binding = mode == "require";
+
         let own = [
             ("user", Some(self.user())),
             ("database", self.get("dbname")),
@@ -98,6 +109,21 @@ impl Address {
         loop {
             let (tag, mut body) = connection.message().await?;
             match body.try_get_u32().ok().filter(|_| tag == b'R').ok_or_else(|| unexpected(tag))? {
+                10 if body
+                    .split(|byte| *byte == 0)
+                    .any(|name| name == SCRAM_SHA_256_PLUS.as_bytes())
+                    && binding.is_some() =>
+                {
+                    let bound =
+                        ChannelBinding::tls_server_end_point(binding.clone().unwrap_or_default());
+                    scram(connection, self.password()?, SCRAM_SHA_256_PLUS, bound).await?;
+                    needs_binding = false;
+                }
+                _ if needs_binding => {
+                    return Err(lost(
+                        "channel binding is required, but the server did not offer it",
+                    ));
+                }
                 0 => return connection.finish().await.map(drop),
                 3 => send_password(connection, self.password()?).await?,
                 5 => {
@@ -108,7 +134,15 @@ impl Address {
                     )
                     .await?;
                 }
-                10 => scram(connection, self.password()?).await?,
+                10 => {
+                    scram(
+                        connection,
+                        self.password()?,
+                        SCRAM_SHA_256,
+                        ChannelBinding::unsupported(),
+                    )
+                    .await?
+                }
                 method => {
                     return Err(lost(format!("authentication method {method} not supported")));
                 }
@@ -125,11 +159,14 @@ async fn send_password(connection: &mut Connection, password: &[u8]) -> SqlResul
     connection.send(|out| frontend::password_message(password, out)).await
 }
 
-async fn scram(connection: &mut Connection, password: &[u8]) -> SqlResult<()> {
-    let mut scram = ScramSha256::new(password, ChannelBinding::unsupported());
-    connection
-        .send(|out| frontend::sasl_initial_response(SCRAM_SHA_256, scram.message(), out))
-        .await?;
+async fn scram(
+    connection: &mut Connection,
+    password: &[u8],
+    mechanism: &str,
+    binding: ChannelBinding,
+) -> SqlResult<()> {
+    let mut scram = ScramSha256::new(password, binding);
+    connection.send(|out| frontend::sasl_initial_response(mechanism, scram.message(), out)).await?;
     scram.update(connection.message().await?.1.get(4..).unwrap_or_default()).map_err(lost)?;
     connection.send(|out| frontend::sasl_response(scram.message(), out)).await?;
     scram.finish(connection.message().await?.1.get(4..).unwrap_or_default()).map_err(lost)

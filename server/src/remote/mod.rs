@@ -4,6 +4,7 @@
 mod address;
 mod login;
 mod tls;
+mod verifier;
 
 pub(crate) use address::Address;
 pub(crate) use postgres_protocol::escape::{
@@ -12,6 +13,7 @@ pub(crate) use postgres_protocol::escape::{
 
 use base::BoxFuture;
 use bytes::{Buf, Bytes, BytesMut};
+use futures::FutureExt;
 use postgres_protocol::message::frontend;
 use replication::subscription::{Publishers, Rows};
 use std::fmt::Display;
@@ -95,6 +97,44 @@ impl Connection {
 
     pub(crate) async fn send_copy_data(&mut self, data: &[u8]) -> SqlResult<()> {
         self.send(|out| frontend::CopyData::new(data).map(|message| message.write(out))).await
+    }
+
+    /// Runs COPY FROM STDIN with the data of the COPY that `source` has begun. After an error both are of no more use.
+    pub(crate) async fn copy_from(&mut self, sql: &str, source: &mut Connection) -> SqlResult<()> {
+        self.send(|out| frontend::query(sql, out)).await?;
+        match self.message().await? {
+            (b'G', _) => {}
+            (tag, _) => return Err(unexpected(tag)),
+        }
+
+        let mut piece = Vec::new();
+        while let Some(row) = source.copy_data().await? {
+            piece.extend_from_slice(&row);
+            if piece.len() >= READ_BYTES {
+                for chunk in std::mem::take(&mut piece).chunks(2 * READ_BYTES) {
+                    self.send_copy_data(chunk).await?;
+                }
+
+                // Notices must not pile up, and an error should not wait for the last row.
+                self.message().now_or_never().transpose()?;
+            }
+        }
+        source.finish().await?;
+        self.send_copy_data(&piece).await?;
+        self.send(|out| {
+            frontend::copy_done(out);
+            Ok(())
+        })
+        .await?;
+        self.finish().await.map(drop)
+    }
+
+    /// Switches off the time limits that only newer servers have.
+    pub(crate) async fn lift_timeouts(&mut self) -> SqlResult<()> {
+        let limits = "name IN ('transaction_timeout', 'idle_session_timeout') AND setting <> '0'";
+        self.query(&format!("SELECT set_config(name, '0', false) FROM pg_settings WHERE {limits}"))
+            .await
+            .map(drop)
     }
 
     /// Reads until the server is ready, also behind an error.

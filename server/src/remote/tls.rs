@@ -1,13 +1,11 @@
 //! libpq's `sslmode`.
 
+use super::verifier::Verifier;
 use super::{Address, Socket, lost};
-use crate::tls::{files, provider};
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use crate::tls::{Description, files, provider};
+use rustls::ClientConfig;
+use rustls::pki_types::ServerName;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::path::Path;
 use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -17,15 +15,18 @@ use types::SqlResult;
 
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 
+/// A socket, and its channel binding `tls-server-end-point` if it has one.
+pub(super) type Channel = (Box<dyn Socket>, Option<Vec<u8>>);
+
 /// Encrypts a new connection as the address asks.
 pub(super) async fn negotiate(
     address: &Address,
     host: &str,
     mut stream: TcpStream,
-) -> SqlResult<Box<dyn Socket>> {
+) -> SqlResult<Channel> {
     let mode = address.get("sslmode").unwrap_or("prefer");
     let is_required = match mode {
-        "disable" => return Ok(Box::new(stream)),
+        "disable" => return Ok((Box::new(stream), None)),
         "allow" | "prefer" => false,
         "require" | "verify-ca" | "verify-full" => true,
         _ => return Err(lost(format!("invalid sslmode value: \"{mode}\""))),
@@ -35,19 +36,22 @@ pub(super) async fn negotiate(
     stream.write_all(&SSL_REQUEST).await.map_err(lost)?;
     match stream.read_u8().await.map_err(lost)? {
         b'S' => {}
-        b'N' if !is_required => return Ok(Box::new(stream)),
+        b'N' if !is_required => return Ok((Box::new(stream), None)),
         _ => return Err(lost("server does not support SSL, but SSL was required")),
     }
 
     let name = ServerName::try_from(host.to_owned()).map_err(lost)?;
     let connector = TlsConnector::from(Arc::new(config(address, mode)?));
-    Ok(Box::new(connector.connect(name, stream).await.map_err(lost)?))
+    let stream = connector.connect(name, stream).await.map_err(lost)?;
+    let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+    let binding = certificate.and_then(|der| Description::of(der)?.end_point);
+    Ok((Box::new(stream), binding))
 }
 
 fn config(address: &Address, mode: &str) -> SqlResult<ClientConfig> {
     let path = |option| address.get(option).map(Path::new);
     let roots = path("sslrootcert")
-        .map(|path| files::roots(path, &files::certificates(path)?))
+        .map(|path| files::certificates(path).and_then(|all| Ok((files::roots(path, &all)?, all))))
         .transpose()
         .map_err(lost)?;
     if roots.is_none() && mode.starts_with("verify") {
@@ -55,80 +59,22 @@ fn config(address: &Address, mode: &str) -> SqlResult<ClientConfig> {
     }
 
     let algorithms = provider().signature_verification_algorithms;
-    let verifier = Arc::new(Verifier {
-        roots: roots.map(Into::into),
-        checks_name: mode == "verify-full",
-        algorithms,
-    });
+    let verifier = Arc::new(Verifier { roots, checks_name: mode == "verify-full", algorithms });
     let builder = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .map_err(lost)?;
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
     match (path("sslcert"), path("sslkey")) {
         (None, None) => Ok(builder.with_no_client_auth()),
-        (Some(certificate), Some(key)) => builder
-            .with_client_auth_cert(
-                files::certificates(certificate).map_err(lost)?,
-                files::key(key).map_err(lost)?,
-            )
-            .map_err(lost),
-        _ => Err(lost("sslcert and sslkey go together")),
-    }
-}
-
-/// As in libpq, the chain is checked whenever there are authorities.
-#[derive(Debug)]
-struct Verifier {
-    roots: Option<Arc<RootCertStore>>,
-    checks_name: bool,
-    algorithms: WebPkiSupportedAlgorithms,
-}
-
-impl ServerCertVerifier for Verifier {
-    fn verify_server_cert(
-        &self,
-        certificate: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        _: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        if let Some(roots) = &self.roots {
-            let parsed = ParsedCertificate::try_from(certificate)?;
-            verify_server_cert_signed_by_trust_anchor(
-                &parsed,
-                roots,
-                intermediates,
-                now,
-                self.algorithms.all,
-            )?;
-
-            if self.checks_name {
-                verify_server_name(&parsed, name)?;
-            }
+        // `with_client_auth_cert` would refuse a certificate of version 1.
+        (Some(certificate), Some(key)) => {
+            let key = provider()
+                .key_provider
+                .load_private_key(files::key(key).map_err(lost)?)
+                .map_err(lost)?;
+            let own = CertifiedKey::new(files::certificates(certificate).map_err(lost)?, key);
+            Ok(builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own))))
         }
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
+        _ => Err(lost("sslcert and sslkey go together")),
     }
 }

@@ -20,6 +20,7 @@ impl Attempt<'_> {
         }
         let subscription = self.run.subscription.clone();
         let mut publisher = remote::publisher(&subscription.connection, &subscription.name).await?;
+        publisher.lift_timeouts().await?;
         publisher.query("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ").await?;
 
         let slot = format!(

@@ -6,12 +6,14 @@
 mod copy;
 mod statement;
 mod stream;
+mod truncate;
 
 use crate::memory;
 use crate::node::own_session::{self, OwnClient};
 use crate::remote::{SETTINGS, identifier};
 use base::BoxFuture;
 use catalog::record::get_field;
+use catalog::wire::Wire;
 use catalog::{Oid, Subscription};
 use jobs::{Claim, JobError, JobResult, Worker};
 use replication::Lsn;
@@ -77,12 +79,23 @@ async fn work(engine: Arc<Engine>, claim: Claim) -> JobResult<()> {
         };
 
         tracing::warn!(subscription = run.subscription.name, %error, "a subscription will try again");
-        run.claim.save(|job| job.note(&error)).await?;
+        run.claim.save(|job| count_error(job, &error)).await?;
         if run.subscription.disables_on_error && !error.is_transient() {
             run.alter("DISABLE").await;
         }
         tokio::time::sleep(if error.is_transient() { RETRY } else { RETRY_LATER }).await;
         run.failure = Some(error);
+    }
+}
+
+fn count_error(job: &mut jobs::Job, error: &JobError) {
+    job.note(error);
+    if let Ok(mut progress) = job.checkpoint::<Progress>() {
+        match progress.tables.iter().all(|(_, from)| from.is_some()) {
+            true => progress.apply_errors += 1,
+            false => progress.sync_errors += 1,
+        }
+        job.checkpoint = progress.to_bytes();
     }
 }
 

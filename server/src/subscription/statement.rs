@@ -2,7 +2,7 @@
 
 use crate::remote::identifier;
 use catalog::descriptor::Identity;
-use catalog::{CatalogSnapshot, Column, Oid, Table};
+use catalog::{CatalogSnapshot, Column, Oid, Table, Type, TypeBody};
 use replication::pgoutput::{Relation, Value};
 use replication::publication::identity;
 use sql::{BindParams, Format};
@@ -15,12 +15,19 @@ pub(super) fn name_of(catalog: &CatalogSnapshot, table: &Table) -> String {
     format!("{}.{}", identifier(schema), identifier(&table.name))
 }
 
+/// A table of this name, without the tables that inherit from it.
+pub(super) fn only(table: &Table, name: &str) -> String {
+    format!("{}{name}", if table.is_partitioned() { "" } else { "ONLY " })
+}
+
 /// A table here, as the publisher's changes mean it.
 pub(super) struct Target {
     pub(super) table: Arc<Table>,
     pub(super) name: String,
     /// For each of the publisher's columns.
     columns: Vec<Column>,
+    /// The operator `=` of each.
+    equality: Vec<String>,
     /// The positions of those that find a row.
     key: Vec<usize>,
     /// They find one row at most.
@@ -49,17 +56,20 @@ impl Statement {
 }
 
 impl Target {
+    /// An import publishes the generated columns of replica identities. They only serve to find rows.
     pub(super) fn new(
         catalog: &CatalogSnapshot,
         table: &Arc<Table>,
         relation: &Relation,
+        is_import: bool,
     ) -> SqlResult<Target> {
         let own = |name: &str| {
             let message = format!(
                 "logical replication target relation \"{}.{}\" is missing replicated column: \"{name}\"",
                 relation.schema, relation.name
             );
-            let found = table.column_named(name).filter(|column| column.generated.is_none());
+            let found =
+                table.column_named(name).filter(|column| is_import || column.generated.is_none());
             found
                 .cloned()
                 .ok_or_else(|| SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
@@ -84,15 +94,15 @@ impl Target {
         Ok(Target {
             table: table.clone(),
             name: name_of(catalog, table),
+            equality: columns.iter().map(|column| equality(catalog, column)).collect(),
             columns,
             is_unique: unique.is_some(),
             key: unique.unwrap_or(sent),
         })
     }
 
-    /// Without the tables that inherit from it.
-    pub(super) fn only(&self) -> String {
-        format!("{}{}", if self.table.is_partitioned() { "" } else { "ONLY " }, self.name)
+    fn only(&self) -> String {
+        only(&self.table, &self.name)
     }
 
     pub(super) fn insert(&self, new: &[Value]) -> Statement {
@@ -101,6 +111,7 @@ impl Target {
             .columns
             .iter()
             .zip(new)
+            .filter(|(column, _)| column.generated.is_none())
             .map(|(column, value)| (identifier(&column.name), statement.parameter(column, value)))
             .unzip();
         statement.sql = match names.is_empty() {
@@ -127,7 +138,9 @@ impl Target {
         let mut statement = Statement::default();
         let (mut conditions, mut items) = (vec![self.condition(old, &mut statement)?], Vec::new());
         for (at, (column, value)) in self.columns.iter().zip(new).enumerate() {
-            if *value != Value::Unchanged && !(self.key.contains(&at) && old.get(at) == Some(value))
+            if *value != Value::Unchanged
+                && column.generated.is_none()
+                && !(self.key.contains(&at) && old.get(at) == Some(value))
             {
                 let list = if is_fixed(column) { &mut conditions } else { &mut items };
                 list.push(format!(
@@ -193,7 +206,7 @@ impl Target {
     }
 
     /// Without a key one of several equal rows is meant. Their texts are compared: not all types have `=`, and it takes
-    /// 1.0 for 1.00.
+    /// 1.0 for 1.00. Indexed columns are also compared by value, so that an index can find the row.
     fn condition(&self, old: &[Value], statement: &mut Statement) -> SqlResult<String> {
         if self.key.is_empty() || old.len() != self.columns.len() {
             let message = format!(
@@ -208,10 +221,17 @@ impl Target {
                 identifier(&self.columns[*at].name),
                 statement.parameter(&self.columns[*at], &old[*at]),
             );
-            if self.is_unique {
-                format!("{name} = {value}")
-            } else {
-                format!("{name}::text IS NOT DISTINCT FROM {value}::text")
+            let (column, equals) = (self.columns[*at].id, &self.equality[*at]);
+            let same_text = format!("{name}::text IS NOT DISTINCT FROM {value}::text");
+            let is_indexed = self
+                .table
+                .ordered_indexes()
+                .any(|index| index.columns.iter().any(|part| part.column == column));
+            match &old[*at] {
+                _ if self.is_unique => format!("{name} {equals} {value}"),
+                _ if !is_indexed => same_text,
+                Value::Null | Value::Unchanged => format!("{name} IS NULL AND {same_text}"),
+                _ => format!("{name} {equals} {value} AND {same_text}"),
             }
         };
         let all = self.key.iter().map(equal).collect::<Vec<_>>().join(" AND ");
@@ -221,6 +241,17 @@ impl Target {
             format!("ctid = (SELECT ctid FROM {} WHERE {all} LIMIT 1) AND {all}", self.only())
         })
     }
+}
+
+/// The operators of an extension's type are in its schema, which is not in the search path.
+fn equality(catalog: &CatalogSnapshot, column: &Column) -> String {
+    let oid = types::plain_type(column.ty).oid;
+    let own = catalog.get::<Type>(oid).filter(|ty| matches!(ty.body, TypeBody::Coded(_)));
+    let schema = own.and_then(|ty| catalog.schema(ty.schema));
+    schema.map_or_else(
+        || "=".to_owned(),
+        |schema| format!("OPERATOR({}.=)", identifier(&schema.name)),
+    )
 }
 
 fn is_fixed(column: &Column) -> bool {

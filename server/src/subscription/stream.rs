@@ -1,7 +1,7 @@
 //! Applies the publisher's transactions. Those that have arrived together commit together.
 
 use super::statement::{Statement, Target};
-use super::{Attempt, told};
+use super::{Attempt, told, truncate};
 use crate::node::own_session::OwnClient;
 use crate::remote::{self, Connection, lost};
 use catalog::wire::Wire;
@@ -264,8 +264,9 @@ impl Stream<'_, '_> {
                 .iter()
                 .find(|(oid, _)| *oid == table.oid)
                 .and_then(|(_, from)| *from);
-            self.targets
-                .insert(relation, (Arc::new(Target::new(&catalog, table, described)?), from));
+            let is_import = run.subscription.name.starts_with(crate::import::PREFIX);
+            let target = Target::new(&catalog, table, described, is_import)?;
+            self.targets.insert(relation, (Arc::new(target), from));
         }
 
         let (target, from) = self.targets[&relation].clone();
@@ -280,23 +281,17 @@ impl Stream<'_, '_> {
     }
 
     async fn truncate(&mut self, relations: &[Oid], restarts: bool) -> SqlResult<()> {
-        let mut names = Vec::new();
+        let mut tables = Vec::new();
         for relation in relations {
-            names.extend(self.target(*relation).await?.map(|target| target.only()));
+            tables.extend(self.target(*relation).await?.map(|target| target.table.clone()));
         }
-        if names.is_empty() {
+        if tables.is_empty() {
             return Ok(());
         }
 
-        // As in PostgreSQL, CASCADE does not reach tables that only the subscriber has.
-
-        self.attempt
-            .run_sql(&format!(
-                "TRUNCATE {} {} IDENTITY",
-                names.join(", "),
-                if restarts { "RESTART" } else { "CONTINUE" }
-            ))
-            .await
+        let catalog = self.attempt.run.engine.catalog().current();
+        let sql = truncate::statement(&catalog, &tables, tables.len() < relations.len(), restarts);
+        self.attempt.run_sql(&sql).await
     }
 
     /// True if it has met a row.

@@ -7,6 +7,7 @@ use super::named_columns::{find_table, positions};
 use super::parents::Parents;
 use super::place::write_error;
 use crate::access::RequiredPrivileges;
+use crate::common::firing::fires;
 use crate::execute::pins::{self, too_large};
 use crate::execute::{internal, query};
 use crate::prepare::planning::{CachedPlan, plan_single};
@@ -63,7 +64,7 @@ impl Target {
         // From here on, no other session can change the table.
         pins::pin_table(shared, tx, &view.catalog, table.oid).await?;
         let condition = condition.map(str::to_owned);
-        let method = if needs_one_statement(&table) || condition.is_some() {
+        let method = if needs_one_statement(&table, view.is_replica()) || condition.is_some() {
             InsertMethod::Gathered(RowBuffer::default())
         } else if let Some(direct) = direct(shared, tx, view, &table, &positions).await? {
             InsertMethod::Direct(Box::new(direct))
@@ -230,10 +231,11 @@ fn check_allowed(
     Ok(())
 }
 
-/// Triggers see all rows as one statement's, and a row may refer to one that comes later in the data.
-fn needs_one_statement(table: &Table) -> bool {
-    table.triggers.iter().any(|trigger| trigger.on_insert)
-        || table.foreign_keys.iter().any(|key| key.references == table.oid)
+/// Triggers see all rows as one statement's, and a row may refer to one that comes later in the data. A replica
+/// checks no foreign keys.
+fn needs_one_statement(table: &Table, is_replica: bool) -> bool {
+    table.triggers.iter().any(|trigger| trigger.on_insert && fires(trigger.firing, is_replica))
+        || table.foreign_keys.iter().any(|key| !is_replica && key.references == table.oid)
 }
 
 /// An INSERT plan checks or computes something for each row.

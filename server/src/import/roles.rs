@@ -1,0 +1,147 @@
+//! The source's roles. **No role can do more here than there**: what has no exact equivalent is left out, and named.
+
+use super::{Import, NAME, RELATIONS, database};
+use crate::remote::literal;
+use std::collections::BTreeSet;
+use types::SqlResult;
+
+/// The attributes that give rights, and the others: by the end of their column's name.
+const POWERS: [(&str, &str); 5] = [
+    ("super", "SUPERUSER"),
+    ("createrole", "CREATEROLE"),
+    ("createdb", "CREATEDB"),
+    ("replication", "REPLICATION"),
+    ("bypassrls", "BYPASSRLS"),
+];
+const OTHERS: [(&str, &str); 2] = [("inherit", "INHERIT"), ("canlogin", "LOGIN")];
+
+/// What the source's roles need here.
+#[derive(Default)]
+pub(super) struct Roles {
+    /// The statements before the schema, and after it.
+    pub(super) before: Vec<String>,
+    pub(super) after: Vec<String>,
+    pub(super) unsupported: Vec<String>,
+}
+
+fn array<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
+    let names: Vec<String> = names.into_iter().map(|name| literal(name)).collect();
+    format!("(ARRAY[{}]::name[])", names.join(", "))
+}
+
+impl Import {
+    /// The roles that the target lacks, with their memberships and settings, and the properties of the database.
+    pub(super) async fn roles(&mut self) -> SqlResult<Roles> {
+        let known = array(&self.target.column("SELECT rolname FROM pg_roles").await?);
+        let is_new = format!("r.rolname <> ALL {known} AND r.rolname NOT LIKE 'pg\\_%'");
+        let (mut roles, stronger) = (Roles::default(), self.stronger_roles().await?);
+        let name = self.target.value("SELECT quote_ident(current_database())").await?;
+
+        // Each query answers a statement, a remark, or both.
+        let queries =
+            [self.creations(&is_new).await?, self.memberships(&is_new, &stronger)].join("; ");
+        for (query, statements) in
+            [(queries, &mut roles.before), (definers(&stronger), &mut roles.after)]
+        {
+            for [statement, remark] in self.source.rows(&query).await? {
+                statements.extend(Some(statement).filter(|text| !text.is_empty()));
+                roles.unsupported.extend(Some(remark).filter(|text| !text.is_empty()));
+            }
+        }
+        roles.before.extend(database::properties(&mut self.source, &name).await?);
+        roles.after.extend(self.source.column(&settings(&is_new, &literal(&name))).await?);
+        Ok(roles)
+    }
+
+    /// An array of the roles that exist on both sides, and here have attributes or memberships which they lack there.
+    async fn stronger_roles(&mut self) -> SqlResult<String> {
+        let powers = POWERS
+            .map(|(column, word)| format!("CASE WHEN g.rol{column} THEN ' {word}' END"))
+            .join(", ");
+        let query = |mode: &str| {
+            format!(
+                "SELECT DISTINCT r.rolname, power FROM pg_roles r JOIN pg_roles g ON pg_has_role(r.oid, g.oid, '{mode}'), \
+             unnest(ARRAY[g.rolname::text, {powers}]) power \
+             WHERE power IS NOT NULL AND g.rolname <> 'pg_database_owner' AND r.rolname NOT LIKE 'pg\\_%' ORDER BY 1"
+            )
+        };
+        let there =
+            self.source.rows(&query(if self.version >= 16 { "SET" } else { "MEMBER" })).await?;
+        let there: BTreeSet<[String; 2]> = there.into_iter().collect();
+
+        let mut here: Vec<[String; 2]> = self.target.rows(&query("MEMBER")).await?;
+        here.retain(|own| {
+            !there.contains(own) && !there.contains(&[own[0].clone(), " SUPERUSER".to_owned()])
+        });
+        Ok(array(here.iter().map(|[name, _]| name).collect::<BTreeSet<_>>()))
+    }
+
+    async fn creations(&mut self, is_new: &str) -> SqlResult<String> {
+        // Since PostgreSQL 16, CREATEROLE reaches only the roles that its holder administers.
+        let is_limited = format!("({} AND NOT rolsuper)", self.version >= 16);
+        let flag = |(column, word): &(&str, &str)| {
+            let unless = if *column == "createrole" { is_limited.as_str() } else { "false" };
+            format!("CASE WHEN rol{column} AND NOT {unless} THEN '{word}' ELSE 'NO{word}' END")
+        };
+        let flags = POWERS.iter().chain(&OTHERS).map(flag).collect::<Vec<_>>().join(", ");
+
+        // Only superusers read passwords.
+        let reads_passwords =
+            self.source.value("SELECT has_table_privilege('pg_authid', 'SELECT')").await? == "t";
+        let (table, password) =
+            if reads_passwords { ("pg_authid", "rolpassword") } else { ("pg_roles", "NULL::text") };
+        Ok(format!(
+            "SELECT concat_ws(' ', 'CREATE ROLE', quote_ident(rolname), {flags}, 'CONNECTION LIMIT', rolconnlimit, \
+               'PASSWORD ' || quote_literal({password}), 'VALID UNTIL ' || quote_literal(rolvaliduntil)), \
+               CASE WHEN rolcreaterole AND {is_limited} THEN format('CREATEROLE of %I: here it would reach all roles but superusers', rolname) END \
+             FROM {table} r WHERE {is_new} ORDER BY oid"
+        ))
+    }
+
+    fn memberships(&self, is_new: &str, stronger: &str) -> String {
+        let (sets, inherits) = if self.version >= 16 {
+            ("set_option", "inherit_option")
+        } else {
+            ("true", "r.rolinherit")
+        };
+        format!(
+            "SELECT CASE WHEN obstacle IS NULL THEN head || admin END, head || obstacle FROM ( \
+               SELECT format('GRANT %I TO %I', g.rolname, r.rolname) AS head, \
+                 CASE WHEN bool_or(admin_option) THEN ' WITH ADMIN OPTION' ELSE '' END AS admin, \
+                 CASE WHEN r.rolsuper THEN NULL \
+                   WHEN NOT bool_or({sets}) OR bool_or({inherits}) <> r.rolinherit \
+                   THEN upper(' with set ' || bool_or({sets}) || ', inherit ' || bool_or({inherits})) || ': a membership has no such options here' \
+                   WHEN g.rolname = ANY {stronger} THEN ': the granted role exists here with more rights' END AS obstacle \
+               FROM pg_auth_members JOIN pg_roles g ON g.oid = roleid JOIN pg_roles r ON r.oid = member WHERE {is_new} \
+               GROUP BY g.rolname, r.rolname, r.rolinherit, r.rolsuper) grants"
+        )
+    }
+}
+
+/// Functions and views lend the rights of their owner. For a view that matters with row-level security.
+fn definers(stronger: &str) -> String {
+    let remark =
+        "'%s runs as %I, which exists here with more rights; without that it runs as its caller'";
+    format!(
+        "SELECT format('ALTER ROUTINE %s SECURITY INVOKER', oid::regprocedure), format({remark}, oid::regprocedure, pg_get_userbyid(proowner)) \
+         FROM pg_proc WHERE prosecdef AND pg_get_userbyid(proowner) = ANY {stronger}; \
+         SELECT format('ALTER VIEW %s SET (security_invoker = true)', {NAME}), format({remark}, {NAME}, pg_get_userbyid(relowner)) \
+         FROM {RELATIONS} AND relkind = 'v' AND pg_get_userbyid(relowner) = ANY {stronger} \
+           AND NOT EXISTS (SELECT FROM pg_options_to_table(reloptions) WHERE CASE option_name WHEN 'security_invoker' THEN option_value::bool END) \
+           AND NOT (SELECT rolbypassrls FROM pg_roles WHERE oid = c.relowner) \
+           AND EXISTS (SELECT FROM pg_rewrite w JOIN pg_depend d ON classid = 'pg_rewrite'::regclass AND objid = w.oid JOIN pg_class t ON t.oid = refobjid \
+             WHERE ev_class = c.oid AND t.relrowsecurity AND (t.relforcerowsecurity OR t.relowner <> c.relowner))"
+    )
+}
+
+/// A list is stored as it is written; any other value needs quotes.
+fn settings(is_new: &str, database: &str) -> String {
+    format!(
+        "SELECT format('ALTER %s SET %I = %s', CASE WHEN setrole = 0 THEN 'DATABASE ' || {database} \
+                 ELSE 'ROLE ' || quote_ident(r.rolname) || CASE WHEN setdatabase = 0 THEN '' ELSE ' IN DATABASE ' || {database} END END, \
+               name, CASE WHEN name IN ('search_path', 'temp_tablespaces') AND value <> '\"\"' THEN value ELSE quote_literal(value) END) \
+             FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) item, \
+               LATERAL (SELECT split_part(item, '=', 1) AS name, substr(item, strpos(item, '=') + 1) AS value) parts \
+             WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database()) OR (setdatabase = 0 AND {is_new})"
+    )
+}
