@@ -48,7 +48,10 @@ impl Binder<'_> {
             let message = "BEFORE trigger's WHEN condition cannot reference NEW system columns";
             return Err(SqlError::not_supported(message));
         }
-        if let Some(own) = self.told_by_rows(name, table, first) {
+        if let Some(own) = self
+            .recorded_system_column(first, name)
+            .or_else(|| self.told_by_rows(name, table, first))
+        {
             return Ok(Some(own));
         }
 

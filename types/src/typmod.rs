@@ -189,7 +189,7 @@ pub fn numeric_parts(typmod: i32) -> Option<(i32, i32)> {
 }
 
 /// The text of a modifier, and the part of the type's name that follows it.
-pub(crate) fn display(type_oid: u32, typmod: i32) -> Option<(String, &'static str)> {
+pub fn display(type_oid: u32, typmod: i32) -> Option<(String, &'static str)> {
     if typmod < 0 {
         return None;
     }

@@ -35,15 +35,23 @@ impl Printer<'_> {
 
     /// `::type`, as the session's path finds the type.
     pub(super) fn type_label(&mut self, ty: SqlType) {
+        self.out.push_str(&format!("::{}", self.type_name(ty)));
+    }
+
+    pub(super) fn type_name(&self, ty: SqlType) -> String {
         let names = self.style.settings.names.as_ref();
-        let name = match names.and_then(|names| names.0.object_name(oid::REGTYPE, ty.oid)) {
-            Some(name) => name,
+        match names.and_then(|names| names.0.object_name(oid::REGTYPE, ty.oid)) {
+            Some(name) => {
+                // Types of extensions have modifiers too: `vector(3)[]`.
+                let own = name.trim_end_matches("[]");
+                let modifier =
+                    types::typmod::display(types::element_of(ty.oid).unwrap_or(ty.oid), ty.typmod);
+                format!("{own}{}{}", modifier.unwrap_or_default().0, &name[own.len()..])
+            }
             // Without quotes it is bit(1).
             None if ty.oid == oid::BIT && ty.typmod < 0 => "\"bit\"".to_owned(),
             None => ty.to_string(),
-        };
-        self.out.push_str("::");
-        self.out.push_str(&name);
+        }
     }
 
     /// Writes a value; answers whether its type has to follow.

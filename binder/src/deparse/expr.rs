@@ -5,7 +5,7 @@ use super::constant::Label;
 use super::layout::PART;
 use super::simple::Parent;
 use super::tree::Form;
-use functions::{Function, MULTIRANGE, RANGE, quote_identifier as quoted};
+use functions::{MULTIRANGE, RANGE, quote_identifier as quoted};
 use plan::expr::{Callee, ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use types::{Datum, Oid, SqlType, oid};
 
@@ -38,10 +38,14 @@ impl Printer<'_> {
             ExprKind::Param(at) => self.parameter(*at),
             // The column may stand for an expression with a syntax of its own, such as `a COLLATE "C"`.
             ExprKind::Column(id, _) => self.column(*id, false),
-            ExprKind::Call(Callee::Operator(op), args) => self.operator(op.symbol, args),
-            ExprKind::Call(Callee::Function(function), args) => {
-                self.call(called(function, expr.ty), args);
+            ExprKind::Call(Callee::Operator(op), args) => self.operator(op.symbol, args, None),
+            ExprKind::Call(Callee::Function(function), args)
+                if [RANGE.name, MULTIRANGE.name].contains(&function.name) =>
+            {
+                // The constructor of a range is called as its type.
+                self.words(&self.type_name(expr.ty), args);
             }
+            ExprKind::Call(Callee::Function(function), args) => self.call(function.name, args),
             ExprKind::Host(function, args) => self.host_call(function, args),
             ExprKind::Cast { arg, explicit } => self.conversion(arg, expr.ty, *explicit, implicit),
             ExprKind::And(parts) => self.joined(parts, " AND ", Parent::And),
@@ -98,14 +102,19 @@ impl Printer<'_> {
             return self.form(form, is_output);
         }
 
-        let is_bare = self.used.len() == self.bare_level;
+        self.qualifier(id);
         match self.columns.get(&id) {
-            Some((Some(table), column)) if !is_bare => {
-                let name = format!("{}.{}", quoted(table), quoted(column));
-                self.out.push_str(&name);
-            }
             Some((_, column)) => self.out.push_str(&quoted(column)),
             None => self.out.push('?'),
+        }
+    }
+
+    /// The table reference in front of a column, where it is shown.
+    pub(super) fn qualifier(&mut self, id: ColId) {
+        if let Some((Some(table), _)) = self.columns.get(&id)
+            && self.used.len() != self.bare_level
+        {
+            self.out.push_str(&format!("{}.", quoted(table)));
         }
     }
 
@@ -165,32 +174,28 @@ pub(super) fn plain_column(
     forms: &rustc_hash::FxHashMap<ColId, Form>,
 ) -> Option<ColId> {
     match expr.kind {
-        ExprKind::Column(id, _) if !forms.contains_key(&id) => Some(id),
+        ExprKind::Column(id, _) if matches!(forms.get(&id), None | Some(Form::System(..))) => {
+            Some(id)
+        }
         _ => None,
     }
-}
-
-/// The name under which a function is called: a range type that CREATE TYPE has made is one.
-fn called(function: &Function, result: SqlType) -> &'static str {
-    let is_made = function.name == RANGE.name || function.name == MULTIRANGE.name;
-    let ty = types::type_by_oid(result.oid).filter(|_| is_made);
-    ty.map_or(function.name, |ty| ty.name)
 }
 
 // Operators, AND and OR, and tests.
 
 impl Printer<'_> {
-    pub(super) fn operator(&mut self, symbol: &str, args: &[Expr]) {
+    pub(super) fn operator(&mut self, symbol: &str, args: &[Expr], function: Option<Oid>) {
         self.enclosed(|printer| match args {
             [left, right] => {
-                let name = printer.named(symbol, [left.ty.oid, right.ty.oid]);
+                let name = printer.named(symbol, [left.ty.oid, right.ty.oid], function);
                 printer.inside(left, true, Parent::Operator(symbol, true));
                 printer.out.push_str(&format!(" {name} "));
                 printer.inside(right, true, Parent::Operator(symbol, false));
             }
             args => {
-                printer.out.push_str(&format!("{symbol} "));
                 for arg in args {
+                    let name = printer.named(symbol, [0, arg.ty.oid], function);
+                    printer.out.push_str(&format!("{name} "));
                     printer.inside(arg, true, Parent::Operator(symbol, false));
                 }
             }
@@ -232,14 +237,14 @@ impl Printer<'_> {
 
     fn any_all(&mut self, symbol: &str, arg: &Expr, array: &Expr, all: bool) {
         let element = types::element_of(types::base_oid(array.ty.oid)).unwrap_or(oid::UNKNOWN);
-        let symbol = self.named(symbol, [arg.ty.oid, element]);
+        let symbol = self.named(symbol, [arg.ty.oid, element], None);
         self.enclosed(|printer| {
             printer.inside(arg, true, Parent::Other);
             printer.out.push_str(&format!(" {symbol} {} (", if all { "ALL" } else { "ANY" }));
             printer.inside(array, true, Parent::Other);
             // Else the subquery would be read as a list of elements.
             if matches!(array.kind, ExprKind::Subquery(_)) {
-                printer.out.push_str(&format!("::{}", array.ty));
+                printer.type_label(array.ty);
             }
             printer.out.push(')');
         });
@@ -248,7 +253,7 @@ impl Printer<'_> {
     fn in_list(&mut self, arg: &Expr, list: &[Expr], negated: bool) {
         let (symbol, word) = if negated { ("<>", "ALL") } else { ("=", "ANY") };
         let item = list.first().map_or(oid::UNKNOWN, |item| item.ty.oid);
-        let symbol = self.named(symbol, [arg.ty.oid, item]);
+        let symbol = self.named(symbol, [arg.ty.oid, item], None);
         self.enclosed(|printer| {
             printer.inside(arg, true, Parent::Other);
             printer.out.push_str(&format!(" {symbol} {word} (ARRAY["));
@@ -258,8 +263,8 @@ impl Printer<'_> {
     }
 
     /// An operator, with its schema where it is not found without: `OPERATOR(s.<<<)`.
-    fn named(&self, symbol: &str, operands: [Oid; 2]) -> String {
-        match (self.style.operator_schema)(symbol, operands) {
+    fn named(&self, symbol: &str, operands: [Oid; 2], function: Option<Oid>) -> String {
+        match (self.style.operator_schema)(symbol, operands, function) {
             Some(schema) => format!("OPERATOR({}.{symbol})", quoted(&schema)),
             None => symbol.to_owned(),
         }
@@ -385,36 +390,41 @@ impl Printer<'_> {
 
     /// What a subquery's rows are compared with, and the operator.
     fn left_sides(&mut self, test: &Expr) -> String {
-        match &test.kind {
-            ExprKind::And(parts) | ExprKind::Or(parts) if parts.len() == 1 => {
-                self.left_sides(&parts[0])
+        let tests = match &test.kind {
+            ExprKind::And(parts) | ExprKind::Or(parts) => parts.as_slice(),
+            ExprKind::Column(id, _) if let Some(Form::Rows(tests)) = self.written.forms.get(id) => {
+                tests.as_slice()
             }
-            ExprKind::And(parts) | ExprKind::Or(parts) => {
-                // The operands of `(a, b) IN (…)` stand in one list.
-                let mut symbol = "=".to_owned();
-                self.out.push('(');
-                self.list(parts, |printer, part| {
-                    if let ExprKind::Call(callee, args) = &part.kind {
-                        symbol = callee.name().to_owned();
-                        printer.expr(&args[0], true);
-                    }
-                });
-                self.out.push(')');
-                symbol
-            }
-            ExprKind::Call(callee, args) => {
-                self.expr(&args[0], true);
-                callee.name().to_owned()
-            }
-            // A comparison of rows is kept as it was written.
-            ExprKind::Column(id, _) => match self.written.forms.get(id) {
-                Some(Form::Rows { symbol, left, .. }) => {
-                    self.arguments(left);
-                    symbol.clone()
+            _ => std::slice::from_ref(test),
+        };
+        let (symbol, left, _) = self.sides(tests);
+        self.in_parentheses_if(left.len() > 1, |printer| printer.exprs(&left));
+        symbol
+    }
+
+    /// The operator that compares two rows, and their fields, from the comparison of each pair.
+    pub(super) fn sides(&self, tests: &[Expr]) -> (String, Vec<Expr>, Vec<Expr>) {
+        let (mut name, mut left, mut right) = (None, Vec::new(), Vec::new());
+        for test in tests {
+            let (symbol, args, function) = match &test.kind {
+                ExprKind::Call(callee, args) => (callee.name(), args, None),
+                ExprKind::Column(id, _)
+                    if let Some(Form::Operator(symbol, args, function)) =
+                        self.written.forms.get(id) =>
+                {
+                    (symbol.as_str(), args, Some(*function))
                 }
-                _ => "=".to_owned(),
-            },
-            _ => "=".to_owned(),
+                _ => continue,
+            };
+            let [a, b] = args.as_slice() else { continue };
+
+            // One operator stands for all pairs, so it has a schema if any of them needs one.
+            if name.as_deref().is_none_or(|name| name == symbol) {
+                name = Some(self.named(symbol, [a.ty.oid, b.ty.oid], function));
+            }
+            left.push(a.clone());
+            right.push(b.clone());
         }
+        (name.unwrap_or_default(), left, right)
     }
 }

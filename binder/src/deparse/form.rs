@@ -5,6 +5,7 @@ use super::constant::Label;
 use super::tree::{Form, Special};
 use functions::quote_identifier as quoted;
 use plan::expr::{ColId, Expr, ExprKind};
+use plan::logical::FunctionSource;
 use types::{Datum, SqlType, oid};
 
 impl Printer<'_> {
@@ -14,6 +15,7 @@ impl Printer<'_> {
             Form::Window { call, name, window, frame } => {
                 self.window_call(call, name, window.as_deref(), *frame);
             }
+            Form::Set(FunctionSource::Host(function), args) => self.host_call(function, args),
             Form::Set(function, args) => self.call(function.name(), args),
             Form::Grouping(args) => self.words("GROUPING", args),
             // For example `a AT TIME ZONE b`, which is a call in the plan.
@@ -27,19 +29,24 @@ impl Printer<'_> {
             Form::Unknown { arg, negated } => {
                 self.test(arg, if *negated { " IS NOT UNKNOWN" } else { " IS UNKNOWN" });
             }
-            Form::Operator(symbol, args) => self.operator(symbol, args),
+            Form::Operator(symbol, args, function) => self.operator(symbol, args, Some(*function)),
             // `(a, b) < (c, d)`, which the plan compares column by column.
-            Form::Rows { symbol, left, right } => {
+            Form::Rows(tests) => {
+                let (symbol, left, right) = self.sides(tests);
                 self.out.push('(');
-                self.words("ROW", left);
+                self.words("ROW", &left);
                 self.out.push_str(&format!(" {symbol} "));
-                self.words("ROW", right);
+                self.words("ROW", &right);
                 self.out.push(')');
             }
             // A column of USING that has the values of one side.
             Form::Same(column) => self.column(*column, is_output),
             // A column of USING that belongs to neither side, for example in a FULL JOIN.
             Form::Merged(name) => self.identifier(name),
+            Form::System(member, name) => {
+                self.qualifier(*member);
+                self.out.push_str(name);
+            }
             // The whole row of a table, as in `SELECT t FROM t`.
             Form::Row(member, ty) => self.whole_row(*member, *ty, is_output),
         }

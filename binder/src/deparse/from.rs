@@ -3,10 +3,12 @@
 use super::Printer;
 use super::layout::PART;
 use super::simple::Parent;
-use super::tree::{Form, FromItem, Join, JoinAlias, Reference, RowSource, Sample, Source};
+use super::tree::{
+    ColumnDefinition, Form, FromItem, Join, JoinAlias, Reference, RowSource, Sample, Source,
+};
 use functions::quote_identifier as quoted;
 use plan::expr::{Callee, Expr, ExprKind};
-use plan::logical::JoinKind;
+use plan::logical::{FunctionSource, JoinKind};
 use std::slice::from_ref;
 use types::Oid;
 
@@ -130,7 +132,7 @@ impl Printer<'_> {
 
         self.out.push_str("CAST(");
         self.expr(call, false);
-        self.out.push_str(&format!(" AS {})", call.ty));
+        self.out.push_str(&format!(" AS {})", self.type_name(call.ty)));
     }
 
     /// ROWS FROM; arrays that are all unnested need no more than one call.
@@ -164,16 +166,19 @@ impl Printer<'_> {
             return None;
         };
         match self.written.forms.get(id) {
-            Some(Form::Set(called, args)) if called.name() == "unnest" => args.first().cloned(),
+            Some(Form::Set(FunctionSource::Set(called), args)) if called.name == "unnest" => {
+                args.first().cloned()
+            }
             _ => None,
         }
     }
 
-    fn definitions(&mut self, definitions: &[(String, String)]) {
+    fn definitions(&mut self, definitions: &[ColumnDefinition]) {
         self.out.push('(');
-        self.list(definitions, |printer, (name, ty)| {
-            let name = quoted(name);
+        self.list(definitions, |printer, column| {
+            let (name, ty) = (quoted(&column.name), printer.type_name(column.ty));
             printer.out.push_str(&format!("{name} {ty}"));
+            printer.out.extend(column.collation.iter().map(|name| format!(" COLLATE {name}")));
         });
         self.out.push(')');
     }

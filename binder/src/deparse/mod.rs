@@ -46,8 +46,9 @@ pub struct Style<'a> {
     pub relation: &'a dyn Fn(Oid) -> String,
     /// Whether a function of a user is found without its schema.
     pub is_in_path: &'a dyn Fn(&HostFunction) -> bool,
-    /// The schema of a user's operator for these operands, if it is not found without.
-    pub operator_schema: &'a dyn Fn(&str, [Oid; 2]) -> Option<String>,
+    /// The schema of a user's operator for these operands, if it is not found without. The last argument is the
+    /// operator's function, where that is known.
+    pub operator_schema: &'a dyn Fn(&str, [Oid; 2], Option<Oid>) -> Option<String>,
     /// Leaves out parentheses that the grammar does not need.
     pub is_pretty: bool,
     /// The column behind which lists of outputs go on in a new line; 0: each output has a line.

@@ -146,6 +146,7 @@ impl Printer<'_> {
                 self.column(id, true);
                 has_name |= match self.written.forms.get(&id) {
                     Some(Form::Merged(_) | Form::Same(_)) | None => self.own_name(id) == name,
+                    Some(Form::System(_, own)) => own == name,
                     Some(_) => false,
                 };
             }

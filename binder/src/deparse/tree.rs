@@ -49,10 +49,12 @@ pub(crate) enum Form {
     Collate(Expr, String),
     /// `a IS [NOT] UNKNOWN`.
     Unknown { arg: Expr, negated: bool },
-    /// An operator of a user, which is a call in the plan.
-    Operator(String, Vec<Expr>),
-    /// `(a, b) < (c, d)`.
-    Rows { symbol: String, left: Vec<Expr>, right: Vec<Expr> },
+    /// An operator of a user, which is a call in the plan, and the OID of its function.
+    Operator(String, Vec<Expr>, Oid),
+    /// `(a, b) < (c, d)`, as `a < c` and `b < d`.
+    Rows(Vec<Expr>),
+    /// A system column of the table reference with this first column.
+    System(ColId, String),
     /// The column that FULL JOIN USING makes of two.
     Merged(String),
     /// The column that another join makes of two of different types: it shows this one.
@@ -219,7 +221,7 @@ pub(crate) enum Source {
         calls: Vec<Expr>,
         has_ordinality: bool,
         /// `AS t(a int, b text)`.
-        definitions: Vec<(String, String)>,
+        definitions: Vec<ColumnDefinition>,
     },
     /// ROWS FROM.
     Functions {
@@ -228,11 +230,19 @@ pub(crate) enum Source {
     },
 }
 
+/// A column of a function that returns records.
+#[derive(Clone, Debug)]
+pub(crate) struct ColumnDefinition {
+    pub(crate) name: String,
+    pub(crate) ty: SqlType,
+    pub(crate) collation: Option<String>,
+}
+
 /// A function of ROWS FROM. The fields are as in [`Source::Function`].
 #[derive(Clone, Debug)]
 pub(crate) struct RowSource {
     pub(crate) calls: Vec<Expr>,
-    pub(crate) definitions: Vec<(String, String)>,
+    pub(crate) definitions: Vec<ColumnDefinition>,
 }
 
 #[derive(Clone, Debug)]

@@ -279,7 +279,7 @@ impl Binder<'_> {
             settings: self.context.settings,
             relation: &|_| String::new(),
             is_in_path: &is_in_path,
-            operator_schema: &|_, _| None,
+            operator_schema: &|_, _, _| None,
             is_pretty: true,
             wrap: 0,
         };

@@ -1,6 +1,6 @@
 //! IN, ANY and ALL: comparisons with several values.
 
-use super::operator::{place_at, symbol};
+use super::operator::{place_at, schema_of, symbol};
 use super::rows::is_written_row;
 use crate::common::common_type;
 use crate::errors::unsupported_operator;
@@ -58,7 +58,7 @@ impl Binder<'_> {
         let symbol = item_symbol(negated);
         let mut parts = Vec::with_capacity(list.len());
         for item in list {
-            match self.row_comparison(row, symbol, item, scope)? {
+            match self.row_comparison(row, (None, symbol), item, scope)? {
                 Some(part) => parts.push(part),
                 None => return Err(SqlError::not_supported("IN over a row of other shape")),
             }
@@ -142,7 +142,9 @@ impl Binder<'_> {
         // PostgreSQL makes an array of two items or more, and only if their types have one in
         // common.
         let types: Vec<Oid> = std::iter::once(&arg).chain(&listed).map(|e| e.ty.oid).collect();
-        let common = common_type(&types).ok().filter(|_| listed.len() > 1);
+        let common = common_type(&types).ok().filter(|common| {
+            listed.len() > 1 && self.user_operator(None, symbol, arg.ty.oid, *common).is_none()
+        });
         let array_type = common.and_then(types::array_of);
         let mut result = None;
 
@@ -180,7 +182,7 @@ impl Binder<'_> {
 
         // `1 = ANY (SELECT …)` compares with rows, `1 = ANY (array)` with elements.
         if let ast::Expr::Subquery(query) = unnest(right) {
-            return self.quantified(left, &symbol, query, all, scope);
+            return self.quantified(left, (schema_of(op), &symbol), query, all, scope);
         }
 
         let position = self.operator_position(left.span());
@@ -188,6 +190,12 @@ impl Binder<'_> {
         let array = self.expr(right, scope)?;
 
         let element = quantified_element(array.ty.oid).map_err(|e| place_at(e, position))?;
+
+        // The pattern operators of `citext` are those of `text` that ignore case.
+        let ignores_case = types::base_oid(arg.ty.oid) == oid::CITEXT
+            && matches!(symbol.as_str(), "~" | "!~" | "~~" | "!~~")
+            && self.user_operator(schema_of(op), &symbol, arg.ty.oid, element).is_some();
+        let symbol = if ignores_case { symbol + "*" } else { symbol };
         self.quantify(&symbol, arg, (array, element), all).map_err(|e| place_at(e, position))
     }
 

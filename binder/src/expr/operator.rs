@@ -16,6 +16,9 @@ use plan::expr::{Callee, Expr, ExprKind};
 use sqlparser::ast::{self, BinaryOperator as B, Spanned, UnaryOperator as U};
 use types::{Oid, SqlError, SqlResult, SqlType, oid};
 
+/// The symbol of an operator, behind its schema if that is written.
+pub(super) type OperatorName<'a> = (Option<&'a str>, &'a str);
+
 impl Binder<'_> {
     pub(super) fn binary(
         &mut self,
@@ -42,7 +45,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
         // PostgreSQL compares two written rows field by field, and not by an operator for records.
-        if let Some(expr) = self.row_comparison(left, symbol, right, scope)? {
+        if let Some(expr) = self.row_comparison(left, (schema, symbol), right, scope)? {
             return Ok(expr);
         }
         let a = self.expr(left, scope)?;
@@ -81,7 +84,7 @@ impl Binder<'_> {
     }
 
     /// `a OPERATOR(schema.op) b`; without a schema the search path finds the operator.
-    fn operator_in(
+    pub(super) fn operator_in(
         &mut self,
         schema: Option<&str>,
         symbol: &str,
@@ -94,7 +97,7 @@ impl Binder<'_> {
         if let Some(function) = self.user_operator(schema, symbol, a.ty.oid, b.ty.oid) {
             let name = CallName::of_oid(function, symbol);
             let call = self.call(&name, vec![a, b])?;
-            return Ok(self.as_written(call, symbol));
+            return Ok(self.as_written(call, symbol, function));
         }
         let (a, b) = (self.comparable(schema, a)?, self.comparable(schema, b)?);
         let op = self.built_in_operator(symbol, a.ty.oid, b.ty.oid)?;
@@ -108,9 +111,9 @@ impl Binder<'_> {
     }
 
     /// An operator of a user as definitions show it: in the plan it is a call of its function.
-    fn as_written(&mut self, call: Expr, symbol: &str) -> Expr {
+    fn as_written(&mut self, call: Expr, symbol: &str, function: Oid) -> Expr {
         let Some(args) = self.recorded_args(&call) else { return call };
-        self.formed(call, || Form::Operator(symbol.to_owned(), args))
+        self.formed(call, || Form::Operator(symbol.to_owned(), args, function))
     }
 
     /// Fails if a schema has no operator of this name.
@@ -274,7 +277,7 @@ impl Binder<'_> {
 // The names of operators, from the parser's tree.
 
 /// The schema that an operator is written with; `None` for PostgreSQL's own, which are found anyway.
-fn schema_of(op: &B) -> Option<&str> {
+pub(super) fn schema_of(op: &B) -> Option<&str> {
     match op {
         B::PGCustomBinaryOperator(parts) => match parts.as_slice() {
             [schema, _] if schema != "pg_catalog" => Some(schema),

@@ -2,7 +2,7 @@
 
 use super::call::plain_args;
 use super::in_list::unnest;
-use super::operator::place_at;
+use super::operator::{OperatorName, place_at};
 use crate::Binder;
 use crate::deparse::tree::Form;
 use crate::errors::{subquery_width, syntax_error};
@@ -17,13 +17,13 @@ impl Binder<'_> {
     pub(super) fn row_comparison(
         &mut self,
         left: &ast::Expr,
-        symbol: &str,
+        (schema, symbol): OperatorName<'_>,
         right: &ast::Expr,
         scope: &Scope<'_>,
     ) -> SqlResult<Option<Expr>> {
         // Only written rows are compared here. Other values have operators.
         if let (Some(row), ast::Expr::Subquery(query)) = (row_items(left), unnest(right)) {
-            return self.row_against(&row, symbol, query, scope);
+            return self.row_against(&row, (schema, symbol), query, scope);
         }
         let Some(pairs) = self.row_pairs(left, right, scope)? else { return Ok(None) };
 
@@ -33,7 +33,7 @@ impl Binder<'_> {
             let args = first.into_iter().chain(second).collect();
             return self.call_named("overlaps", args, left.span()).map(Some);
         }
-        self.compare_rows(symbol, pairs).map(Some)
+        self.compare_rows((schema, symbol), pairs).map(Some)
     }
 
     /// The fields of two written rows in pairs; `None` if one of the values is not written as a row.
@@ -88,7 +88,7 @@ impl Binder<'_> {
     fn row_against(
         &mut self,
         row: &[&ast::Expr],
-        symbol: &str,
+        (schema, symbol): OperatorName<'_>,
         query: &ast::Query,
         scope: &Scope<'_>,
     ) -> SqlResult<Option<Expr>> {
@@ -97,29 +97,37 @@ impl Binder<'_> {
         if row.len() != found.len() {
             return Err(subquery_width(found.len(), row.len()));
         }
-        self.compare_rows(symbol, row.into_iter().zip(found).collect()).map(Some)
+        self.compare_rows((schema, symbol), row.into_iter().zip(found).collect()).map(Some)
     }
 
     /// Compares rows given as pairs of fields.
-    pub fn compare_rows(&mut self, symbol: &str, pairs: Vec<(Expr, Expr)>) -> SqlResult<Expr> {
+    pub(super) fn compare_rows(
+        &mut self,
+        (schema, symbol): OperatorName<'_>,
+        pairs: Vec<(Expr, Expr)>,
+    ) -> SqlResult<Expr> {
         if pairs.is_empty() {
             return Err(SqlError::not_supported("cannot compare rows of zero length"));
         }
         let kind = match symbol {
-            "=" => ExprKind::And(self.field_tests("=", &pairs)?),
-            "<>" => ExprKind::Or(self.field_tests("<>", &pairs)?),
+            "=" => ExprKind::And(self.field_tests((schema, "="), &pairs)?),
+            "<>" => ExprKind::Or(self.field_tests((schema, "<>"), &pairs)?),
             "<" | "<=" | ">" | ">=" | "~<~" | "~<=~" | "~>~" | "~>=~" => {
-                return self.ordered_rows(symbol, &pairs);
+                return self.ordered_rows((schema, symbol), &pairs);
             }
-            other => return self.compared_alone(other, &pairs),
+            other => return self.compared_alone((schema, other), &pairs),
         };
 
         Ok(Expr::new(kind, SqlType::BOOL))
     }
 
     /// An operator that puts nothing in order compares rows of one field: `a LIKE ANY (SELECT …)`.
-    fn compared_alone(&mut self, symbol: &str, pairs: &[(Expr, Expr)]) -> SqlResult<Expr> {
-        let mut tests = self.field_tests(symbol, pairs)?;
+    fn compared_alone(
+        &mut self,
+        (schema, symbol): OperatorName<'_>,
+        pairs: &[(Expr, Expr)],
+    ) -> SqlResult<Expr> {
+        let mut tests = self.field_tests((schema, symbol), pairs)?;
         if let Some(other) = tests.iter().find(|test| test.ty.oid != SqlType::BOOL.oid) {
             let ty = types::sql_name(other.ty.oid);
             let message = format!("row comparison operator must yield type boolean, not type {ty}");
@@ -130,27 +138,32 @@ impl Binder<'_> {
     }
 
     /// `(a, b) < (x, y)` and its kin.
-    fn ordered_rows(&mut self, symbol: &str, pairs: &[(Expr, Expr)]) -> SqlResult<Expr> {
+    fn ordered_rows(
+        &mut self,
+        (schema, symbol): OperatorName<'_>,
+        pairs: &[(Expr, Expr)],
+    ) -> SqlResult<Expr> {
         // The first pair of fields that differs decides.
-        let firsts = self.field_tests(&symbol.replace('=', ""), pairs)?;
-        let equals = self.field_tests("=", pairs)?;
-        let last = self.field_tests(symbol, pairs)?;
-        let test = lexicographic(firsts, equals, last);
+        let firsts = self.field_tests((schema, &symbol.replace('=', "")), pairs)?;
+        let equals = self.field_tests((schema, "="), pairs)?;
+        let last = self.field_tests((schema, symbol), pairs)?;
+        let test = lexicographic(firsts, equals, last.clone());
         if pairs.len() == 1 {
             return Ok(test);
         }
 
         // The printer shows the comparison as it was written, and not the conditions that
         // it is made of.
-        Ok(self.formed(test, || {
-            let (left, right) = pairs.iter().cloned().unzip();
-            Form::Rows { symbol: symbol.to_owned(), left, right }
-        }))
+        Ok(self.formed(test, || Form::Rows(last)))
     }
 
     /// An operator between the two fields of each pair.
-    fn field_tests(&mut self, op: &str, pairs: &[(Expr, Expr)]) -> SqlResult<Vec<Expr>> {
-        pairs.iter().map(|(a, b)| self.operator(op, a.clone(), b.clone())).collect()
+    fn field_tests(
+        &mut self,
+        (schema, op): OperatorName<'_>,
+        pairs: &[(Expr, Expr)],
+    ) -> SqlResult<Vec<Expr>> {
+        pairs.iter().map(|(a, b)| self.operator_in(schema, op, a.clone(), b.clone())).collect()
     }
 }
 

@@ -1,6 +1,6 @@
 //! Subqueries inside expressions.
 
-use super::operator::place_at;
+use super::operator::{OperatorName, place_at};
 use super::rows::{is_row_with_type, row_items};
 use crate::columns::column_ids;
 use crate::errors::{no_array_type, subquery_width, syntax_error};
@@ -125,7 +125,7 @@ impl Binder<'_> {
         negated: bool,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let any = self.quantified(left, "=", query, false, scope)?;
+        let any = self.quantified(left, (None, "="), query, false, scope)?;
         Ok(if negated { negation(any) } else { any })
     }
 
@@ -133,7 +133,7 @@ impl Binder<'_> {
     pub(super) fn quantified(
         &mut self,
         left: &ast::Expr,
-        symbol: &str,
+        (schema, symbol): OperatorName<'_>,
         query: &ast::Query,
         all: bool,
         scope: &Scope<'_>,
@@ -154,7 +154,7 @@ impl Binder<'_> {
             .zip(&bound.output)
             .map(|(a, (id, column))| (a, Expr::column(*id, column.ty)))
             .collect();
-        let test = self.compare_rows(symbol, pairs).map_err(|e| place_at(e, position))?;
+        let test = self.compare_rows((schema, symbol), pairs).map_err(|e| place_at(e, position))?;
         let test = Box::new(test);
         let kind = if all { SubqueryKind::All(test) } else { SubqueryKind::Any(test) };
         let text = format!("{left} {symbol} {query}");

@@ -7,7 +7,7 @@ use super::index::{method_lacks, named_method};
 use super::table_facts::joined_names;
 use crate::common::names::fold;
 use crate::resolve::stored::expression_text;
-use crate::transaction::exclusion::elements;
+use crate::transaction::exclusion::{self, elements};
 use binder::Stored;
 use catalog::{ColumnId, Index, IndexMethod, Table};
 use sqlparser::ast::{ExcludeConstraint, ExcludeConstraintOperator, Expr, IndexColumn};
@@ -88,7 +88,8 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let shown = types::format_type(ty.oid, -1);
         // The operator is looked up as in an expression that compares the element with itself.
-        let pair = grammar::parse_expression(&format!("({element}) {operator} ({element})"))?;
+        let named = exclusion::operator(&self.view(), operator, ty.oid);
+        let pair = grammar::parse_expression(&format!("({element}) {named} ({element})"))?;
         self.check_expression(&pair, Some(table), Stored::Check, SqlType::BOOL)?;
 
         let shown = format!("{operator}({shown},{shown})");
@@ -130,7 +131,7 @@ fn exclusion_method(constraint: &ExcludeConstraint) -> SqlResult<IndexMethod> {
     Ok(method)
 }
 
-/// The operator without its schema: only those of `pg_catalog` are possible.
+/// The operator without its schema: the type of the column finds it again.
 fn symbol(operator: &ExcludeConstraintOperator) -> &str {
     match operator {
         ExcludeConstraintOperator::Token(token) => token,
@@ -209,8 +210,7 @@ impl Ddl<'_> {
         };
 
         // Two rows conflict only if all operators hold for them.
-        let conflicts: Vec<String> = index
-            .exclusion
+        let conflicts: Vec<String> = exclusion::operators(&view, table, index)
             .iter()
             .enumerate()
             .map(|(at, operator)| format!("a.c{at} {operator} b.c{at}"))

@@ -8,7 +8,7 @@ use grammar::referenced_columns;
 use plan::CatalogView;
 use plan::catalog_view::{HostFunction, UserOperator};
 use std::sync::Arc;
-use types::{Settings, SqlResult};
+use types::{Settings, SqlResult, SqlType};
 
 /// The columns of the table that a stored expression reads, each once.
 pub(crate) fn columns_in(stored: &str, table: &Table) -> Vec<ColumnId> {
@@ -55,19 +55,8 @@ pub(crate) fn with_style<T>(
     settings.names = Some(types::Names(Arc::new(names)));
     let relation = |oid| view.display_name(oid);
     let is_in_path = |function: &HostFunction| is_found_first(view, function);
-
-    // PostgreSQL's own operators come first.
-    let operator_schema = |symbol: &str, operands: [Oid; 2]| {
-        let is_own = operands.iter().all(|ty| *ty <= types::BUILT_IN_MAX);
-        if is_own && functions::operator(symbol, operands[0], operands[1]).is_some() {
-            return None;
-        }
-        let is_meant = |known: &&UserOperator| [known.left, known.right] == operands;
-        let all = view.all_operators(symbol);
-        let found = all.iter().find(is_meant)?;
-        let is_in_path = view.path.contains(&found.schema);
-        view.schema_name(found.schema).filter(|_| !is_in_path)
-    };
+    let operator_schema =
+        |symbol: &str, operands, function| operator_schema(view, symbol, operands, function);
 
     print(&Style {
         settings: &settings,
@@ -77,6 +66,28 @@ pub(crate) fn with_style<T>(
         is_pretty,
         wrap,
     })
+}
+
+/// The schema of a user's or an extension's operator, unless the search path has it.
+pub(crate) fn operator_schema(
+    view: &StatementContext,
+    symbol: &str,
+    operands: [Oid; 2],
+    function: Option<Oid>,
+) -> Option<String> {
+    // PostgreSQL's own operators come first.
+    let plain = operands.map(|ty| types::plain_type(SqlType::new(ty)).oid);
+    let is_own = function.is_none() && plain.iter().all(|ty| *ty <= types::BUILT_IN_MAX);
+    if is_own && functions::operator(symbol, plain[0], plain[1]).is_some() {
+        return None;
+    }
+
+    let is_meant = |known: &UserOperator| match function {
+        Some(function) => known.function == function,
+        None => [known.left, known.right].map(types::code_of) == plain.map(types::code_of),
+    };
+    let found = view.all_operators(symbol).into_iter().find(is_meant)?;
+    view.schema_name(found.schema).filter(|_| !view.path.contains(&found.schema))
 }
 
 /// Whether a function can be shown without its schema.

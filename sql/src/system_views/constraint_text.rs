@@ -45,7 +45,8 @@ fn exclusion(view: &StatementContext, table: &Table, index: &Index, pretty: bool
         let key = key_element(view, table, (index, place), pretty)?;
         Some(format!("{key} WITH {operator}"))
     };
-    let elements = index.exclusion.iter().enumerate().filter_map(one);
+    let operators = crate::transaction::exclusion::operators(view, table, index);
+    let elements = operators.iter().enumerate().filter_map(one);
     let elements = elements.collect::<Vec<_>>().join(", ");
     let mut out = format!("EXCLUDE USING {} ({elements})", index.method.name());
 

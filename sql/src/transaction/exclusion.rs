@@ -3,7 +3,7 @@
 use super::referential::plan_text;
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
-use crate::resolve::stored::expression_text;
+use crate::resolve::stored::{expression_text, operator_schema};
 use catalog::{Column, Index, Oid, Table};
 use plan::Plan;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ pub(crate) fn plan_query(
     // (during WITH &&).
     let mut conditions: Vec<String> = elements
         .iter()
-        .zip(&index.exclusion)
+        .zip(operators(view, table, index))
         .enumerate()
         .map(|(at, (element, operator))| format!("{element} {operator} ${}", at + 1))
         .collect();
@@ -41,6 +41,20 @@ pub(crate) fn plan_query(
 
     let types: Vec<Oid> = key_columns(table, index).map(|column| column.ty.oid).collect();
     plan_text(view, &sql, &types)
+}
+
+/// The operators of a constraint, as a query writes them under the session's search path.
+pub(crate) fn operators(view: &StatementContext, table: &Table, index: &Index) -> Vec<String> {
+    let pairs = key_columns(table, index).zip(&index.exclusion);
+    pairs.map(|(column, symbol)| operator(view, symbol, column.ty.oid)).collect()
+}
+
+/// The same of one operator between two values of a type.
+pub(crate) fn operator(view: &StatementContext, symbol: &str, ty: Oid) -> String {
+    match operator_schema(view, symbol, [ty, ty], None) {
+        Some(schema) => format!("OPERATOR({}.{symbol})", quote::identifier(&schema)),
+        None => symbol.to_owned(),
+    }
 }
 
 /// The columns and expressions of an index's key, as a query writes them.

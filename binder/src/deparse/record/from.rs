@@ -3,7 +3,8 @@
 use super::Recorder;
 use crate::Binder;
 use crate::deparse::tree::{
-    Form, FromItem, Join, JoinAlias, OwnColumn, Reference, RowSource, Sample, Source, Using,
+    ColumnDefinition, Form, FromItem, Join, JoinAlias, OwnColumn, Reference, RowSource, Sample,
+    Source, Using,
 };
 use crate::scope::{Item, fold};
 use crate::syntax::alias_columns;
@@ -226,12 +227,16 @@ impl Binder<'_> {
         let mut definitions = Vec::new();
         for column in alias_columns(alias) {
             if let Some(ty) = &column.data_type {
-                let mut shown = self.data_type(ty)?.to_string();
+                let (ty, mut shown) = (self.data_type(ty)?, None);
                 if let Some(name) = collate_clause(column) {
                     let collation = self.collation_named(name)?;
-                    shown = format!("{shown} COLLATE {}", self.shown_collation(&collation));
+                    shown = Some(self.shown_collation(&collation));
                 }
-                definitions.push((fold(&column.name), shown));
+                definitions.push(ColumnDefinition {
+                    name: fold(&column.name),
+                    ty,
+                    collation: shown,
+                });
             }
         }
         let source = Source::Function { calls, has_ordinality, definitions };

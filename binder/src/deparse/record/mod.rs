@@ -65,6 +65,22 @@ impl Binder<'_> {
         Expr::column(id, ty)
     }
 
+    /// What stands for a system column of the table reference with this first column, if the query is recorded.
+    pub(crate) fn recorded_system_column(&mut self, first: ColId, name: &str) -> Option<Expr> {
+        let mut forms = self.recorder.as_ref()?.written.forms.iter();
+        let known = forms
+            .find(|(_, form)| matches!(form, Form::System(of, own) if *of == first && own == name));
+        let ty = SqlType::new(match name {
+            "tableoid" => oid::OID,
+            "ctid" => oid::TID,
+            _ => oid::XID,
+        });
+
+        let id = known.map(|(id, _)| *id).unwrap_or_else(|| self.new_column("?form?", ty));
+        self.record_form(id, || Form::System(first, name.to_owned()));
+        Some(Expr::column(id, ty))
+    }
+
     /// A call that is written with words between its arguments.
     pub(crate) fn special(&mut self, call: Expr, special: Special) -> Expr {
         let Some(args) = self.recorded_args(&call) else { return call };
