@@ -3,6 +3,7 @@
 
 pub mod acl;
 pub mod builtin_roles;
+mod copied;
 mod definitions;
 pub mod descriptor;
 pub mod fence;

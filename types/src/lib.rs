@@ -73,8 +73,8 @@ pub use numeric::Numeric;
 pub use oid::Oid;
 pub use parse_cache::ParseCache;
 pub use range::{Bound, Range};
-pub use record::{Field, Record, RowType};
-pub use reg::is_reg;
+pub use record::{Field, Record, RowType, map_fields};
+pub use reg::{descriptor_text, is_reg};
 pub use registry::{
     BUILT_IN_MAX, BaseType, Composite, Definition, DefinitionKind, Domain, Drafts, EnumLabel,
     Shape, TypeInfo, TypeKind, all_types, array_of, base_oid, base_type, code_of, define,

@@ -146,6 +146,21 @@ pub(crate) fn parse(row_type: &Arc<RowType>, input: &str, settings: &Settings) -
     Ok(Datum::Record(Arc::new(Record { row_type: row_type.clone(), values })))
 }
 
+/// The text of a row, with what `map` makes of each field that is not NULL. It gets the field's place and text.
+pub fn map_fields(
+    input: &str,
+    map: impl Fn(usize, &str) -> SqlResult<String>,
+) -> SqlResult<String> {
+    let mut out = String::from("(");
+    for (at, field) in split(input)?.iter().enumerate() {
+        out.extend((at > 0).then_some(','));
+        if let Some(field) = field {
+            quote(map(at, field)?, &['(', ')', ','], &mut out);
+        }
+    }
+    Ok(out + ")")
+}
+
 fn malformed(input: &str, detail: &str) -> SqlError {
     SqlError::new(
         sqlstate::INVALID_TEXT_REPRESENTATION,

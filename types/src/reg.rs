@@ -4,7 +4,10 @@
 
 use crate::oid::{self, Oid};
 use crate::textsearch::config;
-use crate::{Settings, SqlError, SqlResult, int, sqlstate};
+use crate::{
+    Datum, Names, ObjectNames, Settings, SqlError, SqlResult, SqlType, int, sqlstate, text,
+};
+use std::sync::Arc;
 
 /// Whether the type is one of the reg* types.
 pub fn is_reg(type_oid: Oid) -> bool {
@@ -22,6 +25,25 @@ pub fn is_reg(type_oid: Oid) -> bool {
             | oid::REGCONFIG
             | oid::REGDICTIONARY
     )
+}
+
+/// The text of a value as a descriptor keeps it. Objects appear as OIDs, so it is read without a catalog and survives a rename.
+pub fn descriptor_text(value: &Datum, ty: SqlType) -> String {
+    let settings = Settings { names: Some(Names(Arc::new(Numerals))), ..Settings::default() };
+    text::to_string(value, ty, &settings)
+}
+
+/// Calls each object by its OID.
+struct Numerals;
+
+impl ObjectNames for Numerals {
+    fn object_name(&self, _: Oid, object: Oid) -> Option<String> {
+        Some(object.to_string())
+    }
+
+    fn domain_condition(&self, _: SqlType, _: &str, _: &Datum) -> SqlResult<Datum> {
+        Err(SqlError::internal("output checks no domain"))
+    }
 }
 
 pub(crate) fn parse(input: &str, type_oid: Oid) -> SqlResult<u32> {

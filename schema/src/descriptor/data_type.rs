@@ -143,7 +143,7 @@ impl Type {
 fn enum_label(label: &Label) -> EnumLabel {
     // Rows store the key and not the name, so a label can be renamed without a rewrite.
     EnumLabel {
-        oid: label.oid,
+        oid: label.hashed_oid(),
         label: label.name.clone(),
         key: label.key.clone(),
         is_pending: label.is_pending,
@@ -216,11 +216,18 @@ pub struct Label {
     pub order: Option<u32>,
     /// What it was called before RENAME VALUE. Texts of the catalog may still name it so.
     pub former: Vec<String>,
+    /// In a copy of a database: the OID that it had in the original. Needs `Version::INTEGRITY`.
+    pub original_oid: Option<Oid>,
     pub unknown: UnknownFields,
 }
-record!(Label { 1: oid, 2: name, 3: key, 4: is_pending, 5: order, 6: former });
+record!(Label { 1: oid, 2: name, 3: key, 4: is_pending, 5: order, 6: former, 7: original_oid });
 
 impl Label {
+    /// What decides the hash partition of its rows. It never changes.
+    pub fn hashed_oid(&self) -> Oid {
+        self.original_oid.unwrap_or(self.oid)
+    }
+
     /// `enumsortorder` of the label at a place, from 0.
     pub fn sort_order(&self, place: usize) -> f32 {
         self.order.map_or((place + 1) as f32, f32::from_bits)

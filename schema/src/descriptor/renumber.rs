@@ -1,6 +1,7 @@
 //! Every place in a descriptor that holds an OID: a restored database gets other ones.
 //!
-//! **A new field with an OID or a stored expression is added here.**
+//! **A new field with an OID or a stored expression is added here.** What is derived from OIDs follows in
+//! `CatalogSnapshot::renumbered`.
 
 use super::{
     AclItem, Condition, Descriptor, Function, Header, Oid, Role, Rule, Table, Trigger, Type,
@@ -112,13 +113,7 @@ impl Places<'_> {
             &mut table.of_type,
         ]);
         self.all(table.parents.iter_mut().chain(&mut table.children));
-        self.all(
-            table
-                .constraint_comments
-                .iter_mut()
-                .chain(&mut table.trigger_comments)
-                .map(|own| &mut own.part),
-        );
+        self.all(table.constraint_comments.iter_mut().map(|own| &mut own.part));
         self.triggers_and_rules(&mut table.triggers, &mut table.rules);
 
         for column in &mut table.columns {
@@ -225,11 +220,16 @@ impl Places<'_> {
                         .chain([&mut body.relation]),
                 );
             }
-            TypeBody::Range(body) => {
-                self.all([&mut body.subtype, &mut body.multirange, &mut body.difference])
-            }
+            TypeBody::Range(body) => self.all([
+                &mut body.subtype,
+                &mut body.multirange,
+                &mut body.difference,
+                &mut body.collation,
+            ]),
             TypeBody::Multirange(body) => self.all([&mut body.range]),
-            TypeBody::Base(body) => self.all(&mut body.functions),
+            TypeBody::Base(body) => {
+                self.all(body.functions.iter_mut().chain([&mut body.collation]))
+            }
             // Its code is the same in every cluster.
             TypeBody::Coded(_) => {}
         }
@@ -246,7 +246,7 @@ impl Places<'_> {
         self.texts(function.parameters.iter_mut().flat_map(|own| &mut own.default));
 
         // Other bodies are kept as they were written.
-        if function.is_sql_body {
+        if function.is_sql_body || function.aggregate.is_some() {
             self.query(&mut function.body, &mut function.sources);
         }
         if let Some(parts) = &mut function.aggregate {

@@ -104,3 +104,15 @@ impl TriggerFiring {
         }
     }
 }
+
+impl Trigger {
+    /// What the OIDs begin with of triggers that partitions have from the tables above them.
+    pub const OF_PARTITION: Oid = 0xC000_0000;
+
+    /// The OID of the copy of a trigger: the same at any time and on any node.
+    pub fn copied_oid(trigger: Oid, table: Oid) -> Oid {
+        let mixed =
+            (u64::from(trigger) << 32 | u64::from(table)).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+        Self::OF_PARTITION | (mixed >> 34) as Oid
+    }
+}

@@ -356,8 +356,7 @@ impl Ddl<'_> {
         // Rows that lack the column have this value when they are read, so none has to be
         // written.
         if !matches!(value, Datum::Null) {
-            let settings = types::Settings::default();
-            let text = types::text::to_string(&value, column.ty, &settings);
+            let text = types::descriptor_text(&value, column.ty);
             table.columns[position].missing = Some(text);
             return Ok(());
         }

@@ -194,7 +194,7 @@ fn cast_text(text: &str, from: SqlType, to: SqlType) -> SqlResult<String> {
     let settings = types::Settings::default();
     let value = types::text::parse(from, text, &settings)?;
     let value = types::cast::cast(value, from, to, false, &settings)?;
-    Ok(types::text::to_string(&value, to, &settings))
+    Ok(types::descriptor_text(&value, to))
 }
 
 fn not_assignable(column: &Column, to: SqlType) -> SqlError {
@@ -395,7 +395,7 @@ impl Ddl<'_> {
         let mut changes: Vec<(usize, Box<dyn RowChange>)> = Vec::new();
         let mut converted = Vec::new();
         for new in types {
-            let &NewType { position, ty: to, collation, using } = new;
+            let &NewType { position, ty: to, collation, .. } = new;
             let column = &old.columns[position];
             let from = column.ty;
             let change = self.type_change(&old, new)?;
@@ -406,9 +406,9 @@ impl Ddl<'_> {
             set_collation(&mut table, position, collation);
 
             // Rows older than the column do not store it: the value that stands for theirs is cast
-            // instead, unless USING gives each row a value of its own.
+            // instead, unless a rewrite gives each row a value of its own.
             table.columns[position].missing = match &column.missing {
-                Some(text) if using.is_none() || !is_rewritten => Some(cast_text(text, from, to)?),
+                Some(text) if !is_rewritten => Some(cast_text(text, from, to)?),
                 _ => None,
             };
 

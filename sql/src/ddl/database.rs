@@ -357,6 +357,7 @@ impl Ddl<'_> {
             // These belong to the database without being in one of its schemas.
             self.drop_large_objects(database.oid).await?;
             self.drop_presets(database.oid).await?;
+            self.forget_defaults_in(database.oid).await?;
             let old = self.lock(database.oid).await?;
             self.remove(&old);
         }

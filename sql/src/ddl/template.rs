@@ -56,8 +56,8 @@ impl Ddl<'_> {
         let mut source = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
         let mut counters = Vec::new();
         for old in &objects {
-            let mut new = old.clone();
-            new.renumber(&mut |oid| numbers.of(oid));
+            let active = self.shared.engine.client().active_version();
+            let mut new = catalog.renumbered(old.clone(), &|oid| numbers.of(oid), active)?;
             new.header_mut().version = 1;
             match (old, &new) {
                 (Descriptor::Table(old), Descriptor::Table(new)) => {
@@ -79,6 +79,7 @@ impl Ddl<'_> {
             created.map_err(|error| self.catalog_error(error))?;
         }
 
+        self.copy_defaults(template.oid, &|oid| numbers.of(oid)).await?;
         self.copy_counters(counters).await?;
         self.copy_large_objects(&mut source, template.oid, database).await?;
         self.check_unchanged(&objects, template.oid).await

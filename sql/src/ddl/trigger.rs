@@ -7,7 +7,6 @@ use crate::common::names::fold;
 use crate::depend::{Address, TRIGGER};
 use crate::execute::internal;
 use crate::routine::language;
-use crate::system_views::trigger::copied_oid;
 use catalog::{
     Column, Descriptor, Oid, PartComment, Relation, Table, Trigger, TriggerFiring, TriggerTiming,
 };
@@ -110,7 +109,7 @@ impl Ddl<'_> {
             self.view().need_owner(partition.oid)?;
             let old = self.lock_table(partition.oid).await?;
             let mut new = (*old).clone();
-            let copy = copied_oid(trigger, partition.oid);
+            let copy = Trigger::copied_oid(trigger, partition.oid);
             PartComment::set(&mut new.trigger_comments, copy, text);
             return self.replace_table(&old, new).await.map(|_| ());
         }

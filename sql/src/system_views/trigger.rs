@@ -10,9 +10,6 @@ use catalog::{Descriptor, Function, Oid, Table, Trigger, TriggerTiming};
 use functions::postgres::proc_by_oid;
 use std::sync::Arc;
 
-/// What the OIDs begin with of triggers that partitions have from the tables above them.
-const OF_PARTITION: Oid = 0xC000_0000;
-
 /// A trigger with what it belongs to.
 #[derive(Clone)]
 pub(super) struct TriggerRow {
@@ -29,7 +26,7 @@ pub(super) fn triggers(view: &StatementContext, oids: Option<&[Oid]>) -> Vec<Tri
 
     // A partition has its triggers from the tables above, so one of those is found only by looking
     // at all tables.
-    let oids = oids.filter(|oids| oids.iter().all(|oid| *oid < OF_PARTITION));
+    let oids = oids.filter(|oids| oids.iter().all(|oid| *oid < Trigger::OF_PARTITION));
     for object in own::objects(view, oids) {
         if let Descriptor::Table(table) = &object {
             out.extend(of_partition(view, table));
@@ -72,21 +69,15 @@ fn of_partition(view: &StatementContext, table: &Arc<Table>) -> Vec<TriggerRow> 
             // The table directly above has the trigger itself or a copy of it, too.
             let parent = match above.oid == direct {
                 true => trigger.oid,
-                false => copied_oid(trigger.oid, direct),
+                false => Trigger::copied_oid(trigger.oid, direct),
             };
 
-            let trigger = Trigger { oid: copied_oid(trigger.oid, table.oid), ..copy };
+            let trigger = Trigger { oid: Trigger::copied_oid(trigger.oid, table.oid), ..copy };
             out.push(TriggerRow { table: table.clone(), trigger, parent });
         }
         below = above;
     }
     out
-}
-
-/// The OID of the copy of a trigger: the same at any time and on any node.
-pub(crate) fn copied_oid(trigger: Oid, table: Oid) -> Oid {
-    let mixed = (u64::from(trigger) << 32 | u64::from(table)).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-    OF_PARTITION | (mixed >> 34) as Oid
 }
 
 // A trigger as the statement that makes it.

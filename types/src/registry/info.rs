@@ -51,7 +51,7 @@ pub enum Shape {
 /// A value of an enum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnumLabel {
-    /// OID of its row in `pg_enum`.
+    /// The OID by which it is hashed: the one that it was created with, also in a copy of its database.
     pub oid: Oid,
     pub label: String,
     /// What stands for it in rows and keys. It sorts as the label does in its type, and no label

@@ -203,7 +203,7 @@ fn print_values_anew(view: &StatementContext, table: &mut Table) -> SqlResult<()
 fn print_anew(value: &mut String, ty: SqlType) -> SqlResult<()> {
     if types::has_labels(ty.oid) {
         let (ty, settings) = (types::plain_type(ty), Settings::default());
-        *value = text::to_string(&text::parse(ty, value, &settings)?, ty, &settings);
+        *value = types::descriptor_text(&text::parse(ty, value, &settings)?, ty);
     }
     Ok(())
 }

@@ -98,9 +98,29 @@ impl Ddl<'_> {
         .await
     }
 
-    /// Lists for objects in a schema go with it.
-    pub(in crate::ddl) async fn forget_defaults_in(&mut self, schema: Oid) -> SqlResult<()> {
-        let is_there = |known: &DefaultAcl| known.schema == schema;
+    /// Gives a copy of a database the lists of its template. `number` maps the OIDs of the database and its schemas.
+    pub(in crate::ddl) async fn copy_defaults(
+        &mut self,
+        template: Oid,
+        number: &(dyn Fn(Oid) -> Oid + Sync),
+    ) -> SqlResult<()> {
+        let roles: Vec<_> = self.view().catalog.roles().cloned().collect();
+        for role in roles {
+            for known in &role.default_acls {
+                if known.database == template {
+                    let (oid, database, schema) =
+                        (self.new_oid().await?, number(template), number(known.schema));
+                    let copy = DefaultAcl { oid, database, schema, ..known.clone() };
+                    self.change_role(&role, |role| role.default_acls.push(copy)).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Lists for objects in a schema or a database go with it.
+    pub(in crate::ddl) async fn forget_defaults_in(&mut self, dropped: Oid) -> SqlResult<()> {
+        let is_there = |known: &DefaultAcl| known.schema == dropped || known.database == dropped;
         let view = self.view();
         let concerned = view.catalog.roles().filter(|role| role.default_acls.iter().any(is_there));
         let concerned: Vec<_> = concerned.cloned().collect();

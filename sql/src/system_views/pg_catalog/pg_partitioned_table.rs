@@ -1,12 +1,13 @@
 //! `pg_partitioned_table`: how partitioned tables are divided.
 
+use crate::ddl::default_class;
 use crate::resolve::statement_context::StatementContext;
 use crate::system_views::cell::{id, int2, letter, opt_text, vector};
 use crate::system_views::own;
 use crate::system_views::source::{Items, ScanRequest, source};
-use catalog::{PartitionKeyPart, PartitionStrategy, Table};
+use catalog::{IndexMethod, OperatorClass, PartitionKeyPart, PartitionStrategy, Table};
 use std::sync::Arc;
-use types::{Datum, oid};
+use types::{Datum, SqlType, oid};
 
 source! {
     "pg_partitioned_table", Items::Now(partitioned), |table: Arc<Table>, view| {
@@ -24,6 +25,11 @@ source! {
             };
             vector(oid::INT2, parts(table).iter().map(number).collect())
         },
+        partclass => vector(oid::OID, parts(table).iter().map(|part| id(class(view, table, part))).collect()),
+        partcollation => {
+            let collation = |part: &PartitionKeyPart| id(view.effective_collation(part.collation, part.ty.oid));
+            vector(oid::OID, parts(table).iter().map(collation).collect())
+        },
         partexprs => {
             let expressions = parts(table).iter().filter_map(|part| part.expression.clone());
             let expressions: Vec<String> = expressions.collect();
@@ -34,6 +40,20 @@ source! {
 
 fn parts(table: &Table) -> &[PartitionKeyPart] {
     table.partition_key.as_ref().map_or(&[], |key| &key.parts)
+}
+
+fn class(view: &StatementContext, table: &Table, part: &PartitionKeyPart) -> catalog::Oid {
+    if table.partition_key.as_ref().is_none_or(|key| key.strategy != PartitionStrategy::Hash) {
+        return default_class(IndexMethod::Btree, part.ty);
+    }
+    if part.hash != 0 {
+        let own = view.catalog.all::<OperatorClass>().find(|class| class.hash == part.hash);
+        return own.map_or(0, |class| class.oid);
+    }
+
+    // `enum_ops` makes pg_dump load the rows through the root. Arrays and ranges of enums need that too.
+    let ty = if types::has_labels(part.ty.oid) { SqlType::new(oid::ANYENUM) } else { part.ty };
+    default_class(IndexMethod::Hash, ty)
 }
 
 fn default_partition(view: &StatementContext, table: &Table) -> catalog::Oid {
