@@ -4,10 +4,17 @@
 //! `UPDATE=1 cargo test --release -p sharddb-server --test cluster -- slt::record` starts one, runs the
 //! files there and rewrites their results. Each file gets a database of its own.
 
+mod copies;
+mod crossed;
+mod keys;
+
 use crate::common::Cluster;
 use crate::postgres::Postgres;
 use async_trait::async_trait;
-use sqllogictest::{AsyncDB, DBOutput, DefaultColumnType, Runner};
+use sqllogictest::{
+    AsyncDB, DBOutput, DefaultColumnType, ExpectedError, QueryExpect, Record, Runner,
+    StatementExpect,
+};
 use std::fmt;
 use std::path::{Path, PathBuf};
 use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
@@ -131,6 +138,39 @@ fn stem(file: &Path) -> String {
     file.file_stem().expect("a file name").to_string_lossy().into_owned()
 }
 
+/// The records of a script. A bare `statement error` is refused: a typing error would satisfy it.
+fn records(file: &Path) -> Vec<Record<DefaultColumnType>> {
+    let records = sqllogictest::parse_file(file).unwrap_or_else(|error| panic!("{error}"));
+    let bare = bare_errors(&records);
+    assert!(
+        bare.is_empty(),
+        "{}: lines {bare:?} accept any error: name the SQLSTATE",
+        file.display()
+    );
+    records
+}
+
+/// The numbers of the lines that expect an error without saying which.
+fn bare_errors(records: &[Record<DefaultColumnType>]) -> Vec<u32> {
+    let lines = records.iter().filter_map(|record| match record {
+        Record::Statement {
+            loc, expected: StatementExpect::Error(ExpectedError::Empty), ..
+        }
+        | Record::Query { loc, expected: QueryExpect::Error(ExpectedError::Empty), .. } => {
+            Some(loc.line())
+        }
+        _ => None,
+    });
+    lines.collect()
+}
+
+#[test]
+fn no_script_accepts_any_error() {
+    let script = "statement error\nA\n\nstatement error 42601\nB\n\nquery error\nC\n";
+    assert_eq!(bare_errors(&sqllogictest::parse(script).expect("a script")), [1, 7]);
+    assert!(all_files().iter().all(|file| !records(file).is_empty()));
+}
+
 async fn open(url: String) -> Result<Connection, SqlFailure> {
     let (client, connection) = tokio_postgres::connect(&url, NoTls).await?;
     tokio::spawn(connection);
@@ -155,7 +195,7 @@ async fn run_all(url: &str, files: Vec<PathBuf>) {
         let mut runner = Runner::new(|| open(url.clone()));
         // `onlyif sharddb`: what PostgreSQL lacks, such as splitting a table.
         runner.add_label("sharddb");
-        match runner.run_file_async(&file).await {
+        match runner.run_multi_async(records(&file)).await {
             Ok(()) => println!("ok {stem}"),
             Err(error) => failures.push(format!("{stem}: {}", error.display(false))),
         }
@@ -200,6 +240,8 @@ async fn record() {
     let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
     for file in files() {
         let stem = stem(&file);
+        // Recording keeps an expectation that matches, and a bare one always does.
+        records(&file);
         let url = fresh_database(&postgres.url(), &format!("slt_{stem}")).await;
         let mut runner = Runner::new(|| open(url.clone()));
         runner
