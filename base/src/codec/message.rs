@@ -7,7 +7,8 @@
 
 use super::CodecError;
 use crate::Version;
-use bincode::de::{BorrowDecoder, Decoder};
+use bincode::de::read::{Reader, SliceReader};
+use bincode::de::{BorrowDecoder, Decoder, DecoderImpl};
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{BorrowDecode, Decode, Encode};
@@ -18,6 +19,8 @@ pub const MESSAGE_VERSION: u8 = 1;
 
 /// Most bytes that a decoded message may claim: a damaged length never allocates more.
 const MESSAGE_BYTES_MAX: usize = 1 << 30;
+/// And most for each of its bytes: an element of a list takes one at least, and none is larger than this in memory.
+const CLAIM_PER_BYTE_MAX: usize = 4096;
 
 thread_local! {
     /// The version of the message that is being written or read. `bincode`'s encoders carry no context.
@@ -58,13 +61,18 @@ pub fn put_message_at<T: Encode>(needed: Version, message: &T, out: &mut Vec<u8>
 pub fn from_message<T: Decode<()>>(bytes: &[u8]) -> Result<T, CodecError> {
     let known = message_version(bytes).filter(|version| *version <= Version::LATEST);
     let outer = VERSION.replace(known.ok_or(CodecError("message version"))?);
-    let body = &bytes[1..];
-    let decoded = bincode::decode_from_slice(body, config());
+    let mut decoder = DecoderImpl::new(SliceReader::new(&bytes[1..]), config(), ());
+    let withheld = MESSAGE_BYTES_MAX.saturating_sub(bytes.len().saturating_mul(CLAIM_PER_BYTE_MAX));
+    let decoded = decoder.claim_bytes_read(withheld).and_then(|()| T::decode(&mut decoder));
     VERSION.set(outer);
 
     // Bytes that are left over show that the sender defines this type in another way.
-    let (message, read) = decoded.map_err(|_| CodecError("message body"))?;
-    if read == body.len() { Ok(message) } else { Err(CodecError("message length")) }
+    let message = decoded.map_err(|_| CodecError("message body"))?;
+    if decoder.reader().peek_read(1).is_none() {
+        Ok(message)
+    } else {
+        Err(CodecError("message length"))
+    }
 }
 
 /// The version that the reader of a message must know.
