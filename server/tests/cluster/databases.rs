@@ -1,6 +1,7 @@
 //! Databases with a locale, and copies of databases. Scripts run on PostgreSQL too, whose answers are the expected ones.
 
-use crate::common::{Cluster, connect_to, rows};
+use crate::common::{Cluster, connect_to, eventually, rows, value};
+use crate::past::{client_of, run};
 use crate::postgres::Postgres;
 
 /// What each step answers. A step is the name of a database and a statement; each has a session of its own.
@@ -92,4 +93,74 @@ async fn a_copy_has_all_of_its_template_and_a_life_of_its_own() {
         ("postgres", "!CREATE DATABASE other TEMPLATE original"),
     ])
     .await;
+}
+
+/// For every function that takes an OID and every column of the catalog that holds one: what it says of an object.
+const PROBES: &str = "
+    CREATE FUNCTION answer(query text, object oid) RETURNS text LANGUAGE plpgsql AS $$
+    DECLARE said text;
+    BEGIN
+        EXECUTE format('SELECT array_agg(q)::text FROM (%s) q', replace(query, '?', object::text)) INTO said;
+        RETURN replace(said, object::text, '?');
+    EXCEPTION WHEN OTHERS THEN RETURN replace(SQLERRM, object::text, '?');
+    END $$;
+    CREATE TABLE probes AS
+        SELECT format('SELECT %I(%s)::text', proname, string_agg(
+            CASE WHEN typname ~ '^(oid|reg)' THEN quote_literal('?') ELSE quote_literal(1) END || '::' || t.oid::regtype, ', ' ORDER BY n)) AS query
+        FROM pg_proc p, unnest(proargtypes::oid[]) WITH ORDINALITY a(ty, n), pg_type t
+        WHERE t.oid = ty AND prokind = 'f' AND pronamespace = 11 AND proname !~ '^(lo_|hash|binary_upgrade)|send$'
+        GROUP BY p.oid, proname HAVING bool_or(typname ~ '^(oid|reg)')
+    UNION ALL
+        SELECT format('SELECT * FROM %I WHERE %I = ?', relname, attname) FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+        WHERE relnamespace = 11 AND relkind = 'r' AND atttypid = 26 AND attnum > 0 AND relname <> 'pg_shdepend'
+    UNION ALL
+        SELECT format('SELECT ?::%I::text', typname) FROM pg_type WHERE typname ~ '^reg'
+    UNION ALL
+        SELECT format('SELECT pg_describe_object(%s, ?, 0)', class) FROM unnest('{1247,1255,1259,2606,2615,2620}'::oid[]) class";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn oids_of_another_database_name_nothing() {
+    let cluster = Cluster::start(1).await;
+    let admin = cluster.client(0).await;
+    run(&admin, "CREATE DATABASE other").await;
+    let other = connect_to(&format!(
+        "host=127.0.0.1 port={} user=postgres dbname=other",
+        cluster.nodes[0].sql
+    ))
+    .await
+    .expect("connects");
+    let objects = "CREATE TYPE secret_type AS ENUM ('1'); CREATE TABLE secret (id serial PRIMARY KEY CHECK (id > 0));
+        CREATE VIEW secret_view AS TABLE secret; COMMENT ON TABLE secret IS 'x'; COMMENT ON COLUMN secret.id IS 'x';
+        CREATE FUNCTION secret() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+        CREATE TRIGGER secret AFTER INSERT ON secret EXECUTE FUNCTION secret(); CREATE STATISTICS secret ON (id + 1) FROM secret;
+        CREATE POLICY secret ON secret USING (true); CREATE TEXT SEARCH CONFIGURATION secret (COPY = english);
+        GRANT ALL ON secret, secret_id_seq TO PUBLIC; CREATE ROLE ann LOGIN";
+    run(&other, objects).await;
+    run(&other, "SELECT sharddb.split_table('secret', 987654)").await;
+    let catalogs = "class type proc constraint trigger statistic_ext policy ts_config namespace attrdef rewrite";
+    let oids: Vec<_> = catalogs
+        .split(' ')
+        .map(|name| format!("SELECT oid FROM pg_{name} WHERE oid >= 16384"))
+        .collect();
+    let oids =
+        value(&other, &format!("SELECT array_agg(oid) FROM ({}) q", oids.join(" UNION "))).await;
+
+    run(&admin, PROBES).await;
+    assert_eq!(value(&admin, "SELECT count(*) > 300 FROM probes").await, "t");
+    let leaks = format!(
+        "SELECT query, min(answer(query, o)), nothing FROM probes, answer(query, 999999) nothing, unnest('{oids}'::oid[]) o
+         WHERE answer(query, o) IS DISTINCT FROM nothing GROUP BY 1, 3"
+    );
+    assert_eq!(rows(&admin, &leaks).await, Vec::<Vec<String>>::new());
+
+    let ann = client_of(&cluster, 0, "ann").await;
+    let shown = "SELECT count(*) FROM sharddb.ranges WHERE concat(start_key, end_key, table_name) ~ 'secret|987654'";
+    eventually("the split is listed", async || value(&admin, shown).await != "0").await;
+    assert_eq!(value(&ann, shown).await, "0");
+    let ty = other.prepare("SELECT $1::secret_type").await.expect("prepares").params().to_vec();
+    assert!(
+        ann.prepare_typed("SELECT enum_range($1)::text", &ty)
+            .await
+            .is_err_and(|error| error.code().is_some())
+    );
 }

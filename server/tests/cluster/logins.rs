@@ -1,8 +1,10 @@
 //! The first password, and the limits on logins.
 
 use crate::common::{Cluster, connect_to, eventually, value};
+use crate::past::{client_of, run};
 use crate::tls::support::{Secured, ready, receive, refusal, send_startup, socket, text};
-use std::io::Read;
+use serde_json::{Value, json};
+use std::io::{Read, Write};
 
 const PASSWORDS_ONLY: [(&str, &str); 2] =
     [("SHARDDB_SQL_TRUST", "none"), ("SHARDDB_SQL_AUTH", "scram")];
@@ -99,4 +101,84 @@ async fn the_oldest_pending_login_makes_room_and_sessions_do_not_count() {
     for session in &sessions {
         assert_eq!(value(session, "SHOW authentication_timeout").await, "1min");
     }
+}
+
+/// The whole answer to a request of the console's page.
+fn post(cluster: &Cluster, path: &str, token: &str, body: &Value) -> String {
+    let mut stream =
+        std::net::TcpStream::connect(("127.0.0.1", cluster.nodes[0].http)).expect("connects");
+    let (body, mut answer) = (body.to_string(), String::new());
+    let request = format!(
+        "POST /console/{path} HTTP/1.0\r\nHost: 127.0.0.1\r\nOrigin: http://127.0.0.1\r\nAuthorization: Bearer {token}\r\n\
+         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
+
+    // A server that refuses a body may reset the connection behind its answer.
+    let _ = stream.write_all(request.as_bytes());
+    let _ = stream.read_to_string(&mut answer);
+    answer
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_console_keeps_little_of_a_caller_that_has_not_logged_in() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster
+        .restart_with(0, &[&PASSWORDS_ONLY[..], &[("SHARDDB_FIRST_PASSWORD", "right")]].concat());
+    ready(&cluster, 0).await;
+    let request = |user: &str, blanks: usize| json!({ "user": user, "database": "postgres", "password": "right", "sql": " ".repeat(blanks) + "SELECT 1" });
+
+    for path in ["login", "query"] {
+        assert!(
+            post(&cluster, path, "", &request(&"x".repeat(20_000), 0)).starts_with("HTTP/1.0 401")
+        );
+        assert!(
+            post(&cluster, path, "", &request("postgres", 64 << 10)).starts_with("HTTP/1.0 413")
+        );
+    }
+    let log = cluster.nodes[0].log();
+    assert!(log.contains(&"x".repeat(63)) && !log.contains(&"x".repeat(64)), "{log}");
+
+    let login = post(&cluster, "login", "", &request("postgres", 0));
+    let login: Value = serde_json::from_str(login.lines().last().expect("a body")).expect("JSON");
+    let token = login["token"].as_str().expect("a token");
+    assert!(post(&cluster, "query", token, &request("postgres", 64 << 10)).contains("SELECT 1"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_last_connections_are_reserved_for_superusers() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(
+        0,
+        &[("SHARDDB_MAX_CONNECTIONS", "4"), ("SHARDDB_SUPERUSER_RESERVED_CONNECTIONS", "2")],
+    );
+    ready(&cluster, 0).await;
+    let admin = client_of(&cluster, 0, "postgres").await;
+    run(&admin, "CREATE ROLE app LOGIN").await;
+    let app = client_of(&cluster, 0, "app").await;
+    assert_eq!(value(&app, "SHOW superuser_reserved_connections").await, "2");
+
+    let refused = async |role: &str| {
+        let error = connect_to(&cluster.url(0).replace("postgres@", &format!("{role}@")))
+            .await
+            .expect_err("refused");
+        let error = error.as_db_error().expect("an error of the server");
+        format!("{} {}", error.code().code(), error.message())
+    };
+    let console = |role: &str| {
+        post(
+            &cluster,
+            "query",
+            "",
+            &json!({ "user": role, "database": "postgres", "sql": "SELECT 1" }),
+        )
+    };
+    assert!(refused("app").await.starts_with("53300 remaining connection slots are reserved"));
+    assert!(
+        console("app").contains("slots are reserved") && console("postgres").contains("SELECT 1")
+    );
+
+    let _reserve =
+        (client_of(&cluster, 0, "postgres").await, client_of(&cluster, 0, "postgres").await);
+    assert_eq!(refused("postgres").await, "53300 sorry, too many clients already");
 }

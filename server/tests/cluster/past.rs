@@ -208,6 +208,7 @@ async fn the_past_gives_no_privilege_back() {
     run(&admin, before).await;
     let then = moment(&admin).await;
     let after = "ALTER ROLE ann NOSUPERUSER; REVOKE staff FROM ann; REVOKE ALL ON revoked FROM ann;
+        GRANT pg_read_history TO ann;
         ALTER TABLE guarded ENABLE ROW LEVEL SECURITY; DROP TABLE dropped, own; DROP FUNCTION leak; DELETE FROM open;
         CREATE OR REPLACE VIEW narrowed AS SELECT 0 a";
     run(&admin, after).await;
@@ -223,4 +224,92 @@ async fn the_past_gives_no_privilege_back() {
     assert_eq!(failure(&ann, "SET ROLE staff").await, "42501");
     run(&admin, "REVOKE ALL ON open FROM ann").await;
     assert_eq!(failure(&ann, "TABLE open").await, "42501");
+}
+
+pub(crate) async fn client_of(cluster: &Cluster, i: usize, role: &str) -> Client {
+    connect_to(&cluster.url(i).replace("postgres@", &format!("{role}@"))).await.expect("connects")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reading_the_past_is_a_privilege() {
+    let cluster = Cluster::start(1).await;
+    let admin = cluster.client(0).await;
+    let before = "CREATE ROLE ann LOGIN; CREATE ROLE bob LOGIN IN ROLE pg_read_all_data; CREATE SCHEMA closed;
+        CREATE TABLE erased AS SELECT 1 a; CREATE VIEW v AS TABLE erased; CREATE SEQUENCE s;
+        CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN (TABLE erased);
+        CREATE TABLE moved AS SELECT 1 a; CREATE TABLE guarded AS SELECT 1 a;
+        ALTER TABLE guarded ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON guarded USING (true);
+        SELECT lo_from_bytea(1, 'x'); GRANT SELECT ON LARGE OBJECT 1 TO ann;
+        GRANT CREATE ON SCHEMA public TO ann; SET ROLE ann; SELECT lo_from_bytea(2, 'x');
+        CREATE TABLE own AS SELECT 1 a; CREATE TABLE reassigned AS SELECT 1 a;
+        CREATE TABLE whole (a int) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF whole DEFAULT; RESET ROLE";
+    run(&admin, &format!("{KEEP}; {before}")).await;
+    let then = moment(&admin).await;
+    let after = "UPDATE erased SET a = 0; GRANT SELECT ON erased, v, s, moved TO ann; DELETE FROM own;
+        ALTER TABLE moved SET SCHEMA closed; ALTER POLICY p ON guarded USING (false);
+        REVOKE SELECT ON LARGE OBJECT 1 FROM ann; ALTER TABLE reassigned OWNER TO postgres; DROP TABLE reassigned;
+        ALTER TABLE whole DETACH PARTITION part; ALTER TABLE part OWNER TO postgres";
+    run(&admin, after).await;
+
+    // An owner gets her own objects and no others, also behind a pooler that logs in as a superuser.
+    let (ann, pooled) = (client_of(&cluster, 0, "ann").await, cluster.client(0).await);
+    for client in [&ann, &pooled] {
+        run(client, "PREPARE early AS TABLE erased; EXECUTE early; SELECT f()").await;
+        go_to(client, &then).await;
+        run(client, "SET ROLE ann").await;
+        assert_eq!(rows(client, "SELECT a, length(lo_get(2)) FROM own").await, [["1", "1"]]);
+        let reads = "TABLE erased; TABLE v; TABLE s; SELECT f(); TABLE moved; TABLE reassigned; TABLE whole;
+            SELECT lo_get(1); EXECUTE early; COPY erased TO STDOUT; EXPLAIN ANALYZE TABLE erased";
+        for sql in reads.split(';') {
+            assert_eq!(failure(client, sql).await, "42501", "{sql}");
+        }
+    }
+
+    let bob = client_of(&cluster, 0, "bob").await;
+    assert_eq!(failure(&bob, &format!("SET sharddb.read_at = '{then}'")).await, "42501");
+    run(&bob, &format!("SELECT set_config('sharddb.read_at', '{then}', false)")).await;
+    assert_eq!(failure(&bob, "TABLE erased").await, "42501");
+
+    run(&admin, "GRANT pg_read_history TO ann, bob").await;
+    assert_eq!(value(&ann, "TABLE v").await, "1");
+    assert_eq!(value(&bob, "TABLE reassigned").await, "1");
+    for (client, sql) in
+        [(&ann, "TABLE moved"), (&ann, "SELECT lo_get(1)"), (&bob, "TABLE guarded")]
+    {
+        assert_eq!(failure(client, sql).await, "42501", "{sql}");
+    }
+    run(&admin, "REVOKE pg_read_history FROM ann").await;
+    assert_eq!(failure(&ann, "TABLE v").await, "42501");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_snapshot_is_imported_only_while_it_is_exported() {
+    let cluster = Cluster::start(3).await;
+    let admin = cluster.client(0).await;
+    run(
+        &admin,
+        &format!(
+            "{KEEP}; CREATE ROLE ann LOGIN IN ROLE pg_read_all_data; CREATE TABLE t AS SELECT 1 a"
+        ),
+    )
+    .await;
+    let (then, ann) = (moment(&admin).await, client_of(&cluster, 1, "ann").await);
+    let import = |id: &str| {
+        format!("ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '{id}'")
+    };
+    let export = async || {
+        run(&admin, "BEGIN ISOLATION LEVEL REPEATABLE READ").await;
+        value(&admin, "SELECT pg_export_snapshot()").await
+    };
+
+    let id = export().await;
+    run(&cluster.client(2).await, "UPDATE t SET a = 0").await;
+    run(&ann, &import(&id)).await;
+    assert_eq!(value(&ann, "TABLE t").await, "1");
+    run(&admin, "COMMIT").await;
+    assert_eq!(failure(&ann, &import(&id)).await, "22023");
+
+    go_to(&admin, &then).await;
+    assert_eq!(failure(&ann, &import(&export().await)).await, "22023");
+    assert_eq!(failure(&admin, &import("7FFFFFFF-00000000-1")).await, "22023");
 }
