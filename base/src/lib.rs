@@ -5,6 +5,7 @@
 //! **Nothing in here does IO, reads a clock or draws a random number.**
 
 pub mod api;
+pub mod change_log;
 mod clock;
 pub mod codec;
 mod descriptor;

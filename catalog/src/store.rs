@@ -19,6 +19,7 @@ pub async fn create(
 ) -> Result<(), CatalogError> {
     claim(txn, &names_of(&descriptor), descriptor.oid()).await?;
     let key = descriptor_key(descriptor.oid());
+    txn.note_descriptor(key.clone());
     txn.put_unconditional(key, Bytes::from(descriptor.encode()));
     changes.create(descriptor);
     Ok(())
@@ -51,6 +52,7 @@ pub async fn replace(
         new.header_mut().version = old.header().version + 1;
     }
     txn.put(descriptor_key(new.oid()), Bytes::from(new.encode()));
+    txn.note_descriptor(descriptor_key(new.oid()));
     changes.replace(new.clone());
     Ok(new)
 }
@@ -59,6 +61,7 @@ pub async fn replace(
 pub fn remove(txn: &mut Txn, changes: &mut CatalogChanges, old: &Descriptor) {
     names_of(old).iter().for_each(|name| txn.delete_unconditional(name_key(name)));
     txn.delete(descriptor_key(old.oid()));
+    txn.note_descriptor(descriptor_key(old.oid()));
 
     // Statistics lie outside of the descriptor and would outlive it.
     if matches!(old, Descriptor::Table(_)) {

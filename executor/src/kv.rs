@@ -2,6 +2,7 @@
 //! run against memory in tests.
 
 use base::api::lock::{LockStrength, LockWait};
+use base::change_log::LogEntry;
 use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
 use bytes::Bytes;
 use std::any::Any;
@@ -90,6 +91,14 @@ pub trait Kv: Send {
     fn put_unconditional(&mut self, key: Key, value: Bytes);
     /// Deletes an index entry that its row's lock guards.
     fn delete_unconditional(&mut self, key: Key);
+    /// Logs a change of a published table.
+    fn log_change(&mut self, _database: u32, _entry: LogEntry) {}
+    /// Notes changes of a table that is not published.
+    fn note_unlogged(&mut self, _table: u32, _rows: u64) {}
+    /// Begins to turn the change log into intents; `None` while it is small.
+    fn spill_log(&mut self) -> Option<BoxFuture<'_, KvResult<()>>> {
+        None
+    }
     /// Rough size of what the transaction has written and holds in memory.
     fn buffered_bytes(&self) -> usize {
         0
@@ -243,6 +252,18 @@ impl Kv for Txn {
 
     fn delete_unconditional(&mut self, key: Key) {
         Txn::delete_unconditional(self, key);
+    }
+
+    fn log_change(&mut self, database: u32, entry: LogEntry) {
+        Txn::log_change(self, database, entry);
+    }
+
+    fn note_unlogged(&mut self, table: u32, rows: u64) {
+        Txn::note_unlogged(self, table, rows);
+    }
+
+    fn spill_log(&mut self) -> Option<BoxFuture<'_, KvResult<()>>> {
+        if self.is_log_full() { Some(Box::pin(Txn::spill_log(self))) } else { None }
     }
 
     fn buffered_bytes(&self) -> usize {

@@ -134,6 +134,9 @@ impl Execution {
                 None => {
                     // Foreign keys and triggers look at the result of the whole statement.
                     write::check_references(&mut cx).await?;
+                    if let Some(spill) = cx.txn.spill_log() {
+                        spill.await?;
+                    }
                     self.phase = Phase::Done;
                     return Ok(None);
                 }

@@ -38,6 +38,10 @@ pub trait CatalogView: Send + Sync {
     fn is_anothers(&self, _table: &Table) -> bool {
         false
     }
+    /// The database of a table, if a publication has the table.
+    fn published_in(&self, _table: &Arc<Table>) -> Option<Oid> {
+        None
+    }
     /// Finds a type made at run time by name; without a schema the search path decides.
     fn type_named(&self, _schema: Option<&str>, _name: &str) -> Option<Oid> {
         None

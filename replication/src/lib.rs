@@ -2,7 +2,8 @@
 //! directions. Sockets and sessions are the callers'.
 //!
 //! **A position in the log (LSN) is a timestamp.** A transaction commits at its timestamp and ends at the next number,
-//! so a position `p` means that everything below `p` is done. It means the same on every node and after every split.
+//! so a position `p` means that all commits below `p` are done. It means the same on every node and after every split.
+//! The changes of a transaction have rising positions below its commit.
 
 pub mod command;
 mod decoder;

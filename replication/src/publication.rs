@@ -37,8 +37,14 @@ pub fn is_publishable(table: &Table) -> bool {
     table.kind == TableKind::Ordinary && !table.is_unlogged && table.materialized.is_none()
 }
 
+/// The database of a table, if one of its publications has the table.
+pub fn published_in(catalog: &CatalogSnapshot, table: &Arc<Table>) -> Option<Oid> {
+    let mut all = catalog.all::<Publication>();
+    all.find(|own| Membership::of(catalog, own, table).is_some()).map(|own| own.database)
+}
+
 /// A table, and the partitioned tables above it.
-fn with_ancestors<'a>(
+pub fn with_ancestors<'a>(
     catalog: &'a CatalogSnapshot,
     table: &'a Arc<Table>,
 ) -> impl Iterator<Item = &'a Arc<Table>> {

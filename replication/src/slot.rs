@@ -45,9 +45,41 @@ pub struct Slot {
     /// A temporary slot goes with this session.
     pub owner: Option<SessionId>,
     pub holder: Option<Holder>,
+    pub statistics: SlotStatistics,
     pub unknown: UnknownFields,
 }
-record!(Slot { 1: name, 2: id, 3: database, 4: confirmed, 5: owner, 6: holder });
+record!(Slot { 1: name, 2: id, 3: database, 4: confirmed, 5: owner, 6: holder, 7: statistics });
+
+/// The counters of `pg_stat_replication_slots`.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct SlotStatistics {
+    pub spill_txns: u64,
+    pub spill_count: u64,
+    pub spill_bytes: u64,
+    pub total_txns: u64,
+    pub total_bytes: u64,
+    /// Milliseconds since 1970.
+    pub reset: Option<u64>,
+    pub unknown: UnknownFields,
+}
+record!(SlotStatistics {
+    1: spill_txns,
+    2: spill_count,
+    3: spill_bytes,
+    4: total_txns,
+    5: total_bytes,
+    6: reset,
+} or default);
+
+impl SlotStatistics {
+    fn add(&mut self, other: &SlotStatistics) {
+        self.spill_txns += other.spill_txns;
+        self.spill_count += other.spill_count;
+        self.spill_bytes += other.spill_bytes;
+        self.total_txns += other.total_txns;
+        self.total_bytes += other.total_bytes;
+    }
+}
 
 /// A session of the cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -220,12 +252,26 @@ pub async fn remove_abandoned(client: &TxnClient, slot: &Slot) -> JobResult<()> 
     Ok(release(client, slot.id).await?)
 }
 
+/// Sets the counters of a slot to zero. False if it does not exist.
+pub async fn reset_statistics(client: &TxnClient, name: &str) -> JobResult<bool> {
+    let mut txn = rows::begin(client);
+    let Some(mut slot) = rows::lock_key::<Slot>(&mut txn, key(name)).await? else {
+        return Ok(false);
+    };
+    let reset = Some(client.clock().wall_millis());
+    slot.statistics = SlotStatistics { reset, ..SlotStatistics::default() };
+    txn.put(key(name), slot.to_bytes());
+    txn.commit().await?;
+    Ok(true)
+}
+
 /// A slot that this session has taken.
 pub struct HeldSlot {
     client: TxnClient,
     slot: Slot,
     /// What the next renewal writes.
     pub holder: Holder,
+    unsaved: SlotStatistics,
     protected: Timestamp,
     renewed: MonoTime,
 }
@@ -256,6 +302,7 @@ impl HeldSlot {
             client: client.clone(),
             slot,
             holder,
+            unsaved: SlotStatistics::default(),
             protected: Timestamp::ZERO,
             renewed: client.clock().now(),
         })
@@ -276,6 +323,11 @@ impl HeldSlot {
         self.slot.confirmed = self.slot.confirmed.max(position.timestamp());
     }
 
+    /// Adds to its counters. The next renewal stores them.
+    pub fn count(&mut self, decoded: &SlotStatistics) {
+        self.unsaved.add(decoded);
+    }
+
     /// Call this often.
     pub async fn renew_if_due(&mut self) -> JobResult<()> {
         if self.client.clock().now().since(self.renewed) < RENEWAL {
@@ -292,15 +344,15 @@ impl HeldSlot {
 
     async fn save(&mut self, holder: Option<Holder>) -> JobResult<()> {
         let (mut txn, key) = (rows::begin(&self.client), key(&self.slot.name));
-        let found: Option<Slot> = rows::lock_key(&mut txn, key.clone()).await?;
-        if found.and_then(|slot| slot.holder).is_none_or(|holder| holder.epoch != self.holder.epoch)
-        {
+        let found: Slot = rows::lock_key(&mut txn, key.clone()).await?.unwrap_or_default();
+        if found.holder.is_none_or(|holder| holder.epoch != self.holder.epoch) {
             let message =
                 format!("replication slot \"{}\" was dropped or taken over", self.slot.name);
             return Err(JobError::new(sqlstate::OBJECT_IN_USE, message));
         }
 
-        self.slot.holder = holder;
+        (self.slot.holder, self.slot.statistics) = (holder, found.statistics);
+        self.slot.statistics.add(&std::mem::take(&mut self.unsaved));
         txn.put(key, self.slot.to_bytes());
         txn.commit().await?;
         self.renewed = self.client.clock().now();

@@ -17,6 +17,7 @@
 
 mod backoff;
 mod buffer;
+mod change_log;
 mod client;
 mod commit;
 mod config;

@@ -1,5 +1,6 @@
 //! Changes of stored rows and of the entries of their indexes.
 
+use super::logged::{LoggedChange, identity_of, in_applicable_order};
 use super::row::belongs;
 use super::triggers::{TriggerOp, check_untouched};
 use super::{ENTRY_BYTES, check_size, lock_all, spilling};
@@ -8,6 +9,7 @@ use crate::host::TableUse;
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::LockStrength;
+use base::change_log::{LogEntry, RowChange};
 use bytes::Bytes;
 use functions::{is_large, offload};
 use plan::batch::BATCH_ROWS;
@@ -38,6 +40,8 @@ pub(super) struct Changes {
     counts: Vec<(Oid, [u64; 3])>,
     /// Some row has a new unique key, which another one may still have.
     has_new_keys: bool,
+    /// The database and the changed rows, if the table is published.
+    logged: Option<(Oid, Vec<LoggedChange>)>,
 }
 
 enum RemovedEntry {
@@ -62,6 +66,7 @@ impl Changes {
         env: &Env<'_>,
     ) -> SqlResult<Key> {
         self.counts_of(target)[0] += 1;
+        let before = self.lengths();
         let key = layout::row_key(&target.table, row)?;
         let value = row_value(&target.table, row, None, env)?;
         self.bytes += ENTRY_BYTES + key.len() + value.len();
@@ -69,9 +74,44 @@ impl Changes {
             Some(_) => NewEntry::Numbered(key.clone(), value),
             None => NewEntry::Insert(key.clone(), value),
         });
+
         let indexes = target.table.secondary_indexes().filter(|index| index.takes_entries());
         each_entry(target, indexes, row, env, |entry| self.add_entry(entry))?;
+        self.log(target, None, before);
         Ok(key)
+    }
+
+    fn lengths(&self) -> (usize, usize) {
+        (self.gone.len(), self.new.len())
+    }
+
+    /// Notes the change that was added since the lists had these lengths. In each a row comes before its entries.
+    fn log(&mut self, target: &WriteTarget, old: Option<&[Datum]>, before: (usize, usize)) {
+        let Some(database) = target.published_in else { return };
+        let (gone, new) = (&self.gone[before.0..], &self.new[before.1..]);
+        let value = new.first().map(|row| {
+            let (NewEntry::Put(_, value)
+            | NewEntry::Insert(_, value)
+            | NewEntry::Numbered(_, value)
+            | NewEntry::Entry(_, value)) = row;
+            value.clone().into()
+        });
+        let change = RowChange {
+            table: target.table.oid,
+            old: old.map(|old| identity_of(&target.table, old)),
+            new: value,
+            changes_key: old.is_some() && matches!(new, [NewEntry::Insert(..), ..]),
+        };
+
+        let leaves =
+            gone.iter().map(|(RemovedEntry::Row(key) | RemovedEntry::Entry(key))| key.clone());
+        let takes = new.iter().filter_map(|entry| match entry {
+            NewEntry::Insert(key, _) => Some(key.clone()),
+            _ => None,
+        });
+        self.bytes += change.old.as_ref().map_or(0, |old| old.len());
+        let logged = LoggedChange { change, leaves: leaves.collect(), takes: takes.collect() };
+        self.logged.get_or_insert((database, Vec::new())).1.push(logged);
     }
 
     fn counts_of(&mut self, target: &WriteTarget) -> &mut [u64; 3] {
@@ -90,10 +130,13 @@ impl Changes {
         env: &Env<'_>,
     ) -> SqlResult<()> {
         self.counts_of(target)[2] += 1;
+        let before = self.lengths();
         self.bytes += ENTRY_BYTES + key.len();
         self.gone.push(RemovedEntry::Row(key));
         let indexes = target.table.secondary_indexes();
-        each_entry(target, indexes, row, env, |entry| self.remove_entry(entry))
+        each_entry(target, indexes, row, env, |entry| self.remove_entry(entry))?;
+        self.log(target, Some(row), before);
+        Ok(())
     }
 
     /// A row that changes.
@@ -106,6 +149,7 @@ impl Changes {
         env: &Env<'_>,
     ) -> SqlResult<()> {
         self.counts_of(target)[1] += 1;
+        let before = self.lengths();
         let new_key = match keeps_key(&target.table, old, new) {
             true => key.clone(),
             false => layout::row_key(&target.table, new)?,
@@ -125,6 +169,7 @@ impl Changes {
         for index in target.table.secondary_indexes() {
             self.update_entries(target, index, old, new, env)?;
         }
+        self.log(target, Some(old), before);
         Ok(())
     }
 
@@ -257,6 +302,12 @@ impl Changes {
     pub(super) fn apply(self, cx: &mut Cx<'_>) -> ExecResult<()> {
         for (table, [inserted, updated, deleted]) in self.counts {
             cx.state.host.count(TableUse::Written { table, inserted, updated, deleted });
+            if self.logged.is_none() {
+                cx.txn.note_unlogged(table, inserted + updated + deleted);
+            }
+        }
+        if let Some((database, rows)) = self.logged {
+            in_applicable_order(rows, |row| cx.txn.log_change(database, LogEntry::Row(row)));
         }
 
         // Old keys go first, so that rows can take the keys that others have left.

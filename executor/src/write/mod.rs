@@ -12,6 +12,7 @@ mod foreign;
 mod inherited_write;
 mod insert;
 mod inserter;
+mod logged;
 mod merge;
 mod partial;
 mod point;

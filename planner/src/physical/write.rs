@@ -137,6 +137,7 @@ impl PhysicalPlanner<'_> {
             || !target.children.is_empty()
             || target.triggers.is_some()
             || target.seen_by.is_some()
+            || self.planner.catalog.published_in(&target.table).is_some()
         {
             below.extend(&old);
         }
@@ -236,6 +237,7 @@ impl PhysicalPlanner<'_> {
         let policy_checks = self.policies(target.policy_checks, &layout)?;
         Ok(Arc::new(WriteTarget {
             triggers,
+            published_in: self.planner.catalog.published_in(&target.table),
             table: target.table,
             schema: target.schema,
             generated,

@@ -106,14 +106,15 @@ impl Catalogs {
         self.0[self.place(ts.prev())].catalog.table_by_storage(storage).map(|_| (catalog, table))
     }
 
-    /// The catalog after a commit, and the tables that the commit has made or truncated.
-    pub(super) fn commit(&self, ts: Timestamp) -> (Arc<CatalogSnapshot>, Vec<Arc<Table>>) {
-        let (before, after) = (&self.0[self.place(ts.prev())].catalog, &self.0[self.place(ts)]);
-        let is_renewed = |table: &&Arc<Table>| {
-            before.table(table.oid).is_none_or(|old| old.truncations != table.truncations)
-        };
-        let tables = after.changed.iter().filter_map(|oid| after.catalog.table(*oid));
-        (after.catalog.clone(), tables.filter(is_renewed).cloned().collect())
+    /// The catalog with all commits up to a timestamp.
+    pub(super) fn at(&self, ts: Timestamp) -> &Arc<CatalogSnapshot> {
+        &self.0[self.place(ts)].catalog
+    }
+
+    /// The tables that one of [`Catalogs::commits`] has made or changed.
+    pub(super) fn changed_tables(&self, ts: Timestamp) -> impl Iterator<Item = &Arc<Table>> {
+        let version = &self.0[self.place(ts)];
+        version.changed.iter().filter_map(|oid| version.catalog.table(*oid))
     }
 }
 

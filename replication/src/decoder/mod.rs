@@ -1,12 +1,14 @@
-//! Turns the versions of rows into whole transactions, in the order of their commits.
+//! Turns change logs and the versions of rows into whole transactions, in the order of their commits.
 //!
 //! The decoder works on one *window* of timestamps at a time. It gathers the window's changes from all ranges, which
-//! resolves its end, sorts them by timestamp, and sends them under the catalog of each commit.
+//! resolves its end, sorts them by timestamp, and sends them (`docs/decisions/0050-change-logs.md`).
 //!
-//! **Nothing is sent of a window before all of it is known.** Versions do not tell the order of writes within a
-//! transaction, only their effect: deletions come first, then updates, then insertions.
+//! **Nothing is sent of a window before all of it is known**, and the changes and positions of a transaction do not depend
+//! on the bounds of its window.
 
 mod catalogs;
+mod log;
+mod net;
 mod output;
 mod route;
 mod sorter;
@@ -15,25 +17,30 @@ mod unique;
 pub use sorter::Scratch;
 
 use crate::pgoutput::Message;
+use crate::slot::SlotStatistics;
 use crate::{EPOCH_MICROS, Lsn};
 use base::api::changes::Change;
-use base::layout::table_of;
+use base::change_log::{chunk_number, log_span};
 use base::oracle_time::{ClockSample, wall_at};
 use base::{BoxFuture, MonoTime, Span, Timestamp};
 use catalog::layout::row_span;
 use catalog::{Catalog, CatalogSnapshot, Oid, Table};
 use catalogs::Catalogs;
 use jobs::JobResult;
+use log::LogReader;
+use net::NetChanges;
 use output::Output;
 use sorter::{Record, Sorter, Step};
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{Feed, Isolation, TxnClient, TxnScan};
 use types::{Datum, Settings, SqlResult};
-use unique::UniqueKeys;
 
 /// A step sends about so many bytes of rows.
 const STEP_BYTES: usize = 256 << 10;
+
+/// The positions that a transaction without a log gets for tables that are sent as a whole.
+const REFILL_POSITIONS: u64 = 1 << 32;
 
 /// For so long the samples of the clocks are used.
 const SAMPLES_AGE: Duration = Duration::from_secs(1);
@@ -79,9 +86,10 @@ struct Window {
     /// `None` once all changes are gathered.
     feed: Option<Feed>,
     sorter: Sorter,
-    unique: UniqueKeys,
-    /// The commit that is being sent, and its tables whose rows are still to be sent as a whole.
+    net: NetChanges,
+    /// The commit that is being sent, its log, and its tables whose rows are still to be sent as a whole.
     commit: Timestamp,
+    log: LogReader,
     refills: Vec<(Arc<Table>, Span)>,
 }
 
@@ -107,6 +115,11 @@ impl Decoder {
     /// Everything before this is sent.
     pub fn position(&self) -> Lsn {
         Lsn::behind(self.position)
+    }
+
+    /// What was decoded since the last call.
+    pub fn take_statistics(&mut self) -> SlotStatistics {
+        std::mem::take(&mut self.output.statistics)
     }
 
     /// True between two windows.
@@ -135,11 +148,11 @@ impl Decoder {
             .commits()
             .for_each(|ts| sorter.push(Record::new(ts, Step::Catalog, 0, None, None)));
 
-        let spans = catalogs.spans(&self.output.options, &mut self.output.published);
+        let mut spans = catalogs.spans(&self.output.options, &mut self.output.published);
+        spans.push(log_span(self.output.options.database));
         let feed = Some(self.client.feed(spans, self.position, upto).with_previous());
-        let (unique, commit) = (UniqueKeys::default(), Timestamp::ZERO);
-        self.window =
-            Some(Window { upto, catalogs, feed, sorter, unique, commit, refills: Vec::new() });
+        let (net, commit, log, refills) = Default::default();
+        self.window = Some(Window { upto, catalogs, feed, sorter, net, commit, log, refills });
         Ok(())
     }
 
@@ -147,9 +160,9 @@ impl Decoder {
         let Some(window) = &mut self.window else { return Ok(()) };
         let Some(feed) = &mut window.feed else { return Ok(()) };
         if let Some(changes) = feed.next().await? {
-            changes.into_iter().try_for_each(|change| window.add(change))?;
-            let host = &mut self.output.host;
-            return Ok(window.sorter.spill_if_full(move || host.scratch()).await?);
+            let Output { options, host, statistics, .. } = &mut self.output;
+            window.add(changes, options)?;
+            return Ok(window.sorter.spill_if_full(move || host.scratch(), statistics).await?);
         }
 
         let now = self.client.clock().now();
@@ -176,6 +189,8 @@ impl Decoder {
                 let time = wall_at(&self.samples.1, ts).unwrap_or(ts.millis() * 1000) as i64
                     - EPOCH_MICROS;
                 output.next_transaction(ts, time);
+                output.enter(window.catalogs.at(ts.prev()));
+                window.log = LogReader::default();
                 (window.commit, self.position) = (ts, ts.prev());
             }
             let Some(record) = record else {
@@ -190,49 +205,72 @@ impl Decoder {
 }
 
 impl Window {
-    fn add(&mut self, Change { key, ts, value, previous }: Change) -> SqlResult<()> {
-        // Storage is filled before its descriptor commits, and emptied after that is gone.
-        let storage = table_of(&key).unwrap_or_default();
-        let Some((catalog, table)) = self.catalogs.table(storage, ts) else { return Ok(()) };
-
-        let (old, new) = (previous.map(|old| old.0), value.map(|new| new.0));
-        let step = match (&old, &new) {
-            (None, None) => return Ok(()),
-            (None, Some(_)) => Step::Insert,
-            (Some(_), None) => Step::Delete,
-            (Some(old), Some(new)) => {
-                if self.unique.note(catalog, table, ts, (old, new))? {
-                    self.sorter.push(Record::new(
-                        ts,
-                        Step::Vacate,
-                        storage,
-                        Some(old.clone()),
-                        Some(new.clone()),
-                    ));
-                }
-                Step::Update
+    /// Takes a page of the feed. The keys of logs come before those of rows.
+    fn add(&mut self, changes: Vec<Change>, options: &Options) -> JobResult<()> {
+        for change in changes {
+            let (Some(number), Some(chunk)) = (chunk_number(&change.key), &change.value) else {
+                self.net.add(change, (&self.catalogs, options), &mut self.sorter)?;
+                continue;
+            };
+            if number == 0 {
+                self.net.note_log(change.ts, log::header_of(chunk)?.0.unlogged);
             }
-        };
-        self.sorter.push(Record::new(ts, step, storage, old, new));
+            self.sorter.push(Record::new(change.ts, Step::Log, 0, None, Some(chunk.0.clone())));
+        }
+        self.net.end_page(&mut self.sorter);
         Ok(())
     }
 
-    async fn send(
-        &mut self,
-        Record { ts, step, storage, old, new, .. }: Record,
-        output: &mut Output,
-    ) -> SqlResult<()> {
-        if step == Step::Catalog {
-            let (catalog, renewed) = self.catalogs.commit(ts);
-            output.change_catalog(catalog, &renewed)?;
-            self.refills =
-                renewed.into_iter().rev().map(|table| (table.clone(), row_span(&table))).collect();
+    async fn send(&mut self, record: Record, output: &mut Output) -> JobResult<()> {
+        match record.step {
+            Step::Log => self.log.send(&record.new.unwrap_or_default(), output).await?,
+            Step::Count => output.expect_changes(record.number.into()),
+            Step::Catalog => self.send_renewed(record.ts, output)?,
+            _ => self.send_version(record, output).await?,
+        }
+        Ok(())
+    }
+
+    /// Begins to send the tables whose changes neither a log nor versions tell, as they have new storage.
+    fn send_renewed(&mut self, ts: Timestamp, output: &mut Output) -> SqlResult<()> {
+        let before = self.catalogs.at(ts.prev());
+        output.enter(self.catalogs.at(ts));
+
+        // Without a log, a rewrite beside changes has counted as a truncation.
+        let is_renewed = |table: &&Arc<Table>| {
+            before.table(table.oid).is_none_or(|old| {
+                old.truncations != table.truncations
+                    || self.log.has_header() && old.storage_id != table.storage_id
+            })
+        };
+        let lacking = self.catalogs.changed_tables(ts).filter(|table| self.log.lacks(table.oid));
+        let mut renewed: Vec<_> = lacking
+            .filter(is_renewed)
+            .filter(|table| output.is_published(table))
+            .cloned()
+            .collect();
+        if renewed.is_empty() {
             return Ok(());
         }
 
-        let Some((catalog, table)) = self.catalogs.table(storage, ts) else { return Ok(()) };
+        output.expect_changes(REFILL_POSITIONS);
+        self.refills = renewed.iter().rev().map(|table| (table.clone(), row_span(table))).collect();
+        renewed.retain(|table| before.table(table.oid).is_some());
+        output.truncate(&renewed, false, false)
+    }
+
+    async fn send_version(
+        &mut self,
+        Record { ts, step, number, old, new, .. }: Record,
+        output: &mut Output,
+    ) -> SqlResult<()> {
+        let found = self.catalogs.table(number, ts).filter(|(_, table)| self.log.lacks(table.oid));
+        let Some((catalog, table)) = found else { return Ok(()) };
+
         let is_split = match (&old, &new) {
-            (Some(old), Some(new)) => self.unique.is_taken_over(catalog, table, ts, (old, new))?,
+            (Some(old), Some(new)) => {
+                self.net.unique.is_taken_over(catalog, table, ts, (old, new))?
+            }
             _ => false,
         };
         match step {

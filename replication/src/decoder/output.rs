@@ -5,6 +5,8 @@ use super::route::Route;
 use super::{DecoderHost, Options};
 use crate::Lsn;
 use crate::pgoutput::{Message, OldRow, Relation, Value};
+use crate::slot::SlotStatistics;
+use base::change_log::BLOCK_POSITIONS;
 use base::{Span, Timestamp};
 use bytes::Bytes;
 use catalog::{Actions, CatalogSnapshot, Oid, Table};
@@ -15,7 +17,7 @@ use types::{Datum, Drafts, Settings, SqlResult};
 pub(super) struct Output {
     pub options: Options,
     pub host: Box<dyn DecoderHost>,
-    /// Of the commit that is being sent, and what follows from it.
+    /// Of the change that is being sent, and what follows from it.
     pub catalog: Arc<CatalogSnapshot>,
     pub published: Option<Vec<Span>>,
     settings: Settings,
@@ -25,9 +27,35 @@ pub(super) struct Output {
     announced: BTreeMap<Oid, Relation>,
     commit: Timestamp,
     time: i64,
+    xid: u32,
+    positions: Positions,
     /// A transaction without published changes is not sent.
     has_begun: bool,
     pub messages: Vec<(Lsn, Message)>,
+    pub statistics: SlotStatistics,
+}
+
+/// Numbers the changes of a transaction.
+#[derive(Default)]
+struct Positions {
+    /// Those that were drawn for its log. Without one its changes end just below the commit.
+    blocks: Vec<Timestamp>,
+    expected: u64,
+    /// The changes so far, also those that this consumer does not get.
+    count: u64,
+}
+
+impl Positions {
+    /// That of the last change. Whoever confirms it, or the next number, has not confirmed the commit.
+    fn last(&self, commit: Timestamp) -> Lsn {
+        let number = self.count.saturating_sub(1);
+        let block = (number / BLOCK_POSITIONS).min(self.blocks.len().saturating_sub(1) as u64);
+        let first = self
+            .blocks
+            .get(block as usize)
+            .map_or(commit.0.saturating_sub(self.expected), |first| first.0);
+        Lsn((first + number - block * BLOCK_POSITIONS).min(commit.prev().0))
+    }
 }
 
 impl Output {
@@ -48,8 +76,11 @@ impl Output {
 
             commit: Timestamp::ZERO,
             time: 0,
+            xid: 0,
+            positions: Positions::default(),
             has_begun: false,
             messages: Vec::new(),
+            statistics: SlotStatistics::default(),
         }
     }
 
@@ -60,23 +91,48 @@ impl Output {
             self.messages
                 .push((end, Message::Commit { commit: Lsn(self.commit.0), end, time: self.time }));
         }
-        (self.commit, self.time) = (commit, time);
+        (self.commit, self.time, self.positions) = (commit, time, Positions::default());
+
+        // The numbers below 3 are special in PostgreSQL.
+        self.xid = ((commit.0 ^ commit.0 >> 32) as u32).max(3);
     }
 
-    /// The transaction has changed the catalog, and has made or truncated these tables.
-    pub(super) fn change_catalog(
+    /// Takes what the header of the transaction's log says.
+    pub(super) fn identify(&mut self, blocks: Vec<Timestamp>, xid: Option<u64>) {
+        self.positions.blocks = blocks;
+        self.xid = xid.map_or(self.xid, |xid| xid as u32);
+    }
+
+    /// Makes room for changes that are in no log, before the first one.
+    pub(super) fn expect_changes(&mut self, count: u64) {
+        self.positions.expected += count;
+    }
+
+    /// The following changes were made under this catalog.
+    pub(super) fn enter(&mut self, catalog: &Arc<CatalogSnapshot>) {
+        if !Arc::ptr_eq(catalog, &self.catalog) {
+            (self.settings, self.types) = (self.host.enter(catalog), types_of(catalog));
+            (self.catalog, self.published) = (catalog.clone(), None);
+            self.routes.clear();
+        }
+    }
+
+    pub(super) fn is_published(&self, table: &Arc<Table>) -> bool {
+        !super::route::memberships(&self.catalog, &self.options, table).is_empty()
+    }
+
+    /// Sends a TRUNCATE, as far as it is published.
+    pub(super) fn truncate(
         &mut self,
-        catalog: Arc<CatalogSnapshot>,
-        renewed: &[Arc<Table>],
+        tables: &[Arc<Table>],
+        cascades: bool,
+        restarts_identity: bool,
     ) -> SqlResult<()> {
-        (self.settings, self.types, self.published) =
-            (self.host.enter(&catalog), types_of(&catalog), None);
-        let before = std::mem::replace(&mut self.catalog, catalog);
-        self.routes.clear();
+        self.positions.count += 1;
 
         // As in PostgreSQL, a partition that is sent as another table is truncated only with that one.
         let mut relations = Vec::new();
-        for table in renewed.iter().filter(|table| before.table(table.oid).is_some()) {
+        for table in tables {
             let Some(route) = self.route(table)? else { continue };
             let is_wanted = |own: &crate::publication::Membership| {
                 own.actions.truncate && (!table.is_partitioned() || self.is_via_root(table))
@@ -87,7 +143,7 @@ impl Output {
             }
         }
         if !relations.is_empty() {
-            self.push(Message::Truncate { relations, cascades: false, restarts_identity: false });
+            self.push(Message::Truncate { relations, cascades, restarts_identity });
         }
         Ok(())
     }
@@ -115,7 +171,11 @@ impl Output {
         old: Option<Bytes>,
         new: Option<Bytes>,
     ) -> SqlResult<()> {
+        self.positions.count += 1;
         let Some(route) = self.route(table)? else { return Ok(()) };
+        self.statistics.total_bytes +=
+            old.iter().chain(&new).map(|row| row.len() as u64).sum::<u64>();
+
         let is_published: fn(Actions) -> bool = match (&old, &new) {
             (None, _) => |actions| actions.insert,
             (_, None) => |actions| actions.delete,
@@ -205,13 +265,12 @@ impl Output {
     }
 
     fn push(&mut self, message: Message) {
-        let commit = Lsn(self.commit.0);
+        let (at, commit) = (self.positions.last(self.commit), Lsn(self.commit.0));
         if !std::mem::replace(&mut self.has_begun, true) {
-            // The numbers below 3 are special in PostgreSQL.
-            let xid = ((commit.0 ^ commit.0 >> 32) as u32).max(3);
-            self.messages.push((commit, Message::Begin { commit, time: self.time, xid }));
+            self.statistics.total_txns += 1;
+            self.messages.push((at, Message::Begin { commit, time: self.time, xid: self.xid }));
         }
-        self.messages.push((commit, message));
+        self.messages.push((at, message));
     }
 }
 

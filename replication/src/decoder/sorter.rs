@@ -1,5 +1,6 @@
 //! Sorts the changes of a window by commit. What memory does not hold goes to a file in sorted runs, which are merged.
 
+use crate::slot::SlotStatistics;
 use base::{BoxFuture, Timestamp};
 use bytes::Bytes;
 use catalog::Malformed;
@@ -27,6 +28,10 @@ pub trait Scratch: Send + Sync {
 /// The parts of a transaction, in the order in which they are sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Step {
+    /// A chunk of its change log.
+    Log,
+    /// So many more versions follow.
+    Count,
     Catalog,
     Delete,
     /// An update that may have to leave its unique keys early.
@@ -34,7 +39,7 @@ pub(super) enum Step {
     Update,
     Insert,
 }
-wire_enum!(Step { Catalog = 1, Delete = 2, Vacate = 3, Update = 4, Insert = 5 });
+wire_enum!(Step { Catalog = 1, Delete = 2, Vacate = 3, Update = 4, Insert = 5, Log = 6, Count = 7 });
 
 /// A change. They are ordered by their first three fields.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,21 +47,22 @@ pub(super) struct Record {
     pub ts: Timestamp,
     pub step: Step,
     order: u64,
-    pub storage: u32,
+    /// The storage of a version, or a count.
+    pub number: u32,
     pub old: Option<Bytes>,
     pub new: Option<Bytes>,
 }
-plain_record!(Record { 1: ts, 2: step, 3: order, 4: storage, 5: old, 6: new });
+plain_record!(Record { 1: ts, 2: step, 3: order, 4: number, 5: old, 6: new });
 
 impl Record {
     pub(super) fn new(
         ts: Timestamp,
         step: Step,
-        storage: u32,
+        number: u32,
         old: Option<Bytes>,
         new: Option<Bytes>,
     ) -> Record {
-        Record { ts, step, order: 0, storage, old, new }
+        Record { ts, step, order: 0, number, old, new }
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -100,6 +106,7 @@ impl Sorter {
     pub(super) async fn spill_if_full(
         &mut self,
         create: impl FnOnce() -> BoxFuture<'static, SqlResult<Box<dyn Scratch>>>,
+        statistics: &mut SlotStatistics,
     ) -> SqlResult<()> {
         if self.bytes < RUN_BYTES {
             return Ok(());
@@ -110,6 +117,10 @@ impl Sorter {
         };
 
         self.gathered.sort_unstable();
+        statistics.spill_txns += self.gathered.chunk_by(|a, b| a.ts == b.ts).count() as u64;
+        statistics.spill_count += 1;
+        statistics.spill_bytes += self.bytes as u64;
+
         let (mut run, mut block, mut records) =
             (Run::default(), Vec::new(), self.gathered.drain(..).peekable());
         while let Some(record) = records.next() {

@@ -29,6 +29,8 @@ const LOOK_BYTES: usize = 1 << 20;
 /// A load under way.
 pub(super) struct DirectLoad {
     table: Arc<Table>,
+    /// The database, if the table is published.
+    published_in: Option<Oid>,
     /// The row at hand: a datum for each of [`Table::columns`]. Defaults stand there from the beginning,
     /// and everything else is overwritten.
     row: Vec<Datum>,
@@ -62,7 +64,9 @@ impl DirectLoad {
     ) -> DirectLoad {
         let mode = load::copy_mode(tx, table);
 
+        let catalog = tx.changes.over(&shared.engine.catalog().current());
         DirectLoad {
+            published_in: replication::publication::published_in(&catalog, table),
             row: template,
             sequences,
             hidden: table.row_id().and_then(|column| table.position(column.id)),
@@ -122,6 +126,7 @@ impl DirectLoad {
             return Ok(());
         }
         self.bytes = 0;
+        Box::pin(tx.txn.spill_log()).await.map_err(|error| write_error(error, tx, view))?;
         pins::check_size(shared, tx)
     }
 
@@ -145,6 +150,7 @@ impl DirectLoad {
     fn write(&mut self, tx: &mut Transaction) -> SqlResult<()> {
         let (key, value) = self.writer.row(&self.row)?;
         self.bytes += value.len();
+        tx.log_insertion(self.table.oid, self.published_in, &value);
 
         // A row id is never handed out twice, so no other row can have the key.
         let row = IndexEntry { key, value, is_unique: self.hidden.is_none() };

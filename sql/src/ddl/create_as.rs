@@ -135,6 +135,8 @@ impl Ddl<'_> {
         let mut writer = RowWriter::new(table);
         let mut load = Load::new(self.shared, self.fill_mode());
         let mut run = planned.start(Arc::new([]), self.shared.settings())?;
+        let published_in = replication::publication::published_in(&self.view().catalog, table);
+
         let mut count = 0;
         let mut ids = 0..0;
         while let Some(rows) = query::next_rows(self.shared, self.tx, &mut run).await? {
@@ -155,6 +157,7 @@ impl Ddl<'_> {
 
                 // The row id is the key, which no other row has.
                 let (key, value) = writer.row(&row)?;
+                self.tx.log_insertion(table.oid, published_in, &value);
                 load.put(PRIMARY_INDEX, IndexEntry { key, value, is_unique: false });
                 for index in &indexes {
                     if self.belongs(partial.as_mut(), index, &row).await? {
@@ -164,6 +167,7 @@ impl Ddl<'_> {
                 count += 1;
             }
             self.send(&mut load, table, None).await?;
+            self.tx.txn.spill_log().await.map_err(|error| self.kv(error))?;
         }
 
         // The store says only now whether a unique key was there already.

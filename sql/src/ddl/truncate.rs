@@ -3,10 +3,12 @@
 use super::Ddl;
 use super::related::children_of;
 use super::table_facts::refers_to;
+use base::change_log::LogEntry;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, Statistics, Table, TableLock, TriggerTiming, statistics};
 use plan::CatalogView;
 use sqlparser::ast::{CascadeOption, Truncate, TruncateIdentityOption};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -17,11 +19,13 @@ impl Ddl<'_> {
         // `TRUNCATE a, b` may name a table and what refers to it, so this waits for the whole list.
         let cascade = matches!(truncate.cascade, Some(CascadeOption::Cascade));
         self.add_referencing(&mut tables, cascade)?;
+        let mut seen = BTreeSet::new();
+        tables.retain(|table| seen.insert(table.oid));
+        let named: Vec<Oid> = tables.iter().map(|table| table.oid).collect();
 
         // All sessions take the tables in the same order, so that two of them do not wait for each
         // other.
         tables.sort_by_key(|table| table.oid);
-        tables.dedup_by_key(|table| table.oid);
         for table in &tables {
             // A trigger that still writes to the table, or a deferred check, would lose its rows.
             self.check_settled("TRUNCATE", table)?;
@@ -34,7 +38,21 @@ impl Ddl<'_> {
         for table in &tables {
             self.truncate_table(table.oid, restart).await?;
         }
+        self.log_truncation(named, cascade, restart);
         self.fire_truncate(&tables, TriggerTiming::After).await
+    }
+
+    fn log_truncation(&mut self, all: Vec<Oid>, cascades: bool, restarts_identity: bool) {
+        let view = self.view();
+        let is_published =
+            |oid: &Oid| view.catalog.table(*oid).and_then(|own| view.published_in(own)).is_some();
+        let (tables, others): (Vec<Oid>, Vec<Oid>) = all.into_iter().partition(is_published);
+
+        others.into_iter().for_each(|table| self.tx.txn.note_unlogged(table, 1));
+        if !tables.is_empty() {
+            let entry = LogEntry::Truncate { tables, cascades, restarts_identity };
+            self.tx.txn.log_change(self.shared.database, entry);
+        }
     }
 
     /// The tables that the statement names, with those below them.

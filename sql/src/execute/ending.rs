@@ -77,9 +77,7 @@ async fn finish(
     // commit.
     Box::pin(ddl::end_temporary(shared, transaction)).await?;
 
-    if !transaction.new_storages.is_empty() {
-        Box::pin(ddl::mark_rewritten_changes(shared, transaction)).await?;
-    }
+    finish_log(shared, transaction).await?;
     if !transaction.written.is_empty() {
         let copied = shared
             .copy_checkpoint
@@ -97,6 +95,23 @@ async fn finish(
     let has_ddl = !transaction.changes.is_empty() || !transaction.fences.is_empty();
     let draw = prepare(shared, transaction, has_ddl).await?;
     Ok((has_ddl, draw))
+}
+
+/// Leaves what replication slots need to know of the transaction.
+pub(super) async fn finish_log(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+) -> SqlResult<()> {
+    if !transaction.new_storages.is_empty() && !transaction.txn.can_log() {
+        Box::pin(ddl::mark_rewritten_changes(shared, transaction)).await?;
+    }
+    if transaction.needs_log(shared)
+        && let Err(error) = Box::pin(transaction.write_log(shared)).await
+    {
+        let catalog = transaction.changes.over(&shared.engine.catalog().current());
+        return Err(commit_error(shared, error, catalog));
+    }
+    Ok(())
 }
 
 /// Runs what SET CONSTRAINTS DEFERRED has left for the end. Nothing has been promised yet: what it refuses fails the

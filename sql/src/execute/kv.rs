@@ -3,6 +3,7 @@
 
 use crate::transaction::Transaction;
 use base::api::lock::{LockStrength, LockWait};
+use base::change_log::LogEntry;
 use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
 use bytes::Bytes;
 use executor::Kv;
@@ -120,6 +121,18 @@ impl Kv for Transaction {
 
     fn delete_unconditional(&mut self, key: Key) {
         Kv::delete_unconditional(&mut self.txn, key);
+    }
+
+    fn log_change(&mut self, database: u32, entry: LogEntry) {
+        self.txn.log_change(database, entry);
+    }
+
+    fn note_unlogged(&mut self, table: u32, rows: u64) {
+        self.txn.note_unlogged(table, rows);
+    }
+
+    fn spill_log(&mut self) -> Option<BoxFuture<'_, KvResult<()>>> {
+        Kv::spill_log(&mut self.txn)
     }
 
     fn buffered_bytes(&self) -> usize {

@@ -1,7 +1,8 @@
 //! PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED.
 
 use super::ending::{
-    commit_error, release_fences, require_lease, roll_back, run_deferred, warn_of_unannounced,
+    commit_error, finish_log, release_fences, require_lease, roll_back, run_deferred,
+    warn_of_unannounced,
 };
 use crate::ddl;
 use crate::portal::cursors;
@@ -70,9 +71,7 @@ async fn list(
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     }
 
-    if !transaction.new_storages.is_empty() {
-        Box::pin(ddl::mark_rewritten_changes(shared, transaction)).await?;
-    }
+    finish_log(shared, transaction).await?;
 
     let (engine, fences) = (&shared.engine, transaction.fences.taken());
     let lease = engine.catalog().lease_epoch();

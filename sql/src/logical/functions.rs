@@ -1,6 +1,7 @@
 //! The functions of SQL on replication slots and publications.
 
 use super::{check_may_use_slots, create_slot, decode, drop_slot, take_slot};
+use crate::access::refused;
 use crate::common::missing::missing_object;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
@@ -10,7 +11,7 @@ use jobs::JobResult;
 use plan::catalog_view::HostFunction;
 use replication::pgoutput::Message;
 use replication::publication::{self, Membership};
-use replication::slot::{HeldSlot, Holder};
+use replication::slot::{self, HeldSlot, Holder};
 use replication::{Decoder, Lsn};
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -21,6 +22,7 @@ const DROP: &str = "pg_drop_replication_slot";
 const ADVANCE: &str = "pg_replication_slot_advance";
 const GET: &str = "pg_logical_slot_get_binary_changes";
 const PEEK: &str = "pg_logical_slot_peek_binary_changes";
+const RESET: &str = "pg_stat_reset_replication_slot";
 
 /// What PostgreSQL asks before the first copy of a table.
 const TABLES: &str = "pg_get_publication_tables";
@@ -61,6 +63,10 @@ pub(crate) fn all() -> Vec<HostFunction> {
         changes(GET),
         changes(PEEK),
         HostFunction {
+            strict: false,
+            ..HostFunction::new("pg_catalog", RESET, &[oid::TEXT], SqlType::new(oid::VOID))
+        },
+        HostFunction {
             returns_set: true,
             ..declare(
                 TABLES,
@@ -74,7 +80,7 @@ pub(crate) fn all() -> Vec<HostFunction> {
 
 /// True for one of them.
 pub(crate) fn has(name: &str) -> bool {
-    [CREATE, DROP, ADVANCE, GET, PEEK, TABLES, IDENTITY].contains(&name)
+    [CREATE, DROP, ADVANCE, GET, PEEK, RESET, TABLES, IDENTITY].contains(&name)
 }
 
 /// A value of `pg_lsn`.
@@ -89,6 +95,7 @@ pub(crate) async fn call(
 ) -> SqlResult<Rows> {
     match (function, &args[0]) {
         (TABLES, Datum::Text(name)) => return published_tables(view, name),
+        (RESET, name) => return reset_statistics(view, name).await.map_err(errors::from_job),
         (IDENTITY, Datum::Oid(table)) => {
             let index =
                 view.catalog.table(*table).and_then(|table| publication::identity_index(table));
@@ -125,7 +132,11 @@ pub(crate) async fn call(
             lsn(advance(view, &name, upto).await.map_err(errors::from_job)?),
         ]]),
         _ => {
-            let options = args[3..].iter().map(text).collect::<SqlResult<Vec<_>>>()?;
+            let given = match &args[3..] {
+                [Datum::Array(variadic)] => &variadic.values[..],
+                listed => listed,
+            };
+            let options = given.iter().map(text).collect::<SqlResult<Vec<_>>>()?;
             let (options, []) = options.as_chunks() else {
                 return Err(SqlError::not_supported("array must have even number of elements"));
             };
@@ -157,6 +168,26 @@ fn published_tables(view: &StatementContext, name: &str) -> SqlResult<Rows> {
     Ok(publication::tables(&view.catalog, found).into_iter().map(row).collect())
 }
 
+/// Of one slot, or of all for NULL.
+async fn reset_statistics(view: &StatementContext, name: &Datum) -> JobResult<Rows> {
+    if !view.is_superuser {
+        return Err(refused(format!("permission denied for function {RESET}")).into());
+    }
+
+    let client = view.shared.engine.client();
+    if let Datum::Text(name) = name {
+        if !slot::reset_statistics(client, name).await? {
+            let message = format!("replication slot \"{name}\" does not exist");
+            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message).into());
+        }
+    } else {
+        for slot in slot::list(client).await? {
+            slot::reset_statistics(client, &slot.name).await?;
+        }
+    }
+    Ok(vec![vec![Datum::Text("".into())]])
+}
+
 async fn advance(view: &StatementContext, name: &str, to: Lsn) -> JobResult<Lsn> {
     let to = to.min(Lsn::behind(view.shared.engine.client().now().await?));
     let mut slot = take_slot(&view.shared, name, Holder::default()).await?;
@@ -180,9 +211,10 @@ async fn changes(
     consumes: bool,
 ) -> JobResult<Rows> {
     let upto = upto.timestamp().min(view.shared.engine.client().now().await?);
-    let (mut slot, decoder) =
+    let (mut slot, mut decoder) =
         decode(&view.shared, name, Lsn(0), options, Holder::default()).await?;
-    let read = read(&mut slot, decoder, upto, rows_max).await;
+    let read = read(&mut slot, &mut decoder, upto, rows_max).await;
+    slot.count(&decoder.take_statistics());
     if let (Ok((_, end)), true) = (&read, consumes) {
         slot.confirm(*end);
     }
@@ -193,7 +225,7 @@ async fn changes(
 /// Whole transactions, until there are enough rows; and the position behind them.
 async fn read(
     slot: &mut HeldSlot,
-    mut decoder: Decoder,
+    decoder: &mut Decoder,
     upto: Timestamp,
     rows_max: usize,
 ) -> JobResult<(Rows, Lsn)> {

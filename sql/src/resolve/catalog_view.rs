@@ -10,6 +10,7 @@ use catalog::{
     TableKind, TriggerFiring,
 };
 use plan::catalog_view::{CatalogView, HostFunction, Relation, TypeOrder, UserCast, UserOperator};
+use replication::publication;
 use std::sync::Arc;
 use types::cast::CastContext;
 use types::{RowType, SqlError, SqlResult, SqlType};
@@ -35,6 +36,13 @@ impl CatalogView for StatementContext {
     fn table_by_oid(&self, oid: Oid) -> Option<Arc<Table>> {
         self.note_object(oid);
         self.catalog.table(oid).cloned()
+    }
+
+    fn published_in(&self, table: &Arc<Table>) -> Option<Oid> {
+        // A table above it may enter a published schema or table.
+        self.catalog.all::<catalog::Publication>().next()?;
+        publication::with_ancestors(&self.catalog, table).for_each(|own| self.note_object(own.oid));
+        publication::published_in(&self.catalog, table)
     }
 
     fn type_named(&self, schema: Option<&str>, name: &str) -> Option<Oid> {

@@ -3,6 +3,7 @@
 use super::layout::split_version_key;
 use super::version::RawVersion;
 use crate::{Keyspace, Snapshot, StorageResult, WriteBatch};
+use base::change_log::chunk_number;
 use base::{Key, Span, Timestamp};
 
 /// The largest number of versions that one round examines, so that it is short even if there is
@@ -63,7 +64,9 @@ pub fn collect(
 
         // Snapshots above the safe point may need every newer version.
         if ts <= safe_point {
-            let is_tombstone = RawVersion::parse(iter.value())?.value.is_none();
+            // No feed begins below the safe point, and nothing else reads a change log.
+            let is_tombstone =
+                RawVersion::parse(iter.value())?.value.is_none() || chunk_number(key).is_some();
             current.take(iter.key(), is_tombstone, &mut batch);
         }
 
@@ -121,6 +124,19 @@ mod tests {
     use super::*;
     use crate::mvcc::put_version;
     use crate::{Durability, Engine, MemDisk};
+
+    #[test]
+    fn change_logs_go_when_the_safe_point_has_passed_them() {
+        let (engine, mut batch) = (Engine::in_memory(MemDisk::new()), WriteBatch::new());
+        let key = base::change_log::chunk_key(5, base::TxnId(7), 0);
+        put_version(&mut batch, &key, Timestamp(5), Some(b"v"), None);
+        engine.write(batch, Durability::Buffered).expect("writes");
+
+        let (snapshot, all) = (engine.snapshot(), Span::all());
+        let removed =
+            |ts| collect(&snapshot, &all, Timestamp(ts), None, 10).expect("collects").0.len();
+        assert_eq!([removed(4), removed(5)], [0, 1]);
+    }
 
     #[test]
     fn a_round_ends_where_there_is_nothing_to_remove() {

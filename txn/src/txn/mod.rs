@@ -8,6 +8,7 @@ mod write;
 pub use savepoint::SavepointId;
 
 use crate::buffer::{Visibility, WriteBuffer};
+use crate::change_log::ChangeLog;
 use crate::client::Core;
 use crate::commit::Spilled;
 use crate::keeper::KeptLocks;
@@ -88,6 +89,7 @@ pub struct Txn {
     /// The epoch of the node's lease on which the commit rests, if it does.
     pub(crate) lease: Option<LeaseEpoch>,
     pub(crate) buffer: WriteBuffer,
+    pub(crate) log: ChangeLog,
     /// Writes that have left the buffer already.
     pub(crate) spilled: Option<Box<Spilled>>,
     /// Writes have left the buffer and are not on their way yet, or never will be.
@@ -135,6 +137,7 @@ impl Txn {
             lease: None,
 
             buffer: WriteBuffer::default(),
+            log: ChangeLog::default(),
             spilled: None,
             is_losing_writes: false,
             spill_bytes: usize::MAX,

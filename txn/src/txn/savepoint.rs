@@ -21,6 +21,7 @@ pub(super) struct Savepoint {
     pub(super) id: SavepointId,
     pub(super) buffer: usize,
     pub(super) locks: usize,
+    pub(super) log: u64,
 }
 
 impl Txn {
@@ -28,7 +29,12 @@ impl Txn {
     pub fn savepoint(&mut self) -> SavepointId {
         let id = SavepointId(self.next_savepoint);
         self.next_savepoint += 1;
-        let savepoint = Savepoint { id, buffer: self.buffer.mark(), locks: self.locks.mark() };
+        let savepoint = Savepoint {
+            id,
+            buffer: self.buffer.mark(),
+            locks: self.locks.mark(),
+            log: self.log.mark(),
+        };
         self.savepoints.push(savepoint);
         id
     }
@@ -63,6 +69,7 @@ impl Txn {
         if !Bug::SavepointKeepsWrites.is_planted() {
             self.buffer.undo_to(marks.buffer);
         }
+        self.log.undo_to(marks.log);
         Ok(marks)
     }
 

@@ -171,8 +171,8 @@ impl Ddl<'_> {
     }
 }
 
-/// Before the commit of a transaction that has made storage. If it has both moved a table's rows and changed some,
-/// versions do not tell the changes from the copies: logical replication then sends the table anew.
+/// Before the commit of a transaction that has made storage, in a cluster without change logs. If it has both moved a
+/// table's rows and changed some, versions do not tell the changes from the copies: a slot then sends the table anew.
 pub(crate) async fn mark_rewritten_changes(
     shared: &Arc<SessionState>,
     tx: &mut Transaction,

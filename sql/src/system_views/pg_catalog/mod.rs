@@ -62,6 +62,7 @@ mod pg_stat_gssapi;
 mod pg_stat_progress_copy;
 mod pg_stat_progress_create_index;
 mod pg_stat_replication;
+mod pg_stat_replication_slots;
 mod pg_stat_slru;
 mod pg_stat_ssl;
 mod pg_stat_subscription;
@@ -137,6 +138,7 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_stat_progress_copy::SOURCE,
     &pg_stat_progress_create_index::SOURCE,
     &pg_stat_replication::SOURCE,
+    &pg_stat_replication_slots::SOURCE,
     &pg_stat_subscription::SOURCE,
     &pg_subscription::SOURCE,
     &pg_subscription_rel::SOURCE,

@@ -92,7 +92,8 @@ impl Txn {
         if !writes.is_empty() {
             self.locks.hand_over(&mut writes);
         }
-        self.spill(writes).await
+        self.spill(writes).await?;
+        self.spill_log().await
     }
 
     /// The place among the transaction's locks, for [`Txn::spill_locks`].
@@ -120,7 +121,7 @@ impl Txn {
         self.send_spill(writes).await
     }
 
-    async fn send_spill(&mut self, writes: Vec<Write>) -> KvResult<()> {
+    pub(crate) async fn send_spill(&mut self, writes: Vec<Write>) -> KvResult<()> {
         // The writes are nowhere else any more. If the caller stops waiting, the transaction must not commit.
         let was_losing = std::mem::replace(&mut self.is_losing_writes, true);
         let writes = in_order(writes)?;

@@ -1,0 +1,105 @@
+//! The stored form of a transaction's change log (`docs/decisions/0050-change-logs.md`).
+//!
+//! ```text
+//! key     prefix(CHANGE_LOG_TABLE, 1) | database | bucket | transaction | chunk number
+//! chunks  header, entry, entry, …       each a message behind its length; chunks are cut anywhere
+//! ```
+
+use crate::codec::{Blob, CodecError, Needs, from_message, to_message};
+use crate::layout::{PRIMARY_INDEX, index_prefix, split_key};
+use crate::{Key, Span, Timestamp, TxnId, Version};
+use bincode::{Decode, Encode};
+
+/// The system table of change logs. Only feeds read it, so a version is garbage once the safe point has passed it.
+pub const CHANGE_LOG_TABLE: u32 = 32;
+
+/// Positions in a full block of [`LogHeader::blocks`].
+pub const BLOCK_POSITIONS: u64 = 1_000_000;
+
+/// Logs are appended at so many places, between which a busy range can split.
+const BUCKETS: u64 = 16;
+
+/// What is known only at the end of a transaction.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct LogHeader {
+    /// The first of each run of timestamps that was drawn for the positions of the changes.
+    pub blocks: Vec<Timestamp>,
+    /// The result of `pg_current_xact_id()`, if it was called.
+    pub xid: Option<u64>,
+    /// Entries that were rolled back after they had spilled: ascending half-open ranges of their numbers.
+    pub undone: Vec<(u64, u64)>,
+    /// The tables of all [`LogEntry::Unlogged`].
+    pub unlogged: Vec<u32>,
+    pub needs: Needs<{ Version::INTEGRITY.0 }>,
+}
+
+/// One step of a transaction. Tables are named by their OIDs.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum LogEntry {
+    Row(RowChange),
+    Truncate {
+        tables: Vec<u32>,
+        cascades: bool,
+        restarts_identity: bool,
+    },
+    /// The transaction's own version of a descriptor, for the entries that follow.
+    Descriptor {
+        key: Key,
+        value: Option<Blob>,
+    },
+    /// The first change of a table that the writer did not take for published.
+    Unlogged {
+        table: u32,
+    },
+}
+
+/// An insertion, update or deletion, with rows in their stored form.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RowChange {
+    pub table: u32,
+    /// Has at least the columns of the replica identity.
+    pub old: Option<Blob>,
+    pub new: Option<Blob>,
+    /// An update of the primary key, which leaves two versions.
+    pub changes_key: bool,
+}
+
+fn prefix(database: u32) -> Vec<u8> {
+    let mut key = index_prefix(CHANGE_LOG_TABLE, PRIMARY_INDEX);
+    key.extend(database.to_be_bytes());
+    key
+}
+
+/// All logs of a database.
+pub fn log_span(database: u32) -> Span {
+    Span::prefix(prefix(database).into())
+}
+
+/// The key of a chunk. Number 0 begins with the header.
+pub fn chunk_key(database: u32, txn: TxnId, number: u64) -> Key {
+    let mut key = prefix(database);
+    key.push((txn.unique() % BUCKETS) as u8);
+    key.extend(txn.0.to_be_bytes());
+    key.extend(number.to_be_bytes());
+    key.into()
+}
+
+/// The number of a chunk; `None` for the keys of other tables.
+pub fn chunk_number(key: &[u8]) -> Option<u64> {
+    let (_, _, rest) = split_key(key).filter(|(table, ..)| *table == CHANGE_LOG_TABLE)?;
+    rest.last_chunk().copied().map(u64::from_be_bytes)
+}
+
+/// Appends a header or an entry.
+pub fn put_frame(value: &impl Encode, out: &mut Vec<u8>) {
+    let message = to_message(value);
+    out.extend((message.len() as u32).to_be_bytes());
+    out.extend(message);
+}
+
+/// The header or entry with which the bytes begin, and its size. `None` if its end is in a later chunk.
+pub fn read_frame<T: Decode<()>>(bytes: &[u8]) -> Result<Option<(T, usize)>, CodecError> {
+    let Some((length, rest)) = bytes.split_first_chunk::<4>() else { return Ok(None) };
+    let Some(message) = rest.get(..u32::from_be_bytes(*length) as usize) else { return Ok(None) };
+    Ok(Some((from_message(message)?, length.len() + message.len())))
+}

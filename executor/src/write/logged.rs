@@ -1,0 +1,67 @@
+//! What a statement gives its transaction's change log.
+//!
+//! Rows may take unique values that later rows of the same statement leave, as in `SET id = id + 1`. A subscriber applies
+//! changes one by one, so a change is logged after those whose keys it takes. In a cycle one update becomes a deletion and
+//! an insertion.
+
+use base::Key;
+use base::change_log::RowChange;
+use base::codec::Blob;
+use schema::Table;
+use schema::descriptor::{Column, Index};
+use std::collections::BTreeMap;
+use types::{Datum, tuple};
+
+/// A change with the unique keys that it leaves and takes.
+pub(super) struct LoggedChange {
+    pub(super) change: RowChange,
+    pub(super) leaves: Vec<Key>,
+    pub(super) takes: Vec<Key>,
+}
+
+/// The columns of an old row that its replica identity may have.
+pub(super) fn identity_of(table: &Table, row: &[Datum]) -> Blob {
+    let keys = table.indexes.iter().filter(|index| index.is_primary || index.is_replica_identity);
+    let is_whole = table.replica_identity == b'f' || keys.clone().next().is_none();
+    let has =
+        |index: &Index, column: &Column| index.columns.iter().any(|part| part.column == column.id);
+
+    let columns = table.columns.iter().zip(row).filter(|(column, _)| {
+        column.is_visible() && (is_whole || keys.clone().any(|index| has(index, column)))
+    });
+    tuple::encode(columns.map(|(column, datum)| (column.id, datum))).into()
+}
+
+/// Gives the changes in their order, as far as they can be applied in it.
+pub(super) fn in_applicable_order(changes: Vec<LoggedChange>, mut log: impl FnMut(RowChange)) {
+    let mut leavers: BTreeMap<Key, usize> = BTreeMap::new();
+    let mut waiting = Vec::with_capacity(changes.len());
+    let has_takers = changes.iter().any(|own| !own.takes.is_empty());
+    for (at, LoggedChange { change, leaves, takes }) in changes.into_iter().enumerate() {
+        leavers.extend(leaves.into_iter().filter(|_| has_takers).map(|key| (key, at)));
+        waiting.push((Some(change), takes));
+    }
+
+    // A depth-first search, whose path may be as long as the statement.
+    let (mut is_visited, mut path) = (vec![false; waiting.len()], Vec::new());
+    for first in 0..waiting.len() {
+        path.push(first);
+        while let Some(&at) = path.last() {
+            is_visited[at] = true;
+            let Some(key) = waiting[at].1.pop() else {
+                waiting[at].0.take().into_iter().for_each(&mut log);
+                path.pop();
+                continue;
+            };
+
+            let Some(&leaver) = leavers.get(&key).filter(|leaver| **leaver != at) else { continue };
+            if !is_visited[leaver] {
+                path.push(leaver);
+            } else if let Some(cyclic) = waiting[leaver].0.as_mut().filter(|own| own.old.is_some())
+            {
+                let (table, old) = (cyclic.table, cyclic.old.take());
+                log(RowChange { table, old, new: None, changes_key: false });
+            }
+        }
+    }
+}

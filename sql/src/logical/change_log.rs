@@ -1,0 +1,41 @@
+//! When a session's transaction stores its change log (`docs/decisions/0050-change-logs.md`).
+
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use base::KvResult;
+use base::change_log::{LogEntry, RowChange};
+use bytes::Bytes;
+use catalog::{CatalogSnapshot, Oid};
+use replication::publication::published_in;
+
+impl Transaction {
+    /// Logs a row that does not pass the executor. `published_in`: the database, if the table is published.
+    pub(crate) fn log_insertion(&mut self, table: Oid, published_in: Option<Oid>, row: &Bytes) {
+        let Some(database) = published_in else { return self.txn.note_unlogged(table, 1) };
+        let change =
+            RowChange { table, old: None, new: Some(row.clone().into()), changes_key: false };
+        self.txn.log_change(database, LogEntry::Row(change));
+    }
+
+    /// True if a slot could not tell from the versions alone what the transaction has done.
+    pub(crate) fn needs_log(&self, shared: &SessionState) -> bool {
+        let has_ddl = !self.changes.is_empty();
+        let is_needed = self.txn.needs_log(|| has_ddl || self.id.lock().is_some());
+        if is_needed || !has_ddl || !self.txn.can_log() {
+            return is_needed;
+        }
+
+        // The log says whether a table was written before it was published.
+        let publishes_unlogged = |catalog: &CatalogSnapshot| {
+            let mut tables = self.txn.unlogged_tables().filter_map(|oid| catalog.table(oid));
+            tables.any(|table| published_in(catalog, table).is_some())
+        };
+        publishes_unlogged(&self.changes.over(&shared.engine.catalog().current()))
+    }
+
+    /// After the last change, before COMMIT or PREPARE TRANSACTION.
+    pub(crate) async fn write_log(&mut self, shared: &SessionState) -> KvResult<()> {
+        let xid = self.id.lock().as_ref().map(|id| id.number);
+        self.txn.write_log(shared.database, xid).await
+    }
+}
