@@ -99,6 +99,12 @@ pub fn stamped_row_value(table: &Table, row: &[Datum], stamp: Option<&Datum>) ->
     Ok(value.into())
 }
 
+/// True if a row would store the same bytes for two values.
+pub fn is_stored_alike(a: &Datum, b: &Datum) -> bool {
+    let stored = |value| tuple::encode(std::iter::once((1, value)));
+    stored(a) == stored(b)
+}
+
 /// Gives the entries of a row in a secondary index: one, or any number if it is a GIN index. Partial
 /// indexes: ask only for rows that belong to it.
 pub fn index_entries(

@@ -127,13 +127,19 @@ const KEY_END_BYTES: usize = 2;
 
 /// The key of the row that an entry belongs to.
 pub fn row_key(table: &Table, entry: &Key) -> Option<Key> {
-    let (_, _, rest) = layout::split_key(entry)?;
+    let (_, index, rest) = layout::split_key(entry)?;
 
     // Behind the column's place and the search key, only the row's key is left.
     let mut reader = KeyReader::new(rest.get(1..)?);
-    reader.bytes().ok()?;
+    let row = match Quantizer::of(&table.index(index)?.quantizer) {
+        Some(quantizer) => reader.rest().get(size_of::<u16>() + quantizer.code_bytes()..)?,
+        None => {
+            reader.bytes().ok()?;
+            reader.rest()
+        }
+    };
     let mut out = layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX);
-    out.extend_from_slice(reader.rest());
+    out.extend_from_slice(row);
     Some(out.into())
 }
 

@@ -55,6 +55,8 @@ pub(crate) enum Command {
     /// Make, look at and restore backups.
     #[command(subcommand)]
     Backup(crate::backups::BackupAction),
+    /// Compare indexes with tables and replicas with each other, and check constraints.
+    Check(crate::check::CheckArgs),
     /// Move a database of a running PostgreSQL here.
     Import(crate::import::ImportArgs),
     /// The last resort when a majority is lost: make one stopped node a cluster of its own.

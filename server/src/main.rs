@@ -10,6 +10,7 @@ mod admin;
 mod backups;
 mod bench;
 mod cert;
+mod check;
 mod cli;
 mod demo;
 mod exit;
@@ -94,6 +95,7 @@ fn run(command: &Command) -> Result<(), Failure> {
         Command::Cert(CertAction::Create(args)) => cert::create(args),
         Command::Bench(args) => runtime.block_on(bench::run(args)),
         Command::Backup(action) => runtime.block_on(backups::run(action)),
+        Command::Check(args) => runtime.block_on(check::run(args)),
         Command::Import(args) => runtime.block_on(import::run(args)),
         Command::Completions { shell } => {
             let mut script = Vec::new();

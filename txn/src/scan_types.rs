@@ -10,7 +10,7 @@ pub struct TxnScan {
     pub span: Span,
     /// From the end of the span backward.
     pub reverse: bool,
-    /// Most rows to return (raw) or to read (fragments); 0 is no limit.
+    /// Most rows to return (raw) or to read (fragments); 0 is no limit. A page may have fewer although more follow.
     pub limit_rows: u64,
     /// A page ends after about this many bytes; 0 takes a default.
     pub limit_bytes: u64,

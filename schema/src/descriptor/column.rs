@@ -36,6 +36,8 @@ pub struct Column {
     /// The row id of a table without primary key, or, where `generated` is set, what an index on an
     /// expression holds: no name finds it, `*` skips it.
     pub is_hidden: bool,
+    /// A hidden column whose indexes all have the same predicate. It is computed only for rows that satisfy that.
+    pub is_partial: bool,
     /// Text of COMMENT ON.
     pub comment: Option<String>,
     /// It is there because the table's parents have it, for no reason of its own.
@@ -68,6 +70,7 @@ record!(Column {
     13: is_dropped,
     14: is_hidden,
     15: comment,
+    16: is_partial,
     40: is_inherited,
     30: acl,
     80: statistics_target,
@@ -103,6 +106,7 @@ impl Column {
             sequence: None,
             is_dropped: false,
             is_hidden: false,
+            is_partial: false,
             comment: None,
             is_inherited: false,
             acl: None,

@@ -302,7 +302,7 @@ impl Index {
     }
 }
 
-// The hidden columns of invalid indexes.
+// The hidden columns of indexes.
 
 impl Table {
     /// True for the column of an expression that only invalid indexes hold: rows may lack its values.
@@ -318,6 +318,34 @@ impl Table {
     /// The columns of expressions whose values all rows have.
     pub fn filled_columns(&self) -> impl Iterator<Item = &Column> {
         self.computed_columns().filter(|column| !self.is_unfilled(column))
+    }
+
+    /// The predicate of the rows for which a partial column is computed.
+    pub fn predicate_of(&self, column: &Column) -> Option<&str> {
+        let holder =
+            self.indexes.iter().find(|index| column.is_partial && index.has_column(column.id));
+        holder?.predicate.as_deref()
+    }
+
+    /// Several columns may hold one expression. The first stands for all where definitions are compared.
+    pub fn canonical_column(&self, id: ColumnId) -> ColumnId {
+        let own = self.computed_columns().find(|column| column.id == id);
+        let first = own.and_then(|own| {
+            self.computed_columns().find(|column| column.generated == own.generated)
+        });
+        first.map_or(id, |column| column.id)
+    }
+
+    /// True if two keys are defined alike.
+    pub fn is_same_key(&self, a: &[IndexColumn], b: &[IndexColumn]) -> bool {
+        let canonical =
+            |key: &IndexColumn| IndexColumn { column: self.canonical_column(key.column), ..*key };
+        a.iter().map(canonical).eq(b.iter().map(canonical))
+    }
+
+    /// False if there is nothing to index: the table is partitioned, or a materialised view without data.
+    pub fn has_rows(&self) -> bool {
+        !self.is_partitioned() && self.materialized.as_ref().is_none_or(|view| view.is_populated)
     }
 
     fn is_held_only_by(&self, column: &Column, is_such: impl Fn(&Index) -> bool) -> bool {

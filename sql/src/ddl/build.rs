@@ -10,7 +10,7 @@ use crate::state::errors::{self, catalog_changed};
 use base::{Key, KvError, layout as keys};
 use catalog::layout::{IndexEntry, RowReader, read_key, row_span};
 use catalog::{CatalogError, Index, RowWriter, Table};
-use executor::{Context, ExecError, PartialIndexes};
+use executor::{ExecError, PartialIndexes};
 use std::sync::Arc;
 use txn::{Isolation, Txn, TxnScan, TxnScanPage};
 use types::{Datum, SqlError, SqlResult};
@@ -72,7 +72,7 @@ impl Ddl<'_> {
         let sql = format!("DELETE FROM ONLY {}", view.display_name(table.oid));
         let statement = grammar::parse_statement(&sql)?;
         let planned = plan_single(&view, &statement, &sql, &[], &settings)?;
-        let context = Context { host: view.for_functions(), settings };
+        let context = view.execution_context(settings);
         Ok(Some(PartialIndexes::new(&planned.plan, context)))
     }
 

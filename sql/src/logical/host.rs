@@ -1,6 +1,5 @@
 //! What a session gives a decoder: its settings, row filters and temporary files.
 
-use crate::prepare::planning::plan_single;
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored::expression_text;
 use crate::state::errors;
@@ -8,7 +7,7 @@ use crate::state::session_state::SessionState;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, Oid, POSTGRES_ROLE, Table};
 use executor::spill::TempFile;
-use executor::{Context, ExecError, RowExpr};
+use executor::{ExecError, RowExpr};
 use replication::{DecoderHost, Scratch};
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::Arc;
@@ -37,14 +36,7 @@ fn plan(
     table: &Table,
     (of, stored): (&Table, &str),
 ) -> SqlResult<RowExpr> {
-    let sql = format!(
-        "SELECT {} FROM ONLY {}",
-        expression_text(view, stored, Some(of), false)?,
-        view.display_name(table.oid)
-    );
-    let settings = view.shared.settings();
-    let planned = plan_single(view, &grammar::parse_statement(&sql)?, &sql, &[], &settings)?;
-    RowExpr::new(&planned.plan, Context { host: view.for_functions(), settings })
+    view.row_expression(table, &expression_text(view, stored, Some(of), false)?)
 }
 
 impl DecoderHost for SessionHost {

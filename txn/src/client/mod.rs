@@ -3,6 +3,7 @@
 
 mod admin;
 mod feed;
+mod replicas;
 
 pub use feed::Feed;
 

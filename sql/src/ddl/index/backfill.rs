@@ -8,11 +8,11 @@
 //!
 //! A transaction of many rows gives up when it meets a lock. Only one of a single row waits, and it holds nothing meanwhile.
 
+use crate::common::checksum::Checksum;
 use crate::ddl::Ddl;
 use crate::ddl::messages::duplicates_in_index;
 use crate::ddl::rewrite::CHUNK_BYTES;
 use crate::monitor::sessions::LongCommand;
-use crate::resolve::stored::expression_text;
 use crate::state::errors;
 use crate::transaction::begin;
 use base::api::lock::{LockStrength, LockWait};
@@ -22,7 +22,6 @@ use catalog::layout::{
 };
 use catalog::{Index, Table};
 use executor::{PartialIndexes, RowExpr};
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{Isolation, Txn, TxnLocked, TxnScan, TxnScanPage};
@@ -65,14 +64,16 @@ impl Ddl<'_> {
         table: &Arc<Table>,
         index: &Index,
     ) -> SqlResult<()> {
+        if !table.has_rows() {
+            return Ok(());
+        }
+
         let before = self.lend_to(table.owner);
         let filled = async {
             let mut columns = Vec::new();
             for (place, column) in table.columns.iter().enumerate() {
                 if index.has_column(column.id) && table.is_unfilled(column) {
-                    let stored = column.generated.as_deref().unwrap_or_default();
-                    let text = expression_text(&self.view(), stored, Some(table), false)?;
-                    columns.push((place, self.row_expression(table, &text)?));
+                    columns.push((place, self.view().computed_expression(table, column)?));
                 }
             }
 
@@ -92,7 +93,7 @@ impl Ddl<'_> {
         table: &Arc<Table>,
         index: &Index,
     ) -> SqlResult<()> {
-        if !index.is_stored() {
+        if !index.is_stored() || !table.has_rows() {
             return Ok(());
         }
 
@@ -311,21 +312,5 @@ impl Entries {
     /// The key of the row that the value of an entry names.
     fn row_of(&self, table: &Table, value: &[u8]) -> SqlResult<Key> {
         row_key(table, &self.reader.read(value)?)
-    }
-}
-
-/// Stands for a set of entries, in whatever order they come.
-#[derive(Default, PartialEq, Eq)]
-struct Checksum {
-    count: u64,
-    sum: u64,
-}
-
-impl Checksum {
-    fn add(&mut self, entry: &[u8], row: &[u8]) {
-        let mut hasher = DefaultHasher::new();
-        (entry, row).hash(&mut hasher);
-        self.count += 1;
-        self.sum = self.sum.wrapping_add(hasher.finish());
     }
 }

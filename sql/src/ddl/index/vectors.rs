@@ -99,7 +99,7 @@ impl Ddl<'_> {
 
 impl Ddl<'_> {
     /// Ends with the statement, and lets others run.
-    async fn breathe(&mut self) -> SqlResult<()> {
+    pub(super) async fn breathe(&mut self) -> SqlResult<()> {
         self.shared.interrupted().map_or(Ok(()), Err)?;
         base::yield_if_due(|| self.shared.is_time_slice_over()).await;
         Ok(())

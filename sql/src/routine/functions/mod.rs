@@ -18,6 +18,7 @@ use crate::logical::functions as slots;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors::from_job;
 use crate::state::notify;
+use crate::utility::check;
 use jobs::Order;
 use plan::catalog_view::HostFunction;
 use replication::Lsn;
@@ -36,7 +37,8 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
     let pg =
         |name: &str, args: &[Oid], returns: SqlType| f("pg_catalog", name, args, false, returns);
     let own = |name: &str, args: &[Oid], returns: SqlType| f("sharddb", name, args, false, returns);
-    let declared = backup::all().into_iter().chain(slots::all()).map(Arc::new);
+    let declared =
+        backup::all().into_iter().chain(slots::all()).chain(check::declarations()).map(Arc::new);
 
     let listed = [
         pg("nextval", &[oid::REGCLASS], SqlType::INT8),
@@ -157,6 +159,9 @@ pub(crate) async fn call_rows(
     function: &HostFunction,
     args: Vec<Datum>,
 ) -> SqlResult<Vec<Vec<Datum>>> {
+    if function.name == check::NAME {
+        return Box::pin(check::run(view, oid_arg(&args, 0).ok())).await;
+    }
     match slots::has(&function.name) {
         true if function.strict && has_null(&args) => {
             Ok(vec![vec![Datum::Null; function.columns.len().max(1)]])

@@ -71,12 +71,16 @@ fn parts(view: &StatementContext, table: &Table) -> SqlResult<Vec<Part>> {
         // A hidden column holds the values of an index on an expression.
         let stored = column.generated.clone().filter(|_| column.is_hidden);
         let text = match &stored {
-            Some(stored) => expression_text(view, stored, Some(table), false)?,
+            Some(_) if table.is_unfilled(column) => continue,
+            Some(_) => view.computed_text(table, column)?,
             // This is the row number of a table without a primary key.
             None if column.is_hidden => continue,
             None => identifier(&column.name),
         };
         let target = column.statistics_target.map_or(TARGET, |target| target.max(0) as usize);
+
+        // A statistics object wants the values of all rows.
+        let stored = stored.filter(|_| !column.is_partial);
         let (column, stored, ty) = (Some(column.id), stored.unwrap_or_default(), column.ty);
         parts.push(Part { column, stored, text, ty, target });
     }

@@ -1,0 +1,199 @@
+//! Compares indexes with their table.
+//!
+//! One pass over the rows sums up the entries that each index should have, and one over each index those that it has. Only
+//! if the sums differ are entries and rows looked up, in both directions.
+
+use super::Check;
+use super::report::{Problem, key_text, row_text};
+use crate::common::checksum::Checksum;
+use base::Key;
+use base::layout::split_key;
+use bytes::Bytes;
+use catalog::layout::{
+    IndexEntry, RowReader, index_entries, index_entry, index_span, read_key, row_key, row_span,
+};
+use catalog::{Index, Oid, Table, search_keys};
+use executor::RowExpr;
+use std::collections::BTreeSet;
+use types::{Datum, SqlResult};
+
+/// Keys in one look-up. Rows may be large.
+const LOOKUP_KEYS: usize = 128;
+
+/// An index that is being compared.
+struct Comparison<'a> {
+    table: &'a Table,
+    index: &'a Index,
+    predicate: Option<RowExpr>,
+    /// For the values of entries.
+    reader: RowReader,
+    expected: Checksum,
+}
+
+impl Comparison<'_> {
+    /// The key of the row that an entry leads to.
+    fn row_of(&self, key: &Key, value: &[u8]) -> Option<Key> {
+        match self.index.has_search_keys {
+            true => search_keys::row_key(self.table, key),
+            false => row_key(self.table, &self.reader.read(value).ok()?).ok(),
+        }
+    }
+
+    /// True if an entry holds the expected values, also in an earlier encoding.
+    fn has_values(&self, value: &[u8], expected: &IndexEntry) -> bool {
+        let again = || index_entry(self.table, self.index, &self.reader.read(value)?);
+        expected.value == value || again().is_ok_and(|entry| entry == *expected)
+    }
+
+    /// Names a row that may not exist.
+    fn row_text(&self, key: &Key) -> String {
+        let table = self.table;
+        let columns = table.key.iter().filter_map(|part| table.column(part.column));
+        match split_key(key).and_then(|(_, _, encoded)| read_key(table, &table.key, encoded).ok()) {
+            Some(values) => format!("row {}", key_text(columns.zip(&values))),
+            None => format!("key {key}"),
+        }
+    }
+}
+
+impl Check {
+    /// Checks all rows and all valid indexes; the indexes that have a problem.
+    pub(super) async fn rows_and_indexes(&mut self, table: &Table) -> SqlResult<BTreeSet<Oid>> {
+        let mut comparisons = Vec::new();
+        for index in table.secondary_indexes().filter(|index| index.is_valid()) {
+            let predicate = self.predicate(table, index.predicate.as_deref())?;
+            let reader = RowReader::for_entries(table, index)?;
+            comparisons.push(Comparison {
+                table,
+                index,
+                predicate,
+                reader,
+                expected: Checksum::default(),
+            });
+        }
+
+        let (mut check, mut rest) = (self.row_check(table)?, Some(row_span(table)));
+        while let Some(page) = self.next_page(&mut rest).await? {
+            for (key, value) in &page {
+                let Some(row) = self.row(table, &mut check, key, value).await? else { continue };
+                for comparison in &mut comparisons {
+                    for entry in self.entries_of(comparison, &row).await? {
+                        comparison.expected.add(&entry.key, &entry.value);
+                    }
+                }
+            }
+        }
+
+        for comparison in &mut comparisons {
+            let (mut found, mut rest) =
+                (Checksum::default(), Some(index_span(table, comparison.index)));
+            while let Some(page) = self.next_page(&mut rest).await? {
+                page.iter().for_each(|(key, value)| found.add(key, value));
+            }
+            if found != comparison.expected {
+                check.suspects.insert(comparison.index.oid);
+                self.look_up_entries(comparison, &check.reader).await?;
+                self.look_up_rows(comparison, &check.reader).await?;
+            }
+        }
+        Ok(check.suspects)
+    }
+
+    async fn entries_of(
+        &mut self,
+        comparison: &mut Comparison<'_>,
+        row: &[Datum],
+    ) -> SqlResult<Vec<IndexEntry>> {
+        self.pause().await?;
+        let mut entries = Vec::new();
+        if self.satisfies(&mut comparison.predicate, row).await? {
+            index_entries(comparison.table, comparison.index, row, |entry| entries.push(entry))?;
+        }
+        Ok(entries)
+    }
+
+    /// Reports the rows that lack an entry, or whose entry holds other values.
+    async fn look_up_entries(
+        &mut self,
+        comparison: &mut Comparison<'_>,
+        reader: &RowReader,
+    ) -> SqlResult<()> {
+        let (table, index) = (comparison.table, comparison.index);
+        let mut rest = Some(row_span(table));
+        while let Some(page) = self.next_page(&mut rest).await? {
+            let (mut rows, mut expected) = (Vec::new(), Vec::new());
+            for (key, value) in &page {
+                let Ok(row) = reader.read(value) else { continue };
+                let entries = self.entries_of(comparison, &row).await?;
+                expected.extend(entries.into_iter().map(|entry| (rows.len(), entry)));
+                rows.push((key, row));
+            }
+
+            // A row with many search keys is reported once.
+            let mut reported = None;
+            for some in expected.chunks(LOOKUP_KEYS) {
+                let found =
+                    self.get(some.iter().map(|(_, entry)| entry.key.clone()).collect()).await?;
+                for ((at, entry), found) in some.iter().zip(found) {
+                    let (key, row) = &rows[*at];
+                    let problem = match found {
+                        Some(value) if comparison.has_values(&value, entry) => continue,
+                        Some(value)
+                            if comparison.row_of(&entry.key, &value).as_ref() == Some(*key) =>
+                        {
+                            Problem::WrongEntry
+                        }
+                        _ => Problem::MissingEntry,
+                    };
+                    if reported.replace(*at) != Some(*at) {
+                        self.report.add(problem, Some(&index.name), || row_text(table, row));
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reports the entries that no row accounts for.
+    async fn look_up_rows(
+        &mut self,
+        comparison: &mut Comparison<'_>,
+        reader: &RowReader,
+    ) -> SqlResult<()> {
+        let index = comparison.index;
+        let mut rest = Some(index_span(comparison.table, index));
+        while let Some(page) = self.next_page(&mut rest).await? {
+            let mut entries = Vec::new();
+            for (key, value) in &page {
+                match comparison.row_of(key, value) {
+                    Some(row) => entries.push((key, row)),
+                    None => self
+                        .report
+                        .add(Problem::DanglingEntry, Some(&index.name), || format!("key {key}")),
+                }
+            }
+
+            for some in entries.chunks(LOOKUP_KEYS) {
+                let found = self.get(some.iter().map(|(_, row)| row.clone()).collect()).await?;
+                for ((key, row_key), found) in some.iter().zip(found) {
+                    let expected = match found.map(|value| reader.read(&value)) {
+                        Some(Ok(row)) => self.entries_of(comparison, &row).await?,
+                        // It is reported already.
+                        Some(Err(_)) => continue,
+                        None => Vec::new(),
+                    };
+                    if expected.iter().all(|entry| entry.key != **key) {
+                        self.report.add(Problem::DanglingEntry, Some(&index.name), || {
+                            comparison.row_text(row_key)
+                        });
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn get(&mut self, keys: Vec<Key>) -> SqlResult<Vec<Option<Bytes>>> {
+        self.tx.txn.get(&keys).await.map_err(|error| self.kv(error))
+    }
+}
