@@ -131,6 +131,22 @@ pub trait Kv: Send {
     }
 }
 
+/// The first rows of a span, at most `count`. One page may have fewer: it ends with its range.
+pub(crate) async fn first_rows(
+    txn: &mut dyn Kv,
+    span: Span,
+    count: usize,
+) -> KvResult<Vec<(Key, Bytes)>> {
+    let (mut rows, mut rest) = (Vec::new(), Some(span));
+    while let Some(span) = rest.filter(|_| rows.len() < count) {
+        let limit_rows = (count - rows.len()) as u64;
+        let page = txn.scan(TxnScan { limit_rows, ..TxnScan::forward(span) }).await?;
+        rows.extend(page.rows);
+        rest = page.resume;
+    }
+    Ok(rows)
+}
+
 /// Keys with the values that [`Kv::get`] has found for them. Keys without a value are left out.
 pub(crate) fn present(
     keys: impl IntoIterator<Item = Key>,

@@ -4,6 +4,7 @@
 use super::keys::{has_values, key_columns, prefix, shown_values, values_of};
 use super::{Event, QueueRun};
 use crate::errors::ExecResult;
+use crate::kv::first_rows;
 use crate::state::Cx;
 use crate::write::table_error;
 use base::codec::put_null;
@@ -13,7 +14,6 @@ use plan::physical::WriteTarget;
 use schema::descriptor::{Index, Table};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use txn::TxnScan;
 use types::{Datum, SqlError, sqlstate};
 
 /// Notes the keys of rows that were written. Each row comes with the one that it replaces, if there is one:
@@ -67,9 +67,7 @@ impl QueueRun<'_> {
 
         for (prefix, values) in keys {
             let span = Span::prefix(prefix.into());
-            // Two entries are enough to know.
-            let request = TxnScan { limit_rows: 2, ..TxnScan::forward(span) };
-            if self.txn.scan(request).await?.rows.len() > 1 {
+            if first_rows(self.txn, span, 2).await?.len() > 1 {
                 return Err(self.not_single(target, index, &values).into());
             }
         }
