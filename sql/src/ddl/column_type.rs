@@ -14,12 +14,11 @@ use crate::common::names::fold;
 use crate::common::quote;
 use crate::depend::PUBLISHED_TABLE;
 use crate::depend::{Address, FUNCTION, Graph, POLICY, RELATION, RULE, TRIGGER, describe};
-use crate::prepare::planning::plan_single;
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored;
 use binder::Stored;
 use catalog::{Column, Oid, Table};
-use executor::{Context, Kv, RowExpr};
+use executor::{Kv, RowExpr};
 use grammar::node;
 use sqlparser::ast::{
     AlterColumnOperation, AlterTableOperation, DataType, Expr, ObjectName, SequenceOptions,
@@ -176,16 +175,7 @@ impl Ddl<'_> {
 
     /// An expression over the columns of a table, to be evaluated row by row.
     pub(super) fn row_expression(&mut self, table: &Table, text: &str) -> SqlResult<RowExpr> {
-        let view = self.view();
-
-        // The expression may be one that the catalog keeps.
-        let settings = Settings { reads_former_labels: true, ..self.shared.settings() };
-
-        // In a query over the table, the expression finds the columns by their names.
-        let sql = format!("SELECT {text} FROM ONLY {}", view.display_name(table.oid));
-        let statement = grammar::parse_statement(&sql)?;
-        let planned = plan_single(&view, &statement, &sql, &[], &settings)?;
-        RowExpr::new(&planned.plan, Context { host: view.for_functions(), settings })
+        self.view().row_expression(table, text)
     }
 }
 

@@ -9,11 +9,10 @@ use crate::execute::query;
 use crate::prepare::executed::executed;
 use crate::prepare::planning::{CachedPlan, plan_single};
 use crate::resolve::statement_context::statement_view;
-use crate::resolve::stored::expression_text;
 use base::layout::PRIMARY_INDEX;
 use catalog::layout::IndexEntry;
 use catalog::{Column, Descriptor, Index, RowWriter, Table};
-use executor::RowExpr;
+use executor::{RowExpr, TableUse};
 use sqlparser::ast::{CreateTable, Expr, Ident, ObjectName, Query, SelectInto, SetExpr, Statement};
 use std::ops::Range;
 use std::sync::Arc;
@@ -172,6 +171,12 @@ impl Ddl<'_> {
 
         // The store says only now whether a unique key was there already.
         self.finish(load, table, None).await?;
+        self.shared.count_use(TableUse::Written {
+            table: table.oid,
+            inserted: count,
+            updated: 0,
+            deleted: 0,
+        });
         Ok(count)
     }
 
@@ -187,11 +192,9 @@ impl Ddl<'_> {
     fn computed_values(&mut self, table: &Table) -> SqlResult<Vec<(usize, RowExpr)>> {
         let mut out = Vec::new();
         for (position, column) in table.columns.iter().enumerate() {
-            let Some(stored) = column.generated.as_ref().filter(|_| column.is_hidden) else {
-                continue;
-            };
-            let text = expression_text(&self.view(), stored, Some(table), false)?;
-            out.push((position, self.row_expression(table, &text)?));
+            if column.is_hidden && column.generated.is_some() && !table.is_given_up(column) {
+                out.push((position, self.view().computed_expression(table, column)?));
+            }
         }
         Ok(out)
     }

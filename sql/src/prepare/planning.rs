@@ -116,6 +116,7 @@ pub(crate) fn plan_part(
     variables: &dyn binder::Variables,
     settings: &Settings,
 ) -> SqlResult<CachedPlan> {
+    let settings = &naming(view, settings);
     let noting = view.noting();
     let context = noting.bind_context("", settings);
     let bound = binder::bind_part(names, steps, value, variables, &context)?;
@@ -128,6 +129,7 @@ pub(crate) fn plan_view(
     definition: &catalog::View,
     settings: &Settings,
 ) -> SqlResult<CachedPlan> {
+    let settings = &naming(view, settings);
     let noting = view.noting();
     let context = noting.bind_context("", settings);
     plan_bound(binder::bind_view_query(definition, &context)?, &noting, view, settings)

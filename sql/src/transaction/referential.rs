@@ -8,7 +8,7 @@ use crate::state::session_state::SessionState;
 use binder::BindContext;
 use catalog::descriptor::{ForeignKey, ForeignKeyAction};
 use catalog::{Descriptor, Index, Object, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
-use executor::{Action, Change, Context, Deferred, ExecError};
+use executor::{Action, Change, Deferred, ExecError};
 use plan::Plan;
 use replication::publication::check_identity;
 use sqlparser::ast::ObjectName;
@@ -97,7 +97,9 @@ pub(super) fn plan_text(
     sql: &str,
     declared: &[Oid],
 ) -> SqlResult<Arc<Plan>> {
-    let (settings, view) = (view.shared.settings(), view.of_role(POSTGRES_ROLE));
+    let view = view.of_role(POSTGRES_ROLE);
+    let names = Some(types::Names(Arc::new(view.without_notes())));
+    let settings = types::Settings { names, ..view.shared.settings() };
     let statement = grammar::parse_statement(sql)?;
     let context = BindContext { param_types: declared, ..BindContext::new(sql, &view, &settings) };
     let bound = binder::bind_statement(&statement, &context)?;
@@ -149,7 +151,7 @@ pub(crate) async fn check(
     // Without changes of the catalog, the transaction cannot have dropped a constraint.
     let due = if transaction.changes.is_empty() { due } else { still_there(&view, &due) };
 
-    let context = Context { host: view.clone(), settings: shared.settings() };
+    let context = view.execution_context(shared.settings());
     due.check(transaction, context).await.map_err(|error| match error {
         ExecError::Sql(error) => error,
         ExecError::Kv(error) => errors::from_kv(error, &view.catalog),

@@ -5,10 +5,9 @@ use crate::common::names::{fold, simple};
 use crate::ddl::Ddl;
 use crate::ddl::alter::shown_values;
 use crate::ddl::columns::{constraint_name, is_system_column};
-use crate::ddl::rename::quoted_names;
 use crate::ddl::table::fold_all;
-use crate::ddl::table_facts::{joined_names, only_keyword};
-use crate::resolve::statement_context::StatementContext;
+use crate::ddl::table_facts::joined_names;
+use crate::ddl::violations::{mixed_nulls, orphan_rows};
 use catalog::acl::right;
 use catalog::{Column, ForeignKey, ForeignKeyAction, Index, Table, TableKind};
 use grammar::node::{columns_set_on_delete, sets_on_update};
@@ -342,51 +341,13 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let view = self.view();
         let Some(parent) = view.catalog.table(key.references).cloned() else { return Ok(()) };
-        let own = quoted_names(table, &key.columns);
-        let mut other = quoted_names(&parent, &key.referenced_columns);
-
-        // Two collations would conflict. The referenced one is deterministic, so bytes decide.
-        let pairs = key
-            .columns
-            .iter()
-            .zip(&key.referenced_columns)
-            .map(|(a, b)| table.column(*a).zip(parent.column(*b)));
-        let collation =
-            |column: &catalog::Column| view.effective_collation(column.collation, column.ty.oid);
-        for (name, pair) in other.iter_mut().zip(pairs) {
-            if pair.is_some_and(|(a, b)| collation(b) != 0 && collation(a) != collation(b)) {
-                name.push_str(" COLLATE pg_catalog.\"C\"");
-            }
-        }
-        let sql = lonely_rows(&view, (table, &own), (&parent, &other));
-
-        // The query skips each row with a NULL, but MATCH FULL allows NULL in all columns or in none.
-        if key.match_full && own.len() > 1 {
-            self.forbid_mixed_nulls(table, key, &own).await?;
+        if let Some(sql) = mixed_nulls(&view, table, key) {
+            let detail = "MATCH FULL does not allow mixing of null and nonnull key values.";
+            self.expect_no_rows(&sql, |_| violation(table, key).with_detail(detail)).await?;
         }
 
-        let schema = self.schema_name(table);
+        let (schema, sql) = (self.schema_name(table), orphan_rows(&view, table, key, &parent));
         self.expect_no_rows(&sql, |row| no_parent_row((table, schema), key, &parent, row)).await
-    }
-
-    /// With MATCH FULL a row refers to another one with all columns, or with none.
-    async fn forbid_mixed_nulls(
-        &mut self,
-        table: &Arc<Table>,
-        key: &catalog::ForeignKey,
-        columns: &[String],
-    ) -> SqlResult<()> {
-        // With `MATCH FULL (a, b)` the key (1, NULL) is an error; (NULL, NULL) refers to nothing.
-        let is_null: Vec<String> = columns.iter().map(|name| format!("{name} IS NULL")).collect();
-        let sql = format!(
-            "SELECT 1 FROM {} WHERE ({}) AND NOT ({}) LIMIT 1",
-            self.view().display_name(table.oid),
-            is_null.join(" OR "),
-            is_null.join(" AND ")
-        );
-
-        let detail = "MATCH FULL does not allow mixing of null and nonnull key values.";
-        self.expect_no_rows(&sql, |_| violation(table, key).with_detail(detail)).await
     }
 }
 
@@ -409,32 +370,4 @@ fn violation(table: &Table, key: &ForeignKey) -> SqlError {
     let message =
         format!("insert or update on table \"{table}\" violates foreign key constraint \"{key}\"");
     SqlError::new(sqlstate::FOREIGN_KEY_VIOLATION, message).with_constraint(key)
-}
-
-/// A query for the key of a row without its parent row. Both tables come with the columns of their
-/// keys.
-fn lonely_rows(
-    view: &StatementContext,
-    (table, own): (&Table, &[String]),
-    (parent, other): (&Table, &[String]),
-) -> String {
-    let pairs: Vec<String> = own.iter().zip(other).map(|(a, b)| format!("p.{b} = c.{a}")).collect();
-
-    // A row with NULL in its key refers to nothing.
-    let present: Vec<String> = own.iter().map(|a| format!("c.{a} IS NOT NULL")).collect();
-    let shown: Vec<String> = own.iter().map(|a| format!("c.{a}::text")).collect();
-
-    // The referenced rows are those of the table itself, but a partitioned table has them in
-    // its partitions.
-    let only = only_keyword(parent);
-
-    // No LIMIT: the planner would count on an early row and look up each parent, but mostly there is none.
-    format!(
-        "SELECT {} FROM ONLY {} c WHERE {} AND NOT EXISTS (SELECT 1 FROM {only}{} p WHERE {})",
-        shown.join(", "),
-        view.display_name(table.oid),
-        present.join(" AND "),
-        view.display_name(parent.oid),
-        pairs.join(" AND ")
-    )
 }

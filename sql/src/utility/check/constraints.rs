@@ -7,7 +7,7 @@ use crate::prepare::planning::plan_single;
 use crate::resolve::statement_context::StatementContext;
 use base::layout::PRIMARY_INDEX;
 use catalog::{CatalogSnapshot, ColumnId, Descriptor, Extension, IndexState, Oid, Table};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlResult};
 
@@ -24,7 +24,7 @@ pub(super) fn without_indexes(catalog: &CatalogSnapshot) -> CatalogSnapshot {
         }
         (table.oid, Some(Descriptor::Table(Arc::new(table))))
     });
-    catalog.with_changes(&changes.collect())
+    catalog.with_changes(&changes.collect::<BTreeMap<_, _>>())
 }
 
 /// A constraint whose violations a query finds.
