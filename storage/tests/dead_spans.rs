@@ -66,7 +66,7 @@ impl Table {
 
     fn intents(&self, ids: Range<u32>, are_there: bool) {
         let anchor = TxnAnchor { txn: TxnId(1), anchor: key(0) };
-        let intent = Intent { anchor, ts: Timestamp(1), op: WriteOp::Put(vec![1].into()) };
+        let intent = Intent::new(anchor, Timestamp(1), WriteOp::Put(vec![1].into()));
         self.write(|batch| match are_there {
             true => ids.for_each(|id| mvcc::put_intent(batch, &key(id), &intent)),
             false => ids.for_each(|id| mvcc::remove_intent(batch, &key(id))),

@@ -103,7 +103,7 @@ impl State {
                     "?" => WriteOp::Check,
                     value => WriteOp::Put(value.as_bytes().to_vec().into()),
                 };
-                let intent = Intent { anchor: anchor_of(txn, anchor), ts: ts(at), op };
+                let intent = Intent::new(anchor_of(txn, anchor), ts(at), op);
                 mvcc::put_intent(&mut batch, &key(name), &intent);
             }
             ["resolve", name] => mvcc::remove_intent(&mut batch, &key(name)),

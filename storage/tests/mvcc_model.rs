@@ -265,7 +265,7 @@ proptest! {
         for (key, (txn, ts, value)) in writes {
             let anchor = TxnAnchor { txn: TxnId(txn), anchor: key.clone() };
             let op = value.map_or(WriteOp::Delete, |value| WriteOp::Put(value.into()));
-            let intent = Intent { anchor: anchor.clone(), ts, op };
+            let intent = Intent::new(anchor.clone(), ts, op);
             let record = TxnRecord {
                 status: TxnStatus::Staging(ts),
                 heartbeat: ts,

@@ -5,7 +5,7 @@ use crate::client::TxnClient;
 use crate::sender::{Attempt, SendOptions};
 use base::api::lock::BlockersRequest;
 use base::api::{RangeOp, RangeResponse};
-use base::{Key, KvResult, MonoTime, TxnId};
+use base::{Key, KvResult, MonoTime, Span, TxnId};
 use parking_lot::Mutex;
 use std::sync::Arc;
 
@@ -20,6 +20,8 @@ struct WatchState {
     txn: Option<TxnId>,
     /// The keys of the lock request that is under way, and when it began.
     wanted: Option<(MonoTime, Vec<Key>)>,
+    /// Cover the spilled writes that the transaction waits for. They may wait for locks.
+    spilling: Vec<Span>,
 }
 
 impl TxnWatch {
@@ -53,6 +55,12 @@ impl TxnWatch {
         self.state.lock().wanted = Some((now, keys.to_vec()));
         LockWaitGuard(self.clone())
     }
+
+    /// The same for a wait for spilled writes.
+    pub(crate) fn await_spill(self: &Arc<Self>, spans: Vec<Span>) -> LockWaitGuard {
+        self.state.lock().spilling = spans;
+        LockWaitGuard(self.clone())
+    }
 }
 
 /// A request for locks that is under way.
@@ -60,20 +68,25 @@ pub(crate) struct LockWaitGuard(Arc<TxnWatch>);
 
 impl Drop for LockWaitGuard {
     fn drop(&mut self) {
-        self.0.state.lock().wanted = None;
+        let mut state = self.0.state.lock();
+        state.wanted = None;
+        state.spilling.clear();
     }
 }
 
 impl TxnClient {
     /// The transactions for whose locks the watched one waits, sorted. Empty if it does not wait.
     pub async fn blockers(&self, watch: &TxnWatch) -> KvResult<Vec<TxnId>> {
-        let (txn, keys) = {
+        let (txn, mut keys, spans) = {
             let state = watch.state.lock();
-            match (state.txn, &state.wanted) {
-                (Some(txn), Some((_, keys))) => (txn, keys.clone()),
-                _ => return Ok(Vec::new()),
-            }
+            let Some(txn) = state.txn else { return Ok(Vec::new()) };
+            let keys = state.wanted.as_ref().map(|(_, keys)| keys.clone());
+            (txn, keys.unwrap_or_default(), state.spilling.clone())
         };
+        for span in &spans {
+            let routes = self.core.router.ranges(span).await?;
+            keys.extend(routes.iter().map(|route| route.descriptor.start().clone()));
+        }
 
         // Each range knows only its own locks, and the wanted keys may lie in several.
         let sending = SendOptions::new(None, self.core.env.config.meta_attempt);

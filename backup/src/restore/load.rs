@@ -109,10 +109,11 @@ impl<'a> Loader<'a> {
 
     /// A run that has lost its job writes only keys that the next run has not written yet, and that one will.
     pub(super) async fn flush(&mut self) -> JobResult<()> {
-        let (mut writes, condition) = (
-            std::mem::take(&mut self.writes),
-            WriteCondition::NotNewerThan(self.claim.fence().await?),
-        );
+        // The ranges refuse a fence below the safe point.
+        let (client, mut writes) = (&self.claim.client, std::mem::take(&mut self.writes));
+        let _pinned = client.pin_now().await?;
+        let condition =
+            WriteCondition::unchanged_since(self.claim.fence().await?, client.active_version());
         writes.iter_mut().for_each(|write| write.condition = condition);
         self.bytes = 0;
         Ok(self.claim.client.load(writes).answer().await?)

@@ -47,4 +47,17 @@ pub enum WriteCondition {
     /// There is no live version: the insert of a unique key. A live one gives
     /// [`crate::KvError::KeyExists`]; a tombstone of any age is no obstacle.
     Absent,
+    /// Nothing was written above this timestamp. Unlike `NotNewerThan`, an empty key is a conflict once the safe
+    /// point has passed the timestamp: a later row may have been deleted, and its tombstone collected.
+    UnchangedSince(Timestamp, Needs<{ Version::INTEGRITY.0 }>),
+}
+
+impl WriteCondition {
+    /// The strictest condition for "nothing was written above `ts`" that a cluster of this version knows.
+    pub fn unchanged_since(ts: Timestamp, active: Version) -> WriteCondition {
+        match active >= Version::INTEGRITY {
+            true => WriteCondition::UnchangedSince(ts, Needs),
+            false => WriteCondition::NotNewerThan(ts),
+        }
+    }
 }

@@ -12,10 +12,12 @@ use crate::replica::Replica;
 use base::codec::Blob;
 use base::{BoxFuture, Clock, Key, KvError, KvResult, Span, Timestamp, TxnId};
 use futures::FutureExt;
+use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
+use storage::mvcc::Intent;
 
 /// The result of an evaluation: the writes, and what changes in the leader's memory when they are
 /// applied.
@@ -29,6 +31,8 @@ pub(crate) struct Plan {
     pub(crate) intents_added: usize,
     /// Number of intents that are removed.
     pub(crate) intents_removed: usize,
+    /// What the effects leave of intents that transactions have shared.
+    pub(crate) shared_intents: BTreeMap<Key, Option<Intent>>,
     /// The row locks that are released.
     pub(crate) unlock: Unlock,
     /// The rows, with their new values, whose locks [`Unlock::All`] may pass on before the command is applied.
@@ -41,6 +45,22 @@ impl Plan {
     /// A command that changes nothing but the range itself.
     pub(crate) fn of(trigger: Trigger) -> Plan {
         Plan { trigger: Some(trigger), ..Plan::default() }
+    }
+
+    /// Takes a transaction's part out of a stored intent, and returns it. One command may do so for several
+    /// transactions.
+    pub(crate) fn remove_part(&mut self, key: &Key, stored: &Intent, txn: TxnId) -> Option<Intent> {
+        let intent = self.shared_intents.get(key).map_or(Some(stored), Option::as_ref)?;
+        let (part, rest) = (intent.part_of(txn)?, intent.without(txn));
+        match &rest {
+            Some(rest) => self.effects.put_intent(key, rest),
+            None => {
+                self.effects.remove_intent(key);
+                self.intents_removed += 1;
+            }
+        }
+        self.shared_intents.insert(key.clone(), rest);
+        Some(part)
     }
 }
 

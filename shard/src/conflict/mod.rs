@@ -15,7 +15,7 @@
 
 pub(crate) mod commits;
 pub(crate) mod dispatch;
-mod group;
+pub(crate) mod group;
 pub(crate) mod recover;
 mod verdict;
 
@@ -25,6 +25,7 @@ use crate::conflict::group::{Alive, Group, by_txn};
 use crate::conflict::recover::recover;
 use crate::conflict::verdict::Verdict;
 use crate::locks::watch::WaitWatch;
+use crate::replica::waits::IntentWait;
 use base::api::push::{PushRequest, PushResponse};
 use base::api::{RangeOp, RangeResponse, TxnStatus};
 use base::{Key, KvError, KvResult, Timestamp, TxnId};
@@ -65,6 +66,7 @@ pub(crate) enum IntentVisibility {
 pub(crate) struct Conflicts {
     verdicts: Vec<(TxnId, Verdict)>,
     watch: Option<WaitWatch>,
+    _shown: Option<IntentWait>,
     pauses: u32,
 }
 
@@ -162,6 +164,8 @@ impl Conflicts {
         if call.now() >= call.deadline {
             return Err(KvError::Unavailable(format!("{txn} on {key} is not decided yet")));
         }
+
+        self._shown = call.txn.map(|waiter| IntentWait::new(&call.replica, waiter, txn));
 
         // A long wait may be part of a deadlock.
         let watch = self.watch.get_or_insert_with(|| WaitWatch::new(call));

@@ -1,4 +1,4 @@
-//! Tells for whom a transaction waits in this range. Touches only the lock table.
+//! Tells for whom a transaction waits in this range. Touches no keys.
 
 use crate::call::Call;
 use base::KvResult;
@@ -6,5 +6,5 @@ use base::api::lock::{BlockersRequest, BlockersResponse};
 
 pub(super) async fn run(call: &Call, request: BlockersRequest) -> KvResult<BlockersResponse> {
     call.leading().await?;
-    Ok(BlockersResponse { txns: call.replica.locks().blockers_of(request.txn) })
+    Ok(BlockersResponse { txns: call.replica.blockers_of(request.txn) })
 }

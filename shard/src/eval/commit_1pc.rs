@@ -72,11 +72,13 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
         match evaluate(call, &view, request)? {
             Evaluated::Blocked(intents) => {
                 drop((latch, view));
+                // The owner of an intent may need its lock again.
+                taken.clear();
                 conflicts.settle(call, intents, Purpose::Write).await?;
             }
             Evaluated::Committed(ts) => return Ok(Commit1PcResponse::Committed(ts)),
             Evaluated::TooOld(safe_point) => return Ok(Commit1PcResponse::TooLate(safe_point)),
-            Evaluated::Allowed { floor, own_intents } => {
+            Evaluated::Allowed { floor, intents } => {
                 // Another transaction may have locked a key meanwhile, and rely on what it has found there.
                 let foreign = foreign_locks::find(call, &request.writes);
                 if !foreign.is_empty() {
@@ -97,7 +99,7 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                 let checked = request.writes.iter().filter(|write| !write::leaves_version(write));
                 call.replica.sequencer.record(checked.map(|write| &write.key), ts);
 
-                let (plan, begun) = (plan(call, request, ts, own_intents), call.now());
+                let (plan, begun) = (plan(call, request, ts, &intents), call.now());
                 replicate(&call.replica, &view, latch, plan).await?;
                 call.replica.env.admission.note_commit(&request.writes, begun, call.now());
                 taken.into_iter().for_each(|taken| taken.keep());
@@ -135,8 +137,8 @@ enum Evaluated {
     Committed(Timestamp),
     /// The requested timestamp is not above the safe point. Nothing was written.
     TooOld(Timestamp),
-    /// All conditions are met. The versions must lie above `floor`.
-    Allowed { floor: Timestamp, own_intents: Vec<Key> },
+    /// All conditions are met. The versions must lie above `floor`. None of the intents is in the way.
+    Allowed { floor: Timestamp, intents: Vec<(Key, Intent)> },
 }
 
 /// Checks the request on one state of the data. The caller holds the latches.
@@ -171,13 +173,13 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
     write::check_held(call, writes)?;
     lock_marks::check(call, view, writes)?;
     for (write, newest) in writes.iter().zip(&newest) {
-        write::check(write, newest.as_ref())?;
+        write::check(call, write, newest.as_ref())?;
     }
 
     Ok(allow(call, request, &intents, &newest))
 }
 
-/// Calculates the lowest timestamp for the versions, and finds the transaction's own intents.
+/// Calculates the lowest timestamp for the versions.
 fn allow(
     call: &Call,
     request: &Commit1PcRequest,
@@ -193,11 +195,11 @@ fn allow(
     let floor =
         sequencer.floor_below(request.commit_ts, written.map(|(write, _)| &write.key), call.txn);
 
-    let own = writes.iter().zip(intents).filter(|(_, intent)| intent.is_some());
-    Evaluated::Allowed {
-        floor: floor.max(newest.unwrap_or_default()),
-        own_intents: own.map(|(write, _)| write.key.clone()).collect(),
-    }
+    let found = writes
+        .iter()
+        .zip(intents)
+        .filter_map(|(write, intent)| intent.clone().map(|intent| (write.key.clone(), intent)));
+    Evaluated::Allowed { floor: floor.max(newest.unwrap_or_default()), intents: found.collect() }
 }
 
 /// Checks that the requested timestamp is above the safe point. Below it the versions of an earlier
@@ -215,7 +217,7 @@ fn check_age(call: &Call, request: &Commit1PcRequest) -> KvResult<Option<Evaluat
 }
 
 /// The command: writes the versions, removes the transaction's own intents, and releases its locks.
-fn plan(call: &Call, request: &Commit1PcRequest, ts: Timestamp, own_intents: Vec<Key>) -> Plan {
+fn plan(call: &Call, request: &Commit1PcRequest, ts: Timestamp, intents: &[(Key, Intent)]) -> Plan {
     // If the version gets another timestamp, it remembers the requested one. A retry finds it by
     // that.
     let requested = (ts != request.commit_ts).then_some(request.commit_ts);
@@ -224,15 +226,20 @@ fn plan(call: &Call, request: &Commit1PcRequest, ts: Timestamp, own_intents: Vec
     written.for_each(|w: &Write| effects.put_version(&w.key, ts, write::value(&w.op), requested));
     lock_marks::leave(call, &mut effects, &request.writes, ts);
 
-    own_intents.iter().for_each(|key| effects.remove_intent(key));
-    Plan {
+    let mut plan = Plan {
         effects,
         max_ts: ts,
-        intents_removed: own_intents.len(),
-        replaced: if own_intents.is_empty() { replaced(call, &request.writes) } else { Vec::new() },
+        // Whoever gets a lock at proposal looks for no intents.
+        replaced: if intents.is_empty() { replaced(call, &request.writes) } else { Vec::new() },
         unlock: call.txn.map_or(Unlock::Nothing, Unlock::All),
         ..Plan::default()
+    };
+    if let Some(txn) = call.txn {
+        for (key, intent) in intents {
+            plan.remove_part(key, intent, txn);
+        }
     }
+    plan
 }
 
 /// The locked rows that are there before the commit and after it.

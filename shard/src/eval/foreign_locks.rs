@@ -19,17 +19,16 @@ pub(super) fn find(call: &Call, writes: &[Write]) -> Vec<(Key, LockStrength)> {
     foreign.map(|(key, strength)| (key.clone(), strength)).collect()
 }
 
-/// The same without the keys under which the transaction has an intent. There the holder of the lock waits for this
-/// transaction, so waiting for the holder would be a deadlock.
+/// The same without the keys under which the transaction has an intent of that strength. There the holder
+/// of the lock is about to wait for this transaction.
 pub(super) fn find_unless_own(
     call: &Call,
     snapshot: &Snapshot,
     writes: &[Write],
 ) -> Vec<(Key, LockStrength)> {
-    let own =
-        |key: &Key| mvcc::intent(snapshot, key).map(|found| found.map(|found| found.anchor.txn));
+    let own = |key: &Key| mvcc::intent(snapshot, key).ok()??.part_of(call.txn?);
     let mut foreign = find(call, writes);
-    foreign.retain(|(key, _)| own(key) != Ok(call.txn));
+    foreign.retain(|(key, strength)| own(key).is_none_or(|own| own.strength() < *strength));
     foreign
 }
 

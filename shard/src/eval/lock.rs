@@ -6,23 +6,27 @@
 //! inserts a row holds its key's lock before others can see a row there. So if such a request finds the
 //! lock taken, it looks whether there is a row, and does not wait if there is none.
 //!
-//! **An intent of the transaction itself is its lock**, and what it has written there is the newest version.
+//! **An intent of the transaction itself is its lock**, as far as it is strong enough, and what it has written there is
+//! the newest version. **A request that waits for a key holds neither that key nor a later one**, be it for a lock or
+//! for an intent. So transactions that lock in ascending order do not deadlock.
 //!
 //! A request without keys is a heartbeat. It keeps waiting transactions from taking over the locks
 //! that its transaction holds in this range ([`crate::env::StoreConfig::lock_expiry`]).
 
+use super::lock_intents::{FoundIntents, IntentCheck, has_row};
 use super::locked;
-use crate::call::{Call, View};
-use crate::conflict::{Conflicts, Purpose};
+use crate::call::Call;
+use crate::conflict::group::Alive;
 use crate::locks::probe::{has_ended, release_ended};
 use crate::locks::wait::Taken;
 use crate::sequencer::latches::LatchSpans;
-use base::api::lock::{LockRequest, LockResponse, LockWait, LockedValue};
+use base::api::lock::{LockRequest, LockResponse, LockStrength, LockWait, LockedValue};
 use base::codec::Since;
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp};
 use futures::future::{Either, select};
 use std::pin::pin;
-use storage::mvcc::{self, Intent};
+use storage::mvcc;
 
 /// What the request has got of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,9 +51,7 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
         taken.accept_proposed();
     }
     let mut claims = Vec::with_capacity(keys.len());
-    for key in keys {
-        claims.push(claim(call, &mut taken, term, key, &request).await?);
-    }
+    claim_next(call, &mut taken, term, &request, &mut claims).await?;
     if accepts_proposed
         && claims[0] == Claim::Held
         && let Some(response) = proposed(call, &mut taken, &keys[0])
@@ -57,73 +59,115 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
         return Ok(response);
     }
 
-    // Then wait for writes that were running already, and for intents of transactions that are
-    // committing.
-    let mut conflicts = Conflicts::default();
+    // Then wait for writes that were running already, and for intents.
+    let (mut intents, mut checked) = (IntentCheck::new(call, &request), 0);
     loop {
-        let wanted = wanted(keys, &claims);
+        let is_complete = claims.len() == keys.len();
+        let from = if is_complete { 0 } else { checked };
+        let wanted = wanted(&keys[from..], &claims[from..]);
         let since = call.replica.locks().moment();
         call.replica.sequencer.settle(LatchSpans::keys(&wanted), Timestamp::MAX).await;
         let view = call.pin(term).await?;
 
-        let (own, blocked): (Vec<_>, Vec<_>) =
-            intents(&view, &wanted)?.into_iter().partition(|(_, intent)| intent.anchor.txn == txn);
-        if blocked.is_empty() {
+        let mut found = intents.find(&view, &wanted)?;
+        if found.is_clear() && is_complete {
             let mut values = locked::read(call, &view, keys, &claims, since)?;
-            locked::overlay(keys, &mut values, own);
+            locked::overlay(keys, &mut values, std::mem::take(&mut found.own));
 
             // All keys are answered as they are at one moment, so a row that has come in between
             // must be locked too.
             if let Some(place) = come(&values, &claims) {
-                drop(view);
-                claims[place] = claim(call, &mut taken, term, &keys[place], &request).await?;
-                continue;
-            }
-
-            let values = if request.rows_only {
-                leave_empty(&mut taken, keys, &mut claims, values)
+                give_back_from(place, &mut taken, keys, &mut claims);
             } else {
-                values
-            };
-            let held_since = call.replica.seen().max(call.replica.safe_point());
-            // The next round waits for the latch of whoever has frozen the table.
-            if !taken.try_keep(held_since, since) {
-                continue;
-            }
+                if request.rows_only {
+                    values = leave_empty(&mut taken, keys, &mut claims, values);
+                }
+                let held_since = call.replica.seen().max(call.replica.safe_point());
+                // The next round waits for the latch of whoever has frozen the table.
+                if !taken.try_keep(held_since, since) {
+                    continue;
+                }
 
-            // COMMIT need not read these versions again.
-            call.replica.locks().note_rows(locked::found(keys, &values), since);
-            return Ok(LockResponse { values, since: held_since, is_proposed: Since(false) });
+                // COMMIT need not read these versions again.
+                call.replica.locks().note_rows(locked::found(keys, &values), since);
+                return Ok(LockResponse { values, since: held_since, is_proposed: Since(false) });
+            }
         }
 
         drop(view);
-        let stuck: Vec<Key> = blocked.iter().map(|(key, _)| key.clone()).collect();
-        let asked = conflicts.ask(call, blocked, Purpose::Write).await;
-
-        // The next ones in the queues would ask the same, one after the other, and each wait through the outage.
-        if let Err(outage @ KvError::Unavailable(_)) = &asked {
-            call.replica.locks().send_away(&stuck, outage);
-        }
-        let alive = asked?;
-
-        for alive in alive {
-            // Its client may have the answer of COMMIT already. Then the intents are resolved in a moment.
-            let waits =
-                wait == LockWait::Block || (!alive.is_prepared && has_ended(call, alive.txn).await);
-            match wait {
-                _ if waits => {
-                    conflicts.wait(call, alive).await.map_err(timed_out(&wanted))?;
-
-                    // After the wait all keys are checked again.
-                    break;
+        if !found.is_clear() {
+            let Some(alive) = Box::pin(intents.ask(&mut found)).await?.into_iter().next() else {
+                continue;
+            };
+            if wait != LockWait::Block {
+                // Its client may have the answer of COMMIT already. Then the intents are resolved in a moment.
+                if !alive.is_prepared && has_ended(call, alive.txn).await {
+                    Box::pin(intents.pause(alive)).await?;
+                } else if wait == LockWait::Skip {
+                    skip(&alive, &found, &mut taken, keys, &mut claims);
+                } else {
+                    return Err(KvError::LockNotAvailable { key: alive.key });
                 }
-                LockWait::Skip => {
-                    taken.give_back(&alive.key);
-                    let place = keys.iter().position(|key| *key == alive.key);
-                    place.into_iter().for_each(|place| claims[place] = Claim::Skipped);
-                }
-                _ => return Err(KvError::LockNotAvailable { key: alive.key }),
+                continue;
             }
+
+            if !Bug::LocksAheadOfIntent.is_planted() {
+                let place = keys.iter().position(|key| *key == alive.key).unwrap_or_default();
+                give_back_from(place, &mut taken, keys, &mut claims);
+            }
+            Box::pin(intents.wait(term, &alive.key, &found)).await?;
+        }
+
+        // What was uncommitted need not be so after a wait.
+        (intents, checked) = (IntentCheck::new(call, &request), claims.len());
+        claim_next(call, &mut taken, term, &request, &mut claims).await?;
+    }
+}
+
+/// Claims the keys that have no claim yet. It stops before a wait if an intent may lie under one of the earlier ones.
+async fn claim_next(
+    call: &Call,
+    taken: &mut Taken,
+    term: u64,
+    request: &LockRequest,
+    claims: &mut Vec<Claim>,
+) -> KvResult<()> {
+    for (earlier, key) in request.keys[claims.len()..].iter().enumerate() {
+        // Mostly the key is free, and the row need not be looked at before.
+        if taken.lock(call, key, request.strength, LockWait::Skip).await? {
+            claims.push(Claim::Held);
+        } else if earlier > 0
+            && request.wait == LockWait::Block
+            && !call.replica.intents.is_zero(term)
+        {
+            break;
+        } else {
+            claims.push(claim(call, taken, term, key, request).await?);
+        }
+    }
+    Ok(())
+}
+
+/// Takes back the claims from this place on.
+fn give_back_from(place: usize, taken: &mut Taken, keys: &[Key], claims: &mut Vec<Claim>) {
+    keys[place..claims.len()].iter().rev().for_each(|key| taken.give_back(key));
+    claims.truncate(place);
+}
+
+/// SKIP LOCKED: gives up the keys that a transaction's intents block.
+fn skip(
+    holder: &Alive,
+    found: &FoundIntents,
+    taken: &mut Taken,
+    keys: &[Key],
+    claims: &mut [Claim],
+) {
+    let parts = found.blocking.iter().filter(|(_, part)| part.anchor.txn == holder.txn);
+    let blocked: Vec<&Key> = parts.map(|(key, _)| key).collect();
+    for (key, claim) in keys.iter().zip(claims).rev() {
+        if blocked.binary_search(&key).is_ok() {
+            taken.give_back(key);
+            *claim = Claim::Skipped;
         }
     }
 }
@@ -143,7 +187,7 @@ fn proposed(call: &Call, taken: &mut Taken, key: &Key) -> Option<LockResponse> {
     })
 }
 
-/// Locks one key, or finds out that there is no row to lock.
+/// Locks a key that another transaction holds, or finds out that there is no row to lock.
 async fn claim(
     call: &Call,
     taken: &mut Taken,
@@ -154,10 +198,7 @@ async fn claim(
     let LockRequest { strength, wait, rows_only, .. } = *request;
     let to_claim = |is_held| if is_held { Claim::Held } else { Claim::Skipped };
 
-    // Mostly the key is free, and the row need not be looked at before.
-    if taken.lock(call, key, strength, LockWait::Skip).await?
-        || has_own_intent(call, term, key).await?
-    {
+    if has_own_intent(call, term, key, strength).await? {
         return Ok(Claim::Held);
     }
     if !rows_only && wait == LockWait::Block {
@@ -185,13 +226,19 @@ async fn claim(
     }
 }
 
-/// Then whoever holds the lock waits for that intent.
-async fn has_own_intent(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
+/// True if it is at least so strong. Then whoever holds the lock is about to wait for that intent.
+async fn has_own_intent(
+    call: &Call,
+    term: u64,
+    key: &Key,
+    strength: LockStrength,
+) -> KvResult<bool> {
     if call.replica.intents.is_zero(term) {
         return Ok(false);
     }
     let view = call.pin(term).await?;
-    Ok(mvcc::intent(&view.snapshot, key)?.is_some_and(|intent| call.txn == Some(intent.anchor.txn)))
+    let own = mvcc::intent(&view.snapshot, key)?.and_then(|intent| intent.part_of(call.txn?));
+    Ok(own.is_some_and(|own| own.strength() >= strength || Bug::OwnIntentIsAnyLock.is_planted()))
 }
 
 /// Waits until there is no row under the key.
@@ -204,8 +251,8 @@ async fn until_empty(call: &Call, term: u64, key: &Key) -> KvResult<()> {
     }
 }
 
-/// True if no row is committed under the key. An intent counts as a row: its transaction commits just
-/// now, and its client may know that already.
+/// True if no row is committed under the key. An own intent counts as a row. So does that of a commit:
+/// its client may have the answer already.
 async fn is_empty(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
     // Mostly the holder of the lock has found the row.
     if call.replica.locks().has_row(key) {
@@ -216,10 +263,13 @@ async fn is_empty(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
     call.replica.sequencer.settle(touch, Timestamp::MAX).await;
 
     let view = call.pin(term).await?;
-    if !view.is_free_of_intents && mvcc::intent(&view.snapshot, key)?.is_some() {
+    if !view.is_free_of_intents
+        && let Some(intent) = mvcc::intent(&view.snapshot, key)?
+        && (!intent.has_strength() || call.txn == Some(intent.anchor.txn))
+    {
         return Ok(false);
     }
-    Ok(mvcc::newest(&view.snapshot, key)?.is_none_or(|newest| newest.value.is_none()))
+    Ok(!has_row(&view, key)?)
 }
 
 /// The keys that were not skipped.
@@ -251,27 +301,4 @@ fn leave_empty(
         other => other,
     };
     keys.iter().zip(claims).zip(values).map(answer).collect()
-}
-
-/// A wait for an intent that takes too long is reported as a lock timeout.
-fn timed_out(wanted: &[Key]) -> impl Fn(KvError) -> KvError {
-    let key = wanted.first().cloned().unwrap_or_default();
-    move |error| match error {
-        KvError::Unavailable(_) => KvError::LockNotAvailable { key: key.clone() },
-        other => other,
-    }
-}
-
-/// The intents under the keys.
-fn intents(view: &View, keys: &[Key]) -> KvResult<Vec<(Key, Intent)>> {
-    // The leader counts the intents of its range, so most requests need not search for them.
-    if view.is_free_of_intents {
-        return Ok(Vec::new());
-    }
-    let mut sorted: Vec<&Key> = keys.iter().collect();
-    sorted.sort_unstable();
-    sorted.dedup();
-
-    let found = mvcc::intents_of(&view.snapshot, &sorted)?.into_iter().zip(sorted);
-    Ok(found.filter_map(|(intent, key)| intent.map(|intent| (key.clone(), intent))).collect())
 }

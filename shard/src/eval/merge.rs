@@ -178,16 +178,29 @@ async fn await_replicas(call: &Call, ranges: [(RangeId, u64); 2]) -> KvResult<()
 
 /// Replicates another phase of the range. Returns the new descriptor.
 async fn set_phase(call: &Call, term: u64, phase: MergePhase) -> KvResult<RangeDescriptor> {
+    // The new epoch would refuse a commit that is proposed behind it, and whose locks have passed on.
+    let spans = if Bug::MergeRefusesCommits.is_planted() { Vec::new() } else { vec![Span::all()] };
+    let latch = call.replica.sequencer.write(LatchSpans::spans(&spans), Timestamp::MAX).await;
+    replicate_phase(call, term, latch, phase).await
+}
+
+/// The same under latches on all keys.
+async fn replicate_phase(
+    call: &Call,
+    term: u64,
+    latches: impl Send + 'static,
+    phase: MergePhase,
+) -> KvResult<RangeDescriptor> {
     let view = call.pin(term).await?;
     let mut descriptor = RangeDescriptor { epoch: call.epoch + 1, ..(*view.descriptor).clone() };
     descriptor.merging.0.phase = phase;
     let plan = Plan::of(Trigger::MergePhase { descriptor: descriptor.clone(), needs: Needs });
-    replicate(&call.replica, &view, (), plan).await?;
+    replicate(&call.replica, &view, latches, plan).await?;
     Ok(descriptor)
 }
 
 async fn freeze(call: &Call, request: MergeRequest, left: RangeId) -> KvResult<Vec<GrantedLock>> {
-    let (_frozen, view, locks) = FrozenLocks::of_all(call).await?;
+    let (frozen, view, locks) = FrozenLocks::of_all(call).await?;
     let (own, phase) = (&view.descriptor, MergePhase::Frozen { left });
     let is_repeated = own.epoch == request.epoch + 1 && own.merge_phase() == phase;
     if own.range != request.right || (own.epoch != request.epoch && !is_repeated) {
@@ -198,7 +211,7 @@ async fn freeze(call: &Call, request: MergeRequest, left: RangeId) -> KvResult<V
     }
 
     if !is_repeated {
-        set_phase(call, view.term, phase).await?;
+        replicate_phase(call, view.term, frozen, phase).await?;
     }
     Ok(locks)
 }

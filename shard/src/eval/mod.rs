@@ -29,6 +29,7 @@ mod ingest;
 mod intent_rows;
 mod latched;
 mod lock;
+mod lock_intents;
 mod lock_marks;
 mod locked;
 pub(crate) mod merge;

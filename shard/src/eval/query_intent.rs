@@ -30,9 +30,9 @@ pub(super) async fn run(call: &Call, request: QueryIntentRequest) -> KvResult<Qu
 /// True if the transaction has written this key at or below the timestamp.
 fn is_present(snapshot: &Snapshot, key: &Key, request: &QueryIntentRequest) -> KvResult<bool> {
     if let Some(intent) = mvcc::intent(snapshot, key)?
-        && intent.anchor.txn == request.txn
+        && let Some(part) = intent.part_of(request.txn)
     {
-        return Ok(intent.ts <= request.ts);
+        return Ok(part.ts <= request.ts);
     }
     // Timestamps are unique: a version there can only be this transaction's.
     Ok(mvcc::get(snapshot, key, request.ts)?.is_some_and(|version| version.ts == request.ts))

@@ -11,7 +11,7 @@ use base::api::gc::GcResponse;
 use base::api::resolve::{ResolvePageRequest, ResolveRequest};
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use std::ops::ControlFlow;
-use storage::mvcc::{self, RawOp, ScanMode};
+use storage::mvcc::{self, RawIntent, RawOp, ScanMode};
 
 /// Most intents of a span that are read at once.
 const SPAN_BATCH: usize = 4_096;
@@ -68,7 +68,7 @@ async fn first_inside(
             return ControlFlow::Break(());
         }
         seen += 1;
-        keys.extend((intent.txn == txn).then(|| Key::copy_from(key)));
+        keys.extend(intent.has_part_of(txn).then(|| Key::copy_from(key)));
         ControlFlow::Continue(())
     })?;
 
@@ -111,7 +111,7 @@ async fn first_of(call: &Call, txn: TxnId, status: TxnStatus, keys: &[Key]) -> K
     let mut plan = Plan::default();
     let seen = add(call, &view, &mut plan, txn, status, keys)?;
     let keys = keys[..seen].to_vec();
-    if plan.intents_removed == 0 {
+    if plan.effects.len() == 0 {
         // The intents were resolved earlier. Release the locks and wake waiting requests all the
         // same.
         call.replica.end_locks(txn, Some(&keys));
@@ -154,18 +154,17 @@ pub(super) fn add(
     mvcc::visit_intents_of(&view.snapshot, &refs, &mut |key, intent| {
         seen += 1;
         bytes += key.len();
-        if let Some(intent) = intent.filter(|intent| intent.txn == txn) {
+        if let Some(intent) = intent.filter(|intent| intent.has_part_of(txn)) {
             bytes += intent.value_len();
 
-            // An intent above the commit timestamp does not belong to the commit: a delayed copy of
-            // a prewrite has written it.
-            if let Some(ts) = commit_ts.filter(|ts| intent.ts <= *ts) {
-                commit(call, &mut plan.effects, key, intent.op, ts);
+            // The part goes in any case: a version takes its place, or nothing does.
+            if !intent.is_shared {
+                commit(call, &mut plan.effects, key, intent, commit_ts);
+                plan.effects.remove_intent(key);
+                plan.intents_removed += 1;
+            } else if let Some(part) = plan.remove_part(key, &intent.to_intent(), txn) {
+                commit(call, &mut plan.effects, key, RawIntent::of(&part), commit_ts);
             }
-
-            // The intent goes in any case: a version takes its place, or nothing does.
-            plan.effects.remove_intent(key);
-            plan.intents_removed += 1;
         }
 
         // Large rows need several commands, each with at least one of them.
@@ -175,9 +174,18 @@ pub(super) fn add(
     Ok(seen)
 }
 
-/// Writes what an intent of a committed transaction becomes.
-fn commit(call: &Call, effects: &mut Effects, key: &Key, op: RawOp<'_>, ts: Timestamp) {
-    match op {
+/// Writes what an intent becomes if its transaction has committed.
+fn commit(
+    call: &Call,
+    effects: &mut Effects,
+    key: &Key,
+    intent: RawIntent<'_>,
+    commit_ts: Option<Timestamp>,
+) {
+    // An intent above the commit timestamp does not belong to the commit: a delayed copy of
+    // a prewrite has written it.
+    let Some(ts) = commit_ts.filter(|ts| intent.ts <= *ts) else { return };
+    match intent.op {
         RawOp::Put(value) => effects.put_version(key, ts, Some(value), None),
         RawOp::Delete => effects.put_version(key, ts, None, None),
         // The checked condition must stay true at the commit timestamp, so no later write may go

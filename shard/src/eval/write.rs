@@ -2,10 +2,11 @@
 //! choice of the timestamp.
 
 use crate::call::{Call, View};
+use base::api::lock::LockStrength;
 use base::api::{Write, WriteCondition, WriteOp};
 use base::layout::{self, FIRST_USER_OID};
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, Timestamp};
+use base::{Key, KvError, KvResult, Timestamp, TxnId};
 use storage::Room;
 use storage::mvcc::{self, Intent, Version};
 
@@ -113,25 +114,62 @@ fn keys(writes: &[Write]) -> Vec<&Key> {
     writes.iter().map(|write| &write.key).collect()
 }
 
-/// The intents of other transactions among those found.
+/// The transaction's own parts of the intents found.
+pub(super) fn own(txn: TxnId, intents: &[Option<Intent>]) -> Vec<Option<Intent>> {
+    intents.iter().map(|intent| intent.as_ref()?.part_of(txn)).collect()
+}
+
+/// The parts of other transactions in the intents found that conflict with the writes.
 pub(super) fn foreign(
     call: &Call,
     writes: &[Write],
     intents: &[Option<Intent>],
 ) -> Vec<(Key, Intent)> {
-    let found = writes.iter().zip(intents);
+    conflicting(call, writes.iter().map(|write| (&write.key, strength(write))), intents)
+}
+
+/// The same for locks of these strengths.
+pub(super) fn conflicting<'a>(
+    call: &Call,
+    locks: impl Iterator<Item = (&'a Key, LockStrength)>,
+    intents: &[Option<Intent>],
+) -> Vec<(Key, Intent)> {
+    let mut found = Vec::new();
+    for ((key, strength), intent) in locks.zip(intents) {
+        let Some(intent) = intent else { continue };
+        let others = intent.parts().filter(|part| call.txn != Some(part.anchor.txn));
+        let others = others.filter(|part| part.strength().conflicts_with(strength));
+        found.extend(others.map(|part| (key.clone(), part)));
+    }
     found
-        .filter_map(|(write, intent)| Some((write, intent.as_ref()?)))
-        .filter(|(_, intent)| call.txn != Some(intent.anchor.txn))
-        .map(|(write, intent)| (write.key.clone(), intent.clone()))
-        .collect()
+}
+
+/// The weakest lock that the intent of a write can stand for.
+pub(super) fn strength(write: &Write) -> LockStrength {
+    match (&write.op, write.condition) {
+        (WriteOp::Delete, _) | (_, WriteCondition::Held(_) | WriteCondition::Absent) => {
+            LockStrength::Exclusive
+        }
+        (WriteOp::Check, WriteCondition::Present) => LockStrength::KeyShared,
+        (WriteOp::Check, WriteCondition::Locked { is_shared: true, .. }) => LockStrength::Shared,
+        _ => LockStrength::NoKeyExclusive,
+    }
+}
+
+/// The bytes that a write copies into its command: a check leaves the value of the key's intent in place.
+pub(super) fn copied_bytes(write: &Write, intent: Option<&Intent>) -> usize {
+    let kept = intent.filter(|_| !leaves_version(write));
+    kept.and_then(|intent| value(&intent.op)).map_or(0, <[u8]>::len)
 }
 
 /// Checks the condition of a write against the newest committed version.
-pub(super) fn check(write: &Write, newest: Option<&Newest>) -> KvResult<()> {
+pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvResult<()> {
     let newest_ts = newest.map(|newest| newest.ts).unwrap_or_default();
     let is_met = match write.condition {
         WriteCondition::NotNewerThan(observed) => newest_ts <= observed,
+        WriteCondition::UnchangedSince(ts, _) => {
+            newest_ts <= ts && (newest.is_some() || ts >= call.replica.safe_point())
+        }
         WriteCondition::Locked { .. } if Bug::LockedRowsNotChecked.is_planted() => true,
         WriteCondition::Locked { observed, .. } | WriteCondition::Held(observed) => {
             newest_ts == observed

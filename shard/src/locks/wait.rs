@@ -23,12 +23,14 @@ pub(crate) struct Taken {
     replica: Arc<Replica>,
     asker: Requester,
     keys: Vec<Key>,
+    /// The weaker locks that the transaction has had before.
+    upgraded: Vec<(Key, LockStrength)>,
 }
 
 impl Taken {
     pub(crate) fn new(call: &Call, txn: TxnId) -> Taken {
         let asker = call.replica.locks().asker(txn, call.now());
-        Taken { replica: Arc::clone(&call.replica), asker, keys: Vec::new() }
+        Taken { replica: Arc::clone(&call.replica), asker, keys: Vec::new(), upgraded: Vec::new() }
     }
 
     /// See [`base::api::lock::LockRequest::accepts_proposed`].
@@ -61,7 +63,7 @@ impl Taken {
 
     /// Asks for a lock. Returns `None` if another transaction holds it and such keys are skipped.
     fn request(
-        &self,
+        &mut self,
         key: &Key,
         strength: LockStrength,
         wait: LockWait,
@@ -74,21 +76,26 @@ impl Taken {
             return Err(KvError::Cancelled);
         }
 
-        if wait != LockWait::Block && !locks.try_request(key, self.asker, strength, now) {
-            return match wait {
-                LockWait::Skip => Ok(None),
-                _ => Err(KvError::LockNotAvailable { key: key.clone() }),
-            };
-        }
-
-        Ok(Some(locks.request(key, self.asker, strength, now)))
+        let weaker = locks.strength_of(key, self.asker.txn).filter(|held| *held < strength);
+        let requested = match wait {
+            LockWait::Block => locks.request(key, self.asker, strength, now),
+            _ if locks.try_request(key, self.asker, strength, now) => Requested::Held,
+            LockWait::Skip => return Ok(None),
+            LockWait::Error => return Err(KvError::LockNotAvailable { key: key.clone() }),
+        };
+        self.upgraded.extend(weaker.map(|weaker| (key.clone(), weaker)));
+        Ok(Some(requested))
     }
 
-    /// Releases one of the locks.
+    /// Releases one of the locks, or makes it as weak as it was.
     pub(crate) fn give_back(&mut self, key: &Key) {
-        if let Some(place) = self.keys.iter().position(|taken| taken == key) {
+        if let Some(place) = self.keys.iter().rposition(|taken| taken == key) {
             self.keys.swap_remove(place);
             self.replica.with_locks(|locks| ((), locks.give_back(self.asker, key)));
+        }
+        if let Some(place) = self.upgraded.iter().rposition(|(taken, _)| taken == key) {
+            let (_, weaker) = self.upgraded.swap_remove(place);
+            self.replica.with_locks(|locks| ((), locks.weaken(self.asker.txn, key, weaker)));
         }
     }
 

@@ -13,7 +13,7 @@ mod prepare;
 pub(crate) mod recent;
 mod recount;
 mod row_locks;
-mod waits;
+pub(crate) mod waits;
 
 use crate::admission::Admission;
 use crate::conflict::commits::Commits;
@@ -84,6 +84,8 @@ pub(crate) struct Replica {
     pub(crate) load: load::Load,
     /// Requests that wait until a transaction's intents are resolved here.
     resolved: Mutex<BTreeMap<TxnId, Vec<oneshot::Sender<()>>>>,
+    /// The transactions of those requests, each with the one that it waits for.
+    intent_waits: Mutex<Vec<(TxnId, TxnId)>>,
     /// Requests that wait until this replica has applied more of the log.
     applied: Mutex<Vec<oneshot::Sender<()>>>,
     /// The highest timestamp written here. On a leader it is at least the timestamp that it drew
@@ -130,6 +132,7 @@ impl Replica {
             garbage: garbage::Garbage::default(),
             load: load::Load::default(),
             resolved: Mutex::default(),
+            intent_waits: Mutex::default(),
             applied: Mutex::default(),
             seen: AtomicU64::new(0),
             newest_lock_mark: AtomicU64::new(0),

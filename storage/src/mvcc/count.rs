@@ -53,7 +53,7 @@ mod tests {
                 put_version(&mut batch, &key(name), Timestamp(ts), value, None);
             }
             let op = WriteOp::Delete;
-            let intent = Intent { anchor: anchor.clone(), ts: Timestamp(9), op };
+            let intent = Intent::new(anchor.clone(), Timestamp(9), op);
             put_intent(&mut batch, &key(name), &intent);
         }
         let record = TxnRecord {

@@ -129,7 +129,7 @@ mod tests {
         let mut batch = WriteBatch::new();
         for id in 2000..3000 {
             let anchor = TxnAnchor { txn: TxnId(1), anchor: key(2000) };
-            let intent = Intent { anchor, ts: Timestamp(9), op: WriteOp::Delete };
+            let intent = Intent::new(anchor, Timestamp(9), WriteOp::Delete);
             put_intent(&mut batch, &key(id), &intent);
         }
         engine.write(batch, Durability::Synced).expect("write");

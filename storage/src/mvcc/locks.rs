@@ -1,13 +1,14 @@
 //! Intents and transaction records.
 
+use super::intent_lock::IntentLock;
 use super::layout::{INTENT, RECORD, TXN_LEN, intent_key, lock_bounds, record_key};
 use super::raw_intent::RawIntent;
 use super::version::Entry;
 use super::visit::{ScanMode, visit_intents};
 use crate::{Keyspace, Snapshot, StorageError, StorageResult, WriteBatch};
 use base::api::{TxnAnchor, TxnStatus, WriteOp};
-use base::codec::{from_message, put_message};
-use base::{Key, Span, Timestamp, TxnId};
+use base::codec::{Since, from_message, put_message, put_message_at};
+use base::{Key, Span, Timestamp, TxnId, Version};
 use bincode::de::{Decoder, read::Reader};
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
@@ -21,6 +22,8 @@ pub struct Intent {
     pub anchor: TxnAnchor,
     /// It commits at or above this.
     pub ts: Timestamp,
+    /// The row lock that it stands for.
+    pub lock: Since<{ Version::INTEGRITY.0 }, Option<IntentLock>>,
     /// What it will become.
     pub op: WriteOp,
 }
@@ -138,7 +141,8 @@ impl Entry {
     pub fn set_intent(&mut self, key: &Key, intent: &Intent) {
         self.set_intent_key(key);
         self.value.clear();
-        put_message(intent, &mut self.value);
+        let needed = if intent.has_strength() { Version::INTEGRITY } else { Version::FIRST };
+        put_message_at(needed, intent, &mut self.value);
     }
 
     /// Takes the key of an intent, to remove that one.
@@ -221,7 +225,7 @@ mod tests {
             let key = Key::copy_from(name.as_bytes());
             let anchor = TxnAnchor { txn: TxnId(1), anchor: key.clone() };
             let op = WriteOp::Put(vec![0; 10].into());
-            (key, Intent { anchor, ts: Timestamp(1), op })
+            (key, Intent::new(anchor, Timestamp(1), op))
         });
         intents.iter().for_each(|(key, intent)| put_intent(&mut batch, key, intent));
         engine.write(batch, Durability::Buffered).expect("writes");

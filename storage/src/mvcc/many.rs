@@ -208,7 +208,7 @@ mod tests {
             }
             if n % 5 == 0 {
                 let anchor = TxnAnchor { txn: TxnId(1), anchor: key(n) };
-                let intent = Intent { anchor, ts: Timestamp(9), op: WriteOp::Delete };
+                let intent = Intent::new(anchor, Timestamp(9), WriteOp::Delete);
                 put_intent(&mut batch, &key(n), &intent);
             }
         }

@@ -19,6 +19,7 @@ mod count;
 mod cuts;
 pub mod gc;
 mod history;
+mod intent_lock;
 mod layout;
 mod locks;
 mod many;
@@ -39,6 +40,7 @@ pub use alike::IntentRun;
 pub use count::count;
 pub use cuts::cuts;
 pub use history::History;
+pub use intent_lock::IntentLock;
 pub(crate) use layout::{TIMESTAMP_LEN, row_made_by};
 pub use layout::{range_parts, row_in, row_of};
 pub use locks::{

@@ -1,10 +1,11 @@
 //! Intents as they are stored, read without copying them: after a large COPY there are millions.
 
+use super::intent_lock::IntentLock;
 use super::locks::Intent;
 use crate::{StorageError, StorageResult};
 use base::api::{TxnAnchor, WriteOp};
-use base::codec::MESSAGE_VERSION;
-use base::{Key, Timestamp, TxnId};
+use base::codec::{Since, message_version};
+use base::{Key, Timestamp, TxnId, Version};
 use bincode::BorrowDecode;
 use std::ops::Range;
 
@@ -20,6 +21,10 @@ pub struct RawIntent<'a> {
     anchor: &'a [u8],
     /// It commits at or above this.
     pub ts: Timestamp,
+    /// Its [`IntentLock`] as it is stored, if it is.
+    lock: &'a [u8],
+    /// Other transactions have parts in it.
+    pub is_shared: bool,
     /// What it will become.
     pub op: RawOp<'a>,
 }
@@ -41,7 +46,7 @@ impl<'a> RawIntent<'a> {
         Head::default().parse(stored)
     }
 
-    /// The same of an intent in memory.
+    /// The same of an intent in memory, without its lock.
     pub fn of(intent: &'a Intent) -> RawIntent<'a> {
         let TxnAnchor { txn, anchor } = &intent.anchor;
         let op = match &intent.op {
@@ -49,23 +54,31 @@ impl<'a> RawIntent<'a> {
             WriteOp::Delete => RawOp::Delete,
             WriteOp::Check => RawOp::Check,
         };
-        RawIntent { txn: *txn, anchor, ts: intent.ts, op }
+        RawIntent { txn: *txn, anchor, ts: intent.ts, lock: &[], is_shared: false, op }
     }
 
     /// Copies it without its value: it looks like a check. For callers that need the transaction only.
     pub fn to_bare(self) -> Intent {
         let anchor = TxnAnchor { txn: self.txn, anchor: Key::copy_from(self.anchor) };
-        Intent { anchor, ts: self.ts, op: WriteOp::Check }
+        Intent::new(anchor, self.ts, WriteOp::Check)
     }
 
     /// Copies it.
-    pub(super) fn to_intent(self) -> Intent {
+    pub fn to_intent(self) -> Intent {
         let op = match self.op {
             RawOp::Put(value) => WriteOp::Put(value.to_vec().into()),
             RawOp::Delete => WriteOp::Delete,
             RawOp::Check => WriteOp::Check,
         };
-        Intent { op, ..self.to_bare() }
+
+        // The bytes were checked with the head, so only a missing lock fails.
+        let lock = read_lock(self.lock).and_then(|(lock, _)| lock);
+        Intent { op, lock: Since(lock), ..self.to_bare() }
+    }
+
+    /// True if the transaction has a part in it.
+    pub fn has_part_of(self, txn: TxnId) -> bool {
+        self.txn == txn || (self.is_shared && self.to_intent().part_of(txn).is_some())
     }
 
     /// Bytes of the value.
@@ -84,6 +97,9 @@ pub(super) struct Head {
     /// Where the anchor lies.
     anchor: Range<usize>,
     ts: Timestamp,
+    /// Where the lock begins.
+    lock: usize,
+    is_shared: bool,
 }
 
 impl Head {
@@ -109,11 +125,13 @@ impl Head {
         }
         let op = operation(&stored[self.bytes.len()..])?;
         let anchor = &stored[self.anchor.clone()];
-        Ok(RawIntent { txn: self.txn, anchor, ts: self.ts, op })
+        let lock = &stored[self.lock..self.bytes.len()];
+        Ok(RawIntent { txn: self.txn, anchor, ts: self.ts, lock, is_shared: self.is_shared, op })
     }
 
     fn read(&mut self, stored: &[u8]) -> StorageResult<()> {
-        let Some((&MESSAGE_VERSION, body)) = stored.split_first() else { return Err(malformed()) };
+        let version = message_version(stored).filter(|version| *version <= Version::LATEST);
+        let (version, body) = (version.ok_or_else(malformed)?, &stored[1..]);
         let config = bincode::config::standard();
         let head = bincode::borrow_decode_from_slice::<(TxnId, &[u8]), _>(body, config);
         let ((txn, anchor), anchor_end) = head.map_err(|_| malformed())?;
@@ -122,10 +140,21 @@ impl Head {
 
         // The version byte stands before the body.
         let anchor = 1 + anchor_end - anchor.len()..1 + anchor_end;
-        let bytes = stored[..1 + anchor_end + read].to_vec();
-        *self = Head { bytes, txn, anchor, ts };
+        let lock = 1 + anchor_end + read;
+        let (found, length) = match version >= Version::INTEGRITY {
+            true => read_lock(&stored[lock..]).ok_or_else(malformed)?,
+            false => (None, 0),
+        };
+        let is_shared = found.is_some_and(|found| found.is_shared());
+        *self = Head { bytes: stored[..lock + length].to_vec(), txn, anchor, ts, lock, is_shared };
         Ok(())
     }
+}
+
+/// The lock with which the bytes begin, and its length.
+fn read_lock(stored: &[u8]) -> Option<(Option<IntentLock>, usize)> {
+    let config = bincode::config::standard().with_limit::<{ base::limits::FRAME_BYTES_MAX }>();
+    bincode::decode_from_slice(stored, config).ok()
 }
 
 /// Reads what stands behind an intent's head.

@@ -117,7 +117,7 @@ mod tests {
             .map(|(name, op)| {
                 let anchor =
                     TxnAnchor { txn: TxnId::new(NodeId(3), 1 << 40), anchor: key("anchor") };
-                (key(name), Intent { anchor, ts: Timestamp(u64::MAX / 3), op })
+                (key(name), Intent::new(anchor, Timestamp(u64::MAX / 3), op))
             })
             .collect();
         intents.iter().for_each(|(key, intent)| put_intent(&mut batch, key, intent));
@@ -181,11 +181,11 @@ mod tests {
             let mut batch = WriteBatch::new();
             for (key, value) in rows.clone().map(row) {
                 let op = WriteOp::Put(value.into());
-                let intent = Intent { anchor: anchor(txn), ts: Timestamp(9), op };
+                let intent = Intent::new(anchor(txn), Timestamp(9), op);
                 put_intent(&mut batch, &Key::copy_from(&key), &intent);
             }
             if txn == 2 {
-                let intent = Intent { anchor: anchor(txn), ts: Timestamp(9), op: WriteOp::Delete };
+                let intent = Intent::new(anchor(txn), Timestamp(9), WriteOp::Delete);
                 put_intent(&mut batch, &Key::copy_from(&9_999u32.to_be_bytes()), &intent);
             }
             engine.write(batch, Durability::Buffered).expect("writes");

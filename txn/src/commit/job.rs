@@ -22,6 +22,10 @@ use std::time::Duration;
 /// How far a commit's deadline lies behind its drawn timestamp at least: a leader may have to draw a later one.
 pub(super) const DEADLINE_ROOM: Duration = Duration::from_secs(1);
 
+/// So many attempts of SERIALIZABLE race with the readers of its keys. Later ones write the intents first, and then make
+/// readers wait.
+const OPTIMISTIC_ATTEMPTS: u32 = 2;
+
 /// The result of a run.
 pub(super) struct Done {
     pub(super) result: KvResult<Timestamp>,
@@ -97,6 +101,8 @@ pub(super) struct CommitJob {
     pub(super) deadline: Timestamp,
     /// A STAGING record was sent, so others may commit the transaction.
     pub(super) is_staged: bool,
+    /// All intents of an explicit commit are written.
+    pub(super) is_prewritten: bool,
     /// The timestamp of the first attempt, if it is drawn already. It lies above all that the transaction has read.
     pub(super) drawn: Option<Timestamp>,
 }
@@ -120,7 +126,7 @@ impl CommitJob {
 
     /// Tries commit timestamps until one is accepted.
     async fn attempts(&mut self) -> KvResult<Timestamp> {
-        for _ in 0..=self.core.env.config.refresh_attempts {
+        for attempt in 0..=self.core.env.config.refresh_attempts {
             let ts = match self.draw_and_refresh().await {
                 Ok(ts) => ts,
                 Err(error) => {
@@ -129,7 +135,11 @@ impl CommitJob {
                 }
             };
 
-            match self.attempt(ts).await? {
+            let step = match self.is_exact && attempt >= OPTIMISTIC_ATTEMPTS {
+                true => Box::pin(self.two_phase(ts, false)).await?,
+                false => self.attempt(ts).await?,
+            };
+            match step {
                 Step::Committed(ts) => {
                     assert!(ts <= self.deadline, "committed at {ts}, beyond {}", self.deadline);
                     return Ok(ts);
@@ -189,12 +199,12 @@ impl CommitJob {
             if !route.descriptor.contains(last) {
                 break;
             }
-            if let Some(step) = self.one_phase(route, ts).await? {
+            if let Some(step) = self.one_phase(route, ts, false).await? {
                 return Ok(step);
             }
             backoff.recut(&self.core.env).await?;
         }
-        self.two_phase(ts).await
+        self.two_phase(ts, true).await
     }
 
     /// Must be called before anything is sent that could commit. Fails when the caller has left.

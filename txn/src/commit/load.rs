@@ -2,25 +2,33 @@
 //!
 //! Transactions that fill new storage write most of its keys this way. What makes them visible is the
 //! commit of the descriptor that names the storage.
+//!
+//! **Each commit of a load lies in one range.** So it needs no intents, and after a lost answer the same request finds
+//! out what has happened. A load keeps asking for longer than a statement would: all of its work is at stake.
 
-use super::job::CommitJob;
+use super::job::{CommitJob, Step};
 use super::stage::Stage;
 use crate::client::TxnClient;
 use crate::locks::LockSet;
 use crate::read_set::ReadSet;
-use crate::run_to_end::RunToEnd;
 use crate::scatter::Routed;
 use crate::spawned::Spawned;
 use base::api::{Write, WriteCondition};
-use base::{Key, KvError, KvResult, Timestamp};
+use base::{Key, KvError, KvResult, MonoTime, Timestamp, TxnId};
+use futures::future::try_join;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// About how many bytes are committed together.
 const CHUNK_BYTES: usize = 2 << 20;
 
 /// Commits that are under way at the same time.
 const COMMITS_AT_ONCE: usize = 3;
+
+/// A chunk is tried for so many times the usual limit of an outage.
+const OUTAGES_MAX: u32 = 6;
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 impl TxnClient {
     /// Commits these writes, in the order of their keys and in as many transactions as they need: after an
@@ -31,17 +39,85 @@ impl TxnClient {
     pub fn load(&self, writes: Vec<Write>) -> Spawned<()> {
         let client = self.clone();
         let work = async move {
-            let commits = chunks(in_order(writes)?).into_iter().map(|chunk| client.commit(chunk));
+            let limit = CHUNK_BYTES.min(client.core.env.config.command_bytes_max / 2);
+            let commits =
+                chunks(in_order(writes)?, limit).into_iter().map(|chunk| client.commit(chunk));
             iter(commits).buffered(COMMITS_AT_ONCE).try_collect::<()>().await
         };
         Spawned::begin(&*self.core.env.clock, Box::pin(work))
     }
 
-    /// Commits sorted writes. Once polled, the commit runs to its end even if the future is dropped.
-    async fn commit(&self, writes: Vec<Write>) -> KvResult<()> {
+    /// Commits sorted writes, range by range.
+    async fn commit(&self, mut writes: Vec<Write>) -> KvResult<()> {
+        let env = &self.core.env;
+        let end = env.clock.now() + env.config.outage * OUTAGES_MAX;
+        loop {
+            let mut commits = Vec::new();
+            while let Some(last) = writes.last() {
+                match self.core.router.lookup(&last.key).await {
+                    Ok(route) => {
+                        let part = match writes
+                            .partition_point(|write| write.key < *route.descriptor.start())
+                        {
+                            0 => std::mem::take(&mut writes),
+                            first => writes.split_off(first),
+                        };
+                        commits.push(self.commit_part(part, end));
+                    }
+                    Err(error) => self.back_off(error, end).await?,
+                }
+            }
+
+            commits.reverse();
+            writes = iter(commits).buffered(env.config.parallelism).try_concat().await?;
+            if writes.is_empty() {
+                return Ok(());
+            }
+            self.back_off(KvError::Unavailable("ranges keep changing".into()), end).await?;
+        }
+    }
+
+    /// Commits writes that one range seems to hold. Returns them if that has not happened, and never will.
+    async fn commit_part(&self, writes: Vec<Write>, end: MonoTime) -> KvResult<Vec<Write>> {
+        // Below the safe point, a range could not tell the outcome of an earlier attempt.
+        let (txn, pinned) = match try_join(self.core.ids.next(&self.core.env), self.pin_now()).await
+        {
+            Ok(begun) => begun,
+            Err(error) => return self.back_off(error, end).await.map(|()| writes),
+        };
+
+        let (mut job, mut is_retry) = (self.job(txn, writes), false);
+        loop {
+            let step = match self.core.router.lookup(&job.writes[0].key).await {
+                Ok(route) => job.one_phase(route, pinned.ts(), is_retry).await,
+                Err(error) => Err(error),
+            };
+            match step {
+                Ok(Some(Step::Committed(_))) => return Ok(Vec::new()),
+                Ok(Some(Step::TooLate) | None) => return Ok(job.writes),
+                Err(error) => {
+                    is_retry |= error.is_ambiguous();
+                    self.back_off(error, end).await?;
+                }
+            }
+        }
+    }
+
+    /// Pauses after an error that may pass. In the end the load has failed, whatever became of its last commit.
+    async fn back_off(&self, error: KvError, end: MonoTime) -> KvResult<()> {
+        let (KvError::Unavailable(why) | KvError::Ambiguous(why)) = error else {
+            return Err(error);
+        };
+        if self.clock().now() >= end {
+            return Err(KvError::Unavailable(why));
+        }
+        self.clock().sleep(RETRY_PAUSE).await;
+        Ok(())
+    }
+
+    fn job(&self, txn: TxnId, writes: Vec<Write>) -> CommitJob {
         let core = &self.core;
-        let txn = core.ids.next(&core.env).await?;
-        let job = CommitJob {
+        CommitJob {
             core: core.clone(),
             txn,
             writes,
@@ -55,14 +131,11 @@ impl TxnClient {
             begun: None,
             stage: Arc::new(Stage::default()),
             lease: None,
-            deadline: Timestamp::ZERO,
+            deadline: Timestamp::MAX,
             is_staged: false,
+            is_prewritten: false,
             drawn: None,
-        };
-
-        // It goes on to its end even if the caller stops waiting.
-        let done = RunToEnd::new(core.env.clock.clone(), Box::pin(job.run())).await;
-        done.result.map(drop)
+        }
     }
 }
 
@@ -118,12 +191,16 @@ fn head(bytes: &[u8]) -> u64 {
 }
 
 /// Cuts writes into what is committed together.
-fn chunks(writes: Vec<Write>) -> Vec<Vec<Write>> {
+fn chunks(writes: Vec<Write>, limit: usize) -> Vec<Vec<Write>> {
     let (mut chunks, mut chunk, mut bytes) = (Vec::new(), Vec::new(), 0);
     for write in writes {
+        // A command has room for a large row only if that is alone.
+        if (&write).size() > limit && !chunk.is_empty() {
+            chunks.push(std::mem::take(&mut chunk));
+        }
         bytes += (&write).size();
         chunk.push(write);
-        if bytes >= CHUNK_BYTES {
+        if bytes >= limit {
             chunks.push(std::mem::take(&mut chunk));
             bytes = 0;
         }
@@ -171,9 +248,9 @@ mod tests {
         let value = vec![7; CHUNK_BYTES / 2];
         let names = ["a", "b", "c", "d", "e"];
         let writes = names.map(|name| write(name, &value, WriteCondition::Absent)).to_vec();
-        let cut = chunks(writes.clone());
+        let cut = chunks(writes.clone(), CHUNK_BYTES);
         assert_eq!(cut.iter().map(Vec::len).collect::<Vec<_>>(), [2, 2, 1]);
         assert_eq!(cut.concat(), writes);
-        assert!(chunks(Vec::new()).is_empty());
+        assert!(chunks(Vec::new(), CHUNK_BYTES).is_empty());
     }
 }

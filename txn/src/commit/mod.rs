@@ -156,6 +156,7 @@ impl Txn {
             lease: self.lease.filter(|_| !Bug::DeadlineIgnored.is_planted()),
             deadline: Timestamp::ZERO,
             is_staged: false,
+            is_prewritten: false,
             drawn: self.early_ts.take().filter(|_| self.view.ts().is_none()),
         };
 

@@ -30,16 +30,18 @@ impl CommitJob {
     /// and nothing was done.
     ///
     /// If the answer is lost, the request is repeated and marked as a retry. The range then
-    /// recognises the versions of the first attempt and does not write them again.
+    /// recognises the versions of the first attempt and does not write them again. `is_retry`: an earlier call
+    /// has left the outcome at `ts` unknown.
     pub(super) async fn one_phase(
         &mut self,
         mut route: Arc<Route>,
         ts: Timestamp,
+        mut is_retry: bool,
     ) -> KvResult<Option<Step>> {
         tracing::trace!(target: "statement", "CommitJob::one_phase");
         self.begin_sending()?;
         let begun = self.core.env.clock.now();
-        let (mut is_retry, mut backoff) = (false, Backoff::default());
+        let mut backoff = Backoff::default();
         loop {
             let sending = SendOptions::new(Some(self.txn), self.wait.min(COMMIT_LOCK_WAIT));
             let make = |attempt| {

@@ -9,8 +9,8 @@
 //!   explicit:  intents ──► COMMITTED record ──► answer to the client ──► resolve
 //! ```
 //!
-//! The explicit form is used when a leader had to choose a higher timestamp, and for transactions
-//! with too many keys for a record.
+//! The explicit form is used when a leader had to choose a higher timestamp, for transactions
+//! with too many keys for a record, and for a SERIALIZABLE commit that readers keep overtaking.
 //!
 //! If a range refuses its writes, the whole transaction aborts. If an answer was lost, the
 //! transaction may be complete all the same: then the record is asked before the caller gets an
@@ -58,8 +58,8 @@ enum Prewritten {
 }
 
 impl CommitJob {
-    /// Writes intents in all ranges, and then decides.
-    pub(super) async fn two_phase(&mut self, ts: Timestamp) -> KvResult<Step> {
+    /// Writes intents in all ranges, and then decides. `may_stage`: a parallel commit is allowed.
+    pub(super) async fn two_phase(&mut self, ts: Timestamp, may_stage: bool) -> KvResult<Step> {
         if let Err(left) = self.begin_sending() {
             self.abandon();
             return Err(left);
@@ -71,7 +71,13 @@ impl CommitJob {
         let record = self.record();
         let keys = self.keys();
 
-        let is_parallel = self.spilled.is_none()
+        // Readers are waiting, so the writes are not sent again.
+        if self.is_prewritten {
+            return self.commit_explicitly(record, keys, ts).await;
+        }
+
+        let is_parallel = may_stage
+            && self.spilled.is_none()
             && self.fits_one_command()
             && record_bytes(&keys) <= self.core.env.config.record_bytes_max;
         let staging = is_parallel.then(|| Staging { ts, keys: keys.clone() });
@@ -89,6 +95,7 @@ impl CommitJob {
             }
         };
 
+        self.is_prewritten = !is_parallel && matches!(highest, Prewritten::All(_));
         match highest {
             // Intents of an earlier attempt count for the new STAGING record, so others may have committed it
             // before a slow prewrite arrived.
@@ -101,6 +108,11 @@ impl CommitJob {
             Prewritten::All(at) if is_parallel && at == ts => {
                 self.finish_in_background(record, keys, Verdict::Commit(ts));
                 Ok(Step::Committed(ts))
+            }
+            // The reads are checked only up to `ts`. The intents stay for the next attempt.
+            Prewritten::All(at) if self.is_exact && at > ts => {
+                self.reserve(&record).await;
+                Ok(Step::TooLate)
             }
             Prewritten::All(at) => self.commit_explicitly(record, keys, at).await,
         }
@@ -136,7 +148,7 @@ impl CommitJob {
         let wait = if self.spilled.is_some() { outage } else { COMMIT_LOCK_WAIT };
         let sending = SendOptions::new(Some(self.txn), self.wait.min(wait));
 
-        // Without a STAGING record, the intents decide nothing, and may take as long as they need.
+        // Without a STAGING record, the intents decide nothing, and may take any timestamp.
         let deadline = if staging.is_some() { self.deadline } else { Timestamp::MAX };
         let is_repeated = AtomicBool::new(false);
         let make = |writes: &[&Write], attempt: Attempt| {
@@ -149,7 +161,7 @@ impl CommitJob {
                 begun: record.begun,
                 writes: writes.iter().map(|write| (*write).clone()).collect(),
                 ts,
-                exact: self.is_exact,
+                exact: self.is_exact && staging.is_some(),
                 deadline,
                 staging: staging.clone().filter(|_| has_anchor),
             })
@@ -251,9 +263,7 @@ impl CommitJob {
                 // SERIALIZABLE must check its reads again for a later timestamp; the other levels
                 // simply take one.
                 TxnStatus::Pending | TxnStatus::Staging(_) if self.is_exact => {
-                    if is_known {
-                        self.reserve(&record).await;
-                    }
+                    self.reserve(&record).await;
                     return Ok(Step::TooLate);
                 }
                 TxnStatus::Pending | TxnStatus::Staging(_) => {
@@ -271,7 +281,9 @@ impl CommitJob {
 
     /// Makes readers wait for the next attempt. If that fails, they may only pass it again.
     async fn reserve(&self, record: &Record) {
-        if let Ok(now) = self.core.oracle.now().await {
+        if self.core.env.transport.active_version() >= Version::SPILL
+            && let Ok(now) = self.core.oracle.now().await
+        {
             let _ = end_txn(&self.core, record, EndTxnAction::Reserve { now, needs: Needs }).await;
         }
     }

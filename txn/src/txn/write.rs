@@ -1,8 +1,9 @@
 //! Writes of a transaction, which stay in its buffer until COMMIT.
 
-use super::Txn;
+use super::{Isolation, Txn};
 use crate::buffer::{Change, Guard};
 use crate::locks::HeldLock;
+use crate::view::View;
 use base::api::WriteCondition;
 use base::{Key, Span, Timestamp};
 use bytes::Bytes;
@@ -17,7 +18,7 @@ impl Txn {
 
     /// Writes a value without a lock or a read: COMMIT fails with `WriteConflict` if the key has a version above `ts`.
     pub fn put_unless_newer(&mut self, key: Key, value: Bytes, ts: Timestamp) {
-        let guard = Guard::Seen(WriteCondition::NotNewerThan(ts));
+        let guard = Guard::Seen(self.unchanged_since(ts));
         self.buffer.change(key, Change::Put(value), guard);
     }
 
@@ -58,7 +59,19 @@ impl Txn {
     /// What a write under the key may rest on. A key that was neither locked nor read by the
     /// statement may hold nothing at all.
     fn guard(&self, key: &Key) -> Guard {
-        let read = || WriteCondition::NotNewerThan(self.view.ts().unwrap_or(Timestamp::ZERO));
+        let read = || match &self.view {
+            View::Drawn(pinned)
+                if self.isolation != Isolation::ReadCommitted && !self.reads_newest() =>
+            {
+                self.unchanged_since(pinned.ts())
+            }
+            // No pin keeps the safe point below these snapshots until COMMIT.
+            view => WriteCondition::NotNewerThan(view.ts().unwrap_or(Timestamp::ZERO)),
+        };
         Guard::Seen(self.locks.get(key).map_or_else(read, HeldLock::condition))
+    }
+
+    fn unchanged_since(&self, ts: Timestamp) -> WriteCondition {
+        WriteCondition::unchanged_since(ts, self.core.env.transport.active_version())
     }
 }

@@ -436,7 +436,9 @@ impl State {
         }
         let (newer, value) = self.newest(&key);
         match write.condition {
-            WriteCondition::NotNewerThan(ts) if newer > ts => {
+            WriteCondition::NotNewerThan(ts) | WriteCondition::UnchangedSince(ts, _)
+                if newer > ts =>
+            {
                 Err(KvError::WriteConflict { key, newer })
             }
             WriteCondition::Locked { observed: ts, .. } | WriteCondition::Held(ts)

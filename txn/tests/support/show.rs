@@ -117,7 +117,9 @@ fn writes(writes: &[Write]) -> String {
     let one = |write: &Write| {
         let condition = match write.condition {
             WriteCondition::NotNewerThan(Timestamp::MAX) => String::new(),
-            WriteCondition::NotNewerThan(ts) => format!("<={}", ts.0),
+            WriteCondition::NotNewerThan(ts) | WriteCondition::UnchangedSince(ts, _) => {
+                format!("<={}", ts.0)
+            }
             WriteCondition::Locked { observed: ts, .. } => format!("@{}", ts.0),
             WriteCondition::Held(ts) => format!("@{}+lock", ts.0),
             WriteCondition::Absent => "!".into(),

@@ -4,6 +4,7 @@ use crate::call::{Call, View};
 use crate::eval::write::{self, Newest};
 use crate::eval::{end_txn, lock_marks};
 use crate::replica::{intent_slot, record_slot};
+use base::api::lock::LockStrength;
 use base::api::prewrite::PrewriteRequest;
 use base::api::{TxnStatus, Write};
 use base::zoo::Bug;
@@ -28,8 +29,8 @@ pub(super) struct Allowed {
     pub(super) standing_ts: Timestamp,
     /// For each write: true if its intent exists already.
     pub(super) stands: Vec<bool>,
-    /// Number of keys that get an intent and had none.
-    pub(super) added: usize,
+    /// For each write: the intent under its key, whoever has parts in it.
+    pub(super) stored: Vec<Option<Intent>>,
     /// The record, if there was one.
     pub(super) record: Option<TxnRecord>,
 }
@@ -62,8 +63,9 @@ pub(super) fn evaluate(call: &Call, view: &View, request: &PrewriteRequest) -> K
         return Ok(Evaluated::Written(ts));
     }
 
-    let intents = write::intents(view, writes)?;
-    let foreign = write::foreign(call, writes, &intents);
+    let stored = write::intents(view, writes)?;
+    let intents = write::own(request.anchor.txn, &stored);
+    let foreign = blocking(call, writes, &stored);
     if !foreign.is_empty() {
         return Ok(Evaluated::Blocked(foreign));
     }
@@ -84,16 +86,28 @@ pub(super) fn evaluate(call: &Call, view: &View, request: &PrewriteRequest) -> K
     lock_marks::check(call, view, bare)?;
 
     for (write, newest) in writes.iter().zip(&newest) {
-        write::check(write, newest.as_ref())?;
+        write::check(call, write, newest.as_ref())?;
     }
 
-    let allowed = allow(call, request, &intents, &newest, record);
+    let allowed = allow(call, request, stored, &intents, &newest, record);
 
     // If an earlier attempt has written all intents and the record, there is nothing left to do.
     if allowed.is_complete(request) {
         return Ok(Evaluated::Written(request.ts.max(allowed.standing_ts)));
     }
     Ok(Evaluated::Allowed(allowed))
+}
+
+/// The parts of other transactions for which the request has to wait.
+fn blocking(call: &Call, writes: &[Write], stored: &[Option<Intent>]) -> Vec<(Key, Intent)> {
+    // It shares no more intents than one command can carry.
+    let mut bytes = 0;
+    let locks = writes.iter().zip(stored).map(|(write, intent)| {
+        let is_full = bytes >= call.config().command_bytes_max;
+        bytes += write::copied_bytes(write, intent.as_ref());
+        (&write.key, if is_full { LockStrength::Exclusive } else { write::strength(write) })
+    });
+    write::conflicting(call, locks, stored)
 }
 
 /// Looks whether the transaction has ended while this request was on its way. Returns its timestamp
@@ -124,6 +138,7 @@ fn committed(
 fn allow(
     call: &Call,
     request: &PrewriteRequest,
+    stored: Vec<Option<Intent>>,
     intents: &[Option<Intent>],
     newest: &[Option<Newest>],
     record: Option<TxnRecord>,
@@ -138,13 +153,7 @@ fn allow(
     let standing_ts = standing.filter_map(|(intent, _)| Some(intent.as_ref()?.ts)).max();
     let floor = floor(call, request, newest, &stands, record.as_ref());
 
-    Allowed {
-        floor,
-        standing_ts: standing_ts.unwrap_or_default(),
-        stands,
-        added: intents.iter().filter(|intent| intent.is_none()).count(),
-        record,
-    }
+    Allowed { floor, standing_ts: standing_ts.unwrap_or_default(), stands, stored, record }
 }
 
 /// The timestamp above which the missing intents must lie.

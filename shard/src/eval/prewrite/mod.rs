@@ -50,6 +50,8 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
         match evaluate(call, &view, &request)? {
             Evaluated::Blocked(intents) => {
                 drop((latch, view));
+                // The owner of an intent may need its lock again.
+                taken.clear();
                 conflicts.settle(call, intents, Purpose::Write).await?;
             }
             Evaluated::Written(ts) => return Ok(PrewriteResponse::Written(ts)),

@@ -3,8 +3,8 @@
 use crate::call::Call;
 use crate::command::effects::Effects;
 use crate::command::proposal::Plan;
-use crate::eval::lock_marks;
 use crate::eval::prewrite::evaluate::Allowed;
+use crate::eval::{lock_marks, write};
 use base::Timestamp;
 use base::api::TxnStatus;
 use base::api::prewrite::{PrewriteRequest, Staging};
@@ -18,16 +18,19 @@ pub(super) fn plan(
     ts: Timestamp,
 ) -> Plan {
     let mut effects = Effects::with_capacity(request.writes.len() + 1);
-    let fresh = request.writes.iter().zip(&allowed.stands).filter(|(_, stands)| !**stands);
-    let fresh = fresh.map(|(write, _)| write);
-    for write in fresh.clone() {
-        let intent = Intent { anchor: request.anchor.clone(), ts, op: write.op.clone() };
+    let all = request.writes.iter().zip(&allowed.stored).zip(&allowed.stands);
+    let fresh = all.filter(|(_, stands)| !**stands).map(|(found, _)| found);
+    for (write, stored) in fresh.clone() {
+        let mut intent = Intent::new(request.anchor.clone(), ts, write.op.clone());
+        if let Some(stored) = stored.as_ref().filter(|stored| stored.has_strength()) {
+            intent = stored.with(intent.with_strength(write::strength(write)));
+        }
         effects.put_intent(&write.key, &intent);
     }
 
     // An intent does not tell how its row was locked. If the transaction aborts, a mark fails only those
     // that have lost their lock.
-    lock_marks::leave(call, &mut effects, fresh, ts);
+    lock_marks::leave(call, &mut effects, fresh.map(|(write, _)| write), ts);
 
     if let Some(staging) = &request.staging {
         // This becomes the commit timestamp. An intent above it would not count.
@@ -35,7 +38,8 @@ pub(super) fn plan(
         effects.put_record(&request.anchor, &staged(staging, at, allowed.record));
     }
 
-    Plan { effects, max_ts: ts, intents_added: allowed.added, ..Plan::default() }
+    let intents_added = allowed.stored.iter().filter(|stored| stored.is_none()).count();
+    Plan { effects, max_ts: ts, intents_added, ..Plan::default() }
 }
 
 /// The STAGING record.

@@ -14,8 +14,12 @@ impl LockTable {
 
     /// True when the transaction holds the key's lock exclusively.
     pub(crate) fn holds_alone(&self, key: &Key, txn: TxnId) -> bool {
-        let held = self.locks.get(key).and_then(|lock| lock.holds(txn));
-        held == Some(LockStrength::Exclusive)
+        self.strength_of(key, txn) == Some(LockStrength::Exclusive)
+    }
+
+    /// The strength with which the transaction holds the key's lock, if it does.
+    pub(crate) fn strength_of(&self, key: &Key, txn: TxnId) -> Option<LockStrength> {
+        self.locks.get(key)?.holds(txn)
     }
 
     /// True if another transaction's lock conflicts with a lock of this strength.

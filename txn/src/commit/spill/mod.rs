@@ -18,6 +18,7 @@ use crate::sender::SendOptions;
 use crate::snapshots::PinnedSnapshot;
 use crate::spawned::Spawned;
 use crate::txn::Txn;
+use crate::watch::TxnWatch;
 use base::api::push::{PushRequest, PushResponse};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, Write};
 use base::zoo::Bug;
@@ -46,6 +47,7 @@ pub(crate) struct Spilled {
     at_once: Arc<AtomicUsize>,
     /// A batch has failed, or nobody waits for it any more.
     is_broken: bool,
+    watch: Option<Arc<TxnWatch>>,
     /// The heartbeats end when this is dropped.
     _heartbeats: HeartbeatFailure,
 }
@@ -155,6 +157,7 @@ impl Txn {
             under_way: VecDeque::new(),
             at_once: Arc::new(AtomicUsize::new(AT_ONCE_MAX)),
             is_broken: false,
+            watch: self.watch.clone(),
             _heartbeats: spawn_heartbeats(core, &record),
         }))
     }
@@ -298,7 +301,8 @@ impl Spilled {
     }
 
     async fn settle_oldest(&mut self) -> KvResult<()> {
-        if let Some((_, oldest)) = self.under_way.pop_front() {
+        if let Some((cover, oldest)) = self.under_way.pop_front() {
+            let _waiting = self.watch.as_ref().map(|watch| watch.await_spill(cover.spans()));
             self.is_broken = true;
             oldest.answer().await?;
             self.is_broken = false;

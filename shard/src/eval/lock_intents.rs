@@ -1,0 +1,156 @@
+//! The intents that a request for row locks meets (`docs/decisions/0046-intents-keep-their-strength.md`).
+//!
+//! **A write of another transaction is passed only as a read would pass it**: after that transaction was made to
+//! commit above a fresh timestamp. So the answer misses no acknowledged commit.
+
+use crate::call::{Call, View};
+use crate::conflict::group::Alive;
+use crate::conflict::{Conflicts, IntentVisibility, Purpose};
+use crate::locks::wait::Taken;
+use base::api::WriteOp;
+use base::api::lock::{LockRequest, LockStrength, LockWait};
+use base::{Key, KvError, KvResult, Timestamp, TxnId};
+use storage::mvcc::{self, Intent};
+
+/// The parts of the intents under some keys, each list sorted by key.
+#[derive(Default)]
+pub(super) struct FoundIntents {
+    pub(super) own: Vec<(Key, Intent)>,
+    /// The request has to wait for the end of their transactions.
+    pub(super) blocking: Vec<(Key, Intent)>,
+    /// They are no obstacle unless they are committed: compatible updates, and inserts for a request that wants rows.
+    passable: Vec<(Key, Intent)>,
+}
+
+impl FoundIntents {
+    pub(super) fn is_clear(&self) -> bool {
+        self.blocking.is_empty() && self.passable.is_empty()
+    }
+}
+
+/// What one request has learned about the intents of others.
+pub(super) struct IntentCheck<'a> {
+    call: &'a Call,
+    request: &'a LockRequest,
+    conflicts: Conflicts,
+    /// Transactions that were found uncommitted.
+    passed: Vec<TxnId>,
+}
+
+impl<'a> IntentCheck<'a> {
+    pub(super) fn new(call: &'a Call, request: &'a LockRequest) -> IntentCheck<'a> {
+        IntentCheck { call, request, conflicts: Conflicts::default(), passed: Vec::new() }
+    }
+
+    pub(super) fn find(&self, view: &View, keys: &[Key]) -> KvResult<FoundIntents> {
+        // The leader counts the intents of its range, so most requests need not search for them.
+        let mut found = FoundIntents::default();
+        if view.is_free_of_intents {
+            return Ok(found);
+        }
+        let mut sorted: Vec<&Key> = keys.iter().collect();
+        sorted.sort_unstable();
+        sorted.dedup();
+
+        for (intent, key) in mvcc::intents_of(&view.snapshot, &sorted)?.into_iter().zip(sorted) {
+            for part in intent.iter().flat_map(Intent::parts) {
+                if self.call.txn == Some(part.anchor.txn) {
+                    found.own.push((key.clone(), part));
+                } else if self.is_blocking(view, key, &part)? {
+                    found.blocking.push((key.clone(), part));
+                } else if part.op != WriteOp::Check && !self.passed.contains(&part.anchor.txn) {
+                    found.passable.push((key.clone(), part));
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    fn is_blocking(&self, view: &View, key: &Key, part: &Intent) -> KvResult<bool> {
+        let may_be_absent = self.request.rows_only && part.has_strength();
+        Ok(part.strength().conflicts_with(self.request.strength)
+            && (!may_be_absent || has_row(view, key)?))
+    }
+
+    /// Resolves the intents of transactions that have ended. Returns those that the request has to wait for, in the
+    /// order of their keys.
+    pub(super) async fn ask(&mut self, found: &mut FoundIntents) -> KvResult<Vec<Alive>> {
+        self.pass(found).await?;
+        let asked = self.conflicts.ask(self.call, found.blocking.clone(), Purpose::Write).await;
+
+        // The next ones in the queues would ask the same, one after the other, and each wait through the outage.
+        if let Err(outage @ KvError::Unavailable(_)) = &asked {
+            let queues = found.blocking.iter().flat_map(|(key, _)| [key.clone(), queue_slot(key)]);
+            self.call.replica.locks().send_away(&queues.collect::<Vec<_>>(), outage);
+        }
+        asked
+    }
+
+    /// Pushes the transactions of the passable intents. Those that may have committed become blocking.
+    async fn pass(&mut self, found: &mut FoundIntents) -> KvResult<()> {
+        if found.passable.is_empty() {
+            return Ok(());
+        }
+        let now = self.call.replica.env.oracle.now().await?;
+        self.conflicts.ask(self.call, found.passable.clone(), Purpose::Read(now)).await?;
+
+        for (key, part) in found.passable.drain(..) {
+            let txn = part.anchor.txn;
+            if self.conflicts.meaning(txn, Timestamp::ZERO, now, None) != IntentVisibility::Ignore {
+                found.blocking.push((key, part));
+            } else if !self.passed.contains(&txn) {
+                self.passed.push(txn);
+            }
+        }
+        found.blocking.sort_by(|a, b| a.0.cmp(&b.0));
+        Ok(())
+    }
+
+    /// Waits until no intent under the key is in the way. Requests leave in the order of their arrival. But one whose
+    /// transaction has a lock there already does not queue: the others may be waiting for that lock.
+    pub(super) async fn wait(mut self, term: u64, key: &Key, found: &FoundIntents) -> KvResult<()> {
+        let (call, txn) = (self.call, self.call.require_txn()?);
+        let is_holder = found.own.iter().any(|(own, _)| own == key)
+            || call.replica.locks().strength_of(key, txn).is_some();
+
+        let mut turn = Taken::new(call, txn);
+        if !is_holder {
+            match turn.lock(call, &queue_slot(key), LockStrength::Exclusive, LockWait::Block).await
+            {
+                Err(KvError::LockNotAvailable { .. }) => {
+                    return Err(KvError::LockNotAvailable { key: key.clone() });
+                }
+                queued => queued?,
+            };
+        }
+
+        loop {
+            let view = call.pin(term).await?;
+            let mut found = self.find(&view, std::slice::from_ref(key))?;
+            drop(view);
+            let Some(alive) = self.ask(&mut found).await?.into_iter().next() else { return Ok(()) };
+
+            call.replica.locks().touch(txn, call.now());
+            self.pause(alive).await?;
+        }
+    }
+
+    /// Waits a moment for the intents of a transaction. A wait that takes too long is a lock timeout.
+    pub(super) async fn pause(&mut self, alive: Alive) -> KvResult<()> {
+        let key = alive.key.clone();
+        match self.conflicts.wait(self.call, alive).await {
+            Err(KvError::Unavailable(_)) => Err(KvError::LockNotAvailable { key }),
+            waited => waited,
+        }
+    }
+}
+
+/// True if the newest committed version under the key is a row.
+pub(super) fn has_row(view: &View, key: &Key) -> KvResult<bool> {
+    Ok(mvcc::newest(&view.snapshot, key)?.is_some_and(|newest| newest.value.is_some()))
+}
+
+/// The key under which requests queue in the lock table for a row's intent. No row key begins with 0xff.
+fn queue_slot(key: &Key) -> Key {
+    [&[0xff][..], &key[..]].concat().into()
+}
