@@ -4,7 +4,7 @@
 //! `the_same_seed_makes_the_same_run` too, and limits the zoo to it.
 
 use base::zoo::{self, Bug};
-use sim::{Outcome, Scenario, Theme};
+use sim::{Outcome, SCHEDULES, Scenario, Theme};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
@@ -20,8 +20,6 @@ const STACK_BYTES: usize = 128 << 20;
 /// Each bug, the scenario that meets it, and within how many seeds of that scenario.
 const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::LateCheckIntent, Scenario::References, 200),
-    (Bug::DeadlineIgnored, Scenario::Schema, 300),
-    (Bug::FenceNotChecked, Scenario::Schema, 400),
     (Bug::RefreshShortCut, Scenario::Serializable, 30),
     (Bug::AdvisoryLockNotChecked, Scenario::Locks, 120),
     (Bug::ForgottenMeansAborted, Scenario::References, 150),
@@ -67,25 +65,12 @@ const THEME_ZOO: [(Bug, Theme); 15] = [
     (Bug::ProposedVersionShown, Theme::HotRows),
 ];
 
-/// Seeds that are tried first, for bugs that few seeds find. A change that moves the runs may need new ones.
-const KNOWN_SEEDS: &[(Bug, u64)] = &[(Bug::FenceNotChecked, 2398)];
-
-/// Bugs that a short run does not find. `BUG` can name them too.
-const ELUSIVE: &[Bug] = &[
-    Bug::EarlyRevocation,
-    Bug::UnknownOutcomeNotAwaited,
-    Bug::NewLeaderForgetsReads,
-    Bug::ResolveBeforeRecord,
-    Bug::SafePointIgnored,
-    Bug::LeaderLeaseIgnored,
-    Bug::StaleLocksInherited,
-    Bug::MergeDoesNotWait,
-    Bug::MergeForgetsReads,
-];
-
 fn named_bug() -> Option<Bug> {
     let name = std::env::var("BUG").ok()?;
-    let mut bugs = ZOO.iter().map(|(bug, ..)| *bug).chain(ELUSIVE.iter().copied());
+    let mut bugs = ZOO
+        .iter()
+        .map(|(bug, ..)| *bug)
+        .chain(SCHEDULES.iter().filter_map(|schedule| schedule.bug));
     Some(bugs.find(|bug| format!("{bug:?}") == name).expect("BUG names a bug of the zoo"))
 }
 
@@ -175,9 +160,7 @@ fn every_planted_bug_is_found() {
     let missed = Mutex::new(Vec::new());
     let bugs = ZOO.iter().filter(|(bug, ..)| named_bug().is_none_or(|named| named == *bug));
     on_all_cores(bugs, |(bug, scenario, within)| {
-        let known = KNOWN_SEEDS.iter().filter(|(own, _)| own == bug).map(|(_, seed)| *seed);
-        let seeds =
-            known.chain((1..).filter(|seed| Scenario::of(*seed) == *scenario).take(*within));
+        let seeds = (1..).filter(|seed| Scenario::of(*seed) == *scenario).take(*within);
         let mut runs =
             (1..).zip(seeds).map(|(tries, seed)| (tries, seed, run(seed, Some(*bug)).violations));
         match runs.find(|(.., violations)| !violations.is_empty()) {
@@ -189,6 +172,27 @@ fn every_planted_bug_is_found() {
         }
     });
     assert_eq!(missed.into_inner().expect("done"), []);
+}
+
+#[test]
+fn schedules_hold_and_catch_their_bugs() {
+    let wrong = Mutex::new(Vec::new());
+    let runs = SCHEDULES
+        .iter()
+        .flat_map(|schedule| testkit::seeds(1..3).map(move |seed| (schedule, seed)));
+    on_all_cores(runs, |(schedule, seed)| {
+        for bug in std::iter::once(None).chain(schedule.bug.map(Some)) {
+            // A panic is no catch: the schedule has not reached its check.
+            zoo::plant(bug);
+            let verdict = std::panic::catch_unwind(|| schedule.run(seed)).ok();
+            if verdict.as_ref().is_none_or(|verdict| verdict.is_err() != bug.is_some()) {
+                let run = format!("{}, seed {seed}, with {bug:?}: {verdict:?}", schedule.name);
+                wrong.lock().expect("no worker panics").push(run);
+            }
+        }
+    });
+    let wrong = wrong.into_inner().expect("done");
+    assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
 fn run_theme(theme: Theme) {

@@ -8,7 +8,7 @@
 use crate::common::{Cluster, PATIENCE};
 use crate::postgres::Postgres;
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
@@ -46,15 +46,33 @@ fn sessions_wait_and_see_as_in_postgresql() {
     } else {
         cluster.insert(runtime.block_on(Cluster::start(1))).url(0)
     };
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/sessions");
-    testkit::run_scripts(&folder, || World::new(&runtime, &url), World::run);
+    testkit::run_scripts(&folder(), || World::new(&runtime, &url, &[]), World::run);
+}
+
+/// Locks that have become intents follow the same rules.
+#[test]
+fn sessions_do_the_same_when_every_write_spills() {
+    // Only PostgreSQL's results are recorded.
+    if testkit::is_update() {
+        return;
+    }
+    let runtime = Arc::new(Runtime::new().expect("a runtime"));
+    let cluster = runtime.block_on(Cluster::start(1));
+    let setup = ["ALTER DATABASE sessions SET sharddb.transaction_spill_bytes = 1"];
+    testkit::run_scripts(&folder(), || World::new(&runtime, &cluster.url(0), &setup), World::run);
+}
+
+fn folder() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/sessions")
 }
 
 impl World {
     /// With a database of its own.
-    fn new(runtime: &Arc<Runtime>, url: &str) -> World {
+    fn new(runtime: &Arc<Runtime>, url: &str, setup: &[&str]) -> World {
         let admin = runtime.block_on(connect(url));
-        for sql in ["DROP DATABASE IF EXISTS sessions", "CREATE DATABASE sessions"] {
+        for sql in
+            ["DROP DATABASE IF EXISTS sessions", "CREATE DATABASE sessions"].iter().chain(setup)
+        {
             runtime.block_on(admin.simple_query(sql)).expect(sql);
         }
         let (server, _) = url.rsplit_once('/').expect("a URL with a database");

@@ -1,0 +1,93 @@
+//! Schedules in which keys pass to another leader, by a transfer or a merge.
+
+use super::script::{PROXY, Script, Verdict, get, key, lock, require};
+use crate::trap::{Moment, Step};
+use crate::workload::number;
+use base::KvResult;
+use base::api::lock::LockStrength;
+use futures::future::{Either, join, select, try_join_all};
+use std::pin::pin;
+
+/// A commit of row 2 has drawn its timestamp, and a later snapshot reads the row. The commit arrives after the change.
+async fn commit_across(script: &Script, change: impl Future<Output = ()>) -> Verdict {
+    let (trap, mut reader) = (script.trap(Step::OnePhase, Moment::Sending), script.begin(2));
+    let overtake = async {
+        let _commit = trap.await.expect("the commit");
+        assert_eq!(get(&mut reader, 2).await, Ok(Some(0)));
+        change.await;
+    };
+    join(script.writer(2, 1).commit(), overtake).await.0.expect("a commit");
+    require(get(&mut reader, 2).await.expect("a read") == Some(0), "a snapshot has changed")
+}
+
+pub(super) async fn commit_across_a_transfer(script: Script) -> Verdict {
+    commit_across(&script, script.lead(2, 3)).await
+}
+
+pub(super) async fn commit_across_a_merge(script: Script) -> Verdict {
+    script.split(2).await;
+    commit_across(&script, async { script.merge(2).await.expect("a merge") }).await
+}
+
+/// Row 1 is a parent, and row 3 its child.
+pub(super) async fn transfer_after_a_failed_one(script: Script) -> Verdict {
+    let mut delete = script.begin(PROXY);
+    delete.hold(vec![key(1)]).await.expect("a lock");
+    delete.delete(key(1));
+
+    // The replicas keep a copy of the lock.
+    script.transfer(1, PROXY).await.expect_err("the proxy has no replica");
+
+    // The leader takes the proxy for dead, and gives the lock away.
+    script.cut(PROXY, &[1]);
+    let mut insert = script.begin(1);
+    lock(&mut insert, &[1], LockStrength::KeyShared).await.expect("a lock");
+    insert.insert(key(3), number(1));
+    insert.commit().await.expect("a commit");
+
+    script.cluster.network.heal();
+    script.lead(1, 2).await;
+    require(
+        delete.commit().await.is_err(),
+        "a parent is deleted under a lock that a child has passed",
+    )
+}
+
+pub(super) async fn merge_with_a_lagging_replica(script: Script) -> Verdict {
+    script.split(2).await;
+    script.lead(2, 2).await;
+
+    // Node 3 gets the log of the left range, but not that of the right one. The merge may fail.
+    script.cut(3, &[2]);
+    let _ = script.merge(2).await;
+    script.sleep(1_000).await;
+    require(script.cluster.alive() == script.cluster.ids(), "a node could not apply the merge")
+}
+
+pub(super) async fn hot_row_beside_merges(script: Script) -> Verdict {
+    let bounds = 2..14;
+    for row in bounds.clone() {
+        script.split(row).await;
+    }
+    let merges = async {
+        for row in bounds {
+            script.merge(row).await.expect("a merge");
+        }
+    };
+
+    let writers = try_join_all((0..3).map(|_| keep_overwriting(script.clone())));
+    match select(pin!(merges), pin!(writers)).await {
+        Either::Left(_) => Ok(()),
+        Either::Right((ended, _)) => Err(format!("a writer has failed: {ended:?}")),
+    }
+}
+
+/// Overwrites row 1 blindly, so that its lock passes at proposal.
+async fn keep_overwriting(script: Script) -> KvResult<()> {
+    loop {
+        let mut txn = script.begin(1);
+        txn.lock_point(key(1), LockStrength::NoKeyExclusive, true).await?;
+        txn.put(key(1), number(1));
+        txn.commit().await?;
+    }
+}

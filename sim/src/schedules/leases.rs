@@ -1,0 +1,71 @@
+//! Schedules in which a node acts on a lease that has ended.
+
+use super::script::{PROXY, Script, Verdict, get, require};
+use crate::trap::{Catch, Moment, Step};
+use base::NodeId;
+use futures::future::join;
+use txn::Txn;
+
+/// A write of row 1 that rests on the proxy's lease, as one under an advisory lock does.
+async fn leased_writer(script: &Script) -> Txn {
+    let (client, mut txn) = (script.client(PROXY), script.writer(1, 1));
+    client.settle_commits().await.expect("nothing is unsettled");
+    txn.require_lease(client.renew_lease().await.expect("a lease").epoch);
+    txn
+}
+
+/// The next holder of the right reads the row before and after the delayed commit arrives.
+async fn take_over(script: &Script, commit: Catch) -> Verdict {
+    let before = script.read(1).await;
+    drop(commit);
+    script.sleep(1_000).await;
+    require(script.read(1).await == before, "the earlier holder has written behind the next one")
+}
+
+pub(super) async fn commit_after_revocation(script: Script) -> Verdict {
+    let txn = leased_writer(&script).await;
+    let trap = script.trap(Step::OnePhase, Moment::Delayed);
+    let revoke = async {
+        let commit = trap.await.expect("the commit");
+        while !script.client(2).revoke_lease(NodeId(PROXY)).await.expect("an answer") {
+            script.sleep(50).await;
+        }
+        take_over(&script, commit).await
+    };
+    join(txn.commit(), revoke).await.1
+}
+
+pub(super) async fn commit_after_its_caller_left(script: Script) -> Verdict {
+    let txn = leased_writer(&script).await;
+    let trap = script.trap(Step::OnePhase, Moment::Delayed);
+    let outcome = txn.commit_unless(script.sleep(300)).await;
+    assert!(outcome.is_err_and(|error| error.is_ambiguous()));
+
+    script.client(PROXY).settle_commits().await.expect("the commit is settled");
+    take_over(&script, trap.await.expect("the commit")).await
+}
+
+pub(super) async fn read_at_a_deposed_leader(script: Script) -> Verdict {
+    let read = |mut txn: Txn| async move {
+        txn.begin_statement(true);
+        get(&mut txn, 1).await.expect("a read")
+    };
+    read(script.begin(1)).await;
+    script.cluster.pause(NodeId(1));
+    script.write(1, 1).await;
+
+    // The read is the first thing that the node does when it wakes up.
+    let (found, ()) = join(read(script.begin(1)), async { script.cluster.resume(NodeId(1)) }).await;
+    require(found == Some(1), "a read has missed an acknowledged write")
+}
+
+pub(super) async fn ddl_after_losing_its_fence(script: Script) -> Verdict {
+    let (mut ddl, mut writer) = (script.connect(PROXY).await, script.connect(2).await);
+    writer.run("CREATE TABLE t (id int PRIMARY KEY, v int)").await.expect("a table");
+    ddl.run("BEGIN; CREATE UNIQUE INDEX ON t (v)").await.expect("an index");
+
+    script.cluster.pause(NodeId(PROXY));
+    writer.run("INSERT INTO t VALUES (1, 0), (2, 0)").await.expect("the fence is broken");
+    script.cluster.resume(NodeId(PROXY));
+    require(ddl.run("COMMIT").await.is_err(), "a unique index is committed over duplicates")
+}

@@ -1,0 +1,69 @@
+//! Schedules of row locks that a spill has turned into intents.
+
+use super::script::{PROXY, Script, Verdict, get, key, lock, require};
+use crate::trap::{Moment, Step};
+use crate::workload::number;
+use base::api::lock::LockStrength::{KeyShared, NoKeyExclusive};
+use base::{Key, NodeId};
+use futures::future::join;
+use txn::Txn;
+
+/// A transaction whose update of row 1 is an intent.
+async fn spilled_update(script: &Script) -> Txn {
+    let mut txn = script.begin(2);
+    lock(&mut txn, &[1], NoKeyExclusive).await.expect("a lock");
+    txn.put(key(1), number(1));
+    txn.spill_buffer(&Key::MIN).await.expect("a spill");
+    txn.settle_spilled().await.expect("an intent");
+    txn
+}
+
+/// A transaction that inserts row 3, in another range, as a child of row 1.
+async fn new_child(script: &Script) -> Txn {
+    script.split(3).await;
+    let mut txn = script.writer(3, 1);
+    lock(&mut txn, &[1], KeyShared).await.expect("a lock");
+    txn
+}
+
+pub(super) async fn ascending_order_beside_a_spill(script: Script) -> Verdict {
+    let (mut large, mut small) = (spilled_update(&script).await, script.begin(PROXY));
+    let go_on = async {
+        script.sleep(1_000).await;
+        lock(&mut large, &[2], NoKeyExclusive).await?;
+        large.commit().await.map(drop)
+    };
+    let (small, large) = join(lock(&mut small, &[1, 2], NoKeyExclusive), go_on).await;
+    small.and(large).map_err(|error| error.to_string())
+}
+
+pub(super) async fn delete_of_a_spilled_parent(script: Script) -> Verdict {
+    let (child, mut large) = (new_child(&script).await, spilled_update(&script).await);
+    let look_for_children = async {
+        large.hold(vec![key(1)]).await?;
+        get(&mut large, 3).await
+    };
+    let commit = async {
+        script.sleep(1_000).await;
+        child.commit().await
+    };
+
+    let (found, committed) = join(look_for_children, commit).await;
+    committed.map_err(|error| format!("the child has failed: {error}"))?;
+    require(found == Ok(Some(1)), "DELETE has not waited for the lock of a foreign key")
+}
+
+/// Recovery has to find the child's part in the intent.
+pub(super) async fn shared_intent_outlives_leader_and_coordinator(script: Script) -> Verdict {
+    let (mut large, child) = (spilled_update(&script).await, new_child(&script).await);
+    let decision = script.trap(Step::Decision, Moment::Sending);
+    child.commit().await.expect("a commit");
+    script.cluster.crash(NodeId(PROXY));
+    script.cluster.crash(NodeId(1));
+    drop(decision);
+
+    large.hold(vec![key(1)]).await.expect("a lock");
+    require(get(&mut large, 3).await == Ok(Some(1)), "an acknowledged child is lost")?;
+    large.commit().await.expect("a commit");
+    require(script.read(1).await == Some(1), "the owner of the intent has lost its write")
+}

@@ -1,0 +1,66 @@
+//! Scripted schedules: each leads a calm cluster through the exact steps of one race that random faults seldom find.
+
+mod commits;
+mod leaders;
+mod leases;
+mod locks;
+mod script;
+
+use crate::scenario::Scenario;
+use base::BoxFuture;
+use base::zoo::Bug;
+use script::{Script, Verdict};
+
+/// One schedule.
+pub struct Schedule {
+    pub name: &'static str,
+    /// The planted bug that it catches.
+    pub bug: Option<Bug>,
+    /// It only decides whether the nodes serve SQL, whose own requests would walk into traps.
+    scenario: Scenario,
+    steps: fn(Script) -> BoxFuture<'static, Verdict>,
+}
+
+impl Schedule {
+    /// Runs it; the seed only varies delays. The error names the broken promise. A step that cannot be taken panics.
+    pub fn run(&self, seed: u64) -> Result<(), String> {
+        Script::run(seed, self.scenario, self.steps)
+    }
+}
+
+macro_rules! schedules {
+    ($($scenario:ident: [$($steps:path => $bug:expr,)*])*) => {
+        &[$($(Schedule {
+            name: stringify!($steps),
+            bug: $bug,
+            scenario: Scenario::$scenario,
+            steps: |script| Box::pin($steps(script)),
+        },)*)*]
+    };
+}
+
+/// All of them.
+pub const SCHEDULES: &[Schedule] = schedules! {
+    Schema: [
+        leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
+    ]
+    Mixed: [
+        leases::commit_after_revocation => Some(Bug::DeadlineIgnored),
+        leases::commit_after_revocation => Some(Bug::EarlyRevocation),
+        leases::commit_after_its_caller_left => Some(Bug::UnknownOutcomeNotAwaited),
+        leases::read_at_a_deposed_leader => Some(Bug::LeaderLeaseIgnored),
+        leaders::commit_across_a_transfer => Some(Bug::NewLeaderForgetsReads),
+        leaders::commit_across_a_merge => Some(Bug::MergeForgetsReads),
+        leaders::transfer_after_a_failed_one => Some(Bug::StaleLocksInherited),
+        leaders::merge_with_a_lagging_replica => Some(Bug::MergeDoesNotWait),
+        leaders::hot_row_beside_merges => Some(Bug::MergeRefusesCommits),
+        commits::crash_during_cleanup => Some(Bug::ResolveBeforeRecord),
+        commits::read_below_the_safe_point => Some(Bug::SafePointIgnored),
+        commits::write_after_a_collected_delete => None,
+        commits::serializable_beside_a_reader => None,
+        commits::load_through_an_outage => None,
+        locks::ascending_order_beside_a_spill => Some(Bug::LocksAheadOfIntent),
+        locks::delete_of_a_spilled_parent => Some(Bug::OwnIntentIsAnyLock),
+        locks::shared_intent_outlives_leader_and_coordinator => None,
+    ]
+};
