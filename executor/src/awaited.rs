@@ -8,19 +8,21 @@
 use crate::errors::ExecResult;
 use crate::op::Prefetcher;
 use crate::state::Cx;
-use functions::Volatility;
 use functions::vector::Vector;
 use plan::batch::{Batch, null_column};
 use plan::eval::{BatchRow, Env, eval_batch, eval_condition, eval_row, filter_batch};
 use plan::expr::{Callee, Expr, ExprKind};
 use plan::physical::Awaited;
+use plan::volatility::sets_state;
 use std::sync::Arc;
 use types::SqlResult;
 
-/// Whether an expression reads what a call beside it may set: `SELECT log_in(), current_setting('app.user')`.
-fn reads_settings(expr: &Expr) -> bool {
+/// Whether an expression shares settings with a call beside it: `SELECT log_in(), current_setting('app.user')`.
+fn uses_settings(expr: &Expr) -> bool {
     expr.any(&|part| match &part.kind {
-        ExprKind::Call(Callee::Function(function), _) => function.name == "current_setting",
+        ExprKind::Call(Callee::Function(function), _) => {
+            function.name == "current_setting" || sets_state(function)
+        }
         _ => false,
     })
 }
@@ -31,10 +33,12 @@ impl Cx<'_> {
         &mut self,
         mut step: impl FnMut(&Env<'_>) -> SqlResult<T> + Send,
     ) -> ExecResult<T> {
-        let mut only_here = Vec::new();
+        let (mut only_here, mut computed) = (Vec::new(), None);
 
         loop {
+            self.state.answers.begin_attempt(computed);
             let result = step(&self.state.env());
+            computed = self.state.answers.end_attempt();
             let error = match result {
                 Ok(value) => {
                     self.state.answers.forget(&only_here);
@@ -50,11 +54,8 @@ impl Cx<'_> {
 
             // An answer may run a subquery, whose expressions come back to this function.
             let answer = Box::pin(self.answer(&question)).await?;
-            let is_volatile = match self.state.plan.awaited.get(question.at) {
-                Some(Awaited::Query(sub)) => sub.is_volatile,
-                Some(Awaited::Call(function)) => function.volatility == Volatility::Volatile,
-                None => true,
-            };
+            let is_volatile =
+                self.state.plan.awaited.get(question.at).is_none_or(Awaited::is_volatile);
 
             // A volatile call has another result for the next row.
             if is_volatile {
@@ -72,7 +73,7 @@ impl Cx<'_> {
         for (at, expr) in exprs.iter().enumerate() {
             // A column that waits for something in each row is filled below. Until then it has a
             // placeholder.
-            if self.depends_on_row(expr) || has_calls && reads_settings(expr) {
+            if self.depends_on_row(expr) || has_calls && uses_settings(expr) {
                 by_row.push((at, Vector::for_type(expr.ty.oid, batch.rows)));
                 columns.push(null_column(0));
             } else {

@@ -7,7 +7,7 @@ use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
 use bytes::Bytes;
 use std::any::Any;
 use std::collections::BTreeSet;
-use txn::{Txn, TxnLocked, TxnScan, TxnScanPage};
+use txn::{RowFate, RowMove, Txn, TxnLocked, TxnScan, TxnScanPage};
 
 /// A transaction as operators see it.
 pub trait Kv: Send {
@@ -35,6 +35,17 @@ pub trait Kv: Send {
         strength: LockStrength,
         wait: LockWait,
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>>;
+    /// Finds and locks the rows of the snapshot whose keys [`Kv::lock`] has found changed.
+    fn follow_rows(
+        &mut self,
+        keys: Vec<Key>,
+        _strength: LockStrength,
+        _wait: LockWait,
+    ) -> BoxFuture<'_, KvResult<Vec<RowFate>>> {
+        Box::pin(std::future::ready(Ok(vec![RowFate::Unknown; keys.len()])))
+    }
+    /// Tells those who follow these rows where they go.
+    fn forward_rows(&mut self, _moves: Vec<RowMove>) {}
     /// Locks the one row of a point write, and reads it. `is_blind`: the value goes nowhere but into its next
     /// version, unless [`Kv::confirm`] is called first.
     fn lock_point(
@@ -195,6 +206,19 @@ impl Kv for Txn {
         wait: LockWait,
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
         Box::pin(Txn::lock_rows(self, keys, strength, wait))
+    }
+
+    fn follow_rows(
+        &mut self,
+        keys: Vec<Key>,
+        strength: LockStrength,
+        wait: LockWait,
+    ) -> BoxFuture<'_, KvResult<Vec<RowFate>>> {
+        Box::pin(Txn::follow_rows(self, keys, strength, wait))
+    }
+
+    fn forward_rows(&mut self, moves: Vec<RowMove>) {
+        Txn::forward_rows(self, moves);
     }
 
     fn lock_free(

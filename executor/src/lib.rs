@@ -73,6 +73,10 @@ pub struct Execution {
     root: Box<dyn Operator>,
     state: State,
     phase: Phase,
+    /// Most rows that the reader still wants.
+    wanted: usize,
+    /// The whole result of a plan that may restart, and the number of its next batch.
+    result: Option<Box<(spill::Store, usize)>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -87,14 +91,32 @@ pub fn start(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> Execut
     tracing::trace!(target: "statement", "executor::start");
     let state = State::new(plan, params, context);
     let root = write::PointWriteOp::of(plan).unwrap_or_else(|| build(&plan.root));
-    Execution { root, plan: plan.clone(), state, phase: Phase::New }
+    Execution {
+        root,
+        plan: plan.clone(),
+        state,
+        phase: Phase::New,
+        wanted: usize::MAX,
+        result: None,
+    }
 }
 
 impl Execution {
+    /// The reader may stop at any row: no effect happens for a row before that is asked for.
+    pub fn read_lazily(&mut self) {
+        self.state.is_read_lazily = true;
+    }
+
+    /// Ends a query that writes nothing itself after so many rows.
+    pub fn stop_after(&mut self, rows: usize) {
+        self.wanted = rows;
+        self.read_lazily();
+    }
+
     /// The next rows; `None` at the end. A write without RETURNING gives no rows: its work is done
     /// when this answers `None`.
     pub async fn next_batch(&mut self, txn: &mut dyn Kv) -> ExecResult<Option<Batch>> {
-        if self.phase == Phase::Done {
+        if self.phase == Phase::Done && self.result.is_none() {
             return Ok(None);
         }
         if let Some(error) = self.state.host.interrupted() {
@@ -110,7 +132,26 @@ impl Execution {
             let lines = explain::run(self, txn).await?;
             return Ok(Some(lines));
         }
-        self.pull(txn).await
+        if self.plan.may_restart {
+            Box::pin(self.next_held(txn)).await
+        } else {
+            self.pull(txn).await
+        }
+    }
+
+    /// A client cannot give rows back, so it gets none before the statement has all its locks.
+    async fn next_held(&mut self, txn: &mut dyn Kv) -> ExecResult<Option<Batch>> {
+        let mut result = self.result.take().unwrap_or_default();
+        while self.phase != Phase::Done
+            && let Some(batch) = self.pull(txn).await?
+        {
+            result.0.push(batch, &mut self.state).await?;
+        }
+
+        let batch = result.0.get(result.1).await?;
+        result.1 += 1;
+        self.result = batch.is_some().then_some(result);
+        Ok(batch)
     }
 
     /// Pulls from the plan itself, also under EXPLAIN ANALYZE.
@@ -127,10 +168,17 @@ impl Execution {
         let silent = plan.output.is_empty() && plan.command != plan::Command::Select;
 
         loop {
-            match self.root.next(&plan.root, &mut cx).await? {
+            let next =
+                if self.wanted == 0 { None } else { self.root.next(&plan.root, &mut cx).await? };
+            match next {
                 Some(_) if silent => {}
                 Some(batch) if batch.rows == 0 => {}
-                Some(batch) => return Ok(Some(batch)),
+                Some(batch) => {
+                    let batch =
+                        if batch.rows > self.wanted { batch.slice(0, self.wanted) } else { batch };
+                    self.wanted -= batch.rows;
+                    return Ok(Some(batch));
+                }
                 None => {
                     // Foreign keys and triggers look at the result of the whole statement.
                     write::check_references(&mut cx).await?;

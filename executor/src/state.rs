@@ -12,7 +12,7 @@ use crate::spill::ResourceLimits;
 use crate::write::{InheritedRows, References, Spilling};
 use plan::batch::Batch;
 use plan::eval::{Answers, Env, Largest, SearchedArrays};
-use plan::physical::Scan;
+use plan::physical::{Pace, Scan};
 use plan::{OutputColumn, Plan};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
@@ -45,6 +45,8 @@ pub struct State {
     pub settings: Settings,
     /// Rows written.
     pub affected: u64,
+    /// The reader of the plan may stop before its end.
+    pub(crate) is_read_lazily: bool,
     /// Rows of WITH queries, by number.
     pub ctes: BTreeMap<usize, CteRows>,
     /// Rows that are kept for all runs of the plan around them, by the operator that does so.
@@ -120,6 +122,7 @@ impl State {
             host: context.host,
             settings: context.settings,
             affected: 0,
+            is_read_lazily: false,
             ctes: BTreeMap::new(),
             steady: FxHashMap::default(),
             tables: FxHashMap::default(),
@@ -149,6 +152,15 @@ impl State {
             functions: self.host.functions(),
             searched: Some(&self.searched),
             largest: Some(&self.largest),
+        }
+    }
+
+    /// Whether an operator gives its rows one at a time.
+    pub(crate) fn is_paced(&self, node: usize) -> bool {
+        match self.plan.pace.get(node) {
+            Some(Pace::Rows) => true,
+            Some(Pace::AsRead) => self.is_read_lazily,
+            Some(Pace::Batches) | None => false,
         }
     }
 

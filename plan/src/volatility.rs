@@ -2,7 +2,7 @@
 
 use crate::expr::{Expr, ExprKind};
 use crate::logical::{FunctionSource, LogicalPlan};
-use functions::Volatility;
+use functions::{Function, Volatility};
 
 /// A call whose result changes or that has effects.
 pub fn is_volatile(expr: &Expr) -> bool {
@@ -10,23 +10,52 @@ pub fn is_volatile(expr: &Expr) -> bool {
         ExprKind::Call(callee, _) => callee.volatility() == Volatility::Volatile,
         ExprKind::Host(function, _) => function.volatility == Volatility::Volatile,
         ExprKind::Awaited { once: false, .. } => true,
+        // Its own expressions are visited like operands. Without outer columns it runs once.
+        ExprKind::Subquery(sub) => {
+            any_operator(&sub.rel, calls_volatile) && !sub.rel.free_columns().is_empty()
+        }
         _ => false,
     }
 }
 
 /// Nothing in it writes, locks, calls into the session or is volatile.
 pub fn is_pure(rel: &LogicalPlan) -> bool {
-    let mut pure = !rel.writes();
-    rel.visit(&mut |r| pure &= !has_effect(r));
-    rel.visit_exprs(&mut |e| pure &= !is_volatile(e));
+    let mut pure = !rel.writes() && !any_operator(rel, is_impure);
+    rel.visit_exprs(&mut |e| pure &= !is_effect(e));
     pure
 }
 
-/// Whether an operator itself locks rows, or calls a volatile function for its rows.
-fn has_effect(rel: &LogicalPlan) -> bool {
+/// Whether an expression is volatile, or has a subquery that is not pure.
+pub fn has_effect(expr: &Expr) -> bool {
+    expr.any(&is_effect)
+}
+
+fn is_effect(expr: &Expr) -> bool {
+    match &expr.kind {
+        ExprKind::Subquery(sub) => any_operator(&sub.rel, is_impure),
+        _ => is_volatile(expr),
+    }
+}
+
+/// A built-in function that changes the session, and is not awaited.
+pub fn sets_state(function: &Function) -> bool {
+    matches!(function.name, "set_config" | "setseed")
+}
+
+fn any_operator(rel: &LogicalPlan, test: fn(&LogicalPlan) -> bool) -> bool {
+    let mut found = false;
+    rel.visit(&mut |rel| found |= test(rel));
+    found
+}
+
+/// FOR UPDATE has an effect too: other transactions have to wait.
+fn is_impure(rel: &LogicalPlan) -> bool {
+    matches!(rel, LogicalPlan::Lock { .. }) || calls_volatile(rel)
+}
+
+/// Whether an operator itself calls a volatile function for its rows.
+fn calls_volatile(rel: &LogicalPlan) -> bool {
     match rel {
-        // FOR UPDATE has an effect: other transactions have to wait.
-        LogicalPlan::Lock { .. } => true,
         LogicalPlan::Function(scan) => is_changing(&scan.source),
         LogicalPlan::ProjectSet { calls, .. } => {
             calls.iter().any(|(_, source, _)| is_changing(source))
@@ -36,7 +65,7 @@ fn has_effect(rel: &LogicalPlan) -> bool {
 }
 
 /// A function whose rows change or that has effects.
-fn is_changing(source: &FunctionSource) -> bool {
+pub fn is_changing(source: &FunctionSource) -> bool {
     match source {
         FunctionSource::Scalar => false,
         FunctionSource::Set(function) => function.volatility == Volatility::Volatile,

@@ -14,7 +14,7 @@ use functions::{Function, Volatility};
 use grammar::function_body;
 use plan::expr::equal::same_expr;
 use plan::expr::{Callee, Expr, ExprKind};
-use plan::volatility::{is_pure, is_volatile};
+use plan::volatility::{has_effect, is_pure, is_volatile};
 use plan::{HostFunction, OutputColumn};
 use sqlparser::ast::Ident;
 use std::sync::Arc;
@@ -145,6 +145,14 @@ impl Binder<'_> {
             return Ok(None);
         }
 
+        // A subquery of the body would run once for all rows, or compute an argument for each of its own. Nor would it see
+        // what the statement has written.
+        let of_args: usize = uses.iter().map(|at| subqueries(&args[*at])).sum();
+        let is_changing = body.volatility == Volatility::Volatile || has_effect(&value);
+        if body.oid > types::BUILT_IN_MAX && is_changing && subqueries(&value) > of_args {
+            return Ok(None);
+        }
+
         // As in PostgreSQL, a body that is more volatile than its function claims stays a call.
         if body.volatility != Volatility::Volatile && changes(&value) && !args.iter().any(changes) {
             return Ok(None);
@@ -227,6 +235,12 @@ fn is_inlinable(function: &HostFunction) -> bool {
         let is_plain = code.settings.is_empty() && code.acts_for.is_none();
         code.language == "sql" && is_plain && code.body.len() < BODY_BYTES_MAX
     })
+}
+
+fn subqueries(expr: &Expr) -> usize {
+    let mut count = 0;
+    expr.visit(&mut |part| count += usize::from(matches!(part.kind, ExprKind::Subquery(_))));
+    count
 }
 
 /// Constants other than NULL need no test.

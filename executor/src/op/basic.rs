@@ -27,7 +27,11 @@ impl Step for ValuesOp {
                 let mut builder = BatchBuilder::new(&node.types);
 
                 // A function in a later row may see what the earlier rows have done.
-                let most = if cx.state.plan.row_by_row { 1 } else { BATCH_ROWS };
+                let most = if cx.state.plan.row_by_row || cx.state.is_paced(node.id) {
+                    1
+                } else {
+                    BATCH_ROWS
+                };
                 for row in rows.iter().skip(self.given).take(most) {
                     builder.push(cx.evaluate(|env| eval_scalars(row, env)).await?);
                 }

@@ -48,7 +48,15 @@ impl Step for LockOp {
             }
             let Some(batch) = self.chunk(input, left, cx).await? else { return Ok(None) };
 
-            let kept = lock_batch(&batch, *key, *lock, cx).await?;
+            let Some(kept) = lock_batch(&batch, *key, *lock, cx).await? else {
+                // The locks are kept. So the next attempt finds all rows as they are now, however many there are.
+                if left.is_none() && !cx.state.is_paced(input.id) {
+                    while let Some(batch) = self.input.next(input, cx).await? {
+                        lock_batch(&batch, *key, *lock, cx).await?;
+                    }
+                }
+                return Err(ExecError::Restart);
+            };
             // Rows that were skipped do not count for the limit.
             if let Some(Some(left)) = &mut self.left {
                 *left = left.saturating_sub(kept.len() as u64);
@@ -86,13 +94,13 @@ impl LockOp {
     }
 }
 
-/// Locks the rows of a batch; answers which of them were not skipped.
+/// Locks the rows of a batch; answers which of them were not skipped, unless one has changed.
 async fn lock_batch(
     batch: &Batch,
     key: usize,
     lock: RowLock,
     cx: &mut Cx<'_>,
-) -> ExecResult<Vec<u32>> {
+) -> ExecResult<Option<Vec<u32>>> {
     // A LEFT JOIN may have no row on this side.
     let keys: Vec<Option<Key>> = (0..batch.rows).map(|row| batch.key_at(key, row)).collect();
 
@@ -106,11 +114,11 @@ async fn lock_batch(
             skipped.insert(key);
         } else if is_changed(&found) {
             // The joins and sorts below have used the old version of the row.
-            return Err(ExecError::Restart);
+            return Ok(None);
         }
     }
 
     let kept =
         keys.iter().enumerate().filter(|(_, k)| k.as_ref().is_none_or(|k| !skipped.contains(k)));
-    Ok(kept.map(|(row, _)| row as u32).collect())
+    Ok(Some(kept.map(|(row, _)| row as u32).collect()))
 }

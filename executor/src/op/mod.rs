@@ -79,7 +79,7 @@ impl<T: Step> Operator for T {
 /// Starts an operator.
 pub fn build(node: &PhysicalPlan) -> Box<dyn Operator> {
     let inner = deep(|| build_inner(node));
-    Box::new(CountingOp { inner, started: false })
+    Box::new(CountingOp { inner, started: false, rest: None })
 }
 
 /// Takes the place of operators that are not called any more.
@@ -163,16 +163,40 @@ fn build_inner(node: &PhysicalPlan) -> Box<dyn Operator> {
 struct CountingOp {
     inner: Box<dyn Operator>,
     started: bool,
+    /// A batch that is given row by row, and its next row.
+    rest: Option<(Batch, usize)>,
 }
 
 impl CountingOp {
+    async fn next_row(
+        &mut self,
+        node: &PhysicalPlan,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
+        loop {
+            if let Some((batch, at)) = &mut self.rest
+                && *at < batch.rows
+            {
+                *at += 1;
+                return Ok(Some(batch.slice(*at - 1, 1)));
+            }
+            match self.inner.next(node, cx).await? {
+                Some(batch) if batch.rows > 1 => self.rest = Some((batch, 0)),
+                other => return Ok(other),
+            }
+        }
+    }
+
     /// The next rows of the operator itself. It polls those below it, so a deep plan may need more stack than there is.
     fn pull<'a>(
         &'a mut self,
         node: &'a PhysicalPlan,
         cx: &'a mut Cx<'_>,
     ) -> BoxFuture<'a, ExecResult<Option<Batch>>> {
-        let next = self.inner.next(node, cx);
+        let next: BoxFuture<'a, _> = match cx.state.is_paced(node.id) {
+            true => Box::pin(self.next_row(node, cx)),
+            false => self.inner.next(node, cx),
+        };
         if is_deep() { Box::pin(Deep::new(next)) } else { next }
     }
 }

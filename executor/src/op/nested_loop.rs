@@ -29,12 +29,23 @@ pub(super) struct NestedOp {
     left_done: bool,
     /// Right batches that were looked at for rows without a partner.
     drained: usize,
+    /// A left row with its lateral side under way, and the memory that this has charged.
+    streamed: Option<(Batch, Box<dyn Operator>, usize)>,
 }
 
 impl NestedOp {
     pub(super) fn new(left: Box<dyn Operator>, right: Option<Box<dyn Operator>>) -> NestedOp {
         let matched = Vec::new();
-        NestedOp { left, right, kept: None, matched, current: None, left_done: false, drained: 0 }
+        NestedOp {
+            left,
+            right,
+            kept: None,
+            matched,
+            current: None,
+            left_done: false,
+            drained: 0,
+            streamed: None,
+        }
     }
 }
 
@@ -51,6 +62,9 @@ impl Step for NestedOp {
         }
 
         let pairing = Pairing::new(plan, cx);
+        if plan.can_stream() && cx.state.is_paced(plan.left.id) {
+            return Box::pin(self.stream(&pairing, cx)).await;
+        }
         while !self.left_done {
             let Some((batch, mut row)) = self.current.take() else {
                 match self.left.next(&plan.left, cx).await? {
@@ -89,6 +103,39 @@ impl Step for NestedOp {
 }
 
 impl NestedOp {
+    /// For single left rows: the lateral side has effects, and runs only as far as rows are asked for.
+    async fn stream(
+        &mut self,
+        pairing: &Pairing<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
+        let plan = pairing.plan;
+        loop {
+            let Some((left, operator, held)) = &mut self.streamed else {
+                let Some(left) = self.left.next(&plan.left, cx).await? else { return Ok(None) };
+                self.streamed = (left.rows > 0).then(|| (left, build(&plan.right), 0));
+                continue;
+            };
+            for (outer, slot) in &plan.params {
+                cx.state.outer[*outer] = left.get(*slot, 0);
+            }
+
+            let before = cx.state.memory_mark();
+            let right = operator.next(&plan.right, cx).await?;
+            *held = (*held + cx.state.memory_mark()).saturating_sub(before);
+            let Some(right) = right else {
+                cx.state.release(*held);
+                self.streamed = None;
+                continue;
+            };
+
+            let pairs = pairing.pairs(left, 0..1, &right, cx).await?;
+            if !pairs.left.is_empty() {
+                return Ok(Some(joined(left, &right, &pairs, plan.right.types.len())));
+            }
+        }
+    }
+
     /// How many left rows are joined together: their pairs should make about one batch.
     fn rows_at_once(&self, plan: &NestedLoop) -> usize {
         match &self.kept {

@@ -4,6 +4,8 @@
 //! directly; spans of the primary key or of a covering index run a fragment on the shards; a
 //! secondary index that does not cover the columns gives row keys, and the rows are fetched by them.
 
+mod locking;
+
 use super::fragment::fragment;
 use super::limit::bounds;
 use super::{Operator, Step, mismatch, search};
@@ -13,7 +15,7 @@ use crate::keys::{KeySet, may_hold, resolve};
 use crate::kv::present;
 use crate::one_time::Rest;
 use crate::pushdown::{KeyFilter, LocalFragment, Output, Reader, decode_batch};
-use crate::rows::{RowDecoder, filters, has_all_columns, reader};
+use crate::rows::{RowDecoder, has_all_columns, reader};
 use crate::state::Cx;
 use base::layout::PRIMARY_INDEX;
 use base::{Key, Span};
@@ -22,12 +24,11 @@ use plan::batch::{BATCH_ROWS, Batch, row_count};
 use plan::eval::Env;
 use plan::expr::parts::and_parts;
 use plan::expr::{Expr, ExprKind};
-use plan::logical::RowLock;
 use plan::physical::{Op, PhysicalPlan, Scan};
 use schema::descriptor::Table;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use txn::{TxnLocked, TxnScan};
+use txn::TxnScan;
 use types::{Datum, SqlResult};
 
 /// Stretches that are read at once where the order of rows does not matter.
@@ -56,6 +57,12 @@ pub(super) struct ScanOp {
     /// Most rows of the next page, while pages grow.
     page_rows: Option<u64>,
     ready: VecDeque<Batch>,
+    /// Rows that meet the local filter one at a time, and the next row of the first batch.
+    unfiltered: (VecDeque<Batch>, usize),
+    /// Rows that are to be locked.
+    unlocked: VecDeque<Key>,
+    /// Locked rows under new keys, which come behind all others.
+    moved: Vec<(Key, Bytes)>,
     /// Outputs of fragments that have run ahead, with the key at which each begins.
     waiting: Vec<(Key, Bytes)>,
     /// What the shards make of the rows, if the plan does not say it.
@@ -101,6 +108,9 @@ impl ScanOp {
             left: None,
             page_rows: None,
             ready: VecDeque::new(),
+            unfiltered: (VecDeque::new(), 0),
+            unlocked: VecDeque::new(),
+            moved: Vec::new(),
             waiting: Vec::new(),
             output: None,
         }
@@ -214,7 +224,16 @@ impl Step for ScanOp {
                 return Ok(Some(self.limited(batch)));
             }
             let Some(work) = &mut self.plan else { return mismatch() };
-            if !work.keys.is_empty() {
+            if let Some(lock) = scan.lock.filter(|_| !self.unlocked.is_empty()) {
+                self.lock_next(scan, lock, cx).await?;
+
+                // A range on this node locks without any wait, and a page may hold very many rows.
+                if !self.unlocked.is_empty() {
+                    cx.state.pause().await?;
+                }
+            } else if !self.unfiltered.0.is_empty() {
+                Box::pin(self.filter_next(scan, cx)).await?;
+            } else if !work.keys.is_empty() {
                 let chunk = work.keys.len().min(BATCH_ROWS);
                 let keys: Vec<Key> = work.keys.drain(..chunk).collect();
                 self.points(scan, keys, cx).await?;
@@ -229,6 +248,8 @@ impl Step for ScanOp {
                 let more = if scatter { work.spans.len().min(SCATTER_SPANS - 1) } else { 0 };
                 let also = work.spans.drain(..more).collect();
                 self.page(scan, TxnScan { span, scatter, also, ..TxnScan::default() }, cx).await?;
+            } else if !self.moved.is_empty() {
+                Box::pin(self.take_moved(scan, cx)).await?;
             } else {
                 return Ok(None);
             }
@@ -401,9 +422,7 @@ impl ScanOp {
                 let values = self.get(scan, &keys, cx).await?;
                 self.gather(scan, present(keys, values).collect(), false, cx).await
             }
-            // A search may have found too many rows.
-            Some(_) if scan.search.is_some() => self.lock_passing(scan, &keys, cx).await,
-            Some(lock) => self.lock_until_enough(scan, &keys, lock, cx).await,
+            Some(_) => self.queue_keys(scan, &keys, cx).await,
         }
     }
 
@@ -436,11 +455,7 @@ impl ScanOp {
                     let rows = present(chunk.iter().cloned(), values).collect();
                     self.gather(scan, rows, false, cx).await?;
                 }
-                // A queue must not hold jobs that are not its own.
-                Some(_) if scan.ordered && filters(scan).next().is_some() => {
-                    self.lock_passing(scan, chunk, cx).await?
-                }
-                Some(lock) => self.lock_until_enough(scan, chunk, lock, cx).await?,
+                Some(_) => self.queue_keys(scan, chunk, cx).await?,
             }
             if self.still_wanted() == Some(0) {
                 break;
@@ -452,64 +467,10 @@ impl ScanOp {
         Ok(())
     }
 
-    /// Locks those rows that satisfy the conditions at the snapshot.
-    async fn lock_passing(&mut self, scan: &Scan, keys: &[Key], cx: &mut Cx<'_>) -> ExecResult<()> {
-        let values = self.get(scan, keys, cx).await?;
-        match self.passing(scan, present(keys.iter().cloned(), values), cx).await? {
-            Some(batch) => self.take_fragment(scan, batch, cx).await,
-            None => Ok(()),
-        }
-    }
-
-    /// Locks rows in this order. Those beyond the limit stay unlocked, so that SKIP LOCKED leaves them to others.
-    async fn lock_until_enough(
-        &mut self,
-        scan: &Scan,
-        mut keys: &[Key],
-        lock: RowLock,
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<()> {
-        loop {
-            let count = self.still_wanted().unwrap_or(BATCH_ROWS).min(BATCH_ROWS).min(keys.len());
-            if count == 0 {
-                return Ok(());
-            }
-            cx.state.count_read(self.id, scan, count as u64);
-            let rows = lock_rows(keys[..count].to_vec(), lock, cx).await?;
-            self.gather(scan, rows, true, cx).await?;
-            keys = &keys[count..];
-
-            // A range on this node locks without any wait, and a page may hold very many rows.
-            if !keys.is_empty() {
-                cx.state.pause().await?;
-            }
-        }
-    }
-
     /// How many rows the limit asks for beyond those that are ready.
     fn still_wanted(&self) -> Option<usize> {
         self.left.map(|left| (left as usize).saturating_sub(row_count(&self.ready)))
     }
-}
-
-/// Locks rows and reads their newest versions. Rows that are gone or skipped are left out, and those
-/// that the statement itself has written: a statement changes a row once.
-async fn lock_rows(
-    keys: Vec<Key>,
-    lock: RowLock,
-    cx: &mut Cx<'_>,
-) -> ExecResult<Vec<(Key, Bytes)>> {
-    let locked = cx.txn.lock(keys.clone(), lock.strength, lock.wait).await?;
-    let mut out = Vec::with_capacity(keys.len());
-    for (key, found) in keys.into_iter().zip(locked) {
-        // `SKIP LOCKED` leaves out rows, and others may have deleted some.
-        if let TxnLocked::Held { value: Some(value), .. } = found
-            && !cx.txn.is_hidden(&key)
-        {
-            out.push((key, value));
-        }
-    }
-    Ok(out)
 }
 
 /// Finds the rows that index entries belong to: entries repeat the columns of the row's key.
@@ -545,15 +506,10 @@ impl ScanOp {
             self.ready.push_back(batch);
             return Ok(());
         }
-        let Some(lock) = scan.lock else {
-            return self.finish(scan, batch, scan.local_filter.is_some(), cx).await;
-        };
-        // The fragment has filtered at the snapshot; the newest versions decide.
-        let last = batch.columns.len().saturating_sub(1);
-        let mut keys = Vec::with_capacity(batch.rows);
-        keys.extend((0..batch.rows).filter_map(|row| batch.key_at(last, row)));
-
-        self.lock_until_enough(scan, &keys, lock, cx).await
+        match scan.lock {
+            None => self.finish(scan, batch, scan.local_filter.is_some(), cx).await,
+            Some(_) => self.queue_rows(scan, batch, cx).await,
+        }
     }
 
     fn decoded(
@@ -569,18 +525,21 @@ impl ScanOp {
         Ok((count > 0).then(|| Batch::of_vectors(columns, count)))
     }
 
-    /// The rows that satisfy the conditions, with all slots.
-    async fn passing(
-        &mut self,
-        scan: &Scan,
-        rows: impl IntoIterator<Item = (Key, Bytes)>,
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<Option<Batch>> {
-        let Some(mut batch) = self.decoded(rows)? else { return Ok(None) };
-        for filter in filters(scan) {
-            batch = cx.filtered(filter, batch).await?;
+    /// Shows one more row to the local filter.
+    async fn filter_next(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let (batches, at) = &mut self.unfiltered;
+        let (Some(batch), Some(filter)) = (batches.front(), &scan.local_filter) else {
+            return mismatch();
+        };
+        let row = batch.slice(*at, 1);
+        *at = (*at + 1) % batch.rows;
+        if *at == 0 {
+            batches.pop_front();
         }
-        Ok((batch.rows > 0).then_some(batch))
+
+        let row = cx.filtered(filter, row).await?;
+        self.ready.extend((row.rows > 0).then(|| row.project(&scan.emit)));
+        cx.state.pause().await
     }
 
     /// Decodes rows, checks all conditions on them, and keeps what passes. `recheck` also checks the
@@ -613,6 +572,10 @@ impl ScanOp {
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         if let Some(filter) = &scan.local_filter {
+            if batch.rows > 0 && scan.lock.is_none() && cx.state.is_paced(self.id) {
+                self.unfiltered.0.push_back(batch);
+                return Ok(());
+            }
             batch = cx.filtered(filter, batch).await?;
         }
         if batch.rows > 0 {

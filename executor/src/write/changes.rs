@@ -20,6 +20,7 @@ use schema::descriptor::{Index, IndexColumn};
 use schema::layout::{self, IndexEntry};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use txn::RowMove;
 use types::Oid;
 use types::{Datum, SqlResult};
 
@@ -32,6 +33,7 @@ const FREED_MAX: usize = 8 * BATCH_ROWS;
 pub(super) struct Changes {
     gone: Vec<RemovedEntry>,
     new: Vec<NewEntry>,
+    moves: Vec<RowMove>,
     /// The unique entries among those that go, until they are locked.
     freed: Vec<Key>,
     /// What the rows among them will take in the write buffer.
@@ -139,6 +141,18 @@ impl Changes {
         Ok(())
     }
 
+    /// A row that goes to another partition.
+    pub(super) fn move_out(
+        &mut self,
+        target: &WriteTarget,
+        key: Key,
+        row: &[Datum],
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        self.moves.push(RowMove { from: key.clone(), to: None });
+        self.delete(target, key, row, env)
+    }
+
     /// A row that changes.
     pub(super) fn update(
         &mut self,
@@ -161,6 +175,7 @@ impl Changes {
             self.new.push(NewEntry::Put(key, value));
         // A row under a new key may meet another one there, which is an error.
         } else {
+            self.moves.push(RowMove { from: key.clone(), to: Some(new_key.clone()) });
             self.gone.push(RemovedEntry::Row(key));
             self.new.push(NewEntry::Insert(new_key, value));
             self.has_new_keys = true;
@@ -308,6 +323,10 @@ impl Changes {
         }
         if let Some((database, rows)) = self.logged {
             in_applicable_order(rows, |row| cx.txn.log_change(database, LogEntry::Row(row)));
+        }
+
+        if !self.moves.is_empty() {
+            cx.txn.forward_rows(self.moves);
         }
 
         // Old keys go first, so that rows can take the keys that others have left.

@@ -72,6 +72,11 @@ impl Step for MergeOp {
                 // Only the first clause that fits a row is carried out.
                 if let Some(step) = fitting(plan, matched.is_some(), &here, cx).await? {
                     work.apply(plan, &step.action, matched, &here, cx).await?;
+
+                    // Functions that make the next row may look for this one.
+                    if cx.state.plan.row_by_row && plan.spread.is_none() {
+                        Box::pin(work.write(plan, cx)).await?;
+                    }
                 }
             }
         }
@@ -191,6 +196,8 @@ pub(super) struct Work {
     parts: Vec<Part>,
     /// Rows to add, as the named table has them.
     new: Vec<Vec<Datum>>,
+    /// Those that were added to a single table.
+    added: Vec<Vec<Datum>>,
     /// Rows that were updated or deleted, or would have been but for a trigger.
     touched: BTreeSet<Key>,
     /// How many were.
@@ -236,7 +243,7 @@ impl Work {
     pub(super) fn new(plan: &MergeNode) -> Work {
         let count = plan.spread.as_ref().map_or(1, |spread| spread.holders.len());
         let parts = std::iter::repeat_with(Part::default).take(count).collect();
-        Work { parts, new: Vec::new(), touched: BTreeSet::new(), affected: 0 }
+        Work { parts, new: Vec::new(), added: Vec::new(), touched: BTreeSet::new(), affected: 0 }
     }
 
     pub(super) async fn apply(
@@ -355,7 +362,7 @@ impl Work {
             if kept.is_some() {
                 self.affected += 1;
                 know_entries(target, &old, cx).await?;
-                part.changes.delete(target, key, &old, &cx.state.env())?;
+                part.changes.move_out(target, key, &old, &cx.state.env())?;
                 let shown = (place.row(&old), place.row(&new));
                 part.moved.push(((old, new), shown));
             }
@@ -403,17 +410,12 @@ impl Work {
         triggers::note_after(&plan.target, &last_first(trigger_ops, &seen), cx).await
     }
 
-    async fn finish_one(
-        mut self,
-        plan: &MergeNode,
-        trigger_ops: Vec<TriggerOp<'_>>,
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<()> {
+    /// Hands the changes of a single table so far to the transaction.
+    async fn write(&mut self, plan: &MergeNode, cx: &mut Cx<'_>) -> ExecResult<()> {
         let target = &plan.target;
         let mut ids = RowIds::of(&target.table, self.new.len(), cx).await?;
-        let mut part = self.parts.pop().unwrap_or_default();
-        let mut new = Vec::with_capacity(self.new.len());
-        for mut row in self.new {
+        let mut changes = std::mem::take(&mut self.parts[0].changes);
+        for mut row in std::mem::take(&mut self.new) {
             ids.number(&mut row);
             let row = triggers::before_row(target, TriggerOp::INSERT, None, Some(row), cx).await?;
 
@@ -422,13 +424,23 @@ impl Work {
             check_policies(target, &plan.policies.inserted, &row, cx).await?;
             complete(target, &mut row, cx).await?;
             let env = cx.state.env();
-            part.changes.insert(target, &row, &env)?;
-            new.push(row);
+            changes.insert(target, &row, &env)?;
+            self.added.push(row);
         }
 
+        changes.lock_freed(cx).await?;
+        changes.apply(cx)
+    }
+
+    async fn finish_one(
+        mut self,
+        plan: &MergeNode,
+        trigger_ops: Vec<TriggerOp<'_>>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        self.write(plan, cx).await?;
+        let (target, part, new) = (&plan.target, self.parts.pop().unwrap_or_default(), self.added);
         cx.state.affected += self.affected + new.len() as u64;
-        part.changes.lock_freed(cx).await?;
-        part.changes.apply(cx)?;
 
         // Constraints between rows are checked once all changes are applied.
         let added = new.iter().map(|row| (None, row.as_slice()));

@@ -188,7 +188,7 @@ impl<'p> Work<'p> {
         check_routed(target, &new, cx).await?;
 
         know_entries(target, &old, cx).await?;
-        self.changes.delete(target, key, &old, &cx.state.env())?;
+        self.changes.move_out(target, key, &old, &cx.state.env())?;
         let (before, after) =
             (routed::to_root(target, routes, &old), routed::to_root(target, routes, &new));
 

@@ -23,6 +23,15 @@ const ANSWER_BYTES: usize = 64;
 pub struct Answers {
     known: Vec<AnswerCache>,
     missing: Mutex<Option<Question>>,
+    /// Of the evaluation under way, if it may begin again.
+    volatile: Mutex<Option<VolatileResults>>,
+}
+
+/// What volatile built-in functions have returned in an evaluation, in order. When it begins again, they are not called again.
+#[derive(Default)]
+pub struct VolatileResults {
+    values: Vec<Datum>,
+    next: usize,
 }
 
 /// What is known of one [`Awaited`].
@@ -49,8 +58,11 @@ pub struct Question {
 }
 
 /// Knows nothing and never will: for expressions without a run.
-pub(super) static NO_ANSWERS: Answers =
-    Answers { known: Vec::new(), missing: parking_lot::const_mutex(None) };
+pub(super) static NO_ANSWERS: Answers = Answers {
+    known: Vec::new(),
+    missing: parking_lot::const_mutex(None),
+    volatile: parking_lot::const_mutex(None),
+};
 
 impl Answers {
     pub fn new(count: usize) -> Answers {
@@ -79,6 +91,33 @@ impl Answers {
         // further.
         *self.missing.lock() = Some(Question { at, args });
         Err(unknown())
+    }
+
+    /// An evaluation begins, with what its earlier attempts have computed.
+    pub fn begin_attempt(&mut self, earlier: Option<VolatileResults>) {
+        if !self.known.is_empty() {
+            *self.volatile.get_mut() =
+                Some(VolatileResults { next: 0, ..earlier.unwrap_or_default() });
+        }
+    }
+
+    pub fn end_attempt(&mut self) -> Option<VolatileResults> {
+        self.volatile.get_mut().take()
+    }
+
+    /// Calls a volatile function, unless an earlier attempt has.
+    pub(super) fn call_once(&self, call: impl FnOnce() -> SqlResult<Datum>) -> SqlResult<Datum> {
+        if self.known.is_empty() {
+            return call();
+        }
+        let mut results = self.volatile.lock();
+        let Some(results) = &mut *results else { return call() };
+
+        if results.next == results.values.len() {
+            results.values.push(call()?);
+        }
+        results.next += 1;
+        Ok(results.values[results.next - 1].clone())
     }
 
     /// The question at which the last evaluation has failed, if it has.

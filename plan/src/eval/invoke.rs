@@ -25,7 +25,12 @@ pub(super) fn invoke(
         Callee::Function(function) => function.eval(values, context),
         Callee::Operator(operator) => operator.eval(values, context),
     };
-    let result = call(code, callee, values, types, ty, env);
+    let run = || call(code, callee, values, types, ty, env);
+    let result = if callee.volatility() == Volatility::Volatile {
+        env.answers.call_once(run)
+    } else {
+        run()
+    };
 
     if let (Some(largest), Ok(value)) = (env.largest, &result) {
         largest.note(value);

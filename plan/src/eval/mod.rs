@@ -15,7 +15,7 @@ mod row;
 mod subquery_rows;
 pub mod values;
 
-pub use answers::{Answers, Question};
+pub use answers::{Answers, Question, VolatileResults};
 pub use batch::{eval_batch, eval_columns, filter_batch};
 pub use invoke::invoke_set;
 pub use largest::Largest;

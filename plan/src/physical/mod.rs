@@ -17,7 +17,7 @@ use crate::catalog_view::{HostFunction, Relation};
 use crate::expr::{ColId, Expr};
 use crate::logical::{Frame, FunctionSource, JoinKind, RowLock, SetOpKind, WindowFunction};
 use crate::statement::{Command, ExplainOptions, OutputColumn};
-use functions::Aggregate;
+use functions::{Aggregate, Volatility};
 use std::sync::Arc;
 use types::{SqlError, SqlType};
 
@@ -44,8 +44,14 @@ pub struct Plan {
     pub values_matter: bool,
     /// Its reads must not see its own writes.
     pub hides_writes: bool,
+    /// A WITH query writes, so the plan has to run to its end.
+    pub writes_aside: bool,
     /// It writes, and calls functions of users that see for each row what was done to those before it.
     pub row_by_row: bool,
+    /// By the numbers of the operators. Empty if nothing in the plan has an effect.
+    pub pace: Vec<Pace>,
+    /// A row that has changed since the snapshot may send it back to its start.
+    pub may_restart: bool,
     /// Size of the table of values computed elsewhere.
     pub outer_count: usize,
     /// Number of operators, for counters.
@@ -54,6 +60,16 @@ pub struct Plan {
     pub explain: Option<ExplainOptions>,
     /// Names of columns by [`ColId`]; kept for EXPLAIN only.
     pub names: Vec<String>,
+}
+
+/// How many rows an operator gives at a time, so that no effect happens for a row that is never asked for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Pace {
+    #[default]
+    Batches,
+    /// One if the reader of the whole plan may stop early, as a cursor does.
+    AsRead,
+    Rows,
 }
 
 /// An operator.
@@ -249,6 +265,13 @@ pub struct NestedLoop {
     pub lateral: bool,
 }
 
+impl NestedLoop {
+    /// Whether each right row can be joined as soon as it is there.
+    pub fn can_stream(&self) -> bool {
+        self.lateral && self.kind == JoinKind::Inner
+    }
+}
+
 // Aggregates and window functions.
 
 /// An aggregate over slots.
@@ -299,6 +322,16 @@ pub enum Awaited {
     Call(Arc<HostFunction>),
     /// A subquery. Its value is kept for each combination of arguments.
     Query(Box<SubPlan>),
+}
+
+impl Awaited {
+    /// True if it runs anew for each row, whatever its arguments are.
+    pub fn is_volatile(&self) -> bool {
+        match self {
+            Awaited::Call(function) => function.volatility == Volatility::Volatile,
+            Awaited::Query(sub) => sub.is_volatile,
+        }
+    }
 }
 
 /// A subquery in an expression.

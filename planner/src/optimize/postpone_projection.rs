@@ -1,23 +1,28 @@
 //! What is computed late, for fewer rows or in a better order: volatile expressions above a sort, so that `nextval`
-//! counts in the order of the result; with a LIMIT the whole select list; and subqueries above the joins and
-//! conditions that do not read them.
+//! counts in the order of the result; with a LIMIT the whole select list; and the columns of views and subqueries
+//! above joins and conditions, or inside the CASE that reads them: they may fail for rows that never get there.
 //!
 //! ```text
 //! Sort (day)                                   Project (nextval('s'), day)
 //!   Project (nextval('s'), day)                  Sort (day)
 //! ```
 //!
-//! It does not hold for an expression that is sorted by, nor for one that an outer join pads with NULL.
+//! It does not hold for an expression that is sorted by, nor for one that an outer join pads with NULL, unless it is strict.
 
-use plan::expr::parts::read_by;
+use super::leakproof::cannot_fail;
+use plan::expr::parts::{nodes_of, read_by, replace};
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{JoinKind, LogicalPlan, SortKey};
-use plan::volatility::is_pure;
+use plan::volatility::has_effect;
 use plan::walk::deep;
+use std::collections::BTreeSet;
+
+/// A larger expression is not copied into its readers: it could double with each level of views.
+const COPIED_NODES_MAX: usize = 500;
 
 /// Moves such expressions up throughout a plan.
 pub(super) fn postpone(mut rel: LogicalPlan) -> LogicalPlan {
-    lift_subqueries(&mut rel);
+    lift(&mut rel);
     above_sorts(rel)
 }
 
@@ -28,6 +33,14 @@ fn above_sorts(rel: LogicalPlan) -> LogicalPlan {
                 // Above the limit, only the wanted rows are computed.
                 LogicalPlan::Sort { input, keys } => {
                     let (sorted, outputs) = sort(*input, keys, true);
+                    let is_volatile = outputs.iter().flatten().any(|(_, expr)| expr.has_volatile());
+
+                    // Effects also happen for the rows that OFFSET passes.
+                    let (sorted, outputs) = if is_volatile && offset.is_some() {
+                        (shown(sorted, outputs), None)
+                    } else {
+                        (sorted, outputs)
+                    };
                     let input = Box::new(sorted);
                     shown(LogicalPlan::Limit { input, limit, offset, ties }, outputs)
                 }
@@ -96,61 +109,181 @@ fn shown(rel: LogicalPlan, outputs: Option<Outputs>) -> LogicalPlan {
     }
 }
 
-// Subqueries above joins.
+// Columns of views and subqueries move up to their readers.
 
-fn lift_subqueries(rel: &mut LogicalPlan) {
-    deep(|| rel.inputs_mut(&mut lift_subqueries));
-    let mut late = Outputs::new();
-    match rel {
-        LogicalPlan::Join { kind, left, right, on, lateral } if kind.starts_from_left_rows() => {
-            let mut used = on.columns();
+fn lift(rel: &mut LogicalPlan) {
+    deep(|| rel.inputs_mut(&mut lift));
+    if !has_computed_input(rel) {
+        return;
+    }
+    let mut readers = Readers::default();
+    rel.own_exprs(&mut |expr| readers.add(expr));
+
+    let late = match rel {
+        LogicalPlan::Join { kind, left, right, on, lateral } => {
+            readers
+                .fixed
+                .extend(read_by(on.and_parts().iter().filter(|part| part.as_equality().is_some())));
             if *lateral {
-                used.extend(right.free_columns());
+                readers.fixed.extend(right.free_columns());
             }
-            late.extend(take_subqueries(left, &|id| !used.contains(&id)));
-            if *kind == JoinKind::Inner {
-                late.extend(take_subqueries(right, &|id| !used.contains(&id)));
+
+            let mut late = take(left, &readers, matches!(kind, JoinKind::Right | JoinKind::Full));
+            let of_right = take(right, &readers, matches!(kind, JoinKind::Left | JoinKind::Full));
+            substitute(on, &late);
+            substitute(on, &of_right);
+            if !matches!(kind, JoinKind::Semi | JoinKind::Anti) {
+                late.extend(of_right);
             }
+            late
         }
         LogicalPlan::Filter { input, predicate } => {
-            let used = predicate.columns();
-            late = take_subqueries(input, &|id| !used.contains(&id));
+            let late = take(input, &readers, false);
+            substitute(predicate, &late);
+            late
         }
-        // A projection that only hands them on computes them itself, so that they can pass a sort above it.
-        LogicalPlan::Project { input, exprs } if matches!(**input, LogicalPlan::Extend { .. }) => {
-            let used = read_by(
+        _ => return lift_into(rel, readers),
+    };
+    extend(rel, late);
+}
+
+/// An operator computes columns of its input itself, where it reads them.
+fn lift_into(rel: &mut LogicalPlan, mut readers: Readers) {
+    let late = match rel {
+        LogicalPlan::Project { input, exprs } => {
+            // Subqueries that it only hands on come too, so that they can pass a sort above it.
+            readers.all = read_by(
                 exprs.iter().map(|(_, expr)| expr).filter(|expr| expr.as_column().is_none()),
             );
-            for (id, subquery) in take_subqueries(input, &|id| !used.contains(&id)) {
-                let copies = exprs.iter_mut().filter(|(_, expr)| expr.as_column() == Some(id));
-                copies.for_each(|(_, expr)| *expr = subquery.clone());
-            }
+            take(input, &readers, false)
         }
-        _ => {}
+        LogicalPlan::Extend { input, exprs } => {
+            let late = take(input, &readers, false);
+            exprs.extend(late.iter().cloned());
+            late
+        }
+        LogicalPlan::Aggregate(aggregation)
+            if readers.is_conditional
+                || aggregation.calls.iter().any(|(_, call)| call.filter.is_some()) =>
+        {
+            readers
+                .fixed
+                .extend(aggregation.groups.iter().filter_map(|(_, expr)| expr.as_column()));
+            take(&mut aggregation.input, &readers, false)
+        }
+        LogicalPlan::Window { input, .. } => {
+            readers.fixed = readers.all.clone();
+            let late = take(input, &readers, false);
+            return extend(rel, late);
+        }
+        LogicalPlan::Update(update) if readers.is_conditional => copy(&mut update.input, &readers),
+        LogicalPlan::Merge(merge) => copy(&mut merge.input, &readers),
+        _ => return,
+    };
+    rel.own_exprs_mut(&mut |expr| substitute(expr, &late));
+}
+
+/// How the expressions of an operator read the columns of its input.
+#[derive(Default)]
+struct Readers {
+    all: BTreeSet<ColId>,
+    /// Those that have to stay columns.
+    fixed: BTreeSet<ColId>,
+    /// Some part is not computed for every row.
+    is_conditional: bool,
+}
+
+impl Readers {
+    fn add(&mut self, expr: &Expr) {
+        expr.free_columns(&mut self.all);
+        expr.visit(&mut |part| match &part.kind {
+            ExprKind::Subquery(sub) => self.fixed.extend(sub.rel.free_columns()),
+            ExprKind::Case { .. } | ExprKind::Coalesce(_) | ExprKind::And(_) | ExprKind::Or(_) => {
+                self.is_conditional = true
+            }
+            _ => {}
+        });
     }
-    if !late.is_empty() {
-        *rel = LogicalPlan::Extend { input: Box::new(rel.take()), exprs: late };
+
+    fn can_take(&self, id: ColId, expr: &Expr) -> bool {
+        let can_copy = || !expr.has_subquery() && nodes_of(expr) <= COPIED_NODES_MAX;
+        !self.fixed.contains(&id) && (!self.all.contains(&id) || can_copy())
     }
 }
 
-/// Takes the outputs with subqueries out of a projection, where they `may_wait`. What they read stays in sight.
-fn take_subqueries(rel: &mut LogicalPlan, may_wait: &dyn Fn(ColId) -> bool) -> Outputs {
+fn has_computed_input(rel: &LogicalPlan) -> bool {
+    let mut found = false;
+    rel.inputs(&mut |input| {
+        if let LogicalPlan::Project { exprs, .. } | LogicalPlan::Extend { exprs, .. } = input {
+            found |= exprs.iter().any(|(_, expr)| !cannot_fail(expr));
+        }
+    });
+    found
+}
+
+/// Takes the outputs that may fail or are costly out of a projection. What they read stays in sight.
+fn take(rel: &mut LogicalPlan, readers: &Readers, is_padded: bool) -> Outputs {
+    let is_project = matches!(rel, LogicalPlan::Project { .. });
     let (LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs }) = rel else {
         return Outputs::new();
     };
-    let has_effect = |e: &Expr| matches!(&e.kind, ExprKind::Subquery(sub) if !is_pure(&sub.rel));
-    let is_late = |(id, expr): &mut (ColId, Expr)| {
-        expr.has_subquery()
-            && expr.waits_for_each_row()
-            && !expr.has_volatile()
-            && !expr.any(&has_effect)
-            && may_wait(*id)
-    };
 
+    // PostgreSQL does not merge these subqueries into the query around them.
+    let is_fence = matches!(**input, LogicalPlan::Aggregate(_))
+        || exprs.iter().any(|(_, expr)| has_effect(expr));
+    let below = input.column_set();
+    let is_late = |(id, expr): &mut (ColId, Expr)| {
+        let gains = match expr.has_subquery() && expr.waits_for_each_row() {
+            true => !has_effect(expr),
+            false => !is_fence && !cannot_fail(expr) && !expr.columns().is_disjoint(&below),
+        };
+        gains
+            && !below.contains(id)
+            && (!is_padded || is_strict(expr, &below))
+            && readers.can_take(*id, expr)
+    };
     let late: Outputs = exprs.extract_if(.., is_late).collect();
-    if !late.is_empty() {
-        exprs.retain(|(id, expr)| expr.as_column() != Some(*id));
-        *rel = LogicalPlan::Extend { input: Box::new(input.take()), exprs: std::mem::take(exprs) };
+
+    if is_project {
+        let mut shown: BTreeSet<ColId> = exprs.iter().map(|(id, _)| *id).collect();
+        let read = late.iter().flat_map(|(_, expr)| expr.typed_columns());
+        let missing = read.filter(|(id, _)| below.contains(id) && shown.insert(*id));
+        exprs.extend(missing.map(|(id, ty)| (id, Expr::column(id, ty))));
+    } else if exprs.is_empty() {
+        *rel = input.take();
     }
     late
+}
+
+/// The same for an operator that hands the columns of its input on. They are only computed if something still reads them.
+fn copy(rel: &mut LogicalPlan, readers: &Readers) -> Outputs {
+    let late = take(rel, readers, false);
+    extend(rel, late.clone());
+    late
+}
+
+fn extend(rel: &mut LogicalPlan, exprs: Outputs) {
+    if !exprs.is_empty() {
+        *rel = LogicalPlan::Extend { input: Box::new(rel.take()), exprs };
+    }
+}
+
+fn substitute(expr: &mut Expr, outputs: &Outputs) {
+    if !outputs.is_empty() {
+        replace(expr, &|id| outputs.iter().find(|(own, _)| *own == id).map(|(_, expr)| expr));
+    }
+}
+
+/// Whether an expression is NULL if all of these columns are, without computing anything for that row.
+fn is_strict(expr: &Expr, columns: &BTreeSet<ColId>) -> bool {
+    let passes_null = |part: &Expr| match &part.kind {
+        ExprKind::Const(_) | ExprKind::Param(_) | ExprKind::Field(..) => true,
+        ExprKind::Column(id, _) => columns.contains(id),
+        ExprKind::Call(callee, _) => callee.is_strict(),
+        ExprKind::Host(function, _) => function.strict,
+        // A domain may refuse NULL.
+        ExprKind::Cast { .. } => types::base_oid(part.ty.oid) == part.ty.oid,
+        _ => false,
+    };
+    expr.reads_only(columns) && !expr.any(&|part| !passes_null(part))
 }

@@ -190,6 +190,10 @@ fn input_rows(rel: &LogicalPlan) -> f64 {
 /// one row or more do not.
 pub(super) fn without_output(rel: LogicalPlan) -> LogicalPlan {
     match rel {
+        // A subquery in FROM makes its calls all the same.
+        LogicalPlan::Project { input, .. } if !is_pure(&input) => {
+            LogicalPlan::Project { input, exprs: Vec::new() }
+        }
         LogicalPlan::Project { input, .. }
         | LogicalPlan::Sort { input, .. }
         | LogicalPlan::Distinct { input, .. } => without_output(*input),

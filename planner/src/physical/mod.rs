@@ -15,6 +15,7 @@ mod materialize;
 mod min_max;
 mod nearest;
 mod order;
+mod pace;
 mod prefix;
 mod presorted;
 mod probe;
@@ -91,6 +92,8 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
 
     // The writes of the statement are known only now that all of it is lowered.
     let row_by_row = lower.is_row_by_row();
+    let pace = pace::pace(&root, &lower.awaited, lower.node_count);
+    let may_restart = !lower.is_read_only && row_lock::may_restart(&root, &lower.awaited);
     let hides_writes = row_by_row || lower.reads_while_it_writes();
     Ok(Plan {
         output: bound.output.into_iter().map(|(_, column)| column).collect(),
@@ -104,6 +107,9 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
         values_matter,
         hides_writes,
         row_by_row,
+        pace,
+        may_restart,
+        writes_aside: lower.writes_aside,
         outer_count: lower.outer_count,
         node_count: lower.node_count,
         explain: bound.explain,

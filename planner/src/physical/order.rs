@@ -8,6 +8,7 @@ use crate::optimize::expected_rows;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, SortKey};
 use plan::physical::{LimitExprs, Op, PhysicalPlan, SortSlot};
+use plan::volatility::is_volatile;
 use types::collation::Rules;
 use types::{SqlError, SqlResult};
 
@@ -120,6 +121,14 @@ impl PhysicalPlanner<'_> {
         }
     }
 
+    fn has_effect(&self, exprs: &[Expr]) -> bool {
+        let is_effect = |e: &Expr| match &e.kind {
+            ExprKind::Awaited { at, .. } => self.awaited[*at].is_volatile(),
+            _ => is_volatile(e),
+        };
+        exprs.iter().any(|expr| expr.any(&is_effect))
+    }
+
     fn limited(
         &mut self,
         mut node: PhysicalPlan,
@@ -127,8 +136,10 @@ impl PhysicalPlanner<'_> {
         ties: Option<Vec<SortSlot>>,
         rows: f64,
     ) -> PhysicalPlan {
-        // A projection computes only what is wanted.
-        if let (None, Op::Project { input, .. }) = (&ties, &mut node.op) {
+        // A projection computes only what is wanted. Effects also happen for the rows that OFFSET passes.
+        if let (None, Op::Project { input, exprs }) = (&ties, &mut node.op)
+            && (bounds.offset.is_none() || !self.has_effect(exprs))
+        {
             let below = std::mem::replace(input.as_mut(), PhysicalPlan::empty());
             **input = self.limited(below, bounds, None, rows);
             node.rows = rows;

@@ -6,6 +6,7 @@ use plan::expr::parts::{NODES_MAX, nodes_of};
 use plan::expr::{Expr, ExprKind};
 use plan::physical::*;
 use plan::pushable::is_pushable;
+use plan::volatility::is_volatile;
 use types::SqlType;
 use types::collation::Rules;
 
@@ -162,7 +163,9 @@ fn over_scan(node: &mut PhysicalPlan, exprs: Vec<Expr>) -> Option<(&mut Physical
     // Above a projection a slot is one of its outputs. What computes the output takes its place.
     while matches!(node.op, Op::Project { .. }) {
         let Op::Project { input, exprs: made } = &mut node.op else { return None };
-        if !stays_small(&exprs, made) {
+        // A call is made for each row, also if nothing reads its result.
+        let has_effect = |e: &Expr| is_volatile(e) || matches!(e.kind, ExprKind::Awaited { .. });
+        if made.iter().any(|expr| expr.any(&has_effect)) || !stays_small(&exprs, made) {
             return None;
         }
         exprs = substituted(exprs, |slot| made[slot].clone());

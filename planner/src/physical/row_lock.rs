@@ -54,6 +54,21 @@ impl PhysicalPlanner<'_> {
     }
 }
 
+/// See [`Plan::may_restart`].
+pub(super) fn may_restart(root: &PhysicalPlan, awaited: &[Awaited]) -> bool {
+    let subqueries = awaited.iter().filter_map(|awaited| match awaited {
+        Awaited::Query(sub) => Some(&sub.node),
+        Awaited::Call(_) => None,
+    });
+    subqueries.chain([root]).flat_map(PhysicalPlan::descendants).any(|node| match &node.op {
+        Op::Lock { .. } | Op::Merge(_) => true,
+        Op::Update(update) => !update.locked,
+        Op::Delete(delete) => !delete.locked,
+        Op::Scan(scan) => scan.lock.is_some() && scan.table.is_partition(),
+        _ => false,
+    })
+}
+
 fn lock_below_sort(rel: &mut LogicalPlan, lock: RowLock) -> bool {
     match rel {
         LogicalPlan::Sort { input, .. }

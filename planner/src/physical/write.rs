@@ -311,6 +311,7 @@ impl PhysicalPlanner<'_> {
             Some(holders) => Some(self.inherited_merge(holders, &target.table, &input)?),
             None => None,
         };
+        self.writes += 1;
         let node = MergeNode { target, input, row_key, old, steps, spread, policies };
         Ok(self.node(Op::Merge(Box::new(node)), Vec::new(), rows))
     }

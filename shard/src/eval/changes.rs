@@ -8,6 +8,7 @@ use crate::sequencer::latches::LatchSpans;
 use base::api::ReadAt;
 use base::api::changes::{Change, ChangesRequest, ChangesResponse};
 use base::codec::{Blob, Needs};
+use base::layout::{FORWARDING_INDEX, split_key};
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp};
 use std::cmp::Reverse;
@@ -89,7 +90,12 @@ fn place(change: &Change) -> (&Key, Reverse<Timestamp>) {
 
 /// Where changes may be: the keys of the journal, or all.
 fn candidates(call: &Call, request: &ChangesRequest, parts: &[Span], bounds: &Span) -> Vec<Span> {
-    let Some(keys) = call.replica.journal.keys(bounds, request.after, call.now()) else {
+    // Who follows a few rows should not make the range keep a journal.
+    let is_forwarding =
+        |part: &Span| matches!(split_key(&part.start), Some((_, FORWARDING_INDEX, _)));
+    let journal = (!parts.iter().all(is_forwarding)).then_some(&call.replica.journal);
+    let Some(keys) = journal.and_then(|journal| journal.keys(bounds, request.after, call.now()))
+    else {
         return parts
             .iter()
             .map(|part| part.intersect(bounds))

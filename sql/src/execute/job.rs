@@ -12,6 +12,8 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::utility::Command;
+use plan::Plan;
+use plan::physical::Awaited;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,6 +77,15 @@ pub(crate) struct Reading {
 }
 
 impl Job<'_> {
+    /// Whether an attempt of a statement that stands alone keeps its transaction after a conflict. The first one does if
+    /// it may draw from sequences, whose values the next one can then use.
+    pub(crate) fn retries_in_place(&self, attempt: u32) -> bool {
+        let Job::Plan { planned, .. } = self else { return false };
+        let has_effects =
+            |plan: &Plan| plan.may_restart && plan.awaited.iter().any(Awaited::is_volatile);
+        attempt > 1 || planned.as_ref().is_some_and(|planned| has_effects(&planned.plan))
+    }
+
     /// Another attempt sees another catalog, so it needs another plan.
     pub(crate) fn plan_again(&mut self) {
         if let Job::Plan { planned, .. } | Job::Open { planned, .. } = self {
@@ -121,7 +132,7 @@ pub(crate) async fn work<S: RowSink>(
             let Some(mut reading) = reading.take() else {
                 return Err(SqlError::internal("a paused query was run twice"));
             };
-            let rows = query::read_on(&mut reading).await;
+            let rows = query::read_on(transaction, &mut reading).await;
             part_read(transaction, reading, rows)
         }
         Job::Command { statement } => {
@@ -185,7 +196,8 @@ pub(crate) async fn open(
     if !had_snapshot {
         storage_checks::after_first_read(shared, transaction, planned).await?;
     }
-    let run = planned.start(params.clone(), shared.settings())?;
+    let mut run = planned.start(params.clone(), shared.settings())?;
+    run.execution.read_lazily();
     Ok(Box::new(Reading { run, reader }))
 }
 

@@ -8,7 +8,7 @@ use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
 use bytes::Bytes;
 use executor::Kv;
 use std::any::Any;
-use txn::{TxnLocked, TxnScan, TxnScanPage};
+use txn::{RowFate, RowMove, TxnLocked, TxnScan, TxnScanPage};
 
 impl Transaction {
     /// The session's transaction, if that is what a query reads through.
@@ -45,6 +45,19 @@ impl Kv for Transaction {
         wait: LockWait,
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
         Kv::lock(&mut self.txn, keys, strength, wait)
+    }
+
+    fn follow_rows(
+        &mut self,
+        keys: Vec<Key>,
+        strength: LockStrength,
+        wait: LockWait,
+    ) -> BoxFuture<'_, KvResult<Vec<RowFate>>> {
+        Kv::follow_rows(&mut self.txn, keys, strength, wait)
+    }
+
+    fn forward_rows(&mut self, moves: Vec<RowMove>) {
+        Kv::forward_rows(&mut self.txn, moves);
     }
 
     fn lock_free(

@@ -11,9 +11,11 @@ use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::KvError;
 use executor::{Deferred, ExecError};
+use plan::Batch;
 use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::Arc;
+use txn::Txn;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Runs a plan to its end; the command tag.
@@ -168,11 +170,38 @@ pub(crate) async fn next_rows_unchecked(
 }
 
 /// The next rows of a plan that is read piece by piece; `None` at the end.
-pub(crate) async fn read_on(reading: &mut Reading) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
+pub(crate) async fn read_on(
+    transaction: &mut Transaction,
+    reading: &mut Reading,
+) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
     let Reading { run, reader } = reading;
-    let batch = run.execution.next_batch(reader).await;
+    let batch = match run.planned.runs_code {
+        true => Box::pin(read_with_functions(transaction, run, reader)).await,
+        false => run.execution.next_batch(reader).await,
+    };
     let batch = batch.map_err(|error| exec_error(error, &run.planned))?;
     Ok(batch.map(|batch| run.hand_out(&batch)))
+}
+
+/// The query reads through its reader, and its functions run in the transaction.
+async fn read_with_functions(
+    transaction: &mut Transaction,
+    run: &mut Run,
+    reader: &mut Txn,
+) -> Result<Option<Batch>, ExecError> {
+    // The query of another cursor may have called the function that fetches.
+    let outer = transaction.read_itself();
+    let idle = run.planned.view.shared.engine.client().begin(reader.isolation(), true);
+    transaction.read_through(Box::new(std::mem::replace(reader, idle)));
+    let batch = run.execution.next_batch(transaction).await;
+
+    if let Some(own) = transaction.read_itself() {
+        *reader = *own;
+    }
+    if let Some(outer) = outer {
+        transaction.read_through(outer);
+    }
+    batch
 }
 
 /// An error of the executor as the client sees it.

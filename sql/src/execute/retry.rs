@@ -2,42 +2,52 @@
 
 use super::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, work};
 use crate::common::sink::RowSink;
+use crate::locks::advisory;
 use crate::resolve::statement_context::statement_view;
 use crate::state::cancel::run_statement;
 use crate::state::errors::{self, is_catalog_changed};
-use crate::state::notify::Pending;
+use crate::state::guc::GucMark;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::KvResult;
-use catalog::CatalogChanges;
 use std::pin::pin;
 use std::sync::Arc;
 use txn::{Isolation, SavepointId, Txn};
 use types::{SqlError, SqlResult};
 
-/// What a rollback in the store does not undo, as it was before a statement.
-struct RetryPoint {
-    changes: CatalogChanges,
+/// What a rollback in the store does not undo, as it was before a statement. Changes of the catalog are the caller's.
+pub(crate) struct RetryPoint {
     deferred: usize,
-    pending: Pending,
+    pending: (usize, usize),
     notices: usize,
+    guc: GucMark,
+    advisory: u64,
+    sequences: usize,
 }
 
 impl RetryPoint {
-    fn of(shared: &SessionState, transaction: &Transaction) -> RetryPoint {
+    pub(crate) fn of(shared: &SessionState, transaction: &Transaction) -> RetryPoint {
+        // One lock at a time.
+        let pending = shared.pending.lock().mark();
+        let notices = shared.notices.lock().len();
+        let guc = shared.guc.lock().mark();
+        let advisory = shared.transaction.advisory.lock().mark();
+        let sequences = shared.sequences.lock().mark();
         RetryPoint {
-            changes: transaction.changes.clone(),
             deferred: transaction.deferred.len(),
-            pending: shared.pending.lock().clone(),
-            notices: shared.notices.lock().len(),
+            pending,
+            notices,
+            guc,
+            advisory,
+            sequences,
         }
     }
 
     /// Undoes an attempt to run the statement, which has ended with this error. Answers whether the next one begins
     /// with its locks.
-    async fn restore(
+    pub(crate) async fn restore(
         &self,
-        shared: &SessionState,
+        shared: &Arc<SessionState>,
         transaction: &mut Transaction,
         savepoint: SavepointId,
         error: &SqlError,
@@ -46,23 +56,31 @@ impl RetryPoint {
         let keeps_locks =
             undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
 
+        // Values that were drawn under a lock have to rise in the order of its holders.
+        if keeps_locks && shared.transaction.advisory.lock().mark() == self.advisory {
+            shared.sequences.lock().reuse_since(self.sequences);
+        } else {
+            shared.sequences.lock().forget_unused();
+        }
+        if !advisory::undo_since(shared, self.advisory).await? {
+            return Err(error.clone());
+        }
+
         // The store has forgotten the attempt, and so must everything else.
-        transaction.changes = self.changes.clone();
         transaction.deferred.truncate(self.deferred);
-        *shared.pending.lock() = self.pending.clone();
-        transaction.changed();
+        shared.pending.lock().truncate(self.pending);
         shared.notices.lock().truncate(self.notices);
+        let mut guc = shared.guc.lock();
+        if guc.has_changed(&self.guc) {
+            guc.rollback_to(&self.guc);
+        }
         Ok(keeps_locks)
     }
 }
 
 /// Undoes in the store what a statement has done since a savepoint, as it runs again after this error. Answers whether
 /// it keeps its locks.
-pub(crate) async fn undo_attempt(
-    txn: &mut Txn,
-    savepoint: SavepointId,
-    error: &SqlError,
-) -> KvResult<bool> {
+async fn undo_attempt(txn: &mut Txn, savepoint: SavepointId, error: &SqlError) -> KvResult<bool> {
     if is_catalog_changed(error) || errors::is_deadlock(error) {
         txn.rollback_to(savepoint).await?;
         return Ok(false);
@@ -128,7 +146,7 @@ pub(crate) async fn run_with_retries<S: RowSink>(
     transaction.functions_running = 0;
 
     let savepoint = (!matches!(job, Job::Part { .. })).then(|| transaction.txn.savepoint());
-    let before = RetryPoint::of(shared, transaction);
+    let (before, changes) = (RetryPoint::of(shared, transaction), transaction.changes.clone());
     let is_alone = transaction.can_end;
     let (mut backoff, mut has_kept) = (BACKOFF_MIN, false);
 
@@ -159,7 +177,9 @@ pub(crate) async fn run_with_retries<S: RowSink>(
                     && transaction.txn.has_savepoint(savepoint)
                     && sink.rewind(mark) =>
             {
-                has_kept = before.restore(shared, transaction, savepoint, &error).await?;
+                transaction.changes = changes.clone();
+                transaction.changed();
+                has_kept = Box::pin(before.restore(shared, transaction, savepoint, &error)).await?;
 
                 // The conflict may have been with a change of the catalog.
                 job.plan_again();

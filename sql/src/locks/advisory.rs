@@ -14,7 +14,7 @@ use base::zoo::Bug;
 use catalog::CatalogError;
 use catalog::advisory::{self, AdvisoryKey, Attempt, Grant};
 use futures::future::{Either, select};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +27,9 @@ const POLL_MAX: Duration = Duration::from_millis(50);
 /// How long a `try` function waits for a silent node that may have the lock: until its lease can be revoked.
 const TRY_PATIENCE: Duration = LEASE_DURATION.saturating_mul(2);
 
+/// So many unlocks are remembered for a statement that runs again.
+const UNLOCKS_KEPT: usize = 1024;
+
 /// A lock in one of its strengths: true if it is shared.
 pub(crate) type HeldLock = (AdvisoryKey, bool);
 
@@ -34,15 +37,26 @@ pub(crate) type HeldLock = (AdvisoryKey, bool);
 #[derive(Default)]
 pub(crate) struct AdvisoryLocks {
     held: BTreeMap<HeldLock, Count>,
+    /// Counts locks and unlocks.
+    calls: u64,
+    /// The latest ones, oldest first.
+    unlocks: VecDeque<Unlock>,
 }
 
-/// How often a lock was taken.
+/// A lock of the session that was given back, and the numbers of both calls.
+struct Unlock {
+    lock: HeldLock,
+    taken: u64,
+    given_back: u64,
+}
+
+/// The numbers of the calls that have taken a lock.
 struct Count {
     grant: Grant,
     /// To be given back by hand, or when the session ends.
-    by_session: u32,
+    by_session: Vec<u64>,
     /// Goes with the transaction.
-    by_transaction: bool,
+    by_transaction: Option<u64>,
 }
 
 /// What a call asks for.
@@ -64,7 +78,11 @@ impl AdvisoryLocks {
 
     /// Those that go with the transaction.
     pub(crate) fn of_transaction(&self) -> BTreeSet<HeldLock> {
-        self.held.iter().filter(|(_, count)| count.by_transaction).map(|(held, _)| *held).collect()
+        self.held
+            .iter()
+            .filter(|(_, count)| count.by_transaction.is_some())
+            .map(|(held, _)| *held)
+            .collect()
     }
 
     /// The epoch of the lease in which the oldest one was taken.
@@ -73,11 +91,24 @@ impl AdvisoryLocks {
         oldest.filter(|_| !Bug::AdvisoryLockNotChecked.is_planted())
     }
 
+    /// The place for [`undo_since`].
+    pub(crate) fn mark(&self) -> u64 {
+        self.calls
+    }
+
+    fn note_unlock(&mut self, lock: HeldLock, taken: u64) {
+        if self.unlocks.len() == UNLOCKS_KEPT {
+            self.unlocks.pop_front();
+        }
+        self.calls += 1;
+        self.unlocks.push_back(Unlock { lock, taken, given_back: self.calls });
+    }
+
     /// Changes all counts; answers the locks that the session no longer needs.
-    fn end(&mut self, change: impl Fn(&HeldLock, &mut Count)) -> Vec<Grant> {
+    fn end(&mut self, mut change: impl FnMut(&HeldLock, &mut Count)) -> Vec<Grant> {
         let gone = self.held.extract_if(.., |held, count| {
             change(held, count);
-            count.by_session == 0 && !count.by_transaction
+            count.by_session.is_empty() && count.by_transaction.is_none()
         });
         gone.map(|(_, count)| count.grant).collect()
     }
@@ -85,12 +116,22 @@ impl AdvisoryLocks {
 
 /// Takes a lock; false when others hold it and they are not waited for.
 pub(crate) async fn lock(shared: &Arc<SessionState>, request: Request) -> SqlResult<bool> {
+    let call = {
+        let mut locks = shared.transaction.advisory.lock();
+        locks.calls += 1;
+        locks.calls
+    };
+    lock_as(shared, request, call).await
+}
+
+async fn lock_as(shared: &Arc<SessionState>, request: Request, call: u64) -> SqlResult<bool> {
     let held = (request.key, request.is_shared);
     let is_held = shared.transaction.advisory.lock().held.contains_key(&held);
     // A lock that the session has already is only counted.
     if !is_held {
         let Some(grant) = take(shared, request).await? else { return Ok(false) };
-        let (epoch, count) = (grant.epoch(), Count { grant, by_session: 0, by_transaction: false });
+        let (epoch, count) =
+            (grant.epoch(), Count { grant, by_session: Vec::new(), by_transaction: None });
         shared.transaction.advisory.lock().held.insert(held, count);
 
         // The lease was revoked before `end_revoked_sessions` could find the lock.
@@ -100,11 +141,11 @@ pub(crate) async fn lock(shared: &Arc<SessionState>, request: Request) -> SqlRes
     }
 
     // Each lock for the session needs an unlock of its own. Those for the transaction all end with
-    // it, so they need no number.
+    // it, so only the first counts.
     if let Some(count) = shared.transaction.advisory.lock().held.get_mut(&held) {
         match request.for_transaction {
-            true => count.by_transaction = true,
-            false => count.by_session += 1,
+            true => count.by_transaction = count.by_transaction.or(Some(call)),
+            false => count.by_session.push(call),
         }
     }
     Ok(true)
@@ -139,7 +180,7 @@ pub(crate) async fn unlock(
         let mut locks = shared.transaction.advisory.lock();
 
         // The transaction's own locks end with it: pg_advisory_unlock does not find them.
-        match locks.held.get_mut(&held).filter(|count| count.by_session > 0) {
+        match locks.held.get_mut(&held).filter(|count| !count.by_session.is_empty()) {
             None => {
                 drop(locks);
                 let mode = if is_shared { "ShareLock" } else { "ExclusiveLock" };
@@ -149,10 +190,11 @@ pub(crate) async fn unlock(
                 return Ok(false);
             }
             Some(count) => {
-                count.by_session -= 1;
+                let taken = count.by_session.pop().unwrap_or_default();
 
                 // The transaction may still hold the lock.
-                let is_last = count.by_session == 0 && !count.by_transaction;
+                let is_last = count.by_session.is_empty() && count.by_transaction.is_none();
+                locks.note_unlock(held, taken);
                 is_last.then(|| locks.held.remove(&held)).flatten()
             }
         }
@@ -165,8 +207,39 @@ pub(crate) async fn unlock(
 
 /// Gives back all that was taken for the session.
 pub(crate) async fn unlock_all(shared: &Arc<SessionState>) -> SqlResult<()> {
-    let gone = shared.transaction.advisory.lock().end(|_, count| count.by_session = 0);
+    let gone = {
+        let (mut locks, mut calls) = (shared.transaction.advisory.lock(), Vec::new());
+        let gone = locks
+            .end(|held, count| calls.extend(count.by_session.drain(..).map(|call| (*held, call))));
+        calls.into_iter().for_each(|(held, call)| locks.note_unlock(held, call));
+        gone
+    };
     give_back(shared, gone).await
+}
+
+/// Undoes the locks and unlocks of a statement that runs again. False if others have taken what it has unlocked.
+pub(crate) async fn undo_since(shared: &Arc<SessionState>, mark: u64) -> SqlResult<bool> {
+    let (gone, unlocks) = {
+        let mut locks = shared.transaction.advisory.lock();
+        if locks.calls == mark {
+            return Ok(true);
+        }
+        let gone = locks.end(|_, count| {
+            count.by_session.retain(|call| *call <= mark);
+            count.by_transaction.take_if(|call| *call > mark);
+        });
+        let first = locks.unlocks.partition_point(|unlock| unlock.given_back <= mark);
+        (gone, locks.unlocks.split_off(first))
+    };
+    give_back(shared, gone).await?;
+
+    for Unlock { lock: (key, is_shared), taken, .. } in unlocks.into_iter().rev() {
+        let request = Request { key, is_shared, for_transaction: false, waits: false };
+        if taken <= mark && !lock_as(shared, request, taken).await? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// A transaction has ended: what was taken for it goes. Answers at once if that is nothing.
@@ -176,11 +249,9 @@ pub(crate) async fn end_transaction(shared: &Arc<SessionState>) {
 
 /// A transaction keeps only these, which it had at a savepoint.
 pub(crate) async fn return_to(shared: &Arc<SessionState>, kept: &BTreeSet<HeldLock>) {
-    let gone = shared
-        .transaction
-        .advisory
-        .lock()
-        .end(|held, count| count.by_transaction &= kept.contains(held));
+    let gone = shared.transaction.advisory.lock().end(|held, count| {
+        count.by_transaction = count.by_transaction.filter(|_| kept.contains(held))
+    });
     if gone.is_empty() {
         return;
     }

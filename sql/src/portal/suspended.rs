@@ -14,7 +14,7 @@ use types::{Datum, SqlResult};
 pub(crate) enum Progress {
     /// Not started.
     Fresh,
-    /// Not started either: a cursor whose query locks rows or calls functions that may write. The query reads
+    /// Not started either: a cursor whose query locks rows or calls stable functions. The query reads
     /// through this, or as it does: it sees what was there when the cursor was declared.
     Declared(Box<Txn>),
     /// Suspended between rows. Rows of the last batch that were not wanted yet wait in front.
@@ -35,7 +35,9 @@ pub(crate) struct Suspended {
 impl Progress {
     /// A cursor whose query was opened: it has its snapshot.
     pub(crate) fn of_cursor(reading: Box<Reading>) -> Progress {
-        if !reading.run.planned.only_reads() {
+        // Functions with effects are called as the rows are fetched.
+        let planned = &reading.run.planned;
+        if !planned.is_plain_query() || (planned.runs_code && planned.plan.pace.is_empty()) {
             return Progress::Declared(Box::new(reading.reader));
         }
         // The number of rows takes the place of the 0 when they are sent.

@@ -109,6 +109,15 @@ impl PlannedStatement {
         }
         Some(CachedPlan { statement: self.clone(), view: view.clone() })
     }
+
+    /// The same for the next attempt of a running statement, for which newer statistics are no reason to fail.
+    pub(crate) fn for_retry(self: &Arc<Self>, view: &Arc<StatementContext>) -> Option<CachedPlan> {
+        self.for_view(view).or_else(|| {
+            let holds = !self.is_private
+                && self.uses.hold(&view.catalog, &|table| self.uses.statistics_mark(table));
+            holds.then(|| CachedPlan { statement: self.clone(), view: view.clone() })
+        })
+    }
 }
 
 impl CachedPlan {

@@ -51,6 +51,14 @@ impl PlanDependencies {
         };
         self.surroundings == catalog.surroundings() && self.list.iter().all(holds)
     }
+
+    /// The statistics of a table that the plan was made with.
+    pub(crate) fn statistics_mark(&self, of: Oid) -> Option<u64> {
+        self.list.iter().find_map(|found| match found {
+            Dependency::Statistics { table, mark } if *table == of => *mark,
+            _ => None,
+        })
+    }
 }
 
 /// Notes the questions that go through a view of the catalog while a statement is planned.

@@ -4,6 +4,7 @@ use super::Session;
 use crate::common::sink::RowSink;
 use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, Output, work};
 use crate::execute::retry::run_with_retries;
+use crate::locks::advisory;
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::Statement;
 use crate::routine::functions::sequence;
@@ -92,6 +93,7 @@ impl Session {
 
         // Another attempt begins with the output and the notices as they are now.
         let (mark, notices) = (sink.mark(), self.shared.notices.lock().len());
+        let locks = self.shared.transaction.advisory.lock().mark();
         let mut backoff = BACKOFF_MIN;
         let mut attempt = 1;
         loop {
@@ -101,7 +103,7 @@ impl Session {
 
             // A procedure may end this transaction, since nothing else is in it.
             transaction.can_end = true;
-            let result = if attempt > 1 && matches!(job, Job::Plan { .. }) {
+            let result = if job.retries_in_place(attempt) {
                 // Others may change its rows all the time: from now on it keeps the locks that it has got.
                 let work =
                     run_with_retries(&self.shared, &mut transaction, &mut job, &mut attempt, sink);
@@ -132,13 +134,15 @@ impl Session {
                 && attempt < ATTEMPTS_MAX
                 && !matches!(job, Job::Part { .. })
                 && !is_continued
-                && sink.rewind(mark);
+                && sink.rewind(mark)
+                && Box::pin(advisory::undo_since(&self.shared, locks)).await?;
             if !again {
                 return Err(error);
             }
 
             // The next attempt sends its notices again.
             self.shared.notices.lock().truncate(notices);
+            self.shared.sequences.lock().forget_unused();
             self.clock().sleep(backoff).await;
             backoff = (backoff * 2).min(BACKOFF_MAX);
             attempt += 1;

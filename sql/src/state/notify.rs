@@ -61,6 +61,17 @@ impl Pending {
         self.changes.is_empty() && self.sent.is_empty()
     }
 
+    /// The place for [`Pending::truncate`].
+    pub(crate) fn mark(&self) -> (usize, usize) {
+        (self.changes.len(), self.sent.len())
+    }
+
+    /// Forgets what was said since the mark.
+    pub(crate) fn truncate(&mut self, (changes, sent): (usize, usize)) {
+        self.changes.truncate(changes);
+        self.sent.truncate(sent);
+    }
+
     /// The channels after COMMIT.
     fn apply(&self, channels: &mut Vec<String>) {
         for change in &self.changes {

@@ -157,9 +157,44 @@ pub(crate) struct SessionSequences {
     taken: FxHashMap<u32, i64>,
     /// The sequences of which it has taken many.
     in_bulk: Vec<Arc<Sequence>>,
+    /// The first values that it has drawn, with their counters.
+    drawn: Vec<(u32, i64)>,
+    /// Values of an attempt that was undone, by counter, the next one last.
+    unused: FxHashMap<u32, Vec<i64>>,
 }
 
+/// A statement that has drawn more values leaves a gap when it runs again.
+const DRAWN_KEPT: usize = 16_384;
+
 impl SessionSequences {
+    pub(crate) fn note_value(&mut self, sequence: &Sequence, value: i64) {
+        self.current.insert(sequence.oid, value);
+        self.last = Some(sequence.oid);
+        if self.drawn.len() < DRAWN_KEPT {
+            self.drawn.push((sequence.storage_id, value));
+        }
+    }
+
+    /// The place for [`SessionSequences::reuse_since`].
+    pub(crate) fn mark(&self) -> usize {
+        self.drawn.len()
+    }
+
+    /// The next attempt of a statement gets the values again that were drawn since the mark.
+    pub(crate) fn reuse_since(&mut self, mark: usize) {
+        for (counter, value) in self.drawn.drain(mark.min(self.drawn.len())..).rev() {
+            self.unused.entry(counter).or_default().push(value);
+        }
+    }
+
+    pub(crate) fn take_unused(&mut self, sequence: &Sequence) -> Option<i64> {
+        self.unused.get_mut(&sequence.storage_id)?.pop()
+    }
+
+    pub(crate) fn forget_unused(&mut self) {
+        self.unused.clear();
+    }
+
     /// Counts a value that the statement takes. Returns how many it has taken before.
     pub(crate) fn count_value(&mut self, sequence: &Arc<Sequence>) -> i64 {
         let taken = self.taken.entry(sequence.storage_id).or_default();
@@ -172,6 +207,8 @@ impl SessionSequences {
     /// Returns the sequences of which the statement has taken many values.
     pub(crate) fn end_statement(&mut self) -> Vec<Arc<Sequence>> {
         self.taken.clear();
+        self.drawn.clear();
+        self.unused.clear();
         std::mem::take(&mut self.in_bulk)
     }
 }

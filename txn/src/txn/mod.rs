@@ -109,6 +109,8 @@ pub struct Txn {
     pub(crate) is_doomed: bool,
     /// A commit timestamp that was drawn together with the only lock.
     pub(crate) early_ts: Option<Timestamp>,
+    /// How often it has moved rows ([`crate::forwarding`]).
+    pub(crate) move_step: u64,
     pub(crate) kept: Option<KeptLocks>,
     pub(crate) reads: ReadSet,
     pub(crate) touched: TouchLog,
@@ -148,6 +150,7 @@ impl Txn {
             unconfirmed: Vec::new(),
             is_doomed: false,
             early_ts: None,
+            move_step: 0,
             kept: None,
             reads: ReadSet::default(),
             touched: TouchLog::default(),

@@ -115,7 +115,9 @@ fn few_keys(columns: &[Arc<Vector>], ty: SqlType, most: usize) -> SqlResult<Opti
 /// right side need not be read if a much smaller left one turns out to be empty. Otherwise the keys of the left
 /// rows have to make the right side smaller.
 pub(super) fn is_left_first(plan: &HashJoin, state: &State) -> bool {
-    if returns_right(plan.kind) {
+    let is_paced =
+        !state.plan.pace.is_empty() && plan.left.descendants().any(|node| state.is_paced(node.id));
+    if returns_right(plan.kind) || is_paced {
         return false;
     }
     let names_keys = || plan.right_keys.iter().any(|key| !scans_of(&plan.right, key).is_empty());

@@ -26,15 +26,19 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
     check_writable(view, &sequence, "nextval")?;
 
     let engine = &view.shared.engine;
-    let taken = view.shared.sequences.lock().count_value(&sequence);
-    let value = engine.counters().next_value(engine.client(), &sequence, taken).await;
+    let (unused, taken) = {
+        let mut used = view.shared.sequences.lock();
+        (used.take_unused(&sequence), used.count_value(&sequence))
+    };
+    let value = match unused {
+        None => engine.counters().next_value(engine.client(), &sequence, taken).await,
+        unused => Ok(unused),
+    };
     let value = value.map_err(|error| errors::from_kv(error, &view.catalog))?;
     let value = value.ok_or_else(|| exhausted(&sequence))?;
 
-    // `currval` and `lastval` answer with these.
-    let mut used = view.shared.sequences.lock();
-    used.current.insert(oid, value);
-    used.last = Some(oid);
+    // `currval` and `lastval` answer with it.
+    view.shared.sequences.lock().note_value(&sequence, value);
     Ok(Datum::Int8(value))
 }
 
@@ -91,6 +95,7 @@ pub(super) async fn setval(
     let to_sql = |error| errors::from_kv(error, &view.catalog);
     let set = engine.counters().set_value(engine.client(), &sequence, value, is_called);
     set.await.map_err(to_sql)?;
+    view.shared.sequences.lock().forget_unused();
     // Other processes may hold values that were fetched before.
     let renewed = renew(engine, &sequence).await;
     renewed.map_err(|error| errors::from_catalog(error, &view.catalog))?;

@@ -165,7 +165,7 @@ impl Advances for NestedReader<'_> {
 
     fn read(&mut self, mut reading: Box<job::Reading>) -> BoxFuture<'_, SqlResult<Option<Batch>>> {
         Box::pin(async move {
-            let rows = query::read_on(&mut reading).await;
+            let rows = query::read_on(self.transaction, &mut reading).await;
             self.transaction.txn.answer_for(&mut reading.reader);
             Ok(rows?.map(|rows| (reading, rows)))
         })

@@ -10,6 +10,7 @@ mod connect_by;
 mod cursors;
 mod enter;
 mod plpgsql;
+mod retry;
 mod sql;
 mod statement;
 mod tablefunc;

@@ -2,7 +2,7 @@
 
 use super::Call;
 use super::cursors::{NestedReader, is_about_cursor};
-use crate::execute::query::next_rows;
+use super::retry::NestedRun;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{CachedPlan, Text, plan_in_function};
 use crate::prepare::text::parse_body;
@@ -96,7 +96,12 @@ pub(super) async fn run_statement(
 
     if let Some(statement) = planned_node(parsed) {
         let planned = plan(call, statement, (&cached.text, Some(&cached.index)), planned)?;
-        return run_plan(call, &planned).await;
+
+        // The value is in the first row of the last statement.
+        let is_value = at + 1 == cached.len()
+            && !call.function.returns_set
+            && call.function.returns.oid != types::oid::VOID;
+        return run_plan(call, &planned, if is_value { 1 } else { usize::MAX }).await;
     }
 
     // Commands such as CREATE TABLE have no plan.
@@ -182,17 +187,19 @@ pub(super) fn current_view(
     view
 }
 
-async fn run_plan(call: &mut Call<'_>, planned: &Arc<CachedPlan>) -> SqlResult<Rows> {
-    let mut run = planned.start(call.args.clone(), call.shared.settings())?;
-    let mut rows = Vec::new();
-    while let Some(more) = next_rows(call.shared, call.transaction, &mut run).await? {
-        rows.extend(more);
+async fn run_plan(call: &mut Call<'_>, planned: &Arc<CachedPlan>, limit: usize) -> SqlResult<Rows> {
+    let (settings, params, is_volatile) =
+        (&call.shared.settings(), call.args.clone(), call.is_volatile());
+    let run = NestedRun {
+        shared: call.shared,
+        transaction: &mut *call.transaction,
+        settings,
+        params,
+        is_volatile,
+        limit,
+    };
+    let (rows, _) = run.run(planned).await?;
 
-        // The value is in the first row. A function without side effects needs no more.
-        if !call.is_volatile() && !call.function.returns_set && !rows.is_empty() {
-            break;
-        }
-    }
     let types = planned.fields.iter().flat_map(|fields| fields.iter()).map(|field| field.ty);
     Ok((types.collect(), rows))
 }

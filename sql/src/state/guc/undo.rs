@@ -47,6 +47,11 @@ impl Guc {
         self.restore(mark.values.clone());
     }
 
+    /// True if something was set since the mark.
+    pub(crate) fn has_changed(&self, mark: &GucMark) -> bool {
+        self.values != mark.values || self.before_local != mark.before_local
+    }
+
     /// A function returns: the parameters that it has for itself go back to the mark of before, and so does
     /// the role. What its code has set stays. `own`: the names in its SET clauses.
     pub(crate) fn leave_function(&mut self, mark: &GucMark, own: &[String]) {

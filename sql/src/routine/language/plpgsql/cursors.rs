@@ -1,7 +1,7 @@
 //! Cursors: OPEN, FETCH, MOVE, CLOSE, and loops over them.
 
 use super::control::Flow;
-use super::rows::Rows;
+use super::rows::{Consumer, Rows};
 use super::{Interpreter, null_not_allowed};
 use crate::common::sink::Field;
 use crate::portal::Portal;
@@ -68,19 +68,19 @@ impl Interpreter<'_> {
         let program = self.program.clone();
         Ok(match opened {
             Opened::Query(Query::Static(sql)) => {
-                ((*sql.parsed).clone(), self.start_cursor(sql).await?, scroll)
+                ((*sql.parsed).clone(), self.start_cursor(sql, Consumer::Cursor).await?, scroll)
             }
             Opened::Query(Query::Dynamic { text, using }) => {
                 let (text, types, params) = self.dynamic(text, using).await?;
                 let (parsed, planned) = self.planned_text(&text, &types).await?;
-                (parsed, Box::pin(self.start(&planned, params)).await?, scroll)
+                (parsed, Box::pin(self.start(&planned, params, Consumer::Cursor)).await?, scroll)
             }
             Opened::Declared(arguments) => {
                 let declared = program.cursor(cursor)?;
 
                 // The query reads the arguments as variables.
                 self.cursor_parameters(&declared.parameters, arguments.as_ref()).await?;
-                let rows = self.start_cursor(&declared.query).await?;
+                let rows = self.start_cursor(&declared.query, Consumer::Cursor).await?;
                 ((*declared.query.parsed).clone(), rows, declared.scroll)
             }
         })
@@ -227,7 +227,7 @@ impl Interpreter<'_> {
         }
 
         self.cursor_parameters(&declared.parameters, arguments).await?;
-        let rows = self.start_cursor(&declared.query).await?;
+        let rows = self.start_cursor(&declared.query, Consumer::Loop).await?;
 
         // Without a name it has a new one for as long as the loop runs.
         let is_unnamed = matches!(before, Datum::Null);

@@ -97,6 +97,9 @@ impl Interpreter<'_> {
                     let view = current_view(self.shared, self.transaction);
                     let settings = &self.settings;
                     let planned = plan_single(&view, &statement.ast, text, types, settings)?;
+
+                    // Unlike SELECT INTO, EXECUTE has the effects of all rows.
+                    let limit = if planned.plan.pace.is_empty() { limit } else { usize::MAX };
                     self.run_plan(&Arc::new(planned), params.clone(), limit).await?
                 }
                 parsed => {

@@ -1,7 +1,7 @@
 //! Loops.
 
 use super::control::Flow;
-use super::rows::Rows;
+use super::rows::{Consumer, Rows};
 use super::{Interpreter, null_not_allowed};
 use grammar::plpgsql::{Query, Rounds, Sql, Step, Target};
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
@@ -26,7 +26,7 @@ impl Interpreter<'_> {
             // The futures of queries are large, so they do not lie inside of that of every loop.
             Rounds::Rows { target, query } => {
                 let rows = match query {
-                    Query::Static(sql) => Box::pin(self.start_rows(sql)).await?,
+                    Query::Static(sql) => Box::pin(self.start_rows(sql, Consumer::Loop)).await?,
                     Query::Dynamic { text, using } => {
                         Box::pin(self.start_dynamic_rows(text, using)).await?
                     }

@@ -4,7 +4,7 @@ use super::Interpreter;
 use super::context::{in_prepared, in_sql};
 use super::program::Prepared;
 use super::run::{columns_of, kind_of, statement_line};
-use crate::execute::job::Reading;
+use crate::execute::job::{self, Reading};
 use crate::execute::query;
 use crate::portal::current_row::{CursorRow, with_row_keys};
 use crate::portal::suspended::Advances;
@@ -22,6 +22,14 @@ use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Rows that a query may give before it is read piece by piece.
 const ROWS_AT_ONCE: usize = 1000;
+
+/// Who takes the rows of a query.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Consumer {
+    Loop,
+    /// It may fetch any number of them, also none.
+    Cursor,
+}
 
 /// The rows of a query, some of which may not have been read yet.
 pub(super) struct Rows {
@@ -43,7 +51,7 @@ impl Rows {
 
 impl Interpreter<'_> {
     /// The rows of a query in the code.
-    pub(super) async fn start_rows(&mut self, sql: &Sql) -> SqlResult<Rows> {
+    pub(super) async fn start_rows(&mut self, sql: &Sql, consumer: Consumer) -> SqlResult<Rows> {
         if let Parsed::Utility(..) = &*sql.parsed {
             return Err(not_a_query(sql));
         }
@@ -57,7 +65,7 @@ impl Interpreter<'_> {
             return Err(not_a_query(sql));
         }
         self.note_place(prepared.context.clone());
-        let rows = Box::pin(self.start(&planned, params)).await;
+        let rows = Box::pin(self.start(&planned, params, consumer)).await;
         rows.map_err(|error| in_prepared(error, &prepared))
     }
 
@@ -72,7 +80,7 @@ impl Interpreter<'_> {
         self.note_place(Some(line.as_str().into()));
         let rows = async {
             let (_, planned) = self.planned_text(&text, &types).await?;
-            Box::pin(self.start(&planned, params)).await
+            Box::pin(self.start(&planned, params, Consumer::Loop)).await
         };
         rows.await.map_err(|error| in_sql(error, &text, &line))
     }
@@ -104,8 +112,21 @@ impl Interpreter<'_> {
         &mut self,
         planned: &Arc<CachedPlan>,
         params: Vec<Datum>,
+        consumer: Consumer,
     ) -> SqlResult<Rows> {
         let columns = columns_of(planned).unwrap_or_default();
+
+        // Functions with effects are called as the rows are fetched.
+        if consumer == Consumer::Cursor
+            && self.is_fresh
+            && planned.is_plain_query()
+            && !planned.plan.pace.is_empty()
+        {
+            self.transaction.txn.next_in_function(true);
+            let reading =
+                Some(job::open(self.shared, self.transaction, planned, &params.into()).await?);
+            return Ok(Rows { reading, ..Rows::known(columns, Vec::new()) });
+        }
 
         // Writes and locks have to happen now, not when the code asks for the rows.
         if !planned.only_reads() {
@@ -158,11 +179,11 @@ impl Interpreter<'_> {
     }
 
     /// The rows of a cursor's query, with their keys if it can tell them.
-    pub(super) async fn start_cursor(&mut self, sql: &Sql) -> SqlResult<Rows> {
+    pub(super) async fn start_cursor(&mut self, sql: &Sql, consumer: Consumer) -> SqlResult<Rows> {
         match self.with_keys(sql) {
             Some((prepared, planned, params, current)) => {
                 self.note_place(prepared.context.clone());
-                let rows = Box::pin(self.start(&planned, params)).await;
+                let rows = Box::pin(self.start(&planned, params, consumer)).await;
                 let mut rows = rows.map_err(|error| in_prepared(error, &prepared))?;
 
                 // The code does not see the columns with the keys.
@@ -171,7 +192,7 @@ impl Interpreter<'_> {
                 rows.current = Some(Arc::new(current));
                 Ok(rows)
             }
-            None => self.start_rows(sql).await,
+            None => self.start_rows(sql, consumer).await,
         }
     }
 

@@ -4,14 +4,13 @@ use super::context::{in_prepared, in_sql};
 use super::program::Prepared;
 use super::{Interpreter, current_view, settings_of};
 use crate::common::names::fold;
-use crate::execute::query::next_rows;
-use crate::execute::retry::{finish_spills, may_pass, undo_attempt};
+use crate::execute::retry::finish_spills;
 use crate::portal::cursors::Fetched;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::CachedPlan;
 use crate::routine::language::columns::{self, Columns};
 use crate::routine::language::cursors::is_about_cursor;
-use crate::state::errors;
+use crate::routine::language::retry::NestedRun;
 use crate::utility::show::show_in_code;
 use crate::utility::{Code, Command, Language};
 use executor::simple_row;
@@ -19,15 +18,7 @@ use grammar::Parsed;
 use grammar::plpgsql::{Sql, SqlKind};
 use sqlparser::ast::Statement;
 use std::sync::Arc;
-use std::time::Duration;
-use txn::Isolation;
-use types::{Datum, Oid, SqlError, SqlResult, SqlType};
-
-/// How often a statement is run again after a conflict.
-const ATTEMPTS_MAX: u32 = 100;
-/// First pause between attempts; doubles up to [`BACKOFF_MAX`].
-const BACKOFF_MIN: Duration = Duration::from_millis(1);
-const BACKOFF_MAX: Duration = Duration::from_millis(100);
+use types::{Datum, Oid, SqlResult, SqlType};
 
 /// What a statement has given.
 #[derive(Default)]
@@ -95,84 +86,26 @@ impl Interpreter<'_> {
         answer.map_err(|error| in_prepared(error, prepared))
     }
 
-    /// Runs a plan to its end. Under READ COMMITTED it is run again after a conflict, as a client's
-    /// statement is: each statement of a volatile function has a snapshot of its own.
+    /// Runs a plan, of a query up to `limit` rows.
     pub(super) async fn run_plan(
         &mut self,
         planned: &Arc<CachedPlan>,
         params: Arc<[Datum]>,
         limit: usize,
     ) -> SqlResult<StatementResult> {
-        // Only writes and locks conflict with rows that others have changed.
-        let may_conflict = planned.is_write() || planned.has_locks();
-        let is_repeatable =
-            may_conflict && self.is_fresh && self.transaction.isolation == Isolation::ReadCommitted;
+        let run = NestedRun {
+            shared: self.shared,
+            transaction: &mut *self.transaction,
+            settings: &self.settings,
+            params,
+            is_volatile: self.is_fresh,
+            limit,
+        };
+        let result = run.run(planned).await;
 
-        // All attempts have one savepoint: the locks of the first ones may have to go as well.
-        let savepoint = is_repeatable.then(|| self.transaction.txn.savepoint());
-        let deferred = self.transaction.deferred.len();
-        let (mut backoff, mut has_kept, mut planned) = (BACKOFF_MIN, false, planned.clone());
-        for attempt in 1.. {
-            self.transaction.txn.next_in_function(self.is_fresh);
-
-            let result = self.run_once(&planned, params.clone(), limit).await;
-
-            // The statement may have changed the settings.
-            self.settings = settings_of(self.shared, self.transaction);
-            let Some(savepoint) = savepoint else { return result };
-            match result {
-                Err(error)
-                    if may_pass(&error, has_kept)
-                        && attempt < ATTEMPTS_MAX
-                        && self.transaction.txn.has_savepoint(savepoint) =>
-                {
-                    let undone = undo_attempt(&mut self.transaction.txn, savepoint, &error).await;
-                    has_kept = undone.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
-
-                    // The attempt's rows are gone, and with them the foreign keys that were left for later.
-                    self.transaction.deferred.truncate(deferred);
-                    self.shared.engine.clock().sleep(backoff).await;
-                    backoff = (backoff * 2).min(BACKOFF_MAX);
-
-                    // The conflict may have been with a change of the catalog.
-                    let view = current_view(self.shared, self.transaction);
-                    let Some(fresh) = planned.statement().for_view(&view) else {
-                        self.transaction.txn.release(savepoint);
-                        return Err(error);
-                    };
-                    planned = Arc::new(fresh);
-                }
-                result => {
-                    self.transaction.txn.release(savepoint);
-                    return result;
-                }
-            }
-        }
-        Err(SqlError::internal("the statement was never run"))
-    }
-
-    async fn run_once(
-        &mut self,
-        planned: &Arc<CachedPlan>,
-        params: Arc<[Datum]>,
-        limit: usize,
-    ) -> SqlResult<StatementResult> {
-        // A loop over short statements has to end when the client cancels it.
-        self.check_interrupted()?;
-        let mut run = planned.start(params, self.settings.clone())?;
-        let mut rows = Vec::new();
-        while let Some(more) = next_rows(self.shared, self.transaction, &mut run).await? {
-            rows.extend(more);
-
-            // Only a query without side effects may stop before its end.
-            if planned.only_reads() && rows.len() >= limit {
-                rows.truncate(limit);
-                return Ok(StatementResult::of_query(columns_of(planned), rows));
-            }
-        }
-
-        let columns = columns_of(planned);
-        let count = count_in(&run.tag());
+        // The statement may have changed the settings.
+        self.settings = settings_of(self.shared, self.transaction);
+        let ((rows, count), columns) = (result?, columns_of(planned));
         Ok(StatementResult {
             columns,
             rows,

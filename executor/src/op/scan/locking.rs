@@ -1,0 +1,192 @@
+//! Scans that lock their rows. As in PostgreSQL, a row is locked if it satisfies the conditions at the snapshot. If it has
+//! changed since, its newest version has to satisfy them too, under whatever key that is.
+
+use super::{ScanOp, key_set};
+use crate::errors::{ExecError, ExecResult};
+use crate::keys::KeySet;
+use crate::kv::present;
+use crate::rows::filters;
+use crate::state::Cx;
+use base::Key;
+use base::api::lock::LockWait;
+use base::layout::PRIMARY_INDEX;
+use base::zoo::Bug;
+use bytes::Bytes;
+use plan::Command;
+use plan::batch::{BATCH_ROWS, Batch};
+use plan::logical::RowLock;
+use plan::physical::Scan;
+use txn::{RowFate, TxnLocked};
+
+/// A row of the snapshot, as its lock has found it.
+#[derive(Clone)]
+struct LockedRow {
+    key: Key,
+    value: Option<Bytes>,
+    is_changed: bool,
+}
+
+impl ScanOp {
+    /// Queues rows for their locks that were not read yet.
+    pub(super) async fn queue_keys(
+        &mut self,
+        scan: &Scan,
+        keys: &[Key],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        // The one row of a unique key is read by its lock, which saves a request.
+        if scan.keys.is_point() || filters(scan).next().is_none() {
+            self.unlocked.extend(keys.iter().cloned());
+            return Ok(());
+        }
+
+        let values = self.get(scan, keys, cx).await?;
+        let Some(mut batch) = self.decoded(present(keys.iter().cloned(), values))? else {
+            return Ok(());
+        };
+        if let Some(filter) = &scan.filter {
+            batch = cx.filtered(filter, batch).await?;
+        }
+        self.queue_rows(scan, batch, cx).await
+    }
+
+    /// The same for rows that have passed the condition of the shards.
+    pub(super) async fn queue_rows(
+        &mut self,
+        scan: &Scan,
+        mut batch: Batch,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        if let Some(filter) = &scan.local_filter {
+            batch = cx.filtered(filter, batch).await?;
+        }
+        let last = batch.columns.len().saturating_sub(1);
+        self.unlocked.extend((0..batch.rows).filter_map(|row| batch.key_at(last, row)));
+        Ok(())
+    }
+
+    /// Locks the next rows. Those that are not asked for stay unlocked, so that SKIP LOCKED leaves them to others.
+    pub(super) async fn lock_next(
+        &mut self,
+        scan: &Scan,
+        lock: RowLock,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let most = if cx.state.is_paced(self.id) { 1 } else { BATCH_ROWS };
+        let count = self.left.map_or(most, |left| most.min(left as usize)).min(self.unlocked.len());
+        let keys: Vec<Key> = self.unlocked.drain(..count).collect();
+        cx.state.count_read(self.id, scan, count as u64);
+
+        let locked = cx.txn.lock(keys.clone(), lock.strength, lock.wait).await?;
+        let held = |(key, found)| match found {
+            TxnLocked::Held { value, changed } => {
+                Some(LockedRow { key, value, is_changed: changed })
+            }
+            TxnLocked::Skipped | TxnLocked::Younger => None,
+        };
+        let mut rows: Vec<LockedRow> = keys.into_iter().zip(locked).filter_map(held).collect();
+
+        if rows.iter().any(|row| row.is_changed) && follows_rows(scan, lock) {
+            // While a row has the unique key, no other one can. So a hot row costs no further request.
+            if scan.keys.is_point() {
+                self.take_locked(scan, rows.clone(), cx).await?;
+                if !self.ready.is_empty() {
+                    return Ok(());
+                }
+                rows.iter_mut().for_each(|row| row.value = None);
+            }
+            Box::pin(self.follow(scan, &mut rows, lock, cx)).await?;
+        }
+        self.take_locked(scan, rows, cx).await
+    }
+
+    /// Replaces changed rows that have moved.
+    async fn follow(
+        &mut self,
+        scan: &Scan,
+        rows: &mut [LockedRow],
+        lock: RowLock,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let keys = rows.iter().filter(|row| row.is_changed).map(|row| row.key.clone()).collect();
+        let fates = cx.txn.follow_rows(keys, lock.strength, lock.wait).await?;
+        let has_moved = fates.iter().any(|fate| matches!(fate, RowFate::Moved(..)));
+        let wanted = match has_moved && scan.index == PRIMARY_INDEX {
+            true => Some(cx.evaluate(|env| key_set(scan, env)).await?),
+            false => None,
+        };
+
+        // A write under the new key would hide the row that the snapshot shows there from the rest of the scan.
+        let comes_last =
+            cx.state.plan.command != Command::Select && !scan.ordered && scan.limit.is_none();
+        let mut fates = fates.into_iter();
+        for row in rows.iter_mut().filter(|row| row.is_changed) {
+            match fates.next().unwrap_or(RowFate::Unknown) {
+                RowFate::InPlace => {}
+                RowFate::Unknown if row.value.is_some() => {}
+                RowFate::Unknown | RowFate::InOtherPartition => return Err(ExecError::Restart),
+                RowFate::Deleted => row.value = None,
+                RowFate::Moved(key, _)
+                    if wanted.as_ref().is_some_and(|set| !contains(set, &key)) =>
+                {
+                    row.value = None
+                }
+                RowFate::Moved(key, value) if comes_last => {
+                    cx.state.charge(key.len() + value.len())?;
+                    self.moved.push((key, value));
+                    row.value = None;
+                }
+                RowFate::Moved(key, value) => (row.key, row.value) = (key, Some(value)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the moved rows that have waited for the end of the scan.
+    pub(super) async fn take_moved(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let moved = std::mem::take(&mut self.moved);
+        cx.state.release(moved.iter().map(|(key, value)| key.len() + value.len()).sum());
+        self.gather(scan, moved, true, cx).await
+    }
+
+    /// Keeps the rows that satisfy the conditions as they are now.
+    async fn take_locked(
+        &mut self,
+        scan: &Scan,
+        mut rows: Vec<LockedRow>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        // A statement changes a row once.
+        rows.retain(|row| row.value.is_some() && !cx.txn.is_hidden(&row.key));
+        let mut rows = rows.into_iter().peekable();
+
+        // A volatile condition is not asked twice about one version.
+        while let Some(is_changed) = rows.peek().map(|row| row.is_changed) {
+            let run = std::iter::from_fn(|| rows.next_if(|row| row.is_changed == is_changed));
+            let run: Vec<(Key, Bytes)> =
+                run.filter_map(|row| Some((row.key, row.value?))).collect();
+            if is_changed || scan.keys.is_point() {
+                self.gather(scan, run, true, cx).await?;
+            } else if let Some(batch) = self.decoded(run)? {
+                self.ready.push_back(batch.project(&scan.emit));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether a row may still be wanted after it has left its key. SKIP LOCKED leaves it out: its mover had locked it.
+fn follows_rows(scan: &Scan, lock: RowLock) -> bool {
+    let is_by_key = scan.index == PRIMARY_INDEX && scan.keys.is_point();
+    let may_move = scan.table.is_partition() || (scan.table.row_id().is_none() && !is_by_key);
+    may_move && lock.wait != LockWait::Skip && !Bug::MovedRowSkipped.is_planted()
+}
+
+fn contains(set: &KeySet, key: &Key) -> bool {
+    match set {
+        KeySet::Points(keys) => keys.binary_search(key).is_ok(),
+        KeySet::Spans(spans) => spans
+            .get(spans.partition_point(|span| span.end <= *key))
+            .is_some_and(|span| span.contains(key)),
+    }
+}

@@ -1,0 +1,105 @@
+//! Runs a plan inside a function. Under READ COMMITTED it runs again after a conflict, as a client's statement does: each
+//! statement of a volatile function has a snapshot of its own, and what the function has done before is not repeated.
+
+use super::statement::current_view;
+use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN};
+use crate::execute::query::next_rows;
+use crate::execute::retry::{RetryPoint, may_pass};
+use crate::prepare::planning::CachedPlan;
+use crate::state::errors::is_catalog_changed;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use plan::Command;
+use std::sync::Arc;
+use txn::Isolation;
+use types::{Datum, Settings, SqlResult};
+
+/// The rows of a statement, and how many it has read or written.
+type CountedRows = (Vec<Vec<Datum>>, Option<u64>);
+
+/// How a function runs one of its statements.
+pub(super) struct NestedRun<'a> {
+    pub shared: &'a Arc<SessionState>,
+    pub transaction: &'a mut Transaction,
+    pub settings: &'a Settings,
+    pub params: Arc<[Datum]>,
+    pub is_volatile: bool,
+    /// Of a query only so many rows are wanted.
+    pub limit: usize,
+}
+
+impl NestedRun<'_> {
+    pub(super) async fn run(mut self, planned: &Arc<CachedPlan>) -> SqlResult<CountedRows> {
+        // Only writes and locks conflict with rows that others have changed.
+        let may_conflict = planned.is_write() || planned.has_locks();
+        if !may_conflict
+            || !self.is_volatile
+            || self.transaction.isolation != Isolation::ReadCommitted
+        {
+            return self.attempt(planned).await;
+        }
+
+        // All attempts have one savepoint: the locks of the first ones may have to go as well.
+        let savepoint = self.transaction.txn.savepoint();
+        let (before, catalog) =
+            (RetryPoint::of(self.shared, self.transaction), self.transaction.changes_version);
+        let (mut backoff, mut has_kept, mut planned, mut attempts) =
+            (BACKOFF_MIN, false, planned.clone(), 1);
+        let result = loop {
+            let error = match self.attempt(&planned).await {
+                Err(error)
+                    if may_pass(&error, has_kept)
+                        && attempts < ATTEMPTS_MAX
+                        && self.transaction.txn.has_savepoint(savepoint) =>
+                {
+                    error
+                }
+                result => break result,
+            };
+            // Only the client's statement can undo DDL.
+            if self.transaction.changes_version != catalog && !is_catalog_changed(&error) {
+                break Err(error);
+            }
+
+            has_kept =
+                Box::pin(before.restore(self.shared, self.transaction, savepoint, &error)).await?;
+            self.shared.engine.clock().sleep(backoff).await;
+            (backoff, attempts) = ((backoff * 2).min(BACKOFF_MAX), attempts + 1);
+
+            // The conflict may have been with a change of the catalog.
+            let view = current_view(self.shared, self.transaction);
+            let Some(fresh) = planned.statement().for_retry(&view) else { break Err(error) };
+            planned = Arc::new(fresh);
+        };
+
+        self.transaction.txn.release(savepoint);
+        if attempts > 1 {
+            self.shared.sequences.lock().forget_unused();
+        }
+        result
+    }
+
+    async fn attempt(&mut self, planned: &Arc<CachedPlan>) -> SqlResult<CountedRows> {
+        // A loop over short statements has to end when the client cancels it.
+        self.shared.interrupted().map_or(Ok(()), Err)?;
+        self.transaction.txn.next_in_function(self.is_volatile);
+        let mut run = planned.start(self.params.clone(), self.settings.clone())?;
+        if self.limit < usize::MAX
+            && planned.command == Command::Select
+            && !planned.plan.writes_aside
+        {
+            run.execution.stop_after(self.limit);
+        }
+
+        let mut rows = Vec::new();
+        while let Some(more) = next_rows(self.shared, self.transaction, &mut run).await? {
+            rows.extend(more);
+        }
+        let count = match planned.command {
+            Command::Select => Some(run.rows_sent),
+            Command::Call | Command::Explain => None,
+            _ => Some(run.execution.rows_affected()),
+        };
+        Ok((rows, count))
+    }
+}

@@ -1,0 +1,198 @@
+//! Rows whose primary key changes leave forwarding entries, by which a statement that has waited finds them again.
+//!
+//! ```text
+//! prefix(storage, 0) | old key | step | DEPARTURE | new key
+//! prefix(storage, 0) | new key | step | ARRIVAL   | old key
+//! prefix(storage, 0) | old key | step | EXIT                   to another partition
+//! ```
+//!
+//! **The entries of a move commit with it, and last as long as a snapshot that shows the row in its old place.** They are
+//! tombstones: only the feed shows them, and garbage collection removes them
+//! (`docs/decisions/0047-waiters-follow-moved-rows.md`).
+
+use crate::client::TxnClient;
+use crate::lock_rows::newest;
+use crate::txn::Txn;
+use base::api::lock::{LockRequest, LockStrength, LockWait};
+use base::codec::Since;
+use base::layout::{FORWARDING_INDEX, INDEX_PREFIX_LEN, index_prefix, table_of};
+use base::{Key, KvError, KvResult, Span, Timestamp, Version};
+use bytes::Bytes;
+
+/// Kinds of entries. Within a step, all rows leave before any arrives.
+const DEPARTURE: u8 = 0;
+const EXIT: u8 = 1;
+const ARRIVAL: u8 = 2;
+
+/// A row that leaves its key.
+pub struct RowMove {
+    pub from: Key,
+    /// `None`: to another partition.
+    pub to: Option<Key>,
+}
+
+/// What has become of a row since the statement's snapshot.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RowFate {
+    /// It has not moved, and no other row has moved to its key.
+    InPlace,
+    /// It is locked under this key, and has this value.
+    Moved(Key, Bytes),
+    /// It was deleted, whatever its key holds now.
+    Deleted,
+    InOtherPartition,
+    /// The cluster's version has no forwarding entries yet.
+    Unknown,
+}
+
+/// When a row has moved: the commit, and the step within that transaction.
+type MoveTime = (Timestamp, u64);
+
+/// A forwarding entry of some key.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ForwardingEntry {
+    time: MoveTime,
+    kind: u8,
+    other: Key,
+}
+
+/// A row that is being followed.
+struct Trail {
+    /// Its place among the answers.
+    place: usize,
+    key: Key,
+    /// Since when it is under that key.
+    since: MoveTime,
+    /// The key was locked after that.
+    is_locked: bool,
+}
+
+impl Txn {
+    /// Writes the entries of rows that move at the same time, so that they may take each other's keys.
+    pub fn forward_rows(&mut self, moves: Vec<RowMove>) {
+        if !self.has_forwarding() {
+            return;
+        }
+
+        self.move_step += 1;
+        let step = self.move_step;
+        for RowMove { from, to } in moves {
+            let Some(to) = to else {
+                self.delete_unconditional(entry_key(&from, step, EXIT, &[]));
+                continue;
+            };
+            self.delete_unconditional(entry_key(&from, step, DEPARTURE, columns_of(&to)));
+            self.delete_unconditional(entry_key(&to, step, ARRIVAL, columns_of(&from)));
+        }
+    }
+
+    /// Finds and locks the rows that the snapshot shows under these keys, which [`Txn::lock_rows`] has found changed.
+    pub async fn follow_rows(
+        &mut self,
+        keys: Vec<Key>,
+        strength: LockStrength,
+        wait: LockWait,
+    ) -> KvResult<Vec<RowFate>> {
+        let Some(snapshot) = self.view.ts().filter(|_| self.has_forwarding()) else {
+            return Ok(vec![RowFate::Unknown; keys.len()]);
+        };
+        let mut fates = vec![RowFate::InPlace; keys.len()];
+        let begin =
+            |(place, key)| Trail { place, key, since: (snapshot, u64::MAX), is_locked: true };
+        let mut trails: Vec<Trail> = keys.into_iter().enumerate().map(begin).collect();
+
+        // A trail ends where no entry has followed the lock: the row may move on while that is waited for.
+        while !trails.is_empty() {
+            let entries = self.next_entries(&trails, snapshot).await?;
+            let mut arrived = Vec::new();
+            for (trail, entry) in std::mem::take(&mut trails).into_iter().zip(entries) {
+                match entry {
+                    None if trail.is_locked => {}
+                    None => arrived.push(Trail { is_locked: true, ..trail }),
+                    Some(ForwardingEntry { kind: DEPARTURE, time, other }) => {
+                        trails.push(Trail { key: other, since: time, is_locked: false, ..trail });
+                    }
+                    Some(ForwardingEntry { kind: EXIT, .. }) => {
+                        fates[trail.place] = RowFate::InOtherPartition
+                    }
+                    // Another row has found the key free.
+                    Some(_) => fates[trail.place] = RowFate::Deleted,
+                }
+            }
+
+            let keys = arrived.iter().map(|trail| trail.key.clone()).collect();
+            let request = LockRequest {
+                keys,
+                strength,
+                wait,
+                rows_only: true,
+                accepts_proposed: Since(false),
+            };
+            let locked = self.send_lock(request).await?;
+            for trail in arrived {
+                let value = match self.buffer.get(&trail.key) {
+                    Some(slot) => slot.change.value().cloned(),
+                    None => locked.get(&trail.key).and_then(newest).and_then(|(value, _)| value),
+                };
+                fates[trail.place] = value
+                    .map_or(RowFate::Deleted, |value| RowFate::Moved(trail.key.clone(), value));
+                trails.push(trail);
+            }
+        }
+        Ok(fates)
+    }
+
+    fn has_forwarding(&self) -> bool {
+        self.core.env.transport.active_version() >= Version::INTEGRITY
+    }
+
+    /// For each trail, the first entry of its key since the row has come there.
+    async fn next_entries(
+        &mut self,
+        trails: &[Trail],
+        snapshot: Timestamp,
+    ) -> KvResult<Vec<Option<ForwardingEntry>>> {
+        let prefixes: Vec<Key> =
+            trails.iter().map(|trail| entry_prefix(&trail.key).into()).collect();
+        let spans = prefixes.iter().cloned().map(Span::prefix).collect();
+        let now = self.core.oracle.now().await?;
+        let mut feed = TxnClient { core: self.core.clone() }.feed(spans, snapshot, now);
+        let mut changes = Vec::new();
+        while let Some(page) = feed.next().await? {
+            changes.extend(page);
+        }
+
+        let next = |(trail, prefix): (&Trail, &Key)| -> KvResult<Option<ForwardingEntry>> {
+            let first = changes.partition_point(|change| change.key < *prefix);
+            let own = changes[first..].iter().take_while(|change| change.key.starts_with(prefix));
+            let entries =
+                own.map(|change| decode(&trail.key, &change.key[prefix.len()..], change.ts));
+            let entries = entries.collect::<KvResult<Vec<_>>>()?;
+            Ok(entries.into_iter().filter(|entry| entry.time > trail.since).min())
+        };
+        trails.iter().zip(&prefixes).map(next).collect()
+    }
+}
+
+fn columns_of(row: &Key) -> &[u8] {
+    &row[INDEX_PREFIX_LEN..]
+}
+
+fn entry_prefix(row: &Key) -> Vec<u8> {
+    let mut prefix = index_prefix(table_of(row).unwrap_or_default(), FORWARDING_INDEX);
+    prefix.extend_from_slice(columns_of(row));
+    prefix
+}
+
+fn entry_key(row: &Key, step: u64, kind: u8, other: &[u8]) -> Key {
+    [&entry_prefix(row)[..], &step.to_be_bytes(), &[kind], other].concat().into()
+}
+
+/// Reads what stands behind the prefix of a row's entry.
+fn decode(row: &Key, rest: &[u8], commit: Timestamp) -> KvResult<ForwardingEntry> {
+    let Some((step, [kind, other @ ..])) = rest.split_first_chunk::<8>() else {
+        return Err(KvError::Fatal("a forwarding entry is damaged".into()));
+    };
+    let other = [&row[..INDEX_PREFIX_LEN], other].concat().into();
+    Ok(ForwardingEntry { time: (commit, u64::from_be_bytes(*step)), kind: *kind, other })
+}
