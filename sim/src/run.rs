@@ -12,6 +12,7 @@ use crate::placement;
 use crate::scenario::{Scenario, Theme};
 use crate::upgrade::Operator;
 use crate::workload::statements::backups::{self, Copies};
+use crate::workload::statements::ddl_fault;
 use crate::workload::{bank, duty, statements};
 use base::zoo::Bug;
 use base::{KvError, NodeId};
@@ -98,6 +99,9 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
         let tinkering = join_all(operator.clone().map(|operator| operator.tinker(end)));
         let losses =
             join_all(is_placed.then(|| placement::disturb(clients.clone(), nodes.1 > 1, end)));
+        if let Some(pause) = ddl_pause(&executor, scenario, theme) {
+            executor.spawn(Owner::OUTSIDE, Box::pin(ddl_fault::run(clients.clone(), pause, end)));
+        }
         let copies = Arc::new(Mutex::new(Copies::new()));
         if theme == Theme::Jobs {
             executor.spawn(
@@ -132,6 +136,15 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
     let trace_hash = executor.trace_hash();
     cluster.end();
     Outcome { trace_hash, violations, tally }
+}
+
+/// The average pause between two DDL statements that strike the workload's tables; `None` for a run without.
+fn ddl_pause(executor: &Executor, scenario: Scenario, theme: Theme) -> Option<Duration> {
+    match theme {
+        _ if !scenario.has_sql() => None,
+        Theme::Ddl => Some(Duration::from_millis(300)),
+        _ => executor.chance(0.4).then_some(Duration::from_secs(1)),
+    }
 }
 
 /// Pauses the mirror if there is one, and else makes copies.

@@ -40,6 +40,8 @@ pub enum Theme {
     Prepared,
     /// Sessions queue for one row, whose lock passes at proposal, and sum a table by its column blocks.
     HotRows,
+    /// DDL strikes all the time, while snapshots, row locks and foreign key checks stay open.
+    Ddl,
 }
 
 impl Scenario {

@@ -245,6 +245,30 @@ fn seeds_with_hot_rows() {
 }
 
 #[test]
+fn seeds_with_ddl() {
+    run_theme(Theme::Ddl);
+}
+
+#[test]
+fn the_bugs_beside_ddl_are_found() {
+    let bugs = [
+        (Bug::YoungStorageRead, Scenario::Schema),
+        (Bug::MovedRowSkipped, Scenario::Schema),
+        (Bug::RowLocksAbandoned, Scenario::References),
+        (Bug::ReferencingNotPinned, Scenario::References),
+        (Bug::AbandonedReadsPass, Scenario::Locks),
+        (Bug::LiveStorageSwept, Scenario::Locks),
+    ];
+    on_all_cores(bugs.into_iter(), |(bug, scenario)| {
+        let mut seeds = (1..).filter(|seed| Scenario::of(*seed) == scenario).take(100);
+        let violations = |seed, bug| run_with(seed, Theme::Ddl, bug).violations;
+        let seed = seeds.find(|seed| !violations(*seed, Some(bug)).is_empty());
+        eprintln!("{bug:?}: seed {seed:?}");
+        assert!(seed.is_some_and(|seed| violations(seed, None).is_empty()), "{bug:?}");
+    });
+}
+
+#[test]
 fn the_bugs_of_the_themes_are_found() {
     on_all_cores(THEME_ZOO.into_iter(), |(bug, theme)| {
         let is_found = |seed| !run_with(seed, theme, Some(bug)).violations.is_empty();

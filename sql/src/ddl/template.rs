@@ -87,6 +87,7 @@ impl Ddl<'_> {
 
     /// Rows were read under these descriptors.
     async fn check_unchanged(&mut self, objects: &[Descriptor], template: Oid) -> SqlResult<()> {
+        self.catch_up().await?;
         let now = contents(&self.shared.engine.catalog().current(), template)?;
         let versions = |all: &[Descriptor]| {
             all.iter().map(|own| (own.oid(), own.header().version)).collect::<Vec<_>>()

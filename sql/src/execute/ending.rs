@@ -1,5 +1,6 @@
 //! How transactions begin and end: for clients, and for procedures that end them in the middle.
 
+use super::storage_checks::secure_reads;
 use crate::ddl;
 use crate::locks::advisory;
 use crate::locks::fence::Fences;
@@ -265,12 +266,12 @@ async fn prepare(
     transaction: &mut Transaction,
     has_ddl: bool,
 ) -> SqlResult<Option<Timestamp>> {
-    if transaction.txn.isolation() == Isolation::Serializable
-        && transaction.txn.has_writes()
-        && prepared_reads::pin_list(shared, transaction)
-    {
-        let writes = prepared::stored(&transaction.txn.written_spans());
-        Box::pin(prepared_reads::check_writes(&shared.engine, writes)).await?;
+    if transaction.txn.isolation() == Isolation::Serializable && transaction.txn.has_writes() {
+        Box::pin(secure_reads(shared, transaction, false)).await?;
+        if prepared_reads::pin_list(shared, transaction) {
+            let writes = prepared::stored(&transaction.txn.written_spans());
+            Box::pin(prepared_reads::check_writes(&shared.engine, writes)).await?;
+        }
     }
 
     require_lease(shared, transaction, has_ddl)?;

@@ -4,6 +4,7 @@ use super::ending::{
     commit_error, finish_log, release_fences, require_lease, roll_back, run_deferred,
     warn_of_unannounced,
 };
+use super::storage_checks::secure_reads;
 use crate::ddl;
 use crate::portal::cursors;
 use crate::resolve::statement_context::StatementContext;
@@ -73,6 +74,7 @@ async fn list(
 
     finish_log(shared, transaction).await?;
 
+    secure_reads(shared, transaction, true).await?;
     let (engine, fences) = (&shared.engine, transaction.fences.taken());
     let lease = engine.catalog().lease_epoch();
     require_lease(shared, transaction, false)?;

@@ -5,14 +5,21 @@
 //! * `locks`: counters that are read and written under a lock; no two holders at once.
 //! * `hot_rows`: increments of one row and sums of many; what a session sees is committed, and current.
 //! * `two_phase`: write skew among prepared transactions; also the commits of `schema` and `locks` in two steps.
+//! * `snapshots`: snapshots that outlast DDL, and changes of primary keys; every statement finds all its rows.
+//! * `orders`: foreign key checks that stay open during DDL; no orphan.
+//! * `templates`: copies of a database beside the sweeper.
 //! * `backups`: copies of the database, by backup and restore.
 
 pub(crate) mod backups;
 pub(crate) mod connection;
+pub(crate) mod ddl_fault;
 mod hot_rows;
 mod locks;
+mod orders;
 mod references;
 mod schema;
+mod snapshots;
+mod templates;
 mod two_phase;
 
 use crate::clients::Clients;
@@ -26,6 +33,35 @@ use types::SqlResult;
 
 /// Most transactions of one session.
 const TRANSACTIONS_MAX: u64 = 4;
+
+/// What the sessions of a run do.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Workload {
+    References,
+    Schema,
+    Locks,
+    HotRows,
+    Bids,
+    Snapshots,
+    Orders,
+    /// Bids, and now and then a copy.
+    Templates,
+}
+
+impl Workload {
+    fn of(clients: &Clients) -> Workload {
+        match (clients.cluster.theme(), clients.cluster.scenario()) {
+            (Theme::HotRows, _) => Workload::HotRows,
+            (Theme::Prepared, Scenario::References) => Workload::Bids,
+            (Theme::Ddl, Scenario::References) => Workload::Orders,
+            (Theme::Ddl, Scenario::Schema) => Workload::Snapshots,
+            (Theme::Ddl, _) => Workload::Templates,
+            (_, Scenario::References) => Workload::References,
+            (_, Scenario::Schema) => Workload::Schema,
+            _ => Workload::Locks,
+        }
+    }
+}
 
 /// Runs something in a session on some node. `None` if that fails or the node dies.
 async fn connected(
@@ -56,12 +92,15 @@ async fn connected_to(
 
 /// Makes the tables; false if that has to be tried again.
 pub(crate) async fn set_up(clients: &Clients) -> bool {
-    let text = match clients.cluster.scenario() {
-        _ if clients.cluster.theme() == Theme::HotRows => hot_rows::TABLES,
-        Scenario::References if clients.cluster.theme() == Theme::Prepared => two_phase::TABLES,
-        Scenario::References => references::TABLES,
-        Scenario::Schema => schema::TABLES,
-        _ => locks::TABLES,
+    let text = match Workload::of(clients) {
+        Workload::Templates if !templates::set_up(clients).await => return false,
+        Workload::Bids | Workload::Templates => two_phase::TABLES,
+        Workload::HotRows => hot_rows::TABLES,
+        Workload::References => references::TABLES,
+        Workload::Schema => schema::TABLES,
+        Workload::Locks => locks::TABLES,
+        Workload::Snapshots => snapshots::TABLES,
+        Workload::Orders => orders::TABLES,
     };
     let made =
         connected(clients, move |connection| Box::pin(async move { connection.run(text).await }));
@@ -70,19 +109,22 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
 
 /// One session with a few transactions; `id` is unique.
 pub(crate) async fn session(clients: &Clients, id: u64) {
-    let (scenario, theme) = (clients.cluster.scenario(), clients.cluster.theme());
+    let workload = Workload::of(clients);
     let session = connected(clients, move |connection| {
         Box::pin(async move {
             for id in (0..TRANSACTIONS_MAX).map(|number| id * TRANSACTIONS_MAX + number) {
                 connection.begin_operation().await;
-                let (what, result) = match scenario {
-                    _ if theme == Theme::HotRows => hot_rows::one(connection, id).await,
-                    Scenario::References if theme == Theme::Prepared => {
-                        two_phase::one(connection).await
+                let (what, result) = match workload {
+                    Workload::Templates if templates::is_due(connection) => {
+                        ("copy", templates::copy(connection, id).await)
                     }
-                    Scenario::References => references::one(connection, id).await,
-                    Scenario::Schema => schema::one(connection, id).await,
-                    _ => locks::one(connection, id).await,
+                    Workload::Bids | Workload::Templates => two_phase::one(connection).await,
+                    Workload::HotRows => hot_rows::one(connection, id).await,
+                    Workload::References => references::one(connection, id).await,
+                    Workload::Schema => schema::one(connection, id).await,
+                    Workload::Locks => locks::one(connection, id).await,
+                    Workload::Snapshots => snapshots::one(connection, id).await,
+                    Workload::Orders => orders::one(connection, id).await,
                 };
                 connection.end_operation(what, &result).await?;
             }
@@ -95,25 +137,27 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
 
 /// No client works any more: every lock can be had, and all that was acknowledged is there.
 pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
-    let (world, scenario) = (clients.world(), clients.cluster.scenario());
-    let (theme, end) = (clients.cluster.theme(), world.now() + limit.as_nanos() as u64);
+    let (world, workload) = (clients.world(), Workload::of(clients));
+    let end = world.now() + limit.as_nanos() as u64;
 
     while world.now() < end {
         let checked = connected(clients, move |connection| {
             Box::pin(async move {
                 connection.run("SET statement_timeout = '15s'").await?;
-                match scenario {
-                    _ if theme == Theme::HotRows => hot_rows::sum(connection).await.map(drop),
-                    Scenario::References if theme == Theme::Prepared => {
-                        two_phase::outbid(connection).await
-                    }
-                    Scenario::References => references::check_at_end(connection).await,
-                    Scenario::Schema => schema::check_at_end(connection).await,
-                    _ => locks::check_at_end(connection).await,
+                match workload {
+                    Workload::Bids | Workload::Templates => two_phase::outbid(connection).await,
+                    Workload::HotRows => hot_rows::sum(connection).await.map(drop),
+                    Workload::References => references::check_at_end(connection).await,
+                    Workload::Schema => schema::check_at_end(connection).await,
+                    Workload::Locks => locks::check_at_end(connection).await,
+                    Workload::Snapshots => snapshots::read_again(connection).await,
+                    Workload::Orders => orders::audit(connection).await,
                 }
             })
         });
-        if checked.await.is_some() {
+        if checked.await.is_some()
+            && (workload != Workload::Templates || templates::check_at_end(clients).await.is_some())
+        {
             return;
         }
         world.sleep(Duration::from_millis(200)).await;

@@ -10,7 +10,9 @@ use types::{SqlError, SqlResult, sqlstate};
 
 pub(super) const TABLES: &str = "
     CREATE TABLE IF NOT EXISTS bid (id int PRIMARY KEY, n int NOT NULL);
-    INSERT INTO bid SELECT id, 0 FROM generate_series(1, 3) id ON CONFLICT DO NOTHING";
+    CREATE TABLE IF NOT EXISTS rival_bid (id int PRIMARY KEY, n int NOT NULL);
+    INSERT INTO bid VALUES (1, 0), (2, 0) ON CONFLICT DO NOTHING;
+    INSERT INTO rival_bid VALUES (3, 0) ON CONFLICT DO NOTHING";
 
 /// One operation, with its name.
 pub(super) async fn one(connection: &mut Connection) -> (&'static str, SqlResult<()>) {
@@ -18,10 +20,15 @@ pub(super) async fn one(connection: &mut Connection) -> (&'static str, SqlResult
 }
 
 pub(super) async fn outbid(connection: &mut Connection) -> SqlResult<()> {
-    let row = connection.world().pick(&[1, 2, 3]);
+    let (table, row) = connection.world().pick(&[("bid", 1), ("bid", 2), ("rival_bid", 3)]);
     connection.run("BEGIN ISOLATION LEVEL SERIALIZABLE").await?;
-    let number = connection.row("SELECT max(n) + 1 FROM bid").await?[0];
-    connection.run(&format!("UPDATE bid SET n = {number} WHERE id = {row}")).await?;
+    let number = connection
+        .row("SELECT greatest(max(n), (SELECT max(n) FROM rival_bid)) + 1 FROM bid")
+        .await?[0];
+    connection.run(&format!("UPDATE {table} SET n = {number} WHERE id = {row}")).await?;
+    if connection.theme() == Theme::Ddl {
+        connection.think().await;
+    }
     commit(connection).await?;
 
     let is_first = connection.model().with(|known| known.increments.insert((0, number)));
