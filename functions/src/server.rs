@@ -160,6 +160,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::session("pg_tablespace_size", &[OID], INT8),
     Function::session("pg_stat_reset", &[], VOID),
     Function::session("pg_stat_reset_single_table_counters", &[OID], VOID),
+    Function::session("pg_stat_reset_subscription_stats", &[OID], VOID).null_aware(),
     Function::session("pg_current_wal_lsn", &[], PG_LSN),
     Function::session("pg_current_wal_insert_lsn", &[], PG_LSN),
     Function::session("pg_current_wal_flush_lsn", &[], PG_LSN),

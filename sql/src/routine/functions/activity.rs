@@ -5,7 +5,11 @@ use crate::access::refused;
 use crate::monitor::{Question, gather, sessions};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::identity::is_superuser_role;
+use catalog::Subscription;
+use catalog::wire::Wire;
 use catalog::{Oid, PG_SIGNAL_BACKEND};
+use jobs::{JobError, JobResult, rows};
+use replication::subscription::Progress;
 use std::time::Duration;
 use types::{Datum, Severity, SqlError, SqlResult, sqlstate};
 
@@ -117,4 +121,36 @@ fn check_signal(view: &StatementContext, role: Oid, terminate: bool) -> SqlResul
     Err(refused(format!(
         "must be a member of the role whose {what} or member of pg_signal_backend"
     )))
+}
+
+/// `pg_stat_reset_subscription_stats`. NULL means all.
+pub(super) async fn reset_subscriptions(
+    view: &StatementContext,
+    args: &[Datum],
+) -> JobResult<Datum> {
+    if matches!(args, [Datum::Oid(0)]) {
+        return Err(JobError::new(
+            types::sqlstate::INVALID_PARAMETER_VALUE,
+            "invalid subscription OID 0",
+        ));
+    }
+    let meant = view
+        .catalog
+        .all::<Subscription>()
+        .filter(|own| !matches!(args, [Datum::Oid(oid)] if *oid != own.oid));
+    let (ids, client): (Vec<u64>, _) =
+        (meant.map(|own| own.job).collect(), view.shared.engine.client());
+
+    // The new epoch restarts the worker, which has the old counts in memory.
+    let mut txn = rows::begin(client);
+    for id in ids {
+        let Some(mut job) = rows::lock(&mut txn, id, 0).await? else { continue };
+        let stats_reset = client.clock().wall_micros();
+        let progress =
+            Progress { apply_errors: 0, sync_errors: 0, stats_reset, ..job.checkpoint()? };
+        (job.checkpoint, job.epoch) = (progress.to_bytes(), client.now().await?);
+        rows::put(&mut txn, &job);
+    }
+    txn.commit().await?;
+    Ok(super::void())
 }

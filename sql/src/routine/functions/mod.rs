@@ -117,6 +117,9 @@ pub(crate) async fn call(
         "pg_stat_reset" | "pg_stat_reset_single_table_counters" => {
             Ok(activity::reset_counters(view, &args).await)
         }
+        "pg_stat_reset_subscription_stats" => {
+            Box::pin(activity::reset_subscriptions(view, &args)).await.map_err(from_job)
+        }
         "reset_statements" => activity::reset_statements(view, &args).await,
         name @ ("pg_relation_size"
         | "pg_table_size"

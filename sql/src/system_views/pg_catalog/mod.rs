@@ -66,6 +66,7 @@ mod pg_stat_replication_slots;
 mod pg_stat_slru;
 mod pg_stat_ssl;
 mod pg_stat_subscription;
+mod pg_stat_subscription_stats;
 mod pg_stat_user_indexes;
 mod pg_stat_user_tables;
 mod pg_stat_wal;
@@ -140,6 +141,7 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_stat_replication::SOURCE,
     &pg_stat_replication_slots::SOURCE,
     &pg_stat_subscription::SOURCE,
+    &pg_stat_subscription_stats::SOURCE,
     &pg_subscription::SOURCE,
     &pg_subscription_rel::SOURCE,
     &pg_rewrite::SOURCE,
