@@ -1,5 +1,7 @@
 //! Backup and restore.
 
+mod guarantees;
+
 use crate::bank::Bank;
 use crate::common::{Cluster, connect_to, eventually, fails, one_line, rows, succeeds, value};
 use crate::past::{failure, go_to, moment, run};

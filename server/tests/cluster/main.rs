@@ -26,6 +26,7 @@ mod gin;
 mod handover;
 mod hba;
 mod http;
+mod import;
 mod interleaved;
 mod kept_directory;
 mod large_transactions;

@@ -1,0 +1,242 @@
+//! A backup that reports success can be restored, at a cost in proportion to its size, and gives nothing away.
+
+use super::{files, in_database, url_of};
+use crate::common::{
+    Cluster, connect_to, eventually, fails, http, one_line, rows, succeeds, value,
+};
+use crate::past::{failure, moment, run};
+use sha2::{Digest, Sha256};
+use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+use tokio_postgres::Client;
+
+const TABLE: &str = "CREATE TABLE t (i int PRIMARY KEY, v text); INSERT INTO t SELECT i, md5(i::text) FROM generate_series(1, 2000) i";
+
+/// Restores a copy, and counts the rows of its table `t` through the last node.
+async fn restored(cluster: &Cluster, place: &str, name: &str, more: &[&str]) -> String {
+    let url = cluster.url(0);
+    succeeds(
+        &[
+            &[
+                "backup",
+                "restore",
+                place,
+                "--url",
+                &url,
+                "--database",
+                "postgres",
+                "--new-name",
+                name,
+            ],
+            more,
+        ]
+        .concat(),
+    );
+    let copy = connect_to(&in_database(&cluster.url(cluster.nodes.len() - 1), name))
+        .await
+        .expect("connects");
+    value(&copy, "SELECT count(*) FROM t").await
+}
+
+fn largest(files: Vec<PathBuf>) -> PathBuf {
+    files.into_iter().max_by_key(|file| file.metadata().map_or(0, |own| own.len())).expect("a file")
+}
+
+fn flip_a_bit(file: &Path) {
+    let mut bytes = std::fs::read(file).expect("reads");
+    bytes[9] ^= 1;
+    std::fs::write(file, bytes).expect("writes");
+}
+
+async fn of_job(client: &Client, job: &str, what: &str) -> String {
+    value(client, &format!("SELECT {what} FROM sharddb.jobs WHERE job_id = {job}")).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn neither_create_nor_prune_relies_on_a_damaged_file() {
+    let (cluster, dir) = (Cluster::start(1).await, tempfile::tempdir().expect("a folder"));
+    let (client, place) = (cluster.client(0).await, url_of(dir.path()));
+    let create = format!("SELECT sharddb.backup('{place}')");
+    run(&client, TABLE).await;
+    run(&client, &create).await;
+
+    flip_a_bit(&largest(files(dir.path())));
+    run(&client, &create).await;
+    assert_eq!(restored(&cluster, &place, "flipped", &[]).await, "2000");
+    std::fs::remove_file(largest(files(dir.path()))).expect("removes");
+    files(&dir.path().join("layers")).iter().for_each(|file| flip_a_bit(file));
+    run(&client, &create).await;
+    assert_eq!(restored(&cluster, &place, "missing", &[]).await, "2000");
+    assert!(cluster.nodes[0].log().contains("a backup has a gap"));
+
+    let before = files(dir.path());
+    run(&client, "UPDATE t SET v = md5(v)").await;
+    run(&client, &format!("SELECT sharddb.backup('{place}', incremental => false)")).await;
+    flip_a_bit(&largest(
+        files(dir.path()).into_iter().filter(|file| !before.contains(file)).collect(),
+    ));
+    one_line(&fails(&["backup", "prune", &place, "--keep-days", "0"]).1, "nothing was removed");
+    assert!(before.iter().all(|file| file.exists()));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_continuous_backup_reports_a_lost_folder_and_replaces_a_lost_file() {
+    let (cluster, dir) = (Cluster::start(1).await, tempfile::tempdir().expect("a folder"));
+    let (client, folder, away) =
+        (cluster.client(0).await, dir.path().join("a"), dir.path().join("b"));
+    let create =
+        |more| format!("SELECT sharddb.backup('{}', continuous => true{more})", url_of(&folder));
+    let fulls = || succeeds(&["backup", "list", &url_of(&folder)]).lines().count() - 1;
+    run(&client, TABLE).await;
+    let job = value(&client, &create("")).await;
+    assert_eq!(
+        (value(&client, &create(", incremental => false")).await, fulls()),
+        (job.clone(), 2)
+    );
+
+    std::fs::remove_file(largest(files(&folder))).expect("removes");
+    eventually("another full layer", async || fulls() == 3).await;
+    assert_eq!(restored(&cluster, &url_of(&folder), "copy", &[]).await, "2000");
+
+    std::fs::rename(&folder, &away).expect("moves");
+    eventually("the error", async || of_job(&client, &job, "error").await.contains("HEADER")).await;
+    let metric = "sharddb_jobs{role=\"proxy\",kind=\"backup\",state=\"retrying\"} 1";
+    eventually(metric, async || {
+        http(cluster.nodes[0].http, "GET /metrics", "").expect("answers").1.contains(metric)
+    })
+    .await;
+    assert!(cluster.nodes[0].log().contains("a job is interrupted"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn many_ranges_are_restored_to_a_moment_before_a_full_layer() {
+    let (cluster, dir) = (Cluster::start(3).await, tempfile::tempdir().expect("a folder"));
+    let (client, place) = (cluster.client(0).await, url_of(dir.path()));
+    run(&client, TABLE).await;
+    run(&client, "SELECT sharddb.split_table('t', (i * 30)::text) FROM generate_series(1, 55) i")
+        .await;
+    run(&client, &format!("SELECT sharddb.backup('{place}')")).await;
+
+    run(&client, "DELETE FROM t WHERE i % 2 = 0").await;
+    let between = moment(&client).await;
+    run(&client, "DELETE FROM t WHERE i > 1000").await;
+    run(&client, &format!("SELECT sharddb.backup('{place}', incremental => false)")).await;
+    assert_eq!(restored(&cluster, &place, "earlier", &["--at", &between]).await, "1000");
+    assert_eq!(restored(&cluster, &place, "newest", &[]).await, "500");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn many_layers_are_restored_over_a_restart_without_a_large_log() {
+    let (mut cluster, dir) = (Cluster::start(1).await, tempfile::tempdir().expect("a folder"));
+    let (client, place) = (cluster.client(0).await, url_of(dir.path()));
+    for change in ["CREATE TABLE t (i serial)", "INSERT INTO t DEFAULT VALUES"] {
+        run(&client, change).await;
+        run(&client, &format!("SELECT sharddb.backup('{place}')")).await;
+    }
+
+    // The last manifest is repeated under later names.
+    let last = files(&dir.path().join("layers")).into_iter().max().expect("a layer");
+    let (file, name) =
+        (std::fs::read(&last).expect("reads"), last.file_name().expect("a name").to_string_lossy());
+    let numbers: Vec<u64> =
+        name.split('-').map(|part| u64::from_str_radix(part, 16).expect("hex")).collect();
+    let body = &file[..file.len() - 32];
+    for n in 1..=2400 {
+        let name = format!(
+            "layers/{:016x}-{:016x}-{:016x}",
+            numbers[0] + n,
+            numbers[0] + n - 1,
+            numbers[2] + n
+        );
+        let sum = Sha256::digest([name.as_bytes(), body].concat());
+        std::fs::write(dir.path().join(name), [body, &sum[..]].concat()).expect("writes");
+    }
+
+    let job = value(
+        &client,
+        &format!("SELECT sharddb.restore('{place}', NULL, 'postgres', 'copy', detached => true)"),
+    )
+    .await;
+    eventually("a checkpoint", async || of_job(&client, &job, "bytes_done > 0").await == "t").await;
+    cluster.kill(0);
+    cluster.restart(0);
+    let client = cluster.client(0).await;
+    eventually("the end", async || of_job(&client, &job, "state").await == "succeeded").await;
+    let copy = connect_to(&in_database(&cluster.url(0), "copy")).await.expect("connects");
+    assert_eq!(rows(&copy, "TABLE t").await, [["1"]]);
+
+    let (_, metrics) = http(cluster.nodes[0].http, "GET /metrics", "").expect("answers");
+    let line = metrics.lines().find(|line| line.starts_with("sharddb_raft_proposals_total"));
+    let proposals: u64 =
+        line.and_then(|line| line.rsplit(' ').next()?.parse().ok()).expect("a count");
+    assert!(proposals < 500, "{proposals}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_secret_is_shown_and_no_dropped_role_regains_its_rights() {
+    let (cluster, dir) = (Cluster::start(1).await, tempfile::tempdir().expect("a folder"));
+    let (client, watcher, place) =
+        (cluster.client(0).await, cluster.client(0).await, url_of(dir.path()));
+    run(&client, "SET log_statement = 'all'; CREATE ROLE boss LOGIN SUPERUSER PASSWORD 'hush' IN ROLE postgres, pg_read_all_data; CREATE SCHEMA AUTHORIZATION boss").await;
+    run(&client, &format!("SELECT sharddb.backup('{place}', passphrase => 'hush')")).await;
+    let shown = rows(
+        &watcher,
+        "SELECT query FROM pg_stat_activity; SELECT query, sample FROM sharddb.statements",
+    )
+    .await
+    .concat()
+    .concat();
+    assert!(shown.contains("sharddb.backup($1") && !shown.contains("hush"), "{shown}");
+    assert_eq!(
+        value(&watcher, "SET ROLE pg_monitor; SELECT count(sample) FROM sharddb.statements").await,
+        "0"
+    );
+
+    run(&client, "DROP SCHEMA boss; DROP ROLE boss").await;
+    client
+        .execute("SELECT sharddb.restore($1, NULL, 'postgres', 'copy', $2)", &[&place, &"hush"])
+        .await
+        .expect("restores");
+    let boss = "SELECT rolsuper, rolcanlogin, rolpassword, (SELECT count(*) FROM pg_auth_members WHERE member = a.oid) FROM pg_authid a WHERE rolname = 'boss'";
+    assert_eq!(rows(&client, boss).await, [["f", "f", "NULL", "0"]]);
+    assert!(
+        value(&client, "SELECT description FROM sharddb.jobs WHERE kind = 'restore'")
+            .await
+            .ends_with("\"boss\"")
+    );
+    let log = cluster.nodes[0].log();
+    assert!(log.contains("sharddb.restore(") && !log.contains("hush"), "{log}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refusal_of_s3_is_no_outage() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("an address");
+
+    // The bucket's name is the status of reads. Lists are forbidden.
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let head: String = BufReader::new(&stream)
+                .lines()
+                .map_while(Result::ok)
+                .take_while(|line| !line.is_empty())
+                .collect();
+            let status = head.get(5..8).filter(|_| !head.contains("list-type")).unwrap_or("403");
+            let _ = write!(
+                stream,
+                "HTTP/1.1 {status} No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
+            );
+        }
+    });
+    let cluster = Cluster::start(1).await;
+    for (status, code) in [(400, "58030"), (404, "58030"), (503, "08006")] {
+        let place = format!(
+            "s3://{status}/a?endpoint=http://{address}&allow_http=true&access_key_id=a&secret_access_key=b"
+        );
+        assert_eq!(
+            failure(&cluster.client(0).await, &format!("SELECT sharddb.backup('{place}')")).await,
+            code,
+            "{status}"
+        );
+    }
+}
