@@ -60,6 +60,7 @@ mod signatures;
 mod slt;
 mod split_move;
 mod start;
+mod storage_lifetime;
 mod tls;
 mod two_phase;
 mod upgrade;

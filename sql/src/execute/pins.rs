@@ -28,6 +28,8 @@ pub(crate) async fn prepare_write(
         check_read_only(shared, planned)?;
     }
 
+    transaction.unstarted_at = Some(transaction.txn.running_functions());
+
     // The strongest locks first: a transaction that waits for one of them should not hold a weaker one on the table.
     let known = &planned.view.catalog;
     for table in &planned.written {
@@ -40,7 +42,9 @@ pub(crate) async fn prepare_write(
             check_current(shared, transaction, known, *table)?;
         }
     }
-    storage_checks::before_reading(shared, transaction, planned).await
+    storage_checks::before_reading(shared, transaction, planned).await?;
+    transaction.unstarted_at = None;
+    Ok(())
 }
 
 /// Row locks and foreign keys go by the newest rows, so the table must not have changed between the plan and its pin.

@@ -77,6 +77,8 @@ pub(crate) struct Transaction {
     pub stored: StoredCatalog,
     /// The innermost function is not volatile, so it reads at its caller's snapshot.
     pub is_in_stable_function: bool,
+    /// The last plan has failed before it began, inside of so many functions.
+    pub unstarted_at: Option<usize>,
     /// Keep the snapshots that it has exported.
     pub exported: Vec<shared_snapshot::Export>,
     /// `now()` in it, microseconds since 2000.
@@ -174,6 +176,7 @@ impl Transaction {
             first_catalog: None,
             stored: StoredCatalog::default(),
             is_in_stable_function: false,
+            unstarted_at: None,
             exported: Vec::new(),
             started,
             id: TransactionIdSlot::default(),

@@ -17,6 +17,19 @@ use types::{Datum, Settings, SqlResult};
 /// The rows of a statement, and how many it has read or written.
 type CountedRows = (Vec<Vec<Datum>>, Option<u64>);
 
+/// True if a plan has found, before it did anything, that DDL has outdated it. Its statement is planned again: a handler of
+/// exceptions must not see that error, and the rest of the function must not run twice.
+pub(super) fn is_outdated<T>(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    planned: &CachedPlan,
+    result: &SqlResult<T>,
+) -> bool {
+    result.as_ref().is_err_and(is_catalog_changed)
+        && transaction.unstarted_at.take() == Some(transaction.txn.running_functions())
+        && !Arc::ptr_eq(&planned.view, &current_view(shared, transaction))
+}
+
 /// How a function runs one of its statements.
 pub(super) struct NestedRun<'a> {
     pub shared: &'a Arc<SessionState>,

@@ -2,7 +2,7 @@
 
 use super::Call;
 use super::cursors::{NestedReader, is_about_cursor};
-use super::retry::NestedRun;
+use super::retry::{NestedRun, is_outdated};
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{CachedPlan, Text, plan_in_function};
 use crate::prepare::text::parse_body;
@@ -95,13 +95,17 @@ pub(super) async fn run_statement(
     let (parsed, planned) = &cached.statements[at];
 
     if let Some(statement) = planned_node(parsed) {
-        let planned = plan(call, statement, (&cached.text, Some(&cached.index)), planned)?;
-
         // The value is in the first row of the last statement.
         let is_value = at + 1 == cached.len()
             && !call.function.returns_set
             && call.function.returns.oid != types::oid::VOID;
-        return run_plan(call, &planned, if is_value { 1 } else { usize::MAX }).await;
+        loop {
+            let planned = plan(call, statement, (&cached.text, Some(&cached.index)), planned)?;
+            let rows = run_plan(call, &planned, if is_value { 1 } else { usize::MAX }).await;
+            if !is_outdated(call.shared, call.transaction, &planned, &rows) {
+                return rows;
+            }
+        }
     }
 
     // Commands such as CREATE TABLE have no plan.

@@ -92,12 +92,17 @@ impl Interpreter<'_> {
     async fn step(&mut self, action: &Action) -> SqlResult<Flow> {
         match action {
             Action::Assign { place, steps, value } => {
-                let (prepared, params, planned) = match steps.as_slice() {
-                    [] => self.prepared_for(value, Some(place))?,
-                    // `a[1] := x` sets a part of the variable.
-                    steps => self.prepared_part(place, steps, value)?,
+                let (prepared, (new, from)) = loop {
+                    let (prepared, params, planned) = match steps.as_slice() {
+                        [] => self.prepared_for(value, Some(place))?,
+                        // `a[1] := x` sets a part of the variable.
+                        steps => self.prepared_part(place, steps, value)?,
+                    };
+                    let new = self.value_of(&prepared, params, &planned, &value.text).await;
+                    if !self.is_outdated(&planned, &new) {
+                        break (prepared, new?);
+                    }
                 };
-                let (new, from) = self.value_of(&prepared, params, &planned, &value.text).await?;
                 if let Some(new) = self.change_array(&prepared, new)? {
                     self.assign(place, new, from)
                         .map_err(|error| self.in_assignment(error, value))?;

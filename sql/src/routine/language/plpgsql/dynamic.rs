@@ -92,16 +92,20 @@ impl Interpreter<'_> {
                 return Err(error);
             }
             answer = match &parsed {
-                Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => {
+                Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => loop {
                     // Each statement may use what the ones before it have made.
                     let view = current_view(self.shared, self.transaction);
                     let settings = &self.settings;
-                    let planned = plan_single(&view, &statement.ast, text, types, settings)?;
+                    let planned =
+                        Arc::new(plan_single(&view, &statement.ast, text, types, settings)?);
 
                     // Unlike SELECT INTO, EXECUTE has the effects of all rows.
                     let limit = if planned.plan.pace.is_empty() { limit } else { usize::MAX };
-                    self.run_plan(&Arc::new(planned), params.clone(), limit).await?
-                }
+                    let answer = self.run_plan(&planned, params.clone(), limit).await;
+                    if !self.is_outdated(&planned, &answer) {
+                        break answer?;
+                    }
+                },
                 parsed => {
                     check_dynamic(parsed)?;
                     self.command(parsed, text, types, &params).await?

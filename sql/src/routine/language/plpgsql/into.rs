@@ -57,8 +57,14 @@ impl Interpreter<'_> {
         into: &Into,
         place: &Place,
     ) -> SqlResult<()> {
-        let (prepared, params, planned) = self.prepared_for(sql, Some(place))?;
-        let mut answer = self.run_prepared(&prepared, &planned, params, limit).await?;
+        let (prepared, mut answer) = loop {
+            let (prepared, params, planned) = self.prepared_for(sql, Some(place))?;
+            let answer = self.run_prepared(&prepared, &planned, params, limit).await;
+            if !self.is_outdated(&planned, &answer) {
+                break (prepared, answer?);
+            }
+        };
+
         if let Some(count) = answer.count {
             self.note_count(count);
         }

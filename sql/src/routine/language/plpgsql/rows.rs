@@ -60,13 +60,18 @@ impl Interpreter<'_> {
             let rows = Rows::known(answer.columns.unwrap_or_default(), answer.rows);
             return Ok(Rows { writes: true, ..rows });
         }
-        let (prepared, params, planned) = self.prepared(sql)?;
-        if planned.fields.is_none() {
-            return Err(not_a_query(sql));
+
+        loop {
+            let (prepared, params, planned) = self.prepared(sql)?;
+            if planned.fields.is_none() {
+                return Err(not_a_query(sql));
+            }
+            self.note_place(prepared.context.clone());
+            let rows = Box::pin(self.start(&planned, params, consumer)).await;
+            if !self.is_outdated(&planned, &rows) {
+                return rows.map_err(|error| in_prepared(error, &prepared));
+            }
         }
-        self.note_place(prepared.context.clone());
-        let rows = Box::pin(self.start(&planned, params, consumer)).await;
-        rows.map_err(|error| in_prepared(error, &prepared))
     }
 
     /// The rows of a query whose text the code has made.
@@ -78,9 +83,15 @@ impl Interpreter<'_> {
         let (text, types, params) = self.dynamic(text, using).await?;
         let line = statement_line(&text);
         self.note_place(Some(line.as_str().into()));
+
         let rows = async {
-            let (_, planned) = self.planned_text(&text, &types).await?;
-            Box::pin(self.start(&planned, params, Consumer::Loop)).await
+            loop {
+                let (_, planned) = self.planned_text(&text, &types).await?;
+                let rows = Box::pin(self.start(&planned, params.clone(), Consumer::Loop)).await;
+                if !self.is_outdated(&planned, &rows) {
+                    return rows;
+                }
+            }
         };
         rows.await.map_err(|error| in_sql(error, &text, &line))
     }
@@ -184,6 +195,9 @@ impl Interpreter<'_> {
             Some((prepared, planned, params, current)) => {
                 self.note_place(prepared.context.clone());
                 let rows = Box::pin(self.start(&planned, params, consumer)).await;
+                if self.is_outdated(&planned, &rows) {
+                    return Box::pin(self.start_cursor(sql, consumer)).await;
+                }
                 let mut rows = rows.map_err(|error| in_prepared(error, &prepared))?;
 
                 // The code does not see the columns with the keys.

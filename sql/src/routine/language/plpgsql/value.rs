@@ -22,8 +22,13 @@ pub(super) type Runnable = (Arc<Prepared>, Vec<Datum>, Arc<CachedPlan>);
 impl Interpreter<'_> {
     /// The value of an expression, and its type.
     pub(super) async fn value(&mut self, sql: &Sql) -> SqlResult<(Datum, SqlType)> {
-        let (prepared, params, planned) = self.prepared(sql)?;
-        self.value_of(&prepared, params, &planned, &sql.text).await
+        loop {
+            let (prepared, params, planned) = self.prepared(sql)?;
+            let value = self.value_of(&prepared, params, &planned, &sql.text).await;
+            if !self.is_outdated(&planned, &value) {
+                return value;
+            }
+        }
     }
 
     /// The only value of a planned query.
