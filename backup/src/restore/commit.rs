@@ -36,7 +36,7 @@ pub(super) async fn run(
     env.catalog.adopt(client.now().await?, None).await?;
     let mut txn = rows::begin(client);
     let mut created = Vec::new();
-    for (old, object) in objects(&contents, &restore, &selection) {
+    for (old, object) in objects(&contents, &restore, &selection, client.active_version())? {
         let is_there = selection.existing.contains(&old);
         if !is_there && restore.database.is_some() && matches!(object, Descriptor::Role(_)) {
             created.push(format!("\"{}\"", object.name()));
@@ -99,7 +99,8 @@ fn objects(
     contents: &Contents,
     restore: &Restore,
     selection: &Selection,
-) -> Vec<(u32, Descriptor)> {
+    active: Version,
+) -> JobResult<Vec<(u32, Descriptor)>> {
     let is_wanted = |object: &&Descriptor| {
         selection.roles.contains(&object.oid())
             || restore.database.is_none() && is_of_cluster(object)
@@ -132,8 +133,7 @@ fn objects(
             }
             _ => {}
         }
-        object.renumber(&mut |oid| selection.number(oid));
-        (old.oid(), object)
+        Ok((old.oid(), contents.catalog.renumbered(object, &|oid| selection.number(oid), active)?))
     };
     objects.map(adapted).collect()
 }

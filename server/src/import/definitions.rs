@@ -3,6 +3,7 @@
 use super::dump::{masked, translate};
 use super::{Import, is_transient};
 use crate::exit::{Failure, print_line};
+use std::collections::BTreeMap;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Import {
@@ -45,6 +46,24 @@ impl Import {
             unsupported.push(line);
         }
         Ok(unsupported)
+    }
+
+    /// A label is hashed by its OID. If that may decide on a partition, enums keep the hashes that they have at the source.
+    pub(super) async fn keep_enum_hashes(&mut self, statements: &mut [String]) -> SqlResult<()> {
+        let query = "SELECT format('CREATE TYPE %s AS ENUM (', enumtypid::regtype), string_agg(e.oid::text, ',' ORDER BY enumsortorder) FROM pg_enum e \
+            WHERE EXISTS (SELECT FROM pg_partitioned_table, pg_opclass c JOIN pg_type t ON t.oid = opcintype \
+              WHERE partstrat = 'h' AND c.oid = ANY (partclass) AND typtype IN ('p', 'e')) GROUP BY enumtypid";
+        let enums: BTreeMap<String, String> =
+            self.source.rows(query).await?.into_iter().map(|[head, oids]| (head, oids)).collect();
+
+        for statement in statements {
+            if let Some(oids) = statement.lines().next().and_then(|head| enums.get(head)) {
+                *statement = format!(
+                    "SET sharddb.enum_hash_oids = '{oids}'; {statement}; RESET sharddb.enum_hash_oids"
+                );
+            }
+        }
+        Ok(())
     }
 
     /// Runs a statement, and returns its error if it is refused.

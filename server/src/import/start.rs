@@ -73,8 +73,9 @@ impl Import {
     async fn define_all(&mut self) -> Result<Vec<String>, Failure> {
         let roles = self.roles().await?;
         let schema = dump::schema(&self.from).await?.into_iter();
-        let (deferred, schema): (Vec<String>, Vec<String>) =
+        let (deferred, mut schema): (Vec<String>, Vec<String>) =
             schema.partition(|statement| dump::is_deferred(statement));
+        self.keep_enum_hashes(&mut schema).await?;
 
         let mut lacking = roles.unsupported;
         self.target.query("BEGIN; SAVEPOINT trial").await?;

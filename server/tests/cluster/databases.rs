@@ -95,6 +95,50 @@ async fn a_copy_has_all_of_its_template_and_a_life_of_its_own() {
     .await;
 }
 
+pub(crate) const HASHED_BY_ENUM: &str = "
+    CREATE TYPE e AS ENUM ('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i', 'j', 'k', 'l');
+    CREATE TABLE t (k e PRIMARY KEY) PARTITION BY HASH (k);
+    CREATE TABLE t0 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+    CREATE TABLE t1 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+    INSERT INTO t SELECT unnest(enum_range(NULL::e))";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_of_a_copy_keeps_hashes_and_default_privileges() {
+    as_in_postgres(&[
+        ("postgres", "CREATE DATABASE a"),
+        ("a", HASHED_BY_ENUM),
+        ("a", "CREATE ROLE reader; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO reader"),
+        ("postgres", "CREATE DATABASE b TEMPLATE a"),
+        ("b", "ALTER TYPE e ADD VALUE 'm'"),
+        ("postgres", "CREATE DATABASE c TEMPLATE b"),
+        ("postgres", "DROP DATABASE a WITH (FORCE)"),
+        ("postgres", "DROP DATABASE b WITH (FORCE)"),
+        (
+            "c",
+            "INSERT INTO t SELECT unnest(enum_range(NULL::e)) ON CONFLICT DO NOTHING RETURNING k",
+        ),
+        ("c", "CREATE TABLE later (); SELECT has_table_privilege('reader', 'later', 'SELECT')"),
+        ("postgres", "DROP DATABASE c WITH (FORCE)"),
+        ("postgres", "DROP ROLE reader"),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn hashes_of_enums_are_not_copied_before_the_upgrade() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
+    cluster.client(0).await;
+    let steps = [
+        ("postgres", "CREATE DATABASE a"),
+        ("a", HASHED_BY_ENUM),
+        ("postgres", "!CREATE DATABASE b TEMPLATE a"),
+        ("a", "DROP TABLE t"),
+        ("postgres", "CREATE DATABASE b TEMPLATE a"),
+    ];
+    assert!(answers(&cluster.url(0), &steps).await[2].contains("0A000"));
+}
+
 /// For every function that takes an OID and every column of the catalog that holds one: what it says of an object.
 const PROBES: &str = "
     CREATE FUNCTION answer(query text, object oid) RETURNS text LANGUAGE plpgsql AS $$

@@ -240,3 +240,19 @@ async fn certificates_and_channel_binding_are_judged_as_by_libpq() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_that_are_hashed_by_an_enum_stay_in_their_partitions() {
+    let ends = Ends::start(1, "", crate::databases::HASHED_BY_ENUM).await;
+    ends.run_until("following");
+    run(
+        &ends.source,
+        "DELETE FROM t WHERE k > 'f'; INSERT INTO t SELECT unnest(enum_range('h'::e, NULL))",
+    )
+    .await;
+    succeeds(&ends.args(&["--cut-over"]));
+
+    let lacking =
+        "INSERT INTO t SELECT unnest(enum_range(NULL::e)) ON CONFLICT DO NOTHING RETURNING k";
+    assert_eq!(rows(&ends.target().await, lacking).await, [["g"]]);
+}

@@ -22,7 +22,7 @@ impl Ddl<'_> {
 
         let body = match representation {
             Some(UserDefinedTypeRepresentation::Enum { labels }) => {
-                TypeBody::Enum(labels::new_body(labels)?)
+                TypeBody::Enum(self.with_hash_oids(labels::new_body(labels)?)?)
             }
             Some(UserDefinedTypeRepresentation::Composite { attributes }) => {
                 TypeBody::Composite(self.composite_body(attributes)?)

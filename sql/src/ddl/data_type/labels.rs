@@ -28,6 +28,28 @@ pub(super) fn new_body(labels: &[Ident]) -> SqlResult<EnumBody> {
     Ok(body)
 }
 
+impl Ddl<'_> {
+    /// An import copies each partition by itself, so it needs labels that hash as at its source.
+    pub(super) fn with_hash_oids(&self, mut body: EnumBody) -> SqlResult<EnumBody> {
+        let Some(list) = self.shared.guc.lock().enum_hash_oids().map(str::to_owned) else {
+            return Ok(body);
+        };
+        if self.shared.engine.client().active_version() < base::Version::INTEGRITY {
+            let message =
+                "sharddb.enum_hash_oids cannot be used before the cluster's upgrade is complete";
+            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+
+        let oids: Vec<Option<u32>> = list.split(',').map(|oid| oid.trim().parse().ok()).collect();
+        if oids.len() != body.labels.len() || oids.contains(&None) {
+            let message = "sharddb.enum_hash_oids must list one OID for each label";
+            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+        }
+        body.labels.iter_mut().zip(oids).for_each(|(label, oid)| label.original_oid = oid);
+        Ok(body)
+    }
+}
+
 /// Adds a label that no value can have yet; false when it cannot be added.
 pub(super) fn add_pending(body: &mut EnumBody, wanted: &AlterTypeAddValue) -> bool {
     // One that an earlier statement has left behind may stand at another place.

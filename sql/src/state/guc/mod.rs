@@ -117,6 +117,11 @@ impl Guc {
         }
     }
 
+    /// The OIDs by which the labels of a new enum are hashed, with commas between them.
+    pub(crate) fn enum_hash_oids(&self) -> Option<&str> {
+        self.get("sharddb.enum_hash_oids").filter(|list| !list.is_empty())
+    }
+
     /// The canonical value of a parameter that was set; `None` while it has its default.
     fn written(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(String::as_str)
