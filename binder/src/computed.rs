@@ -3,10 +3,9 @@
 
 use crate::Binder;
 use crate::scope::{Item, Scope};
-use plan::expr::equal::same_expr;
+use plan::computed::{ComputedColumn, use_computed};
 use plan::expr::{ColId, Expr};
-use plan::logical::{Aggregation, JoinKind, LogicalPlan};
-use plan::simplify::nulls::null_in_null_out;
+use plan::logical::LogicalPlan;
 use schema::descriptor::Table;
 use types::SqlResult;
 
@@ -35,6 +34,7 @@ impl Binder<'_> {
             let scope = Scope::of(vec![item.clone()]);
             let expr = self.table_expression(text, &scope)?;
             self.computed.push((expr, *column));
+            self.partial_columns.extend(computed.is_partial.then_some(*column));
         }
         Ok(())
     }
@@ -56,54 +56,14 @@ impl Binder<'_> {
         bound.collect::<SqlResult<_>>().unwrap_or_default()
     }
 
-    /// Reads the columns in place of the expressions, wherever rows are chosen, sorted or grouped by them.
-    pub(crate) fn use_computed(&self, rel: &mut LogicalPlan) {
-        if !self.computed.is_empty() {
-            plan::walk::each_rel(rel, &mut |rel| self.use_computed_in(rel));
-        }
+    /// Reads the columns in place of the expressions. Returns the partial ones, about which the planner decides.
+    pub(crate) fn use_computed(&self, rel: &mut LogicalPlan) -> Vec<ComputedColumn> {
+        let (partial, whole): (Vec<_>, Vec<_>) = self
+            .computed
+            .iter()
+            .cloned()
+            .partition(|(_, column)| self.partial_columns.contains(column));
+        use_computed(rel, &whole);
+        partial
     }
-
-    fn use_computed_in(&self, rel: &mut LogicalPlan) {
-        match rel {
-            LogicalPlan::Filter { input, predicate } => self.replace_computed(predicate, &[input]),
-            LogicalPlan::Join { left, right, on, .. } => self.replace_computed(on, &[left, right]),
-            LogicalPlan::Aggregate(Aggregation { input, groups, calls, .. }) => {
-                let args = calls.iter_mut().flat_map(|(_, call)| &mut call.args);
-                let exprs = groups.iter_mut().map(|(_, group)| group).chain(args);
-                exprs.for_each(|expr| self.replace_computed(expr, &[input]));
-            }
-            // A sort key is a column of the projection below.
-            LogicalPlan::Sort { input, keys } => {
-                let LogicalPlan::Project { input, exprs } = &mut **input else { return };
-                let is_key = |id: ColId| keys.iter().any(|key| key.expr.as_column() == Some(id));
-                for (_, expr) in exprs.iter_mut().filter(|(id, _)| is_key(*id)) {
-                    self.replace_computed(expr, &[input]);
-                }
-            }
-            _ => {}
-        }
-    }
-
-    fn replace_computed(&self, expr: &mut Expr, inputs: &[&LogicalPlan]) {
-        let is_same = |(known, column): &&(Expr, ColId)| {
-            same_expr(known, expr) && inputs.iter().any(|input| has_value(input, *column, known))
-        };
-        match self.computed.iter().find(is_same) {
-            Some((_, column)) => *expr = Expr::column(*column, expr.ty),
-            None => expr.children_mut(&mut |child| self.replace_computed(child, inputs)),
-        }
-    }
-}
-
-/// Whether a hidden column comes out of a plan with the value of its expression. An outer join pads it with NULL,
-/// which `coalesce(a, 0)` is not.
-fn has_value(rel: &LogicalPlan, column: ColId, expr: &Expr) -> bool {
-    let mut is_padded = false;
-    rel.visit(&mut |rel| {
-        let LogicalPlan::Join { kind, left, right, .. } = rel else { return };
-        let has = |side: &LogicalPlan| side.columns().contains(&column);
-        is_padded |= matches!(kind, JoinKind::Left | JoinKind::Full) && has(right);
-        is_padded |= matches!(kind, JoinKind::Right | JoinKind::Full) && has(left);
-    });
-    rel.columns().contains(&column) && (!is_padded || null_in_null_out(expr, &expr.columns()))
 }

@@ -125,6 +125,8 @@ pub struct Binder<'a> {
     recorder: Option<deparse::record::Recorder>,
     /// Expressions that a column of a table in sight holds: those with an index.
     computed: Vec<(Expr, ColId)>,
+    /// Those of their columns that only some rows have.
+    partial_columns: Vec<ColId>,
     /// The parameters of the function whose body is bound.
     parameters: Option<Parameters>,
     /// Those that the body has used so far, one entry a use.
@@ -197,6 +199,7 @@ impl<'a> Binder<'a> {
             marks: Vec::new(),
             partitions: Vec::new(),
             computed: Vec::new(),
+            partial_columns: Vec::new(),
             literals: rustc_hash::FxHashMap::default(),
             notes: None,
             sources: &[],

@@ -7,6 +7,7 @@
 
 pub mod batch;
 pub mod catalog_view;
+pub mod computed;
 pub mod eval;
 pub mod expr;
 pub mod lock_strength;

@@ -60,6 +60,8 @@ pub struct BoundStatement {
     pub command: Command,
     /// Facts about every column of the statement, by [`ColId`].
     pub columns: Vec<ColumnMeta>,
+    /// The expressions of partial indexes on its tables, with their hidden columns.
+    pub partial_columns: Vec<crate::computed::ComputedColumn>,
     /// Set for EXPLAIN: `rel` is the statement to explain.
     pub explain: Option<ExplainOptions>,
     /// The query of a cursor, which may not be read to its end.

@@ -160,11 +160,12 @@ impl Binder<'_> {
             // `ON CONFLICT DO NOTHING` needs no target: any conflict counts.
             None => Ok(table.indexes.iter().filter(|i| i.arbitrates()).map(|i| i.id).collect()),
             Some(ast::ConflictTarget::OnConstraint(name)) => {
-                constraint_named(table, &fold(target(name)?.0))
+                Ok(with_replacements(table, constraint_named(table, &fold(target(name)?.0))?))
             }
-            Some(ast::ConflictTarget::Columns { columns, predicate }) => {
-                self.arbiters_for(columns, predicate.as_ref(), written, alias)
-            }
+            Some(ast::ConflictTarget::Columns { columns, predicate }) => Ok(with_replacements(
+                table,
+                self.arbiters_for(columns, predicate.as_ref(), written, alias)?,
+            )),
         }
     }
 
@@ -218,17 +219,19 @@ impl Binder<'_> {
 
         // PostgreSQL takes any unique index of these columns, in whatever order.
         let unique = table.indexes.iter().filter(|index| index.is_unique && index.is_valid());
-        let mut candidates: Vec<&Index> = unique.filter(|index| indexed(index) == wanted).collect();
+        let mut candidates: Vec<&Index> =
+            unique.filter(|index| indexed(table, index) == wanted).collect();
         for (column, collation) in collations {
             let is_meant = |key: &IndexColumn| {
-                key.column == column && self.key_collation(table, key) == collation
+                table.canonical_column(key.column) == column
+                    && self.key_collation(table, key) == collation
             };
             candidates.retain(|index| index.columns.iter().any(is_meant));
         }
         let found = self.inferred(&candidates, predicate, written, alias)?;
 
-        let deferrable = table.indexes.iter().filter(|index| index.is_deferrable);
-        if found.is_empty() && deferrable.map(indexed).any(|columns| columns == wanted) {
+        let mut deferrable = table.indexes.iter().filter(|index| index.is_deferrable);
+        if found.is_empty() && deferrable.any(|index| indexed(table, index) == wanted) {
             return Err(no_deferrable());
         }
 
@@ -319,7 +322,7 @@ impl Binder<'_> {
         for computed in table.filled_columns() {
             let Some(text) = &computed.generated else { continue };
             if same_expr(&self.table_expression(text, scope)?, &bound) {
-                found.push(computed.id);
+                found.push(table.canonical_column(computed.id));
             }
         }
         Ok(found)
@@ -382,8 +385,24 @@ fn constraint_named(table: &Table, name: &str) -> SqlResult<Vec<u16>> {
 }
 
 /// The columns of an index, in the order of their ids.
-fn indexed(index: &Index) -> Vec<ColumnId> {
-    sorted_once(index.columns.iter().map(|column| column.column).collect())
+fn indexed(table: &Table, index: &Index) -> Vec<ColumnId> {
+    sorted_once(index.columns.iter().map(|key| table.canonical_column(key.column)).collect())
+}
+
+/// Adds the indexes that are being built to replace arbiters. Other writers may decide by those already.
+fn with_replacements(table: &Table, mut arbiters: Vec<u16>) -> Vec<u16> {
+    for new in table.indexes.iter().filter(|index| index.arbitrates() && !index.is_valid()) {
+        let is_replaced = |old: &Index| {
+            old.is_unique
+                && table.is_same_key(&old.columns, &new.columns)
+                && (&old.predicate, old.nulls_not_distinct)
+                    == (&new.predicate, new.nulls_not_distinct)
+        };
+        if arbiters.iter().filter_map(|id| table.index(*id)).any(is_replaced) {
+            arbiters.push(new.id);
+        }
+    }
+    arbiters
 }
 
 fn no_deferrable() -> SqlError {

@@ -3,7 +3,7 @@
 use crate::Binder;
 use crate::scope::{Item, Scope};
 use crate::trigger::trigger_below;
-use plan::expr::ColId;
+use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{Target, Triggers};
 use schema::IndexState;
 use schema::descriptor::{Table, Trigger};
@@ -38,7 +38,14 @@ impl Binder<'_> {
             let is_kept = !column.is_dropped && !table.is_given_up(column);
             if let Some(sql) = column.generated.as_ref().filter(|_| is_kept) {
                 let expr = self.table_expression(sql, &scope)?;
-                target.generated.push((position, self.assign(expr, column.ty, &column.name)?));
+                let mut value = self.assign(expr, column.ty, &column.name)?;
+
+                // The expression of a partial index may fail for other rows.
+                if let Some(predicate) = table.predicate_of(column) {
+                    let whens = vec![(self.table_condition(predicate, "WHERE", &scope)?, value)];
+                    value = Expr::new(ExprKind::Case { whens, otherwise: None }, column.ty);
+                }
+                target.generated.push((position, value));
             }
         }
 

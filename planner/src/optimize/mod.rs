@@ -9,6 +9,7 @@ mod filters;
 mod join_order;
 mod leakproof;
 mod ors;
+mod partial_columns;
 mod postpone_projection;
 mod prune_columns;
 mod reduce_outer_joins;
@@ -26,6 +27,7 @@ pub(crate) use restrict::restrict;
 pub use selectivity::{is_skewed, restriction_selectivity, selectivity};
 pub use unnest::decorrelate_lateral;
 
+use plan::computed::ComputedColumn;
 use plan::expr::Expr;
 use plan::logical::LogicalPlan;
 use plan::simplify::fold;
@@ -45,13 +47,18 @@ pub struct Optimizer<'a> {
 
 impl Optimizer<'_> {
     /// All rewrites, in their order.
-    pub fn optimize(&mut self, rel: LogicalPlan) -> SqlResult<LogicalPlan> {
+    pub fn optimize(
+        &mut self,
+        rel: LogicalPlan,
+        partial: Vec<ComputedColumn>,
+    ) -> SqlResult<LogicalPlan> {
         // WITH queries come first, so that all other rewrites reach what they read.
         let mut rel = cte::inline(rel, &self.columns);
         self.fold(&mut rel);
         self.go_on()?;
 
         ors::take_out(&mut rel);
+        partial_columns::substitute(&mut rel, partial, self.settings);
         prune_columns::prune(&mut rel);
         let rel = unnest::unnest(rel);
         self.go_on()?;

@@ -67,7 +67,7 @@ pub struct PlanContext<'a> {
 pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan> {
     let PlanContext { settings, catalog } = *planner;
     let mut optimizer = Optimizer { columns: bound.columns, settings, catalog };
-    let rel = optimizer.optimize(bound.rel)?;
+    let rel = optimizer.optimize(bound.rel, bound.partial_columns)?;
 
     let values_matter = !bound.params.is_empty() && parameters::values_matter(&rel);
     let mut lower = PhysicalPlanner::new(optimizer.columns, planner);
