@@ -259,14 +259,6 @@ impl Index {
             && self.state != IndexState::Failed
     }
 
-    /// True if REINDEX makes it better: it lacks search keys, or its lists are those of other rows.
-    pub fn gains_by_rebuild(&self) -> bool {
-        self.method.is_of_vectors()
-            || (!self.method.is_stored()
-                && self.method != IndexMethod::Brin
-                && !self.has_search_keys)
-    }
-
     /// The operator class of a key column by its place; 0 for the type's default.
     pub fn class(&self, place: usize) -> Oid {
         self.classes.get(place).copied().unwrap_or(0)

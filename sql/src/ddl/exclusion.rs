@@ -5,9 +5,9 @@ use super::alter::shown_values;
 use super::constraints::{IndexPlan, column_names, include_columns, modes, named_in_key};
 use super::index::{method_lacks, named_method};
 use super::table_facts::joined_names;
+use super::violations::conflicting_rows;
 use crate::common::names::fold;
-use crate::resolve::stored::expression_text;
-use crate::transaction::exclusion::{self, elements};
+use crate::transaction::exclusion;
 use binder::Stored;
 use catalog::{ColumnId, Index, IndexMethod, Table};
 use sqlparser::ast::{ExcludeConstraint, ExcludeConstraintOperator, Expr, IndexColumn};
@@ -179,49 +179,13 @@ impl Ddl<'_> {
 
         // The query below needs the columns that the table has since the change.
         let table = self.lock_table(old.oid).await?;
-        let sql = self.conflicts(&table, &index)?;
-        self.expect_no_rows(&sql, |row| rows_in_conflict(&table, &index, row)).await
+        self.forbid_conflicts(&table, &index).await
     }
 
-    /// The query for a pair of rows that the constraint forbids.
-    fn conflicts(&mut self, table: &Table, index: &Index) -> SqlResult<String> {
-        let view = self.view();
-        let elements = elements(&view, table, index)?;
-
-        // Expressions have no names, so the conditions below know them as `c0`, `c1` and so on.
-        let named: Vec<String> =
-            elements.iter().enumerate().map(|(at, key)| format!("{key} AS c{at}")).collect();
-
-        let condition = match &index.predicate {
-            Some(predicate) => expression_text(&view, predicate, Some(table), false)?,
-            None => "true".to_owned(),
-        };
-
-        // `ctid` tells a row from itself: each row is equal to itself, which is no conflict.
-        let rows = format!(
-            "(SELECT ctid::text AS place, {} FROM ONLY {} WHERE {condition})",
-            named.join(", "),
-            view.display_name(table.oid)
-        );
-
-        let shown = |side: &str| {
-            let columns = (0..elements.len()).map(|at| format!("{side}.c{at}::text"));
-            columns.collect::<Vec<_>>().join(", ")
-        };
-
-        // Two rows conflict only if all operators hold for them.
-        let conflicts: Vec<String> = exclusion::operators(&view, table, index)
-            .iter()
-            .enumerate()
-            .map(|(at, operator)| format!("a.c{at} {operator} b.c{at}"))
-            .collect();
-
-        Ok(format!(
-            "SELECT {}, {} FROM {rows} a JOIN {rows} b ON {} AND a.place <> b.place LIMIT 1",
-            shown("a"),
-            shown("b"),
-            conflicts.join(" AND ")
-        ))
+    /// Fails if the constraint forbids a pair of the rows.
+    pub(super) async fn forbid_conflicts(&mut self, table: &Table, index: &Index) -> SqlResult<()> {
+        let sql = conflicting_rows(&self.view(), table, index)? + " LIMIT 1";
+        self.expect_no_rows(&sql, |row| rows_in_conflict(table, index, row)).await
     }
 }
 

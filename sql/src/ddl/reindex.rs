@@ -1,48 +1,71 @@
-//! REINDEX. A valid index is always whole, so it is built anew only if it gains by that. Names are looked up and rights
-//! checked, as PostgreSQL does it.
+//! REINDEX: which indexes are rebuilt, and in which transactions. Names are looked up and rights checked as in PostgreSQL.
 
 use super::messages::not_of_kind;
 use super::schema::existing_schema;
 use super::{Ddl, fence};
 use crate::common::names::simple;
+use crate::execute::chain::next_transaction;
+use crate::execute::pins::is_own_temporary;
+use crate::state::errors;
+use base::layout::PRIMARY_INDEX;
 use catalog::{Index, Oid, Relation, Table, TableKind, TableLock};
 use grammar::utility::{Reindex, ReindexOf};
 use types::{SqlError, SqlResult, sqlstate};
+
+/// A table, and one of its indexes or all.
+type Target = (Oid, Option<Oid>);
+
+/// How often a table is tried whose definition others change meanwhile.
+const ATTEMPTS_MAX: u32 = 10;
 
 impl Ddl<'_> {
     pub(super) async fn reindex(&mut self, reindex: &Reindex) -> SqlResult<()> {
         self.check_reindex(reindex)?;
 
-        // PostgreSQL locks the tables meanwhile, so the command ends after those that have locked them.
-        let lock = match reindex.is_concurrent {
-            true => TableLock::ShareUpdateExclusive,
-            false => TableLock::Share,
-        };
-        for table in self.reindexed(reindex)? {
-            fence::wait(self.shared, self.tx, table, lock).await?;
-            self.rebuild_invalid(reindex, table).await?;
+        // As in PostgreSQL, each of several tables has a transaction: writers wait only for their own table.
+        let targets = self.reindexed(reindex)?;
+        let commits = targets.len() > 1 && self.tx.can_end;
+        for target in targets {
+            for attempt in 1.. {
+                let mut ddl = Ddl::new(self.shared, self.tx, self.sql);
+                match Box::pin(ddl.rebuild_target(target, reindex.is_concurrent)).await {
+                    Ok(()) => break,
+                    Err(error)
+                        if commits && attempt < ATTEMPTS_MAX && errors::is_retryable(&error) =>
+                    {
+                        next_transaction(self.shared, self.tx, false).await?;
+                    }
+                    Err(error) => return Err(error),
+                }
+            }
+            if commits {
+                next_transaction(self.shared, self.tx, true).await?;
+            }
         }
         Ok(())
     }
 
-    /// Builds those of a table's indexes anew that are meant and have work to do.
-    async fn rebuild_invalid(&mut self, reindex: &Reindex, table: Oid) -> SqlResult<()> {
+    async fn rebuild_target(
+        &mut self,
+        (table, named): Target,
+        is_concurrent: bool,
+    ) -> SqlResult<()> {
         let Some(table) = self.view().catalog.table(table).cloned() else { return Ok(()) };
-        let named = match reindex.of {
-            ReindexOf::Index => Some(self.find(&reindex.name)?.oid()),
-            _ => None,
-        };
-
-        let is_meant = |index: &&Index| has_work(index) && named.is_none_or(|oid| oid == index.oid);
+        let is_meant = |index: &&Index| named.is_none_or(|oid| oid == index.oid);
         for index in table.indexes.iter().filter(is_meant) {
-            if reindex.is_concurrent && index.is_exclusion() {
+            if index.id == PRIMARY_INDEX {
+                let lock =
+                    if is_concurrent { TableLock::ShareUpdateExclusive } else { TableLock::Share };
+                fence::wait(self.shared, self.tx, table.oid, lock).await?;
+                Box::pin(self.rebuild_primary_key(&table)).await?;
+            } else if is_concurrent && index.is_exclusion() {
                 // The statement has told that it leaves these out.
-            } else if reindex.is_concurrent && named.is_none() && !index.is_valid() {
+            } else if is_concurrent && named.is_none() && !index.is_valid() {
                 let name = format!("{}.{}", self.schema_name(&table), index.name);
                 let message =
                     format!("cannot reindex invalid index \"{name}\" concurrently, skipping");
                 self.warn(sqlstate::FEATURE_NOT_SUPPORTED, message);
-            } else if reindex.is_concurrent && self.can_work_concurrently(&table) {
+            } else if is_concurrent && self.can_work_concurrently(&table) {
                 Box::pin(self.reindex_concurrently(table.oid, index.oid)).await?;
             } else {
                 Box::pin(self.rebuild_index(table.oid, index.oid)).await?;
@@ -51,33 +74,59 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// The tables whose indexes are meant.
-    fn reindexed(&mut self, reindex: &Reindex) -> SqlResult<Vec<Oid>> {
-        Ok(match reindex.of {
+    /// What the statement means of tables that have rows and indexes.
+    fn reindexed(&mut self, reindex: &Reindex) -> SqlResult<Vec<Target>> {
+        let (view, database) = (self.view(), self.shared.database);
+        let in_schemas = |is_meant: &dyn Fn(Oid) -> bool| -> Vec<Target> {
+            view.catalog
+                .tables()
+                .filter(|table| is_meant(table.schema))
+                .map(|table| (table.oid, None))
+                .collect()
+        };
+        let mut targets = match reindex.of {
             ReindexOf::Index | ReindexOf::Table => match self.find(&reindex.name)? {
-                Relation::Table(table) | Relation::Index(table, _) => vec![table.oid],
+                Relation::Table(table) => self.with_partitions_of((table.oid, None)),
+                Relation::Index(table, index) => self.with_partitions_of((table.oid, Some(index))),
                 _ => Vec::new(),
             },
             ReindexOf::Schema => {
-                let (name, view) = (simple(&reindex.name), self.view());
-                let schema = view.schema_named(&name).map_or(0, |schema| schema.oid);
-                let tables = view.catalog.tables().filter(|table| table.schema == schema);
-                tables.map(|table| table.oid).collect()
+                let named = existing_schema(&view, &simple(&reindex.name))?.oid;
+                in_schemas(&|schema| schema == named)
             }
-            // Few tables have work to do.
-            ReindexOf::Database => {
-                let (view, database) = (self.view(), self.shared.database);
-                let is_here = |table: &Table| {
-                    view.catalog.schema(table.schema).is_some_and(|s| s.database == database)
-                };
-                let tables = view.catalog.tables().filter(|table| is_here(table));
-                tables
-                    .filter(|table| table.indexes.iter().any(has_work))
-                    .map(|table| table.oid)
-                    .collect()
-            }
+            ReindexOf::Database => in_schemas(&|schema| {
+                view.catalog.schema(schema).is_some_and(|own| own.database == database)
+            }),
             ReindexOf::System => Vec::new(),
-        })
+        };
+
+        let has_work = |table: &Table| {
+            (table.kind == TableKind::Ordinary
+                || is_own_temporary(self.shared, &view.catalog, table))
+                && !table.is_partitioned()
+                && !table.indexes.is_empty()
+        };
+        targets
+            .retain(|(table, _)| view.catalog.table(*table).is_some_and(|table| has_work(table)));
+        Ok(targets)
+    }
+
+    fn with_partitions_of(&self, target: Target) -> Vec<Target> {
+        let catalog = &self.view.catalog;
+        let (mut targets, mut next) = (vec![target], 0);
+        while let Some((table, index)) = targets.get(next).copied() {
+            next += 1;
+            let Some(table) = catalog.table(table).filter(|table| table.is_partitioned()) else {
+                continue;
+            };
+            for partition in table.children.iter().filter_map(|child| catalog.table(*child)) {
+                let own = partition.indexes.iter().find(|own| Some(own.parent) == index);
+                if own.is_some() || index.is_none() {
+                    targets.push((partition.oid, own.map(|own| own.oid)));
+                }
+            }
+        }
+        targets
     }
 
     fn check_reindex(&mut self, reindex: &Reindex) -> SqlResult<()> {
@@ -188,10 +237,6 @@ impl Ddl<'_> {
         let message = format!("{command} cannot {place}");
         Err(SqlError::new(sqlstate::ACTIVE_SQL_TRANSACTION, message))
     }
-}
-
-fn has_work(index: &Index) -> bool {
-    !index.is_valid() || index.gains_by_rebuild()
 }
 
 fn catalogs() -> SqlError {

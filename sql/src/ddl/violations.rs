@@ -5,7 +5,7 @@ use super::table_facts::only_keyword;
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored::expression_text;
-use crate::transaction::exclusion::elements;
+use crate::transaction::exclusion::{elements, operators};
 use catalog::{Collation, Column, ForeignKey, Index, Table};
 use types::SqlResult;
 
@@ -107,7 +107,7 @@ pub(crate) fn conflicting_rows(
     // Two rows conflict only if all operators hold for them. A row does not conflict with itself.
     let conflicts = names
         .iter()
-        .zip(&index.exclusion)
+        .zip(operators(view, table, index))
         .map(|(name, operator)| format!("a.{name} {operator} b.{name}"));
     Ok(format!(
         "SELECT {}, {} FROM {rows} a JOIN {rows} b ON {} AND a.place <> b.place",

@@ -100,6 +100,7 @@ impl Ddl<'_> {
 
         // The hidden column of an expression goes with the last index that needs it.
         new.drop_unused_computed();
+        self.narrow_columns(old, &mut new);
         match self.put(&Descriptor::Table(old.clone()), new.into()).await? {
             Descriptor::Table(table) => Ok(table),
             other => Err(SqlError::internal(format!("\"{}\" is not a table", other.name()))),

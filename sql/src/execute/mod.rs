@@ -1,5 +1,6 @@
 //! Runs plans and commands in a transaction: retries after conflicts, savepoints, the work of a commit.
 
+pub(crate) mod chain;
 pub(crate) mod domain_condition;
 pub(crate) mod ending;
 pub(crate) mod internal;

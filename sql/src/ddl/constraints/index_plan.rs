@@ -90,7 +90,7 @@ impl Ddl<'_> {
         let id = self.index_number(table).await?;
         table.next_index = id.checked_add(1).ok_or_else(no_index_number)?;
 
-        let index = Index {
+        let mut index = Index {
             id,
             oid,
             name: plan.name,
@@ -112,6 +112,7 @@ impl Ddl<'_> {
             ..Index::default()
         };
 
+        Box::pin(self.choose_columns(table, &mut index)).await?;
         let columns = self.order_keys(table, &index)?;
         let quantizer = Box::pin(self.train(table, &index)).await?;
         table.indexes.push(Index { columns, quantizer, ..index });

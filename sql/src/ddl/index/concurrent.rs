@@ -17,6 +17,7 @@ use crate::depend::{Address, RELATION};
 use crate::state::errors::{self, catalog_changed};
 use crate::system_views::partition_text::ancestors;
 use crate::transaction::{Transaction, begin};
+use crate::utility::check::is_about_data;
 use base::KvError;
 use base::meta_api::LeaseEpoch;
 use catalog::{
@@ -29,7 +30,7 @@ use std::mem::swap;
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{Isolation, Txn};
-use types::{SqlError, SqlResult, sqlstate};
+use types::SqlResult;
 
 /// Pause before a step that has met a conflict runs again.
 const STEP_AGAIN: Duration = Duration::from_millis(10);
@@ -77,7 +78,7 @@ impl Ddl<'_> {
         self.unfence().await
     }
 
-    /// Builds an index anew if it is invalid or gains by it.
+    /// Rebuilds a secondary index.
     pub(in crate::ddl) async fn reindex_concurrently(
         &mut self,
         table: Oid,
@@ -89,7 +90,7 @@ impl Ddl<'_> {
             self.retire(table, index, TableLock::AccessExclusive).await?;
             self.step(table, Step::Renew(index)).await?;
             self.complete(table, index, Step::Enter(index, IndexState::Public)).await?;
-        } else if found.gains_by_rebuild() {
+        } else {
             self.replace_by_twin(table, index).await?;
         }
         self.unfence().await
@@ -106,9 +107,20 @@ impl Ddl<'_> {
             self.discard(table, left.oid).await?;
         }
 
+        // Open transactions may have computed values with a function that has changed since.
+        self.wait_for_users(table, TableLock::Share).await?;
+        self.validate_apart(table, index).await?;
         let twin = self.step(table, Step::Copy(index)).await?.ok_or_else(catalog_changed)?;
         self.complete(table, twin, Step::Swap(index, twin)).await?;
         self.discard(table, twin).await
+    }
+
+    /// In a transaction of its own: later steps would wait for one that has read the table.
+    async fn validate_apart(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        let (shared, isolation) = (self.shared, Isolation::ReadCommitted);
+        let txn = begin(shared, &shared.guc.lock(), isolation);
+        let mut own = Box::new(Transaction::new(shared, txn, isolation, true, self.tx.started));
+        Ddl::new(shared, &mut own, self.sql).validate_index(table, index).await
     }
 
     /// Removes an invalid index. As in PostgreSQL, readers are waited for as well: their plans may use it.
@@ -145,7 +157,7 @@ impl Ddl<'_> {
         };
 
         // If rows do not fit the index, it must not fail their writers as well.
-        if is_about_rows(&error) {
+        if is_about_data(&error) {
             self.retire(table, index, TableLock::Share).await?;
             self.step(table, Step::Enter(index, IndexState::Failed)).await?;
         }
@@ -202,14 +214,6 @@ impl Ddl<'_> {
         }
         Ok(())
     }
-}
-
-/// False for an error that comes from a wait or from the cluster.
-fn is_about_rows(error: &SqlError) -> bool {
-    let class = &error.code.0[..2];
-    error.is_raised
-        || !["08", "40", "53", "57", "58", "72"].contains(&class)
-            && error.code != sqlstate::LOCK_NOT_AVAILABLE
 }
 
 // Steps: transactions beside that of the statement.
@@ -307,7 +311,19 @@ impl Ddl<'_> {
         let name = free_relation_name(&self.view().catalog, table.schema, &BTreeSet::new(), parts);
         let oid = self.new_oid().await?;
 
-        let twin = Index { oid, name, parent: 0, comment: None, is_clustered: false, ..own };
+        // It is no constraint, but writers check it at the same time as the index.
+        let twin = Index {
+            oid,
+            name,
+            parent: 0,
+            comment: None,
+            is_clustered: false,
+            is_primary: false,
+            is_constraint: false,
+            is_replica_identity: false,
+            constraint_oid: if own.is_deferrable { own.constraint_oid } else { 0 },
+            ..own
+        };
         let twin = self.without_entries(table, twin, IndexState::DeleteOnly).await?;
         table.indexes.push(twin);
         Ok(oid)
@@ -319,6 +335,7 @@ fn swap_entries(table: &mut Table, index: Oid, twin: Oid) -> SqlResult<()> {
     let mut both = table.indexes.iter_mut().filter(|own| own.oid == index || own.oid == twin);
     let (a, b) = both.next().zip(both.next()).ok_or_else(catalog_changed)?;
     swap(&mut a.id, &mut b.id);
+    swap(&mut a.columns, &mut b.columns);
     swap(&mut a.has_search_keys, &mut b.has_search_keys);
     swap(&mut a.quantizer, &mut b.quantizer);
     Ok(())

@@ -2,6 +2,8 @@
 
 mod backfill;
 mod concurrent;
+mod expressions;
+mod rebuild;
 mod vectors;
 
 use super::columns::is_system_column;
@@ -17,13 +19,10 @@ use super::user_opclass::find_in;
 use super::{Ddl, storage_options};
 use crate::common::names::{fold, simple};
 use crate::resolve::stored::expression_text;
-use crate::state::errors::catalog_changed;
 use base::codec::Direction;
 use binder::Stored;
 use catalog::acl::right;
-use catalog::{
-    Column, ColumnId, Index, IndexColumn, IndexMethod, IndexState, Oid, Table, next_index_number,
-};
+use catalog::{ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
 use executor::{Kv, RowExpr};
 use grammar::node;
 use grammar::utility::IndexChange;
@@ -178,69 +177,6 @@ impl Ddl<'_> {
     }
 }
 
-// Invalid indexes are built anew.
-
-impl Ddl<'_> {
-    /// Builds an index anew if it is invalid or gains by it, and keeps writers out meanwhile.
-    pub(super) async fn rebuild_index(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
-        self.fence(table).await?;
-        let old = self.lock_table(table).await?;
-        if old.index_by_oid(index).is_none_or(|own| own.is_valid() && !own.gains_by_rebuild()) {
-            return Ok(());
-        }
-
-        let mut new = (*old).clone();
-        let id = self.renew_index(&mut new, index, IndexState::Public).await?;
-        self.fill_index(&old, new, id).await
-    }
-
-    /// Gives up all that an invalid index has stored: entries, and values of its expressions. Answers its new number.
-    async fn renew_index(
-        &mut self,
-        table: &mut Table,
-        oid: Oid,
-        state: IndexState,
-    ) -> SqlResult<u16> {
-        let mut index = table.index_by_oid(oid).cloned().ok_or_else(catalog_changed)?;
-        self.abandon(table, Some(index.id));
-        for key in &mut index.columns {
-            let unfilled = table.column(key.column).filter(|column| table.is_unfilled(column));
-            if let Some(Column { name, ty, generated: Some(text), .. }) = unfilled.cloned() {
-                let filled = table.filled_columns().find(|c| c.generated.as_ref() == Some(&text));
-                key.column =
-                    filled.map(|c| c.id).unwrap_or_else(|| table.add_computed(&name, ty, text));
-            }
-        }
-
-        let index = self.without_entries(table, index, state).await?;
-        table
-            .indexes
-            .iter_mut()
-            .filter(|known| known.oid == oid)
-            .for_each(|known| known.clone_from(&index));
-        Ok(index.id)
-    }
-
-    /// An index as it would be made now.
-    async fn without_entries(
-        &mut self,
-        table: &mut Table,
-        mut index: Index,
-        state: IndexState,
-    ) -> SqlResult<Index> {
-        // A number is used once: the old entries stay for a while.
-        let id = next_index_number(self.shared.engine.client(), table).await;
-        let id =
-            id.map_err(|error| self.kv(error))?.filter(|id| *id < u16::MAX).ok_or_else(|| {
-                SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "all index numbers are used up")
-            })?;
-        table.next_index = id + 1;
-        index.has_search_keys = self.has_search_keys(index.method);
-        index.quantizer = Box::pin(self.train(table, &index)).await?;
-        Ok(Index { id, state, ..index })
-    }
-}
-
 // ALTER INDEX.
 
 impl Ddl<'_> {
@@ -330,7 +266,7 @@ impl Ddl<'_> {
         }
         let text = self.stored_text(expr, Some(table), ty)?;
 
-        // Indexes on the same expression share its column.
+        // Indexes on the same expression share its column, unless `choose_columns` finds a reason against it.
         let known = table.filled_columns().find(|c| c.generated.as_ref() == Some(&text));
         if let Some(known) = known {
             return Ok(known.id);
@@ -359,6 +295,8 @@ impl Ddl<'_> {
         old: &Arc<Table>,
         mut table: Table,
     ) -> SqlResult<()> {
+        expressions::share_new_columns(old, &mut table);
+
         // pg_dump makes the indexes of a materialized view before its rows.
         if old.materialized.as_ref().is_some_and(|materialized| !materialized.is_populated) {
             return self.replace_table(old, table).await.map(|_| ());
@@ -366,8 +304,7 @@ impl Ddl<'_> {
 
         let mut columns = Vec::new();
         for column in &table.columns[old.columns.len()..] {
-            let stored = column.generated.as_deref().unwrap_or_default();
-            let text = expression_text(&self.view(), stored, Some(old), false)?;
+            let text = self.view().computed_text(&table, column)?;
             columns.push(self.row_expression(old, &text)?);
         }
 

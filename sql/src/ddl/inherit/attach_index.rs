@@ -106,7 +106,7 @@ impl Ddl<'_> {
         // The comparison may add columns for expressions, so it works on a copy.
         let mut copy = (**table).clone();
         let wanted = self.counterpart(&mut copy, above, parent)?;
-        if !wanted.is_like(index) {
+        if !wanted.is_like(table, index) {
             let detail = "The index definitions do not match.".to_owned();
             return refused(sqlstate::INVALID_OBJECT_DEFINITION, detail);
         }

@@ -104,7 +104,9 @@ impl Ddl<'_> {
 
         // An index that says the same becomes the counterpart.
         let is_same = |own: &&mut Index| {
-            own.parent == 0 && wanted.is_like(own) && (own.is_constraint || !index.is_constraint)
+            own.parent == 0
+                && wanted.is_like(&old, own)
+                && (own.is_constraint || !index.is_constraint)
         };
         if let Some(own) = table.indexes.iter_mut().find(is_same) {
             own.parent = index.oid;
@@ -217,9 +219,9 @@ pub(super) struct Counterpart {
 
 impl Counterpart {
     /// True for an index that holds the same. A unique key can be the counterpart of a primary key.
-    pub(super) fn is_like(&self, own: &Index) -> bool {
+    pub(super) fn is_like(&self, table: &Table, own: &Index) -> bool {
         own.is_valid()
-            && own.columns == self.columns
+            && table.is_same_key(&own.columns, &self.columns)
             && own.include == self.include
             && own.predicate == self.predicate
             && own.promises_unique() == self.is_unique

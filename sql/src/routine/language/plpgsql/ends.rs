@@ -1,11 +1,8 @@
 //! COMMIT and ROLLBACK inside of procedures and DO.
 
 use super::{Interpreter, settings_of};
-use crate::execute::ending::{self, commit_within_budget};
-use crate::state::session_state::SessionState;
-use crate::transaction::{Transaction, begin};
-use futures::channel::oneshot;
-use std::sync::Arc;
+use crate::execute::chain::next_transaction;
+use crate::transaction::begin;
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -44,18 +41,7 @@ impl Interpreter<'_> {
         // Cursors without HOLD end with their transaction.
         self.shared.portals.retain(|portal| portal.is_held);
 
-        // The code goes on in the same place, so another transaction stands there while the old one
-        // ends. What the old one has notified is still to be sent.
-        let pending = std::mem::take(&mut *self.shared.pending.lock());
-        let between = ending::begin_transaction(self.shared, self.shared.now_micros());
-        *self.shared.pending.lock() = pending;
-        let mut old = Box::new(std::mem::replace(&mut *self.transaction, between));
-        let (calls, endings) = (std::mem::take(&mut old.calls), old.endings + 1);
-
-        let result = complete(self.shared, old, commits).await;
-
-        // The next one has times of its own.
-        *self.transaction = ending::begin_transaction(self.shared, self.shared.now_micros());
+        let result = next_transaction(self.shared, self.transaction, commits).await;
         let next = &mut *self.transaction;
 
         // AND CHAIN keeps the modes of the old transaction.
@@ -70,40 +56,8 @@ impl Interpreter<'_> {
             next.first_catalog = Some(self.shared.engine.catalog().current());
         }
 
-        (next.calls, next.can_end, next.endings) = (calls, true, endings);
-
         // What SET LOCAL has set ended with the old transaction.
         self.settings = settings_of(self.shared, self.transaction);
         result
     }
-}
-
-/// Ends a transaction. It comes to its end even if the statement is cancelled meanwhile.
-async fn complete(
-    shared: &Arc<SessionState>,
-    old: Box<Transaction>,
-    commits: bool,
-) -> SqlResult<()> {
-    let (done, ended) = oneshot::channel();
-    let own = shared.clone();
-    let is_long = !old.deferred.is_empty() || old.txn.commit_bytes() >= types::memory::SMALL_BYTES;
-    let ending = Box::pin(async move {
-        let result = match commits {
-            true => commit_within_budget(&own, old).await,
-            false => {
-                ending::roll_back(&own, old).await;
-                Ok(())
-            }
-        };
-        let _ = done.send(result);
-    });
-
-    // The memory of long work is charged to the session that has begun it.
-    let clock = shared.engine.clock();
-    if is_long {
-        clock.spawn_long(ending)
-    } else {
-        clock.spawn(ending)
-    }
-    ended.await.unwrap_or_else(|_| Err(SqlError::internal("the end of a transaction was lost")))
 }
