@@ -74,6 +74,8 @@ pub struct State {
     pub(crate) largest: Largest,
     /// What hash joins have told the scans below them.
     pub(crate) runtime_filters: RuntimeFilters,
+    /// The search for nearest vectors below the sort that is reading its input.
+    pub(crate) search_round: crate::op::SearchRound,
     /// What was read for subqueries before they run.
     pub(crate) ahead: PrefetchedRows,
 }
@@ -138,6 +140,7 @@ impl State {
             searched: SearchedArrays::default(),
             largest: Largest::default(),
             runtime_filters: RuntimeFilters::default(),
+            search_round: Default::default(),
             ahead: PrefetchedRows::default(),
         }
     }

@@ -32,6 +32,7 @@ pub(crate) use function::call_host;
 pub(crate) use hash_join::build::BuildSide;
 pub(crate) use hash_join::join_batch;
 pub(crate) use limit::bounds;
+pub(crate) use nearest::SearchRound;
 pub(crate) use prefetch::{PrefetchedRows, Prefetcher};
 pub use scan::key_set;
 

@@ -1,16 +1,19 @@
 //! Finds the rows whose vectors are nearest to one: the lists with the nearest centres are read, and their codes compared.
+//!
+//! **A search loses no rows.** If filters and joins leave too few of its candidates, the sort above it runs its input again with
+//! a wider search, and in the end with all rows.
 
 use super::Cx;
 use crate::errors::ExecResult;
-use base::{Key, layout};
+use base::Key;
 use bytes::Bytes;
 use plan::eval::Env;
 use plan::eval::values::integer;
 use schema::descriptor::{Index, IndexMethod, Table};
-use schema::search_keys::list_span;
+use schema::search_keys::{list_span, row_key};
 use txn::TxnScan;
 use types::extension::quantizer::{Code, Quantizer};
-use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType};
 
 /// `hnsw.ef_search` unless it is set.
 const BREADTH: usize = 40;
@@ -24,6 +27,27 @@ const AT_ONCE_BYTES: usize = 16 << 20;
 /// What an entry takes in memory besides its code.
 const ENTRY_BYTES: usize = 100;
 
+/// Instead of more candidates than this, the whole table is read.
+const CANDIDATES_MAX: usize = 100_000;
+
+/// Each further round of a search is so many times as wide.
+const GROWTH: usize = 4;
+
+/// What a sort and the search below it tell each other.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct SearchRound {
+    number: u32,
+    /// The rows that the query wants, if the search has left some out; else 0.
+    wanted: usize,
+}
+
+impl SearchRound {
+    /// The next round, unless the rows that this one has led to are enough.
+    pub(super) fn next(self, rows: usize) -> Option<SearchRound> {
+        (rows < self.wanted).then_some(SearchRound { number: self.number + 1, wanted: 0 })
+    }
+}
+
 pub(super) struct Wanted {
     index: u16,
     code: Code,
@@ -31,7 +55,10 @@ pub(super) struct Wanted {
     lists: Vec<u16>,
     /// So many are read, or more until there are enough rows.
     probes: usize,
+    /// Candidates of the first round.
     rows: usize,
+    /// LIMIT and OFFSET together.
+    limit: usize,
 }
 
 fn damaged() -> SqlError {
@@ -51,49 +78,60 @@ impl Wanted {
         else {
             return Err(damaged());
         };
-        let setting = |name: &str, usual: usize| match env
-            .functions
-            .setting(name)
-            .filter(|text| !text.is_empty())
-        {
-            Some(text) => {
-                text.parse().ok().filter(|number| (1..=32_768).contains(number)).ok_or_else(|| {
-                    SqlError::new(
-                        sqlstate::INVALID_PARAMETER_VALUE,
-                        format!("invalid value for parameter \"{name}\": \"{text}\""),
-                    )
-                })
-            }
-            None => Ok(usual),
+        let setting = |name: &str, usual: usize| {
+            env.functions.setting(name).and_then(|text| text.parse().ok()).unwrap_or(usual)
         };
-
         let code = quantizer.code(value, ty)?;
-        let lists = quantizer.lists_near(&code);
+        let (lists, tied) = quantizer.lists_near(&code);
         let probes = match index.method {
             IndexMethod::Hnsw => (PROBES_MIN.max(lists.len().isqrt() * 3 / 2)
-                * setting("hnsw.ef_search", BREADTH)?)
+                * setting("hnsw.ef_search", BREADTH))
             .div_ceil(BREADTH),
-            _ => setting("ivfflat.probes", 1)?,
+            _ => setting("ivfflat.probes", 1),
         };
 
-        // Codes are coarse, and other conditions take rows away.
-        let rows = [limit, offset]
-            .iter()
-            .map(|count| integer(count).unwrap_or(0).max(0) as f64)
-            .sum::<f64>();
-        let rows = (rows * 1.5 + 10.0) * if *share < 0.99 { 2.0 / share } else { 1.0 };
-        Ok(Wanted { index: index.id, code, lists, probes, rows: rows as usize })
+        // Other conditions take rows away.
+        let limit: f64 =
+            [limit, offset].iter().map(|count| integer(count).unwrap_or(0).max(0) as f64).sum();
+        let rows = (limit * 1.2 + 5.0) * if *share < 0.99 { 2.0 / share } else { 1.0 };
+        Ok(Wanted {
+            index: index.id,
+            code,
+            lists,
+            probes: probes.max(tied),
+            rows: rows as usize,
+            limit: limit as usize,
+        })
     }
 
-    /// Their keys, sorted.
-    pub(super) async fn find(&self, table: &Table, cx: &mut Cx<'_>) -> ExecResult<Vec<Key>> {
+    /// The keys of the candidates, sorted; `None` if these are more than `most`.
+    pub(super) async fn find(
+        &self,
+        table: &Table,
+        most: usize,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Vec<Key>>> {
+        let (width, most) =
+            (GROWTH.saturating_pow(cx.state.search_round.number), most.min(CANDIDATES_MAX));
+        let (rows, probes) = (self.rows.saturating_mul(width), self.probes.saturating_mul(width));
+        if rows > most {
+            return Ok(None);
+        }
+
         let index = table.index(self.index).ok_or_else(damaged)?;
         let quantizer = Quantizer::of(&index.quantizer).ok_or_else(damaged)?;
         let start = list_span(table, index, 0).start.len();
-        let mut best =
-            Candidates { wanted: self, quantizer, start, found: Vec::new(), worst: f32::INFINITY };
+        let mut best = Candidates {
+            table,
+            code: &self.code,
+            quantizer,
+            start,
+            rows,
+            found: Vec::new(),
+            worst: f32::INFINITY,
+        };
 
-        let mut first = self.lists[..self.probes.min(self.lists.len())].to_vec();
+        let mut first = self.lists[..probes.min(self.lists.len())].to_vec();
         first.sort_unstable();
         let spans = first.iter().map(|list| list_span(table, index, *list)).collect();
         let at_once = match self.lists.len() {
@@ -105,52 +143,67 @@ impl Wanted {
             }
         };
         let done =
-            at_once.map(|entries| best.add(entries)).transpose()?.map_or(0, |()| first.len());
+            at_once.map(|entries| best.add(&entries)).transpose()?.map_or(0, |()| first.len());
 
         for (read, list) in self.lists.iter().enumerate().skip(done) {
-            if read >= self.probes && best.found.len() >= self.rows {
+            if read >= probes && best.found.len() >= rows {
                 break;
             }
             let mut rest = Some(list_span(table, index, *list));
-            while let Some(span) = rest {
+            while let Some(span) = rest.filter(|_| best.found.len() <= most) {
                 let page = cx.txn.scan(TxnScan::forward(span)).await?;
-                best.add(page.rows)?;
+                best.add(&page.rows)?;
                 rest = page.resume;
+            }
+            if best.found.len() > most {
+                return Ok(None);
             }
         }
 
-        let prefix = layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX);
-        let row_key = |(_, entry): &(f32, Key)| {
-            [&prefix, &entry[start + quantizer.code_bytes()..]].concat().into()
-        };
-        let mut keys: Vec<Key> = best.found.iter().map(row_key).collect();
+        // With fewer candidates it has read all entries.
+        if best.found.len() >= rows {
+            cx.state.search_round.wanted = self.limit;
+        }
+        let mut keys: Vec<Key> = best.found.into_iter().map(|candidate| candidate.row).collect();
         keys.sort_unstable();
-        Ok(keys)
+        Ok(Some(keys).filter(|keys| keys.len() <= most))
     }
 }
 
-/// The nearest entries so far, with their distances.
+/// A row, and the bounds of its distance.
+struct Candidate {
+    lower: f32,
+    upper: f32,
+    row: Key,
+}
+
+/// The rows that may be among the nearest so far. Those that their codes cannot tell apart all stay.
 struct Candidates<'a> {
-    wanted: &'a Wanted,
+    table: &'a Table,
+    code: &'a Code,
     quantizer: Quantizer<'a>,
     /// Where the code of an entry begins.
     start: usize,
-    found: Vec<(f32, Key)>,
-    /// No entry beyond it can be among them.
+    rows: usize,
+    found: Vec<Candidate>,
+    /// So many `rows` are no further away than this.
     worst: f32,
 }
 
 impl Candidates<'_> {
-    fn add(&mut self, entries: Vec<(Key, Bytes)>) -> SqlResult<()> {
+    fn add(&mut self, entries: &[(Key, Bytes)]) -> SqlResult<()> {
+        let mut kept = self.found.len().max(self.rows);
         for (entry, _) in entries {
             let code = entry.get(self.start..self.start + self.quantizer.code_bytes());
-            let distance =
-                self.quantizer.metric().between(&self.wanted.code, code.ok_or_else(damaged)?);
-            if distance <= self.worst {
-                self.found.push((distance, entry));
+            let (lower, upper) =
+                self.quantizer.metric().bounds(self.code, code.ok_or_else(damaged)?);
+            if lower <= self.worst {
+                let row = row_key(self.table, entry).ok_or_else(damaged)?;
+                self.found.push(Candidate { lower, upper, row });
             }
-            if self.found.len() / 4 > self.wanted.rows {
+            if self.found.len() > 2 * kept {
                 self.trim();
+                kept = self.found.len();
             }
         }
         self.trim();
@@ -158,10 +211,10 @@ impl Candidates<'_> {
     }
 
     fn trim(&mut self) {
-        let rows = self.wanted.rows;
-        if self.found.len() > rows {
-            self.worst = self.found.select_nth_unstable_by(rows, |a, b| a.0.total_cmp(&b.0)).1.0;
-            self.found.truncate(rows);
+        if self.found.len() > self.rows {
+            let by_upper = |a: &Candidate, b: &Candidate| a.upper.total_cmp(&b.upper);
+            self.worst = self.found.select_nth_unstable_by(self.rows - 1, by_upper).1.upper;
+            self.found.retain(|candidate| candidate.lower <= self.worst);
         }
     }
 }

@@ -120,6 +120,10 @@ impl Resolver<'_> {
             return Err(SqlError::internal("the index of a search is missing"));
         };
         if index.method.is_of_vectors() {
+            // That is how users of pgvector ask for an exact search.
+            if self.env.functions.setting("enable_indexscan").is_some_and(|value| value == "off") {
+                return Ok(Rows::All);
+            }
             return super::nearest::Wanted::new(index, &operands, test.operands[0].ty, self.env)
                 .map(Rows::Nearest);
         }
@@ -157,7 +161,7 @@ fn read<'a>(
         match rows {
             // Reading the whole table needs no index.
             Rows::All => Ok(None),
-            Rows::Nearest(wanted) => wanted.find(table, cx).await.map(Some),
+            Rows::Nearest(wanted) => wanted.find(table, most, cx).await,
             Rows::Behind(span) => {
                 let found = read_spans(std::slice::from_ref(span), most, cx).await?;
                 let malformed = || SqlError::internal("malformed entry of a GIN index").into();

@@ -1,7 +1,7 @@
 //! Sorting, whole or only the first rows.
 
 use super::limit::bounds;
-use super::{Operator, Step, mismatch};
+use super::{Operator, Step, build, mismatch};
 use crate::errors::ExecResult;
 use crate::spill::{Sorter, SorterOutput};
 use crate::state::Cx;
@@ -52,16 +52,30 @@ impl SortOp {
             Some(exprs) => Some(cx.evaluate(|env| bounds(exprs, env)).await?),
         };
         let wanted = bounds.and_then(|bounds| bounds.wanted());
-        let mut sorter = Sorter::new(node.types.clone(), keys.clone(), wanted.map(|n| n as usize));
+        let new_sorter =
+            || Sorter::new(node.types.clone(), keys.clone(), wanted.map(|n| n as usize));
+        let mut sorter = new_sorter();
 
         // LIMIT 0 reads no row.
         if bounds.is_some_and(|bounds| bounds.take == Some(0)) {
             return sorter.finish(Some(node.id), cx.state).await;
         }
 
-        while let Some(batch) = self.input.next(input, cx).await? {
-            sorter.push(batch, cx.state).await?;
+        let (outer, memory) = (std::mem::take(&mut cx.state.search_round), cx.state.memory_mark());
+        loop {
+            let mut rows = 0;
+            while let Some(batch) = self.input.next(input, cx).await? {
+                rows += batch.rows;
+                sorter.push(batch, cx.state).await?;
+            }
+
+            // A search for nearest vectors has to be wider if too few of its rows get here.
+            let Some(round) = cx.state.search_round.next(rows) else { break };
+            (cx.state.search_round, self.input, sorter) = (round, build(input), new_sorter());
+            cx.state.memory_reset(memory);
         }
+        cx.state.search_round = outer;
+
         let mut sorted = sorter.finish(Some(node.id), cx.state).await?;
         self.skip = sorted.skip(bounds.map_or(0, |bounds| bounds.skip as usize));
         Ok(sorted)

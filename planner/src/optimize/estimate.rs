@@ -3,6 +3,7 @@
 use super::distinct::{self, distinct_values};
 use super::ors::restriction;
 use super::selectivity::selectivity;
+use crate::physical::nearest::is_search;
 use plan::Relation;
 use plan::eval::values::integer;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
@@ -16,6 +17,9 @@ use types::{Datum, SqlType};
 /// Rows of a table that was never analysed.
 const UNKNOWN_ROWS: f64 = 1000.0;
 
+/// The candidates that are expected of a search for nearest vectors.
+const NEAREST_ROWS: f64 = 30.0;
+
 /// Expected number of rows.
 pub fn estimate(rel: &LogicalPlan) -> f64 {
     plan::walk::deep(|| match rel {
@@ -26,6 +30,9 @@ pub fn estimate(rel: &LogicalPlan) -> f64 {
         // These sizes are known only when the statement runs, so they are guessed.
         LogicalPlan::Function(scan) => function_rows(scan).unwrap_or(100.0).max(1.0),
         LogicalPlan::CteRef { .. } => 100.0,
+        LogicalPlan::Filter { input, predicate } if predicate.and_parts().iter().any(is_search) => {
+            filtered(input, predicate).min(NEAREST_ROWS)
+        }
         LogicalPlan::Filter { input, predicate } => filtered(input, predicate),
         LogicalPlan::Project { input, .. }
         | LogicalPlan::Extend { input, .. }

@@ -7,6 +7,7 @@
 //!
 //! It does not hold for what is volatile, for what locks rows, and for WITH queries that begin anew.
 
+use super::nearest::has_open_search;
 use super::probe::POINT_ROWS;
 use super::scan::best_access;
 use super::subquery::read_ctes;
@@ -64,7 +65,11 @@ impl PhysicalPlanner<'_> {
     fn is_steady(&self, rel: &LogicalPlan) -> bool {
         let mut locks = false;
         rel.visit(&mut |rel| locks |= matches!(rel, LogicalPlan::Get(get) if get.lock.is_some()));
-        !locks && rel.free_columns().is_empty() && is_pure(rel) && self.reads_steady(rel)
+        !locks
+            && !has_open_search(rel)
+            && rel.free_columns().is_empty()
+            && is_pure(rel)
+            && self.reads_steady(rel)
     }
 
     /// Whether the WITH queries around a part of the plan, as far as it reads them, begin once.

@@ -13,7 +13,7 @@ mod join;
 mod keys;
 mod materialize;
 mod min_max;
-mod nearest;
+pub(crate) mod nearest;
 mod order;
 mod pace;
 mod prefix;

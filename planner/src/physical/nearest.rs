@@ -1,14 +1,18 @@
 //! `ORDER BY column <-> value LIMIT n` by an index of vectors.
 //!
 //! The table gets a condition that is true for all rows, and for which the index finds the nearest ones. The sort above
-//! orders these by their true distances. As in pgvector, the result is approximate.
+//! orders these by their true distances. As in pgvector, the result is approximate. Filters and joins may stand in
+//! between: the sort asks for more rows until enough have passed them.
 
 use super::PhysicalPlanner;
 use super::restrictions::{column_of, is_known};
-use crate::optimize::selectivity;
+use crate::optimize::{estimate, is_leakproof, orders_by_start, selectivity};
+use plan::expr::equal::same_expr;
 use plan::expr::parts::conjuncts_of;
-use plan::expr::{Callee, Expr, ExprKind};
-use plan::logical::{Get, LogicalPlan};
+use plan::expr::{Callee, ColId, Expr, ExprKind};
+use plan::logical::{Get, JoinKind, LogicalPlan, SortKey, WindowCall, WindowFunction};
+use plan::simplify::is_implied_by;
+use plan::volatility::is_pure;
 use types::extension::quantizer::Quantizer;
 use types::{Datum, SqlType};
 
@@ -18,6 +22,24 @@ pub(super) const NEAREST: &str = "vector.nearest";
 /// Under conditions that fewer rows pass, all of these are compared.
 const SHARE_MIN: f64 = 0.05;
 
+/// What is assumed of conditions about which statistics say little.
+const SHARE_GUESSED: f64 = 0.5;
+
+/// How many rows a search has to find.
+#[derive(Clone, Copy)]
+struct Demand<'a> {
+    limit: &'a Expr,
+    offset: Option<&'a Expr>,
+    /// The share of them that is expected to pass the operators above; `None` if all do.
+    share: Option<f64>,
+}
+
+impl Demand<'_> {
+    fn filtered(self, share: f64) -> Self {
+        Demand { share: Some(self.share.unwrap_or(1.0) * share.min(1.0)), ..self }
+    }
+}
+
 impl PhysicalPlanner<'_> {
     /// True if an index serves this input of a limit.
     pub(super) fn find_nearest(
@@ -26,65 +48,158 @@ impl PhysicalPlanner<'_> {
         limit: Option<&Expr>,
         offset: Option<&Expr>,
     ) -> bool {
-        match rel {
-            LogicalPlan::Project { input, .. } => self.find_nearest(input, limit, offset),
-
-            LogicalPlan::Sort { input, keys }
-                if keys.first().is_some_and(|key| !key.desc && !key.nulls_first) =>
-            {
-                let bounds = limit.filter(|limit| {
-                    !limit.has_volatile() && offset.is_none_or(|own| !own.has_volatile())
-                });
-                bounds.is_some_and(|limit| {
-                    self.restrict_to_nearest(input, &keys[0].expr, limit, offset)
-                })
+        match (rel, limit) {
+            (LogicalPlan::Project { input, .. }, _) => self.find_nearest(input, limit, offset),
+            (LogicalPlan::Sort { input, keys }, Some(limit)) => {
+                // The input may run more than once.
+                has_vector_index(input)
+                    && is_pure(input)
+                    && !offset.into_iter().chain([limit]).any(Expr::has_volatile)
+                    && ascending(keys).is_some_and(|key| {
+                        self.restrict_to_nearest(input, key, Demand { limit, offset, share: None })
+                    })
             }
             _ => false,
         }
     }
 
-    fn restrict_to_nearest(
-        &self,
-        rel: &mut LogicalPlan,
-        key: &Expr,
-        limit: &Expr,
-        offset: Option<&Expr>,
-    ) -> bool {
-        if let LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } = rel {
-            let mut key = key.clone();
-            plan::expr::parts::replace(&mut key, &|column| {
-                exprs.iter().find(|(id, _)| *id == column).map(|(_, expr)| expr)
-            });
-            return self.restrict_to_nearest(input, &key, limit, offset);
+    fn restrict_to_nearest(&self, rel: &mut LogicalPlan, key: &Expr, demand: Demand<'_>) -> bool {
+        if let (LogicalPlan::Get(get), filter) = rel.below_filter() {
+            let restricted = self.nearest_rows(get.clone(), conjuncts_of(filter), key, demand);
+            return restricted.map(|restricted| *rel = restricted).is_some();
         }
-        let (LogicalPlan::Get(get), filter) = rel.below_filter() else { return false };
-        let (mut get, mut parts) = (get.clone(), conjuncts_of(filter));
-        self.keep_usable(&mut get, &parts);
 
-        let Some((index, column, value)) = index_for(&get, key) else { return false };
-        let share = if get.predicate(index).is_some() { 1.0 } else { selectivity(&get, &parts) };
-        let Some(function) = functions::lookup(NEAREST).first().filter(|_| share >= SHARE_MIN)
-        else {
+        match rel {
+            LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
+                self.restrict_to_nearest(input, &spelled_out(key, exprs), demand)
+            }
+            LogicalPlan::Barrier { input } => self.restrict_to_nearest(input, key, demand),
+            LogicalPlan::Filter { input, .. } => {
+                self.restrict_to_nearest(input, key, demand.filtered(SHARE_GUESSED))
+            }
+            LogicalPlan::Window { input, calls } if demand.share.is_none() => {
+                ranked_by(calls, key, input)
+                    .is_some_and(|key| self.restrict_to_nearest(input, &key, demand))
+            }
+            LogicalPlan::Join { .. } => self.restrict_join(rel, key, demand),
+            _ => false,
+        }
+    }
+
+    /// Restricts the side that has the vectors, unless the join would make up rows for the missing ones.
+    fn restrict_join(&self, rel: &mut LogicalPlan, key: &Expr, demand: Demand<'_>) -> bool {
+        let (rows, read) = (estimate(rel), key.columns());
+        let LogicalPlan::Join { kind, left, right, lateral, .. } = rel else { return false };
+        let is_inner = *kind == JoinKind::Inner && !*lateral;
+        let side =
+            match (left.column_set().is_disjoint(&read), right.column_set().is_disjoint(&read)) {
+                (false, true) if kind.starts_from_left_rows() => left,
+                (true, false) if is_inner || *kind == JoinKind::Right => right,
+                _ => return false,
+            };
+        let demand = demand.filtered(rows / estimate(side).max(1.0));
+        if !self.restrict_to_nearest(side, key, demand) {
             return false;
-        };
+        }
 
-        let zero = Expr::constant(Datum::Int8(0), SqlType::INT8);
-        let (index, share) = (
-            Expr::constant(Datum::Int4(index.into()), SqlType::INT4),
-            Expr::constant(Datum::Float8(share), SqlType::FLOAT8),
-        );
-        let args = vec![
-            index,
-            value.clone(),
-            limit.clone(),
-            offset.cloned().unwrap_or(zero),
-            share,
-            column.clone(),
-        ];
-        parts.push(Expr::new(ExprKind::Call(Callee::Function(function), args), SqlType::BOOL));
-        *rel = LogicalPlan::Get(get).filter(Expr::and(parts));
+        // The few nearest rows look up their partners.
+        if is_inner && let Some(ordered) = orders_by_start(rel, &has_open_search).pop() {
+            *rel = ordered;
+        }
         true
     }
+
+    fn nearest_rows(
+        &self,
+        mut get: Get,
+        mut parts: Vec<Expr>,
+        key: &Expr,
+        demand: Demand<'_>,
+    ) -> Option<LogicalPlan> {
+        self.keep_usable(&mut get, &parts);
+        let (index, column, value) = index_for(&get, key)?;
+
+        // All entries of a partial index satisfy its predicate.
+        let given = conjuncts_of(get.predicate(index));
+        let (plain, others): (Vec<Expr>, Vec<Expr>) = parts
+            .iter()
+            .filter(|part| !is_implied_by(part, &given))
+            .cloned()
+            .partition(is_leakproof);
+        let demand = demand.filtered(selectivity(&get, &plain));
+        let demand = demand.filtered(selectivity(&get, &others).max(SHARE_GUESSED));
+        let share = demand.share.filter(|share| *share >= SHARE_MIN)?;
+
+        let args = vec![
+            Expr::constant(Datum::Int4(index.into()), SqlType::INT4),
+            value.clone(),
+            demand.limit.clone(),
+            demand.offset.cloned().unwrap_or(Expr::constant(Datum::Int8(0), SqlType::INT8)),
+            Expr::constant(Datum::Float8(share), SqlType::FLOAT8),
+            column.clone(),
+        ];
+        let function = functions::lookup(NEAREST).first()?;
+        parts.push(Expr::new(ExprKind::Call(Callee::Function(function), args), SqlType::BOOL));
+        Some(LogicalPlan::Get(get).filter(Expr::and(parts)))
+    }
+}
+
+/// True for the condition that stands for a search.
+pub(crate) fn is_search(part: &Expr) -> bool {
+    matches!(&part.kind, ExprKind::Call(Callee::Function(function), _) if function.name == NEAREST)
+}
+
+/// True if the rows depend on how wide a sort further up lets a search be.
+pub(super) fn has_open_search(rel: &LogicalPlan) -> bool {
+    let mut is_open =
+        rel.below_filter().1.is_some_and(|filter| filter.and_parts().iter().any(is_search));
+    if !matches!(rel, LogicalPlan::Sort { .. }) {
+        plan::walk::deep(|| rel.inputs(&mut |input| is_open = is_open || has_open_search(input)));
+    }
+    is_open
+}
+
+fn has_vector_index(rel: &LogicalPlan) -> bool {
+    let mut has = false;
+    rel.visit(&mut |rel| {
+        has |= matches!(rel, LogicalPlan::Get(get) if get.table.indexes.iter().any(|index| index.method.is_of_vectors()));
+    });
+    has
+}
+
+/// The first key, if it puts the nearest rows first.
+fn ascending(keys: &[SortKey]) -> Option<&Expr> {
+    keys.first().filter(|key| !key.desc && !key.nulls_first).map(|key| &key.expr)
+}
+
+fn spelled_out(key: &Expr, exprs: &[(ColId, Expr)]) -> Expr {
+    let mut key = key.clone();
+    plan::expr::parts::replace(&mut key, &|column| {
+        exprs.iter().find(|(id, _)| *id == column).map(|(_, expr)| expr)
+    });
+    key
+}
+
+/// What all calls rank the rows by, if the query sorts by that or by a rank. Then later rows change nothing for the first ones.
+fn ranked_by(calls: &[WindowCall], key: &Expr, input: &LogicalPlan) -> Option<Expr> {
+    let below = |key: &Expr| match input {
+        LogicalPlan::Project { exprs, .. } | LogicalPlan::Extend { exprs, .. } => {
+            spelled_out(key, exprs)
+        }
+        _ => key.clone(),
+    };
+    let first = ascending(&calls.first()?.order)?;
+    let is_same = |other: &Expr| same_expr(&below(first), &below(other));
+
+    let is_rank = |call: &WindowCall| {
+        matches!(
+            call.function,
+            WindowFunction::RowNumber | WindowFunction::Rank | WindowFunction::DenseRank
+        ) && call.partition.is_empty()
+            && ascending(&call.order).is_some_and(is_same)
+    };
+    let is_sorted = is_same(key) || calls.iter().any(|call| key.as_column() == Some(call.column));
+    (is_sorted && calls.iter().all(is_rank)).then(|| first.clone())
 }
 
 /// The index that measures this distance, its column, and the other operand.

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! code        scale (f32) | squared length (f32) | a signed byte for each dimension
-//! quantizer   metric (u8) | dimensions (u16) | the code of each list's centre
+//! quantizer   metric (u8) | dimensions (u16) | if the metric has SHIFTED: the origin (f32 each) | the code of each list's centre
 //! entry       list (u16) | code
 //! ```
 //!
@@ -32,6 +32,9 @@ const METRICS: [(Metric, &str, &str); 6] = [
 ];
 
 const HEAD_BYTES: usize = 8;
+
+/// Set in the byte of the metric if codes hold the differences from an origin.
+const SHIFTED: u8 = 0x80;
 
 /// A vector in a byte for each dimension.
 pub struct Code(Vec<u8>);
@@ -78,7 +81,7 @@ impl Metric {
     }
 
     /// A number that rises with the distance of two codes; never NaN.
-    pub fn between(self, a: &Code, b: &[u8]) -> f32 {
+    fn between(self, a: &Code, b: &[u8]) -> f32 {
         let ((a_scale, a_length, a), (b_scale, b_length, b)) = (parts(&a.0), parts(b));
         let product = || dot(a, b) as f32 * a_scale * b_scale;
         let distance = match self {
@@ -92,6 +95,27 @@ impl Metric {
                 .sum(),
         };
         if distance.is_nan() { f32::INFINITY } else { distance }
+    }
+
+    /// Bounds for the distance of the vectors behind two codes, in a unit that rises with it. Rounding has moved each number
+    /// by up to half a step; over many dimensions these errors mostly cancel.
+    pub fn bounds(self, a: &Code, b: &[u8]) -> (f32, f32) {
+        let ((a_step, a_length, values), (b_step, b_length, _)) = (parts(&a.0), parts(b));
+        let (between, error) = (self.between(a, b), (a_step + b_step) / 2.0);
+        let (distance, error) = match self {
+            Metric::Euclidean | Metric::Cosine => ((a_length + between).max(0.0).sqrt(), error),
+            Metric::InnerProduct => {
+                (between, (a_step * b_length.sqrt() + b_step * a_length.sqrt()) / 2.0)
+            }
+            Metric::Taxicab => (between, error * (values.len() as f32).sqrt()),
+            Metric::Hamming | Metric::Jaccard => return (between, between),
+        };
+
+        // After an overflow nothing is known.
+        match (distance + error).is_finite() {
+            true => (distance - error, distance + error),
+            false => (f32::NEG_INFINITY, f32::INFINITY),
+        }
     }
 
     /// `None` for NULL.
@@ -124,15 +148,29 @@ fn list_of(code: &Code, centres: &[u8]) -> usize {
 pub struct Quantizer<'a> {
     metric: Metric,
     dimensions: usize,
+    /// Empty if it is zero.
+    origin: &'a [u8],
     centres: &'a [u8],
+}
+
+/// The code of a vector's difference from an origin.
+fn shifted(mut numbers: Vec<f32>, origin: &[u8]) -> Code {
+    for (number, origin) in numbers.iter_mut().zip(origin.as_chunks::<4>().0) {
+        *number -= f32::from_le_bytes(*origin);
+    }
+    Code::of(&numbers)
 }
 
 impl<'a> Quantizer<'a> {
     pub fn of(bytes: &'a [u8]) -> Option<Quantizer<'a>> {
-        let [metric, high, low, centres @ ..] = bytes else { return None };
+        let [metric, high, low, rest @ ..] = bytes else { return None };
+        let dimensions = usize::from(u16::from_be_bytes([*high, *low]));
+        let (origin, centres) =
+            rest.split_at_checked(if metric & SHIFTED == 0 { 0 } else { 4 * dimensions })?;
         Some(Quantizer {
-            metric: METRICS.get(usize::from(*metric))?.0,
-            dimensions: u16::from_be_bytes([*high, *low]).into(),
+            metric: METRICS.get(usize::from(metric & !SHIFTED))?.0,
+            dimensions,
+            origin,
             centres,
         })
     }
@@ -156,7 +194,7 @@ impl<'a> Quantizer<'a> {
 
     pub fn code(self, value: &Datum, ty: SqlType) -> SqlResult<Code> {
         match self.metric.numbers(value, ty).unwrap_or_default() {
-            numbers if numbers.len() == self.dimensions => Ok(Code::of(&numbers)),
+            numbers if numbers.len() == self.dimensions => Ok(shifted(numbers, self.origin)),
             other => Err(vector::bad_data(format!(
                 "different {} dimensions {} and {}",
                 vector::name(crate::base_oid(ty.oid)),
@@ -173,18 +211,18 @@ impl<'a> Quantizer<'a> {
         Ok(())
     }
 
-    /// All lists, the most promising first.
-    pub fn lists_near(self, code: &Code) -> Vec<u16> {
+    /// All lists, the most promising first; and how many of them may be the nearest, as codes are coarse.
+    pub fn lists_near(self, code: &Code) -> (Vec<u16>, usize) {
         let metric =
             if self.metric == Metric::InnerProduct { self.metric } else { Metric::Euclidean };
-        let mut lists: Vec<(f32, u16)> = self
-            .centres
-            .chunks_exact(self.code_bytes())
-            .map(|centre| metric.between(code, centre))
-            .zip(0..)
-            .collect();
-        lists.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));
-        if lists.is_empty() { vec![0] } else { lists.into_iter().map(|(_, list)| list).collect() }
+        let centres = self.centres.chunks_exact(self.code_bytes());
+        let mut lists: Vec<((f32, f32), u16)> =
+            centres.map(|centre| metric.bounds(code, centre)).zip(0..).collect();
+        lists.sort_unstable_by(|a, b| a.0.0.total_cmp(&b.0.0));
+
+        let Some(&((_, nearest), _)) = lists.first() else { return (vec![0], 1) };
+        let tied = lists.partition_point(|((lower, _), _)| *lower <= nearest);
+        (lists.into_iter().map(|(_, list)| list).collect(), tied)
     }
 }
 
@@ -209,6 +247,9 @@ fn lists_for(vectors: usize, code_bytes: usize) -> usize {
 pub struct Trainer {
     metric: Metric,
     dimensions: u16,
+    /// The first vectors, until they have decided about the origin.
+    first: Option<Vec<Vec<f32>>>,
+    origin: Vec<u8>,
     /// Every `stride`th of the vectors that were `seen`.
     sample: Vec<Code>,
     stride: usize,
@@ -221,8 +262,12 @@ pub struct Trainer {
 }
 
 impl Trainer {
-    pub fn new(metric: Metric, dimensions: u16) -> Trainer {
+    /// `may_shift`: all nodes know quantizers with an origin.
+    pub fn new(metric: Metric, dimensions: u16, may_shift: bool) -> Trainer {
+        let is_invariant = matches!(metric, Metric::Euclidean | Metric::Cosine | Metric::Taxicab);
         Trainer {
+            first: (may_shift && is_invariant).then(Vec::new),
+            origin: Vec::new(),
             metric,
             dimensions,
             sample: Vec::new(),
@@ -242,11 +287,19 @@ impl Trainer {
         self.seen += usize::from(!matches!(value, Datum::Null));
         let numbers =
             self.seen.is_multiple_of(self.stride).then(|| self.metric.numbers(value, ty)).flatten();
-        self.sample.extend(
-            numbers
-                .filter(|numbers| numbers.len() == usize::from(self.dimensions))
-                .map(|numbers| Code::of(&numbers)),
-        );
+        let Some(numbers) = numbers.filter(|numbers| numbers.len() == usize::from(self.dimensions))
+        else {
+            return;
+        };
+        match &mut self.first {
+            Some(first) => first.push(numbers),
+            None => self.sample.push(shifted(numbers, &self.origin)),
+        }
+        if let Some(first) = self.first.take_if(|first| first.len() >= TRAINED_FROM) {
+            self.origin = origin_of(&first);
+            self.sample = first.into_iter().map(|numbers| shifted(numbers, &self.origin)).collect();
+        }
+
         if self.sample.len() * (self.code_bytes() + 32) > SAMPLE_BYTES_MAX {
             self.sample = std::mem::take(&mut self.sample).into_iter().step_by(2).collect();
             self.stride *= 2;
@@ -312,8 +365,22 @@ impl Trainer {
 
     /// The bytes of a [`Quantizer`].
     pub fn finish(self) -> Vec<u8> {
-        [&[self.metric as u8][..], &self.dimensions.to_be_bytes(), &self.centres].concat()
+        let metric = self.metric as u8 | if self.origin.is_empty() { 0 } else { SHIFTED };
+        [&[metric][..], &self.dimensions.to_be_bytes(), &self.origin, &self.centres].concat()
     }
+}
+
+/// The mean of vectors, if their differences from it have much finer codes than they have themselves.
+fn origin_of(vectors: &[Vec<f32>]) -> Vec<u8> {
+    let mean = |at: usize| {
+        vectors.iter().map(|own| f64::from(own[at])).sum::<f64>() / vectors.len() as f64
+    };
+    let mean: Vec<f32> = (0..vectors[0].len()).map(|at| mean(at) as f32).collect();
+    let steps = |origin: &[u8]| {
+        vectors.iter().map(|own| parts(&shifted(own.clone(), origin).0).0).sum::<f32>()
+    };
+    let origin: Vec<u8> = mean.iter().flat_map(|number| number.to_le_bytes()).collect();
+    if 4.0 * steps(&origin) < steps(&[]) { origin } else { Vec::new() }
 }
 
 #[cfg(test)]

@@ -2,13 +2,13 @@
 
 use super::Ddl;
 use crate::ddl::operator_class::operator_class_name;
-use crate::resolve::stored::expression_text;
+use base::Version;
 use bytes::Bytes;
 use catalog::layout::{RowReader, row_span};
 use catalog::{Index, IndexMethod, Table};
 use txn::TxnScan;
 use types::extension::quantizer::{Metric, Trainer};
-use types::{SqlError, SqlResult, oid, sqlstate};
+use types::{Datum, SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
     /// What [`Index::quantizer`] holds; nothing for other indexes. The index may be one that the table is about to get.
@@ -42,11 +42,15 @@ impl Ddl<'_> {
         }
 
         let class = operator_class_name(index.class(0)).map_or("", |(name, _)| name);
-        let mut trainer = Trainer::new(Metric::of_class(class), dimensions as u16);
+        let may_shift = self.shared.engine.client().active_version() >= Version::INTEGRITY;
+        let mut trainer = Trainer::new(Metric::of_class(class), dimensions as u16, may_shift);
         if let Some(old) =
-            self.view().catalog.table(table.oid).cloned().filter(|old| !old.is_partitioned())
+            self.view().catalog.table(table.oid).cloned().filter(|old| old.has_rows())
         {
-            self.sample_vectors(&old, column, &mut trainer).await?;
+            let before = self.lend_to(old.owner);
+            let sampled = self.sample_vectors(&old, (column, index), &mut trainer).await;
+            self.take_back(&before);
+            sampled?;
         }
 
         let lists =
@@ -61,15 +65,16 @@ impl Ddl<'_> {
     async fn sample_vectors(
         &mut self,
         old: &std::sync::Arc<Table>,
-        column: &catalog::Column,
+        (column, index): (&catalog::Column, &Index),
         trainer: &mut Trainer,
     ) -> SqlResult<()> {
         // The rows do not have the column of an expression yet.
         let stored = column.generated.as_ref().filter(|_| column.is_hidden);
-        let text = stored
-            .map(|stored| expression_text(&self.view(), stored, Some(old), false))
-            .transpose()?;
-        let mut expr = text.map(|text| self.row_expression(old, &text)).transpose()?;
+        let view = self.view();
+        let plan = |stored: Option<&String>| {
+            stored.map(|stored| view.stored_expression(old, stored)).transpose()
+        };
+        let (mut expr, mut predicate) = (plan(stored)?, plan(index.predicate.as_ref())?);
         let (reader, position) = (RowReader::new(old)?, old.position(column.id));
 
         let (mut fresh, mut next) = (self.fresh_reader(old), Some(row_span(old)));
@@ -79,13 +84,22 @@ impl Ddl<'_> {
                 .await?;
             for (_, value) in &page.rows {
                 let row = reader.read(value)?;
+                if let Some(predicate) = &mut predicate
+                    && !matches!(
+                        predicate
+                            .value(&row, &mut *self.tx)
+                            .await
+                            .map_err(|error| self.failed(error))?,
+                        Datum::Bool(true)
+                    )
+                {
+                    continue;
+                }
                 match (&mut expr, position) {
-                    // A partial index may leave out the rows for which its expression fails.
-                    (Some(expr), _) => expr
-                        .value(&row, &mut *self.tx)
-                        .await
-                        .iter()
-                        .for_each(|value| trainer.offer(value, column.ty)),
+                    (Some(expr), _) => {
+                        let value = expr.value(&row, &mut *self.tx).await;
+                        trainer.offer(&value.map_err(|error| self.failed(error))?, column.ty);
+                    }
                     (None, Some(position)) => trainer.offer(&row[position], column.ty),
                     (None, None) => {}
                 }
