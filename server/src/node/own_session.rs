@@ -2,28 +2,28 @@
 //! command line, ANALYZE and subscriptions.
 
 use crate::remote::Connection;
-use sql::{ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, RowSink};
+use sql::{CopyFormat, CopyInput, Engine, Field, Format, RowSink};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
-/// Runs statements as the user postgres. Their rows are discarded.
+/// Runs statements as a superuser. Their rows are discarded.
 pub(crate) async fn run(engine: &Arc<Engine>, sql: &str) -> Result<(), String> {
     run_in(engine, "postgres", sql).await
 }
 
 /// The same in another database.
 pub(crate) async fn run_in(engine: &Arc<Engine>, database: &str, sql: &str) -> Result<(), String> {
-    let params = ConnectParams {
-        user: "postgres".into(),
-        database: database.into(),
-        ..ConnectParams::default()
-    };
-    let mut session = engine.connect(params).await.map_err(|e| e.message.clone())?;
+    execute(engine, database, sql).await.map_err(|error| error.message.clone())
+}
+
+/// The same with the whole error.
+pub(crate) async fn execute(engine: &Arc<Engine>, database: &str, sql: &str) -> SqlResult<()> {
+    let mut session = engine.connect_internally(database)?;
     let outcome =
         crate::memory::statement(session.simple_query(&sql.into(), &mut OwnClient::default()))
             .await;
     session.close().await;
-    outcome.map_err(|e| e.message.clone())
+    outcome
 }
 
 /// The client of such a session. It discards rows.

@@ -8,10 +8,17 @@ use sql::{Engine, StaleTable};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
+use types::sqlstate;
 
 /// After looking at tables, the node leaves them alone for this many times as long: so this work takes a
 /// twentieth of a processor at most.
 const REST: u32 = 20;
+
+/// But no longer than this: the time may have gone by with an outage.
+const REST_MAX: Duration = Duration::from_secs(300);
+
+/// A table that is locked for longer has its turn in the next round.
+const LOCK_TIMEOUT: &str = "20ms";
 
 /// Further tables wait for their next ANALYZE.
 const QUEUE_MAX: usize = 1024;
@@ -45,17 +52,23 @@ async fn analyse(
     loop {
         clock.sleep(pause.max(rest)).await;
 
-        let begun = clock.now();
-        for table in engine.take_stale_tables() {
-            let sql = format!("ANALYZE {}", table.name);
+        rest = Duration::ZERO;
+        for table in engine.take_stale_tables().await {
+            let sql = format!("SET lock_timeout = '{LOCK_TIMEOUT}'; ANALYZE {}", table.name);
+            let begun = clock.now();
+            if let Err(error) = own_session::execute(engine, &table.database, &sql).await {
+                let is_locked = error.code == sqlstate::LOCK_NOT_AVAILABLE;
+                if !is_locked && error.code != sqlstate::UNDEFINED_TABLE {
+                    tracing::warn!(%error, table = %table.name, "automatic ANALYZE has failed");
+                }
+                engine.keep_stale(&table, is_locked);
+                continue;
+            }
 
-            // The table may have been dropped since.
-            match own_session::run_in(engine, &table.database, &sql).await {
-                Ok(()) if table.outgrown_indexes(engine.catalog()).is_empty() => {}
-                Ok(()) => _ = analysed.try_send(table),
-                Err(error) => tracing::debug!(%error, table = %table.name, "ANALYZE"),
+            rest = REST_MAX.min(rest + clock.now().since(begun) * REST);
+            if !table.outgrown_indexes(engine.catalog()).is_empty() {
+                _ = analysed.try_send(table);
             }
         }
-        rest = clock.now().since(begun) * REST;
     }
 }

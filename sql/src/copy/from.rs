@@ -68,7 +68,6 @@ pub(super) async fn copy_in<S: RowSink>(
     let written = load.target.finish(shared, load.tx).await?;
     // Rows that were left out do not count.
     let count = written.unwrap_or(load.count);
-    shared.engine.changed_rows().note_inserted(load.target.table.oid, count);
     if written.is_none() {
         shared.count_use(TableUse::Written {
             table: load.target.table.oid,

@@ -60,7 +60,6 @@ pub(crate) async fn run_plan<S: RowSink>(
 
     // Deferred constraints are checked at the end of the transaction.
     put_off(shared, transaction, run.execution.take_deferred())?;
-    run.note_changes(shared);
 
     // As in PostgreSQL only the simple protocol has a place for the rows of rules.
     if output.announce && !has_rows {
@@ -162,7 +161,6 @@ pub(crate) async fn next_rows_unchecked(
         None if run.planned.is_write() => {
             // COMMIT, or SET CONSTRAINTS, looks at the deferred checks of the rows.
             put_off(shared, transaction, run.execution.take_deferred())?;
-            run.note_changes(shared);
             Ok(None)
         }
         None => Ok(None),

@@ -40,6 +40,7 @@ pub(crate) async fn prepare(
 
     let Transaction { txn, pins, fences, id, .. } = *transaction;
     let result = txn.prepare(&entry.txn()).await;
+    shared.count_prepared(identifier);
     drop(pins);
 
     // The session has only those left that it was not granted.

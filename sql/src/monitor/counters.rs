@@ -1,6 +1,7 @@
 //! Cumulative counters of tables, indexes and databases. A session counts for itself, so that none waits for another.
 
 use super::{Answer, Question, gather};
+use crate::state::changed_rows::RowCounts;
 use crate::state::engine::Engine;
 use crate::state::session_state::SessionState;
 use base::layout::PRIMARY_INDEX;
@@ -40,6 +41,8 @@ const PRUNED_MIN: usize = 1024;
 pub(crate) struct Counters {
     counts: FxHashMap<(Oid, u8), u64>,
     pruned: usize,
+    /// What the open transaction has changed. ANALYZE would not see that yet.
+    uncommitted: FxHashMap<Oid, RowCounts>,
 }
 
 impl Counters {
@@ -87,7 +90,21 @@ impl SessionState {
     }
 
     pub(crate) fn count_in_database(&self, counter: Counter) {
-        self.count(&[(self.database, counter, 1)]);
+        let mut own = self.info.counters.lock();
+        own.add((self.database, counter as u8, 1));
+        match counter {
+            _ if own.uncommitted.is_empty() => {}
+            Counter::Commits => self.engine.changed_rows().note_committed(own.uncommitted.drain()),
+            Counter::Rollbacks => own.uncommitted.clear(),
+            _ => {}
+        }
+    }
+
+    /// The transaction is being prepared under this identifier.
+    pub(crate) fn count_prepared(&self, identifier: &str) {
+        self.engine
+            .changed_rows()
+            .note_prepared(self.info.counters.lock().uncommitted.drain(), identifier);
     }
 
     pub(crate) fn count_use(&self, used: TableUse<'_>) {
@@ -105,6 +122,8 @@ impl SessionState {
             }
 
             TableUse::Written { table, inserted, updated, deleted } => {
+                let rows = RowCounts { changed: inserted + updated + deleted, inserted };
+                self.info.counters.lock().uncommitted.entry(table).or_default().add(rows);
                 for object in [table, self.database] {
                     self.count(&[
                         (object, Counter::Inserted, inserted),

@@ -7,7 +7,6 @@ use crate::common::sink::Field;
 use crate::resolve::plan_dependencies::PlanDependencies;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::large_objects;
-use crate::state::session_state::SessionState;
 use crate::transaction::referential::add_acting;
 use base::api::lock::LockStrength;
 use catalog::{Oid, TableKind, TableLock};
@@ -218,16 +217,6 @@ impl CachedPlan {
 }
 
 impl Run {
-    /// Counts the rows that were changed, all for the table that the statement names.
-    pub(crate) fn note_changes(&self, shared: &SessionState) {
-        let Some(table) = self.planned.written.first() else { return };
-        let (changed, rows) = (shared.engine.changed_rows(), self.execution.rows_affected());
-        match self.planned.plan.command {
-            Command::Insert => changed.note_inserted(*table, rows),
-            _ => changed.note_changed(*table, rows),
-        }
-    }
-
     /// The rows of a batch, which count as sent from now on.
     pub(crate) fn hand_out(&mut self, batch: &Batch) -> VecDeque<Vec<Datum>> {
         self.rows_sent += batch.rows as u64;

@@ -1,7 +1,6 @@
 //! The first password of the role `postgres`.
 
 use crate::auth::{md5, scram};
-use crate::common::api::ConnectParams;
 use crate::common::sink::NoSink;
 use crate::state::engine::Engine;
 use std::sync::Arc;
@@ -28,8 +27,7 @@ impl Engine {
         let kept = if is_kept { password.to_owned() } else { scram::verifier(password, salt) };
         let alter = format!("ALTER ROLE {ROLE} PASSWORD '{kept}'");
 
-        let params = ConnectParams { user: ROLE.into(), ..ConnectParams::default() };
-        let mut session = self.connect(params).await?;
+        let mut session = self.connect_internally("postgres")?;
         let outcome = async {
             // A change has reached all nodes before its session gives the lock back.
             session.simple_query(&LOCK.into(), &mut NoSink).await?;

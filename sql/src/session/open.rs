@@ -12,7 +12,7 @@ use crate::state::guc::Guc;
 use crate::state::listed_session::SessionInfo;
 use crate::state::session_state::{Random, SessionSequences, SessionState};
 use crate::transaction::State;
-use catalog::{CatalogSnapshot, Database, Oid};
+use catalog::{CatalogSnapshot, Database, Oid, Role};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32};
@@ -78,6 +78,29 @@ impl Engine {
         let opened = Session::open(self.clone(), &catalog, params);
         opened.map_err(|error| error.with_severity(Severity::Fatal))
     }
+
+    /// Starts a session for the server's own work. It needs no login: it is that of the oldest superuser, whatever the
+    /// role or the database allow, and of their settings it has only the search path, on which functions may rely.
+    pub fn connect_internally(self: &Arc<Engine>, database: &str) -> SqlResult<Session> {
+        let catalog = self.catalog().current();
+        let role = catalog.roles().filter(|role| role.is_superuser).min_by_key(|role| role.oid);
+        let role = role.ok_or_else(|| crate::access::refused("there is no superuser"))?;
+        let params = ConnectParams {
+            user: role.name.clone(),
+            database: database.into(),
+            ..ConnectParams::default()
+        };
+        let database = catalog.database_named(database).ok_or_else(|| no_database(database))?;
+
+        let usual = login::parameters(&catalog, role, database.oid, &params)?;
+        let mut guc = Guc::new(role.oid, &role.name, true);
+        guc.set_initial("search_path", usual.get("search_path").unwrap_or_default())?;
+        Session::start(self.clone(), &catalog, (role, database), params, guc)
+    }
+}
+
+fn no_database(name: &str) -> SqlError {
+    SqlError::new(sqlstate::UNDEFINED_DATABASE, format!("database \"{name}\" does not exist"))
 }
 
 impl Session {
@@ -89,10 +112,7 @@ impl Session {
         // Without a name, the database is the one that is called like the role.
         let name = if params.database.is_empty() { &params.user } else { &params.database };
         let role = login::role(&engine, catalog, &params.user)?;
-        let database = catalog.database_named(name).ok_or_else(|| {
-            let message = format!("database \"{name}\" does not exist");
-            SqlError::new(sqlstate::UNDEFINED_DATABASE, message)
-        })?;
+        let database = catalog.database_named(name).ok_or_else(|| no_database(name))?;
 
         // What can refuse the session comes before others can see it.
         login::check_database(&engine, catalog, &role, database)?;
@@ -102,6 +122,16 @@ impl Session {
             ));
         }
         let guc = login::parameters(catalog, &role, database.oid, &params)?;
+        Session::start(engine, catalog, (&role, database), params, guc)
+    }
+
+    fn start(
+        engine: Arc<Engine>,
+        catalog: &Arc<CatalogSnapshot>,
+        (role, database): (&Role, &Database),
+        params: ConnectParams,
+        guc: Guc,
+    ) -> SqlResult<Session> {
         let cancel = Arc::new(CancelToken::default());
         let info = engine.register(&params, role.oid, database.oid, cancel);
         info.activity.lock().application_name = guc.get("application_name").unwrap_or("").into();

@@ -1,11 +1,13 @@
-//! Counts how many rows statements change, so that tables are looked at again (ANALYZE) once their
+//! Counts how many rows transactions have committed, so that tables are looked at again (ANALYZE) once their
 //! statistics are out of date. PostgreSQL's autovacuum does the same.
 //!
 //! A small table that every transaction updates is always out of date by that count. So after ANALYZE
 //! a table rests for a minute, as in PostgreSQL. Only a load that doubles it ends the rest early.
 
+use super::engine::Engine;
 use super::guc::parse_bool;
 use crate::common::quote;
+use crate::transaction::prepared;
 use base::MonoTime;
 use catalog::{Catalog, CatalogSnapshot, Index, IndexMethod, Oid, Table, TableKind};
 use parking_lot::Mutex;
@@ -22,68 +24,139 @@ const CHANGED_PART: u64 = 10;
 /// The time for which a table rests after ANALYZE.
 const REST: Duration = Duration::from_secs(60);
 
-/// Changed rows by table, since the table was last looked at. Those of transactions that are rolled back
-/// count, too.
+/// The changed rows of a node's sessions.
 #[derive(Default)]
-pub(crate) struct ChangedRows(Mutex<FxHashMap<Oid, Changes>>);
+pub(crate) struct ChangedRows {
+    /// Since the last search for stale tables.
+    committed: Mutex<FxHashMap<Oid, RowCounts>>,
+    /// Of prepared transactions, with the identifier of one that they wait for.
+    prepared: Mutex<FxHashMap<Oid, (RowCounts, String)>>,
+    /// Since each table was last looked at.
+    tables: Mutex<FxHashMap<Oid, Changes>>,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct RowCounts {
+    /// Rows that were inserted, updated or deleted.
+    pub changed: u64,
+    /// The inserted ones among them.
+    pub inserted: u64,
+}
+
+impl RowCounts {
+    pub(crate) fn add(&mut self, other: RowCounts) {
+        self.changed += other.changed;
+        self.inserted += other.inserted;
+    }
+}
 
 /// What has happened to one table.
 #[derive(Default)]
-pub(crate) struct Changes {
-    /// Rows that were inserted, updated or deleted.
-    changed: u64,
-    /// The inserted ones among them.
-    inserted: u64,
+struct Changes {
+    rows: RowCounts,
     rests_until: Option<MonoTime>,
 }
 
 /// A table whose statistics are out of date.
 pub struct StaleTable {
     oid: Oid,
+    rows: RowCounts,
     /// The database that it is in.
     pub database: String,
     /// Its name with the schema, as SQL wants it.
     pub name: String,
 }
 
-impl ChangedRows {
-    /// A statement has updated or deleted so many rows of a table.
-    pub(crate) fn note_changed(&self, table: Oid, rows: u64) {
-        if rows > 0 {
-            self.0.lock().entry(table).or_default().changed += rows;
+impl Engine {
+    /// The tables that need ANALYZE. Their changes are forgotten.
+    pub async fn take_stale_tables(&self) -> Vec<StaleTable> {
+        let (rows, catalog) = (self.changed_rows(), self.catalog());
+        let held = std::mem::take(&mut *rows.prepared.lock());
+        for (table, (counts, identifier)) in held {
+            match prepared::find(self, &identifier).await {
+                Ok(None) => rows.note_committed([(table, counts)]),
+                _ => rows.note_prepared([(table, counts)], &identifier),
+            }
         }
-    }
 
-    /// A statement has inserted so many rows into a table.
-    pub(crate) fn note_inserted(&self, table: Oid, rows: u64) {
-        if rows > 0 {
-            let mut tables = self.0.lock();
-            let changes = tables.entry(table).or_default();
-            changes.changed += rows;
-            changes.inserted += rows;
+        // A commit may have made a table that this node's catalog does not have yet.
+        let committed = std::mem::take(&mut *rows.committed.lock());
+        if committed.keys().any(|table| catalog.current().table(*table).is_none())
+            && !self.has_caught_up().await
+        {
+            rows.note_committed(committed);
+            return Vec::new();
         }
-    }
 
-    /// The tables to look at now. Their changes are forgotten.
-    pub(crate) fn take_stale(&self, catalog: &Catalog, now: MonoTime) -> Vec<StaleTable> {
-        // The count starts again from 0, also for tables that are left out below.
-        let known_rows = |table| catalog.statistics(table).map_or(0, |statistics| statistics.rows);
-        let stale = self.take_due(known_rows, now);
-
+        // The rows of a partition count for the tables above it too.
         let snapshot = catalog.current();
-        stale.into_iter().filter_map(|table| StaleTable::of(&snapshot, table)).collect()
+        for (table, counts) in committed {
+            let mut next = snapshot.table(table);
+            while let Some(table) = next {
+                rows.add(table.oid, counts);
+                next = table
+                    .parents
+                    .first()
+                    .filter(|_| table.is_partition())
+                    .and_then(|parent| snapshot.table(*parent));
+            }
+        }
+
+        let known_rows = |table| catalog.statistics(table).map_or(0, |statistics| statistics.rows);
+        let due = rows.take_due(known_rows, self.clock().now());
+        due.into_iter().filter_map(|(table, rows)| StaleTable::of(&snapshot, table, rows)).collect()
+    }
+
+    async fn has_caught_up(&self) -> bool {
+        let Ok(now) = self.client().now().await else { return false };
+        self.catalog().adopt(now, None).await.is_ok()
+    }
+
+    /// ANALYZE has failed, so the table is due again: after its rest, or with the next search if it was only locked.
+    pub fn keep_stale(&self, table: &StaleTable, was_locked: bool) {
+        let mut tables = self.changed_rows().tables.lock();
+        let changes = tables.entry(table.oid).or_default();
+        changes.rows.changed += table.rows.changed;
+        changes.rests_until.take_if(|_| was_locked);
+    }
+}
+
+impl ChangedRows {
+    pub(crate) fn note_committed(&self, tables: impl IntoIterator<Item = (Oid, RowCounts)>) {
+        let mut committed = self.committed.lock();
+        tables.into_iter().for_each(|(table, rows)| committed.entry(table).or_default().add(rows));
+    }
+
+    /// Any node may end a prepared transaction, so its rows count once it is gone.
+    pub(crate) fn note_prepared(
+        &self,
+        tables: impl IntoIterator<Item = (Oid, RowCounts)>,
+        identifier: &str,
+    ) {
+        let mut prepared = self.prepared.lock();
+        for (table, rows) in tables {
+            let (held, awaited) = prepared.entry(table).or_default();
+            if rows.changed >= held.changed {
+                identifier.clone_into(awaited);
+            }
+            held.add(rows);
+        }
+    }
+
+    fn add(&self, table: Oid, rows: RowCounts) {
+        self.tables.lock().entry(table).or_default().rows.add(rows);
     }
 
     /// The tables whose statistics are out of date. Their rest begins.
-    fn take_due(&self, known_rows: impl Fn(Oid) -> u64, now: MonoTime) -> Vec<Oid> {
-        let mut tables = self.0.lock();
-        tables.retain(|_, changes| changes.changed > 0 || changes.is_resting(now));
+    fn take_due(&self, known_rows: impl Fn(Oid) -> u64, now: MonoTime) -> Vec<(Oid, RowCounts)> {
+        let mut tables = self.tables.lock();
+        tables.retain(|_, changes| changes.rows.changed > 0 || changes.is_resting(now));
 
         let mut due = Vec::new();
         for (table, changes) in tables.iter_mut() {
             if changes.is_due(known_rows(*table), now) {
+                due.push((*table, changes.rows));
                 *changes = Changes { rests_until: Some(now + REST), ..Changes::default() };
-                due.push(*table);
             }
         }
         due
@@ -98,20 +171,21 @@ impl Changes {
     fn is_due(&self, known_rows: u64, now: MonoTime) -> bool {
         // Small tables change by a large part all the time, so a fixed number of rows comes on top.
         match self.is_resting(now) {
-            true => self.inserted > CHANGED_MIN + known_rows,
-            false => self.changed > CHANGED_MIN + known_rows / CHANGED_PART,
+            true => self.rows.inserted > CHANGED_MIN + known_rows,
+            false => self.rows.changed > CHANGED_MIN + known_rows / CHANGED_PART,
         }
     }
 }
 
 impl StaleTable {
     /// `None` for a table that is gone, or that is not looked at unasked.
-    fn of(catalog: &CatalogSnapshot, table: Oid) -> Option<StaleTable> {
+    fn of(catalog: &CatalogSnapshot, table: Oid, rows: RowCounts) -> Option<StaleTable> {
         let table = catalog.table(table).filter(|table| has_autovacuum(table))?;
         let schema = catalog.schema(table.schema)?;
         let database = catalog.database(schema.database)?.name.clone();
         Some(StaleTable {
             oid: table.oid,
+            rows,
             database,
             name: quote::qualified(&schema.name, &table.name),
         })
@@ -158,9 +232,19 @@ mod tests {
 
     const TABLE: Oid = 20_000;
 
+    impl ChangedRows {
+        fn note_changed(&self, table: Oid, changed: u64) {
+            self.add(table, RowCounts { changed, inserted: 0 });
+        }
+
+        fn note_inserted(&self, table: Oid, inserted: u64) {
+            self.add(table, RowCounts { changed: inserted, inserted });
+        }
+    }
+
     /// Whether a table of 1,000 rows is due so many seconds after the start.
     fn is_due_at(rows: &ChangedRows, seconds: u64) -> bool {
-        rows.take_due(|_| 1_000, MonoTime(0) + Duration::from_secs(seconds)) == [TABLE]
+        rows.take_due(|_| 1_000, MonoTime(0) + Duration::from_secs(seconds)).len() == 1
     }
 
     #[test]
@@ -197,6 +281,6 @@ mod tests {
 
         // A table without changes is forgotten when its rest is over.
         assert!(!is_due_at(&rows, 120));
-        assert!(rows.0.lock().is_empty());
+        assert!(rows.tables.lock().is_empty());
     }
 }

@@ -1,6 +1,6 @@
 //! The process's SQL engine: what all sessions share.
 
-use super::changed_rows::{ChangedRows, StaleTable};
+use super::changed_rows::ChangedRows;
 use super::errors;
 use super::listed_session::SessionInfo;
 use super::notify::Listeners;
@@ -259,12 +259,6 @@ impl Engine {
     /// Counts the rows that statements change.
     pub(crate) fn changed_rows(&self) -> &ChangedRows {
         &self.changed_rows
-    }
-
-    /// Tables that this process has changed so much that ANALYZE should look at them now. Each is named
-    /// once.
-    pub fn take_stale_tables(&self) -> Vec<StaleTable> {
-        self.changed_rows.take_stale(&self.catalog, self.clock.now())
     }
 
     /// A fresh OID. They are fetched in blocks: a table takes several.
