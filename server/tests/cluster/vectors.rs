@@ -80,3 +80,70 @@ async fn an_index_of_an_empty_table_gets_its_lists_by_itself() {
     let all = "SELECT count(*) FROM (SELECT FROM points ORDER BY v <-> '[0, 0, 0]' LIMIT 100000) s";
     assert_eq!(value(&other, all).await, next.to_string());
 }
+
+/// Asserts that a query searches the index, and returns what it does without one.
+async fn assert_exact(client: &Client, sql: &str) {
+    let plan = rows(client, &format!("EXPLAIN {sql}")).await.concat().join("\n");
+    assert!(plan.contains("Scan on near"), "{sql}\n{plan}");
+    let exact = rows(client, &format!("BEGIN; DROP INDEX near; {sql}; ROLLBACK")).await;
+    assert!(!exact.is_empty(), "{sql}");
+    assert_eq!(rows(client, sql).await, exact, "{sql}");
+}
+
+#[tokio::test]
+async fn filters_joins_and_ranks_lose_no_rows() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(
+        &client,
+        "CREATE EXTENSION vector;
+         CREATE TABLE v AS SELECT g id, g / 500 AS owner, jsonb_build_object('k', g / 500) doc, ARRAY[g, 0]::vector(2) e
+           FROM generate_series(0, 1999) g;
+         CREATE TABLE owners (owner int PRIMARY KEY); INSERT INTO owners VALUES (1), (3);
+         CREATE INDEX near ON v USING hnsw (e vector_l2_ops); ANALYZE",
+    )
+    .await;
+    let nearest = "ORDER BY e <-> '[0,0]' LIMIT 5";
+    for from in [
+        "FROM v WHERE owner = 3",
+        "FROM v WHERE doc @> '{\"k\": 1}'",
+        "FROM v WHERE id % 900 = 1",
+        "FROM owners JOIN v USING (owner)",
+        "FROM v WHERE owner IN (TABLE owners)",
+        "FROM v WHERE NOT EXISTS (SELECT FROM owners o WHERE o.owner = v.owner + 1)",
+        ", rank() OVER (ORDER BY e <-> '[0,0]') FROM v WHERE owner = 1",
+    ] {
+        assert_exact(&client, &format!("SELECT id {from} {nearest} OFFSET 1")).await;
+    }
+    assert_eq!(value(&client, &format!("SELECT count(*) OVER () FROM v {nearest}")).await, "2000");
+
+    run(&client, "DROP INDEX near; CREATE INDEX near ON v USING ivfflat (e) WHERE id > 9").await;
+    assert_exact(&client, &format!("SELECT id FROM v WHERE id > 9 AND owner = 2 {nearest}")).await;
+    assert_eq!(value(&client, "SELECT current_setting('ivfflat.probes')").await, "1");
+
+    // A row without a vector has no entry, so only an exact search returns it.
+    run(&client, "DELETE FROM v; INSERT INTO v (id) VALUES (10); SET enable_indexscan = off").await;
+    assert_eq!(value(&client, &format!("SELECT id FROM v WHERE id > 9 {nearest}")).await, "10");
+}
+
+#[tokio::test]
+async fn close_points_far_from_zero_find_themselves() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(
+        &client,
+        "CREATE EXTENSION vector; CREATE TABLE v (id int PRIMARY KEY, e vector(2));
+         CREATE INDEX near ON v USING hnsw (e vector_l2_ops);
+         INSERT INTO v SELECT g, ARRAY[48 + g % 40 * 0.005, 11 + g / 40 * 0.005] FROM generate_series(0, 1599) g",
+    )
+    .await;
+
+    // First with one list and coarse codes, then with lists around an origin.
+    let lost = "SELECT count(*) FROM (SELECT * FROM v WHERE id % 53 = 0 OFFSET 0) q
+                WHERE id <> (SELECT id FROM v ORDER BY e <-> q.e LIMIT 1)";
+    assert_eq!(value(&client, lost).await, "0");
+    run(&client, "REINDEX INDEX near; DELETE FROM v WHERE id = 1").await;
+    assert_eq!(value(&client, lost).await, "0");
+    assert_exact(&client, "SELECT id FROM v ORDER BY e <-> '[48.1011,11.1023]' LIMIT 4").await;
+    assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check()").await, "0");
+}

@@ -24,7 +24,7 @@ use sqlparser::ast::{
     AlterColumnOperation, AlterTableOperation, DataType, Expr, ObjectName, SequenceOptions,
 };
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// A new type for a column.
 pub(super) struct NewType<'a> {
