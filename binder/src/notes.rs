@@ -212,10 +212,14 @@ impl Binder<'_> {
     }
 }
 
-/// True for types whose values are read as `DateStyle`, `IntervalStyle` and `TimeZone` say.
+/// True for types whose values are read as `DateStyle`, `IntervalStyle`, `TimeZone` and `lc_monetary` say.
 fn is_ambiguous(ty: Oid) -> bool {
-    let ty = types::element_of(ty).unwrap_or(ty);
-    matches!(ty, oid::DATE | oid::TIME | oid::TIMESTAMP | oid::TIMESTAMPTZ | oid::INTERVAL)
+    types::has_part(ty, &|part| {
+        matches!(
+            part,
+            oid::DATE | oid::TIME | oid::TIMESTAMP | oid::TIMESTAMPTZ | oid::INTERVAL | oid::MONEY
+        )
+    })
 }
 
 /// A text with some of its places replaced; `edits` are in the order of the text.

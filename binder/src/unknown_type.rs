@@ -77,11 +77,16 @@ impl Binder<'_> {
         let base = SqlType::new(to.oid);
         // Intervals read their fields from the modifier; all others apply it afterwards.
         let parsed_as = if to.oid == oid::INTERVAL { to } else { base };
-        let value = match types::text::parse(parsed_as, text, self.context.settings) {
+
+        // Amounts in what the catalog keeps are those of the locale `C`.
+        let mut settings = std::borrow::Cow::Borrowed(self.context.settings);
+        if self.view_depth > 0 && settings.lc_monetary != Default::default() {
+            settings.to_mut().lc_monetary = Default::default();
+        }
+        let value = match types::text::parse(parsed_as, text, &settings) {
             // What the catalog keeps may call a label of an enum by a former name.
             Err(_) if self.is_stored || self.view_depth > 0 => {
-                let settings = self.context.settings.clone();
-                let kept = Settings { reads_former_labels: true, ..settings };
+                let kept = Settings { reads_former_labels: true, ..settings.into_owned() };
                 types::text::parse(parsed_as, text, &kept)?
             }
             value => value?,

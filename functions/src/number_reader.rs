@@ -2,7 +2,7 @@
 //! for each other thing in the template, as PostgreSQL does.
 
 use super::native::{numeric as numeric_result, text_of};
-use super::number_template::{Piece, SignPlace, Template};
+use super::number_template::{Piece, SignPlace, Symbols, Template};
 use super::{EvalContext, Function};
 use types::oid::{NUMERIC, TEXT};
 use types::{Datum, Numeric, SqlError, SqlResult, numeric};
@@ -10,6 +10,7 @@ use types::{Datum, Numeric, SqlError, SqlResult, numeric};
 /// A text between two pieces of its template.
 struct Reader<'a> {
     template: &'a Template,
+    symbols: Symbols,
     input: Vec<char>,
     at: usize,
     /// `-`, `+`, or a space as long as there is none.
@@ -76,7 +77,7 @@ impl Reader<'_> {
             }
             self.number.push(next);
             *(if self.has_point { &mut self.after } else { &mut self.before }) += 1;
-        } else if next == '.' && self.template.has_point && !self.has_point {
+        } else if next == self.symbols.point && self.template.has_point && !self.has_point {
             self.number.push('.');
             self.has_point = true;
         } else {
@@ -117,11 +118,12 @@ impl Reader<'_> {
             match piece {
                 Piece::Digit | Piece::Zero => self.place(true),
                 Piece::Point => self.place(false),
-                Piece::Group if is_quiet || next != ',' => continue,
-                Piece::Group | Piece::Literal(_) => {}
+                Piece::Comma if is_quiet || next != ',' => continue,
+                Piece::Group if is_quiet || next != self.symbols.group => continue,
+                Piece::Comma | Piece::Group | Piece::Literal(_) => {}
                 // A currency symbol may be there or not.
                 Piece::Currency => {
-                    self.skip_others(1);
+                    self.skip_others(self.symbols.currency.chars().count());
                     continue;
                 }
                 // `to_char` writes no `th` behind such a number, so there is none to step over.
@@ -151,7 +153,7 @@ impl Reader<'_> {
     }
 }
 
-fn to_number(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
+fn to_number(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     let pattern = text_of(&args[1])?;
 
     // PostgreSQL returns NULL then.
@@ -167,6 +169,7 @@ fn to_number(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
 
     let mut reader = Reader {
         template: &template,
+        symbols: template.symbols(context.settings),
         input: text_of(&args[0])?.chars().collect(),
         at: 0,
         sign: ' ',

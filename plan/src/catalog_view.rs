@@ -42,6 +42,8 @@ pub trait CatalogView: Send + Sync {
     fn published_in(&self, _table: &Arc<Table>) -> Option<Oid> {
         None
     }
+    /// Sends the client a warning.
+    fn warn(&self, _message: &str) {}
     /// Finds a type made at run time by name; without a schema the search path decides.
     fn type_named(&self, _schema: Option<&str>, _name: &str) -> Option<Oid> {
         None

@@ -33,6 +33,7 @@ mod json;
 pub mod jsonb;
 pub mod jsonpath;
 pub mod key;
+pub mod locale;
 pub mod lsn;
 mod macaddr;
 pub mod memory;

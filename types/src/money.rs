@@ -1,100 +1,113 @@
-//! `money`: hundredths in an `int8`, printed with a dollar sign as in the locale `C`.
+//! `money`: an `int8` that counts the smallest unit of the currency of `lc_monetary`.
 
 use crate::int::is_space;
+use crate::locale::{FormatLocale, MoneyFormat, SignFormat};
 use crate::{SqlError, SqlResult};
 
-pub(crate) fn parse(input: &str) -> SqlResult<i64> {
-    let invalid = || SqlError::invalid_text("money", input);
-    let beyond = || SqlError::text_out_of_range("money", input);
-    let skip = |text: &mut &str| *text = text.trim_start_matches(is_space);
-    let mut rest = input;
-    skip(&mut rest);
-
-    // The dollar sign stands before the sign or behind it: `$-1` and `-$1` are equal.
-    rest = rest.strip_prefix('$').unwrap_or(rest);
-    skip(&mut rest);
-
-    let mut is_negative = false;
-
-    // `(1.50)` is -1.50, as accountants write it.
-    if let Some(behind) = rest.strip_prefix(['-', '(']) {
-        (is_negative, rest) = (true, behind);
-    } else if let Some(behind) = rest.strip_prefix('+') {
-        rest = behind;
-    }
-    skip(&mut rest);
-    rest = rest.strip_prefix('$').unwrap_or(rest);
-    skip(&mut rest);
-
-    let (value, rest) = hundredths(rest).ok_or_else(beyond)?;
-
-    // PostgreSQL accepts these signs behind the number too.
-    let mut tail = rest.trim_end_matches(is_space);
-    for sign in [')', '$', '-'] {
-        if let Some(before) = tail.strip_prefix(sign) {
-            is_negative |= sign == '-';
-            tail = before;
+/// The catalog keeps amounts as the locale `C` prints them, so that form means the same in all locales. None prints
+/// another amount in that way.
+pub(crate) fn parse(input: &str, locale: FormatLocale) -> SqlResult<i64> {
+    let plain = FormatLocale::default();
+    if locale != plain
+        && input.contains('$')
+        && let Ok(value) = parse_in(input, plain)
+    {
+        let mut printed = String::new();
+        format(value, plain, &mut printed);
+        if printed == input {
+            return Ok(value);
         }
     }
-    if !tail.chars().all(is_space) {
-        return Err(invalid());
+    parse_in(input, locale)
+}
+
+/// Skips a word if it is next, and the spaces behind it.
+fn take(rest: &mut &str, word: &str) -> bool {
+    let behind = rest.strip_prefix(word);
+    *rest = behind.unwrap_or(rest).trim_start_matches(is_space);
+    behind.is_some()
+}
+
+fn parse_in(input: &str, locale: FormatLocale) -> SqlResult<i64> {
+    let beyond = || SqlError::text_out_of_range("money", input);
+    let (money, minus) = (locale.money(), locale.money_sign(true).sign);
+    let mut rest = input.trim_start_matches(is_space);
+
+    // `$-1` and `-$1` are equal, and so is `(1)`, as accountants write it.
+    take(&mut rest, money.symbol);
+    let mut is_negative = take(&mut rest, minus) || take(&mut rest, "(");
+    if !is_negative {
+        take(&mut rest, "+");
+    }
+    take(&mut rest, money.symbol);
+    let value = take_units(&mut rest, &money).ok_or_else(beyond)?;
+
+    rest = rest.trim_start_matches(is_space);
+    while !rest.is_empty() {
+        let found = [")", minus, "+", money.symbol].into_iter().find(|word| take(&mut rest, word));
+        is_negative |= found.ok_or_else(|| SqlError::invalid_text("money", input))? == minus;
     }
     i64::try_from(if is_negative { -value } else { value }).map_err(|_| beyond())
 }
 
-/// Reads the number, in hundredths, and returns the text behind it. `None` if it is much too large.
-fn hundredths(mut rest: &str) -> Option<(i128, &str)> {
-    // Digits with commas anywhere; the third one behind the point decides about rounding.
-    let mut value = 0i128;
-    let mut decimals: Option<u32> = None;
-    let mut chars = rest.chars();
+/// Reads digits with separators anywhere. `None` if the number is much too large.
+fn take_units(rest: &mut &str, money: &MoneyFormat) -> Option<i128> {
+    let (mut value, mut decimals) = (0i128, None);
     loop {
-        rest = chars.as_str();
-        match chars.next() {
-            Some(c) if c.is_ascii_digit() => {
-                let digit = i128::from(c as u8 - b'0');
-                match decimals {
-                    Some(2..) => {
-                        value += i128::from(decimals == Some(2) && digit >= 5);
-                        decimals = Some(3);
-                    }
-                    _ => {
-                        value = value * 10 + digit;
-                        decimals = decimals.map(|count| count + 1);
-                    }
-                }
-            }
-            Some('.') if decimals.is_none() => decimals = Some(0),
-            Some(',') => {}
-            _ => break,
-        }
-
-        // This keeps the 128 bits from an overflow. The exact limit is checked at the end.
-        if value > i128::from(i64::MAX) * 100 {
-            return None;
-        }
+        let digit = rest.bytes().next().filter(u8::is_ascii_digit);
+        *rest = if let Some(digit) = digit.filter(|_| decimals != Some(money.scale)) {
+            value = value.checked_mul(10)?.checked_add((digit - b'0').into())?;
+            decimals = decimals.map(|count| count + 1);
+            &rest[1..]
+        } else if let Some(behind) = rest.strip_prefix(money.point).filter(|_| decimals.is_none()) {
+            decimals = Some(0);
+            behind
+        } else if let Some(behind) = rest.strip_prefix(money.separator) {
+            behind
+        } else {
+            break;
+        };
     }
 
-    // The result counts hundredths: `1` gets two more zeros, `1.5` one.
-    value *= [100, 10, 1][decimals.unwrap_or(0).min(2) as usize];
-    Some((value, rest))
+    // The first digit too many decides about rounding.
+    let rounds_up = rest.starts_with(['5', '6', '7', '8', '9']);
+    *rest = rest.trim_start_matches(|c: char| c.is_ascii_digit());
+    value
+        .checked_add(rounds_up.into())?
+        .checked_mul(10i128.pow(money.scale - decimals.unwrap_or(0)))
 }
 
-pub(crate) fn format(value: i64, out: &mut String) {
-    if value < 0 {
-        out.push('-');
-    }
-    out.push('$');
+pub(crate) fn format(value: i64, locale: FormatLocale, out: &mut String) {
+    let money = locale.money();
+    let SignFormat { sign, sign_posn, cs_precedes, sep_by_space } = locale.money_sign(value < 0);
+    let [gap, sign_gap] = [1, 2].map(|kind| if sep_by_space == kind { " " } else { "" });
+    let (symbol, number) = (money.symbol, &*grouped(value.unsigned_abs(), &money));
 
-    // The lowest value has no positive counterpart in `i64`.
-    let (whole, cents) = (value.unsigned_abs() / 100, value.unsigned_abs() % 100);
+    out.extend(match (sign_posn, cs_precedes) {
+        (0, true) => ["(", symbol, gap, number, ")"],
+        (0, false) => ["(", number, gap, symbol, ")"],
+        (2, true) => [symbol, gap, number, sign_gap, sign],
+        (2 | 4, false) => [number, gap, symbol, sign_gap, sign],
+        (3, false) => [number, gap, sign, sign_gap, symbol],
+        (4, true) => [symbol, sign_gap, sign, gap, number],
+        (_, true) => [sign, sign_gap, symbol, gap, number],
+        (_, false) => [sign, sign_gap, number, gap, symbol],
+    });
+}
 
-    let digits = whole.to_string();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            out.push(',');
+fn grouped(units: u64, money: &MoneyFormat) -> String {
+    let digits = format!("{units:0width$}", width = money.scale as usize + 1);
+    let (whole, fraction) = digits.split_at(digits.len() - money.scale as usize);
+
+    let mut out = String::with_capacity(32);
+    for (at, digit) in whole.chars().enumerate() {
+        if at > 0 && (whole.len() - at).is_multiple_of(money.group) {
+            out.push_str(money.separator);
         }
         out.push(digit);
     }
-    out.push_str(&format!(".{cents:02}"));
+    if !fraction.is_empty() {
+        out.extend([money.point, fraction]);
+    }
+    out
 }

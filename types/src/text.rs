@@ -52,7 +52,7 @@ fn parse_plain(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Datum
         oid::INTERVAL => Datum::Interval(datetime::parse_interval(input, ty.typmod, settings)?),
         oid::UUID => Datum::Uuid(uuid::parse(input)?),
         oid::INET | oid::CIDR => Datum::Bytea(inet::parse(input, ty.oid)?.into()),
-        oid::MONEY => Datum::Int8(money::parse(input)?),
+        oid::MONEY => Datum::Int8(money::parse(input, settings.lc_monetary)?),
         oid::BIT | oid::VARBIT => Datum::Text(bits::parse(input)?.into()),
         oid::MACADDR | oid::MACADDR8 => Datum::Bytea(macaddr::parse(input, ty.oid)?.into()),
         oid::JSON => {
@@ -153,7 +153,9 @@ pub fn format(value: &Datum, ty: SqlType, settings: &Settings, out: &mut String)
         Datum::Int2(value) => int::format(i64::from(*value), out),
         Datum::Int4(value) => int::format(i64::from(*value), out),
         Datum::Int8(value) if ty.oid == oid::PG_LSN => lsn::format(*value, out),
-        Datum::Int8(value) if ty.oid == oid::MONEY => money::format(*value, out),
+        Datum::Int8(value) if ty.oid == oid::MONEY => {
+            money::format(*value, settings.lc_monetary, out)
+        }
         // Without a sign, because `xid8` uses all 64 bits.
         Datum::Int8(value) if ty.oid == oid::XID8 => out.push_str(&(*value as u64).to_string()),
         Datum::Int8(value) => int::format(*value, out),

@@ -432,7 +432,11 @@ impl Binder<'_> {
             Some(ast::ConflictTarget::Columns { columns, predicate }) => {
                 // Where not all of them are columns, the elements come with the condition.
                 let (elements, predicate) = match arbiter_elements(predicate.as_ref()) {
-                    Some((elements, predicate)) => (elements.to_vec(), predicate.cloned()),
+                    Some((elements, predicate)) => {
+                        let plain =
+                            elements.iter().map(|own| grammar::node::split_operator_class(own).0);
+                        (plain.cloned().collect::<Vec<_>>(), predicate.cloned())
+                    }
                     None => {
                         let columns = columns.iter().cloned().map(Expr::Identifier);
                         (columns.collect(), predicate.clone())

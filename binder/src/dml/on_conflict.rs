@@ -10,7 +10,7 @@ use crate::query::Clause;
 use crate::scope::{Item, Scope, fold};
 use crate::stamps::Stamp;
 use crate::syntax::last_name;
-use grammar::node::arbiter_elements;
+use grammar::node::{arbiter_elements, split_operator_class};
 use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr};
 use plan::logical::{Conflict, ConflictUpdate, PolicyCheck, Target};
@@ -210,12 +210,16 @@ impl Binder<'_> {
 
         // The parser's tree has no place for `ON CONFLICT (lower(a))`, so expressions come
         // with the WHERE.
-        let ((wanted, collations), predicate) = match arbiter_elements(predicate) {
-            Some((elements, predicate)) => {
-                (self.conflict_elements(written, elements, alias)?, predicate)
-            }
-            None => ((self.conflict_columns(written, columns)?, Vec::new()), predicate),
-        };
+        let (ConflictElements { wanted, collations, classes }, predicate) =
+            match arbiter_elements(predicate) {
+                Some((elements, predicate)) => {
+                    (self.conflict_elements(written, elements, alias)?, predicate)
+                }
+                None => {
+                    let wanted = self.conflict_columns(written, columns)?;
+                    (ConflictElements { wanted, ..ConflictElements::default() }, predicate)
+                }
+            };
 
         // PostgreSQL takes any unique index of these columns, in whatever order.
         let unique = table.indexes.iter().filter(|index| index.is_unique && index.is_valid());
@@ -227,6 +231,16 @@ impl Binder<'_> {
                     && self.key_collation(table, key) == collation
             };
             candidates.retain(|index| index.columns.iter().any(is_meant));
+        }
+        for (column, class) in classes {
+            let is_meant = |index: &&Index| has_operator_class(table, index, column, &class);
+            if candidates.iter().any(is_meant) {
+                candidates.retain(is_meant);
+            } else if !candidates.is_empty() {
+                self.context
+                    .catalog
+                    .warn(&format!("operator class \"{class}\" in ON CONFLICT has no effect"));
+            }
         }
         let found = self.inferred(&candidates, predicate, written, alias)?;
 
@@ -273,12 +287,13 @@ impl Binder<'_> {
         written: &ResultRelation,
         elements: &[ast::Expr],
         alias: &str,
-    ) -> SqlResult<(Vec<ColumnId>, Vec<(ColumnId, Oid)>)> {
+    ) -> SqlResult<ConflictElements> {
         let table = &written.table;
         let scope = self.row_scope(written, alias)?;
-        let (mut wanted, mut collations) = (Vec::new(), Vec::new());
+        let (mut wanted, mut collations, mut classes) = (Vec::new(), Vec::new(), Vec::new());
         let mut is_complete = true;
         for element in elements {
+            let (element, class) = split_operator_class(element);
             let (element, collation) = match element {
                 ast::Expr::Collate { expr, collation } => {
                     (&**expr, Some(self.collation_named(collation)?.oid))
@@ -294,11 +309,13 @@ impl Binder<'_> {
 
             is_complete &= !found.is_empty();
             collations.extend(found.iter().filter_map(|column| Some((*column, collation?))));
+            classes.extend(found.iter().filter_map(|column| Some((*column, fold(class?)))));
             wanted.extend(found);
         }
 
         // No index can match an element without a column.
-        Ok((if is_complete { sorted_once(wanted) } else { Vec::new() }, collations))
+        let wanted = if is_complete { sorted_once(wanted) } else { Vec::new() };
+        Ok(ConflictElements { wanted, collations, classes })
     }
 
     /// What the conflict target sees: a row of the table.
@@ -374,6 +391,33 @@ impl Binder<'_> {
         fold_expr(&mut bound, self.context.settings);
         Ok(bound.into_conjuncts())
     }
+}
+
+/// The columns of a conflict target, and the collations and operator classes that it names for some.
+#[derive(Default)]
+struct ConflictElements {
+    wanted: Vec<ColumnId>,
+    collations: Vec<(ColumnId, Oid)>,
+    classes: Vec<(ColumnId, String)>,
+}
+
+/// True if an index has a column under one of PostgreSQL's own operator classes.
+fn has_operator_class(table: &Table, index: &Index, column: ColumnId, name: &str) -> bool {
+    let Some(mut rows) = functions::postgres::recorded("pg_opclass") else { return false };
+    let places = ["oid", "opcname", "opcintype", "opcdefault"].map(|name| rows.column(name));
+    let ty = table.column(column).map_or(0, |own| types::plain_type(own.ty).oid);
+    let ty = if ty == types::oid::VARCHAR { types::oid::TEXT } else { ty };
+
+    rows.any(|row| {
+        let [oid, own_name, input, is_default] =
+            places.map(|at| at.and_then(|at| row[at].as_deref()).unwrap_or_default());
+        let mut keys = index.columns.iter().enumerate().filter(|(_, key)| key.column == column);
+        own_name == name
+            && keys.any(|(at, _)| match index.class(at) {
+                0 => is_default == "t" && input.parse() == Ok(ty),
+                class => oid.parse() == Ok(class),
+            })
+    })
 }
 
 /// The index of a constraint that ON CONFLICT ON CONSTRAINT names.

@@ -14,7 +14,7 @@ fn timestamp_to_char(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Dat
         return Ok(Datum::Null);
     }
     text_result(match &args[0] {
-        Datum::Timestamp(local) => template::to_char_timestamp(*local, pattern)?,
+        Datum::Timestamp(local) => template::to_char_timestamp(*local, pattern, context.settings)?,
         _ => template::to_char_timestamptz(value, pattern, context.settings)?,
     })
 }
@@ -27,8 +27,8 @@ fn interval_to_char(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     text_result(template::to_char_interval(interval_of(&args[0])?, pattern)?)
 }
 
-fn to_date(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    template::to_date(text_of(&args[0])?, text_of(&args[1])?).map(Datum::Date)
+fn to_date(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
+    template::to_date(text_of(&args[0])?, text_of(&args[1])?, context.settings).map(Datum::Date)
 }
 
 fn to_timestamp(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {

@@ -11,7 +11,7 @@ use special::{roman, scientific, scientific_float};
 use std::cell::RefCell;
 use std::rc::Rc;
 use types::oid::*;
-use types::{Datum, Numeric, ParseCache, SqlResult, numeric};
+use types::{Datum, Numeric, ParseCache, Settings, SqlResult, numeric};
 
 /// A piece of a number template.
 #[derive(Clone, Copy, PartialEq)]
@@ -22,7 +22,9 @@ pub(super) enum Piece {
     Zero,
     /// `.` or `D`.
     Point,
-    /// `,` or `G`.
+    /// `,`.
+    Comma,
+    /// `G`.
     Group,
     Currency,
     /// `S`: its place was noted while reading.
@@ -71,6 +73,8 @@ pub(super) struct Template {
     /// Digits up to the last `0`.
     pub(super) zero_end: usize,
     pub(super) has_point: bool,
+    /// It is written `D`.
+    has_local_point: bool,
     pub(super) sign: SignPlace,
     pub(super) digits_before_sign: usize,
     pub(super) plus: bool,
@@ -78,6 +82,14 @@ pub(super) struct Template {
     pub(super) brackets: bool,
     pub(super) roman: bool,
     pub(super) exponent: bool,
+}
+
+/// What the point, `G` and `L` stand for.
+#[derive(Clone, Copy)]
+pub(super) struct Symbols {
+    pub(super) point: char,
+    pub(super) group: char,
+    pub(super) currency: &'static str,
 }
 
 thread_local! {
@@ -90,12 +102,28 @@ impl Template {
     pub(super) fn of(text: &str) -> SqlResult<Rc<Template>> {
         READ.with_borrow_mut(|kept| kept.get(text, Template::parse))
     }
+
+    pub(super) fn symbols(&self, settings: &Settings) -> Symbols {
+        let point = if self.has_local_point { settings.lc_numeric.decimal_point() } else { '.' };
+        let group = settings.lc_numeric.thousands_separator().unwrap_or(if point == ',' {
+            '.'
+        } else {
+            ','
+        });
+        Symbols { point, group, currency: settings.lc_monetary.currency_or(" ") }
+    }
 }
 
 /// Fills a template. `is_negative` says it of floats, which may be so without being less than zero.
-fn fill(value: &Numeric, is_negative: bool, template: &Template) -> SqlResult<String> {
+fn fill(
+    value: &Numeric,
+    is_negative: bool,
+    template: &Template,
+    settings: &Settings,
+) -> SqlResult<String> {
+    let symbols = template.symbols(settings);
     if template.roman {
-        return roman(value, template);
+        return roman(value, template, symbols.currency);
     }
     if template.exponent {
         return Ok(scientific(value, template));
@@ -114,30 +142,30 @@ fn fill(value: &Numeric, is_negative: bool, template: &Template) -> SqlResult<St
 
     // A small negative float is rounded to 0, and PostgreSQL still shows its sign.
     match is_negative && !shown.starts_with('-') {
-        true => Ok(print(template, &format!("-{shown}"))),
-        false => Ok(print(template, &shown)),
+        true => Ok(print(template, symbols, &format!("-{shown}"))),
+        false => Ok(print(template, symbols, &shown)),
     }
 }
 
-fn numeric_to_char(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
+fn numeric_to_char(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     let pattern = text_of(&args[1])?;
     if pattern.is_empty() {
         return text_result(String::new());
     }
     let template = Template::of(pattern)?;
-    text_result(fill(numeric_of(&args[0])?, false, &template)?)
+    text_result(fill(numeric_of(&args[0])?, false, &template, context.settings)?)
 }
 
-fn integer_to_char(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
+fn integer_to_char(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     let pattern = text_of(&args[1])?;
     if pattern.is_empty() {
         return text_result(String::new());
     }
     let template = Template::of(pattern)?;
-    text_result(fill(&Numeric::from(integer_of(&args[0])?), false, &template)?)
+    text_result(fill(&Numeric::from(integer_of(&args[0])?), false, &template, context.settings)?)
 }
 
-fn float_to_char(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
+fn float_to_char(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     let pattern = text_of(&args[1])?;
     if pattern.is_empty() {
         return text_result(String::new());
@@ -165,7 +193,12 @@ fn float_to_char(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     } else {
         exact
     };
-    text_result(fill(&source, value.is_sign_negative() && !value.is_nan(), &template)?)
+    text_result(fill(
+        &source,
+        value.is_sign_negative() && !value.is_nan(),
+        &template,
+        context.settings,
+    )?)
 }
 
 /// The value with no more digits than its type has. The template may lose decimals by that.

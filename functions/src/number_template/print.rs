@@ -1,10 +1,11 @@
 //! Fills a template with the digits of a number.
 
-use super::{Piece, SignPlace, Template};
+use super::{Piece, SignPlace, Symbols, Template};
 
 /// Walks the template with the digits of a number.
 struct Printer<'a> {
     template: &'a Template,
+    symbols: Symbols,
     /// Digits with a point; shorter than the template by `missing`.
     number: &'a [u8],
     negative: bool,
@@ -27,10 +28,11 @@ impl Printer<'_> {
         for piece in &self.template.pieces {
             match *piece {
                 Piece::Digit | Piece::Zero | Piece::Point => self.digit(*piece),
-                Piece::Group if self.in_number => self.out.push(','),
+                Piece::Comma if self.in_number => self.out.push(','),
+                Piece::Group if self.in_number => self.out.push(self.symbols.group),
                 // In front of the number, a blank takes the place of the comma.
-                Piece::Group if !self.template.fill => self.out.push(' '),
-                Piece::Currency => self.out.push(' '),
+                Piece::Comma | Piece::Group if !self.template.fill => self.out.push(' '),
+                Piece::Currency => self.out.push_str(self.symbols.currency),
                 Piece::Minus if self.negative => self.out.push('-'),
                 Piece::Plus if !self.negative => self.out.push('+'),
                 // `MI` and `PL` leave a blank where the number has the other sign.
@@ -105,7 +107,7 @@ impl Printer<'_> {
         let Some(&next) = self.number.get(self.at) else { return };
         if next == b'.' {
             if !self.is_relevant_point() || self.template.fill {
-                self.out.push('.');
+                self.out.push(self.symbols.point);
             }
         } else if self.last_relevant.is_some_and(|last| self.at > last) && piece != Piece::Zero {
             // Dropped by FM.
@@ -159,7 +161,7 @@ impl Printer<'_> {
 }
 
 /// Fills a template with a rounded number, given as text.
-pub(super) fn print(template: &Template, shown: &str) -> String {
+pub(super) fn print(template: &Template, symbols: Symbols, shown: &str) -> String {
     let negative = shown.starts_with('-');
     let digits = shown.trim_start_matches('-');
     let (number, missing) = digits_for(template, digits);
@@ -176,6 +178,7 @@ pub(super) fn print(template: &Template, shown: &str) -> String {
 
     let printer = Printer {
         template,
+        symbols,
         last_relevant: last_relevant(template, number.as_bytes(), missing),
         number: number.as_bytes(),
         negative,

@@ -17,7 +17,7 @@ const NAMES: &[(&str, Piece)] = &[
     ("D", Piece::Point),
     (".", Piece::Point),
     ("G", Piece::Group),
-    (",", Piece::Group),
+    (",", Piece::Comma),
     ("L", Piece::Currency),
     ("V", Piece::Shift),
     ("B", Piece::Nothing),
@@ -48,6 +48,7 @@ impl Template {
                 rest = &rest[2..];
             } else if let Some((length, piece)) = named(rest) {
                 template.take(piece)?;
+                template.has_local_point |= piece == Piece::Point && c != '.';
                 rest = &rest[length..];
             } else {
                 // Other characters are printed as they are.

@@ -3,7 +3,7 @@
 use super::{Piece, Template};
 use types::{Numeric, SqlResult, numeric};
 
-pub(super) fn roman(value: &Numeric, template: &Template) -> SqlResult<String> {
+pub(super) fn roman(value: &Numeric, template: &Template, currency: &str) -> SqlResult<String> {
     let text = roman_letters(numeric::to_i32(value)?);
 
     // Digits and signs show nothing beside it, only their blanks.
@@ -19,8 +19,8 @@ pub(super) fn roman(value: &Numeric, template: &Template) -> SqlResult<String> {
                 out.push_str(&format!("{letters:>width$}"));
             }
             Piece::Literal(c) => out.push(c),
-            Piece::Currency => out.push(' '),
-            Piece::Group | Piece::Minus | Piece::Plus => out.push_str(blank),
+            Piece::Currency => out.push_str(currency),
+            Piece::Comma | Piece::Group | Piece::Minus | Piece::Plus => out.push_str(blank),
             Piece::PlusMinus => break,
             _ => {}
         }

@@ -1,8 +1,8 @@
 //! What ON CONFLICT takes an index by, and OVERRIDING in an INSERT of MERGE.
 
 use super::{name_in, prefixed};
-use crate::parts::word_expr;
-use sqlparser::ast::{ConflictTarget, Expr, Ident, InsertOverriding, MergeInsertExpr};
+use crate::parts::{last_ident, word_expr};
+use sqlparser::ast::{ConflictTarget, Expr, Ident, InsertOverriding, MergeInsertExpr, ObjectName};
 
 /// What ON CONFLICT takes an index by: `(a, lower(b)) WHERE condition`.
 pub(crate) fn arbiter(elements: Vec<Expr>, predicate: Option<Expr>) -> ConflictTarget {
@@ -27,6 +27,26 @@ pub fn arbiter_elements(predicate: Option<&Expr>) -> Option<(&[Expr], Option<&Ex
     let Expr::Tuple(parts) = value.as_ref() else { return None };
     let [Expr::Tuple(elements), rest @ ..] = parts.as_slice() else { return None };
     (prefix.value == ELEMENTS).then_some((elements, rest.first()))
+}
+
+/// An element of ON CONFLICT with an operator class.
+pub(crate) fn with_operator_class(element: Expr, class: ObjectName) -> Expr {
+    let class = last_ident(&class).cloned().map(Expr::Identifier);
+    prefixed(Ident::new(CLASS), Expr::Tuple([element].into_iter().chain(class).collect()))
+}
+
+const CLASS: &str = "OPERATOR CLASS";
+
+/// An element of ON CONFLICT, and its operator class.
+pub fn split_operator_class(element: &Expr) -> (&Expr, Option<&Ident>) {
+    if let Expr::Prefixed { prefix, value } = element
+        && prefix.value == CLASS
+        && let Expr::Tuple(parts) = value.as_ref()
+        && let [element, Expr::Identifier(class)] = parts.as_slice()
+    {
+        return (element, Some(class));
+    }
+    (element, None)
 }
 
 /// OVERRIDING in an INSERT of MERGE.

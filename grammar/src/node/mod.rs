@@ -25,8 +25,8 @@ pub use collation::{class_of, type_collation};
 pub(crate) use collation::{with_class, with_collation};
 pub(crate) use index::{index_options, key_options};
 pub use index::{is_concurrent_drop, is_on_only, storage_options, storage_options_of_key};
-pub(crate) use insert::{arbiter, overriding};
-pub use insert::{arbiter_elements, merge_overriding};
+pub(crate) use insert::{arbiter, overriding, with_operator_class};
+pub use insert::{arbiter_elements, merge_overriding, split_operator_class};
 pub use table::{Like, columns_set_on_delete, likes, row_type, sequence_name, sets_on_update};
 pub(crate) use table::{
     add_like, refuse_set_on_update, sequence_called, set_on_delete, set_row_type,

@@ -86,11 +86,11 @@ fn change(parser: &mut Parser<'_>) -> Parsed<TypeChange> {
 
 fn data_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
     let data_type = parser.parse_data_type()?;
-    if let Some(name) = parser.clause("collate", crate::words::Words::qualified_name)?
-        && !crate::parts::last_ident(&name)
-            .is_some_and(|name| ["C", "POSIX", "default"].contains(&name.value.as_str()))
+    let Some(name) = parser.clause("collate", Words::qualified_name)? else { return Ok(data_type) };
+    if !crate::parts::last_ident(&name)
+        .is_some_and(|name| ["C", "POSIX", "default"].contains(&name.value.as_str()))
     {
         return parser.not_supported("collations of attributes of a type are not supported");
     }
-    Ok(data_type)
+    Ok(DataType::Collate(Box::new(data_type), name))
 }

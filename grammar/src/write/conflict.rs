@@ -42,9 +42,8 @@ fn element(parser: &mut Parser<'_>) -> Parsed<Expr> {
         element = Expr::Collate { expr: Box::new(element), collation };
     }
 
-    // All operator classes of a type find the same values equal.
     if matches!(parser.ahead(0), Token::Word(_)) {
-        parser.qualified_name()?;
+        element = node::with_operator_class(element, parser.qualified_name()?);
     }
     Ok(element)
 }

@@ -11,7 +11,7 @@ fn format(cluster: &Cluster, i: usize) -> String {
     marker.lines().nth(1).expect("a format").to_owned()
 }
 
-async fn wait_for_version(cluster: &Cluster, version: u8) {
+pub(crate) async fn wait_for_version(cluster: &Cluster, version: u8) {
     let line = format!("sharddb_cluster_version{{role=\"node\"}} {version}");
     for (i, node) in cluster.nodes.iter().enumerate() {
         let has_line = |(_, text): (u16, String)| text.contains(&line);

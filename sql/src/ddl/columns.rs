@@ -113,6 +113,17 @@ fn null_and_not_null(name: &str, table: &str) -> SqlError {
 
 // Constraints that stand beside their column.
 
+fn is_not_enforced(option: &ColumnOption) -> bool {
+    let marks = match option {
+        ColumnOption::Check(check) => return check.enforced == Some(false),
+        ColumnOption::PrimaryKey(key) => key.characteristics,
+        ColumnOption::Unique(key) => key.characteristics,
+        ColumnOption::ForeignKey(key) => key.characteristics,
+        _ => None,
+    };
+    marks.is_some_and(|marks| marks.enforced == Some(false))
+}
+
 /// A constraint that stands beside its column, as one of the table.
 fn beside_column(
     plan: &ColumnPlan,
@@ -237,7 +248,15 @@ impl Ddl<'_> {
             // All texts are in UTF-8.
             ColumnOption::CharacterSet(_) => {}
             ColumnOption::Comment(text) => plan.column.comment = Some(text.clone()),
-            other => plan.constraints.push(beside_column(plan, constraint_name, other)?),
+            other => {
+                if is_not_enforced(other) {
+                    self.warn(
+                        sqlstate::WARNING,
+                        "NOT ENFORCED is not supported, so the constraint is enforced".into(),
+                    );
+                }
+                plan.constraints.push(beside_column(plan, constraint_name, other)?);
+            }
         }
         Ok(())
     }

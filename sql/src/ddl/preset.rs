@@ -89,6 +89,7 @@ impl Ddl<'_> {
         check_may_set(&name, self.view().is_superuser)?;
         let mut trial = self.shared.guc.lock().clone();
         trial.set(&name, Some(&value), false)?;
+        crate::state::identity::warn_if_ignored(self.shared, &name, Some(&value));
 
         let name = kept_name(name);
         match settings.iter_mut().find(|setting| setting.name.eq_ignore_ascii_case(&name)) {

@@ -45,6 +45,11 @@ impl CatalogView for StatementContext {
         publication::published_in(&self.catalog, table)
     }
 
+    fn warn(&self, message: &str) {
+        self.shared
+            .notice(crate::transaction::misplaced::warning(types::sqlstate::WARNING, message));
+    }
+
     fn type_named(&self, schema: Option<&str>, name: &str) -> Option<Oid> {
         self.type_in_sight(schema, name)
     }

@@ -144,6 +144,8 @@ impl Session {
             ..shared_of(engine, database, role.oid, &info, guc)
         });
 
+        let warnings = shared.guc.lock().warnings();
+        warnings.into_iter().for_each(|warning| shared.notice(warning));
         shared.count_in_database(Counter::Sessions);
         let view = Arc::new(StatementContext::new(shared.clone(), catalog.clone(), path));
         Ok(Session {

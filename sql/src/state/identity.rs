@@ -31,6 +31,7 @@ pub(crate) fn set_parameter(
     let acting = identity.lent.unwrap_or(identity.current);
     check_may_set(name, is_superuser_role(catalog, acting))?;
     shared.guc.lock().set(name, value, is_local)?;
+    warn_if_ignored(shared, name, value);
 
     // `SET seed` does what `setseed()` does.
     if parameter.is_some_and(|parameter| parameter.name == "seed") {
@@ -38,6 +39,13 @@ pub(crate) fn set_parameter(
         shared.random.lock().seed(seed.unwrap_or_default().to_bits());
     }
     Ok(())
+}
+
+/// Tells the client if a value has no effect here.
+pub(crate) fn warn_if_ignored(shared: &SessionState, name: &str, value: Option<&str>) {
+    if let Some(warning) = value.and_then(|value| guc::warning_if_ignored(name, value)) {
+        shared.notice(warning);
+    }
 }
 
 /// Fails for parameters that superusers alone may set, unless one does.

@@ -17,12 +17,14 @@ pub(super) fn convert(
     to: SqlType,
     settings: &Settings,
 ) -> Option<SqlResult<Datum>> {
+    let scale = || settings.lc_monetary.money().scale;
+
     // `money` and `xid8` are kept as `Int8` too: only the declared type tells them from `bigint`.
     let done = match (value, from.oid, to.oid) {
-        (Datum::Int4(v), _, oid::MONEY) => whole_money(i64::from(*v)),
-        (Datum::Int8(v), oid::INT8, oid::MONEY) => whole_money(*v),
-        (Datum::Numeric(v), _, oid::MONEY) => money_of(v),
-        (Datum::Int8(v), oid::MONEY, oid::NUMERIC) => cents(*v),
+        (Datum::Int4(v), _, oid::MONEY) => whole_money(i64::from(*v), scale()),
+        (Datum::Int8(v), oid::INT8, oid::MONEY) => whole_money(*v, scale()),
+        (Datum::Numeric(v), _, oid::MONEY) => money_of(v, scale()),
+        (Datum::Int8(v), oid::MONEY, oid::NUMERIC) => amount_of(*v, scale()),
         // `5::bit(2)` is `01`: the lowest bits stay, so the length is needed here.
         (Datum::Int4(v), _, oid::BIT) => Ok(bit_string(i64::from(*v), 32, to)),
         (Datum::Int8(v), oid::INT8, oid::BIT) => Ok(bit_string(*v, 64, to)),
@@ -73,19 +75,19 @@ fn zoned_time(value: &Datum, settings: &Settings) -> SqlResult<Datum> {
     Ok(Datum::Bytea(time.to_bytes().into()))
 }
 
-fn whole_money(value: i64) -> SqlResult<Datum> {
-    value.checked_mul(100).map(Datum::Int8).ok_or_else(|| SqlError::out_of_range("bigint"))
+fn whole_money(value: i64, scale: u32) -> SqlResult<Datum> {
+    value
+        .checked_mul(10i64.pow(scale))
+        .map(Datum::Int8)
+        .ok_or_else(|| SqlError::out_of_range("bigint"))
 }
 
-fn money_of(value: &Numeric) -> SqlResult<Datum> {
-    numeric::to_i64(&numeric::mul(value, &Numeric::from(100i64))?).map(Datum::Int8)
+fn money_of(value: &Numeric, scale: u32) -> SqlResult<Datum> {
+    numeric::to_i64(&numeric::mul(value, &Numeric::from(10i64.pow(scale)))?).map(Datum::Int8)
 }
 
-fn cents(value: i64) -> SqlResult<Datum> {
-    // -0.05 has 0 whole dollars, and 0 shows no sign.
-    let sign = if value < 0 { "-" } else { "" };
-    let (whole, cents) = (value.unsigned_abs() / 100, value.unsigned_abs() % 100);
-    Ok(Datum::Numeric(Arc::new(numeric::parse(&format!("{sign}{whole}.{cents:02}"))?)))
+fn amount_of(units: i64, scale: u32) -> SqlResult<Datum> {
+    Ok(Datum::Numeric(Arc::new(numeric::parse(&format!("{units}e-{scale}"))?)))
 }
 
 /// Casts between geometric types.

@@ -4,6 +4,7 @@ mod time_zone;
 
 pub use time_zone::TimeZone;
 
+use crate::locale::FormatLocale;
 use crate::oid::Oid;
 use crate::{Datum, SqlResult, SqlType};
 use std::fmt;
@@ -36,6 +37,9 @@ pub struct Settings {
     pub reads_former_labels: bool,
     /// `xmloption`: a text has to be a document to become `xml`.
     pub xml_is_document: bool,
+    pub lc_monetary: FormatLocale,
+    pub lc_numeric: FormatLocale,
+    pub lc_time: FormatLocale,
 }
 
 /// Names of the objects of a catalog.
@@ -107,6 +111,10 @@ impl Default for Settings {
             names: None,
             reads_former_labels: true,
             xml_is_document: false,
+
+            lc_monetary: FormatLocale::default(),
+            lc_numeric: FormatLocale::default(),
+            lc_time: FormatLocale::default(),
         }
     }
 }

@@ -76,6 +76,13 @@ impl Ddl<'_> {
             return Err(not_of_kind(&ty.name, "a composite type"));
         };
 
+        if let TypeChange::AddAttribute { name, data_type }
+        | TypeChange::AlterAttribute { name, data_type } = change
+            && let DataType::Collate(_, collation) = data_type
+        {
+            self.warn_of_collation(name, collation);
+        }
+
         let mut body = body.clone();
         match change {
             TypeChange::AddAttribute { name, data_type } => {

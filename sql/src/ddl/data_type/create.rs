@@ -91,8 +91,27 @@ impl Ddl<'_> {
         let mut body = CompositeBody::default();
         for attribute in attributes {
             self.add_attribute(&mut body, &attribute.name, &attribute.data_type)?;
+            attribute
+                .collation
+                .iter()
+                .for_each(|name| self.warn_of_collation(&attribute.name, name));
         }
         Ok(body)
+    }
+
+    /// Attributes have the collation of their type.
+    pub(super) fn warn_of_collation(&mut self, attribute: &Ident, collation: &ObjectName) {
+        let is_same = match collation.0.last().and_then(|part| part.as_ident()).map(fold).as_deref()
+        {
+            Some("default") => true,
+            Some("C" | "POSIX") => !plan::CatalogView::has_locale(&*self.view()),
+            _ => false,
+        };
+        if !is_same {
+            let message =
+                format!("collation {collation} of attribute \"{}\" has no effect", fold(attribute));
+            self.warn(types::sqlstate::WARNING, message);
+        }
     }
 
     /// Adds a field behind the others.

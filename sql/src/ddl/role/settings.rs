@@ -79,6 +79,7 @@ impl Ddl<'_> {
     /// set it.
     fn check_setting(&mut self, name: &str, value: Option<&str>) -> SqlResult<()> {
         check_may_set(name, self.view().is_superuser)?;
+        crate::state::identity::warn_if_ignored(self.shared, name, value);
         match value {
             Some(value) if !guc::parameter(name).is_some_and(|found| found.is_role()) => {
                 guc::check(name, value).map(drop)

@@ -9,6 +9,7 @@ use rustc_hash::FxHasher;
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 use txn::Isolation;
+use types::locale::FormatLocale;
 use types::{ByteaOutput, DateOrder, DateStyle, Settings, TimeZone};
 
 /// Parsed values of the parameters that the session acts on.
@@ -183,6 +184,9 @@ fn type_settings(guc: &Guc) -> Settings {
             "escape" => ByteaOutput::Escape,
             _ => ByteaOutput::Hex,
         },
+        lc_monetary: FormatLocale::named(text("lc_monetary")).unwrap_or_default(),
+        lc_numeric: FormatLocale::named(text("lc_numeric")).unwrap_or_default(),
+        lc_time: FormatLocale::named(text("lc_time")).unwrap_or_default(),
         reads_former_labels: false,
         ..Settings::default()
     }

@@ -3,7 +3,6 @@
 use super::reader::Reader;
 use super::scan::FieldValues;
 use super::tokens::Field;
-use crate::datetime::calendar::{MONTHS, WEEKDAYS};
 use crate::{SqlError, SqlResult, sqlstate};
 
 const ROMAN: [(&str, i64); 12] = [
@@ -82,11 +81,11 @@ impl Reader<'_> {
     pub(super) fn name(&mut self, field: Field, found: &mut FieldValues) -> SqlResult<()> {
         match field {
             Field::MonthName => {
-                let month = self.word(MONTHS)? + 1;
+                let month = self.word(self.locale.months(false).iter().copied())? + 1;
                 self.set(&mut found.month, month)
             }
             Field::MonthShort => {
-                let month = self.word(MONTHS.map(|name| &name[..3]))? + 1;
+                let month = self.word(self.locale.months(true).iter().copied())? + 1;
                 self.set(&mut found.month, month)
             }
             Field::MonthRoman => {
@@ -95,11 +94,11 @@ impl Reader<'_> {
                 self.set(&mut found.month, ROMAN[at as usize].1)
             }
             Field::DayName => {
-                let day = self.word(WEEKDAYS)? + 1;
+                let day = self.word(self.locale.weekdays(false).iter().copied())? + 1;
                 self.set(&mut found.weekday, day)
             }
             _ => {
-                let day = self.word(WEEKDAYS.map(|name| &name[..3]))? + 1;
+                let day = self.word(self.locale.weekdays(true).iter().copied())? + 1;
                 self.set(&mut found.weekday, day)
             }
         }

@@ -1,5 +1,6 @@
 //! Reads single fields of a text.
 
+use crate::locale::FormatLocale;
 use crate::{SqlError, SqlResult, sqlstate};
 
 pub(super) struct Reader<'a> {
@@ -10,6 +11,8 @@ pub(super) struct Reader<'a> {
     pub(super) exact: bool,
     /// Whether the text has a minus sign in front that may belong to a zone.
     pub(super) after_minus: bool,
+    /// Has the names of months and days.
+    pub(super) locale: FormatLocale,
 }
 
 const FIXED_WIDTH_HINT: &str =
@@ -93,7 +96,11 @@ impl Reader<'_> {
     /// Reads one of several words and returns which. Upper and lower case do not matter.
     pub(super) fn word<'w>(&mut self, words: impl IntoIterator<Item = &'w str>) -> SqlResult<i64> {
         for (at, word) in words.into_iter().enumerate() {
-            if self.rest.get(..word.len()).is_some_and(|head| head.eq_ignore_ascii_case(word)) {
+            let is_same = |head: &str| {
+                head.eq_ignore_ascii_case(word)
+                    || !word.is_ascii() && head.to_uppercase() == word.to_uppercase()
+            };
+            if self.rest.get(..word.len()).is_some_and(is_same) {
                 self.rest = &self.rest[word.len()..];
                 return Ok(at as i64);
             }

@@ -2,6 +2,7 @@
 
 use super::reader::Reader;
 use super::tokens::{Field, Token};
+use crate::locale::FormatLocale;
 use crate::{SqlError, SqlResult, sqlstate};
 
 /// The values of the template's fields. Zero is a field that the text does not have.
@@ -54,7 +55,12 @@ pub(super) fn field_range(input: &str) -> SqlError {
 /// Reads a text by a template. What the text does not reach keeps its default.
 ///
 /// A strict template must fit exactly. Only white space in front of fields is free.
-pub(super) fn scan(input: &str, tokens: &[Token], is_strict: bool) -> SqlResult<FieldValues> {
+pub(super) fn scan(
+    input: &str,
+    tokens: &[Token],
+    is_strict: bool,
+    locale: FormatLocale,
+) -> SqlResult<FieldValues> {
     let mut found = FieldValues::default();
     let mut rest = input;
     // Separators of the text that the template has not accounted for.
@@ -86,11 +92,12 @@ pub(super) fn scan(input: &str, tokens: &[Token], is_strict: bool) -> SqlResult<
                 true => rest = skip_one(rest),
                 false => surplus -= 1,
             },
-            Token::Field { field, name, fill, ordinal, .. } => {
+            Token::Field { field, name, fill, is_translated, ordinal, .. } => {
                 let exact = !fill && ordinal.is_none() && starts_with_digit(tokens.get(at + 1));
                 // A minus sign that was taken for one separator too many belongs to the zone.
                 let after_minus = surplus > 0 && input[..input.len() - rest.len()].ends_with('-');
-                let reader = Reader { rest, name, exact, after_minus };
+                let locale = if *is_translated { locale } else { FormatLocale::default() };
+                let reader = Reader { rest, name, exact, after_minus, locale };
                 rest = behind_field(reader, *field, ordinal.is_some(), &mut found)?;
                 surplus = if is_strict { 0 } else { skip_spaces(&mut rest) };
             }

@@ -66,6 +66,8 @@ pub(super) enum Token {
         case: Case,
         /// `FM`: no padding.
         fill: bool,
+        /// `TM`: a name in the language of `lc_time`.
+        is_translated: bool,
         /// `TH` or `th` behind it.
         ordinal: Option<Case>,
         /// The field as the template writes it, for messages.
@@ -153,7 +155,7 @@ fn tokenize(template: &str) -> Vec<Token> {
 
     while !rest.is_empty() {
         // `FM` and `TM` are valid for what follows at once, and are lost in front of anything but a field.
-        let (mut fill, is_translated) = (starts_with(rest, "FM"), starts_with(rest, "TM"));
+        let (fill, is_translated) = (starts_with(rest, "FM"), starts_with(rest, "TM"));
         if fill || is_translated {
             rest = &rest[2..];
         }
@@ -170,9 +172,7 @@ fn tokenize(template: &str) -> Vec<Token> {
                 rest = &rest[2..];
             }
             let ordinal = ordinal.filter(|_| is_number(field));
-            // Names in the session's language have no fixed width.
-            fill |= is_translated && matches!(field, Field::MonthName | Field::DayName);
-            tokens.push(Token::Field { field, case, fill, ordinal, name });
+            tokens.push(Token::Field { field, case, fill, is_translated, ordinal, name });
         } else if c == '"' {
             rest = quoted(&rest[1..], &mut tokens);
         } else if c == '\\' && rest[1..].starts_with('"') {

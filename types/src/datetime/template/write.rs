@@ -1,10 +1,11 @@
 //! `to_char` for moments and intervals.
 
 use super::tokens::{Case, Field, Token, tokens_of};
-use super::write_date::{ROMAN, render_date, year};
+use super::write_date::{ROMAN, render_date, translated, year};
 use crate::datetime::calendar::{Civil, EPOCH_JULIAN, civil_of, iso_week, iso_week_start};
 use crate::datetime::timestamp::split;
 use crate::datetime::{Interval, zone};
+use crate::locale::FormatLocale;
 use crate::{Settings, SqlError, SqlResult, sqlstate};
 
 /// The values for a template's fields.
@@ -38,15 +39,15 @@ impl Moment {
 }
 
 /// A timestamp by a template.
-pub fn to_char_timestamp(local: i64, template: &str) -> SqlResult<String> {
-    fill(&Moment::of_local(local, None), template)
+pub fn to_char_timestamp(local: i64, template: &str, settings: &Settings) -> SqlResult<String> {
+    fill(&Moment::of_local(local, None), template, settings.lc_time)
 }
 
 /// A timestamp with time zone by a template, in the session's zone.
 pub fn to_char_timestamptz(utc: i64, template: &str, settings: &Settings) -> SqlResult<String> {
     let (seconds_east, abbreviation) = zone::offset_at(utc, &settings.time_zone);
     let local = utc.saturating_add(i64::from(seconds_east) * 1_000_000);
-    fill(&Moment::of_local(local, Some((seconds_east, abbreviation))), template)
+    fill(&Moment::of_local(local, Some((seconds_east, abbreviation))), template, settings.lc_time)
 }
 
 /// An interval by a template.
@@ -63,16 +64,18 @@ pub fn to_char_interval(span: Interval, template: &str) -> SqlResult<String> {
         zone: None,
         interval: true,
     };
-    fill(&moment, template)
+    fill(&moment, template, FormatLocale::default())
 }
 
-pub(super) fn fill(moment: &Moment, template: &str) -> SqlResult<String> {
+pub(super) fn fill(moment: &Moment, template: &str, locale: FormatLocale) -> SqlResult<String> {
     let mut out = String::new();
     for token in tokens_of(template).iter() {
         match *token {
             Token::Literal(c) | Token::Separator(c) => out.push(c),
-            Token::Field { field, case, fill, ordinal, .. } => {
-                let text = render(moment, field, case, fill)?;
+            Token::Field { field, case, fill, is_translated, ordinal, .. } => {
+                let name = (is_translated && !moment.interval)
+                    .then(|| translated(moment, field, case, locale));
+                let text = name.flatten().map_or_else(|| render(moment, field, case, fill), Ok)?;
                 out.push_str(&text);
 
                 // `DDth` gives `01st`, `02nd` and so on.

@@ -5,6 +5,7 @@ use super::write::{Moment, in_case, name, number};
 use crate::datetime::calendar::{
     EPOCH_JULIAN, MONTHS, WEEKDAYS, day_of_week, day_of_year, iso_week, iso_week_start,
 };
+use crate::locale::FormatLocale;
 
 pub(super) const ROMAN: [&str; 12] =
     ["I", "II", "III", "IV", "V", "VI", "VII", "VIII", "IX", "X", "XI", "XII"];
@@ -60,6 +61,31 @@ pub(super) fn render_date(moment: &Moment, field: Field, case: Case, fill: bool)
         // Clock and zone were rendered before.
         _ => String::new(),
     }
+}
+
+/// The name of a month or day in a locale, without padding. `None` for other fields.
+pub(super) fn translated(
+    moment: &Moment,
+    field: Field,
+    case: Case,
+    locale: FormatLocale,
+) -> Option<String> {
+    let name = match field {
+        Field::MonthName | Field::MonthShort => {
+            locale.months(field == Field::MonthShort).get(moment.date.month as usize - 1)?
+        }
+        Field::DayName | Field::DayShort => {
+            locale.weekdays(field == Field::DayShort).get(day_of_week(moment.days) as usize)?
+        }
+        _ => return None,
+    };
+
+    let capitalized = |word: &str| {
+        let (first, rest) = word.split_at(word.chars().next().map_or(0, char::len_utf8));
+        first.to_uppercase() + &rest.to_lowercase()
+    };
+    let words = name.split_inclusive(|c: char| !c.is_alphanumeric());
+    Some(if case == Case::Title { words.map(capitalized).collect() } else { in_case(name, case) })
 }
 
 fn era(year: i64, points: bool) -> &'static str {

@@ -1,0 +1,52 @@
+//! What is accepted without effect says so.
+
+use crate::common::Cluster;
+use crate::past::run;
+use futures::StreamExt;
+use tokio_postgres::{AsyncMessage, NoTls};
+
+/// Statements, each with a part of its warning if it has one.
+const STATEMENTS: &[(&str, Option<&str>)] = &[
+    ("SELECT 'the warning of the login'", Some("array_nulls")),
+    (
+        "SET array_nulls = on; SET lc_time = 'de_DE.utf8'; SET lc_messages = 'en_US.UTF-8'; SET app.x = 1",
+        None,
+    ),
+    ("SET sharddb.follower_reads = on; SET sharddb.transaction_bytes_max = '1GB'; RESET ALL", None),
+    ("SET sharddb.readat = '-1s'", Some("sharddb.readat")),
+    ("SET sharddb.follower_reads = 'maybe'", Some("maybe")),
+    ("SELECT set_config('lc_numeric', 'xx_YY', false)", Some("xx_YY")),
+    ("ALTER DATABASE postgres SET transform_null_equals = on", Some("transform_null_equals")),
+    ("ALTER ROLE postgres SET timezone_abbreviations = 'India'", Some("India")),
+    ("CREATE TABLE t (a text UNIQUE CHECK (a <> '') NOT ENFORCED)", Some("NOT ENFORCED")),
+    ("ALTER TABLE t ADD b text REFERENCES t (a) NOT ENFORCED", Some("NOT ENFORCED")),
+    ("INSERT INTO t VALUES ('a') ON CONFLICT (a text_ops) DO NOTHING", None),
+    (
+        "INSERT INTO t VALUES ('a') ON CONFLICT (a text_pattern_ops) DO NOTHING",
+        Some("text_pattern_ops"),
+    ),
+    ("CREATE TYPE pair AS (a text COLLATE \"C\", b text COLLATE \"de-x-icu\")", Some("de-x-icu")),
+    ("ALTER TYPE pair ADD ATTRIBUTE c text COLLATE \"C\"", None),
+];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn settings_and_clauses_without_effect_warn() {
+    let cluster = Cluster::start(1).await;
+    let mut config: tokio_postgres::Config = cluster.url(0).parse().expect("a URL");
+    let (client, mut connection) =
+        config.options("-c array_nulls=off").connect(NoTls).await.expect("connects");
+    let (sender, notices) = std::sync::mpsc::channel();
+    tokio::spawn(async move {
+        let mut messages = futures::stream::poll_fn(move |cx| connection.poll_message(cx));
+        while let Some(Ok(AsyncMessage::Notice(notice))) = messages.next().await {
+            sender.send(notice.message().to_owned()).expect("is heard");
+        }
+    });
+
+    for (sql, wanted) in STATEMENTS {
+        run(&client, sql).await;
+        let found: Vec<String> = notices.try_iter().collect();
+        assert_eq!(found.len(), usize::from(wanted.is_some()), "{sql}: {found:?}");
+        assert!(wanted.is_none_or(|part| found[0].contains(part)), "{sql}: {found:?}");
+    }
+}

@@ -1,0 +1,283 @@
+//! What a slot sends of a transaction, held against what PostgreSQL sends of it.
+
+use crate::common::{Cluster, connect_to, eventually, rows, value};
+use crate::past::{failure, run};
+use crate::postgres::Postgres;
+use futures::SinkExt;
+use replication::pgoutput::{Message, OldRow, Value};
+use std::collections::{BTreeMap, BTreeSet};
+use tokio_postgres::Client;
+
+const CREATE_SLOT: &str = "SELECT pg_create_logical_replication_slot('s', 'pgoutput')";
+
+/// `verb` is `peek` or `get`.
+async fn messages(client: &Client, verb: &str) -> Vec<(u64, Message)> {
+    let query = format!(
+        "SELECT (lsn - '0/0')::int8, data FROM pg_logical_slot_{verb}_binary_changes('s', NULL, NULL,
+         VARIADIC ARRAY['proto_version', '1', 'publication_names', 'p'])"
+    );
+    let decode = |row: &tokio_postgres::Row| {
+        let message = Message::decode(row.get::<_, Vec<u8>>(1).into()).expect("decodes");
+        (row.get::<_, i64>(0) as u64, message.expect("a known message"))
+    };
+    client.query(&query, &[]).await.expect("reads").iter().map(decode).collect()
+}
+
+/// Consumes the slot: a line for each change and each commit, without OIDs and times. Checks the positions.
+async fn changes(client: &Client) -> Vec<String> {
+    let (mut relations, mut lines) = (BTreeMap::new(), Vec::new());
+    let (mut last, mut used) = (0, BTreeSet::new());
+    for (at, message) in messages(client, "get").await {
+        let name = |oid: u32| relations.get(&oid).map_or("unknown", String::as_str);
+        lines.push(match message {
+            Message::Relation(own) => {
+                let columns = own
+                    .columns
+                    .iter()
+                    .map(|own| format!("{}{}", own.name, if own.is_key { "*" } else { "" }));
+                relations.insert(
+                    own.oid,
+                    format!("{}({})", own.name, columns.collect::<Vec<_>>().join(",")),
+                );
+                continue;
+            }
+            Message::Begin { .. } | Message::Type { .. } => continue,
+            Message::Commit { commit, .. } => {
+                assert!(std::mem::take(&mut last) < commit.0);
+                lines.push("COMMIT".into());
+                continue;
+            }
+            Message::Insert { relation, new } => format!("I {} {}", name(relation), shown(&new)),
+            Message::Update { relation, old, new } => {
+                format!(
+                    "U {} {}{}",
+                    name(relation),
+                    old.map(shown_old).unwrap_or_default(),
+                    shown(&new)
+                )
+            }
+            Message::Delete { relation, old } => format!("D {} {}", name(relation), shown_old(old)),
+            Message::Truncate { relations, cascades, restarts_identity } => {
+                let names: Vec<_> = relations.into_iter().map(name).collect();
+                format!("T {} {cascades} {restarts_identity}", names.join(" "))
+            }
+        });
+
+        // PostgreSQL gives the rows of a COPY one position for each page.
+        if at > u64::from(u32::MAX) {
+            assert!(at > std::mem::replace(&mut last, at) && used.insert(at), "{:?}", lines.last());
+        }
+    }
+    lines
+}
+
+fn shown(values: &[Value]) -> String {
+    let text = |value: &Value| match value {
+        Value::Text(text) => String::from_utf8_lossy(text).into_owned(),
+        other => format!("{other:?}"),
+    };
+    values.iter().map(text).collect::<Vec<_>>().join(",")
+}
+
+fn shown_old(old: OldRow) -> String {
+    format!("{}[{}]", if old.is_whole { "row" } else { "key" }, shown(&old.values))
+}
+
+const SCHEMA: &str = "CREATE TABLE t (id int PRIMARY KEY, v text);
+    CREATE TABLE c (id serial PRIMARY KEY, t int REFERENCES t ON DELETE CASCADE ON UPDATE CASCADE);
+    CREATE TABLE bare (id int, v text); CREATE TABLE quiet (id int PRIMARY KEY);
+    CREATE TABLE parted (id int PRIMARY KEY, v text) PARTITION BY RANGE (id);
+    CREATE TABLE low PARTITION OF parted FOR VALUES FROM (0) TO (10); CREATE TABLE high PARTITION OF parted DEFAULT;
+    CREATE SCHEMA whole; CREATE PUBLICATION p FOR TABLE t, c, bare, parted, TABLES IN SCHEMA whole";
+
+const TRANSACTIONS: &[&str] = &[
+    "INSERT INTO t VALUES (3, 'c'), (1, 'a'); INSERT INTO c (t) VALUES (1); INSERT INTO t VALUES (2, 'b')",
+    "INSERT INTO t VALUES (9, 'outbox'); DELETE FROM t WHERE id = 9",
+    "UPDATE t SET v = 'x' WHERE id = 2; INSERT INTO quiet VALUES (1); UPDATE t SET v = 'b' WHERE id = 2",
+    "UPDATE t SET id = 4 WHERE id = 3",
+    "UPDATE t SET id = 5 WHERE id = 1; DELETE FROM t WHERE id = 5",
+    "INSERT INTO t VALUES (7, 'new'), (2, 'met') ON CONFLICT (id) DO UPDATE SET v = excluded.v",
+    "MERGE INTO t USING (VALUES (7), (8)) s (id) ON t.id = s.id WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT VALUES (s.id)",
+    "BEGIN; INSERT INTO bare VALUES (1, 'A'); ALTER TABLE bare RENAME v TO w; SAVEPOINT a; INSERT INTO bare VALUES (-1); SAVEPOINT b;
+     ALTER TABLE bare ADD never int; INSERT INTO bare VALUES (-2); ROLLBACK TO b; INSERT INTO bare VALUES (-3); ROLLBACK TO a;
+     INSERT INTO bare VALUES (2, 'B'); SAVEPOINT c; TRUNCATE bare; ROLLBACK TO c; COMMIT",
+    "DO $$ BEGIN FOR i IN 6..9 LOOP BEGIN INSERT INTO bare VALUES (i); INSERT INTO t VALUES (i);
+     EXCEPTION WHEN unique_violation THEN END; END LOOP; END $$",
+    "UPDATE t SET v = 'A' WHERE id = 2; CREATE INDEX ON t (lower(v))",
+    "UPDATE t SET v = v WHERE id = 2",
+    "CREATE INDEX CONCURRENTLY ON bare (lower(w))",
+    "REINDEX TABLE t",
+    "DELETE FROM t WHERE id = 6; ALTER TABLE t ADD n int DEFAULT 1; INSERT INTO t VALUES (6); ALTER TABLE t ALTER n TYPE text USING n || '!';
+     UPDATE t SET v = 'y' WHERE id = 6; ALTER TABLE t DROP n",
+    "ALTER TABLE bare REPLICA IDENTITY FULL; DELETE FROM bare WHERE id = 1; ALTER TABLE bare REPLICA IDENTITY DEFAULT",
+    "ALTER PUBLICATION p DROP TABLE bare; INSERT INTO bare VALUES (-4); ALTER PUBLICATION p ADD TABLE bare",
+    "INSERT INTO quiet VALUES (2); ALTER PUBLICATION p ADD TABLE quiet; INSERT INTO quiet VALUES (3)",
+    "CREATE TABLE n (LIKE quiet); INSERT INTO n TABLE quiet; DROP TABLE quiet; ALTER TABLE n RENAME TO quiet; ALTER PUBLICATION p ADD TABLE quiet",
+    "CREATE TYPE mood AS ENUM ('sad'); CREATE TABLE whole.brief AS SELECT 'sad'::mood m; ALTER TYPE mood RENAME VALUE 'sad' TO 'glad';
+     INSERT INTO whole.brief VALUES ('glad'); DROP TABLE whole.brief; DROP TYPE mood",
+    "INSERT INTO parted VALUES (1, 'a'); UPDATE parted SET id = 11; ALTER TABLE parted DETACH PARTITION high; DELETE FROM high",
+    "ALTER PUBLICATION p SET (publish_via_partition_root); INSERT INTO low VALUES (2); TRUNCATE low; TRUNCATE parted",
+    "INSERT INTO t VALUES (20); TRUNCATE bare, t RESTART IDENTITY CASCADE; INSERT INTO t VALUES (21)",
+    "BEGIN; INSERT INTO t VALUES (31), (30); DELETE FROM t WHERE id = 31; PREPARE TRANSACTION 'x'",
+    "INSERT INTO t VALUES (32)",
+    "COMMIT PREPARED 'x'",
+    "INSERT INTO bare VALUES (1, repeat('long', 200000)), (2, 'short')",
+    "COPY t FROM STDIN",
+    "BEGIN; TRUNCATE bare",
+    "COPY bare FROM STDIN",
+    "COMMIT",
+];
+
+/// Runs all of [`TRANSACTIONS`] in a new database.
+async fn decoded(url: &str, database: &str, settings: &str) -> Vec<String> {
+    run(&connect_to(url).await.expect("connects"), &format!("CREATE DATABASE {database}")).await;
+    let client = connect_to(&crate::backup::in_database(url, database)).await.expect("connects");
+    for text in [SCHEMA, settings, CREATE_SLOT].iter().chain(TRANSACTIONS) {
+        if !text.starts_with("COPY") {
+            run(&client, text).await;
+            continue;
+        }
+        let data: String = (100..400).rev().map(|id| format!("{id}\t{id:0500}\n")).collect();
+        let mut sink = std::pin::pin!(client.copy_in(*text).await.expect("begins"));
+        sink.send(bytes::Bytes::from(data)).await.expect("sends");
+        sink.finish().await.expect("ends");
+    }
+
+    let lines = changes(&client).await;
+    run(&client, "SELECT pg_drop_replication_slot('s')").await;
+    lines
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn transactions_come_as_from_postgresql() {
+    let server = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
+    let (wanted, cluster) = (decoded(&server.url(), "control", "").await, Cluster::start(3).await);
+    assert!(wanted.len() > 650);
+
+    let spills = "SET sharddb.transaction_spill_bytes = 1; SELECT sharddb.split_table('t', '3')";
+    for (database, settings) in [("plain", ""), ("spilling", spills)] {
+        let found = decoded(&cluster.url(1), database, settings).await;
+        for (at, line) in wanted.iter().enumerate() {
+            assert_eq!(
+                found.get(at),
+                Some(line),
+                "{database}, after {:?}",
+                found.get(at.saturating_sub(3)..at)
+            );
+        }
+        assert_eq!(found.len(), wanted.len());
+    }
+}
+
+async fn with_slot(cluster: &Cluster) -> Client {
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE); INSERT INTO t VALUES (1, 1), (2, 2); CREATE PUBLICATION p FOR TABLE t").await;
+    run(&client, CREATE_SLOT).await;
+    client
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_transaction_that_is_confirmed_in_part_comes_again_at_the_same_positions() {
+    let mut cluster = Cluster::start(1).await;
+    let client = with_slot(&cluster).await;
+    let xid = value(
+        &client,
+        "INSERT INTO t SELECT generate_series(10, 109); SELECT pg_current_xact_id()::xid",
+    )
+    .await;
+    run(&client, "DELETE FROM t WHERE id = 1").await;
+    let first = messages(&client, "peek").await;
+    assert!(matches!(first[0].1, Message::Begin { xid: sent, .. } if sent.to_string() == xid));
+    assert!(first.is_sorted_by_key(|(at, _)| *at));
+
+    run(
+        &client,
+        &format!("SELECT pg_replication_slot_advance('s', '0/1'::pg_lsn + {})", first[101].0),
+    )
+    .await;
+    cluster.kill(0);
+    cluster.restart(0);
+    let client = cluster.client(0).await;
+    assert_eq!(messages(&client, "get").await, first);
+
+    let counted = "SELECT slot_name, total_txns, total_bytes > 0, stats_reset IS NULL FROM pg_stat_replication_slots";
+    assert_eq!(rows(&client, counted).await, [["s", "4", "t", "t"]]);
+    run(&client, "SELECT pg_stat_reset_replication_slot(NULL)").await;
+    assert_eq!(rows(&client, counted).await, [["s", "0", "f", "f"]]);
+    assert_eq!(failure(&client, "SELECT pg_stat_reset_replication_slot('none')").await, "22023");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_that_pass_keys_on_can_be_applied_one_by_one() {
+    let cluster = Cluster::start(1).await;
+    let client = with_slot(&cluster).await;
+    run(&client, "UPDATE t SET id = id + 1; UPDATE t SET u = 3 - u").await;
+    let shifted = ["U t(id*,u) key[2,Null]3,2", "U t(id*,u) key[1,Null]2,1"];
+    let swapped = ["D t(id*,u) key[2,Null]", "U t(id*,u) 3,1", "I t(id*,u) 2,2", "COMMIT"];
+    assert_eq!(changes(&client).await, [&shifted[..], &swapped].concat());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_statement_that_runs_again_is_sent_once() {
+    let cluster = Cluster::start(1).await;
+    let (client, other) = (with_slot(&cluster).await, cluster.client(0).await);
+    run(&other, "BEGIN; UPDATE t SET u = 10 WHERE id = 1").await;
+    let waiting = "BEGIN; WITH n AS (INSERT INTO t VALUES (3, 3) RETURNING u) UPDATE t SET u = t.u + n.u FROM n WHERE id = n.u - 2; COMMIT";
+    let release = async {
+        let waits = "SELECT count(*) > 0 FROM pg_locks WHERE NOT granted";
+        eventually("a wait", async || value(&other, waits).await == "t").await;
+        run(&other, "COMMIT").await;
+    };
+
+    tokio::join!(run(&client, waiting), release);
+    assert_eq!(
+        changes(&client).await,
+        ["U t(id*,u) 1,10", "COMMIT", "I t(id*,u) 3,3", "U t(id*,u) 1,13", "COMMIT"]
+    );
+}
+
+/// A snapshot does not wait for open transactions, so a subscriber's first copy would lack these rows.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_table_that_is_published_beside_its_writer_loses_no_change() {
+    let cluster = Cluster::start(1).await;
+    let (client, writer) = (with_slot(&cluster).await, cluster.client(0).await);
+    run(&client, "CREATE SCHEMA late; CREATE TABLE late.l (id int PRIMARY KEY)").await;
+    run(&writer, "BEGIN; INSERT INTO late.l VALUES (1), (2); INSERT INTO t VALUES (4), (3)").await;
+    run(&client, "ALTER PUBLICATION p ADD TABLES IN SCHEMA late").await;
+    run(&writer, "DELETE FROM late.l WHERE id = 1; INSERT INTO late.l VALUES (3); COMMIT").await;
+    assert_eq!(
+        changes(&client).await,
+        ["I t(id*,u) 4,Null", "I t(id*,u) 3,Null", "I l(id*) 2", "I l(id*) 3", "COMMIT"]
+    );
+}
+
+#[test]
+fn stored_change_logs_stay_readable() {
+    testkit::kept_bytes! {
+        "change_log_header": base::change_log::LogHeader,
+        "change_log_entry": base::change_log::LogEntry,
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn changes_from_before_an_upgrade_come_as_their_net_effect() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
+    let client = with_slot(&cluster).await;
+    run(&client, "INSERT INTO t VALUES (3, 3)").await;
+    assert_eq!(changes(&client).await.len(), 2);
+    run(&client, "INSERT INTO t VALUES (4, 4); DELETE FROM t WHERE id = 1").await;
+    run(&client, "BEGIN; INSERT INTO t VALUES (6, 6), (5, 5); PREPARE TRANSACTION 'x'").await;
+
+    cluster.roll(0, &[]).await;
+    let (client, address) = (cluster.client(0).await, cluster.rpc_address(0));
+    let upgrade =
+        || crate::common::sharddb().args(["cluster", "--join", &address, "upgrade"]).output();
+    eventually("the upgrade", async || upgrade().expect("runs").status.success()).await;
+    crate::upgrade::wait_for_version(&cluster, base::Version::LATEST.0).await;
+    run(&client, "INSERT INTO t VALUES (8, 8), (7, 7)").await;
+    run(&client, "COMMIT PREPARED 'x'").await;
+
+    let sent = changes(&client).await.join("; ").replace(" t(id*,u)", "");
+    assert_eq!(sent, "D key[1,Null]; I 4,4; COMMIT; I 8,8; I 7,7; COMMIT; I 5,5; I 6,6; COMMIT");
+}

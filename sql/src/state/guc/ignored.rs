@@ -1,0 +1,51 @@
+//! Warnings for settings that are accepted, have no effect here, and would change answers.
+
+use super::units::parse_integer;
+use super::{Guc, parameter, parse_bool};
+use crate::transaction::misplaced::warning;
+use types::locale::FormatLocale;
+use types::{SqlError, sqlstate};
+
+impl Guc {
+    /// Those for the settings with which a session begins.
+    pub(crate) fn warnings(&self) -> Vec<SqlError> {
+        self.values.iter().filter_map(|(name, value)| warning_if_ignored(name, value)).collect()
+    }
+}
+
+/// `None` if the value works, or matters only to PostgreSQL's speed and logs.
+pub(crate) fn warning_if_ignored(name: &str, value: &str) -> Option<SqlError> {
+    let reason = reason(&name.to_ascii_lowercase(), value)?;
+    let message = format!("setting parameter \"{name}\" to \"{value}\" has no effect");
+    Some(warning(sqlstate::WARNING, &message).with_detail(reason))
+}
+
+fn reason(name: &str, value: &str) -> Option<&'static str> {
+    const ONLY_DEFAULT: &str = "Only the default value is supported.";
+    let (is_ignored, reason) = match name {
+        "array_nulls" | "backslash_quote" => (parse_bool(value) == Some(false), ONLY_DEFAULT),
+        "exit_on_error"
+        | "lo_compat_privileges"
+        | "quote_all_identifiers"
+        | "transform_null_equals" => (parse_bool(value) == Some(true), ONLY_DEFAULT),
+        "timezone_abbreviations" => (!value.eq_ignore_ascii_case("default"), ONLY_DEFAULT),
+        "lc_messages" => {
+            let language = value.split(['_', '.', '-']).next()?;
+            (!["", "C", "POSIX", "en"].contains(&language), "Messages are always in English.")
+        }
+        "lc_monetary" | "lc_numeric" | "lc_time" => {
+            (FormatLocale::named(value).is_none(), "The locale is unknown, so \"C\" is used.")
+        }
+
+        // An empty value resets a parameter of our own.
+        _ if value.is_empty() || !name.starts_with("sharddb.") => return None,
+        "sharddb.read_at" | "sharddb.enum_hash_oids" => return None,
+        "sharddb.follower_reads" => (parse_bool(value).is_none(), "A Boolean value is required."),
+        "sharddb.transaction_bytes_max" | "sharddb.transaction_spill_bytes" => (
+            parse_integer(value, "B").is_none_or(|bytes| bytes < 0),
+            "A size in bytes is required.",
+        ),
+        _ => (parameter(name).is_none(), "ShardDB has no such parameter."),
+    };
+    is_ignored.then_some(reason)
+}
