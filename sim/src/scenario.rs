@@ -42,6 +42,8 @@ pub enum Theme {
     HotRows,
     /// DDL strikes all the time, while snapshots, row locks and foreign key checks stay open.
     Ddl,
+    /// A replication slot reads the change logs of the sessions.
+    Slots,
 }
 
 impl Scenario {

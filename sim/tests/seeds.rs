@@ -240,6 +240,11 @@ fn seeds_with_prepared_transactions() {
 }
 
 #[test]
+fn seeds_with_slots() {
+    run_theme(Theme::Slots);
+}
+
+#[test]
 fn seeds_with_hot_rows() {
     run_theme(Theme::HotRows);
 }

@@ -8,6 +8,7 @@
 //! * `snapshots`: snapshots that outlast DDL, and changes of primary keys; every statement finds all its rows.
 //! * `orders`: foreign key checks that stay open during DDL; no orphan.
 //! * `templates`: copies of a database beside the sweeper.
+//! * `slots`: an outbox whose replication slot has each commit once, in order.
 //! * `backups`: copies of the database, by backup and restore.
 
 pub(crate) mod backups;
@@ -18,6 +19,7 @@ mod locks;
 mod orders;
 mod references;
 mod schema;
+mod slots;
 mod snapshots;
 mod templates;
 mod two_phase;
@@ -44,6 +46,7 @@ enum Workload {
     Bids,
     Snapshots,
     Orders,
+    Slots,
     /// Bids, and now and then a copy.
     Templates,
 }
@@ -51,6 +54,7 @@ enum Workload {
 impl Workload {
     fn of(clients: &Clients) -> Workload {
         match (clients.cluster.theme(), clients.cluster.scenario()) {
+            (Theme::Slots, _) => Workload::Slots,
             (Theme::HotRows, _) => Workload::HotRows,
             (Theme::Prepared, Scenario::References) => Workload::Bids,
             (Theme::Ddl, Scenario::References) => Workload::Orders,
@@ -101,6 +105,7 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
         Workload::Locks => locks::TABLES,
         Workload::Snapshots => snapshots::TABLES,
         Workload::Orders => orders::TABLES,
+        Workload::Slots => slots::TABLES,
     };
     let made =
         connected(clients, move |connection| Box::pin(async move { connection.run(text).await }));
@@ -125,6 +130,7 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                     Workload::Locks => locks::one(connection, id).await,
                     Workload::Snapshots => snapshots::one(connection, id).await,
                     Workload::Orders => orders::one(connection, id).await,
+                    Workload::Slots => slots::one(connection, id).await,
                 };
                 connection.end_operation(what, &result).await?;
             }
@@ -152,6 +158,7 @@ pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
                     Workload::Locks => locks::check_at_end(connection).await,
                     Workload::Snapshots => snapshots::read_again(connection).await,
                     Workload::Orders => orders::audit(connection).await,
+                    Workload::Slots => slots::audit(connection).await,
                 }
             })
         });
