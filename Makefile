@@ -10,6 +10,7 @@
 # make deny compose   checks licences and docker-compose.yml, with tools that micromamba installs; CI runs both
 # make torture   real processes under faults, for TIME seconds (docs/reliability.md)
 # make upgrade   a rolling upgrade under load from the last release, which it builds unless OLD names its binary
+# make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
 # make s3        backup and restore against a real server of S3, which micromamba installs
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
@@ -104,6 +105,12 @@ $(TARGET)/$(RELEASED)/sharddb:
 
 upgrade: build $(VENV)/installed $(OLD)
 	$(TORTURE) --upgrade-from $(OLD) --nodes 3 --faults kill,power --time $(or $(TIME),30) $(ARGS)
+
+# The test caps its own memory. `ulimit` ends a parser that never returns.
+fuzz: SEEDS ?= 100
+fuzz: deps rocksdb
+	cargo test $(QUICKER) --release --locked --workspace --test fuzz --no-run
+	ulimit -t $$((60 + 30 * $(SEEDS))); SEEDS=$(SEEDS) FUZZ_MS=$(or $(FUZZ_MS),3000) cargo test $(QUICKER) --release --locked --workspace --test fuzz -- --nocapture
 
 placement: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test suite -- --ignored --nocapture a_large_cluster
