@@ -88,6 +88,18 @@ def refused(cluster):
     cluster.kill(1, how=signal.SIGTERM)
 
 
+def featured_node(cluster: Cluster) -> None:
+    """The changes of the slot and the prepared transactions are in the log alone. The node is killed beside a spill."""
+    before, after = (HERE / "format-6.sql").read_text().split("-- restart\n")
+    cluster.start(1)
+    cluster.run(before)
+    cluster.kill(1, how=signal.SIGTERM)
+    cluster.start(1)
+    with tempfile.TemporaryDirectory(dir="/tmp") as place:
+        cluster.run(f"\\set place file://{place}\n{after}")
+    cluster.session("SET sharddb.transaction_spill_bytes = 1; BEGIN; DELETE FROM accounts WHERE id > 150")
+
+
 def transfer(source, target):
     return (
         f"BEGIN; UPDATE accounts SET balance = balance - 7 WHERE id = {source};"
@@ -138,6 +150,7 @@ FIXTURES = {
     "format-1-refused": (refused, 1, [1], "format-1-refused"),
     "format-1-cluster": (lambda cluster: killed_cluster(cluster, True), 3, [1, 2, 3, 4], "cluster"),
     "format-2-cluster": (lambda cluster: killed_cluster(cluster, False), 3, [1, 2, 3], "cluster"),
+    "format-6": (featured_node, 1, [1], "format-6"),
 }
 
 

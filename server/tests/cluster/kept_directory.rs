@@ -1,6 +1,7 @@
-//! Data directories of format 2 open in place. `testdata/directory/README.md` tells how they were made.
+//! Data directories of formats 2 and 6 open in place. `testdata/directory/README.md` tells how they were made.
 
 pub(crate) mod fixture;
+mod format_6;
 // Other systems have one loopback address only.
 #[cfg(target_os = "linux")]
 mod killed_cluster;

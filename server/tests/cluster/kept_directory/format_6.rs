@@ -1,0 +1,40 @@
+//! A killed node of format 6 gives the same answers before and after its upgrade, and finishes what it had begun.
+
+use super::fixture::{expect_answers, unpack};
+use crate::common::{Cluster, rows, succeeds, value};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_directory_of_format_6_opens_and_is_upgraded() {
+    let (folder, mut cluster) = (unpack("format-6"), Cluster::plan(&[None]));
+    std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
+    cluster.restart(0);
+    cluster.client(0).await;
+    let address = format!("127.0.0.1:{}", cluster.nodes[0].sql);
+    expect_answers("format-6", &address).await;
+
+    succeeds(&["cluster", "--join", &cluster.rpc_address(0), "upgrade"]);
+    cluster.roll(0, &[]).await;
+    expect_answers("format-6", &address).await;
+
+    let client = cluster.client(0).await;
+    for sql in [
+        "COMMIT PREPARED 'transfer'",
+        "COMMIT PREPARED 'migration'",
+        "INSERT INTO events VALUES (4, 'new')",
+        "UPDATE accounts SET balance = balance + 1, name = name || '!'",
+        "UPDATE documents SET body = 'old ' || body, embedding = '[0,0,0]' WHERE id < 20",
+        "REFRESH MATERIALIZED VIEW CONCURRENTLY totals",
+        "SELECT sharddb.cancel_job(job_id) FROM sharddb.jobs WHERE state = 'paused'",
+    ] {
+        client.batch_execute(sql).await.expect(sql);
+    }
+    assert_eq!(value(&client, "SELECT sum(sum) FROM totals").await, "22300");
+    assert_eq!(value(&client, "SELECT count(guest) FROM bookings").await, "20");
+    assert_eq!(rows(&client, "SELECT * FROM sharddb.check()").await, [[""; 0]; 0]);
+
+    // The kinds of the messages: three old transactions, the prepared one and the new one.
+    let kinds = "SELECT replace(string_agg(chr(get_byte(data, 0)), ''), 'R', '') \
+                 FROM pg_logical_slot_get_binary_changes('pending', NULL, NULL, \
+                 'proto_version', '1', 'publication_names', 'news')";
+    assert_eq!(value(&client, kinds).await, ["BIIC", "BUC", "BDC", "BIC", "BIC"].concat());
+}
