@@ -225,9 +225,41 @@ impl Txn {
         for (number, portion) in keys.chunks(PORTION_KEYS).enumerate() {
             self.pause_after(number * PORTION_KEYS).await;
             let request = LockRequest { keys: portion.to_vec(), ..request.clone() };
-            self.lock_portion(id, request, &mut locked).await?;
+            match request.wait == LockWait::Block && !self.are_in_one_range(portion).await? {
+                true => Box::pin(self.lock_in_order(id, request, &mut locked)).await?,
+                false => self.lock_portion(id, request, &mut locked).await?,
+            }
         }
         Ok(locked)
+    }
+
+    async fn are_in_one_range(&mut self, sorted: &[Key]) -> KvResult<bool> {
+        let [first, .., last] = sorted else { return Ok(true) };
+        Ok(self.core.router.lookup(first).await?.descriptor.contains(last))
+    }
+
+    /// Locks sorted keys of several ranges: all at once if they are free, and else range by range. A wait in one range
+    /// with locks in a later one could deadlock with a transaction that locks in the same order.
+    async fn lock_in_order(
+        &mut self,
+        id: TxnId,
+        mut request: LockRequest,
+        locked: &mut FingerMap<Key, LockedValue>,
+    ) -> KvResult<()> {
+        let (mark, at_once) =
+            (self.locks.mark(), LockRequest { wait: LockWait::Error, ..request.clone() });
+        match self.lock_portion(id, at_once, locked).await {
+            Err(KvError::LockNotAvailable { .. }) => {}
+            result => return result,
+        }
+
+        let undone = self.locks.undo_to(mark);
+        self.give_back(undone).await;
+        let groups = self.core.cut(std::mem::take(&mut request.keys)).await?;
+        for (_, keys) in groups {
+            self.lock_portion(id, LockRequest { keys, ..request.clone() }, locked).await?;
+        }
+        Ok(())
     }
 
     /// Called in loops with the number of keys that are done. The statement may be ended here.

@@ -37,6 +37,11 @@ pub(super) async fn ascending_order_beside_a_spill(script: Script) -> Verdict {
     small.and(large).map_err(|error| error.to_string())
 }
 
+pub(super) async fn ascending_order_across_ranges(script: Script) -> Verdict {
+    script.split(2).await;
+    ascending_order_beside_a_spill(script).await
+}
+
 pub(super) async fn delete_of_a_spilled_parent(script: Script) -> Verdict {
     let (child, mut large) = (new_child(&script).await, spilled_update(&script).await);
     let look_for_children = async {

@@ -60,6 +60,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         commits::serializable_beside_a_reader => None,
         commits::load_through_an_outage => None,
         locks::ascending_order_beside_a_spill => Some(Bug::LocksAheadOfIntent),
+        locks::ascending_order_across_ranges => None,
         locks::delete_of_a_spilled_parent => Some(Bug::OwnIntentIsAnyLock),
         locks::shared_intent_outlives_leader_and_coordinator => None,
     ]
