@@ -196,3 +196,19 @@ fn decode(row: &Key, rest: &[u8], commit: Timestamp) -> KvResult<ForwardingEntry
     let other = [&row[..INDEX_PREFIX_LEN], other].concat().into();
     Ok(ForwardingEntry { time: (commit, u64::from_be_bytes(*step)), kind: *kind, other })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_keep_their_stored_form() {
+        let row = |id: u8| Key::from(vec![8, 0, 0, 64, 0, 0, 1, id]);
+        let key = entry_key(&row(5), 3, ARRIVAL, columns_of(&row(9)));
+        assert_eq!(key[..], [8, 0, 0, 64, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 3, 2, 9]);
+
+        let entry = decode(&row(5), &key[8..], Timestamp(7)).expect("an entry");
+        assert_eq!((entry.time, entry.kind, entry.other), ((Timestamp(7), 3), ARRIVAL, row(9)));
+        assert!(decode(&row(5), &key[8..16], Timestamp(7)).is_err());
+    }
+}

@@ -67,3 +67,4 @@ mod tls;
 mod two_phase;
 mod upgrade;
 mod vectors;
+mod waiters;
