@@ -66,6 +66,9 @@ pub(super) async fn ddl_after_losing_its_fence(script: Script) -> Verdict {
 
     script.cluster.pause(NodeId(PROXY));
     writer.run("INSERT INTO t VALUES (1, 0), (2, 0)").await.expect("the fence is broken");
+
+    // The node has a new lease by the time of COMMIT.
     script.cluster.resume(NodeId(PROXY));
+    script.sleep(3_000).await;
     require(ddl.run("COMMIT").await.is_err(), "a unique index is committed over duplicates")
 }

@@ -5,7 +5,7 @@ use crate::trap::{Moment, Step};
 use crate::workload::number;
 use base::api::lock::LockStrength::{KeyShared, NoKeyExclusive};
 use base::{Key, NodeId};
-use futures::future::join;
+use futures::future::{join, try_join_all};
 use txn::Txn;
 
 /// A transaction whose update of row 1 is an intent.
@@ -71,4 +71,29 @@ pub(super) async fn shared_intent_outlives_leader_and_coordinator(script: Script
     require(get(&mut large, 3).await == Ok(Some(1)), "an acknowledged child is lost")?;
     large.commit().await.expect("a commit");
     require(script.read(1).await == Some(1), "the owner of the intent has lost its write")
+}
+
+/// Children share their cleanup, and the parents are too large to get stronger locks by one command.
+pub(super) async fn many_share_large_intents(script: Script) -> Verdict {
+    script.write(0, 0).await;
+    script.split(3).await;
+    let (mut large, parents) = (script.begin(2), [0, 1, 2].map(key).to_vec());
+    let value = bytes::Bytes::from(vec![7; 600 << 10]);
+    lock(&mut large, &[0, 1, 2], NoKeyExclusive).await.expect("locks");
+    parents.iter().for_each(|parent| large.put(parent.clone(), value.clone()));
+    large.spill_buffer(&Key::MIN).await.expect("a spill");
+    large.settle_spilled().await.expect("intents");
+
+    let mut commits = Vec::new();
+    for row in 3..8 {
+        let mut child = script.writer(row, 1);
+        lock(&mut child, &[1], KeyShared).await.expect("a lock");
+        commits.push(child.commit());
+    }
+    try_join_all(commits).await.map_err(|error| format!("a child has failed: {error}"))?;
+
+    large.hold(parents.clone()).await.expect("stronger locks");
+    large.commit().await.expect("a commit");
+    let found = script.begin(3).get(&parents).await.expect("a read");
+    require(found.iter().all(|row| row.as_ref() == Some(&value)), "an update is lost")
 }

@@ -86,6 +86,12 @@ impl Script {
     }
 
     async fn set_up(&self) {
+        // What a node begins before it has joined counts as left over from an earlier life.
+        let has_joined = |id| self.cluster.life(id).is_some_and(|life| life.number.get().is_some());
+        while !self.cluster.ids().into_iter().all(has_joined) {
+            self.sleep(100).await;
+        }
+
         self.write(1, 0).await;
         self.write(2, 0).await;
         self.client(PROXY).meta(meta::Roster::activate(Version::LATEST)).await.expect("a version");

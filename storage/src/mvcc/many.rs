@@ -2,7 +2,7 @@
 //! Then a key in an empty part of the table costs only a comparison.
 
 use super::layout::{INTENT, intent_key, lock_bounds, split_version_key, version_key};
-use super::locks::{Intent, intent};
+use super::locks::Intent;
 use super::point::Reader;
 use super::raw_intent::{Head, RawIntent};
 use super::scan::STEPS_BEFORE_SEEK;
@@ -91,7 +91,10 @@ pub fn visit_intents_of(
         for key in keys {
             let flow = match walk.as_mut().and_then(Walk::if_worth_it) {
                 Some(walk) => take(key, walk.intent(key)?),
-                None => take(key, intent(snapshot, key)?.as_ref().map(RawIntent::of)),
+                None => {
+                    let stored = snapshot.get(Keyspace::Locks, &intent_key(key))?;
+                    take(key, stored.as_deref().map(RawIntent::parse).transpose()?)
+                }
             };
             if flow.is_break() {
                 return Ok(());
@@ -209,6 +212,8 @@ mod tests {
             if n % 5 == 0 {
                 let anchor = TxnAnchor { txn: TxnId(1), anchor: key(n) };
                 let intent = Intent::new(anchor, Timestamp(9), WriteOp::Delete);
+                let strength = base::api::lock::LockStrength::Exclusive;
+                let intent = if n < 100 { intent.with_strength(strength) } else { intent };
                 put_intent(&mut batch, &key(n), &intent);
             }
         }
@@ -227,7 +232,7 @@ mod tests {
                 let intents = intents_of(&snapshot, &refs).expect("reads");
                 for ((key, newest), found) in refs.iter().zip(newest).zip(intents) {
                     assert_eq!(newest, get(&snapshot, key, Timestamp::MAX).expect("reads"));
-                    assert_eq!(found, intent(&snapshot, key).expect("reads"));
+                    assert_eq!(found, crate::mvcc::intent(&snapshot, key).expect("reads"));
                 }
                 // Out of order they are still answered, if more slowly.
                 refs.reverse();
