@@ -5,10 +5,12 @@
 mod access_paths;
 mod advisory_locks;
 mod atomic_commit;
+mod auto_analyze;
 mod backup;
 mod bad_start;
 mod bank;
 mod bench;
+mod check;
 mod column_blocks;
 mod commands;
 mod common;
