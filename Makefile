@@ -22,7 +22,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: crossed compose run build test check simulate torture upgrade python-lints placement s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: crossed compose run build test check simulate fuzz torture upgrade python-lints placement s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
