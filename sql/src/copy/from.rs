@@ -322,7 +322,9 @@ impl Load<'_> {
     fn read_row(&mut self, row: &[u8]) -> SqlResult<Vec<Datum>> {
         self.split(row)?;
         let (found, wanted) = (self.fields.len(), self.target.positions.len());
-        if found > wanted {
+
+        // An empty line is one empty field, or a row without columns.
+        if found > wanted && !row.is_empty() {
             return Err(self.misfit("extra data after last expected column".to_owned(), row));
         }
 

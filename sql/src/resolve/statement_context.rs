@@ -57,8 +57,10 @@ fn resolved(
     for name in path_names {
         let name = on_path(catalog, role, name);
 
-        // PostgreSQL passes over schemas that do not exist.
-        if let Some(schema) = find_schema(shared, catalog, name) {
+        // PostgreSQL passes over schemas that do not exist or are repeated.
+        if let Some(schema) = find_schema(shared, catalog, name)
+            && !path.contains(&schema.oid)
+        {
             path.push(schema.oid);
         }
     }
