@@ -28,12 +28,13 @@ const READ_BYTES: usize = 64 << 10;
 const MESSAGE_BYTES_MAX: usize = 256 << 20;
 
 /// Values come in a form that every server reads back exactly, and names mean what they say.
-pub(crate) const SETTINGS: [(&str, &str); 11] = [
+pub(crate) const SETTINGS: [(&str, &str); 12] = [
     ("client_encoding", "UTF8"),
     ("standard_conforming_strings", "on"),
     ("DateStyle", "ISO"),
     ("IntervalStyle", "postgres"),
     ("extra_float_digits", "3"),
+    ("lc_monetary", "C"),
     ("search_path", "pg_catalog"),
     ("row_security", "off"),
     ("statement_timeout", "0"),

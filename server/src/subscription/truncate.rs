@@ -1,6 +1,7 @@
 //! The statement for an incoming TRUNCATE.
 
 use super::statement::{name_of, only};
+use crate::remote::identifier;
 use catalog::{CatalogSnapshot, Oid, Table};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,11 +35,31 @@ pub(super) fn statement(
     if is_partial && catalog.tables().any(|table| refers_to(table, &emptied)) {
         return format!("DELETE FROM {}", names.join("; DELETE FROM "));
     }
-    format!(
-        "TRUNCATE {} {} IDENTITY",
-        names.join(", "),
-        if restarts { "RESTART" } else { "CONTINUE" }
-    )
+    let identity = if restarts { "RESTART" } else { "CONTINUE" };
+    let truncate = format!("TRUNCATE {} {identity} IDENTITY", names.join(", "));
+
+    // Here all checks are deferred. The publisher has completed those of these tables, or it could not have truncated them.
+    match deferrable_constraints(catalog, tables).join(", ").as_str() {
+        "" => truncate,
+        names => {
+            format!("SET CONSTRAINTS {names} IMMEDIATE; {truncate}; SET CONSTRAINTS ALL DEFERRED")
+        }
+    }
+}
+
+fn deferrable_constraints(catalog: &CatalogSnapshot, tables: &[Arc<Table>]) -> Vec<String> {
+    let (mut names, mut tables) = (Vec::new(), tables.to_vec());
+    while let Some(table) = tables.pop() {
+        let schema = identifier(catalog.schema(table.schema).map_or("", |schema| &schema.name));
+        let indexes = table.indexes.iter().filter(|index| index.is_deferrable);
+        let triggers = table.triggers.iter().filter(|trigger| trigger.is_deferrable);
+        let own = indexes.map(|index| &index.name).chain(triggers.map(|trigger| &trigger.name));
+        names.extend(own.map(|name| format!("{schema}.{}", identifier(name))));
+        if table.is_partitioned() {
+            tables.extend(table.children.iter().filter_map(|oid| catalog.table(*oid).cloned()));
+        }
+    }
+    names
 }
 
 fn is_emptied(catalog: &CatalogSnapshot, table: &Table, emptied: &BTreeSet<Oid>) -> bool {

@@ -24,8 +24,11 @@ struct Ends {
 
 impl Ends {
     async fn start(nodes: usize, options: &str, schema: &str) -> Ends {
-        let (server, cluster) =
-            (Postgres::start().expect("PostgreSQL 15"), Cluster::start(nodes).await);
+        Ends::with(Postgres::start().expect("PostgreSQL 15"), nodes, options, schema).await
+    }
+
+    async fn with(server: Postgres, nodes: usize, options: &str, schema: &str) -> Ends {
+        let cluster = Cluster::start(nodes).await;
         run(
             &connect_to(&server.url()).await.expect("connects"),
             &format!("CREATE DATABASE shop {options}"),
@@ -70,11 +73,13 @@ const AWKWARD: &str = "CREATE ROLE app; REVOKE CONNECT ON DATABASE shop FROM PUB
     CREATE MATERIALIZED VIEW m AS SELECT plus(id) FROM t WHERE id < 3;
     CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int PRIMARY KEY REFERENCES parent) PARTITION BY RANGE (id);
     CREATE TABLE rest PARTITION OF child DEFAULT; INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1);
+    CREATE TABLE late (u int UNIQUE DEFERRABLE); CREATE TABLE bare (); INSERT INTO bare DEFAULT VALUES;
     CREATE TABLE paths (p ltree PRIMARY KEY); INSERT INTO paths VALUES ('a.b');
     CREATE TABLE derived (a int, g int GENERATED ALWAYS AS (a * 2) STORED PRIMARY KEY); INSERT INTO derived VALUES (1);
     CREATE TABLE log (id serial PRIMARY KEY);
     CREATE FUNCTION log_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.log DEFAULT VALUES; RETURN NEW; END';
     CREATE FUNCTION log_ddl() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.log DEFAULT VALUES; END';
+    CREATE CONSTRAINT TRIGGER checked AFTER INSERT ON late DEFERRABLE FOR EACH ROW EXECUTE FUNCTION log_row();
     CREATE EVENT TRIGGER ddl ON ddl_command_end EXECUTE FUNCTION log_ddl();
     CREATE TRIGGER rows AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION log_row(); ALTER TABLE t ENABLE ALWAYS TRIGGER rows";
 
@@ -84,7 +89,7 @@ async fn what_the_check_accepts_arrives_unchanged() {
         Ends::start(3, "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'", AWKWARD).await;
     assert!(succeeds(&ends.args(&["--check"])).contains("the database can be imported"));
     ends.run_until("following");
-    run(&ends.source, "INSERT INTO t SELECT 3, v, 1, c, cs, p FROM t WHERE id = 1; TRUNCATE parent CASCADE; UPDATE paths SET p = 'c'; UPDATE derived SET a = 2").await;
+    run(&ends.source, "INSERT INTO t SELECT 3, v, 1, c, cs, p FROM t WHERE id = 1; INSERT INTO late VALUES (1); TRUNCATE late, parent CASCADE; UPDATE paths SET p = 'c'; UPDATE derived SET a = 2").await;
     succeeds(&ends.args(&["--cut-over", "--recopy", "public.derived"]));
 
     assert_eq!(dump(&ends.to), dump(&ends.from));
@@ -171,7 +176,7 @@ async fn a_first_copy_spills_and_a_keyless_update_uses_an_index() {
     })
     .await;
     assert_eq!(
-        value(&target, "SELECT seq_scan < 10 AND n_tup_upd = 21 FROM pg_stat_user_tables").await,
+        value(&target, "SELECT seq_tup_read + idx_tup_fetch < 30000 AND n_tup_upd = 21 FROM pg_stat_user_tables").await,
         "t"
     );
 }
@@ -255,4 +260,24 @@ async fn rows_that_are_hashed_by_an_enum_stay_in_their_partitions() {
     let lacking =
         "INSERT INTO t SELECT unnest(enum_range(NULL::e)) ON CONFLICT DO NOTHING RETURNING k";
     assert_eq!(rows(&ends.target().await, lacking).await, [["g"]]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL 18: make import-18"]
+async fn newer_definitions_are_translated_or_named_from_postgres_18() {
+    let schema = "CREATE ROLE boss SUPERUSER; CREATE ROLE app CREATEROLE; GRANT boss TO app WITH SET FALSE, INHERIT FALSE;
+        CREATE TABLE s (a int, g int GENERATED ALWAYS AS (a) STORED); ALTER TABLE s REPLICA IDENTITY FULL; INSERT INTO s VALUES (1);
+        CREATE TABLE v (a int, g int GENERATED ALWAYS AS (a) VIRTUAL); ALTER TABLE v REPLICA IDENTITY FULL; INSERT INTO v VALUES (1);
+        CREATE TABLE p (id uuid DEFAULT uuidv7()); CREATE TABLE c (NOT NULL id) INHERITS (p); GRANT SELECT, MAINTAIN ON p TO app";
+    let programs = std::env::var("PG18_BIN").expect("PG18_BIN, which is also first in PATH");
+    let ends = Ends::with(Postgres::start_from(programs.as_ref()), 1, "", schema).await;
+    one_line(&fails(&ends.args(&["--check"])).1, "unsupported (2)");
+
+    run(&ends.source, "REVOKE boss FROM app; ALTER ROLE app NOCREATEROLE").await;
+    ends.run_until("following");
+    run(&ends.source, "UPDATE s SET a = 2; UPDATE v SET a = 2").await;
+    succeeds(&ends.args(&["--cut-over", "--recopy", "public.v"]));
+    let facts = "TABLE s; TABLE v; INSERT INTO c DEFAULT VALUES RETURNING substr(id::text, 15, 1);
+        SELECT attnotnull, has_table_privilege('app', 'p', 'SELECT') FROM pg_attribute WHERE attrelid = 'c'::regclass AND attnum = 1";
+    assert_eq!(rows(&ends.target().await, facts).await, rows(&ends.source, facts).await);
 }

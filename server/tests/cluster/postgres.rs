@@ -20,7 +20,11 @@ pub(crate) struct Postgres {
 impl Postgres {
     /// Starts one. `None` when PostgreSQL 15 is not installed.
     pub(crate) fn start() -> Option<Postgres> {
-        let programs = programs()?;
+        programs().map(|programs| Postgres::start_from(&programs))
+    }
+
+    /// Starts the version whose programs are in this folder.
+    pub(crate) fn start_from(programs: &Path) -> Postgres {
         let dir = tempfile::tempdir().expect("temporary directory");
         let data = dir.path().join("data");
         let user = user();
@@ -49,8 +53,8 @@ impl Postgres {
         }
         let server = server.spawn().expect("postgres starts");
         let postgres = Postgres { port, server, _dir: dir };
-        postgres.wait(&programs);
-        Some(postgres)
+        postgres.wait(programs);
+        postgres
     }
 
     /// Where clients find it.
